@@ -3,7 +3,10 @@ import tseslint from 'typescript-eslint';
 
 const CLOCK = 'Use the Clock port.';
 const RANDOM = 'Use the Random port.';
-const NO_STAR_EXPORT = { selector: 'ExportAllDeclaration', message: 'List the names that an index.ts exports.' };
+const NO_STAR_EXPORT = {
+  selector: 'ExportAllDeclaration',
+  message: 'List the names that an index.ts exports.',
+};
 // With an argument, it does not read the clock.
 const NO_CURRENT_DATE = { selector: 'NewExpression[callee.name="Date"][arguments.length=0]', message: CLOCK };
 const NO_WAITING = {
@@ -17,7 +20,9 @@ const RUNTIME = ['src/runtime/**', 'src/features/*/runtime/**'];
 const RETIRED_NAMES = `
   Absentees Chronicle Companion Conversation Dealer Desk Entrance FarSide Farewell Guesses Half Happening Lent Lookout
   Misfortune Mortal Passes Rivals Roster Sight Standing Stock Surroundings Taker Trouble Turnstile
-`.trim().split(/\s+/);
+`
+  .trim()
+  .split(/\s+/);
 
 export default tseslint.config(
   { ignores: ['dist/**', 'run/**', 'node_modules/**'] },
@@ -62,7 +67,10 @@ export default tseslint.config(
         'error',
         { name: 'process', message: 'Take what is needed as a parameter.' },
         { name: 'crypto', message: RANDOM },
-        ...['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'performance'].map((name) => ({ name, message: CLOCK })),
+        ...['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'performance'].map((name) => ({
+          name,
+          message: CLOCK,
+        })),
       ],
       'no-restricted-properties': [
         'error',

@@ -58,7 +58,10 @@ export function generatedFiles(root: string): Map<string, string> {
   const architecture = join(root, 'docs/ARCHITECTURE.md');
   const directories = contentOf(architecture);
   if (directories !== null)
-    made.set(architecture, directories.replace(IMPORTS_SECTION, (_, begin: string) => `${begin}${importsList()}\n\n<!-- end -->`));
+    made.set(
+      architecture,
+      directories.replace(IMPORTS_SECTION, (_, begin: string) => `${begin}${importsList()}\n\n<!-- end -->`),
+    );
   return made;
 }
 

@@ -33,7 +33,17 @@ const AREAS: Readonly<Record<string, Area>> = {
   io: { may: ['base', 'core', 'ports'] },
   profile: { may: ['base', 'options'] },
   setup: { may: ['base', 'core/access', 'io/certificates', 'io/system', 'io/witness-client', 'profile'] },
-  admin: { may: ['base', 'core', 'ports', 'runtime', 'io/tls-port', 'features/services/runtime', 'features/repositories/runtime'] },
+  admin: {
+    may: [
+      'base',
+      'core',
+      'ports',
+      'runtime',
+      'io/tls-port',
+      'features/services/runtime',
+      'features/repositories/runtime',
+    ],
+  },
   rescue: { may: ['base', 'core', 'ports', 'io'] },
   client: { may: ['base', 'core/mqtt'] },
   drill: { may: ['base', 'client'] },
@@ -42,7 +52,15 @@ const AREAS: Readonly<Record<string, Area>> = {
   cli: {
     may: [
       ...['base', 'core/doctor', 'core/events', 'core/mqtt', 'core/pair', 'core/verdict'],
-      ...['io/credentials', 'io/events', 'io/log', 'io/passwords', 'io/side-process', 'io/system', 'io/witness'],
+      ...[
+        'io/credentials',
+        'io/events',
+        'io/log',
+        'io/passwords',
+        'io/side-process',
+        'io/system',
+        'io/witness',
+      ],
       ...['profile', 'setup', 'admin', 'client', 'drill', 'rescue', 'server', 'features', 'verify'],
     ],
   },
@@ -77,13 +95,20 @@ const ENTRY = ['/(index|options)\\.ts$', `${FEATURE}ports\\.ts$`];
 
 const inArea = (area: string): string => (area === 'options' ? '/options\\.ts$' : `^src/${area}/`);
 /** A feature's options.ts belongs to its core. */
-const inLayer = (layer: string): string => `${FEATURE}${layer === 'core' ? '(core/|options\\.ts)' : `${layer}[/.]`}`;
+const inLayer = (layer: string): string =>
+  `${FEATURE}${layer === 'core' ? '(core/|options\\.ts)' : `${layer}[/.]`}`;
 const isPackage = (name: string): string[] => [`^(node:)?${name}$`, `node_modules/${name}/`];
 
 type Rule = IForbiddenRuleType & Readonly<{ comment: string }>;
 type Side = Readonly<{ path?: string | string[]; pathNot?: string | string[]; circular?: true }>;
 
-const rule = (name: string, comment: string, from: Side, to: Side): Rule => ({ name, comment, severity: 'error', from, to });
+const rule = (name: string, comment: string, from: Side, to: Side): Rule => ({
+  name,
+  comment,
+  severity: 'error',
+  from,
+  to,
+});
 
 function areaRules([area, { may, packages }]: readonly [string, Area]): Rule[] {
   const from = { path: inArea(area) };
@@ -94,7 +119,12 @@ function areaRules([area, { may, packages }]: readonly [string, Area]): Rule[] {
     }),
     rule(`entries-for-${area}`, 'that file is private to its directory; import its index.ts', from, {
       path: SOURCE,
-      pathNot: [inArea(area), ...ENTRY, ...(area === 'cli' ? [inLayer('cli')] : []), ...(area === 'server' ? [`${FEATURE}server/[^/]+-endpoints?\\.ts$`] : [])],
+      pathNot: [
+        inArea(area),
+        ...ENTRY,
+        ...(area === 'cli' ? [inLayer('cli')] : []),
+        ...(area === 'server' ? [`${FEATURE}server/[^/]+-endpoints?\\.ts$`] : []),
+      ],
     }),
   ];
   if (packages === undefined) return rules;
@@ -129,11 +159,18 @@ function layerRules([layer, layers]: readonly [string, readonly string[]]): Rule
       `entries-for-feature-${layer}`,
       'that file is private to its directory; import its index.ts',
       { path: inLayer(layer).replace('[^/]+', '([^/]+)') },
-      { path: SOURCE, pathNot: [inLayer(layer).replace('[^/]+', '$1'), ...ENTRY, ...(isPartOfArea ? [inArea(layer)] : [])] },
+      {
+        path: SOURCE,
+        pathNot: [inLayer(layer).replace('[^/]+', '$1'), ...ENTRY, ...(isPartOfArea ? [inArea(layer)] : [])],
+      },
     ),
     ...(packages === undefined
       ? []
-      : [rule(`packages-of-feature-${layer}`, "put what needs it behind a port in the feature's io", from, { pathNot: SOURCE })]),
+      : [
+          rule(`packages-of-feature-${layer}`, "put what needs it behind a port in the feature's io", from, {
+            pathNot: SOURCE,
+          }),
+        ]),
   ];
 }
 
@@ -144,7 +181,12 @@ export const importsList = (): string =>
     .join('\n');
 
 export const IMPORT_RULES: readonly Rule[] = [
-  rule('no-cycles', 'this closes a cycle; move what the files share to a file of its own', { path: SOURCE }, { circular: true }),
+  rule(
+    'no-cycles',
+    'this closes a cycle; move what the files share to a file of its own',
+    { path: SOURCE },
+    { circular: true },
+  ),
   ...Object.entries(AREAS).flatMap(areaRules),
   ...Object.entries(FEATURE_LAYERS).flatMap(layerRules),
   ...Object.entries(BROKER).map(([name, may]) =>
@@ -161,8 +203,18 @@ export const IMPORT_RULES: readonly Rule[] = [
     { path: '^src/features/([^/]+)/', pathNot: inArea('features/services') },
     { path: FEATURE, pathNot: ['^src/features/$1/', inArea('features/alerts')] },
   ),
-  rule('services-and-forwards', 'services may import only the features alerts and repositories', { path: inArea('features/services') }, { path: FEATURE, pathNot: inArea('features/(services|alerts|repositories)') }),
-  rule('verify-only-in-cli', 'only src/cli/verify may import the simulator and the explorer', { path: SOURCE, pathNot: [inArea('verify'), inArea('cli/verify')] }, { path: inArea('verify') }),
+  rule(
+    'services-and-forwards',
+    'services may import only the features alerts and repositories',
+    { path: inArea('features/services') },
+    { path: FEATURE, pathNot: inArea('features/(services|alerts|repositories)') },
+  ),
+  rule(
+    'verify-only-in-cli',
+    'only src/cli/verify may import the simulator and the explorer',
+    { path: SOURCE, pathNot: [inArea('verify'), inArea('cli/verify')] },
+    { path: inArea('verify') },
+  ),
   rule(
     'one-protocol',
     'the rest of the runtime is for all protocols, so only a directory mqtt/ may import it',
@@ -172,13 +224,19 @@ export const IMPORT_RULES: readonly Rule[] = [
   rule(
     'known-directories',
     'the importing file is in no known directory; move it, or add the directory to scripts/tidy/import-rules.ts',
-    { path: SOURCE, pathNot: [...Object.keys(AREAS).map(inArea), ...Object.keys(FEATURE_LAYERS).map(inLayer)] },
+    {
+      path: SOURCE,
+      pathNot: [...Object.keys(AREAS).map(inArea), ...Object.keys(FEATURE_LAYERS).map(inLayer)],
+    },
     {},
   ),
   rule(
     'known-broker-directories',
     'the importing file is in no known directory of the broker; add it to scripts/tidy/import-rules.ts',
-    { path: '^src/core/broker/[^/]+/', pathNot: Object.keys(BROKER).map((name) => inArea(`core/broker/${name}`)) },
+    {
+      path: '^src/core/broker/[^/]+/',
+      pathNot: Object.keys(BROKER).map((name) => inArea(`core/broker/${name}`)),
+    },
     {},
   ),
 ];

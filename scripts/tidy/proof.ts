@@ -43,7 +43,13 @@ export function proofNames(project: Project): Finding[] {
       ? [{ file: PROOF, line: 1, text: 'is missing; it says how each promise is proved' }]
       : citationFaults(project, PROOF, proof)),
     ...(priorArt === null
-      ? [{ file: PRIOR_ART, line: 1, text: 'is missing; it lists the tests for the scenarios of other projects' }]
+      ? [
+          {
+            file: PRIOR_ART,
+            line: 1,
+            text: 'is missing; it lists the tests for the scenarios of other projects',
+          },
+        ]
       : [...citationFaults(project, PRIOR_ART, priorArt), ...scenarioFaults(priorArt)]),
     ...(walkthrough === null ? [] : citationFaults(project, WALKTHROUGH, walkthrough)),
   ];

@@ -40,7 +40,11 @@ export function takenThreads({ sources }: Project): Finding[] {
   const known = new Map(sources.map((source) => [source.path, source]));
   const findings: Finding[] = [...ENTRY_POINTS, ...THREAD_POOL_USERS]
     .filter((path) => !sources.some((source) => source.path.startsWith(path)))
-    .map((path) => ({ file: path, line: 1, text: 'does not exist; correct the path in scripts/tidy/threads.ts' }));
+    .map((path) => ({
+      file: path,
+      line: 1,
+      text: 'does not exist; correct the path in scripts/tidy/threads.ts',
+    }));
   // A loop over a set includes elements that are added during the loop.
   const reached = new Set(ENTRY_POINTS);
   for (const path of reached) {

@@ -3,7 +3,6 @@
  * from the server's table of endpoints.
  */
 export {
-  
   listOf,
   ignoredOperatorName,
   opIdSchema,
@@ -24,7 +23,6 @@ export {
 export { AdminError, adminErrors } from './errors.ts';
 export { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 export { METRICS, metricsText, type MetricsSnapshot } from './metrics.ts';
-;
 export {
   base64,
   isToken,
@@ -52,4 +50,3 @@ export { openApiPort, sendJson, acceptsGzip, type ApiPort } from './api-port.ts'
 export { openAdmin, type AdminOptions } from './server.ts';
 export { isServing, type ServerStatus } from './status.ts';
 export { readOnlyToken } from './token.ts';
-;

@@ -6,4 +6,3 @@ export {
   type OutgoingMessage,
 } from './client.ts';
 export { type ServerEndpoint } from './connection.ts';
-;

@@ -1,2 +1,2 @@
 /** A built-in client that measures how a failover affects clients, and whether any acknowledged message is lost. */
-export { DrillClient,  } from './drill-client.ts';
+export { DrillClient } from './drill-client.ts';

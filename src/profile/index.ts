@@ -13,12 +13,7 @@ export { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.
 export { parseHostAndPort, hostAndPortText, parseHost, type HostAndPort } from './host.ts';
 export { lockLocation, witnessAddress } from './lock.ts';
 export { WITNESS_PORT } from './server-options.ts';
-export {
-  configurationNames,
-  cacheConfiguration,
-  readCachedConfiguration,
-  
-} from './enterprise-layers.ts';
+export { configurationNames, cacheConfiguration, readCachedConfiguration } from './enterprise-layers.ts';
 export {
   enterpriseIn,
   validateProfile,
@@ -30,22 +25,16 @@ export {
   type ProfileRequest,
 } from './load.ts';
 export { readProfileSummary, type ProfileSummary } from './profile-summary.ts';
-export { pairDifferences, pairWarnings, pairIssues,  } from './compare-pair.ts';
+export { pairDifferences, pairWarnings, pairIssues } from './compare-pair.ts';
 export { homeDirectory, installPaths, projectDirectory } from './install-paths.ts';
 export { optionsManual, optionsText, profileText, shortProfileText } from './print-options.ts';
-export { storePermissionWarnings, securityWarnings,  } from './security-warnings.ts';
+export { storePermissionWarnings, securityWarnings } from './security-warnings.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';
-export {
-  isCollection,
-  pairMismatches,
-  effectiveValuesOf,
-  
-  type EffectiveValues,
-} from './pair-rules.ts';
+export { isCollection, pairMismatches, effectiveValuesOf, type EffectiveValues } from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
 export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
-export {  type ProfileChange } from './write.ts';
+export { type ProfileChange } from './write.ts';
 export { isRecord, parseYaml } from './parse-yaml.ts';
 export { coerceValue } from './coerce.ts';
 export { redactCredentials } from './redact.ts';

@@ -2,8 +2,7 @@
  * Recovers data after a failure, from backups and from stores that were set aside. Works on files, whether or not
  * a server is running.
  */
-export { archiveOf, BACKUP_START, readArchive,  } from './archive.ts';
-;
+export { archiveOf, BACKUP_START, readArchive } from './archive.ts';
 export {
   isLaterOp,
   matchesTopicFilter,

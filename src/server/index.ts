@@ -5,4 +5,4 @@ export type { Endpoints, ServerClient } from './api/endpoints.ts';
 export { ProfileThread } from './settings/profile-thread.ts';
 export { savePair } from './settings/save-pair.ts';
 export type { InitialPageRenderer } from './web/static-files.ts';
-export { runServer, type RunningServer,  } from './server.ts';
+export { runServer, type RunningServer } from './server.ts';

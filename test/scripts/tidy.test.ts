@@ -52,13 +52,7 @@ const words = (findings: readonly Finding[]): string[] =>
 
 test('a clean project has no faults', async () => {
   const clean = await project();
-  for (const check of [
-    bannedIdioms,
-    citedRules,
-    errorCodes,
-    brokenLinks,
-    lockfileAddresses,
-  ])
+  for (const check of [bannedIdioms, citedRules, errorCodes, brokenLinks, lockfileAddresses])
     expect(words(check(clean))).toEqual([]);
 });
 
@@ -82,20 +76,60 @@ test.each<[string, Files, string]>([
   ['upwards', importing('base/b.ts', 'core/events/index.ts'), 'src/base may import nothing'],
   ['of a private file', importing('core/pair/b.ts', 'base/b.ts'), 'import its index.ts'],
   ['of a package in the core', { 'src/core/pair/b.ts': "import 'node:fs';\n" }, 'behind a port'],
-  ["of a package in a feature's runtime", { 'src/features/a/runtime/b.ts': "import 'node:fs';\n" }, 'behind a port'],
+  [
+    "of a package in a feature's runtime",
+    { 'src/features/a/runtime/b.ts': "import 'node:fs';\n" },
+    'behind a port',
+  ],
   ['of a package in the wrong file', { 'src/core/pair/b.ts': "import 'node:zlib';\n" }, 'only record.ts may'],
-  ['that is loaded later', { 'src/io/b.ts': "export const x = () => import('../server/index.ts');\n" }, 'src/io may import'],
-  ['of a protocol in code for all protocols', importing('runtime/b.ts', 'core/mqtt/index.ts'), 'for all protocols'],
-  ['of a feature in the runtime', importing('runtime/b.ts', 'features/a/core/index.ts'), 'src/runtime may import'],
-  ['upwards in a feature', importing('features/a/core/b.ts', 'features/a/io/index.ts'), 'the core of a feature may'],
+  [
+    'that is loaded later',
+    { 'src/io/b.ts': "export const x = () => import('../server/index.ts');\n" },
+    'src/io may import',
+  ],
+  [
+    'of a protocol in code for all protocols',
+    importing('runtime/b.ts', 'core/mqtt/index.ts'),
+    'for all protocols',
+  ],
+  [
+    'of a feature in the runtime',
+    importing('runtime/b.ts', 'features/a/core/index.ts'),
+    'src/runtime may import',
+  ],
+  [
+    'upwards in a feature',
+    importing('features/a/core/b.ts', 'features/a/io/index.ts'),
+    'the core of a feature may',
+  ],
   ["of a feature's private file", importing('server/b.ts', 'features/a/io/b.ts'), 'import its index.ts'],
-  ["of another layer's private file", importing('features/a/io/b.ts', 'features/a/core/b.ts'), 'import its index.ts'],
-  ['between features', importing('features/forwards/io/b.ts', 'features/services/io/index.ts'), 'a feature may import alerts'],
-  ['of forwards in services', importing('features/services/io/b.ts', 'features/forwards/io/index.ts'), 'services may import only'],
+  [
+    "of another layer's private file",
+    importing('features/a/io/b.ts', 'features/a/core/b.ts'),
+    'import its index.ts',
+  ],
+  [
+    'between features',
+    importing('features/forwards/io/b.ts', 'features/services/io/index.ts'),
+    'a feature may import alerts',
+  ],
+  [
+    'of forwards in services',
+    importing('features/services/io/b.ts', 'features/forwards/io/index.ts'),
+    'services may import only',
+  ],
   ['of the simulator', importing('cli/b.ts', 'verify/simulator/index.ts'), 'only src/cli/verify'],
-  ['upwards in the broker', importing('core/broker/topics/a.ts', 'core/broker/queues/b.ts'), 'topics may import nothing'],
+  [
+    'upwards in the broker',
+    importing('core/broker/topics/a.ts', 'core/broker/queues/b.ts'),
+    'topics may import nothing',
+  ],
   ['in an unknown directory', importing('misc/a.ts', 'base/b.ts'), 'in no known directory;'],
-  ['in an unknown directory of the broker', importing('core/broker/misc/a.ts', 'core/broker/b.ts'), 'no known directory of the broker'],
+  [
+    'in an unknown directory of the broker',
+    importing('core/broker/misc/a.ts', 'core/broker/b.ts'),
+    'no known directory of the broker',
+  ],
   [
     'that closes a cycle of types',
     {
@@ -110,7 +144,9 @@ test.each<[string, Files, string]>([
     'this directory is part of a cycle',
   ],
 ])('an import %s is reported', async (_, files, finding) => {
-  expect(words(await forbiddenImports(await project(files)))).toContainEqual(expect.stringContaining(finding));
+  expect(words(await forbiddenImports(await project(files)))).toContainEqual(
+    expect.stringContaining(finding),
+  );
 });
 
 /** Without the rules that need types, so that the file need not exist. */
@@ -118,18 +154,30 @@ const eslint = new ESLint({ cwd: projectDirectory, overrideConfig: tseslint.conf
 
 async function restricted(path: string, code: string): Promise<number> {
   const [result] = await eslint.lintText(code, { filePath: join(projectDirectory, 'src', path) });
-  return result?.messages.filter(({ ruleId }) => /^no-restricted|^id-denylist/.test(ruleId ?? '')).length ?? NaN;
+  return (
+    result?.messages.filter(({ ruleId }) => /^no-restricted|^id-denylist/.test(ruleId ?? '')).length ?? NaN
+  );
 }
 
-test.each(['Date.now()', 'new Date()', 'Math.random()', 'process.pid', 'setTimeout(() => 1, 2)', 'performance.now()'])(
-  'ESLint allows %s in no core and no runtime',
-  async (code) => {
-    const text = `export const x = ${code};`;
-    for (const path of ['base/a.ts', 'core/pair/a.ts', 'runtime/a.ts', 'features/a/core/a.ts', 'features/a/runtime/a.ts'])
-      expect(await restricted(path, text), path).toBe(1);
-    expect(await restricted('io/a.ts', text)).toBe(0);
-  },
-);
+test.each([
+  'Date.now()',
+  'new Date()',
+  'Math.random()',
+  'process.pid',
+  'setTimeout(() => 1, 2)',
+  'performance.now()',
+])('ESLint allows %s in no core and no runtime', async (code) => {
+  const text = `export const x = ${code};`;
+  for (const path of [
+    'base/a.ts',
+    'core/pair/a.ts',
+    'runtime/a.ts',
+    'features/a/core/a.ts',
+    'features/a/runtime/a.ts',
+  ])
+    expect(await restricted(path, text), path).toBe(1);
+  expect(await restricted('io/a.ts', text)).toBe(0);
+});
 
 test('ESLint allows no waiting in a core, no export *, and no retired name', async () => {
   const waiting = 'export const x = async () => new Date(1);';
@@ -141,7 +189,9 @@ test('ESLint allows no waiting in a core, no export *, and no retired name', asy
 });
 
 test('the check of threads reports a path of its own lists that does not exist', async () => {
-  expect(words(takenThreads(await project()))).toContainEqual(expect.stringContaining('src/cli/lifecycle/serve-process.ts:1: does not exist'));
+  expect(words(takenThreads(await project()))).toContainEqual(
+    expect.stringContaining('src/cli/lifecycle/serve-process.ts:1: does not exist'),
+  );
 });
 
 test('a call that takes a thread of the journal is found in all that a server reaches, and nowhere else', async () => {

@@ -8,7 +8,7 @@ export { decodeAccessOp, encodeAccessOp, type AccessOp } from './access-op.ts';
 export { isOverlap, levelsOf } from './filters.ts';
 export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
 export { ACCESS_MAX } from './limits.ts';
-export { type AclChecker,  } from './acl-checker.ts';
+export { type AclChecker } from './acl-checker.ts';
 export { ruleIssue, ruleArguments, type Rule } from './acl-rule.ts';
 export { decoyRecord, SCRAM_METHOD, scramRecord, ScramServer, type ScramStep } from './scram.ts';
 export { ACCESS_KINDS } from './stored.ts';

@@ -15,8 +15,7 @@
  */
 export { Broker, type BrokerStats } from './broker.ts';
 export { topicMatches } from './topics/filter-tree.ts';
-;
-export { UnackedDelivery,  type GroupMember } from './queues/unacked-deliveries.ts';
+export { UnackedDelivery, type GroupMember } from './queues/unacked-deliveries.ts';
 export { type DeclaredQueueView } from './declared-queues.ts';
 export {
   DEAD_LETTER_SETTINGS,

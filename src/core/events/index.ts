@@ -20,7 +20,7 @@ export {
   type EventField,
 } from './event-types.ts';
 export { observedStates, withoutRepeatedVerdicts } from './merge.ts';
-export { timelineOf,  } from './timeline.ts';
+export { timelineOf } from './timeline.ts';
 export {
   historyOf,
   takeoverKind,
@@ -28,7 +28,5 @@ export {
   totalDuration,
   switchoverReason,
   type PairHistory,
-  
   type TimeRange,
-  
 } from './history.ts';

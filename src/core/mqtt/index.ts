@@ -12,26 +12,16 @@ export {
   type ConnectPacketFields,
 } from './client-writer.ts';
 export { Decoder, ServerDecoder } from './decoder.ts';
-export {  MqttViolation,  } from './errors.ts';
-export {
-  type ConnackProperties,
-  
-  
-  type PacketWriter,
-  type PacketWriterDeps,
-} from './packet-writer.ts';
+export { MqttViolation } from './errors.ts';
+export { type ConnackProperties, type PacketWriter, type PacketWriterDeps } from './packet-writer.ts';
 export {
   type Ack,
   type Auth,
-  
   type Connect,
   type Disconnect,
-  
   type ProtocolLevel,
   type Packet,
   type Publish,
-  
-  
 } from './packet.ts';
 export { pairsPassed, withPair } from './loop-detection.ts';
 export { type Connack, type ServerAck, type ServerPacket } from './parse-server.ts';
@@ -39,7 +29,7 @@ export { type TopicPermissions } from './permissions.ts';
 export { isMarkedUtf8 } from './property-reader.ts';
 export { PublishCache } from './publish-cache.ts';
 export { encodePublish, publishSize, type PublishContent, type PublishHeader } from './publish.ts';
-export {  REASON, reasonName, REASONS, type Reason } from './reasons.ts';
+export { REASON, reasonName, REASONS, type Reason } from './reasons.ts';
 export {
   MqttSession,
   type ClientReply,
@@ -60,6 +50,6 @@ export {
   type WindowSession,
   type WindowSettings,
 } from './inflight-window.ts';
-export {   excessOf, sharedFilter,  } from './topics.ts';
+export { excessOf, sharedFilter } from './topics.ts';
 export { isUtf8 } from './utf8.ts';
 export { packetWriter } from './writer.ts';

@@ -2,7 +2,6 @@
 export {
   claimIdIn,
   lastSeqOf,
-  
   ENTRY_HEAD_BYTES,
   openEntry,
   readEntries,
@@ -11,11 +10,9 @@ export {
   sealEntry,
   viewEntries,
   type Entry,
-  
   type EntryKind,
-  
 } from './entry.ts';
 export { keyValuesIn, putKeyValue } from './chunk.ts';
 export { endOf, epochAt, epochsThrough, sharedEpochs } from './epoch-table.ts';
 export { positionAfter, journalStart, type JournalPosition } from './position.ts';
-export { commonPoint,  type JoinerJournal, type ServingJournal } from './tail.ts';
+export { commonPoint, type JoinerJournal, type ServingJournal } from './tail.ts';

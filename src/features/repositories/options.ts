@@ -4,9 +4,7 @@ export {
   repositoriesOption,
   swapsOption,
   synchronisationOptions,
-  
   type RepositorySettings,
-  
   type SynchronisationOptions,
   type SyncKind,
 } from './core/repository-options.ts';

@@ -1,2 +1,2 @@
 /** The events that a server keeps, in a file beside its stores. */
-export { readEventFile, lastAliveAt, openEventFile, touchEventFile,  } from './event-file.ts';
+export { readEventFile, lastAliveAt, openEventFile, touchEventFile } from './event-file.ts';

@@ -8,12 +8,10 @@ export {
   isDiskFullError,
   JournalCorruptError,
   journalErrors,
-  
   remedyFor,
   storageErrorReason,
 } from './errors.ts';
 export { archivedSegmentStart, readArchivedSegment } from './archived-segment.ts';
-export { createJournal, openJournal,  type JournalPaths } from './open-journal.ts';
-export {  type JournalOptions } from './options.ts';
-;
+export { createJournal, openJournal, type JournalPaths } from './open-journal.ts';
+export { type JournalOptions } from './options.ts';
 export { segmentName } from './segment.ts';

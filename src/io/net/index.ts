@@ -4,36 +4,21 @@
  */
 export { Interfaces } from './interfaces.ts';
 export { probePort } from './port-probe.ts';
-export { AcceptLimits,  } from './accept-limits.ts';
-export { Certificates,  } from './tls/certificates.ts';
+export { AcceptLimits } from './accept-limits.ts';
+export { Certificates } from './tls/certificates.ts';
 export { pemFile } from './tls/pem-file.ts';
 export { SocketStream } from './socket-stream.ts';
-export { ClientListener,  } from './client-listener.ts';
-export {
-  
-  
-  NetError,
-  netErrors,
-  
-  
-  
-} from './errors.ts';
+export { ClientListener } from './client-listener.ts';
+export { NetError, netErrors } from './errors.ts';
 export {
   isSecured,
   isWebSocket,
-  
   enabledListeners,
   ownTls,
-  
   type ListenerKind,
   type ListenerConfig,
   type TlsOptions,
 } from './options.ts';
-export {
-  PROXY_HEADER_BYTES_MAX,
-  readProxyHeader,
-  
-  type ProxyHeader,
-} from './proxy/proxy-header.ts';
+export { PROXY_HEADER_BYTES_MAX, readProxyHeader, type ProxyHeader } from './proxy/proxy-header.ts';
 export { CONNECTIONS_MAX, OpenConnections, plainAddress } from './open-connections.ts';
 export { sendTickleAcks, whyNoTickleAcks } from './tickle-ack.ts';

@@ -36,6 +36,5 @@ export {
 } from './offloaded-calls.ts';
 export { sideProcessErrors } from './errors.ts';
 export { SideProcess } from './side-process.ts';
-export { UnresponsivePaths,  } from './unresponsive-paths.ts';
-;
+export { UnresponsivePaths } from './unresponsive-paths.ts';
 export { handleCalls, ThreadCalls } from './thread-calls.ts';

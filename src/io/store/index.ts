@@ -3,8 +3,7 @@
  * ports `StoreRoot` and `StateStore`.
  */
 export { restrictStorePermissions } from './restrict-permissions.ts';
-export { StoreError,  } from './errors.ts';
-export { openStoreRoot,  } from './file-store-root.ts';
+export { StoreError } from './errors.ts';
+export { openStoreRoot } from './file-store-root.ts';
 export { openLmdbState } from './lmdb-state.ts';
 export { ServerLock } from './server-lock.ts';
-;

@@ -12,4 +12,4 @@ export {
   derivePsk,
   type SharedKey,
 } from './shared-key.ts';
-export { isSecure, TlsPort,  } from './tls-port.ts';
+export { isSecure, TlsPort } from './tls-port.ts';

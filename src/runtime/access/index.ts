@@ -15,4 +15,4 @@ export { AccessController } from './access-controller.ts';
 export { HashSemaphore } from './hash-semaphore.ts';
 export { PasswordVerifier } from './password-verifier.ts';
 export { accessErrors, describeClient } from './errors.ts';
-export {  type AccessOptions } from './options.ts';
+export { type AccessOptions } from './options.ts';

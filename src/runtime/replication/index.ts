@@ -2,4 +2,3 @@
 export { Replication, type ReplicationDeps } from './replication.ts';
 export { type Replica } from './replica.ts';
 export { DISK_RESERVE, type DiskReserve } from './disk-space-monitor.ts';
-;

@@ -3,4 +3,4 @@
  * no equivalent.
  */
 export { importedProfileText } from './profiles.ts';
-export { importMosquittoConf,  } from './mosquitto-import.ts';
+export { importMosquittoConf } from './mosquitto-import.ts';

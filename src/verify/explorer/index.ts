@@ -10,4 +10,4 @@ export { Explorer, type Exploration, type Progress, type Violation } from './exp
 export { rounds, type Round } from './rounds.ts';
 export { CLAUSES, noBounds, type Bounds, type Clause, type ExplorerSettings } from './settings.ts';
 export { transcript } from './transcript.ts';
-export { checkLiveness,  } from './liveness.ts';
+export { checkLiveness } from './liveness.ts';

@@ -1,7 +1,7 @@
 /** The components that pages are made of. Each has one style, defined in styles.css. */
-export { Button, Dialog, TextField, SearchField, Select,  } from './controls.tsx';
+export { Button, Dialog, TextField, SearchField, Select } from './controls.tsx';
 export { TimelineChart, TimelineLegend, periodOf } from './timeline.tsx';
-export { NumberTiles,  } from './numbers.tsx';
+export { NumberTiles } from './numbers.tsx';
 export { CommandButton } from './command-button.tsx';
 export {
   EventRows,
@@ -13,4 +13,4 @@ export {
   TwoColumns,
   type TableColumn,
 } from './tables.tsx';
-export {  VerdictBanner, VerdictBadge } from './verdict.tsx';
+export { VerdictBanner, VerdictBadge } from './verdict.tsx';

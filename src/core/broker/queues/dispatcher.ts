@@ -331,7 +331,10 @@ export class Dispatcher implements DeliveryOwner {
    */
   #nextAssignment(queued: QueuedMessage): Assignment | null {
     for (const member of this.#candidates) {
-      const consumer = required(this.#attached.get(member), 'the connection of a member that may have capacity');
+      const consumer = required(
+        this.#attached.get(member),
+        'the connection of a member that may have capacity',
+      );
       const { qos } = this.#group.subscriptionOf(member);
       if (!consumer.hasCapacity(qos)) {
         this.#candidates.delete(member);

@@ -60,19 +60,14 @@ export function checkWill({ level, will }: Connect, { topic }: Pick<SessionLimit
  * Returns the keep-alive to use. Only an MQTT 5 client can be given a different value than it requested. Source:
  * MQTT5-3.1.2-21.
  */
-function keepAliveOf(
-  { level, keepAliveSeconds }: Connect,
-  { keepAliveSecondsMax }: SessionLimits,
-): number {
+function keepAliveOf({ level, keepAliveSeconds }: Connect, { keepAliveSecondsMax }: SessionLimits): number {
   const isLimited = level === 5 && keepAliveSecondsMax !== 0;
   const isTooLong = keepAliveSeconds === 0 || keepAliveSeconds > keepAliveSecondsMax;
   return isLimited && isTooLong ? keepAliveSecondsMax : keepAliveSeconds;
 }
 
-const sessionExpiryOf = (
-  { expirySeconds }: Connect,
-  { sessionExpirySecondsMax }: SessionLimits,
-): number => Math.min(expirySeconds, sessionExpirySecondsMax);
+const sessionExpiryOf = ({ expirySeconds }: Connect, { sessionExpirySecondsMax }: SessionLimits): number =>
+  Math.min(expirySeconds, sessionExpirySecondsMax);
 
 /** Returns the operation to propose for a client that may connect, and the settings of its connection. */
 export function openSessionOp(

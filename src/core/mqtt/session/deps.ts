@@ -37,10 +37,7 @@ export type SessionLimits = Readonly<{
 }>;
 
 /** Checks the limits for retained messages, as far as this server knows them. See `Broker.retainedExcess`. */
-type RetainedExcess = (
-  candidate: RetainedCandidate,
-  bounds: RetainedBounds,
-) => keyof RetainedBounds | null;
+type RetainedExcess = (candidate: RetainedCandidate, bounds: RetainedBounds) => keyof RetainedBounds | null;
 
 /**
  * Logs that something was refused without closing the connection. `text` continues a sentence

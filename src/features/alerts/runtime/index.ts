@@ -1,7 +1,2 @@
 /** Runs the triggers, which alert operators once about each event, even across a failover. */
-export {
-  AlertCoordinator,
-  
-  type AlertRole,
-  
-} from './alert-coordinator.ts';
+export { AlertCoordinator, type AlertRole } from './alert-coordinator.ts';

@@ -17,7 +17,6 @@ export {
   isDirectoryPath,
   isValidPermissions,
   LINK,
-  
   EMPTY_MANIFEST,
   OWN_DIRECTORY,
   manifestLine,

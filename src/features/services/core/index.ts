@@ -16,14 +16,12 @@ export {
   type ProcessExit,
   type ServiceEffect,
   type ServiceStatus,
-  
   type SchedulerInput,
   type OperatorOverride,
 } from './service-scheduler.ts';
 export { serviceStopMsMax } from './stop-order.ts';
 export { RegistryLease, type RegistryRow } from './registry-lease.ts';
-;
-export {  type Addresses } from './address-options.ts';
+export { type Addresses } from './address-options.ts';
 export {
   serviceLeaseMs,
   withoutRepositories,

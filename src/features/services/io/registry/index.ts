@@ -4,5 +4,4 @@ export {
   DatabaseRegistry,
   registrySchemaSql,
   type DatabaseKind,
-  
 } from './database-registry.ts';
