@@ -17,7 +17,10 @@ const tags = [
 ];
 
 /** Files that replace modules or globals, or otherwise need a process of their own. */
-const ISOLATED = ['test/{web,cli}/**/*.test.ts', 'test/server/{operators,rehearsal,web}/*.test.ts'];
+const ISOLATED = [
+  'test/{web,cli,features/*/cli}/**/*.test.ts',
+  'test/server/{operators,warm-up,web}/*.test.ts',
+];
 
 /** The timeouts only stop tests that are stuck. They are generous, so that no test fails on a busy machine. */
 const project = (
@@ -37,7 +40,7 @@ const project = (
 /** Starts the slowest files first, so that no worker is still busy long after the others. */
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const order = ['/test/long/', '/test/explorer/', '/test/system/', '/test/io/', '/test/simulator/'];
+    const order = ['/test/long/', '/verify/explorer/', '/test/system/', '/io/', '/verify/simulator/'];
     const rank = ({ moduleId }: TestSpecification): number =>
       [...order, ''].findIndex((directory) => moduleId.includes(directory));
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
@@ -51,12 +54,12 @@ export default defineConfig({
       // Without files, networks or databases. The files share their processes, which then load the sources only once.
       project('pure', {
         include: ['test/*/**/*.test.ts'],
-        exclude: [...configDefaults.exclude, ...ISOLATED, 'test/{io,system,long}/**'],
+        exclude: [...configDefaults.exclude, ...ISOLATED, 'test/{io,features/*/io,system,long}/**'],
         isolate: false,
       }),
       project('isolated', { include: ISOLATED }),
       // The same tests for the real and the simulated implementation of each port.
-      project('contract', { include: ['test/io/**/*.test.ts'] }),
+      project('contract', { include: ['test/{io,features/*/io}/**/*.test.ts'] }),
       // Real processes. A test of the warm-up turns it on again.
       project('system', {
         include: ['test/system/**/*.test.ts'],

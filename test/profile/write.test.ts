@@ -69,7 +69,7 @@ test('a missing key gets its comment, at the end of its section', () => {
 test('a missing section goes to the end, with its heading', () => {
   const text = one(MADE, 'log.level', 'debug');
   expect(text).toMatch(
-    /\n {2}anonymous: deny\n\n# Console and log file.\nlog:\n {2}# [^\n]+\n {2}level: debug\n$/,
+    /\n {2}anonymous: deny\n\n# The log and its file.\nlog:\n {2}# [^\n]+\n {2}level: debug\n$/,
   );
   expect(text.startsWith(MADE.trimEnd())).toBe(true);
 });

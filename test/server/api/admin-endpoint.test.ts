@@ -22,12 +22,12 @@ test('a standby refuses what only the active server does, and tells nothing of i
 
 test('a server that is about to open its ports does what it is asked once they are open', async () => {
   const pair = { state: 'STANDALONE', takesClients: false };
-  const until = async (isSo: () => boolean): Promise<boolean> => {
+  const waitUntil = async (isSo: () => boolean): Promise<boolean> => {
     pair.takesClients = true;
     return isSo();
   };
   const broker = { sessionOf: () => null };
-  const server = new EndpointHarness({ pair, status: { until }, broker });
+  const server = new EndpointHarness({ pair, status: { waitUntil }, broker });
   expect(await server.request('POST /clients', { type: 'end', clientId: 'c' })).toMatchObject({
     code: 'LS_CLIENT_UNKNOWN',
   });

@@ -15,7 +15,7 @@ export class EndpointHarness {
     this.#server = {
       profile: { server: 'primary', ...(context.profile as object | undefined) },
       pair: { state, takesClients: serves(state) },
-      status: { until: async (isSo: () => boolean) => isSo() },
+      status: { waitUntil: async (isSo: () => boolean) => isSo() },
       recorder: { emit: (event: EventPayload) => void this.events.push(event) },
       declarations: { whyNot: null },
       drops: { of: () => dropped({}, null), forget: () => undefined },
