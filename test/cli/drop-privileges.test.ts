@@ -16,8 +16,8 @@ const MORE = 54_321;
 
 /** Returns the resulting user and groups. Runs in its own process, because this can't be undone. */
 function become(home: string, server: unknown): unknown {
-  const code = `const { becomeServersUser } = await import('${MODULE}');
-    const name = becomeServersUser(${JSON.stringify(home)}, ${JSON.stringify(server)});
+  const code = `const { dropPrivileges } = await import('${MODULE}');
+    const name = dropPrivileges(${JSON.stringify(home)}, ${JSON.stringify(server)});
     console.log(JSON.stringify({ name, uid: process.getuid(), gid: process.getgid(), groups: process.getgroups() }));`;
   return JSON.parse(
     execFileSync(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', code], {

@@ -23,15 +23,15 @@ function loadedWith(...commands: readonly string[]): string {
 }
 
 test('a command loads only the code that it uses', () => {
-  expect(loadedWith('command')).toContain('commander');
-  expect(loadedWith('command')).not.toMatch(/yaml|zod|src\/admin/);
-  expect(loadedWith('command', 'status')).toContain('yaml');
-  expect(loadedWith('command', 'status')).not.toMatch(
+  expect(loadedWith('run-command')).toContain('commander');
+  expect(loadedWith('run-command')).not.toMatch(/yaml|zod|src\/admin/);
+  expect(loadedWith('run-command', 'status')).toContain('yaml');
+  expect(loadedWith('run-command', 'status')).not.toMatch(
     /winston|xstate|lmdb|zod\/v4\/classic|src\/(server|core\/broker)/,
   );
-  expect(loadedWith('command', 'serve', 'serving')).toContain('xstate');
-  expect(loadedWith('command', 'serve', 'serving')).not.toMatch(
-    /^(nodemailer|pg|mysql2)$|src\/(simulator|explorer)/m,
+  expect(loadedWith('run-command', 'serve', 'serve-process')).toContain('xstate');
+  expect(loadedWith('run-command', 'serve', 'serve-process')).not.toMatch(
+    /^(nodemailer|pg|mysql2)$|src\/verify/m,
   );
 });
 
@@ -40,7 +40,7 @@ test('a stack trace names the function and its source file', () => {
   const { stderr } = spawnSync(process.execPath, ['--import', bug, builtFile('main'), '--version'], {
     encoding: 'utf8',
   });
-  expect(stderr).toMatch(/a bug[^]*at runCommand \(src\/cli\/command\.ts in file:\S+:\d+:\d+\)/);
+  expect(stderr).toMatch(/a bug[^]*at runCommand \(src\/cli\/run-command\.ts in file:\S+:\d+:\d+\)/);
 });
 
 test('a second build changes nothing, and says nothing', () => {

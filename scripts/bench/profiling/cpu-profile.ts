@@ -71,6 +71,8 @@ const PARTS: readonly (readonly [string, string])[] = [
   ['/dist/io/journal/', 'journal'],
   ['/dist/io/store/', 'state'],
   ['/node_modules/lmdb/', 'state'],
+  ['/dist/io/backchannel/', 'backchannel'],
+  // Its name in earlier releases.
   ['/dist/io/channel/', 'backchannel'],
   ['/node_modules/ws/', 'backchannel'],
   ['/node_modules/msgpackr/', 'backchannel'],

@@ -36,7 +36,7 @@ test('a server that is about to open its ports does what it is asked once they a
 test('an order is told with the name of who gave it, its reason and what came of it', async () => {
   const server = new EndpointHarness({
     profile,
-    triggers: { sample: async () => null },
+    triggers: { sendTest: async () => null },
     broker: { sessionOf: () => null },
   });
   await server.request('POST /clients', { type: 'end', clientId: 'x'.repeat(1_000) });

@@ -18,7 +18,7 @@ test('a switchover to the server that is active already is done, and ends no ser
 });
 
 test('a switchover to the server that has just become active moves nothing back', async () => {
-  const ready = { looks: { lacks: [] }, peerLacks: [], takesClients: false, peerTakesClients: false };
+  const ready = { health: { lacks: [] }, peerLacks: [], takesClients: false, peerTakesClients: false };
   for (const [state, to] of [
     ['ACTIVE', 'primary'],
     ['PASSIVE', 'secondary'],
@@ -36,7 +36,7 @@ test('its event says how long clients waited', async () => {
   const pair = {
     state: 'PASSIVE',
     takesClients: false,
-    looks: { lacks: [] },
+    health: { lacks: [] },
     requestSwitchover: () => (pair.takesClients = true),
   };
   let now = 0;

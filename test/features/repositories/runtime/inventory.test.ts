@@ -10,7 +10,7 @@ const GIB = 1024 ** 3;
 
 test('a file that is too large for any repository is refused without being read', async () => {
   const read: string[] = [];
-  const sight: ScanResult = {
+  const result: ScanResult = {
     files: new Map(
       Object.entries({ large: 20 * GIB, small: 1 }).map(([path, size]) => [
         path,
@@ -23,11 +23,11 @@ test('a file that is too large for any repository is refused without being read'
     leftOut: new Map(),
     links: new Map(),
   };
-  const folder = {
-    look: () => Promise.resolve(sight),
+  const directory = {
+    scan: () => Promise.resolve(result),
     digest: (path: string) => Promise.resolve((read.push(path), 'hash')),
   } as unknown as SyncedDirectory; // No other method is called.
-  const inventory = new Inventory(folder, new SimClock());
+  const inventory = new Inventory(directory, new SimClock());
   const changes = await inventory.read(await inventory.differences(EMPTY_MANIFEST), () => undefined);
   expect([changes.length, read]).toEqual([2, ['small']]);
   expect(() => enforceRepositoryLimits(inventory.files)).toThrow(
