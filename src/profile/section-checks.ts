@@ -18,7 +18,7 @@ export const sectionIssues = (source: ProfileSource): ProfileIssue[] =>
   );
 
 /** Returns null if one of the sections is invalid. The check of the whole profile reports that. */
-function parsed<K extends keyof typeof profileOptions & keyof Profile>(
+function parsed<K extends keyof Profile>(
   source: ProfileSource,
   sections: readonly K[],
 ): Pick<Profile, K> | null {
