@@ -65,7 +65,7 @@ export class Doctor {
     this.#deps = deps;
     this.#lockHolder = new LockHolder(dirname(deps.profile.lock.file), deps.clock);
     this.#peer = otherServer(deps.profile.server);
-    deps.rpc.handle(SUBJECT, (request) => this.#handle(request as DoctorRequest)); // `#answer` refuses anything else.
+    deps.rpc.handle(SUBJECT, (request) => this.#handle(request as DoctorRequest)); // `#handle` refuses anything else.
   }
 
   async #handle(request: DoctorRequest): Promise<unknown> {
@@ -207,7 +207,7 @@ export class Doctor {
         findings: readonly Finding[];
         says: EffectiveValues;
         version: string;
-      }; // From `#answer` of the other server, which has authenticated itself.
+      }; // From `#handle` of the other server, which has authenticated itself.
       return { findings, pairFindings: [...this.#compareProfiles(says), this.#compareReleases(version)] };
     }
     const todo = 'Start it, or check its log. Then run lockstep doctor again.';
