@@ -41,10 +41,11 @@ export class Drain {
 
   /** Resolves when the connections are drained, or at `end`. */
   begin(): Promise<void> {
-    const done = new Promise<void>((resolve) => this.#waiting.push(resolve));
-    if (this.hasBegun) this.check();
-    else void this.#run();
-    return done;
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(resolve);
+      if (this.hasBegun) this.check();
+      else this.#run().catch(reject);
+    });
   }
 
   /** Call this whenever `isSettled` may have become true. */
@@ -63,7 +64,7 @@ export class Drain {
     this.#phase = 'plugins';
     const finishing = this.#deps.drainPlugins();
     if (finishing.length > 0) {
-      await withTimeout(this.#deps.clock, FINISH_MS_MAX, () => Promise.allSettled(finishing));
+      await withTimeout(this.#deps.clock, FINISH_MS_MAX, Promise.all(finishing));
       if (ended !== this.#ended) return;
     }
     this.#phase = 'clients';

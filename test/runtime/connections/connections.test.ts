@@ -294,6 +294,13 @@ test('a drain that is cancelled while a companion finishes resumes the companion
   expect(client.packets()).toEqual(['40020001']);
 });
 
+test('a drain rejects with the error of a plugin', async () => {
+  const plugin = { drain: () => Promise.reject(new Error('a bug')) };
+  const server = new ConnectionHarness({}, undefined, { plugins: [() => plugin] });
+  await server.connections.open();
+  await expect(server.connections.drain()).rejects.toThrow('a bug');
+});
+
 test('a will of a client lost during a drain is not proposed, and is published after an undrain', async () => {
   const server = await serving();
   const client = server.connected('c', { will: 'w', keepAlive: 2 });
