@@ -14,7 +14,7 @@ export type EventField = Readonly<{
   /** The name of a single operator, which contains no comma. */
   isOperator?: boolean;
   /** The value for events from releases without this field. Absent if every release has it. */
-  formerly?: string;
+  legacyDefault?: string;
 }>;
 type Fields = Readonly<Record<string, EventField>>;
 type ValuesOf<F extends Fields> = Readonly<{
@@ -208,7 +208,7 @@ export const eventTypes = {
       todo: text('What to do; empty if it is not missing.', 'fix the file server'),
       lock: {
         ...choice('The kind of lock: share or witness.', 'share', ['share', 'witness']),
-        formerly: 'share',
+        legacyDefault: 'share',
       },
     },
     ({ need, met, why, lock }) => {
@@ -257,7 +257,7 @@ export const eventTypes = {
           'ann',
         ),
         isOperator: true,
-        formerly: '',
+        legacyDefault: '',
       },
       outcome: text('The result.', 'done: secondary is active'),
     },
@@ -372,11 +372,11 @@ export const eventTypes = {
           'The queue of the profile. `DLQ.orders` and `DLQ.forward/cloud` are dead letters. Empty for clients.',
           '',
         ),
-        formerly: '',
+        legacyDefault: '',
       },
       why: {
         ...text('The reasons if `queue` is set, for example "expired" or "the queue was full".', ''),
-        formerly: '',
+        legacyDefault: '',
       },
     },
     ({ messages, client, queue, why }) =>

@@ -84,8 +84,8 @@ export function parseEvent(value: unknown): PairEvent | null {
   // The type was checked above.
   const expected: Readonly<Record<string, EventField>> = eventTypes[type as EventType].fields;
   const complete: Record<string, unknown> = { ...fields };
-  for (const [name, { kind, formerly }] of Object.entries(expected)) {
-    complete[name] ??= formerly;
+  for (const [name, { kind, legacyDefault }] of Object.entries(expected)) {
+    complete[name] ??= legacyDefault;
     if (typeof complete[name] !== (kind === 'number' ? 'number' : 'string')) return null;
   }
   return { ...value, fields: complete } as PairEvent; // Each field was checked.
