@@ -38,7 +38,6 @@ import { otherPageOf } from './web/addresses.ts';
 import { ServerServices } from '../features/services/server/index.ts';
 import { openRepositories, updateRepositoryRole } from '../features/repositories/server/index.ts';
 import { openTriggers, reportingRole } from '../features/alerts/server/index.ts';
-
 import type { PeerRpc } from '../ports/index.ts';
 import { openForwards } from '../features/forwards/server/index.ts';
 
@@ -84,7 +83,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => metadata.close());
   const changes = new MetadataUpdates(metadata, clock);
   const common = { profile, pair, rpc, metadata, changes, recorder, clock, random, log };
-  const repositories = openRepositories({ ...common, backlog: () => deps.backlog() });
+  const repositories = openRepositories({ ...common, backlog: deps.backlog });
   closeLater(() => repositories.close());
   const queueMonitor = new ClientQueueMonitor({
     triggers: profile.triggers,
