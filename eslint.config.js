@@ -16,7 +16,7 @@ const NO_WAITING = {
 const CORE = ['src/base/**', 'src/core/**', 'src/features/*/core/**', 'src/features/*/options.ts'];
 const RUNTIME = ['src/runtime/**', 'src/features/*/runtime/**'];
 
-/** Metaphors that must not name a type. docs/ARCHITECTURE.md has the words to use. */
+/** Metaphors that must not name a type. docs/internals/architecture.md has the words to use. */
 const RETIRED_NAMES = `
   Absentees Chronicle Companion Conversation Dealer Desk Entrance FarSide Farewell Guesses Half Happening Lent Lookout
   Misfortune Mortal Passes Rivals Roster Sight Standing Stock Surroundings Taker Trouble Turnstile

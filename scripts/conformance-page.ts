@@ -1,5 +1,5 @@
 /**
- * Generates the tables of docs/CONFORMANCE.md, which show how each statement of the two specifications is
+ * Generates the tables of docs/reference/conformance.md, which show how each statement of the two specifications is
  * covered. The rest of the page is written by hand.
  */
 import ts from 'typescript';

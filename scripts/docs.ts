@@ -1,13 +1,13 @@
 /**
  * Generates parts of the manual:
- * - docs/OPTIONS.md and the comments of every profile under profiles/, from the options; values in profiles
+ * - docs/reference/options.md and the comments of every profile under profiles/, from the options; values in profiles
  *   stay unchanged
- * - the tables of docs/CONFORMANCE.md, from the statements of the specifications and the titles of the tests
+ * - the tables of docs/reference/conformance.md, from the statements of the specifications and the titles of the tests
  *   that cite them
- * - docs/BENCHMARKS.md, from the benchmarks
- * - the tables of docs/MONITORING.md, from the metrics
- * - the imports in docs/ARCHITECTURE.md, from their rules
- * - the routes of docs/API.md, from the schemas of the admin API
+ * - docs/internals/benchmarks.md, from the benchmarks
+ * - the tables of docs/operate/monitoring.md, from the metrics
+ * - the imports in docs/internals/architecture.md, from their rules
+ * - the routes of docs/reference/api.md, from the schemas of the admin API
  *
  * `--check` writes nothing, and fails if something is out of date.
  */
@@ -27,7 +27,7 @@ const IMPORTS_SECTION = /(<!-- imports -->\n\n)[^]*?<!-- end -->/;
 
 /** Returns every generated file with its current content. */
 export function generatedFiles(root: string): Map<string, string> {
-  const made = new Map([[join(root, 'docs/OPTIONS.md'), optionsManual()]]);
+  const made = new Map([[join(root, 'docs/reference/options.md'), optionsManual()]]);
   for (const file of filesBelow(join(root, 'profiles'), '.yaml')) {
     const [pair = '', server = '', kind = ''] = relative(join(root, 'profiles'), file)
       .replace(/\.yaml$/, '')
@@ -37,25 +37,25 @@ export function generatedFiles(root: string): Map<string, string> {
       profileText(`The ${kind} server "${server}" of the pair ${pair}.`, readFileSync(file, 'utf8')),
     );
   }
-  const conformance = join(root, 'docs/CONFORMANCE.md');
+  const conformance = join(root, 'docs/reference/conformance.md');
   const page = contentOf(conformance);
   if (page !== null) made.set(conformance, conformancePage(root, page));
-  const benchmarks = join(root, 'docs/BENCHMARKS.md');
+  const benchmarks = join(root, 'docs/internals/benchmarks.md');
   if (contentOf(benchmarks) !== null) made.set(benchmarks, benchesPage());
-  const monitoring = join(root, 'docs/MONITORING.md');
+  const monitoring = join(root, 'docs/operate/monitoring.md');
   const watched = contentOf(monitoring);
   if (watched !== null) made.set(monitoring, monitoringPage(watched));
-  const api = join(root, 'docs/API.md');
+  const api = join(root, 'docs/reference/api.md');
   const routes = contentOf(api);
   if (routes !== null) made.set(api, apiPage(routes));
-  const alarms = join(root, 'docs/ALARMS.md');
+  const alarms = join(root, 'docs/operate/alerts.md');
   const manual = contentOf(alarms);
   if (manual !== null)
     made.set(
       alarms,
       manual.replace(EVENTS_SECTION, (_, begin: string) => `${begin}${eventsPage()}\n\n<!-- end -->`),
     );
-  const architecture = join(root, 'docs/ARCHITECTURE.md');
+  const architecture = join(root, 'docs/internals/architecture.md');
   const directories = contentOf(architecture);
   if (directories !== null)
     made.set(

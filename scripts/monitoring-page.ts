@@ -1,5 +1,5 @@
 /**
- * Generates parts of docs/MONITORING.md: the answers of `/health`, and all metrics. The rest of the page is
+ * Generates parts of docs/operate/monitoring.md: the answers of `/health`, and all metrics. The rest of the page is
  * written by hand.
  */
 import { HEALTH_ENDPOINTS, METRICS } from '../src/admin/index.ts';

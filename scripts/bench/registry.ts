@@ -1,4 +1,4 @@
-/** All benchmarks. `npm run bench` and docs/BENCHMARKS.md are generated from this list. */
+/** All benchmarks. `npm run bench` and docs/internals/benchmarks.md are generated from this list. */
 import type { Bench } from './bench.ts';
 import { PEERS } from './peers.ts';
 import { backlog } from './benches/backlog.ts';
@@ -56,7 +56,7 @@ const WIDTH = 120;
 
 const HEAD = `# Benchmarks
 
-What each benchmark measures, and how. [PERFORMANCE.md](PERFORMANCE.md) has the current results.
+What each benchmark measures, and how. [docs/reference/performance.md](docs/reference/performance.md) has the current results.
 
     npm run bench                # list all benchmarks
     npm run bench -- NAME        # run one
@@ -66,7 +66,7 @@ This page is generated: edit the files in scripts/bench/benches/, then run \`npx
 ## Common options
 `;
 
-/** Returns docs/BENCHMARKS.md. */
+/** Returns docs/internals/benchmarks.md. */
 export function benchesPage(): string {
   const entries = BENCHES.map((bench) => {
     const own = Object.entries(bench.options ?? {}).map(([key, option]) => {

@@ -8,7 +8,7 @@ import { loadProfile, InvalidProfileError } from '../../src/profile/index.ts';
 import { generatedFiles } from '../docs.ts';
 import { at, filesBelow, lineOf, type Finding, type Project } from './project.ts';
 
-const ERRORS = 'docs/ERRORS.md';
+const ERRORS = 'docs/reference/errors.md';
 const CODE = /\bLS_[A-Z0-9]+(?:_[A-Z0-9]+)*\b/g;
 
 export function errorCodes({ sources, read }: Project): Finding[] {

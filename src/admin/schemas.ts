@@ -13,7 +13,7 @@ export const refusalSchema = z
     kind: z
       .enum(['refused', 'failed'])
       .describe('refused: nothing was changed. failed: it was started, but not completed.'),
-    code: z.string().describe('As in ERRORS.md.'),
+    code: z.string().describe('As in docs/reference/errors.md.'),
     why: z.string(),
   })
   .describe('The request was valid, but was refused or failed. The HTTP status is still 200.');
@@ -23,7 +23,7 @@ export type ApiRefusal = Readonly<z.infer<typeof refusalSchema>>;
 export const resultSchema = <T extends z.ZodRawShape>(done: T) =>
   z.union([z.object({ kind: z.literal('done'), ...done }), refusalSchema]);
 
-export const errorSchema = z.object({ code: z.string().describe('As in ERRORS.md.'), why: z.string() });
+export const errorSchema = z.object({ code: z.string().describe('As in docs/reference/errors.md.'), why: z.string() });
 
 /** Programs for older releases send this. */
 export const ignoredOperatorName = z

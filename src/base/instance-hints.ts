@@ -1,6 +1,6 @@
 /**
  * Adds the name of an instance (a further pair on this machine) to hints: the commands and units that a text suggests.
- * Without it, a reader would run them for the first pair of the machine. Source: docs/PAIRS.md.
+ * Without it, a reader would run them for the first pair of the machine. Source: docs/setup/several-pairs.md.
  */
 
 /** Adds the suffix if systemctl could mistake the end of the name for one, as in `line.mount`. */

@@ -8,7 +8,7 @@ export type LogLine = Readonly<{
   level: LogLevel;
   /** A sentence that an operator understands without the manual. */
   text: string;
-  /** The code of an error or warning, `LS_…`, as in docs/ERRORS.md. */
+  /** The code of an error or warning, `LS_…`, as in docs/reference/errors.md. */
   code?: string;
   /** The same data for programs. */
   fields?: Readonly<Record<string, string | number | boolean | null>>;

@@ -60,7 +60,7 @@ export const cliErrors = {
   LS_CLI_OWNER: (home: string) =>
     `the server was not started: its data in ${home} belongs to another user, who could not read files written by root. Start the service (systemctl start lockstep), or run lockstep serve as that user`,
   LS_CLI_NO_PROFILE: (directory: string) =>
-    `the server was not started, because this container has no profile. Mount the files from \`lockstep init\` at ${directory}, or set LOCKSTEP_SERVER and the other variables in docs/CONTAINERS.md. To try a pair on one machine, run the image with the command \`compose\``,
+    `the server was not started, because this container has no profile. Mount the files from \`lockstep init\` at ${directory}, or set LOCKSTEP_SERVER and the other variables in docs/setup/containers.md. To try a pair on one machine, run the image with the command \`compose\``,
   LS_CLI_VOLUME: (directory: string, why: string, user: number) =>
     `nothing was started, because the container's user can't use ${directory} (${why}). Mount a writable volume there. If it is a directory of the host, run there: chown -R ${user} <directory>`,
   LS_CLI_OPEN_FILES: () =>

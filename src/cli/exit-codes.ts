@@ -1,4 +1,4 @@
-/** Defines the exit codes of `lockstep`. A test compares them with the table in docs/OPERATING.md. */
+/** Defines the exit codes of `lockstep`. A test compares them with the table in docs/operate/daily.md. */
 
 export const exitCodes = {
   done: { code: 0, meaning: 'Done; `status`: the pair is protected.' },

@@ -1,6 +1,6 @@
 /**
  * Defines the errors of a profile. Each gives the place, the key, what was found and what was expected; see
- * docs/ERRORS.md.
+ * docs/reference/errors.md.
  */
 
 import { redactKey, redactCredentials } from './redact.ts';

@@ -19,7 +19,7 @@ import { foreignKind } from './lock.ts';
 
 const WIDTH = 100;
 
-/** `docs/OPTIONS.md`. */
+/** `docs/reference/options.md`. */
 export function optionsManual(): string {
   const rows = profileKeys()
     .flatMap(withNamed)

@@ -16,7 +16,7 @@ export const serverOption = {
 export const kindOption = choice(
   'peer',
   ['peer', 'enterprise', 'member'] as const,
-  'Kind of server. A peer server handles the messages of one site. An enterprise server also keeps the configuration of peer servers. A member handles no messages; it only runs services (docs/SERVICES.md).',
+  'Kind of server. A peer server handles the messages of one site. An enterprise server also keeps the configuration of peer servers. A member handles no messages; it only runs services (docs/features/services.md).',
   { relation: 'same' },
 );
 
@@ -51,7 +51,7 @@ export const lockOptions = {
   kind: choice(
     'share',
     ['share', 'witness'] as const,
-    'Place of the lock, on a third machine. share: a directory that both servers mount. witness: the program `lockstep witness` (docs/WITNESS.md).',
+    'Place of the lock, on a third machine. share: a directory that both servers mount. witness: the program `lockstep witness` (docs/setup/witness.md).',
     { relation: 'same' },
   ),
   at: text(
@@ -66,7 +66,7 @@ export const lockOptions = {
   ),
   freeAfter: milliseconds(
     0,
-    'Only for a share: time after which the file server releases the lock of a server that has lost power. Only `lockstep doctor` uses it, and only for SMB; with NFSv4, it measures the time itself. With the settings in docs/SETUP.md ("SMB 3"), it is 12 s. 0: unknown.',
+    'Only for a share: time after which the file server releases the lock of a server that has lost power. Only `lockstep doctor` uses it, and only for SMB; with NFSv4, it measures the time itself. With the settings in docs/setup/share.md ("SMB 3"), it is 12 s. 0: unknown.',
     { min: 0, max: 86_400_000, relation: 'same' },
   ),
 } as const;

@@ -1,6 +1,6 @@
 /**
  * Sets up a container from its environment: the profiles of both servers, or the pair of a witness. Source:
- * docs/CONTAINERS.md.
+ * docs/setup/containers.md.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, readFile } from 'node:fs/promises';

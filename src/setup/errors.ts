@@ -1,4 +1,4 @@
-/** Why no pair was set up. In each case nothing was written. See docs/ERRORS.md. */
+/** Why no pair was set up. In each case nothing was written. See docs/reference/errors.md. */
 import { CodedError } from '../base/index.ts';
 
 export const setupErrors = {
@@ -6,7 +6,7 @@ export const setupErrors = {
     `nothing was written, because these answers are missing or wrong:\n${issues.map((line) => `  ${line}`).join('\n')}`,
   LS_SETUP_ENDED: () => 'nothing was written, because the questions were not completed',
   LS_SETUP_THERE: (files: readonly string[], directory: string | null, pair?: string) =>
-    `nothing was written, because this machine already has files of ${pair === undefined || pair === '' ? 'a pair' : `the pair ${pair}`}: ${files.join(', ')}. Edit these files or, to start again, ${directory === null ? 'remove the pair (docs/PAIRS.md)' : `move ${directory} away`}${pair === undefined ? '' : '. To add another pair, run lockstep init --name <new name>'}`,
+    `nothing was written, because this machine already has files of ${pair === undefined || pair === '' ? 'a pair' : `the pair ${pair}`}: ${files.join(', ')}. Edit these files or, to start again, ${directory === null ? 'remove the pair (docs/setup/several-pairs.md)' : `move ${directory} away`}${pair === undefined ? '' : '. To add another pair, run lockstep init --name <new name>'}`,
   LS_SETUP_PORTS: (taken: readonly string[], remedy: string) =>
     `nothing was written, because ports of the new pair are taken on this machine:\n${taken.map((line) => `  ${line}\n`).join('')}${remedy}`,
   LS_SETUP_NEIGHBOUR: (directory: string) =>

@@ -1,6 +1,6 @@
 /**
  * Finds free ports for a pair beside others. All ports of a pair are the default ones plus one offset, on both
- * machines. Source: docs/PAIRS.md.
+ * machines. Source: docs/setup/several-pairs.md.
  */
 import { createServer } from 'node:net';
 import { errorCode } from '../base/index.ts';
@@ -57,7 +57,7 @@ export async function checkPorts(
   if (found.length === 0) return;
   const flag = `--port-offset ${await freeOffset(neighbours)}`;
   const remedy = isFromSeed
-    ? `Free these ports, or remove the new pair on the other machine (docs/PAIRS.md) and run lockstep init there again with ${flag}, whose ports are free here`
+    ? `Free these ports, or remove the new pair on the other machine (docs/setup/several-pairs.md) and run lockstep init there again with ${flag}, whose ports are free here`
     : `Use ${flag}, whose ports are free`;
   throw new SetupError('LS_SETUP_PORTS', setupErrors.LS_SETUP_PORTS(found, remedy));
 }

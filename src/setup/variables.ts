@@ -1,4 +1,4 @@
-/** Reads the environment variables with which a container is set up. Source: docs/CONTAINERS.md. */
+/** Reads the environment variables with which a container is set up. Source: docs/setup/containers.md. */
 import { errorText, trimmedText } from '../base/index.ts';
 import { readTextFile } from '../profile/index.ts';
 import { setupErrors, SetupError } from './errors.ts';

@@ -1,5 +1,5 @@
 /**
- * The arm64 packages, built on x64 and run in an emulator. Source: docs/INSTALL.md.
+ * The arm64 packages, built on x64 and run in an emulator. Source: docs/setup/install.md.
  *
  * @module-tag long
  */

@@ -1,5 +1,5 @@
 /**
- * Follows docs/CONTAINERS.md with the image file, on Debian machines with Docker and Podman. The commands are read
+ * Follows docs/setup/containers.md with the image file, on Debian machines with Docker and Podman. The commands are read
  * from the page. Each test continues where the one before has ended.
  *
  * @module-tag long
@@ -15,7 +15,7 @@ import { stagedTree, workplace } from '../support/processes/package-contents.ts'
 import { HOSTS, mayBoot } from '../support/machines/two-machines.ts';
 import { ManualPage } from '../support/manual-page.ts';
 
-const PAGE = new ManualPage('CONTAINERS.md');
+const PAGE = new ManualPage('setup/containers.md');
 const [FIRST, REAL] = ['A pair in five minutes', 'Two machines and a witness'];
 const IMAGE = `localhost/lockstep:${version}`;
 const PACKAGES = [

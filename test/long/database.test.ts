@@ -1,6 +1,6 @@
 /**
  * What happens to services if their PostgreSQL is stopped, cut off, restored, or has the wrong time. Source:
- * docs/SERVICES.md.
+ * docs/features/services.md.
  *
  * @module-tag long
  */

@@ -1,6 +1,6 @@
 /**
  * With a share, the standby replaces a dead machine while the file server still keeps its lock. The timing is that of a
- * new profile. Source: docs/SETUP.md.
+ * new profile. Source: docs/setup/share.md.
  *
  * @module-tag long
  */

@@ -1,6 +1,6 @@
 /**
  * Runs each client snippet of the manual through a power cut of the active server's machine, with the timing of a new
- * profile. Source: docs/DEVICES.md.
+ * profile. Source: docs/clients/devices.md.
  *
  * @module-tag long
  */
@@ -111,5 +111,5 @@ describe.runIf(process.getuid?.() === 0)('after a power cut', () => {
 test('each snippet of the page is part of a client above', () => {
   for (const { files } of GROUPS.flatMap(({ devices }) => devices))
     for (const role of BOTH_ROLES) files(role, 'device0');
-  expect(new ManualPage('DEVICES.md').blocks().filter((block) => !usedBlocks.has(block))).toEqual([]);
+  expect(new ManualPage('clients/devices.md').blocks().filter((block) => !usedBlocks.has(block))).toEqual([]);
 });

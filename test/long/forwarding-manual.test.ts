@@ -1,5 +1,5 @@
 /**
- * Follows docs/FORWARDING.md with the .deb, on Debian machines with systemd, from a new pair to messages in a Mosquitto
+ * Follows docs/features/forwards.md with the .deb, on Debian machines with systemd, from a new pair to messages in a Mosquitto
  * and rows in a PostgreSQL. Commands and settings are read from the page. The second test continues the first.
  *
  * @module-tag long
@@ -13,7 +13,7 @@ import { ManualPage } from '../support/manual-page.ts';
 
 const OFFICE = '10.77.0.9';
 const PASSWORD = 'one password for all';
-const PAGE = new ManualPage('FORWARDING.md');
+const PAGE = new ManualPage('features/forwards.md');
 /** These machines have no sudo, and tests are root there. */
 const SUDO = 'sudo() { if [ "$1" = -u ]; then user=$2; shift 2; runuser -u "$user" -- "$@"; else "$@"; fi; }';
 
@@ -52,7 +52,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
       }
     });
 
-  /** As in docs/OPERATING.md. The examples publish to the primary, which is active again after the second restart. */
+  /** As in docs/operate/daily.md. The examples publish to the primary, which is active again after the second restart. */
   async function apply(): Promise<void> {
     await both.primary.runOrThrow('lockstep profiles check');
     for (const machine of [both.primary, both.secondary]) await machine.runOrThrow('lockstep restart');

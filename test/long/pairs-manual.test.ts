@@ -1,5 +1,5 @@
 /**
- * Follows docs/PAIRS.md with the .deb, on Debian machines with systemd. The commands are read from the page. Each
+ * Follows docs/setup/several-pairs.md with the .deb, on Debian machines with systemd. The commands are read from the page. Each
  * test continues where the one before has ended.
  *
  * @module-tag long
@@ -15,8 +15,8 @@ import { stagedTree, workplace } from '../support/processes/package-contents.ts'
 import { HOSTS, mayBoot, TwoMachines } from '../support/machines/two-machines.ts';
 import { ManualPage } from '../support/manual-page.ts';
 
-const PAGE = new ManualPage('PAIRS.md');
-const FIRST = new ManualPage('WITNESS.md');
+const PAGE = new ManualPage('setup/several-pairs.md');
+const FIRST = new ManualPage('setup/witness.md');
 const [ADD, MUTUAL, SHARED] = [
   'Add a pair',
   "Each machine is the other's standby",

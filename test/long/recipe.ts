@@ -1,4 +1,4 @@
-/** Follows the steps of one recipe of docs/RECIPES.md on two new machines, which end with the test. */
+/** Follows the steps of one recipe of docs/features/recipes.md on two new machines, which end with the test. */
 import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -10,8 +10,8 @@ import { TwoMachines } from '../support/machines/two-machines.ts';
 import { ManualPage } from '../support/manual-page.ts';
 
 export const PASSWORD = 'one password for all';
-export const SERVICES = new ManualPage('SERVICES.md');
-const PAGE = new ManualPage('RECIPES.md');
+export const SERVICES = new ManualPage('features/services.md');
+const PAGE = new ManualPage('features/recipes.md');
 /** The packages of all recipes, so that they share one installation of Debian. */
 const PACKAGES = ['e2fsprogs', 'mosquitto-clients', 'nodejs', 'postgresql', 'sg3-utils'];
 const KILL = 'Kill the active server';

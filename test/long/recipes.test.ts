@@ -1,5 +1,5 @@
 /**
- * Follows each recipe of docs/RECIPES.md with the .deb, on Debian machines with systemd, and kills its servers.
+ * Follows each recipe of docs/features/recipes.md with the .deb, on Debian machines with systemd, and kills its servers.
  *
  * @module-tag long
  */

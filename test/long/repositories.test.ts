@@ -1,6 +1,6 @@
 /**
  * Synchronised directories at full length: slow copies, interrupted builds, and minutes in which nothing may
- * happen. Source: docs/REPOSITORIES.md.
+ * happen. Source: docs/features/repositories.md.
  *
  * @module-tag long
  */

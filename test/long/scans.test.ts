@@ -1,5 +1,5 @@
 /**
- * Incoming files, while the program that processes them is killed repeatedly. Source: docs/SERVICES.md.
+ * Incoming files, while the program that processes them is killed repeatedly. Source: docs/features/services.md.
  *
  * @module-tag long
  */

@@ -1,6 +1,6 @@
 /**
  * Services that must run only once, at full length and with the timing of a new profile: kills, long freezes,
- * and programs that stop slowly or not at all. Source: docs/SERVICES.md.
+ * and programs that stop slowly or not at all. Source: docs/features/services.md.
  *
  * @module-tag long
  */

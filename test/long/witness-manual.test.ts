@@ -1,5 +1,5 @@
 /**
- * Follows docs/WITNESS.md with the .deb, on Debian machines with systemd. The commands are read from the page.
+ * Follows docs/setup/witness.md with the .deb, on Debian machines with systemd. The commands are read from the page.
  * Each test continues where the one before has ended.
  *
  * @module-tag long
@@ -12,7 +12,7 @@ import { HOSTS, mayBoot, TwoMachines } from '../support/machines/two-machines.ts
 import { ManualPage } from '../support/manual-page.ts';
 
 const WITNESS = '10.77.0.9';
-const PAGE = new ManualPage('WITNESS.md');
+const PAGE = new ManualPage('setup/witness.md');
 
 /** Types the commands of a step, and returns their output. `doctor` may report findings of the kind `think`. */
 async function follow(machine: DebianMachine, heading: string, number: number): Promise<string> {
@@ -80,7 +80,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   });
 
   test('the pair changes to the short timeouts, and back', async () => {
-    const [page, heading] = [new ManualPage('OPERATING.md'), 'Change to the short timeouts'];
+    const [page, heading] = [new ManualPage('operate/daily.md'), 'Change to the short timeouts'];
     for (const [[change = ''], wait] of [
       [page.code(heading, 2), /a machine loses power +1\.\d s/],
       [

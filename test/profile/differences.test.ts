@@ -1,6 +1,6 @@
 /**
  * `lockstep profiles diff`: the differences between two profiles with their positions, and which of them are
- * errors. Source: docs/DOCTOR.md.
+ * errors. Source: docs/operate/doctor.md.
  */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

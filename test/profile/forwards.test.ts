@@ -1,6 +1,6 @@
 /**
  * Forwards in a profile: what is accepted. Forwards that the other system would refuse are refused here, with their
- * line. Source: docs/FORWARDING.md.
+ * line. Source: docs/features/forwards.md.
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

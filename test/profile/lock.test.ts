@@ -1,4 +1,4 @@
-/** The keys of the section `lock` for a share and for a witness. Source: docs/WITNESS.md. */
+/** The keys of the section `lock` for a share and for a witness. Source: docs/setup/witness.md. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * Services in a profile: what is accepted. Services that could not run are refused with their line. Source:
- * docs/SERVICES.md.
+ * docs/features/services.md.
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

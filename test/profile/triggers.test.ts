@@ -1,6 +1,6 @@
 /**
  * Triggers in a profile: what is accepted. Triggers that could never send anything are refused with their
- * line. Source: docs/ALARMS.md.
+ * line. Source: docs/operate/alerts.md.
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

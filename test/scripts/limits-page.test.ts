@@ -1,4 +1,4 @@
-/** The numbers in docs/LIMITS.md are those of the program. */
+/** The numbers in docs/reference/limits.md are those of the program. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -6,7 +6,7 @@ import { profileKeys, projectDirectory } from '../../src/profile/index.ts';
 import { ACCESS_MAX } from '../../src/core/access/index.ts';
 
 test('the page of limits says how many of each thing a profile and a pair may have', async () => {
-  const page = await readFile(join(projectDirectory, 'docs/LIMITS.md'), 'utf8');
+  const page = await readFile(join(projectDirectory, 'docs/reference/limits.md'), 'utf8');
   const rows = new Map(
     [...page.matchAll(/^\| `?([\w. ]+?)`? +\| +([\d,]+) \|$/gm)].map(([, what = '', most = '']) => [
       what,

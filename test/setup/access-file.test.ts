@@ -1,4 +1,4 @@
-/** The file of users and rules, as people write it. Source: docs/IMPORT.md. */
+/** The file of users and rules, as people write it. Source: docs/setup/from-mosquitto.md. */
 import { expect, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
 import { parseAccessFile, checkAccessLimits, unknownNames } from '../../src/setup/index.ts';

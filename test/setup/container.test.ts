@@ -1,4 +1,4 @@
-/** Profiles from the environment of a container. Source: docs/CONTAINERS.md. */
+/** Profiles from the environment of a container. Source: docs/setup/containers.md. */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** The ports of a pair beside others. Source: docs/PAIRS.md. */
+/** The ports of a pair beside others. Source: docs/setup/several-pairs.md. */
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';

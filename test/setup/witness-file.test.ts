@@ -1,4 +1,4 @@
-/** for-witness.yaml, as it is written and as people copy it. Source: docs/WITNESS.md. */
+/** for-witness.yaml, as it is written and as people copy it. Source: docs/setup/witness.md. */
 import { expect, test } from 'vitest';
 import { decodeText } from '../../src/base/index.ts';
 import { witnessKey } from '../../src/io/witness-client/index.ts';

@@ -1,6 +1,6 @@
 /**
  * Users and rules, set by an operator and tested with Debian's clients, before and after a takeover. Source:
- * MQTT 3.1.1 §5.4; docs/ACCESS.md.
+ * MQTT 3.1.1 §5.4; docs/clients/access.md.
  *
  * @module-tag integration
  */

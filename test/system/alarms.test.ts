@@ -1,5 +1,5 @@
 /**
- * Alerts with real servers, a real mail server, a program and an HTTP server. Source: docs/ALARMS.md.
+ * Alerts with real servers, a real mail server, a program and an HTTP server. Source: docs/operate/alerts.md.
  *
  * @module-tag integration
  */

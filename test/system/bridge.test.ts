@@ -17,7 +17,7 @@ import { protectedPair } from '../support/processes/traffic.ts';
 
 const isInstalled = spawnSync('mosquitto', ['-h']).error === undefined;
 
-/** As in docs/DEVICES.md. */
+/** As in docs/clients/devices.md. */
 async function bridgedBroker(pair: PairUnderTest): Promise<number> {
   const port = await freePort();
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-bridge-'));

@@ -1,6 +1,6 @@
 /**
  * A real pair reports how long its clients would wait after a power cut: in `doctor`, in the list of clients and in
- * the web console. Source: docs/CLIENTS.md, "Wait after a power cut".
+ * the web console. Source: docs/clients/listeners.md, "Wait after a power cut".
  *
  * @module-tag integration
  */
@@ -51,7 +51,7 @@ test("doctor and the console of the standby show slow clients, and doctor's verd
   await page.getByText(sentence).waitFor();
   await page.getByRole('link', { name: 'slow clients' }).click();
   await page.getByRole('heading', { name: '2 of 3' }).waitFor();
-  await page.getByText('docs/DEVICES.md').waitFor();
+  await page.getByText('docs/clients/devices.md').waitFor();
   expect(await page.getByRole('cell', { name: '60 to 120 s' }).count()).toBe(2);
   await picture(page, 'slow-clients');
   await page.getByRole('combobox', { name: 'Filter' }).selectOption('all clients');

@@ -1,6 +1,6 @@
 /**
  * `lockstep doctor` with two real servers: each checks its machine, they test the lock, and leave no files.
- * With one server, it reports what it could not check. Source: docs/DOCTOR.md.
+ * With one server, it reports what it could not check. Source: docs/operate/doctor.md.
  *
  * @module-tag integration
  */

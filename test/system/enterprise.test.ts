@@ -1,5 +1,5 @@
 /**
- * A peer server gets its configuration from an enterprise pair. Source: docs/ENTERPRISE.md.
+ * A peer server gets its configuration from an enterprise pair. Source: docs/setup/enterprise.md.
  *
  * @module-tag integration
  */

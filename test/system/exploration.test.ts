@@ -1,6 +1,6 @@
 /**
  * The long rounds of the exploration, each run completely with the built program. The quick ones are in
- * test/verify/explorer/explore.test.ts. Source: PROTOCOL.md §2, §3; docs/PROOF.md.
+ * test/verify/explorer/explore.test.ts. Source: PROTOCOL.md §2, §3; docs/internals/guarantees.md.
  *
  * @module-tag long
  */

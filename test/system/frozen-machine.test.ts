@@ -1,7 +1,7 @@
 /**
  * A machine that freezes and wakes up, as virtual ones can: its server and warden are frozen too, and one of
  * its programs then runs for a while at the same time as its successor. With the two methods that
- * docs/SERVICES.md recommends, each step still happens only once.
+ * docs/features/services.md recommends, each step still happens only once.
  *
  * @module-tag integration
  */

@@ -1,7 +1,7 @@
 /**
  * Two machines and a share, set up as in the manual: `lockstep init` on one, `init --from` on the other, both
  * servers started without further settings, and clients at the given addresses. Loopback addresses represent
- * the machines. Source: docs/SETUP.md.
+ * the machines. Source: docs/setup/share.md.
  */
 import { execFile } from 'node:child_process';
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';

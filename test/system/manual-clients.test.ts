@@ -1,6 +1,6 @@
 /**
  * The manual shows no client that would wait long after a power cut. This is the short form of
- * test/long/devices.test.ts, which runs them. Source: docs/DEVICES.md.
+ * test/long/devices.test.ts, which runs them. Source: docs/clients/devices.md.
  */
 import { expect, test } from 'vitest';
 import { ManualPage } from '../support/manual-page.ts';
@@ -21,7 +21,7 @@ const SETTINGS = [
 ];
 
 test.for(SETTINGS)('the snippets with $start have the settings for a short wait', ({ start, has }) => {
-  const snippets = new ManualPage('DEVICES.md').blocks().filter((block) => block.includes(start));
+  const snippets = new ManualPage('clients/devices.md').blocks().filter((block) => block.includes(start));
   expect(snippets).not.toEqual([]);
   for (const snippet of snippets) for (const setting of has) expect(snippet).toContain(setting);
 });
@@ -37,7 +37,7 @@ test('Telegraf has a short keep-alive and connect timeout', () => {
   expect(lines).toEqual(['keep_alive = 5', 'connection_timeout = "2s"']);
 });
 
-test('other clients that stay connected are set up only in DEVICES.md', () => {
+test('other clients that stay connected are set up only in docs/clients/devices.md', () => {
   const clients =
     /mqtt\.connect|mqtt\.Client|MQTTAsync|mosquitto_pub.* -l\b|^ *connection \w+$|LoadPlugin mqtt/;
   expect(examples(clients)).toEqual([]);

@@ -1,6 +1,6 @@
 /**
  * People with passwords and programs with tokens, with two real servers. Each can do what its role allows,
- * even after a failover. Source: docs/ACCESS.md.
+ * even after a failover. Source: docs/clients/access.md.
  *
  * @module-tag integration
  */

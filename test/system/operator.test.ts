@@ -1,6 +1,6 @@
 /**
- * Commands of an operator and their results: texts, exit codes and files. Source: docs/OPTIONS.md,
- * docs/OPERATING.md (exit codes); PROTOCOL.md §2 None.
+ * Commands of an operator and their results: texts, exit codes and files. Source: docs/reference/options.md,
+ * docs/reference/exit-codes.md (exit codes); PROTOCOL.md §2 None.
  *
  * @module-tag integration
  */

@@ -1,6 +1,6 @@
 /**
  * The packages on a machine with only Debian, from installation to removal. Each test continues where the one
- * before has ended. Source: docs/INSTALL.md.
+ * before has ended. Source: docs/setup/install.md.
  *
  * @module-tag integration
  */

@@ -1,6 +1,6 @@
 /**
  * Several pairs on two machines and one share. Loopback addresses represent the machines. The tests with the package
- * are in test/long/pairs-manual.test.ts. Source: docs/PAIRS.md.
+ * are in test/long/pairs-manual.test.ts. Source: docs/setup/several-pairs.md.
  *
  * @module-tag integration
  */

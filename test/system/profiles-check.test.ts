@@ -1,4 +1,4 @@
-/** `lockstep profiles check` with the variables of a container. Source: docs/SETUP.md, docs/CONTAINERS.md. */
+/** `lockstep profiles check` with the variables of a container. Source: docs/setup/share.md, docs/setup/containers.md. */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { freePort } from '../support/free-ports.ts';

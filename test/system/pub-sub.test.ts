@@ -1,4 +1,4 @@
-/** `lockstep pub` and `lockstep sub` with real servers. Source: docs/PUB-SUB.md. */
+/** `lockstep pub` and `lockstep sub` with real servers. Source: docs/clients/pub-sub.md. */
 import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

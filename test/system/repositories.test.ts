@@ -1,5 +1,5 @@
 /**
- * Directories that two real servers keep in sync. Source: docs/REPOSITORIES.md.
+ * Directories that two real servers keep in sync. Source: docs/features/repositories.md.
  *
  * @module-tag integration
  */

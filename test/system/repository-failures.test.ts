@@ -1,6 +1,6 @@
 /**
  * Repositories with a full disk, a server that dies during a copy, and people who save files at the wrong
- * moment. Source: docs/REPOSITORIES.md.
+ * moment. Source: docs/features/repositories.md.
  *
  * @module-tag integration
  */

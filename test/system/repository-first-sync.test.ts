@@ -1,6 +1,6 @@
 /**
  * Directories that had files before they became repositories, and a server with an earlier release. Source:
- * docs/REPOSITORIES.md.
+ * docs/features/repositories.md.
  *
  * @module-tag integration
  */

@@ -1,5 +1,5 @@
 /**
- * Services that must run only once, with real servers and real programs. Source: docs/SERVICES.md.
+ * Services that must run only once, with real servers and real programs. Source: docs/features/services.md.
  *
  * @module-tag integration
  */

@@ -1,4 +1,4 @@
-/** The stores that each release has left. Source: docs/VERSIONS.md; PROTOCOL.md §2 Formats. */
+/** The stores that each release has left. Source: docs/reference/versions.md; PROTOCOL.md §2 Formats. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

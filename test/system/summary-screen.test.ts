@@ -1,6 +1,6 @@
 /**
  * `lockstep` without a command, with real servers in any condition: there is always an answer. Source:
- * docs/OPERATING.md (Pair status).
+ * docs/operate/status.md (Pair status).
  *
  * @module-tag integration
  */

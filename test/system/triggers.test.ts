@@ -1,6 +1,6 @@
 /**
  * Muting alerts, and events that the standby reports itself, with real servers and a real mail server.
- * Source: docs/ALARMS.md.
+ * Source: docs/operate/alerts.md.
  *
  * @module-tag integration
  */

@@ -8,7 +8,7 @@ server: primary
 
 # Kind of server. A peer server handles the messages of one site. An enterprise server also keeps
 # the configuration of peer servers. A member handles no messages; it only runs services
-# (docs/SERVICES.md). One of peer, enterprise, member. Default: peer. Must be the same on both
+# (docs/features/services.md). One of peer, enterprise, member. Default: peer. Must be the same on both
 # servers.
 kind: peer
 
@@ -22,7 +22,7 @@ pair:
   # the same on both servers.
   secret: shipped-with-lockstep-change-me
 
-# Source of a peer server's configuration. docs/ENTERPRISE.md shows how to set it up.
+# Source of a peer server's configuration. docs/setup/enterprise.md shows how to set it up.
 enterprise:
   # For peer servers: admin port of the enterprise server that supplies the settings missing from
   # this file, for example http://10.0.0.5:8303. Empty: this file has all settings. Text. Default:
@@ -89,7 +89,7 @@ backchannel:
 # Lock that determines which server may be active.
 lock:
   # Place of the lock, on a third machine. share: a directory that both servers mount. witness: the
-  # program `lockstep witness` (docs/WITNESS.md). One of share, witness. Default: share. Must be the
+  # program `lockstep witness` (docs/setup/witness.md). One of share, witness. Default: share. Must be the
   # same on both servers.
   kind: share
   # Only for a share, which requires it: the lock file, which both servers can reach. Its directory
@@ -98,7 +98,7 @@ lock:
   file: share/lock.lck
   # Only for a share: time after which the file server releases the lock of a server that has lost
   # power. Only `lockstep doctor` uses it, and only for SMB; with NFSv4, it measures the time
-  # itself. With the settings in docs/SETUP.md ("SMB 3"), it is 12 s. 0: unknown. A number of
+  # itself. With the settings in docs/setup/share.md ("SMB 3"), it is 12 s. 0: unknown. A number of
   # milliseconds from 0 to 86400000. Default: 0. Must be the same on both servers.
   freeAfter: 0
 
@@ -480,11 +480,11 @@ timing:
   serviceLease: 0
 
 # Programs that run on only one server, usually the active one. They start in this order.
-# docs/SERVICES.md has examples. Up to 64 names of your choice (letters, digits, - and _), each with
+# docs/features/services.md has examples. Up to 64 names of your choice (letters, digits, - and _), each with
 # its own settings. Default: empty. Must be the same on both servers.
 services: {}
 
-# Addresses that only the active server has, so that clients need to know only one. docs/SERVICES.md
+# Addresses that only the active server has, so that clients need to know only one. docs/features/services.md
 # has an example. Up to 16 names of your choice (letters, digits, - and _), each with its own
 # settings. Default: empty.
 addresses: {}
@@ -543,7 +543,7 @@ mail:
   # to 1000. Default: 30.
   perHourMax: 30
 
-# Alerts for operators, by e-mail, program, HTTP or MQTT message. docs/ALARMS.md has examples. Up to
+# Alerts for operators, by e-mail, program, HTTP or MQTT message. docs/operate/alerts.md has examples. Up to
 # 100 names of your choice (letters, digits, - and _), each with its own settings. Default: empty.
 # Must be the same on both servers.
 triggers: {}
@@ -555,13 +555,13 @@ triggers: {}
 queues: {}
 
 # Forwards of messages to other MQTT brokers, PostgreSQL or HTTP services. Messages wait on both
-# servers while the other system is not available. docs/FORWARDING.md has examples. Up to 32 names
+# servers while the other system is not available. docs/features/forwards.md has examples. Up to 32 names
 # of your choice (letters, digits, - and _), each with its own settings. Default: empty. Must be the
 # same on both servers, except for the paths of files.
 forwards: {}
 
 # Directories that are kept in sync on both servers, for example scripts and configuration.
-# docs/REPOSITORIES.md shows how. Up to 32 names of your choice (letters, digits, - and _), each
+# docs/features/repositories.md shows how. Up to 32 names of your choice (letters, digits, - and _), each
 # with its own settings. Default: empty.
 repositories: {}
 

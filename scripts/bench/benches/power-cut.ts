@@ -30,7 +30,7 @@ export const powerCut: Bench = {
   name: 'power-cut',
   question: 'How long do connected clients wait when the machine of the active server loses power?',
   setup:
-    'Needs root, and the packages of `npm run test:integration`. The servers and the clients are in network namespaces on one switch. The clients are the snippets of docs/DEVICES.md, each as an idle subscriber and as a publisher of ten messages per second. At a random moment, the benchmark freezes the processes of the active server and pulls its cable. A probe connects to the floating address as early as it can ("new connection"). A subscriber waits until it gets a message from the probe, and a publisher until the probe gets its message. The machine then returns as the standby. The set-ups run one after the other.',
+    'Needs root, and the packages of `npm run test:integration`. The servers and the clients are in network namespaces on one switch. The clients are the snippets of docs/clients/devices.md, each as an idle subscriber and as a publisher of ten messages per second. At a random moment, the benchmark freezes the processes of the active server and pulls its cable. A probe connects to the floating address as early as it can ("new connection"). A subscriber waits until it gets a message from the probe, and a publisher until the probe gets its message. The machine then returns as the standby. The set-ups run one after the other.',
   unit: 'seconds after the power cut',
   columns: { subscriber: 's', publisher: 's', CONNACK: 's' },
   needsBuild: true,

@@ -1,4 +1,4 @@
-/** Builds the container image, without a container engine. Source: docs/CONTAINERS.md. */
+/** Builds the container image, without a container engine. Source: docs/setup/containers.md. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { architectureOf } from '../architecture.ts';

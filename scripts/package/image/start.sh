@@ -1,6 +1,6 @@
 #!/bin/sh
 # The entry point of the image. For a server, it does the work of lockstep.service. Its parent, tini, forwards
-# signals to it and reaps orphaned processes. Source: docs/CONTAINERS.md.
+# signals to it and reaps orphaned processes. Source: docs/setup/containers.md.
 umask 027
 [ "$1" != lockstep ] || shift
 

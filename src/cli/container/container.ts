@@ -1,6 +1,6 @@
 /**
  * The commands that the container image runs: its health check, the preparation of a start, and the files for
- * a first pair. Source: docs/CONTAINERS.md.
+ * a first pair. Source: docs/setup/containers.md.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * `lockstep doctor`: checks whether the pair would work reliably on these machines, and shows what to fix. Source:
- * docs/DOCTOR.md.
+ * docs/operate/doctor.md.
  */
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';

@@ -1,6 +1,6 @@
 /**
  * Calculates how long connected clients would wait if the active server's machine lost power, which closes no
- * connections. Source: docs/CLIENTS.md, "Wait after a power cut".
+ * connections. Source: docs/clients/listeners.md, "Wait after a power cut".
  */
 import { countText, roundedTimeText } from '../../base/index.ts';
 import { okFinding, warningFinding, type Finding } from './finding.ts';
@@ -81,7 +81,7 @@ export type WaitSummary = Readonly<{ clients: number; slow: number; findings: re
 
 const SHORT_KEEP_ALIVE = `a keep-alive of at most ${SLOW_MS / 2_000} s`;
 const SEE_ALSO =
-  'See docs/DEVICES.md, "Connect your devices". To list the clients, run lockstep clients list --slow-failover';
+  'See docs/clients/devices.md, "Connect your devices". To list the clients, run lockstep clients list --slow-failover';
 
 /** Counts clients in a few groups, whatever their number. */
 export class WaitCounts {
@@ -169,7 +169,7 @@ function remedyFor({ cause }: Group, { floatingAddresses, whyNoReset }: WaitingP
     case 'notReset':
       return whyNoReset ?? '';
     case 'balancer':
-      return `HAProxy closes them if it is set up as in docs/PROGRAMS.md. Point other load balancers to ${floating}, or give the clients ${SHORT_KEEP_ALIVE}.`;
+      return `HAProxy closes them if it is set up as in docs/clients/load-balancers.md. Point other load balancers to ${floating}, or give the clients ${SHORT_KEEP_ALIVE}.`;
     case 'localBalancer':
       return `Move the load balancer to another machine, or give the clients ${SHORT_KEEP_ALIVE}.`;
     default:

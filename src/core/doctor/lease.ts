@@ -17,7 +17,7 @@ export type LeaseFacts = ShareFacts &
     freeAfterMs: number;
   }>;
 
-/** Slightly above the recommendation in docs/SETUP.md. */
+/** Slightly above the recommendation in docs/setup/share.md. */
 const LEASE_S_MAX = 15;
 const RECOMMENDED_SETTINGS = 'lease-time=12 and grace-time=12';
 
@@ -53,7 +53,7 @@ const remark = (fact: string, advice: string): Finding =>
   );
 
 function smbFinding(host: string, freeAfterMs: number): Finding {
-  const advice = `The "socket options" in docs/SETUP.md ("SMB 3") shorten this to 12 s.`;
+  const advice = `The "socket options" in docs/setup/share.md ("SMB 3") shorten this to 12 s.`;
   if (freeAfterMs === 0)
     return remark(
       `With Samba's defaults, ${host} keeps the lock of a server that loses power for minutes or hours.`,

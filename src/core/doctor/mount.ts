@@ -1,6 +1,6 @@
 /**
  * Checks the mount options of the share for those that endanger the lock. Sources: nfs(5), mount.cifs(8), the
- * options as the kernel shows them (fs/nfs/super.c, fs/smb/client/cifsfs.c); docs/SETUP.md.
+ * options as the kernel shows them (fs/nfs/super.c, fs/smb/client/cifsfs.c); docs/setup/share.md.
  */
 import { mountContaining, mountOption, parseMounts, shellQuote, type MountEntry } from '../../base/index.ts';
 import { okFinding, errorFinding, warningFinding, type Finding, type Severity } from './finding.ts';
@@ -91,7 +91,7 @@ export function mountFindings(facts: ShareFacts): Finding[] {
       warningFinding(
         'share',
         `Can't determine how the share of ${facts.directory} is mounted.`,
-        'Compare its mount options with "The share" in docs/SETUP.md.',
+        'Compare its mount options with "The share" in docs/setup/share.md.',
       ),
     ];
   const kind = shareKindOf(mount);

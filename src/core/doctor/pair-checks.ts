@@ -24,7 +24,7 @@ export function lockFinding(result: LockTestResult, directory: string): Finding 
       return errorFinding(
         'locks',
         `Both servers got the same lock in ${directory}, so both could be active at the same time, and messages would be lost.`,
-        'Stop one server now. Mount the share on both machines as described in docs/SETUP.md, "The share".',
+        'Stop one server now. Mount the share on both machines as described in docs/setup/share.md, "The share".',
       );
     case 'unseen':
       return errorFinding(

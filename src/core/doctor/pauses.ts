@@ -1,6 +1,6 @@
 /**
  * Compares the longest pauses that the servers have seen with the pair's timeouts, and with the short ones. Source:
- * docs/DOCTOR.md, "Timeouts"; PROTOCOL.md §2 Shrink, Keeper.
+ * docs/operate/doctor.md, "Timeouts"; PROTOCOL.md §2 Shrink, Keeper.
  */
 import { roundedTimeText, SERVERS, type ServerName } from '../../base/index.ts';
 import { SHORT_TIMEOUTS, type PairOptions } from '../pair/index.ts';
@@ -26,7 +26,7 @@ export type PauseFacts = Readonly<{
 /** The next pause may be longer. These are the parts of the limit up to which timeouts are safe, and not too short. */
 const [SAFE, TOO_SHORT] = [0.5, 0.75];
 const DAY_MS = 86_400_000;
-const MANUAL = 'docs/OPERATING.md, "Timeouts"';
+const MANUAL = 'docs/operate/timeouts.md, "Timeouts"';
 
 /** Returns the longest pause of each kind that certainly has no consequences. */
 export function toleratedPauses(timing: Timeouts, lock: LockKind): Record<PauseKind, number> {

@@ -1,4 +1,4 @@
-/** Evaluates what a witness reports about itself. Source: docs/DOCTOR.md. */
+/** Evaluates what a witness reports about itself. Source: docs/operate/doctor.md. */
 import { gibibytesText, roundedTimeText } from '../../base/index.ts';
 import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
 import { toSentence } from './machine.ts';
@@ -41,7 +41,7 @@ export function witnessFindings({ host, response, own, isPeerElsewhere }: Witnes
       ? errorFinding(
           'witness',
           "The witness runs on this server's machine. If that machine fails, the other server can't take over.",
-          'Move the witness to a third machine, as described in docs/WITNESS.md, "Move the witness".',
+          'Move the witness to a third machine, as described in docs/setup/witness.md, "Move the witness".',
         )
       : okFinding('witness', `The witness on ${host} responds in ${roundedTimeText(response.roundTripMs)}.`),
     ...diskFindings(host, response),

@@ -9,7 +9,7 @@
  *     store        the store's directory, and the keys and values of the state
  *
  * The record, its blocks and the mark have no number here, because their form never changes. Source:
- * PROTOCOL.md §1, §2 Formats; docs/VERSIONS.md.
+ * PROTOCOL.md §1, §2 Formats; docs/reference/versions.md.
  */
 
 import type { ServerName } from '../../base/index.ts';
@@ -32,7 +32,7 @@ export type FormatTable = Readonly<{
 }>;
 
 /**
- * The formats that this program knows. docs/VERSIONS.md explains how to extend them. Format 2 of journal and
+ * The formats that this program knows. docs/reference/versions.md explains how to extend them. Format 2 of journal and
  * store adds users whose passwords were hashed by Mosquitto. Format 3 adds declared queues.
  */
 export const FORMATS: FormatTable = {

@@ -4,7 +4,7 @@ import { isQueueReportFull, notCollectedText, queueNotes, type QueueFacts } from
 
 const HOUR_MS = 3_600_000;
 
-/** The fields are described at `GET /forwards` in docs/API.md. */
+/** The fields are described at `GET /forwards` in docs/reference/api.md. */
 export type ForwardReport = QueueFacts &
   Readonly<{
     name: string;

@@ -13,7 +13,7 @@ export const arbitrationErrors = {
   LS_LOCK_DENIED: (path: string, access: string, user: number | null, errno: string) =>
     `this server's user${user === null ? '' : ` (uid ${user})`} has no permission to ${access} ${path} (${errno}). Give this permission to the users of both servers, through a common group or the mount options`,
   LS_LOCK_CACHED: (path: string) =>
-    `the mount does not allow direct reads (O_DIRECT) of ${path}, and this machine's cache may be out of date. Mount the share as described in docs/SETUP.md, with a newer kernel if necessary`,
+    `the mount does not allow direct reads (O_DIRECT) of ${path}, and this machine's cache may be out of date. Mount the share as described in docs/setup/share.md, with a newer kernel if necessary`,
   LS_LOCK_LOCAL: (path: string, option: string) =>
     `The share is mounted with ${option}, so the other server can acquire the lock on ${path} at the same time. Mount it without that option.`,
   LS_LOCK_SHARE_HANGS: (path: string, ms: number) =>

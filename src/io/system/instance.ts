@@ -1,7 +1,7 @@
 /**
  * The instance of this process: whether it belongs to a further pair of its machine. Commands without `--pair`
  * mean the first pair, so everything that such a process starts or suggests must name its pair. Source:
- * docs/PAIRS.md.
+ * docs/setup/several-pairs.md.
  */
 import { addInstanceToHints } from '../../base/index.ts';
 

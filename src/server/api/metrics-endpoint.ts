@@ -6,7 +6,7 @@ import { serverStatusOf } from './status.ts';
 
 export const metricsEndpoint = endpoint({
   role: 'look',
-  meaning: 'Returns the metrics for Prometheus; see MONITORING.md.',
+  meaning: 'Returns the metrics for Prometheus; see docs/operate/monitoring.md.',
   responseSchema: 'text/plain; version=0.0.4; charset=utf-8',
   handle: async (server) => {
     const counts = server.connections.stats();

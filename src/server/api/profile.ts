@@ -17,12 +17,12 @@ import { SaveError } from '../settings/save-error.ts';
 import { refusalFromError, savePair, type ProfileEditor } from '../settings/save-pair.ts';
 import { doneResult, endpoint, recordCommand } from './admin-endpoint.ts';
 
-const key = z.string().describe('As in OPTIONS.md.');
+const key = z.string().describe('As in docs/reference/options.md.');
 const hash = z.string().describe('SHA-256 of the file.');
 const value = z.string().describe('As it would be typed into the file, without quotes: `30 d`.');
 const profileIssue = z.object({
   where: z.string().describe('File, line and column.'),
-  code: z.string().describe('As in ERRORS.md.'),
+  code: z.string().describe('As in docs/reference/errors.md.'),
   text: z.string(),
   key: key.optional(),
   isWarning: z.boolean().optional().describe('The server starts despite this.'),

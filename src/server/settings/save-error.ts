@@ -1,4 +1,4 @@
-/** Defines the error for settings that were not saved, with a code of docs/ERRORS.md. */
+/** Defines the error for settings that were not saved, with a code of docs/reference/errors.md. */
 import { CodedError } from '../../base/index.ts';
 import { isFatalIssue, type ProfileIssue } from '../../profile/index.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Commands for a pair with two releases. Whichever server is named, the one that supports the command runs
- * it. Source: docs/VERSIONS.md.
+ * it. Source: docs/reference/versions.md.
  */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

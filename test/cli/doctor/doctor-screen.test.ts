@@ -1,5 +1,5 @@
 /**
- * The screen of `lockstep doctor` for the results of two machines, as in the manual. Source: docs/DOCTOR.md.
+ * The screen of `lockstep doctor` for the results of two machines, as in the manual. Source: docs/operate/doctor.md.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -55,7 +55,7 @@ function examined(options: string): DoctorReport {
 }
 
 test('the manual shows the very screen', () => {
-  const page = readFileSync(join(projectDirectory, 'docs/DOCTOR.md'), 'utf8');
+  const page = readFileSync(join(projectDirectory, 'docs/operate/doctor.md'), 'utf8');
   const shown = doctorScreen(examined('vers=4.2,nocto'), false)
     .split('\n')
     .map((line) => `    ${line}`.trimEnd())

@@ -1,4 +1,4 @@
-/** Detects each dangerous mount option in lines from the kernel. Source: docs/SETUP.md (The share). */
+/** Detects each dangerous mount option in lines from the kernel. Source: docs/setup/share.md (The share). */
 import { describe, expect, test } from 'vitest';
 import { leaseFindings, mountFindings } from '../../../src/core/doctor/index.ts';
 

@@ -1,4 +1,4 @@
-/** What `lockstep doctor` says about a witness. Source: docs/DOCTOR.md. */
+/** What `lockstep doctor` says about a witness. Source: docs/operate/doctor.md. */
 import { expect, test } from 'vitest';
 import { sameWitnessFinding, estimateFailovers, witnessFindings } from '../../../src/core/doctor/index.ts';
 import type { WitnessProbeResult, WitnessFacts } from '../../../src/core/doctor/witness.ts';

@@ -1,4 +1,4 @@
-/** One advice for `lockstep`, the web console and `--nagios`. Source: docs/OPERATING.md. */
+/** One advice for `lockstep`, the web console and `--nagios`. Source: docs/operate/daily.md. */
 import { expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/admin/index.ts';
 import { nagiosLine } from '../../../src/cli/status/nagios-line.ts';

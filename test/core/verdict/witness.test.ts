@@ -1,6 +1,6 @@
 /**
  * The verdict of a pair with a witness refers to the witness, and explains what a failure would mean. Source:
- * docs/WITNESS.md.
+ * docs/setup/witness.md.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

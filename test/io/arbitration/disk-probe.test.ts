@@ -1,6 +1,6 @@
 /**
  * Tests of a share in separate processes: when it counts as not responding, and when the machine is only
- * busy. Source: docs/DOCTOR.md.
+ * busy. Source: docs/operate/doctor.md.
  */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

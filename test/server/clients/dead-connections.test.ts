@@ -1,4 +1,4 @@
-/** Which connections the standby resets after a takeover, and when. Source: docs/SERVICES.md. */
+/** Which connections the standby resets after a takeover, and when. Source: docs/features/services.md. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';

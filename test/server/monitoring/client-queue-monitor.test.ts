@@ -1,6 +1,6 @@
 /**
  * Clients that don't read are reported once, however many there are, and again when they read. Source:
- * docs/ALARMS.md, event `queue`.
+ * docs/operate/alerts.md, event `queue`.
  */
 import { expect, test } from 'vitest';
 import type { Session } from '../../../src/core/broker/index.ts';

@@ -1,4 +1,4 @@
-/** How long people stay signed in to the web console. Source: docs/WEB.md. */
+/** How long people stay signed in to the web console. Source: docs/operate/web-console.md. */
 import { expect, test } from 'vitest';
 import { newToken, tokenHash } from '../../../src/admin/index.ts';
 import { LOGIN_LINK_MS, WEB_SESSION_MS, WebSessions } from '../../../src/server/web/web-sessions.ts';

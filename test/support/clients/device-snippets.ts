@@ -1,5 +1,5 @@
 /**
- * Makes programs of the snippets in docs/DEVICES.md. The connection settings come from the manual, and only the code
+ * Makes programs of the snippets in docs/clients/devices.md. The connection settings come from the manual, and only the code
  * that prints and publishes messages is added.
  */
 import { ManualPage } from '../manual-page.ts';
@@ -9,7 +9,7 @@ import { pythonWithPaho } from '../machines/tools.ts';
 export type Addresses = 'floating address' | 'two addresses';
 
 export const BOTH_ROLES: readonly Role[] = ['subscriber', 'publisher'];
-const PAGE = new ManualPage('DEVICES.md');
+const PAGE = new ManualPage('clients/devices.md');
 /** The blocks of the page that have been read. */
 export const usedBlocks = new Set<string>();
 

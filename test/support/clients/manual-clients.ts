@@ -6,10 +6,10 @@ import { ManualPage } from '../manual-page.ts';
 
 export type Example = Readonly<{ page: string; line: string }>;
 
-/** Returns the lines of code that match, from the README and all pages except DEVICES.md. */
+/** Returns the lines of code that match, from the README and all pages except docs/clients/devices.md. */
 export const examples = (pattern: RegExp): Example[] =>
   [...readdirSync(join(projectDirectory, 'docs')), '../README.md']
-    .filter((page) => page.endsWith('.md') && page !== 'DEVICES.md')
+    .filter((page) => page.endsWith('.md') && page !== 'clients/devices.md')
     .flatMap((page) =>
       new ManualPage(page)
         .blocks()

@@ -105,7 +105,7 @@ export const nodeRed = (addresses: Addresses): Device => ({
   name: `Node-RED, ${addresses}`,
   roles: BOTH_ROLES,
   files(role, id) {
-    const [, install = ''] = new ManualPage('RECIPES.md').code('Node-RED that moves with the pair', 1);
+    const [, install = ''] = new ManualPage('features/recipes.md').code('Node-RED that moves with the pair', 1);
     const settings = hostFor(addresses, snippet('Node-RED', '"broker"', id));
     const [first, second] =
       role === 'subscriber'
@@ -167,7 +167,7 @@ export const balanced = (name: keyof typeof BALANCERS): Device => ({
     const client = mqttJs('floating address', (text) =>
       text.replace("'10.77.0.10', port: 1883", `'127.0.0.1', port: ${portOf(id)}`),
     ).files(role, id);
-    const lines = new ManualPage('PROGRAMS.md')
+    const lines = new ManualPage('clients/load-balancers.md')
       .blocks(name)
       .join('\n')
       .replace(/(?<=bind |listen ):?1883/, `127.0.0.1:${portOf(id)}`)

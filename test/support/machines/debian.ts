@@ -1,5 +1,5 @@
 /**
- * A machine with Debian, systemd and everything that docs/SERVICES.md requires. It has no compiler, nothing
+ * A machine with Debian, systemd and everything that docs/features/services.md requires. It has no compiler, nothing
  * of this machine, and only the network that a test provides. Needs root, and mmdebstrap for the first one.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
  * Two Debian machines with the package, and a third one with the switch between them, as in a real
- * installation. The servers run as the user `lockstep`, with systemd. Source: docs/INSTALL.md.
+ * installation. The servers run as the user `lockstep`, with systemd. Source: docs/setup/install.md.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFile, cp, mkdtemp, rm } from 'node:fs/promises';
@@ -84,7 +84,7 @@ export class TwoMachines {
     await Promise.all(NAMES.map((name) => act(this[name], name)));
   }
 
-  /** Sets up the pair as in docs/SETUP.md. Resolves when it is protected. `more`: lines for both profiles. */
+  /** Sets up the pair as in docs/setup/share.md. Resolves when it is protected. `more`: lines for both profiles. */
   async setUp(more = ''): Promise<void> {
     const { primary, secondary } = this;
     const answers = `--name plant-a --primary ${HOSTS.primary} --secondary ${HOSTS.secondary} --tls no`;

@@ -1,6 +1,6 @@
 /**
  * Released programs for pairs with two releases. They are built from the history of this repository, once per
- * checkout. Source: docs/VERSIONS.md.
+ * checkout. Source: docs/reference/versions.md.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -35,7 +35,7 @@ export class HttpReceiver {
   }
 
   #answer(path: string, body: string, response: ServerResponse): void {
-    const batch = JSON.parse(body || '[]') as readonly Posted[]; // As docs/FORWARDING.md says.
+    const batch = JSON.parse(body || '[]') as readonly Posted[]; // As docs/features/forwards.md says.
     this.requests.push({ at: Date.now(), path, batch });
     const { failure } = this;
     this.failure = null;

@@ -1,7 +1,7 @@
 /**
  * The alert policy of a trigger. It decides when to send an alert: once an event has lasted long enough, not too
  * often, and again when it is over. It has no clock, so the caller passes the time (wall clock in milliseconds).
- * Source: docs/ALARMS.md.
+ * Source: docs/operate/alerts.md.
  */
 import type { Condition } from '../../../base/index.ts';
 import { eventTypes, endsCondition, subjectOf, type PairEvent } from '../../../core/events/index.ts';

@@ -62,7 +62,7 @@ const triggerOption = {
   on: choice(
     'verdict',
     ALERTABLE_EVENTS,
-    'Event that fires the trigger. docs/ALARMS.md lists the events and their fields.',
+    'Event that fires the trigger. docs/operate/alerts.md lists the events and their fields.',
   ),
   when: named(
     condition('Condition for this field.'),
@@ -117,7 +117,7 @@ const triggerOption = {
 
 export const triggersOption = named(
   triggerOption,
-  'Alerts for operators, by e-mail, program, HTTP or MQTT message. docs/ALARMS.md has examples.',
+  'Alerts for operators, by e-mail, program, HTTP or MQTT message. docs/operate/alerts.md has examples.',
   { relation: 'same', countMax: 100 },
 );
 

@@ -158,7 +158,7 @@ const forwardOption = {
 
 export const forwardsOption = named(
   forwardOption,
-  'Forwards of messages to other MQTT brokers, PostgreSQL or HTTP services. Messages wait on both servers while the other system is not available. docs/FORWARDING.md has examples.',
+  'Forwards of messages to other MQTT brokers, PostgreSQL or HTTP services. Messages wait on both servers while the other system is not available. docs/features/forwards.md has examples.',
   { relation: 'same', countMax: 32, hasOwnFiles: true },
 );
 

@@ -1,6 +1,6 @@
 /**
  * Manages repositories: directories that both servers keep in sync. Either server accepts the commands. Source:
- * docs/REPOSITORIES.md.
+ * docs/features/repositories.md.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
@@ -129,7 +129,7 @@ async function listings(clients: Clients): Promise<RepositoriesListing[]> {
 function listLines(found: readonly RepositoriesListing[]): string[] {
   const names = [...new Set(found.flatMap(({ repositories }) => repositories.map(({ name }) => name)))];
   if (names.length === 0)
-    return ['the profile has no repositories; docs/REPOSITORIES.md shows how to add one'];
+    return ['the profile has no repositories; docs/features/repositories.md shows how to add one'];
   return names.flatMap((name) => {
     const both = found.flatMap(({ server, repositories }) =>
       repositories.filter((one) => one.name === name).map((one) => ({ server, ...one })),

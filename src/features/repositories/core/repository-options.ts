@@ -46,7 +46,7 @@ export const swapsOption = named(
 
 export const repositoriesOption = named(
   repositoryOption,
-  'Directories that are kept in sync on both servers, for example scripts and configuration. docs/REPOSITORIES.md shows how.',
+  'Directories that are kept in sync on both servers, for example scripts and configuration. docs/features/repositories.md shows how.',
   { countMax: 32 },
 );
 

@@ -2,7 +2,7 @@
  * The first copy, before which it is unclear whose directory takes precedence. An empty one takes the other's
  * files. If both have files, they must be the same, or an operator has to decide. Nothing that only one of
  * them has is lost.
- * Source: docs/REPOSITORIES.md.
+ * Source: docs/features/repositories.md.
  */
 import { pluralText, type Clock } from '../../../base/index.ts';
 import {

@@ -1,6 +1,6 @@
 /**
  * File sync: synchronises directories between both servers.
- * Source: docs/REPOSITORIES.md.
+ * Source: docs/features/repositories.md.
  */
 export { Repositories } from './repositories.ts';
 export { RepositoryFileSync } from './repository-file-sync.ts';

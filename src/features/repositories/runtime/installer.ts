@@ -2,7 +2,7 @@
  * Installs a manifest: makes the directory match it. First it stores everything that is missing here durably,
  * then it moves files into place and sets aside those that they replace. It compares the manifest with the
  * directory and keeps no log, so it can be interrupted anywhere and started again.
- * Source: docs/REPOSITORIES.md.
+ * Source: docs/features/repositories.md.
  */
 import { bytesText, type Clock } from '../../../base/index.ts';
 import {

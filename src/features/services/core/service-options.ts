@@ -103,7 +103,7 @@ const serviceOption = {
 
 export const servicesOption = named(
   serviceOption,
-  'Programs that run on only one server, usually the active one. They start in this order. docs/SERVICES.md has examples.',
+  'Programs that run on only one server, usually the active one. They start in this order. docs/features/services.md has examples.',
   { relation: 'same', countMax: 64 },
 );
 

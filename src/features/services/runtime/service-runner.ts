@@ -1,6 +1,6 @@
 /**
  * Runs the services of a profile: carries out the scheduler's effects, and reports the state of each service.
- * Source: features/services/core, docs/SERVICES.md.
+ * Source: features/services/core, docs/features/services.md.
  */
 import { unreachable, type Cancel, type Clock, type Log } from '../../../base/index.ts';
 import type { EventPayload } from '../../../core/events/index.ts';

@@ -1,6 +1,6 @@
 /**
  * Checks that forwards make progress: once the faults have ended, every message that the destination accepts leaves
- * its queue in bounded time, even behind bad messages or a blocked topic. Source: docs/FORWARDING.md.
+ * its queue in bounded time, even behind bad messages or a blocked topic. Source: docs/features/forwards.md.
  */
 import type { ForwardBacklog, SimForward } from '../forwards/sim-forward.ts';
 import type { Checker, InvariantViolation, CheckerView } from './checker.ts';

@@ -1,4 +1,4 @@
-/** Bugs of forwards. Source: docs/FORWARDING.md; features/forwards/core/forward-failure.ts. */
+/** Bugs of forwards. Source: docs/features/forwards.md; features/forwards/core/forward-failure.ts. */
 import type { ForwardFailure } from '../../../features/forwards/core/index.ts';
 import type { BatchDestination, PutResult } from '../../../features/forwards/ports.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';

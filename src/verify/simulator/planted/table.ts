@@ -243,7 +243,7 @@ export const PLANTED = {
     forwards: 'any',
   },
   qos2WindowAssumed: {
-    description: 'a broker with MQTT 3.1.1 gets 100 messages with QoS 2 at a time (docs/FORWARDING.md)',
+    description: 'a broker with MQTT 3.1.1 gets 100 messages with QoS 2 at a time (docs/features/forwards.md)',
     plant: qos2WindowAssumed,
     forwards: 'mqtt311-qos2',
   },
@@ -270,7 +270,7 @@ export const PLANTED = {
     forwards: 'http-single',
   },
   inFlightMaxIgnored: {
-    description: 'batches ignore inFlightMax (docs/FORWARDING.md)',
+    description: 'batches ignore inFlightMax (docs/features/forwards.md)',
     plant: inFlightMaxIgnored,
     forwards: 'database',
   },

@@ -1,4 +1,4 @@
-/** The shipped example for an SMS gateway, as in docs/ALARMS.md. */
+/** The shipped example for an SMS gateway, as in docs/operate/alerts.md. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The limits of cloud services. Source: docs/FORWARDING.md. */
+/** The limits of cloud services. Source: docs/features/forwards.md. */
 import { expect, test } from 'vitest';
 import {
   CLOUD_LIMITS,

@@ -1,6 +1,6 @@
 /**
  * Forwards leave a quarter of each disk free, and drop no more messages than necessary for that. Source:
- * docs/FORWARDING.md.
+ * docs/features/forwards.md.
  */
 import { expect, test } from 'vitest';
 import { DiskQuota, type DiskUsage } from '../../../../src/features/forwards/runtime/disk-quota.ts';

@@ -1,5 +1,5 @@
 /**
- * The examples in docs/FORWARDING.md. They are valid, and those for clouds follow the rules of these services: a
+ * The examples in docs/features/forwards.md. They are valid, and those for clouds follow the rules of these services: a
  * mock of each, based on its manual, closes the connection or stays silent as the service does.
  */
 import { readFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ store: { path: store }
 
 /** Each block that starts with `forwards:`, without its indentation. */
 const examples = [
-  ...readFileSync(join(projectDirectory, 'docs/FORWARDING.md'), 'utf8').matchAll(
+  ...readFileSync(join(projectDirectory, 'docs/features/forwards.md'), 'utf8').matchAll(
     /^( +)forwards:\n(?:\1 .*\n)+/gm,
   ),
 ].map(([text, indent = '']) => text.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));

@@ -1,4 +1,4 @@
-/** What `lockstep doctor` finds out about forwards. Source: docs/DOCTOR.md. */
+/** What `lockstep doctor` finds out about forwards. Source: docs/operate/doctor.md. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * Forwards that need attention are reported once, and again when they recover. Source: docs/ALARMS.md, event `forward`.
+ * Forwards that need attention are reported once, and again when they recover. Source: docs/operate/alerts.md, event `forward`.
  */
 import { expect, test } from 'vitest';
 import type { Drops } from '../../../../src/core/broker/index.ts';

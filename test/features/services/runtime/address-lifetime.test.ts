@@ -1,5 +1,5 @@
 /**
- * How long a server lets its machine keep the addresses of the profile. Source: docs/SERVICES.md, "Floating
+ * How long a server lets its machine keep the addresses of the profile. Source: docs/features/services.md, "Floating
  * IP addresses".
  */
 import { expect, test } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * Incoming files are processed completely, at least once, and under their names. Source: features/services/ports/inbox.ts,
- * docs/SERVICES.md.
+ * docs/features/services.md.
  */
 import { statSync } from 'node:fs';
 import {

@@ -1,6 +1,6 @@
 /**
  * The time that many services add to a takeover: they start and stop as fast as their programs do. Source:
- * docs/SERVICES.md.
+ * docs/features/services.md.
  */
 import { expect, test } from 'vitest';
 import type { ServiceDefinitions } from '../../../../src/features/services/core/index.ts';

@@ -1,6 +1,6 @@
 /**
  * A service that must run once never runs twice, with many seeds. Also what happens to a service that fails.
- * Source: docs/SERVICES.md.
+ * Source: docs/features/services.md.
  */
 import { expect, test } from 'vitest';
 import {

@@ -1,5 +1,5 @@
 /**
- * A floating IP address between two machines on one switch. Source: docs/SERVICES.md.
+ * A floating IP address between two machines on one switch. Source: docs/features/services.md.
  *
  * @module-tag integration
  */

@@ -1,6 +1,6 @@
 /**
  * Programs that the server runs, with a real warden and real processes: none of them survives. Source:
- * features/services/ports/programs.ts, docs/SERVICES.md.
+ * features/services/ports/programs.ts, docs/features/services.md.
  */
 import { execFileSync } from 'node:child_process';
 import {

@@ -1,6 +1,6 @@
 /**
  * Services on one of many servers, with real PostgreSQL and MariaDB, and requirements for every registry.
- * Source: features/services/ports/registry.ts, docs/SERVICES.md.
+ * Source: features/services/ports/registry.ts, docs/features/services.md.
  *
  * @module-tag integration
  */
