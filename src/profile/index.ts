@@ -42,3 +42,4 @@ export { nearestKey } from './describe-option.ts';
 export { profileKeys, profileOptions, type Profile } from './profile-keys.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';
+export { RunningProfile } from './running-profile.ts';

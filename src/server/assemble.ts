@@ -5,7 +5,13 @@ import { isStartedAgain } from '../io/arbitration/index.ts';
 import { openEventFile } from '../io/events/index.ts';
 import { enabledListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
-import { lockLocation, version, type Profile, type ProfileRequest } from '../profile/index.ts';
+import {
+  lockLocation,
+  version,
+  type Profile,
+  type ProfileRequest,
+  type RunningProfile,
+} from '../profile/index.ts';
 import { HashSemaphore, PasswordVerifier } from '../runtime/access/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import { ClientWaits } from './clients/client-waits.ts';
@@ -42,7 +48,9 @@ import type { PeerRpc } from '../ports/index.ts';
 import { openForwards } from '../features/forwards/server/index.ts';
 
 export type AssemblyDeps = Readonly<{
+  /** The profile at the start. Only for keys that need a restart. */
   profile: Profile;
+  running: RunningProfile;
   source: ProfileRequest;
   forwards: ServerContext['forwards'];
   clients: ListenerSet;
@@ -61,7 +69,7 @@ export type AssemblyDeps = Readonly<{
 
 /** Must be called before the pair starts. */
 export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext {
-  const { profile, forwards, pauses, rpc, closeLater, clock, random, log } = deps;
+  const { profile, running, forwards, pauses, rpc, closeLater, clock, random, log } = deps;
   const { certificates } = deps.clients;
   // Some parts call others that are created after them.
   const late: { server: ServerContext | null } = { server: null };
@@ -82,7 +90,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const emit = (payload: EventPayload): void => void recorder.emit(payload);
   closeLater(() => metadata.close());
   const changes = new MetadataUpdates(metadata, clock);
-  const common = { profile, pair, rpc, metadata, changes, recorder, clock, random, log };
+  const common = { profile, running, pair, rpc, metadata, changes, recorder, clock, random, log };
   const repositories = openRepositories({ ...common, backlog: deps.backlog });
   closeLater(() => repositories.close());
   const queueMonitor = new ClientQueueMonitor({
@@ -160,8 +168,11 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => statusFeed.close());
   late.server = {
     ...{ broker, replication, connections, declarations, drops, forwards, pair },
-    ...{ profile, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },
+    ...{ running, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },
     ...{ dropMonitor, takeovers, trends, batches, certificates, clock, log },
+    get profile() {
+      return running.current;
+    },
     profileFile: new ProfileThread(deps.source),
     status: new StatusCollector({
       ...{ profile, pair, replication, clock, log },

@@ -1,7 +1,7 @@
 /** Lists the parts of a running server that operators' orders use. */
 import type { Clock, Log } from '../base/index.ts';
 import type { Certificates } from '../io/net/index.ts';
-import type { Profile } from '../profile/index.ts';
+import type { Profile, RunningProfile } from '../profile/index.ts';
 import type { ForwardAdmin } from '../features/forwards/runtime/index.ts';
 import type { ReplicatedMetadata } from '../runtime/metadata/index.ts';
 import type { Repositories } from '../features/repositories/runtime/index.ts';
@@ -30,7 +30,9 @@ export type ServerContext = Pick<
   'broker' | 'replication' | 'connections' | 'declarations' | 'drops' | 'pair'
 > &
   Readonly<{
+    /** The same as `running.current`. */
     profile: Profile;
+    running: RunningProfile;
     /** The file from which it was read, with changes for the next start. */
     profileFile: Pick<ProfileThread, ProfileCall>;
     status: StatusCollector;

@@ -18,7 +18,13 @@ import {
   withSources,
 } from '../io/system/index.ts';
 import { withTimeout } from '../ports/index.ts';
-import { serviceStopMsMax, version, type Profile, type ProfileRequest } from '../profile/index.ts';
+import {
+  RunningProfile,
+  serviceStopMsMax,
+  version,
+  type Profile,
+  type ProfileRequest,
+} from '../profile/index.ts';
 import { AccessController, HashSemaphore } from '../runtime/access/index.ts';
 import type { SysInfoSource } from '../runtime/connections/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
@@ -86,6 +92,7 @@ export async function runServer(request: ServerRequest): Promise<RunningServer> 
 
 class ServerProcess {
   readonly #request: ServerRequest;
+  readonly #running: RunningProfile;
   readonly #clock = new SystemClock();
   readonly #random = new SystemRandom();
   readonly #incarnation = incarnation(this.#random.id());
@@ -102,6 +109,7 @@ class ServerProcess {
 
   constructor(request: ServerRequest) {
     this.#request = request;
+    this.#running = new RunningProfile(request.profile);
     const { pair, peer } = request.profile;
     this.#rpc = new HttpPeerRpc({
       incarnation: this.#incarnation,
@@ -163,6 +171,7 @@ class ServerProcess {
     const { pair } = opened;
     const context = assemble(opened, {
       ...{ profile, clients, pauses, clock, random, log },
+      running: this.#running,
       source: this.#request.source,
       forwards: forwards.admin,
       rpc: this.#rpc,
@@ -207,7 +216,7 @@ class ServerProcess {
     const began = this.#clock.now();
     stopWaiting();
     this.#context?.recorder.emit({ type: 'server', fields: { what: 'stopping', version, why } });
-    const endMs = serviceStopMsMax(this.#request.profile.services);
+    const endMs = serviceStopMsMax(this.#running.current.services);
     if (endMs > 0) extendSystemdTimeout(endMs + STOP_MS_MAX * 2);
     await this.#context?.services.stopAll();
     const clean = (async () => {
