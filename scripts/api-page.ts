@@ -1,6 +1,6 @@
 /**
- * Generates parts of docs/reference/api.md: the roles and every request of the admin API, from the schemas that the server
- * uses for requests and responses. The rest of the page is written by hand.
+ * Generates parts of docs/reference/api.md: the roles and every request of the admin API, from the schemas
+ * that the server uses for requests and responses. The rest of the page is written by hand.
  */
 import { refusalSchema } from '../src/admin/schemas.ts';
 import { jsonSchema } from '../src/admin/openapi.ts';

@@ -1,6 +1,6 @@
 /**
- * Generates the tables of docs/reference/conformance.md, which show how each statement of the two specifications is
- * covered. The rest of the page is written by hand.
+ * Generates the tables of docs/reference/conformance.md, which show how each statement of the two
+ * specifications is covered. The rest of the page is written by hand.
  */
 import ts from 'typescript';
 import { readFileSync } from 'node:fs';
@@ -78,7 +78,7 @@ function testsText(citing: readonly Citation[]): string {
 
 const isConformance = ({ file }: Citation): boolean => file.startsWith('test/conformance/');
 
-const link = (file: string): string => `[${file.replace(/^test\/|\.test\.ts$/g, '')}](../${file})`;
+const link = (file: string): string => `[${file.replace(/^test\/|\.test\.ts$/g, '')}](../../${file})`;
 
 /** Removes the citations, and escapes Markdown. */
 const plainTitle = (title: string): string =>

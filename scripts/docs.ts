@@ -1,9 +1,9 @@
 /**
  * Generates parts of the manual:
- * - docs/reference/options.md and the comments of every profile under profiles/, from the options; values in profiles
- *   stay unchanged
- * - the tables of docs/reference/conformance.md, from the statements of the specifications and the titles of the tests
- *   that cite them
+ * - docs/reference/options.md and the comments of every profile under profiles/, from the options; values in
+ *   profiles stay unchanged
+ * - the tables of docs/reference/conformance.md, from the statements of the specifications and the titles of
+ *   the tests that cite them
  * - docs/internals/benchmarks.md, from the benchmarks
  * - the tables of docs/operate/monitoring.md, from the metrics
  * - the imports in docs/internals/architecture.md, from their rules

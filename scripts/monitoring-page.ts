@@ -1,6 +1,6 @@
 /**
- * Generates parts of docs/operate/monitoring.md: the answers of `/health`, and all metrics. The rest of the page is
- * written by hand.
+ * Generates parts of docs/operate/monitoring.md: the answers of `/health`, and all metrics. The rest of the
+ * page is written by hand.
  */
 import { HEALTH_ENDPOINTS, METRICS } from '../src/admin/index.ts';
 

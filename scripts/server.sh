@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs one Lockstep server, or sends a command to a running one. Runs in the foreground unless --daemon is given; see docs/operate/daily.md.
+# Runs one Lockstep server, or sends a command to a running one. Runs in the foreground unless --daemon is
+# given; see docs/operate/daily.md.
 set -euo pipefail
 
 usage() {

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They expect the label `pair` on both servers of a pair: see ../docs/operate/monitoring.md.
+# Alert rules for Prometheus. They expect the label `pair` on both servers of a pair: see docs/operate/monitoring.md.
 groups:
   - name: lockstep
     rules:

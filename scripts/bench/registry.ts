@@ -56,7 +56,7 @@ const WIDTH = 120;
 
 const HEAD = `# Benchmarks
 
-What each benchmark measures, and how. [docs/reference/performance.md](docs/reference/performance.md) has the current results.
+What each benchmark measures, and how. [Performance](../reference/performance.md) has the current results.
 
     npm run bench                # list all benchmarks
     npm run bench -- NAME        # run one

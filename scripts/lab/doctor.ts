@@ -1,7 +1,7 @@
 /**
  * Checks what `lockstep doctor` reports about real mounts: correct ones, each dangerous option, a file server
- * that hangs, and two machines that have mounted different directories. Source: docs/operate/doctor.md, docs/setup/share.md
- * ("The share").
+ * that hangs, and two machines that have mounted different directories. Source: docs/operate/doctor.md,
+ * docs/setup/share.md ("The share").
  */
 import type { ServerName } from '../../src/base/index.ts';
 import type { Severity, ServerFinding } from '../../src/core/doctor/index.ts';

@@ -1,7 +1,7 @@
 /**
- * A file server for the share and its mount, for NFS and for SMB, with exactly the lines that docs/setup/share.md
- * gives to operators (a test compares them). The lab's machines have no service files of the distribution, so
- * their other steps are done here.
+ * A file server for the share and its mount, for NFS and for SMB, with exactly the lines that
+ * docs/setup/share.md gives to operators (a test compares them). The lab's machines have no service files of
+ * the distribution, so their other steps are done here.
  */
 import { ADDRESS } from './machines.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Checks that links lead to files and headings that exist: those in Markdown pages, and the pages that the
- * program, the profiles and the systemd units name.
+ * program, its tests and scripts, the profiles and the systemd units name.
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -10,16 +10,19 @@ const LINK = /\]\((?![a-z]+:)([^)\s#]*)(?:#([^)\s]*))?(?: "[^"]*")?\)/g;
 /** Matches `docs/A.md`, `A.md#anchor`, `"Heading" in A.md`, `A.md, "Heading"` and `A.md ("Heading")`. */
 const MENTION =
   /(?:"(?<before>[A-Z][^"\n]*)" in )?(?<page>\bdocs\/[\w/-]+\.md|\b[A-Z][A-Z-]+\.md)(?:#(?<anchor>[\w-]+)|(?:, | \()"(?<after>[^"\n]+)")?/g;
+/** These files name pages that don't exist, as examples. */
+const WITH_EXAMPLES = ['scripts/tidy/links.ts', 'test/scripts/tidy.test.ts'];
 
 export function brokenLinks(project: Project): Finding[] {
   const below = (directory: string, ending: string): string[] =>
     filesBelow(join(project.root, directory), ending).map((file) => relative(project.root, file));
   const pages = ['README.md', 'CHANGELOG.md', ...['docs', 'src', 'test'].flatMap((one) => below(one, '.md'))];
   const others = [
-    ...project.sources.map(({ path }) => path).filter((path) => path.startsWith('src/')),
+    ...project.sources.map(({ path }) => path).filter((path) => !WITH_EXAMPLES.includes(path)),
     ...below('profiles', '.yaml'),
     ...below('docs', '.yaml'),
     ...below('scripts', '.service'),
+    ...below('scripts', '.sh'),
   ];
   return [
     ...pages.flatMap((file) => linkFaults(project, file)),

@@ -23,7 +23,10 @@ export type ApiRefusal = Readonly<z.infer<typeof refusalSchema>>;
 export const resultSchema = <T extends z.ZodRawShape>(done: T) =>
   z.union([z.object({ kind: z.literal('done'), ...done }), refusalSchema]);
 
-export const errorSchema = z.object({ code: z.string().describe('As in docs/reference/errors.md.'), why: z.string() });
+export const errorSchema = z.object({
+  code: z.string().describe('As in docs/reference/errors.md.'),
+  why: z.string(),
+});
 
 /** Programs for older releases send this. */
 export const ignoredOperatorName = z

@@ -1,4 +1,6 @@
-/** Defines the exit codes of `lockstep`. A test compares them with the table in docs/operate/daily.md. */
+/**
+ * Defines the exit codes of `lockstep`. A test compares them with the table in docs/reference/exit-codes.md.
+ */
 
 export const exitCodes = {
   done: { code: 0, meaning: 'Done; `status`: the pair is protected.' },

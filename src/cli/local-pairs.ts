@@ -1,4 +1,6 @@
-/** Reads the name, the server and the ports of each pair of this machine. Source: docs/setup/several-pairs.md. */
+/**
+ * Reads the name, the server and the ports of each pair of this machine. Source: docs/setup/several-pairs.md.
+ */
 import { existsSync } from 'node:fs';
 import type { ServerName } from '../base/index.ts';
 import {

@@ -11,7 +11,7 @@ import { exitCodeOf } from '../../src/cli/errors.ts';
 import { InvalidProfileError, projectDirectory } from '../../src/profile/index.ts';
 
 test('the exit codes of the guide are those of the program, both ways', async () => {
-  const guide = await readFile(join(projectDirectory, 'docs/operate/daily.md'), 'utf8');
+  const guide = await readFile(join(projectDirectory, 'docs/reference/exit-codes.md'), 'utf8');
   const rows = [...guide.matchAll(/^\| (\d+) \| (.+) \|$/gm)].map(([, code, meaning]) => [
     Number(code),
     meaning,

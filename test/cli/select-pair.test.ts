@@ -1,4 +1,7 @@
-/** Which pair of a machine a command applies to, and the hints that name it. Source: docs/setup/several-pairs.md. */
+/**
+ * Which pair of a machine a command applies to, and the hints that name it. Source:
+ * docs/setup/several-pairs.md.
+ */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

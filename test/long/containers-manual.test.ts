@@ -1,6 +1,6 @@
 /**
- * Follows docs/setup/containers.md with the image file, on Debian machines with Docker and Podman. The commands are read
- * from the page. Each test continues where the one before has ended.
+ * Follows docs/setup/containers.md with the image file, on Debian machines with Docker and Podman. The
+ * commands are read from the page. Each test continues where the one before has ended.
  *
  * @module-tag long
  */

@@ -1,6 +1,7 @@
 /**
- * Follows docs/features/forwards.md with the .deb, on Debian machines with systemd, from a new pair to messages in a Mosquitto
- * and rows in a PostgreSQL. Commands and settings are read from the page. The second test continues the first.
+ * Follows docs/features/forwards.md with the .deb, on Debian machines with systemd, from a new pair to
+ * messages in a Mosquitto and rows in a PostgreSQL. Commands and settings are read from the page. The second
+ * test continues the first.
  *
  * @module-tag long
  */
@@ -52,7 +53,10 @@ describe.runIf(mayBoot)('by the manual alone', () => {
       }
     });
 
-  /** As in docs/operate/daily.md. The examples publish to the primary, which is active again after the second restart. */
+  /**
+   * As in docs/operate/daily.md. The examples publish to the primary, which is active again after the second
+   * restart.
+   */
   async function apply(): Promise<void> {
     await both.primary.runOrThrow('lockstep profiles check');
     for (const machine of [both.primary, both.secondary]) await machine.runOrThrow('lockstep restart');

@@ -1,6 +1,6 @@
 /**
- * Follows docs/setup/several-pairs.md with the .deb, on Debian machines with systemd. The commands are read from the page. Each
- * test continues where the one before has ended.
+ * Follows docs/setup/several-pairs.md with the .deb, on Debian machines with systemd. The commands are read
+ * from the page. Each test continues where the one before has ended.
  *
  * @module-tag long
  */

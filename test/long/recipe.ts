@@ -1,4 +1,6 @@
-/** Follows the steps of one recipe of docs/features/recipes.md on two new machines, which end with the test. */
+/**
+ * Follows the steps of one recipe of docs/features/recipes.md on two new machines, which end with the test.
+ */
 import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -11,6 +13,7 @@ import { ManualPage } from '../support/manual-page.ts';
 
 export const PASSWORD = 'one password for all';
 export const SERVICES = new ManualPage('features/services.md');
+const ADDRESSES = new ManualPage('features/floating-addresses.md');
 const PAGE = new ManualPage('features/recipes.md');
 /** The packages of all recipes, so that they share one installation of Debian. */
 const PACKAGES = ['e2fsprogs', 'mosquitto-clients', 'nodejs', 'postgresql', 'sg3-utils'];
@@ -68,7 +71,7 @@ export class Recipe {
   }
 
   async allowAddresses(): Promise<void> {
-    const lines = SERVICES.block('Floating IP addresses', '[Service]');
+    const lines = ADDRESSES.block('Floating IP addresses', '[Service]');
     await this.both.each(async (machine) => {
       await put(machine, '/etc/systemd/system/lockstep.service.d/override.conf', lines);
       await machine.runOrThrow('systemctl daemon-reload');

@@ -1,5 +1,6 @@
 /**
- * Follows each recipe of docs/features/recipes.md with the .deb, on Debian machines with systemd, and kills its servers.
+ * Follows each recipe of docs/features/recipes.md with the .deb, on Debian machines with systemd, and kills
+ * its servers.
  *
  * @module-tag long
  */

@@ -1,5 +1,6 @@
 /**
- * Incoming files, while the program that processes them is killed repeatedly. Source: docs/features/services.md.
+ * Incoming files, while the program that processes them is killed repeatedly. Source:
+ * docs/features/services.md.
  *
  * @module-tag long
  */

@@ -1,6 +1,6 @@
 /**
- * Migrates from a real ActiveMQ to a pair, with the settings of docs/setup/from-shared-store.md. The programs that have not moved
- * yet use STOMP, which reaches the same topics and queues as JMS.
+ * Migrates from a real ActiveMQ to a pair, with the settings of docs/setup/from-shared-store.md. The programs
+ * that have not moved yet use STOMP, which reaches the same topics and queues as JMS.
  *
  * @module-tag long
  */

@@ -1,6 +1,6 @@
 /**
- * Follows docs/setup/witness.md with the .deb, on Debian machines with systemd. The commands are read from the page.
- * Each test continues where the one before has ended.
+ * Follows docs/setup/witness.md with the .deb, on Debian machines with systemd. The commands are read from
+ * the page. Each test continues where the one before has ended.
  *
  * @module-tag long
  */
@@ -80,7 +80,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   });
 
   test('the pair changes to the short timeouts, and back', async () => {
-    const [page, heading] = [new ManualPage('operate/daily.md'), 'Change to the short timeouts'];
+    const [page, heading] = [new ManualPage('operate/timeouts.md'), 'Change to the short timeouts'];
     for (const [[change = ''], wait] of [
       [page.code(heading, 2), /a machine loses power +1\.\d s/],
       [

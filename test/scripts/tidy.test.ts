@@ -34,7 +34,7 @@ const CLEAN: Files = {
   'src/cli/main.ts':
     "import { run } from '../server/index.ts';\nvoid run();\nthrow new Error('LS_TEST_ONE');\n",
   'test/ack.test.ts': '// the claim (rule Ack)\n',
-  'docs/ERRORS.md': '| `LS_TEST_ONE` | one |\n',
+  'docs/reference/errors.md': '| `LS_TEST_ONE` | one |\n',
   'package-lock.json': '{ "packages": {} }\n',
 };
 
@@ -215,12 +215,12 @@ test('an idiom that must be decoded is found in code, in a comment of two lines 
   const had = 'had';
   const idiomatic = await project({
     'src/base/a.ts': `/**\n * The port can't be\n * ${had}.\n */\nexport const a = 'it can be ${had}';\n`,
-    'docs/ERRORS.md': `| \`LS_TEST_ONE\` | can't be ${had} |\n`,
+    'docs/reference/errors.md': `| \`LS_TEST_ONE\` | can't be ${had} |\n`,
   });
   expect(words(bannedIdioms(idiomatic))).toEqual([
     expect.stringContaining(`src/base/a.ts:2: "be ${had}" must be decoded; say what happens`),
     expect.stringContaining('src/base/a.ts:5: '),
-    expect.stringContaining('docs/ERRORS.md:1: '),
+    expect.stringContaining('docs/reference/errors.md:1: '),
   ]);
 });
 
@@ -255,9 +255,9 @@ test('the rules of the protocol page are found by their bold names', async () =>
   ).toBe(names);
 });
 
-/** Returns a PROOF.md, and a PRIOR-ART.md that has each scenario once, with these additional lines. */
+/** Returns a guarantees.md, and a PRIOR-ART.md that has each scenario once, with these additional lines. */
 const proof = (...more: readonly string[]): Files => ({
-  'docs/PROOF.md': '`src/base/a.ts`\n',
+  'docs/internals/guarantees.md': '`src/base/a.ts`\n',
   'test/PRIOR-ART.md': [
     ...Object.entries(SCENARIOS).flatMap(([letter, count]) =>
       Array.from({ length: count }, (_, n) =>
@@ -308,7 +308,7 @@ test('the ways through the code name only files and functions that there are', a
 
 test('a page of proof that is missing, or forgets a scenario, is found', async () => {
   expect(words(proofNames(await project()))).toEqual([
-    expect.stringContaining('docs/PROOF.md:1: is missing'),
+    expect.stringContaining('docs/internals/guarantees.md:1: is missing'),
     expect.stringContaining('test/PRIOR-ART.md:1: is missing'),
   ]);
   const files = proof();
@@ -316,21 +316,21 @@ test('a page of proof that is missing, or forgets a scenario, is found', async (
   expect(words(proofNames(await project({ ...files, 'test/PRIOR-ART.md': shorter })))).toEqual([
     expect.stringContaining('scenario B3 is listed 0 times'),
   ]);
-  const untrue = { ...files, 'docs/PROOF.md': '`src/none.ts`\n' };
+  const untrue = { ...files, 'docs/internals/guarantees.md': '`src/none.ts`\n' };
   expect(words(proofNames(await project(untrue)))).toEqual([
-    expect.stringContaining('docs/PROOF.md:1: src/none.ts does not exist'),
+    expect.stringContaining('docs/internals/guarantees.md:1: src/none.ts does not exist'),
   ]);
 });
 
 test('an error code without an explanation, and an explanation without a code, are found', async () => {
-  const faulty = await project({ 'docs/ERRORS.md': '# Errors\n`LS_TEST_TWO`\n' });
+  const faulty = await project({ 'docs/reference/errors.md': '# Errors\n`LS_TEST_TWO`\n' });
   expect(words(errorCodes(faulty))).toEqual([
-    'src/cli/main.ts:3: LS_TEST_ONE is not in docs/ERRORS.md; add what it means and what to do',
-    'docs/ERRORS.md:2: LS_TEST_TWO is used nowhere in src/; take it out',
+    'src/cli/main.ts:3: LS_TEST_ONE is not in docs/reference/errors.md; add what it means and what to do',
+    'docs/reference/errors.md:2: LS_TEST_TWO is used nowhere in src/; take it out',
   ]);
 });
 
-test('a link to a missing file or heading is found in pages, error texts and profiles', async () => {
+test('a link to a missing file or heading is found in pages, code, scripts and profiles', async () => {
   const faulty = await project({
     'docs/A.md':
       '# A\n## The `$SYS` topics\n## Twice\n## Twice\n```\n# Comment\n[a](none.md)\n```\n[a](#none)\n',
@@ -340,27 +340,33 @@ test('a link to a missing file or heading is found in pages, error texts and pro
       '[a](docs/A.md#comment)',
     ].join('\n'),
     'src/cli/errors.ts': [
-      `export const a = 'see docs/A.md, "Twice", "Twice" in docs/A.md, or ERRORS.md';`,
+      `export const a = 'see docs/A.md, "Twice", "Twice" in docs/A.md, or PROTOCOL.md';`,
       `export const b = 'see docs/A.md, "Once"';`,
       `export const c = 'see "Once" in docs/A.md, or NONE.md';`,
     ].join('\n'),
+    'docs/setup/b.md': '[a](../A.md#twice)\n[a](A.md)\n',
+    'test/a.test.ts': '// Source: docs/setup/b.md, docs/setup/c.md.\n',
+    'scripts/a.sh': '# See docs/b.md.\n',
     'profiles/x/primary/peer.yaml': '# docs/A.md ("Once")\n# docs/B.md\n',
   });
   expect(words(brokenLinks(faulty)).map((line) => line.replace(/;.*/, ''))).toEqual([
     'README.md:2: docs/none.png does not exist',
     'README.md:3: docs/A.md has no heading #comment',
     'docs/A.md:9: docs/A.md has no heading #none',
+    'docs/setup/b.md:2: docs/setup/A.md does not exist',
     'src/cli/errors.ts:2: docs/A.md has no heading #once',
     'src/cli/errors.ts:3: docs/A.md has no heading #once',
     'src/cli/errors.ts:3: NONE.md does not exist',
+    'test/a.test.ts:1: docs/setup/c.md does not exist',
     'profiles/x/primary/peer.yaml:1: docs/A.md has no heading #once',
     'profiles/x/primary/peer.yaml:2: docs/B.md does not exist',
+    'scripts/a.sh:1: docs/b.md does not exist',
   ]);
 });
 
 test('a manual of options that is out of date is found', async () => {
-  expect(words(madeTexts(await project({ 'docs/OPTIONS.md': '# Options\n' })))).toEqual([
-    'docs/OPTIONS.md:1: out of date; run npx tsx scripts/docs.ts',
+  expect(words(madeTexts(await project({ 'docs/reference/options.md': '# Options\n' })))).toEqual([
+    'docs/reference/options.md:1: out of date; run npx tsx scripts/docs.ts',
   ]);
 });
 

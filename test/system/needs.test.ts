@@ -1,6 +1,6 @@
 /**
  * The needs of a takeover are checked regularly and reported on both consoles. Source: PROTOCOL.md §4;
- * docs/operate/daily.md (verdicts).
+ * docs/operate/status.md, "Pair status".
  *
  * @module-tag long
  */

@@ -1,6 +1,6 @@
 /**
  * The machine of the active server loses power while idle clients are connected to the floating addresses. Source:
- * docs/features/services.md.
+ * docs/features/floating-addresses.md.
  *
  * @module-tag integration
  */

@@ -1,4 +1,7 @@
-/** `lockstep profiles check` with the variables of a container. Source: docs/setup/share.md, docs/setup/containers.md. */
+/**
+ * `lockstep profiles check` with the variables of a container. Source: docs/setup/share.md,
+ * docs/setup/containers.md.
+ */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { freePort } from '../support/free-ports.ts';

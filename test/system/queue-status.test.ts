@@ -1,6 +1,6 @@
 /**
  * What operators see of full queues and of forwards that drop messages, with a real pair and a browser.
- * Source: docs/operate/daily.md, docs/operate/alerts.md.
+ * Source: docs/operate/status.md, docs/operate/alerts.md.
  *
  * @module-tag integration
  */

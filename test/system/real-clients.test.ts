@@ -1,7 +1,7 @@
 /**
  * Common clients with two addresses, during a failover and a switchover: Debian's mosquitto, Eclipse Paho for
- * Python, and MQTT.js over TCP, TLS and WebSocket. docs/clients/devices.md describes their settings. Source: PROTOCOL.md
- * §2 Ack; MQTT 5.0 §4.3, §4.4, §4.11.
+ * Python, and MQTT.js over TCP, TLS and WebSocket. docs/clients/devices.md describes their settings. Source:
+ * PROTOCOL.md §2 Ack; MQTT 5.0 §4.3, §4.4, §4.11.
  *
  * @module-tag integration
  */

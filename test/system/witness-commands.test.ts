@@ -1,4 +1,7 @@
-/** `lockstep witness` and its commands, with the file that `lockstep init` writes. Source: docs/setup/witness.md. */
+/**
+ * `lockstep witness` and its commands, with the file that `lockstep init` writes. Source:
+ * docs/setup/witness.md.
+ */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, stat } from 'node:fs/promises';

@@ -8,8 +8,8 @@ server: secondary
 
 # Kind of server. A peer server handles the messages of one site. An enterprise server also keeps
 # the configuration of peer servers. A member handles no messages; it only runs services
-# (docs/features/services.md). One of peer, enterprise, member. Default: peer. Must be the same on both
-# servers.
+# (docs/features/members.md). One of peer, enterprise, member. Default: peer. Must be the same on
+# both servers.
 kind: peer
 
 # Name and secret with which the two servers authenticate each other.
@@ -89,8 +89,8 @@ backchannel:
 # Lock that determines which server may be active.
 lock:
   # Place of the lock, on a third machine. share: a directory that both servers mount. witness: the
-  # program `lockstep witness` (docs/setup/witness.md). One of share, witness. Default: share. Must be the
-  # same on both servers.
+  # program `lockstep witness` (docs/setup/witness.md). One of share, witness. Default: share. Must
+  # be the same on both servers.
   kind: share
   # Only for a share, which requires it: the lock file, which both servers can reach. Its directory
   # must exist before a server starts. The server creates the file and, next to it, a block file for
@@ -480,13 +480,13 @@ timing:
   serviceLease: 0
 
 # Programs that run on only one server, usually the active one. They start in this order.
-# docs/features/services.md has examples. Up to 64 names of your choice (letters, digits, - and _), each with
-# its own settings. Default: empty. Must be the same on both servers.
+# docs/features/services.md has examples. Up to 64 names of your choice (letters, digits, - and _),
+# each with its own settings. Default: empty. Must be the same on both servers.
 services: {}
 
-# Addresses that only the active server has, so that clients need to know only one. docs/features/services.md
-# has an example. Up to 16 names of your choice (letters, digits, - and _), each with its own
-# settings. Default: empty.
+# Addresses that only the active server has, so that clients need to know only one.
+# docs/features/floating-addresses.md has an example. Up to 16 names of your choice (letters,
+# digits, - and _), each with its own settings. Default: empty.
 addresses: {}
 
 # Record of which server runs each service with `run: one`.
@@ -543,9 +543,9 @@ mail:
   # to 1000. Default: 30.
   perHourMax: 30
 
-# Alerts for operators, by e-mail, program, HTTP or MQTT message. docs/operate/alerts.md has examples. Up to
-# 100 names of your choice (letters, digits, - and _), each with its own settings. Default: empty.
-# Must be the same on both servers.
+# Alerts for operators, by e-mail, program, HTTP or MQTT message. docs/operate/alerts.md has
+# examples. Up to 100 names of your choice (letters, digits, - and _), each with its own settings.
+# Default: empty. Must be the same on both servers.
 triggers: {}
 
 # Queues. Each message in a queue goes to one of the clients that subscribe to `$queue/<name>`, and
@@ -555,14 +555,14 @@ triggers: {}
 queues: {}
 
 # Forwards of messages to other MQTT brokers, PostgreSQL or HTTP services. Messages wait on both
-# servers while the other system is not available. docs/features/forwards.md has examples. Up to 32 names
-# of your choice (letters, digits, - and _), each with its own settings. Default: empty. Must be the
-# same on both servers, except for the paths of files.
+# servers while the other system is not available. docs/features/forwards.md has examples. Up to 32
+# names of your choice (letters, digits, - and _), each with its own settings. Default: empty. Must
+# be the same on both servers, except for the paths of files.
 forwards: {}
 
 # Directories that are kept in sync on both servers, for example scripts and configuration.
-# docs/features/repositories.md shows how. Up to 32 names of your choice (letters, digits, - and _), each
-# with its own settings. Default: empty.
+# docs/features/repositories.md shows how. Up to 32 names of your choice (letters, digits, - and _),
+# each with its own settings. Default: empty.
 repositories: {}
 
 # Addresses of the two servers, for files that are identical except for these addresses. A

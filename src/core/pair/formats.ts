@@ -32,8 +32,8 @@ export type FormatTable = Readonly<{
 }>;
 
 /**
- * The formats that this program knows. docs/reference/versions.md explains how to extend them. Format 2 of journal and
- * store adds users whose passwords were hashed by Mosquitto. Format 3 adds declared queues.
+ * The formats that this program knows. docs/reference/versions.md explains how to extend them. Format 2 of
+ * journal and store adds users whose passwords were hashed by Mosquitto. Format 3 adds declared queues.
  */
 export const FORMATS: FormatTable = {
   knows: { backchannel: 1, journal: 3, store: 3 },

@@ -1,5 +1,6 @@
 /**
- * Checks the whole pair: each server checks its own machine, and together they test the lock. Source: docs/operate/doctor.md.
+ * Checks the whole pair: each server checks its own machine, and together they test the lock. Source:
+ * docs/operate/doctor.md.
  */
 import { dirname } from 'node:path';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';

@@ -1,6 +1,7 @@
 /**
  * Monitors the pauses that this server sees, and keeps the longest of the last week: of its event loop, its lock
- * keeper, the other server's heartbeats, its disk, and the share or the witness. Source: docs/operate/doctor.md, "Timeouts".
+ * keeper, the other server's heartbeats, its disk, and the share or the witness. Source:
+ * docs/operate/doctor.md, "Timeouts".
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import {

@@ -107,7 +107,10 @@ export async function importAccess(
   };
 }
 
-/** Names the users to whom an `allow` rule with `%u` does not apply; null if there are none. Source: docs/clients/access.md. */
+/**
+ * Names the users to whom an `allow` rule with `%u` does not apply; null if there are none. Source:
+ * docs/clients/access.md.
+ */
 function withoutPatterns(names: readonly string[], rules: readonly Rule[]): string | null {
   const patterns = rules.filter(({ effect, filter }) => effect === 'allow' && filter.includes('%u'));
   const [pattern] = patterns;

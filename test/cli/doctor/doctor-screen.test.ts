@@ -1,5 +1,6 @@
 /**
- * The screen of `lockstep doctor` for the results of two machines, as in the manual. Source: docs/operate/doctor.md.
+ * The screen of `lockstep doctor` for the results of two machines, as in the manual. Source:
+ * docs/operate/doctor.md.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

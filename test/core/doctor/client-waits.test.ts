@@ -1,4 +1,7 @@
-/** How long connected clients would wait after a power cut. Source: docs/clients/listeners.md, "Wait after a power cut". */
+/**
+ * How long connected clients would wait after a power cut. Source:
+ * docs/clients/listeners.md, "Wait after a power cut".
+ */
 import { expect, test } from 'vitest';
 import { clientWait, WaitCounts, waitText, type WaitingPair } from '../../../src/core/doctor/index.ts';
 
@@ -60,7 +63,7 @@ test('the summary has one sentence for each group, the slow ones first and with 
     "fine: 1 of 1,421 clients would lose power with the active server's machine.",
   ]);
   expect(findings[0]?.remedy).toMatch(/floating address 10\.0\.0\.10.*MQTT 5 \(12\), mqtt\.keepAliveMax/);
-  expect(findings[1]?.remedy).toMatch(/5 s\. See docs\/DEVICES\.md.*--slow-failover/);
+  expect(findings[1]?.remedy).toMatch(/5 s\. See docs\/clients\/devices\.md.*--slow-failover/);
 });
 
 test('connections that may be closed early have only an upper limit', () => {

@@ -1,4 +1,7 @@
-/** What `doctor` says about the timeouts after pauses of each kind. Source: docs/operate/doctor.md, "Timeouts". */
+/**
+ * What `doctor` says about the timeouts after pauses of each kind. Source:
+ * docs/operate/doctor.md, "Timeouts".
+ */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parsePauses, timeoutsFinding, type PauseKind, type Pauses } from '../../../src/core/doctor/index.ts';
@@ -73,7 +76,7 @@ test('a short observation and a server without measurements are named', () => {
 });
 
 test('the manual has the values of both sets', () => {
-  const manual = readFileSync(new URL('../../../docs/operate/daily.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../docs/operate/timeouts.md', import.meta.url), 'utf8');
   for (const [key, ms] of Object.entries(SHORT_TIMEOUTS))
     for (const value of [ms, pairOptions[key as keyof typeof SHORT_TIMEOUTS].default])
       expect(manual).toMatch(new RegExp(`profiles set.* timing\\.${key}=${value}\\b`));

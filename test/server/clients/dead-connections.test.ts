@@ -1,4 +1,7 @@
-/** Which connections the standby resets after a takeover, and when. Source: docs/features/services.md. */
+/**
+ * Which connections the standby resets after a takeover, and when. Source:
+ * docs/features/floating-addresses.md.
+ */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,4 +1,6 @@
-/** Which pauses a server counts, and for how long it keeps them. Source: docs/operate/doctor.md, "Timeouts". */
+/**
+ * Which pauses a server counts, and for how long it keeps them. Source: docs/operate/doctor.md, "Timeouts".
+ */
 import { expect, test } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';
 import { SHORT_TIMEOUTS, type Frame, type StateName } from '../../../src/core/pair/index.ts';

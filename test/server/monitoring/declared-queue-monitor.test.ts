@@ -1,4 +1,7 @@
-/** Queues that fill up or have dead letters are reported once. Source: docs/operate/alerts.md, event `named-queue`. */
+/**
+ * Queues that fill up or have dead letters are reported once. Source: docs/operate/alerts.md, event
+ * `named-queue`.
+ */
 import { expect, test } from 'vitest';
 import type { QueueReport } from '../../../src/core/verdict/index.ts';
 import { describeEvent } from '../../../src/core/events/index.ts';

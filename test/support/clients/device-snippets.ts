@@ -1,6 +1,6 @@
 /**
- * Makes programs of the snippets in docs/clients/devices.md. The connection settings come from the manual, and only the code
- * that prints and publishes messages is added.
+ * Makes programs of the snippets in docs/clients/devices.md. The connection settings come from the manual,
+ * and only the code that prints and publishes messages is added.
  */
 import { ManualPage } from '../manual-page.ts';
 import type { Device, Role } from './client-waits.ts';

@@ -8,7 +8,7 @@ export type Example = Readonly<{ page: string; line: string }>;
 
 /** Returns the lines of code that match, from the README and all pages except docs/clients/devices.md. */
 export const examples = (pattern: RegExp): Example[] =>
-  [...readdirSync(join(projectDirectory, 'docs')), '../README.md']
+  [...readdirSync(join(projectDirectory, 'docs'), { recursive: true, encoding: 'utf8' }), '../README.md']
     .filter((page) => page.endsWith('.md') && page !== 'clients/devices.md')
     .flatMap((page) =>
       new ManualPage(page)

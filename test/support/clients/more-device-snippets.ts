@@ -105,7 +105,10 @@ export const nodeRed = (addresses: Addresses): Device => ({
   name: `Node-RED, ${addresses}`,
   roles: BOTH_ROLES,
   files(role, id) {
-    const [, install = ''] = new ManualPage('features/recipes.md').code('Node-RED that moves with the pair', 1);
+    const [, install = ''] = new ManualPage('features/recipes.md').code(
+      'Node-RED that moves with the pair',
+      1,
+    );
     const settings = hostFor(addresses, snippet('Node-RED', '"broker"', id));
     const [first, second] =
       role === 'subscriber'

@@ -84,7 +84,10 @@ export class TwoMachines {
     await Promise.all(NAMES.map((name) => act(this[name], name)));
   }
 
-  /** Sets up the pair as in docs/setup/share.md. Resolves when it is protected. `more`: lines for both profiles. */
+  /**
+   * Sets up the pair as in docs/setup/share.md. Resolves when it is protected. `more`: lines for both
+   * profiles.
+   */
   async setUp(more = ''): Promise<void> {
     const { primary, secondary } = this;
     const answers = `--name plant-a --primary ${HOSTS.primary} --secondary ${HOSTS.secondary} --tls no`;

@@ -1,7 +1,7 @@
 /**
  * The limits of cloud MQTT services. Some close the connection or stay silent when a client exceeds a limit, so a
- * forward never does. The figures are from the vendors' manuals, and they change. docs/features/forwards.md says what was
- * tested.
+ * forward never does. The figures are from the vendors' manuals, and they change. docs/features/forwards.md
+ * says what was tested.
  */
 import type { Forward } from './forward-options.ts';
 import { mappedTopic } from './topic-template.ts';

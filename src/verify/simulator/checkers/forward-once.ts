@@ -1,4 +1,7 @@
-/** Checks that a database and an MQTT broker with QoS 2 get each message once. Source: docs/features/forwards.md. */
+/**
+ * Checks that a database and an MQTT broker with QoS 2 get each message once. Source:
+ * docs/features/forwards.md.
+ */
 import type { Checker, CheckerView } from './checker.ts';
 
 export function forwardOnce({ forwards }: Pick<CheckerView, 'forwards'>): Checker {

@@ -243,7 +243,8 @@ export const PLANTED = {
     forwards: 'any',
   },
   qos2WindowAssumed: {
-    description: 'a broker with MQTT 3.1.1 gets 100 messages with QoS 2 at a time (docs/features/forwards.md)',
+    description:
+      'a broker with MQTT 3.1.1 gets 100 messages with QoS 2 at a time (docs/features/forwards.md)',
     plant: qos2WindowAssumed,
     forwards: 'mqtt311-qos2',
   },
