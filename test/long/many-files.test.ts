@@ -16,6 +16,11 @@ import {
   repositoriesOn,
   save,
 } from '../support/processes/repository-pair.ts';
+import {
+  COPYING_TEST_MS,
+  waitForCopyLine,
+  waitWhileCopying,
+} from '../support/processes/repository-progress.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { LatencyLoad } from './client-latency.ts';
@@ -26,7 +31,8 @@ const PER_SECOND = 500;
 /** Before the measurements, while nothing else is running. */
 const [MESSAGES_FIRST, MESSAGES_AT_REST] = [1_000, 10_000];
 const SCANS = 2;
-const COPY_MS_MAX = 2_400_000;
+/** Maximum time without progress. A repository that has stopped retries within half of it. */
+const STALL_MS = 1_200_000;
 
 const BOTH = ['primary', 'secondary'] as const satisfies readonly ServerName[];
 const LOOP_DELAY = new URL('../../scripts/bench/loop-delay.mjs', import.meta.url).pathname;
@@ -75,79 +81,85 @@ async function withoutFolder(): Promise<void> {
   await pair.startBoth();
   const load = await LatencyLoad.start(pair, PER_SECOND);
   await load.waitForAcks(pair, MESSAGES_FIRST);
-  await felt('without a repository', pair, load, () => load.waitForAcks(pair, MESSAGES_AT_REST, COPY_MS_MAX));
+  await felt('without a repository', pair, load, () => load.waitForAcks(pair, MESSAGES_AT_REST, STALL_MS));
   await load.publisher.finish();
   await load.end();
   await pair.close();
 }
 
-test('100,000 files in more folders than the system tells of are copied, their changes are found by looking, and messages go on all the while', async () => {
-  const pair = await pairWithRepository('', [
-    'synchronisation.settleTime=1000',
-    'synchronisation.scanInterval=20000',
-  ]);
-  confine(pair);
-  for (let folder = 0; folder < FOLDERS; folder += 1) {
-    const path = join(directoryOf(pair, 'primary'), `application-${folder}`);
-    mkdirSync(path, { recursive: true });
-    for (let file = 0; file < FILES_EACH; file += 1)
-      writeFileSync(join(path, `file-${file}`), `${file} of ${folder}`);
-  }
-  await withoutFolder();
+test(
+  '100,000 files in more folders than the system tells of are copied, their changes are found by looking, and messages go on all the while',
+  { timeout: COPYING_TEST_MS },
+  async () => {
+    const pair = await pairWithRepository('', [
+      'synchronisation.settleTime=1000',
+      'synchronisation.scanInterval=20000',
+    ]);
+    confine(pair);
+    for (let folder = 0; folder < FOLDERS; folder += 1) {
+      const path = join(directoryOf(pair, 'primary'), `application-${folder}`);
+      mkdirSync(path, { recursive: true });
+      for (let file = 0; file < FILES_EACH; file += 1)
+        writeFileSync(join(path, `file-${file}`), `${file} of ${folder}`);
+    }
+    await withoutFolder();
 
-  await pair.startBoth();
-  const from = BOTH.map((name) => pair.server(name).lines.length);
-  const load = await LatencyLoad.start(pair, PER_SECOND);
-  const active = pair.server('primary');
-  const view = async () => (await repositoriesOn(pair, 'primary'))[0];
-  await felt('while it is copied', pair, load, () =>
-    active.line(/is on both servers \(100000 files/, 0, COPY_MS_MAX),
-  );
-  await felt('while it is put in place there', pair, load, () =>
-    pair.server('secondary').line(/generation 1 is in place here/, 0, COPY_MS_MAX),
-  );
-  await active.line(/does not report every change .*fs\.inotify\.max_user_watches/);
-
-  const scanned = async (): Promise<void> => {
-    const before = (await view())?.checkedAt;
-    await pair.until(
-      'another look',
-      async () => {
-        const now = await view();
-        return now?.state === 'alike' && now.checkedAt !== before ? true : null;
-      },
-      COPY_MS_MAX,
+    await pair.startBoth();
+    const from = BOTH.map((name) => pair.server(name).lines.length);
+    const load = await LatencyLoad.start(pair, PER_SECOND);
+    const active = pair.server('primary');
+    const view = async () => (await repositoriesOn(pair, 'primary'))[0];
+    await felt('while it is copied', pair, load, () =>
+      waitForCopyLine(pair, 'primary', /is on both servers \(100000 files/, { stallMs: STALL_MS }),
     );
-  };
-  await scanned();
-  await felt(`through ${SCANS} looks`, pair, load, async () => {
-    for (let scan = 0; scan < SCANS; scan += 1) await scanned();
-  });
+    await felt('while it is put in place there', pair, load, () =>
+      waitForCopyLine(pair, 'secondary', /generation 1 is in place here/, { stallMs: STALL_MS }),
+    );
+    await active.line(/does not report every change .*fs\.inotify\.max_user_watches/);
 
-  const changed = [0, FOLDERS / 2, FOLDERS - 1].map((folder) => `application-${folder}/file-0`);
-  for (const path of changed) await save(pair, 'primary', path, 'another one');
-  await felt('until a change is found by looking', pair, load, () =>
-    pair.until(
-      'the changes',
-      async () => {
-        const texts = await Promise.all(
-          changed.map((path) => readFile(join(directoryOf(pair, 'secondary'), path), 'utf8')),
-        );
-        return texts.every((text) => text === 'another one') ? true : null;
-      },
-      COPY_MS_MAX,
-    ),
-  );
-  await load.publisher.finish();
-  await load.subscriber.drained([load.publisher]);
-  expect(checkDelivery([load.publisher], load.subscriber)).toMatchObject({
-    lost: 0,
-    unexpected: 0,
-    outOfOrder: 0,
-  });
-  // No server considered the other one dead.
-  for (const [place, name] of BOTH.entries()) expect(pair.server(name).states(from[place])).toEqual([]);
-  await load.end();
-  await pair.end();
-  await withoutFolder();
-});
+    const scanned = async (): Promise<void> => {
+      const before = (await view())?.checkedAt;
+      await waitWhileCopying(
+        pair,
+        'another look',
+        async () => {
+          const now = await view();
+          return now?.state === 'alike' && now.checkedAt !== before ? true : null;
+        },
+        STALL_MS,
+      );
+    };
+    await scanned();
+    await felt(`through ${SCANS} looks`, pair, load, async () => {
+      for (let scan = 0; scan < SCANS; scan += 1) await scanned();
+    });
+
+    const changed = [0, FOLDERS / 2, FOLDERS - 1].map((folder) => `application-${folder}/file-0`);
+    for (const path of changed) await save(pair, 'primary', path, 'another one');
+    await felt('until a change is found by looking', pair, load, () =>
+      waitWhileCopying(
+        pair,
+        'the changes',
+        async () => {
+          const texts = await Promise.all(
+            changed.map((path) => readFile(join(directoryOf(pair, 'secondary'), path), 'utf8')),
+          );
+          return texts.every((text) => text === 'another one') ? true : null;
+        },
+        STALL_MS,
+      ),
+    );
+    await load.publisher.finish();
+    await load.subscriber.drained([load.publisher]);
+    expect(checkDelivery([load.publisher], load.subscriber)).toMatchObject({
+      lost: 0,
+      unexpected: 0,
+      outOfOrder: 0,
+    });
+    // No server considered the other one dead.
+    for (const [place, name] of BOTH.entries()) expect(pair.server(name).states(from[place])).toEqual([]);
+    await load.end();
+    await pair.end();
+    await withoutFolder();
+  },
+);

@@ -20,6 +20,7 @@ import {
   save,
   savedAsByVim,
 } from '../support/processes/repository-pair.ts';
+import { COPYING_TEST_MS } from '../support/processes/repository-progress.ts';
 import { scaledTimeout } from '../support/timeout-scale.ts';
 
 const MIB = 1024 * 1024;
@@ -110,22 +111,26 @@ test('whatever is edited on the server that stands by is set aside and put back 
 
 const KILLS = 200;
 
-test('a server that is killed at 200 random moments of a build leaves one whole build to the other, and keeps the rest aside', async () => {
-  const seed = Math.floor(Math.random() * 2 ** 31);
-  console.log(`seed ${seed}`);
-  const random = new SimRandom(seed);
-  const outcomes = await killedInBuilds({
-    files: 2_000,
-    rounds: KILLS,
-    buildMs: 1_000,
-    settleMs: 1_000,
-    moment: () => random.unit(),
-  });
-  console.log(outcomes);
-  // Each case must have occurred.
-  expect(outcomes.former).toBeGreaterThan(0);
-  expect(outcomes.latest).toBeGreaterThan(0);
-});
+test(
+  'a server that is killed at 200 random moments of a build leaves one whole build to the other, and keeps the rest aside',
+  { timeout: COPYING_TEST_MS },
+  async () => {
+    const seed = Math.floor(Math.random() * 2 ** 31);
+    console.log(`seed ${seed}`);
+    const random = new SimRandom(seed);
+    const outcomes = await killedInBuilds({
+      files: 2_000,
+      rounds: KILLS,
+      buildMs: 1_000,
+      settleMs: 1_000,
+      moment: () => random.unit(),
+    });
+    console.log(outcomes);
+    // Each case must have occurred.
+    expect(outcomes.former).toBeGreaterThan(0);
+    expect(outcomes.latest).toBeGreaterThan(0);
+  },
+);
 
 const SLOW_BYTES = 200 * MIB;
 const PIECE_BYTES = 256 * 1024;

@@ -116,8 +116,17 @@ test(
     await site.expectNothingLost();
 
     // Rule Stop: the last server that stops leaves its note at the witness, which lets the other one start alone.
-    await site.traffic.subscriber.end();
-    await Promise.all(site.traffic.publishers.map((publisher) => publisher.end()));
+    // The note never has entries of clients, so the standby must store the subscriber's disconnection
+    // before it stops. A later message is acknowledged only after that. The publishers have no durable
+    // sessions, so their disconnection writes nothing.
+    await traffic.subscriber.end();
+    await pair.until('the disconnection of the subscriber', async () =>
+      (await pair.status(site.active))?.clients === traffic.publishers.length ? true : null,
+    );
+    for (const publisher of traffic.publishers) {
+      await publisher.finish();
+      await publisher.end();
+    }
 
     for (const name of [site.passive, site.active]) {
       if (name === site.active) await pair.waitForState(name, 'STANDALONE');

@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { contents, directoryOf, pairWithRepository, repositoriesOn } from './repository-pair.ts';
+import { waitForCopyLine, waitWhileCopying } from './repository-progress.ts';
 import type { PairUnderTest } from './pair.ts';
 
 export type Builds = Readonly<{
@@ -62,7 +63,7 @@ export async function killedInBuilds({
   const copied = async (): Promise<void> => {
     const from = pair.server(active).lines.length;
     await built();
-    await pair.server(active).line(new RegExp(`is on both servers \\(${files} files`), from);
+    await waitForCopyLine(pair, active, new RegExp(`is on both servers \\(${files} files`), { from });
   };
   await copied();
   // The first time takes longer than all others.
@@ -85,7 +86,8 @@ export async function killedInBuilds({
     await pair.server(dead).ended;
     active = otherServer(dead);
     await pair.waitForState(active, 'STANDALONE');
-    await pair.until('a folder that waits for the other server', async () => {
+    // The new active server may first have to put a whole generation in place.
+    await waitWhileCopying(pair, `round ${round}: a directory that waits for the other server`, async () => {
       const [view] = await repositoriesOn(pair, active);
       return view !== undefined && /which is not connected/.test(view.text) && view.different.count === 0
         ? true
@@ -101,7 +103,7 @@ export async function killedInBuilds({
 
     pair.start(dead);
     await pair.waitUntilProtected();
-    await pair.until('the same on the one that was killed', async () =>
+    await waitWhileCopying(pair, `round ${round}: the same on the one that was killed`, async () =>
       (await repositoriesOn(pair, dead))[0]?.state === 'alike' ? true : null,
     );
     expect(await contents(directoryOf(pair, dead))).toEqual(found);
