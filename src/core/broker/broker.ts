@@ -22,7 +22,7 @@ import type { QueueBounds } from './operations/queue-bounds.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
 import type { DropCounter } from './queues/drops.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
-import { restore } from './restore.ts';
+import { restore } from './load-checkpoint.ts';
 import { isPartOfReplay, type RetainedReplay } from './retained/retained-replays.ts';
 import type { RetainedBounds, RetainedCandidate } from './retained/retained-store.ts';
 import { Session } from './sessions/session.ts';

@@ -5,7 +5,7 @@
  */
 export { Connections, type ConnectionsDeps, type ConnectionsStats } from './connections.ts';
 export { type Connection } from './connection.ts';
-export { type BrokerPlugin } from './protocol-handler.ts';
+export { type BrokerPlugin } from './broker-plugin.ts';
 export { type ConnectionContext } from './connection-context.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';
 export { mqttOptions, type MqttOptions } from './mqtt/options.ts';

@@ -5,6 +5,7 @@
  * A new protocol plugs in here: implement `Protocol` in a subdirectory, as `mqtt/` does, and add it to
  * `ConnectionsDeps.protocols` under the name that its listeners have in `Listener.protocol`.
  */
+import type { BrokerPlugin } from './broker-plugin.ts';
 import type { Connection } from './connection.ts';
 import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
 
@@ -27,32 +28,6 @@ export interface ProtocolHandler {
    * active.
    */
   ended(): void;
-}
-
-/**
- * A component that runs alongside the clients while this server is active. It implements only the hooks that it
- * needs.
- */
-export interface BrokerPlugin {
-  /** The server is becoming active and will open its ports. */
-  begin?(): void;
-  /**
-   * Returns true while nothing may be accepted from clients. Call `Connections.checkBackpressure` if that ends
-   * without a commit.
-   */
-  isThrottling?(): boolean;
-  /** Everything that previous active servers committed is applied. */
-  claimed?(): void;
-  /**
-   * This server is about to switch over. Finish any work that takes only a moment. Clients are served until then.
-   */
-  drain?(): Promise<void>;
-  /** A drain led to no switchover, and clients are served again. */
-  undrained?(): void;
-  /** All ready messages were sent. */
-  delivered?(): void;
-  /** This server is no longer active. */
-  end?(): void;
 }
 
 /** A protocol as used by one server. */

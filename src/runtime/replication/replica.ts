@@ -235,7 +235,7 @@ export class Replica {
   /** Resolves when all committed entries are applied. */
   applied(): Promise<void> {
     if (this.#appliedSeq >= this.#committedSeq) return Promise.resolve();
-    this.#applying ??= this.#applyFromJournal()
+    this.#applying ??= this.#replayJournal()
       .catch((failure: unknown) => this.fail(failure))
       .finally(() => {
         this.#applying = null;
@@ -252,7 +252,7 @@ export class Replica {
     }
   }
 
-  async #applyFromJournal(): Promise<void> {
+  async #replayJournal(): Promise<void> {
     while (this.#appliedSeq < this.#committedSeq && !this.#hasFailed) {
       const from = seq(this.#appliedSeq + 1);
       if (this.cache.at(from) !== null) {

@@ -1,6 +1,6 @@
 /**
- * Restores the state from a store. Queued messages stay in the store, however many there are. Source: PROTOCOL.md §1
- * (state).
+ * Loads the state of the last checkpoint from a store. Queued messages stay in the store, however many there are.
+ * `runtime/replication/replica.ts` then replays the later entries of the journal. Source: PROTOCOL.md §1 (state).
  */
 import { assert, required } from '../../base/index.ts';
 import { ACCESS_KINDS } from '../access/index.ts';
