@@ -1,3 +1,4 @@
 /** Forwards in a running server: their start, their monitoring and doctor's checks. */
 export { checkForwardReachability, checkForwardFiles } from './forward-checks.ts';
 export { openForwards, forwardsPluginOf } from './open-forwards.ts';
+export { tryForward } from './try-forward.ts';
