@@ -1,4 +1,5 @@
 /** Assembles the features, the monitoring and the operators' tools around a server that was just opened. */
+import { isDeepStrictEqual } from 'node:util';
 import { required, type Clock, type Log, type Random } from '../base/index.ts';
 import type { EventPayload } from '../core/events/index.ts';
 import { isStartedAgain } from '../io/arbitration/index.ts';
@@ -13,9 +14,11 @@ import {
   type RunningProfile,
 } from '../profile/index.ts';
 import { HashSemaphore, PasswordVerifier } from '../runtime/access/index.ts';
+import { queuesFrom } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import { ClientWaits } from './clients/client-waits.ts';
 import { UserRemoval } from './clients/user-removal.ts';
+import { withCommitTimeout } from './commit-timeout.ts';
 import { MetadataUpdates } from './metadata-updates.ts';
 import { AccessBatches } from './operators/access-batches.ts';
 import { OperatorAccounts } from './operators/operator-accounts.ts';
@@ -103,9 +106,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     clock,
   });
   closeLater(() => queueMonitor.update(false));
+  running.onChange(async ({ queues }, previous) => {
+    if (!isDeepStrictEqual(queues, previous.queues))
+      await withCommitTimeout(clock, opened.setQueues(queuesFrom(queues)));
+  });
   const declaredQueueMonitor = new DeclaredQueueMonitor({
     ...common,
-    queues: () => queueReportsOf({ broker, drops, declarations, profile }),
+    queues: () => queueReportsOf({ broker, drops, declarations, profile: running.current }),
   });
   closeLater(() => declaredQueueMonitor.update(false));
   const declared = (): string[] => broker.queues.all().map(({ name }) => name);

@@ -19,7 +19,8 @@ const RETRY_MS = 100;
 const WAIT_MS_MAX = 10_000;
 
 export type QueueDeclarerDeps = Readonly<{
-  queues: readonly DeclaredQueue[];
+  /** Returns the queues that must be declared now. */
+  queues: () => readonly DeclaredQueue[];
   broker: Pick<Broker, 'queues'>;
   clock: Clock;
   log: Log;
@@ -29,14 +30,18 @@ export type QueueDeclarerDeps = Readonly<{
   propose: (op: Op, done: (() => void) | null) => void;
   /** Clients need not wait any more, although nothing was committed. */
   onReleased: () => void;
-  /** All queues are declared. Called each time this server has become active. */
+  /** All queues are declared. Called each time this server has become active, and after each `redeclare`. */
   onDeclared: () => void;
 }>;
 
 export class QueueDeclarer implements BrokerPlugin {
   readonly #deps: QueueDeclarerDeps;
-  /** Changes when this server stops being active. */
+  /** Changes when this server stops being active, and with each `redeclare`. */
   #generation = 0;
+  /** `beginning`: this server is becoming active, and its claim is not committed yet. */
+  #role: 'standby' | 'beginning' | 'active' = 'standby';
+  /** The callers of `redeclare` that are still waiting. */
+  #callers: (() => void)[] = [];
   #cancel: Cancel = () => undefined;
   /** The queues that are new or have changed. */
   #missing: readonly DeclaredQueue[] = [];
@@ -59,24 +64,67 @@ export class QueueDeclarer implements BrokerPlugin {
   }
 
   begin(): void {
+    this.#role = 'beginning';
+    this.#findMissing();
+  }
+
+  claimed(): void {
+    this.#role = 'active';
+    this.#declareMissing();
+  }
+
+  /**
+   * Call this when `queues` returns other queues. Resolves when they are declared, when `whyNot` has the reason why
+   * they can't be yet, or if this server is not active. A queue that is no longer among them stays.
+   */
+  redeclare(): Promise<void> {
+    if (this.#role === 'standby') return Promise.resolve();
+    const generation = (this.#generation += 1);
+    this.#cancel();
+    this.#findMissing();
+    return new Promise((resolve) => {
+      this.#callers.push(resolve);
+      if (this.#role === 'beginning') return;
+      // Operations that are not committed yet may change a queue.
+      this.#deps.propose({ type: 'barrier' }, () => {
+        if (generation === this.#generation) this.#declareMissing();
+      });
+    });
+  }
+
+  end(): void {
+    this.#generation += 1;
+    this.#role = 'standby';
+    this.#missing = [];
+    this.#whyNot = null;
+    this.#cancel();
+    this.#answerCallers();
+  }
+
+  #findMissing(): void {
     const { queues, broker } = this.#deps;
-    this.#missing = queues.filter((queue) => {
+    this.#missing = queues().filter((queue) => {
       const existing = broker.queues.get(queue.name);
       return existing === null || !isSameQueue(existing, queue);
     });
     this.#stage = 'declaring';
   }
 
-  claimed(): void {
-    if (this.#missing.length === 0) this.#deps.onDeclared();
+  #declareMissing(): void {
+    this.#findMissing();
+    if (this.#missing.length === 0) this.#declared();
     else void this.#declare(this.#generation);
   }
 
-  end(): void {
-    this.#generation += 1;
-    this.#missing = [];
+  #declared(): void {
     this.#whyNot = null;
-    this.#cancel();
+    this.#missing = [];
+    this.#deps.onDeclared();
+    this.#answerCallers();
+  }
+
+  #answerCallers(): void {
+    for (const resolve of this.#callers.splice(0)) resolve();
   }
 
   get #names(): string {
@@ -84,7 +132,7 @@ export class QueueDeclarer implements BrokerPlugin {
   }
 
   async #declare(generation: number): Promise<void> {
-    const { clock, log, raise, propose, onDeclared } = this.#deps;
+    const { clock, log, raise, propose } = this.#deps;
     this.#stage = 'declaring';
     this.#cancel = clock.after(WAIT_MS_MAX, () =>
       this.#serveWithout(
@@ -105,9 +153,7 @@ export class QueueDeclarer implements BrokerPlugin {
       if (generation !== this.#generation) return;
       if (this.#whyNot !== null)
         log.write({ level: 'info', text: `Messages are now collected for ${this.#names}` });
-      this.#whyNot = null;
-      this.#missing = [];
-      onDeclared();
+      this.#declared();
     });
   }
 
@@ -120,5 +166,6 @@ export class QueueDeclarer implements BrokerPlugin {
     this.#whyNot = whyNot;
     this.#stage = stage;
     onReleased();
+    this.#answerCallers();
   }
 }

@@ -13,14 +13,18 @@ const PREFIX = queueAddress('');
 const isQueue = ({ name, settings }: DeclaredQueue): boolean =>
   settings.readers === 'clients' && !isDeadLetterQueue(name);
 
-/** `queues`: those of the profile. In a pair without queues, `$queue/…` is an ordinary topic. */
-export const queueRefusals =
-  (broker: Pick<Broker, 'queues' | 'hasRecipients'>, queues: readonly DeclaredQueue[]) =>
-  ({ address, payload, properties, isRetained }: MessageContent): QueueRefusal | null => {
+/** In a pair without queues, `$queue/…` is an ordinary topic. */
+export function queueRefusals(broker: Pick<Broker, 'queues' | 'hasRecipients'>, hasProfileQueues: () => boolean) {
+  /** The queue that was found last, so that a refusal need not list all queues. */
+  let known: string | undefined;
+  const hasQueues = (): boolean => {
+    if (known === undefined || broker.queues.get(known) === null) known = broker.queues.all().find(isQueue)?.name;
+    return known !== undefined;
+  };
+  return ({ address, payload, properties, isRetained }: MessageContent): QueueRefusal | null => {
     if (broker.queues.isTooLarge(address, payload.length + properties.length)) return 'tooLarge';
     // An empty retained message only deletes one.
     if (!address.startsWith(PREFIX) || (isRetained && payload.length === 0)) return null;
-    const isUnknown =
-      !broker.hasRecipients(address) && (queues.length > 0 || broker.queues.all().some(isQueue));
-    return isUnknown ? 'unknown' : null;
+    return !broker.hasRecipients(address) && (hasProfileQueues() || hasQueues()) ? 'unknown' : null;
   };
+}

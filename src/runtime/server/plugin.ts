@@ -10,19 +10,22 @@ export type PluginHost = Readonly<{
   broker: Broker;
   replication: Replication;
   metadata: ReplicatedMetadata;
-  declarations: Pick<QueueDeclarer, 'whyNot'>;
+  declarations: Pick<QueueDeclarer, 'whyNot' | 'redeclare'>;
   drops: Pick<DropTotals, 'of' | 'sinceActive' | 'forget'>;
   pairLabel: () => string;
   log: Log;
 }>;
 
 export interface AttachedPlugin extends BrokerPlugin {
-  /** All queues are declared. Called each time this server has become active. */
+  /** All queues are declared. Called each time this server has become active, and after each `redeclare`. */
   declared(): void;
 }
 
 export interface ServerPlugin {
-  /** The queues to declare while this server is active. A queue of the profile replaces one with the same name. */
+  /**
+   * The queues to declare while this server is active. A queue of the profile replaces one with the same name. After a
+   * change, call `declarations.redeclare`.
+   */
   readonly queues: readonly DeclaredQueue[];
   /** Called once, while the server opens. */
   attach(context: ConnectionContext, host: PluginHost): AttachedPlugin;

@@ -85,7 +85,7 @@ export type ServerEvents = Omit<DriverDeps['events'], 'fatal'> &
     failed: (why: string, released: Promise<void>) => void;
   }>;
 
-const queuesToDeclare = ({ queues, plugins }: ServerSettings): DeclaredQueue[] => [
+const queuesToDeclare = (queues: readonly DeclaredQueue[], { plugins }: ServerSettings): DeclaredQueue[] => [
   ...queues,
   ...plugins
     .flatMap((plugin) => plugin.queues)
@@ -101,6 +101,7 @@ export class ServerCore {
   readonly declarations: QueueDeclarer;
   readonly drops: PluginHost['drops'];
   readonly pair: PairDriver;
+  #queues: readonly DeclaredQueue[];
   #hasFailed = false;
 
   /** Opens the store. `pair.start()` then looks for the other server. */
@@ -115,7 +116,7 @@ export class ServerCore {
       lockMoved: () => late.server?.pair.arbitration.lockMoved(),
     });
     const broker = new Broker(paging, mqtt.localQueuesSizeMax);
-    const hasQueues = queuesToDeclare(settings).length > 0;
+    const hasQueues = queuesToDeclare(settings.queues, settings).length > 0;
     const replication = await Replication.open({
       root,
       broker,
@@ -161,12 +162,13 @@ export class ServerCore {
     const { me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step } = settings;
     const { clock, random, log, gateway, channel, listeners, clientNetwork } = ports;
     this.me = me;
+    this.#queues = settings.queues;
     this.broker = broker;
     this.replication = replication;
     const now = (): number => this.connections.now();
     this.metadata = new ReplicatedMetadata({ broker, proposals: replication.pipeline, clock, now });
     this.declarations = new QueueDeclarer({
-      queues: queuesToDeclare(settings),
+      queues: () => queuesToDeclare(this.#queues, settings),
       broker,
       clock,
       log,
@@ -177,7 +179,7 @@ export class ServerCore {
       onDeclared: () => attached.forEach((plugin) => plugin.declared()),
     });
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
-    const queueRefusal = queueRefusals(broker, settings.queues);
+    const queueRefusal = queueRefusals(broker, () => this.#queues.length > 0);
     // The connections create these, because they work only while they are open.
     const late: { drops?: DropTotals } = {};
     const attached: AttachedPlugin[] = [];
@@ -221,6 +223,12 @@ export class ServerCore {
       clients: this.connections,
       events: { ...events, fatal: (why) => this.#fail(why, settings, ports, events) },
     });
+  }
+
+  /** Replaces `queues` of the settings. Resolves as `QueueDeclarer.redeclare`. */
+  setQueues(queues: readonly DeclaredQueue[]): Promise<void> {
+    this.#queues = queues;
+    return this.declarations.redeclare();
   }
 
   #fail(why: string, { timing }: ServerSettings, { clock }: ServerPorts, { failed }: ServerEvents): void {

@@ -369,7 +369,7 @@ export class ConnectionHarness {
         mqtt: mqttProtocol({
           options: chosen,
           pair: () => label,
-          queueRefusal: queueRefusals(broker, []),
+          queueRefusal: queueRefusals(broker, () => false),
           peerReference: ({ transport }) => `peer.example:${transport}`,
           replayBatch,
           self: { version: '1.2.3', heapBytes: () => this.heapBytes, pair: () => this.pair },

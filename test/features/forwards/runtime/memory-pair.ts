@@ -209,7 +209,7 @@ export class MemoryPair {
         ({ propose }) =>
           new QueueDeclarer({
             ...{ broker, clock, propose },
-            queues: forwardQueues(forwards),
+            queues: () => forwardQueues(forwards),
             log: { write: (line) => void this.lines.push(line) },
             whyNotRaise: () => null,
             raise: async () => null,
