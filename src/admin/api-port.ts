@@ -178,7 +178,12 @@ function stream(response: ServerResponse, type: string, { bytes, close }: Stream
     close();
     return;
   }
-  response.writeHead(200, { 'content-type': type, 'cache-control': 'no-store' });
+  response.writeHead(200, {
+    'content-type': type,
+    // A proxy that compresses or buffers a stream holds its lines back. The second header is for nginx.
+    'cache-control': 'no-store, no-transform',
+    'x-accel-buffering': 'no',
+  });
   // An error closes the connection, so the client knows that the data is incomplete.
   pipeline(Readable.from(bytes), response, () => undefined);
 }

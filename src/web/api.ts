@@ -3,7 +3,7 @@ import type { ApiRequestBody } from '../admin/index.ts';
 import type { Endpoints } from '../server/index.ts';
 import type { ResponseTo } from './responses.ts';
 import { sessionToken } from './session.ts';
-import { serverOrigin } from './state.ts';
+import { serverAddress } from './state.ts';
 import { withInstanceHint } from './instance-hint.ts';
 
 type PathOf<M extends string> = {
@@ -43,7 +43,7 @@ export const post = <P extends PathOf<'POST'>>(
 ): Promise<ResponseTo<`POST ${P}`>> => request('POST', path, query, body) as Promise<ResponseTo<`POST ${P}`>>; // As above.
 
 async function request(method: string, path: string, query: Query, body: unknown): Promise<unknown> {
-  const response = await apiFetch(serverOrigin.value, path + queryText(query), {
+  const response = await apiFetch(serverAddress.value, path + queryText(query), {
     method,
     // A command may take minutes.
     ...(method === 'GET' ? { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) } : {}),
@@ -55,27 +55,21 @@ async function request(method: string, path: string, query: Query, body: unknown
   return JSON.parse(text) as unknown;
 }
 
-/** Rejects with `ApiError` for answers of 4xx and 5xx, and with `NoResponseError` if there is none. */
+/** `at`: a server's address. Rejects with `ApiError` if it refuses, and with `NoResponseError` if it does not answer. */
 export async function apiFetch(at: string, path: string, options: RequestInit): Promise<Response> {
   const headers = {
     ...(sessionToken.value === null ? {} : { authorization: `Bearer ${sessionToken.value}` }),
     ...(options.body === undefined ? {} : { 'content-type': 'application/json' }),
   };
-  // Without `omit`, browsers would show their own password dialog, and add the password to every request.
-  const response = await fetch(at + path, {
-    ...options,
-    headers,
-    credentials: 'omit',
-    cache: 'no-store',
-  }).catch(throwNoResponse);
+  // The servers ignore cookies, but a proxy in front of them may need its own.
+  const response = await fetch(at + path, { ...options, headers, cache: 'no-store' }).catch(throwNoResponse);
   if (response.ok) return response;
-  const { code, why } = (await response
-    .json()
-    .catch(() => ({ code: '', why: `HTTP ${response.status}` }))) as {
-    code: string;
-    why: string;
-  };
-  throw new ApiError(code, withInstanceHint(why), response.status);
+  const { status } = response;
+  const { code = '', why } = Object(await response.json().catch(() => null)) as Record<string, unknown>;
+  if (typeof why === 'string') throw new ApiError(String(code), withInstanceHint(why), status);
+  // The answer is a proxy's own. With 5xx, it has lost the server or has stopped waiting for it.
+  if (status >= 500) throwNoResponse(`HTTP ${status}`);
+  throw new ApiError('', `a proxy in front of the server refused the request (HTTP ${status})`, status);
 }
 
 function throwNoResponse(error: unknown): never {

@@ -5,6 +5,7 @@ import { useEffect } from 'preact/hooks';
 import type { ServerName } from '../base/index.ts';
 import type { PairCondition } from '../core/verdict/index.ts';
 import { VerdictBanner } from './components/index.ts';
+import { ownAddress } from './own-address.ts';
 import { receivedAt, isStale } from './state.ts';
 
 const EVERY_MS = 1_500;
@@ -25,7 +26,7 @@ export function InitialVerdict(): JSX.Element {
 }
 
 async function poll(): Promise<void> {
-  const response = await fetch('/', { credentials: 'omit', cache: 'no-store' }).catch(() => null);
+  const response = await fetch(`${ownAddress}/`, { cache: 'no-store' }).catch(() => null);
   if (response?.ok !== true) return;
   shown.value = initialStateIn(new DOMParser().parseFromString(await response.text(), 'text/html'));
   receivedAt.value = Date.now();

@@ -3,6 +3,7 @@ import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { ApiError, apiFetch } from './api.ts';
 import { TextField, Card } from './components/index.ts';
+import { ownAddress } from './own-address.ts';
 import { sessionToken, startWebSession, type CurrentUser } from './session.ts';
 import { withInstanceHint } from './instance-hint.ts';
 
@@ -11,7 +12,7 @@ type Credentials = Readonly<{ name: string; password: string } | { token: string
 /** Returns the reason if it was refused. */
 async function logIn(credentials: Credentials): Promise<string | null> {
   try {
-    const response = await apiFetch(location.origin, '/sign-in', {
+    const response = await apiFetch(ownAddress, '/sign-in', {
       method: 'POST',
       body: JSON.stringify(credentials),
     });

@@ -3,8 +3,9 @@
  * arrives for two seconds, the page tries the other server, and keeps trying until one of them answers.
  */
 import { ApiError, apiFetch } from './api.ts';
+import { ownAddress } from './own-address.ts';
 import { endWebSession } from './session.ts';
-import { receivedAt, serverOrigin, latestPair, type PairResponse } from './state.ts';
+import { receivedAt, serverAddress, latestPair, type PairResponse } from './state.ts';
 
 const FEED_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 1_000;
@@ -19,23 +20,23 @@ export async function followPairFeed(end: AbortSignal): Promise<void> {
     await visible();
     const before = receivedAt.value;
     try {
-      await follow(serverOrigin.value, end);
+      await follow(serverAddress.value, end);
     } catch (error) {
       if (hasEnded()) return;
       // Only the page's own server can tell for certain that the user is no longer signed in.
-      if (error instanceof ApiError && error.status === 401 && serverOrigin.value === location.origin)
+      if (error instanceof ApiError && error.status === 401 && serverAddress.value === ownAddress)
         return endWebSession();
     }
     failures = receivedAt.value === before ? failures + 1 : 0;
-    const other = otherOrigin();
-    if (!document.hidden && other !== null) serverOrigin.value = other;
+    const other = otherAddress();
+    if (!document.hidden && other !== null) serverAddress.value = other;
     if (failures > 1) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   }
 }
 
 /** The address of the server that the page doesn't talk to now; null if it has no page. */
-function otherOrigin(): string | null {
-  if (serverOrigin.value !== location.origin) return location.origin;
+function otherAddress(): string | null {
+  if (serverAddress.value !== ownAddress) return ownAddress;
   return latestPair.value?.otherPage ?? null;
 }
 

@@ -1,8 +1,10 @@
 /** The web console's session in the browser: its token, the operator who is logged in, and what their role allows. */
 import { signal } from '@preact/signals';
+import { ownPath } from './own-address.ts';
 
-const TOKEN_KEY = 'lockstep pass';
-const USER_KEY = 'lockstep me';
+// A proxy may serve several pairs below different paths.
+const TOKEN_KEY = `lockstep pass${ownPath}`;
+const USER_KEY = `lockstep me${ownPath}`;
 export type CurrentUser = Readonly<{ name: string; role: 'look' | 'member' | 'run' | 'decide' }>;
 
 // Only this tab keeps it. A cookie would be shared by all ports of a machine, and so by two pairs.

@@ -2,13 +2,14 @@
 import { computed, signal } from '@preact/signals';
 import { SERVERS } from '../base/index.ts';
 import { activeIn } from './active.ts';
+import { ownAddress } from './own-address.ts';
 import type { ResponseTo } from './responses.ts';
 
 export type PairResponse = ResponseTo<'GET /pair'>;
 export type ServerOverview = NonNullable<PairResponse['primary']>;
 
 /** The address of the server that this page talks to; the page's own at first. */
-export const serverOrigin = signal(location.origin);
+export const serverAddress = signal(ownAddress);
 /** The last state of the pair; null before the first answer. */
 export const latestPair = signal<PairResponse | null>(null);
 /** Null before the first answer. */

@@ -4,9 +4,9 @@
  */
 import { vi } from 'vitest';
 
-export function inBrowser(hash = ''): void {
+export function inBrowser(hash = '', pathname = '/'): void {
   const kept = new Map<string, string>();
-  vi.stubGlobal('location', { origin: 'https://srv-a:8380', hash });
+  vi.stubGlobal('location', { origin: 'https://srv-a:8380', pathname, hash });
   vi.stubGlobal('sessionStorage', {
     getItem: (name: string) => kept.get(name) ?? null,
     setItem: (name: string, text: string) => void kept.set(name, text),

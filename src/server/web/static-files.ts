@@ -29,9 +29,12 @@ const APP = '/app.js';
 const hashOf = (text: string | Buffer, encoding: 'hex' | 'base64'): string =>
   createHash('sha256').update(text).digest(encoding);
 
-/** Loads the console after the first paint, so that it does not delay the verdict. The timer is for hidden tabs. */
+/**
+ * Loads the console after the first paint, so that it does not delay the verdict. The timer is for hidden tabs. A proxy
+ * may serve the page below a path, with or without a final slash.
+ */
 const loaderOf = (address: string): string =>
-  `const load=()=>import('${address}');setTimeout(load,200);new PerformanceObserver(load).observe({type:'paint',buffered:true})`;
+  `const load=()=>import(location.origin+location.pathname.replace(/[/]+$/,'')+'${address}');setTimeout(load,200);new PerformanceObserver(load).observe({type:'paint',buffered:true})`;
 
 export async function loadStaticFiles(directory = join(projectDirectory, 'dist/web')): Promise<StaticFiles> {
   const plain = await readFile(join(directory, APP));
