@@ -54,15 +54,16 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     build({ ...program, entryPoints: ['src/cli/main.ts'], splitting: true }),
     // scripts/after-install.mjs uses places.ts.
     build({ ...program, entryPoints: [...processes, 'src/profile/install-paths.ts'] }),
-    build({ ...web, entryPoints: { app: 'src/web/main.tsx' }, target: 'es2022' }),
+    // The pages other than Now are a file of their own.
+    build({ ...web, entryPoints: { app: 'src/web/main.tsx' }, target: 'es2022', splitting: true }),
     build({ ...web, entryPoints: ['src/web/initial-html.tsx'], platform: 'node', target: 'node20' }),
   ]);
   const outputs = results.flatMap(({ outputFiles }) => outputFiles);
   return [
     ...outputs,
-    // A server sends the compressed script as it is.
+    // A server sends the compressed scripts as they are.
     ...outputs
-      .filter(({ path }) => path.endsWith('/dist/web/app.js'))
+      .filter(({ path }) => /\/dist\/web\/(?!initial-html)[^/]+\.js$/.test(path))
       .map(({ path, contents }) => ({ path: `${path}.gz`, contents: gzipSync(contents, { level: 9 }) })),
     {
       path: 'dist/THIRD-PARTY-LICENSES.txt',

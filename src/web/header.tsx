@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { activeIn } from './active.ts';
 import { initialPairName } from './initial-verdict.tsx';
-import { WEB_PAGES } from './pages/index.ts';
+import { WEB_PAGES } from './menu.ts';
 import { VerdictBadge } from './components/index.ts';
 import { currentUser, endWebSession } from './session.ts';
 import { isStale, route, latestPair } from './state.ts';

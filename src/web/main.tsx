@@ -4,22 +4,18 @@ import { render, type JSX } from 'preact';
 import { InitialVerdict } from './initial-verdict.tsx';
 import { Header, setColours } from './header.tsx';
 import './styles.css';
-import { WEB_PAGES } from './pages/index.ts';
+import { OpenPage } from './open-page.tsx';
 import { logInByLink, LoginForm } from './login.tsx';
 import { sessionToken } from './session.ts';
-import { route } from './state.ts';
 import { followPairFeed } from './pair-feed.ts';
 
 function WebConsole(): JSX.Element {
-  const name = route.value.split('/')[0];
-  const page = WEB_PAGES.find((one) => one.name === name) ?? WEB_PAGES[0];
-  const isLoggedIn = sessionToken.value !== null && page !== undefined;
   return (
     <>
       <Header />
       <main>
-        {isLoggedIn ? (
-          <page.show key={page.name} />
+        {sessionToken.value !== null ? (
+          <OpenPage />
         ) : (
           <>
             <InitialVerdict />

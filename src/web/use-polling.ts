@@ -1,5 +1,5 @@
 /** A hook that polls a server while the page is visible. */
-import { useSignal } from '@preact/signals';
+import { signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { ApiError, NoResponseError } from './api.ts';
 import { isStale } from './state.ts';
@@ -9,6 +9,10 @@ const POLL_MS = 5_000;
 export const SLOW_POLL_MS = 10_000;
 /** A short delay, because the user may still be typing. */
 const DEBOUNCE_MS = 150;
+
+/** True once a page has had an answer to each of its requests. */
+export const isFirstPageComplete = signal(false);
+let unanswered = 0;
 
 /**
  * `isStale`: the last request got no answer, or no server is responding.
@@ -33,11 +37,15 @@ export function usePolling<T>(
     const poll = async (): Promise<void> => {
       if (!document.hidden)
         try {
+          unanswered += 1;
           const data = await request();
           if (isWanted) result.value = { data, requestKey, isStale: false };
         } catch (error) {
           if (!(error instanceof ApiError || error instanceof NoResponseError)) throw error;
           if (isWanted) result.value = { ...result.value, isStale: true };
+        } finally {
+          unanswered -= 1;
+          if (unanswered === 0) isFirstPageComplete.value = true;
         }
       if (isWanted) timer = setTimeout(() => void poll(), result.value.isStale ? POLL_MS : everyMs);
     };

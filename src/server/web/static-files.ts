@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { acceptsGzip } from '../../admin/index.ts';
-import { readFile } from '../../io/side-process/index.ts';
+import { readdir, readFile } from '../../io/side-process/index.ts';
 import { ownInstance } from '../../io/system/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
 import type { PairOverview } from './pair-status-feed.ts';
@@ -36,9 +36,23 @@ const hashOf = (text: string | Buffer, encoding: 'hex' | 'base64'): string =>
 const loaderOf = (address: string): string =>
   `const load=()=>import(location.origin+location.pathname.replace(/[/]+$/,'')+'${address}');setTimeout(load,200);new PerformanceObserver(load).observe({type:'paint',buffered:true})`;
 
+type Script = Readonly<{ plain: Buffer; compressed: Buffer }>;
+
+/** The scripts for browsers, by their paths. The build compresses only these. */
+async function scriptsIn(directory: string): Promise<ReadonlyMap<string, Script>> {
+  const scripts = new Map<string, Script>();
+  for (const name of await readdir(directory)) {
+    if (!name.endsWith('.js.gz')) continue;
+    const path = `/${name.slice(0, -'.gz'.length)}`;
+    const plain = await readFile(join(directory, path));
+    scripts.set(path, { plain, compressed: await readFile(join(directory, name)) });
+  }
+  return scripts;
+}
+
 export async function loadStaticFiles(directory = join(projectDirectory, 'dist/web')): Promise<StaticFiles> {
   const plain = await readFile(join(directory, APP));
-  const compressed = await readFile(join(directory, `${APP}.gz`));
+  const scripts = await scriptsIn(directory);
   const script = loaderOf(`${APP}?${hashOf(plain, 'hex').slice(0, 12)}`);
   // A browser shows nothing until it has the styles, so they are part of the page.
   const styles = (await readFile(join(directory, 'app.css'))).toString();
@@ -50,17 +64,18 @@ export async function loadStaticFiles(directory = join(projectDirectory, 'dist/w
     initialHtml: (overview) => firstPage(overview, { script, styles }, ownInstance()),
     policy: `script-src 'self' 'sha256-${hashOf(script, 'base64')}'; style-src 'sha256-${hashOf(styles, 'base64')}'`,
     serve: (path, request, response) => {
-      if (path !== APP) return false;
+      const file = scripts.get(path);
+      if (file === undefined) return false;
       const isCompressed = acceptsGzip(request);
       response.writeHead(200, {
         'content-type': 'text/javascript; charset=utf-8',
-        // The page names each version, so a browser never needs to ask again.
+        // Each version has an address of its own, so a browser never needs to ask again.
         'cache-control': 'public, max-age=31536000, immutable',
         vary: 'accept-encoding',
         'x-content-type-options': 'nosniff',
         ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
       });
-      response.end(isCompressed ? compressed : plain);
+      response.end(isCompressed ? file.compressed : file.plain);
       return true;
     },
   };

@@ -1,19 +1,16 @@
-/** The pages, in the order of the menu. */
+/** The pages other than Now, by their names in the menu. Browsers load this file and its imports after Now. */
 import type { JSX } from 'preact';
+import type { PageName } from '../menu.ts';
 import { AccessPage } from './access.tsx';
 import { ClientsPage } from './clients.tsx';
 import { HistoryPage } from './history.tsx';
-import { NowPage } from './now.tsx';
 import { ServicesPage } from './services.tsx';
 import { SettingsPage } from './settings.tsx';
 
-export type WebPage = Readonly<{ name: string; title: string; show: () => JSX.Element }>;
-
-export const WEB_PAGES: readonly WebPage[] = [
-  { name: 'now', title: 'Now', show: NowPage },
-  { name: 'clients', title: 'Clients', show: ClientsPage },
-  { name: 'services', title: 'Services', show: ServicesPage },
-  { name: 'history', title: 'History', show: HistoryPage },
-  { name: 'settings', title: 'Settings', show: SettingsPage },
-  { name: 'access', title: 'Access', show: AccessPage },
-];
+export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now'>, () => JSX.Element>> = {
+  clients: ClientsPage,
+  services: ServicesPage,
+  history: HistoryPage,
+  settings: SettingsPage,
+  access: AccessPage,
+};

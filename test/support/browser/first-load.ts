@@ -34,12 +34,13 @@ export async function measureFirstLoad(page: Page, link: string): Promise<FirstL
   await Promise.all(answered);
   // Checks before each frame is painted.
   const found = await page.waitForFunction((parts) => {
-    const answers = ['navigation', 'resource'].flatMap(
+    const all = ['navigation', 'resource'].flatMap(
       (type) => performance.getEntriesByType(type) as PerformanceResourceTiming[],
     );
-    const paths = answers.map(({ name }) => new URL(name).pathname);
-    if (document.querySelector('.server') === null || !parts.every((part) => paths.includes(part)))
-      return null;
+    const ends = parts.map((part) => all.find(({ name }) => new URL(name).pathname === part)?.responseEnd ?? NaN);
+    if (document.querySelector('.server') === null || ends.some(Number.isNaN)) return null;
+    // The code of the other pages is requested after that.
+    const answers = all.filter(({ startTime }) => startTime < Math.max(...ends));
     return {
       html: answers[0]?.responseEnd ?? NaN,
       word: performance.getEntriesByName('first-contentful-paint')[0]?.startTime ?? NaN,

@@ -1,0 +1,11 @@
+/** The menu: the pages with their titles, in order. pages/index.ts has the code of each. */
+export const WEB_PAGES = [
+  { name: 'now', title: 'Now' },
+  { name: 'clients', title: 'Clients' },
+  { name: 'services', title: 'Services' },
+  { name: 'history', title: 'History' },
+  { name: 'settings', title: 'Settings' },
+  { name: 'access', title: 'Access' },
+] as const;
+
+export type PageName = (typeof WEB_PAGES)[number]['name'];
