@@ -8,6 +8,14 @@ export { CodedError } from './coded-error.ts';
 export { errorCode, errorText, nullIfMissing } from './errors.ts';
 export { type Log, type LogLevel, type LogLine } from './log.ts';
 export { mountContaining, mountOption, parseMounts, type MountEntry } from './mount-table.ts';
+export { messageFacts, messagePreview, payloadCutText, type MessageView } from './message-facts.ts';
+export {
+  bytesFromBase64,
+  PAYLOAD_FORMATS,
+  payloadText,
+  visibleText,
+  type PayloadFormat,
+} from './payload-text.ts';
 export { IntMap } from './int-map.ts';
 export {
   findSuspiciousCharacter,

@@ -1,0 +1,37 @@
+/** Formats a message as lines for a terminal. Nothing in a message can control the terminal or imitate a heading. */
+import { Option } from 'commander';
+import {
+  bytesFromBase64,
+  messageFacts,
+  PAYLOAD_FORMATS,
+  payloadCutText,
+  payloadText,
+  type MessageView,
+  type PayloadFormat,
+} from '../../base/index.ts';
+
+const NAME_WIDTH = 14;
+
+/** The flag that chooses the `format` of `messageLines`. */
+export const payloadFormatOption = (): Option =>
+  new Option('--as <format>', 'how to show payloads').choices(PAYLOAD_FORMATS).default('auto');
+
+/**
+ * Returns one line for each fact, and then the payload. `more`: the caller's own facts, which come first. They must
+ * be safe to print (see `visibleText`). For a single line, use `messagePreview`.
+ */
+export function messageLines(
+  message: MessageView,
+  format: PayloadFormat = 'auto',
+  more: readonly (readonly [name: string, value: string])[] = [],
+): string[] {
+  const payload = payloadText(bytesFromBase64(message.payload), format, message.isCut);
+  const cut = payloadCutText(message);
+  return [
+    ...[...more, ...messageFacts(message)].map(([name, value]) => name.padEnd(NAME_WIDTH) + value),
+    ...(message.bytes === 0 ? ['(empty)'] : payload.split('\n')).map(
+      (line, n) => (n === 0 ? 'payload' : '').padEnd(NAME_WIDTH) + line,
+    ),
+    ...(cut === null ? [] : [cut]),
+  ];
+}

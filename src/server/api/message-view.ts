@@ -1,0 +1,61 @@
+/** Describes a message for operators: its facts, its MQTT 5 properties and the start of its payload. */
+import * as z from 'zod';
+import { listOf, timestamp } from '../../admin/index.ts';
+import type { MessageView } from '../../base/index.ts';
+import type { MessageContent } from '../../core/broker/index.ts';
+import { decodeMessageProperties } from '../../core/mqtt/index.ts';
+
+/** Payload bytes of each message in a list. */
+export const LISTED_BYTES_MAX = 4 * 1024;
+/** Payload bytes of a message that is shown alone. */
+export const SHOWN_BYTES_MAX = 1024 ** 2;
+
+/** A message can have 200,000 properties. */
+const PROPERTIES_MAX = 100;
+
+export const messageSchema = z.object({
+  topic: z.string(),
+  at: timestamp.nullable().describe('When it arrived; null if that was not recorded.'),
+  bytes: z.number().describe('Size of the whole payload.'),
+  qos: z.number(),
+  isRetained: z.boolean().describe('True if it was published with the retain flag.'),
+  expiresAt: timestamp.nullable(),
+  properties: z
+    .object({
+      isText: z.boolean().describe('True if the payload is marked as UTF-8.'),
+      contentType: z.string().nullable(),
+      responseTopic: z.string().nullable(),
+      correlationData: z.string().nullable().describe('In base64.'),
+      user: listOf(z.object({ name: z.string(), value: z.string() })),
+      isCut: z.boolean().describe('True if the message has more properties than these.'),
+    })
+    .describe('The properties of MQTT 5.'),
+  payload: z.string().describe('In base64.'),
+  isCut: z.boolean().describe('True if `payload` is only the start of the payload.'),
+});
+
+/**
+ * The result shares no memory with the message. `bytesMax` limits the payload, and likewise the properties, which
+ * get at least `LISTED_BYTES_MAX`.
+ */
+export function messageViewOf(content: MessageContent, bytesMax: number): MessageView {
+  const { address, payload, qos, isRetained, expiresAt, arrivedAt } = content;
+  const { correlationData, ...properties } = decodeMessageProperties(content.properties, {
+    count: PROPERTIES_MAX,
+    bytes: Math.max(bytesMax, LISTED_BYTES_MAX),
+  });
+  return {
+    topic: address,
+    at: arrivedAt ?? null,
+    bytes: payload.length,
+    qos,
+    isRetained,
+    expiresAt,
+    properties: { correlationData: correlationData === null ? null : base64Of(correlationData), ...properties },
+    payload: base64Of(payload.subarray(0, bytesMax)),
+    isCut: payload.length > bytesMax,
+  };
+}
+
+const base64Of = ({ buffer, byteOffset, length }: Uint8Array): string =>
+  Buffer.from(buffer, byteOffset, length).toString('base64');

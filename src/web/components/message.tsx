@@ -1,0 +1,75 @@
+/** Shows a message: its facts, and its payload as text, JSON or hex. Nothing in a message becomes markup. */
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren, JSX } from 'preact';
+import { useMemo } from 'preact/hooks';
+import {
+  bytesFromBase64,
+  messageFacts,
+  messagePreview,
+  payloadCutText,
+  payloadText,
+  visibleText,
+  type MessageView,
+  type PayloadFormat,
+} from '../../base/index.ts';
+import { shortText } from '../format.ts';
+import { Select } from './controls.tsx';
+import { FactList } from './tables.tsx';
+
+const FORMATS: Readonly<Record<PayloadFormat, string>> = {
+  auto: 'Automatic',
+  text: 'Text',
+  json: 'JSON',
+  hex: 'Hex',
+};
+
+/** `more`: the caller's own facts, which come first. `children`: buttons for this message. */
+export function MessageDetails({
+  message,
+  more = [],
+  children,
+}: Readonly<{
+  message: MessageView;
+  more?: readonly (readonly [string, ComponentChildren])[];
+  children?: ComponentChildren;
+}>): JSX.Element {
+  const format = useSignal<PayloadFormat>('auto');
+  const { payload, isCut } = message;
+  const text = useMemo(
+    () => payloadText(bytesFromBase64(payload), format.value, isCut),
+    [payload, isCut, format.value],
+  );
+  const cut = payloadCutText(message);
+  return (
+    <div class="message">
+      <FactList rows={[...more, ...messageFacts(message)]} />
+      {message.bytes === 0 ? (
+        <p class="soft">The payload is empty.</p>
+      ) : (
+        <pre class="payload" tabIndex={0} role="group" aria-label="Payload">
+          {text}
+        </pre>
+      )}
+      {cut === null ? null : <p class="soft">{cut}</p>}
+      <div class="bar">
+        <Select
+          name="Show the payload as"
+          value={format.value}
+          choices={FORMATS}
+          set={(value) => (format.value = value)}
+        />
+        {children}
+      </div>
+    </div>
+  );
+}
+
+/** The start of the payload, for a row of a list. */
+export const MessagePreview = ({ message }: Readonly<{ message: MessageView }>): JSX.Element => (
+  <bdi class="preview">{messagePreview(message)}</bdi>
+);
+
+/** A topic, or a level of one, for a row of a list. Long ones are cut. */
+export const TopicText = ({ topic }: Readonly<{ topic: string }>): JSX.Element => (
+  <bdi>{visibleText(shortText(topic))}</bdi>
+);
