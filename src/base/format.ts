@@ -43,19 +43,13 @@ export function exactDurationText(ms: number): string {
   return `${ms / size} ${unit}`;
 }
 
+const SIZE_NAMES = ['KiB', 'MiB', 'GiB', 'TiB'] as const;
+
 /** Returns a size for people, for example `2.0 KiB`. */
 export function bytesText(bytes: number): string {
-  if (bytes < 1024) return `${bytes} B`;
-  if (bytes < 1024 ** 2) return `${(bytes / 1024).toFixed(1)} KiB`;
-  return bytes < 1024 ** 3
-    ? `${(bytes / 1024 ** 2).toFixed(1)} MiB`
-    : `${(bytes / 1024 ** 3).toFixed(1)} GiB`;
-}
-
-/** Always uses GiB, for example `0.5 GiB` or `12 GiB`. */
-export function gibibytesText(bytes: number): string {
-  const gibibytes = bytes / 1024 ** 3;
-  return `${gibibytes < 10 ? Number(gibibytes.toFixed(1)) : Math.round(gibibytes)} GiB`;
+  if (bytes < 1024) return `${Math.round(bytes)} B`;
+  const power = Math.min(SIZE_NAMES.length, Math.floor(Math.log2(bytes) / 10));
+  return `${(bytes / 1024 ** power).toFixed(1)} ${SIZE_NAMES[power - 1] ?? ''}`;
 }
 
 /** Returns for example `64 MiB` for whole units, otherwise the number of bytes. */
@@ -74,5 +68,5 @@ export const countWithNoun = (count: number, what: string): string =>
   `${countText(count)} ${what}${count === 1 ? '' : 's'}`;
 
 /** For example `1 file` or `12000 files`, without separators. */
-export const pluralText = (count: number, one: string, many: string): string =>
+export const pluralText = (count: number, one: string, many = `${one}s`): string =>
   `${count} ${count === 1 ? one : many}`;

@@ -60,7 +60,6 @@ export {
   dateText,
   durationText,
   exactDurationText,
-  gibibytesText,
   minuteText,
   pluralText,
   profileSizeText,

@@ -1,5 +1,5 @@
 /** Defines the errors of the command line, and the exit code for each coded error. */
-import { CodedError } from '../base/index.ts';
+import { CodedError, pluralText } from '../base/index.ts';
 import { exitCode } from './exit-codes.ts';
 
 export const cliErrors = {
@@ -43,7 +43,7 @@ export const cliErrors = {
     `nothing is set aside under the number ${found}; \`lockstep salvage list\` shows the numbers`,
   LS_CLI_DRILL: (why: string) => `the drill did not start: ${why}`,
   LS_CLI_SALVAGE: (published: number, why: string) =>
-    `publishing stopped after ${published} messages: ${why}. Run the same command again to continue`,
+    `publishing stopped after ${pluralText(published, 'message')}: ${why}. Run the same command again to continue`,
   LS_CLI_WITNESS_ROOT: (directory: string) =>
     `the witness of this machine is in ${directory}, which only root can use. Run the command with sudo. For a witness of your own, add --directory`,
   LS_CLI_WITNESS_HERE: (server: string, pair: string) =>

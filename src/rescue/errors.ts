@@ -1,5 +1,5 @@
 /** Error messages about a backup and about the directory to which it is restored. */
-import { CodedError } from '../base/index.ts';
+import { CodedError, pluralText } from '../base/index.ts';
 
 export const rescueErrors = {
   LS_BACKUP_DAMAGED: (file: string, why: string) =>
@@ -9,7 +9,7 @@ export const rescueErrors = {
   LS_BACKUP_NEWER: (file: string, program: string) =>
     `this release can't read ${file}, which was created by release ${program}. Nothing was changed. Install release ${program} or a later one`,
   LS_RESTORE_THERE: (root: string, entries: number) =>
-    `${root} already has a store with ${entries} entries. Nothing was changed. To set that store aside and restore the backup in its place, add --replace`,
+    `${root} already has a store with ${pluralText(entries, 'entry', 'entries')}. Nothing was changed. To set that store aside and restore the backup in its place, add --replace`,
 } as const;
 
 export class RescueError extends CodedError<keyof typeof rescueErrors> {

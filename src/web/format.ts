@@ -1,13 +1,10 @@
 /** Formats numbers, sizes and times as text. */
+import { bytesText } from '../base/index.ts';
+
 const number = new Intl.NumberFormat('en-GB');
 export const countText = (value: number): string => number.format(value);
 
-const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
-export function sizeText(bytes: number): string {
-  let [value, unit] = [bytes, 0];
-  while (value >= 1_000 && unit < UNITS.length - 1) [value, unit] = [value / 1_024, unit + 1];
-  return `${value < 10 && unit > 0 ? value.toFixed(1) : String(Math.round(value))}\u00a0${UNITS[unit] ?? ''}`;
-}
+export const sizeText = (bytes: number): string => bytesText(bytes).replace(' ', '\u00a0');
 
 /** For example `3.1 s`, `4 min`, `3 h 12 min` or `2 d 4 h`. */
 export function shortSpanText(ms: number): string {

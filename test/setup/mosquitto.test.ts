@@ -190,7 +190,7 @@ test('with settings for each listener the strictest value is taken, and each oth
     ),
     expect.stringMatching(/more: ann is also in an earlier password file/),
     expect.stringMatching(/^mosquitto\.conf:9: the users in this file/),
-    expect.stringMatching(/^mosquitto\.conf:10: 1 rules in this file were left out, because they allow more/),
+    expect.stringMatching(/^mosquitto\.conf:10: 1 rule in this file was left out, because it allows more/),
   ]);
 });
 

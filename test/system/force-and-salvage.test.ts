@@ -120,7 +120,7 @@ test('a backup is taken from the server that stands by; both servers begin again
   // Messages that arrived after the backup are not lost.
   const aside = await pair.run('salvage list', active);
   expect(aside, aside.output).toMatchObject({ code: 0 });
-  expect(aside.output).toMatch(/^1 {2}1 messages .*whole store, acknowledged/);
+  expect(aside.output).toMatch(/^1 {2}1 message .*whole store, acknowledged/);
   expect((await pair.run('salvage show', active, ['1', '--topic', '#'])).output).toMatch(
     /kept\/before {2}'a mistake'/,
   );

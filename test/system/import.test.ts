@@ -107,7 +107,7 @@ test(
     await writeFile(file('more.yaml'), 'users:\n  ann: her password\n');
     expect(await pair.run('access add', active, [file('more.yaml')])).toEqual({
       code: 0,
-      output: 'Added: 1 users and 0 rules.',
+      output: 'Added: 1 user and 0 rules.',
     });
   },
 );

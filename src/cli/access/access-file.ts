@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
 import { isServing, LIST_MS_MAX } from '../../admin/index.ts';
-import { errorText, required, type ServerName } from '../../base/index.ts';
+import { errorText, pluralText, required, type ServerName } from '../../base/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { useSideProcess } from '../../io/side-process/index.ts';
 import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
@@ -61,7 +61,7 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
     }
     return true;
   };
-  const summary = (): string => `Added: ${done.users} users and ${done.rules} rules.`;
+  const summary = (): string => `Added: ${pluralText(done.users, 'user')} and ${pluralText(done.rules, 'rule')}.`;
   let isComplete = true;
   let [count, reportedAt] = [0, performance.now()];
   // The side process hashes one password per CPU, and this process only four at the same time.
@@ -82,7 +82,7 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
   } finally {
     side.end();
   }
-  const kept = done.there === 0 ? '' : ` ${done.there} users already existed and keep their passwords.`;
+  const kept = done.there === 0 ? '' : ` ${pluralText(done.there, 'user already existed and keeps the password', 'users already existed and keep their passwords')}.`;
   const rest = isComplete
     ? ''
     : ' The rest of the file was skipped; fix the error and run the command again.';

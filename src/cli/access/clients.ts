@@ -1,7 +1,7 @@
 /** Lists clients and their sessions, disconnects clients, and ends sessions that are no longer used. */
 import { Option, type Command } from 'commander';
 import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
-import { minuteText, type ServerName } from '../../base/index.ts';
+import { bytesText, minuteText, pluralText, type ServerName } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { sendToActive, readFromActive, printRefusal } from './active-server.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
@@ -133,9 +133,9 @@ export function addClientsCommand(
       });
       if (report === null) return;
       const { sessions, messages } = report;
-      if (yes) return console.log(`ended ${sessions} sessions; ${deletedText(messages)}`);
+      if (yes) return console.log(`ended ${pluralText(sessions, 'session')}; ${deletedText(messages)}`);
       console.log(
-        `This would end ${sessions} sessions with ${messages} queued messages. Add --yes to end them.`,
+        `This would end ${pluralText(sessions, 'session')} with ${pluralText(messages, 'queued message')}. Add --yes to end them.`,
       );
     });
 }
@@ -145,7 +145,7 @@ const noSlowClientsText = ({ isServing }: ClientsPage): string =>
     ? 'no slow clients found'
     : 'no clients found: no server is active, or the active one is unreachable';
 
-const deletedText = (messages: number): string => `${messages} queued messages were deleted`;
+const deletedText = (messages: number): string => `${pluralText(messages, 'queued message was', 'queued messages were')} deleted`;
 
 const fetchClients = async (server: ServerName, options: TargetOptions, query: Query): Promise<ClientsPage> =>
   readFromActive(await profileOf(server, options, 'look'), (client) =>
@@ -167,7 +167,7 @@ async function sendCommand(
 }
 
 const lineOf = (row: Row): string =>
-  `${quoteClientId(row.clientId)}  ${usageText(row)}, ${row.subscriptions} subscriptions, ${row.queuedMessages} queued messages${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
+  `${quoteClientId(row.clientId)}  ${usageText(row)}, ${pluralText(row.subscriptions, 'subscription')}, ${pluralText(row.queuedMessages, 'queued message')}${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
 
 const linesOf = (row: Row): string[] => [
   `client         ${quoteClientId(row.clientId)}`,
@@ -175,7 +175,7 @@ const linesOf = (row: Row): string[] => [
   `use            ${usageText(row)}`,
   `expires        ${expiryText(row)}`,
   `subscriptions  ${row.subscriptions}`,
-  `queued         ${row.queuedMessages} messages, ${row.queuedBytes} bytes`,
+  `queued         ${pluralText(row.queuedMessages, 'message')}, ${bytesText(row.queuedBytes)}`,
   ...(row.powerCut === undefined ? [] : [`power cut      ${row.powerCut.text}`]),
 ];
 

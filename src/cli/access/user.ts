@@ -1,7 +1,7 @@
 /** Manages users. Passwords are hashed here and never sent to a server. */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import type { ServerName } from '../../base/index.ts';
+import { pluralText, type ServerName } from '../../base/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
 import { changeAccess, listAccess } from './active-server.ts';
 import { readNewPassword } from '../terminal/password.ts';
@@ -28,7 +28,7 @@ export function addUserCommand(program: Command): void {
       printPassword(generated);
       const rules = (await listAccess(server, options)).rules.filter(({ who }) => who === name);
       if (rules.length > 0)
-        console.error(`${rules.length} rules for ${name} already exist; \`lockstep rule list\` shows them`);
+        console.error(`${name} already has ${pluralText(rules.length, 'rule')}; see \`lockstep rule list\``);
     });
   withPassword(
     serverCommand(

@@ -28,7 +28,7 @@ export function doctorScreen(report: DoctorReport, isAll: boolean, verdict = doc
   return [
     `${verdict}   ${pair}`.slice(0, WIDTH),
     ...wrapLines(`${who.charAt(0).toUpperCase()}${who.slice(1)}.`),
-    `${pluralText(repairs.length, 'thing', 'things')} to repair, ${warnings.length} to think about, ${passed.length} in order${isAll || passed.length === 0 ? '' : ' (--all shows them)'}.`,
+    `${pluralText(repairs.length, 'thing')} to repair, ${warnings.length} to think about, ${passed.length} in order${isAll || passed.length === 0 ? '' : ' (--all shows them)'}.`,
     '',
     ...repairs.flatMap((one) => paragraph('REPAIR', one)),
     ...warnings.flatMap((one) => paragraph('THINK', one)),

@@ -2,6 +2,7 @@
  * Publishes messages that were set aside, after counting them and asking for confirmation. The active server
  * remembers which ones it has published; see server/api/salvage.ts.
  */
+import { bytesText, pluralText } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { isLaterOp, salvageMessages, type SalvagedMessage, type SalvageSource } from '../../rescue/index.ts';
 import { sendToActive, readFromActive } from '../access/active-server.ts';
@@ -49,12 +50,12 @@ export async function republishSalvaged(
       count.bytes += content.payload.length;
     }
   });
-  if (count.before > 0) console.log(`${count.before} messages were already published again.`);
-  if (count.expired > 0) console.log(`${count.expired} messages have expired and will be skipped.`);
+  if (count.before > 0) console.log(`${pluralText(count.before, 'message was', 'messages were')} already published again.`);
+  if (count.expired > 0) console.log(`${pluralText(count.expired, 'message has', 'messages have')} expired and will be skipped.`);
   if (count.messages === 0) return console.log('There is nothing left to publish.');
   const where = below === null ? 'to their own topics' : `below ${below}`;
   await requireConfirmation(
-    `This publishes ${count.messages} messages (${count.bytes} bytes) ${where}. Subscribers may already have received some of them.`,
+    `This publishes ${pluralText(count.messages, 'message')} (${bytesText(count.bytes)}) ${where}. Subscribers may already have received some of them.`,
     'publishing these messages',
     { flag: '--yes', isConfirmed },
   );
@@ -65,10 +66,10 @@ export async function republishSalvaged(
       if (!hasExpired(message.content)) await sender.add(message);
   });
   await sender.end();
-  console.log(`${sender.published} messages were published again`);
+  console.log(`${pluralText(sender.published, 'message was', 'messages were')} published again`);
   if (sender.refused === 0) return;
   console.error(
-    `${sender.refused} messages were refused because a queue is full. Once it has space, run the same command again to send them`,
+    `${pluralText(sender.refused, 'message was', 'messages were')} refused because a queue is full. Once it has space, run the same command again to send them`,
   );
   process.exitCode = exitCode('refused');
 }

@@ -10,7 +10,7 @@ import {
   type SalvageSummary,
 } from '../../rescue/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { dateText, type ServerName } from '../../base/index.ts';
+import { bytesText, dateText, pluralText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { republishSalvaged } from './salvage-send.ts';
@@ -45,7 +45,7 @@ export function addSalvageCommand(program: Command): void {
           messages += batch.length;
           return Promise.resolve();
         });
-        console.log(`${n + 1}  ${messages} messages  ${summaryText(item, summary)}\n   ${item.path}`);
+        console.log(`${n + 1}  ${pluralText(messages, 'message')}  ${summaryText(item, summary)}\n   ${item.path}`);
       }
     },
   );
@@ -123,7 +123,7 @@ class TopicLines {
       .sort(([, a], [, b]) => b.messages - a.messages)
       .map(
         ([topic, { messages, bytes }]) =>
-          `${String(messages).padStart(8)} messages ${String(bytes).padStart(11)} bytes  ${quoteClientId(topic)}`,
+          `${String(messages).padStart(8)} ${messages === 1 ? 'message ' : 'messages'} ${bytesText(bytes).padStart(10)}  ${quoteClientId(topic)}`,
       );
   }
 }
@@ -152,9 +152,9 @@ class MessageLines {
 /** Returns the start of a payload if it is text. Characters that would affect the terminal are escaped. */
 function payloadText(payload: Uint8Array): string {
   const start = payload.subarray(0, PAYLOAD_SHOWN_MAX);
-  const more = payload.length > start.length ? `… (${payload.length} bytes)` : '';
+  const more = payload.length > start.length ? `… (${pluralText(payload.length, 'byte')})` : '';
   const text = Buffer.from(start).toString('utf8');
   // The last character may be cut.
   const isValidUtf8 = !text.slice(0, -1).includes('\ufffd');
-  return isValidUtf8 ? `${quoteClientId(text)}${more}` : `${payload.length} bytes of binary data`;
+  return isValidUtf8 ? `${quoteClientId(text)}${more}` : `${pluralText(payload.length, 'byte')} of binary data`;
 }

@@ -1,7 +1,7 @@
 /** Creates profiles and a file of users and rules from a Mosquitto configuration. Changes nothing else. */
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { errorText, SERVERS, shellQuote, type ServerName } from '../../base/index.ts';
+import { errorText, pluralText, SERVERS, shellQuote, type ServerName } from '../../base/index.ts';
 import { readTextFile, parseYaml } from '../../profile/index.ts';
 import {
   accessText,
@@ -51,7 +51,7 @@ async function importMosquitto(conf: string, options: ImportOptions): Promise<vo
     [
       ...imported.notes.map(({ where, text }) => `${where}: ${text}`),
       ...(imported.notes.length === 0 ? [] : ['']),
-      `Created the profiles of both servers in ${directory}, with ${users.length} users and ${rules.length} rules.`,
+      `Created the profiles of both servers in ${directory}, with ${pluralText(users.length, 'user')} and ${pluralText(rules.length, 'rule')}.`,
       ...(imported.sections['mqtt']?.['packetSizeMax'] === undefined
         ? [
             'Mosquitto accepted messages of any size. The pair accepts up to 1 MiB; to change this, set mqtt.packetSizeMax.',

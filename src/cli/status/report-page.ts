@@ -79,7 +79,7 @@ function summary(history: PairHistory, drills: readonly PairEvent[], orders: rea
     [
       'in service',
       percent(servedMs, known),
-      `${pluralText(interruptions.length, 'interruption', 'interruptions')}, ${lengthText(totalDuration(interruptions))} in total, longest ${lengthText(longest)}`,
+      `${pluralText(interruptions.length, 'interruption')}, ${lengthText(totalDuration(interruptions))} in total, longest ${lengthText(longest)}`,
     ],
     [
       'protected',
@@ -89,7 +89,7 @@ function summary(history: PairHistory, drills: readonly PairEvent[], orders: rea
     [
       'takeovers',
       String(takeovers.length),
-      `${pluralText(takeovers.length - ordered, 'failover', 'failovers')}, ${pluralText(ordered, 'switchover', 'switchovers')}`,
+      `${pluralText(takeovers.length - ordered, 'failover')}, ${pluralText(ordered, 'switchover')}`,
     ],
     ['drills', String(drills.length), `${passed} passed`],
     ['commands', String(orders.length), ''],

@@ -1,6 +1,6 @@
 /** Formats the details of both servers as a table with a column for each server. */
 import type { ServerStatus } from '../../admin/index.ts';
-import { bytesText, durationText, SERVERS, timeOfDay, type ServerName } from '../../base/index.ts';
+import { bytesText, durationText, pluralText, SERVERS, timeOfDay, type ServerName } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
 import { forwardText, queueText, verdict } from '../../core/verdict/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
@@ -34,11 +34,11 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
   [lockLabels(site).pathName, (s) => s.lock.reliefFile ?? s.lock.path],
   ['epoch', (s) => String(s.epoch)],
   ['in sync', (s) => (s.inSync.length === 0 ? 'none yet' : s.inSync.join(', '))],
-  ['stamp', (s) => `${s.stamp.epoch}/${s.stamp.seq}`],
-  ['lag', (s) => (s.lag === null ? '-' : `${s.lag.entries} entries, ${bytesText(s.lag.bytes)}`)],
+  ['stamp', (s) => `${s.stamp.epoch}/${s.stamp.seq} (epoch/journal entry)`],
+  ['lag', (s) => (s.lag === null ? '-' : `${pluralText(s.lag.entries, 'entry', 'entries')}, ${bytesText(s.lag.bytes)}`)],
   ['sync', ({ sync }) => (sync === null ? '-' : syncText(sync))],
   ['clients', (s) => String(s.clients)],
-  ['queued', (s) => `${s.queuedMessages} messages`],
+  ['queued', (s) => `${pluralText(s.queuedMessages, 'message')}`],
   [lockLabels(site).name, (s) => `${shareText(s)}${agoText(s, 'share')}`],
   ['gateway', (s) => `${gatewayText(s.gateway)}${agoText(s, 'gateway')}`],
   ['ports', (s) => checkText(s, 'ports')],
@@ -135,7 +135,7 @@ function servicesText(services: NonNullable<ServerStatus['services']>): string {
 }
 
 const syncText = (sync: NonNullable<ServerStatus['sync']>): string =>
-  `${Math.floor(sync.percent)} %, ${sync.megabytesPerSecond.toFixed(1)} MB/s, ${sync.entriesToGo} entries left`;
+  `${Math.floor(sync.percent)} %, ${bytesText(sync.megabytesPerSecond * 1e6)}/s, ${pluralText(sync.entriesToGo, 'entry', 'entries')} left`;
 
 function shareText({ share, looks = [] }: ServerStatus): string {
   const check = looks.find(({ need }) => need === 'share');

@@ -3,7 +3,7 @@
  * now. `status-screen.ts` shows all details.
  */
 import type { ServerStatus } from '../../admin/index.ts';
-import { countText, otherServer, timeOfDay, type ServerName } from '../../base/index.ts';
+import { countWithNoun, otherServer, pluralText, timeOfDay, type ServerName } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
 import { adviceFor, obstacleOf, pairVerdict } from '../../core/verdict/index.ts';
 import { describeEvent, withoutRepeatedVerdicts, type PairEvent } from '../../core/events/index.ts';
@@ -39,8 +39,8 @@ export function summaryScreen({ pair, pairName, hosts, site, events, now }: Summ
     '',
     ...factLines({ pair, hosts, site, now }),
     ...unresponsiveLines([pair.primary, pair.secondary]),
-    ...advice.problems.flatMap((text) => wrapLines(text)),
     ...(events === null ? [] : recentEventLines(events, now)),
+    ...advice.problems.flatMap((text) => wrapLines(text)),
     ...wrapLines(`Do now: ${advice.todo}`),
     ...(word === 'DOWN' || word === 'NO ANSWER' ? ['If that does not help, see docs/EMERGENCY.md.'] : []),
   ].join('\n');
@@ -111,6 +111,12 @@ function shareCells(both: readonly (ServerStatus | null)[]): readonly [does: str
   const lock =
     holder === undefined ? 'no responding server holds the lock' : `lock held by ${holder.server}${relief}`;
   if (unreachable.length === 0) return ['available', lock];
+  const [value, ...others] = unreachable.map(({ share, looks = [] }) =>
+    share.isReachable ? looks.find(({ need }) => need === 'share')?.value : undefined,
+  );
+  // For example `empty`: it responds, but without the record of this pair.
+  if (value !== undefined && value !== 'does not answer' && others.every((one) => one === value))
+    return [value, lock];
   return ['not responding', `to the ${unreachable.map(({ server }) => server).join(' and the ')}; ${lock}`];
 }
 
@@ -131,7 +137,7 @@ function countLine(both: readonly (ServerStatus | null)[]): string[] {
   const counts = [
     ...(serving === undefined
       ? []
-      : [`${countText(serving.clients)} clients`, `${countText(serving.queuedMessages)} queued messages`]),
+      : [countWithNoun(serving.clients, 'client'), countWithNoun(serving.queuedMessages, 'queued message')]),
     ...(disks.length === 0 ? [] : [`disk: ${disks.map(({ value }) => value).join(', ')}`]),
   ];
   const { forwards = [], queues = [] } = serving ?? {};
@@ -139,7 +145,7 @@ function countLine(both: readonly (ServerStatus | null)[]): string[] {
   return [
     ...(counts.length === 0 ? [] : [`  ${counts.join('    ')}`.slice(0, WIDTH)]),
     ...(queues.length === 0 ? [] : [`  ${queuesText(queues)}`]),
-    ...(forwards.length === 0 ? [] : [`  ${running} of ${forwards.length} forwards running`]),
+    ...(forwards.length === 0 ? [] : [`  ${running} of ${pluralText(forwards.length, 'forward')} running`]),
   ];
 }
 

@@ -1,11 +1,5 @@
 /** Evaluates the disk, its free space, open files, certificates and the gateway of one machine. */
-import {
-  gibibytesText,
-  mountContaining,
-  mountOption,
-  parseMounts,
-  roundedTimeText,
-} from '../../base/index.ts';
+import { bytesText, mountContaining, mountOption, parseMounts, roundedTimeText } from '../../base/index.ts';
 import type { HealthCheck } from '../pair/index.ts';
 import { okFinding, errorFinding, warningFinding, type DoctorCheck, type Finding } from './finding.ts';
 import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
@@ -75,7 +69,7 @@ function latencyFinding(path: string, latency: SyncLatency, diskTimeoutMs: numbe
     return errorFinding(
       'room',
       `The disk of ${path} is full.`,
-      'Free at least 256 MB. If the server has stopped, start it again: systemctl start lockstep.',
+      'Free at least 256 MiB. If the server has stopped, start it again: systemctl start lockstep.',
     );
   if ('why' in latency)
     return warningFinding(
@@ -131,7 +125,7 @@ const GIB = 1024 ** 3;
 export function diskSpaceFinding(path: string, space: Omit<DiskSpaceFacts, 'path'> | null): Finding {
   if (space === null)
     return warningFinding('room', `Can't determine the free space of ${path}.`, `Check it with df ${path}.`);
-  const text = `${gibibytesText(space.free)} of ${gibibytesText(space.total)} are free for the store`;
+  const text = `${bytesText(space.free)} of ${bytesText(space.total)} are free for the store`;
   const isLittle = space.free < space.total / 5 && space.free < 10 * GIB;
   return isLittle
     ? warningFinding(

@@ -1,5 +1,5 @@
 /** Evaluates what a witness reports about itself. Source: docs/operate/doctor.md. */
-import { gibibytesText, roundedTimeText } from '../../base/index.ts';
+import { bytesText, roundedTimeText } from '../../base/index.ts';
 import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
 import { toSentence } from './machine.ts';
 
@@ -76,7 +76,7 @@ function diskFindings(host: string, { storeMs, freeBytes, pair }: WitnessProbeRe
         `Check what else is using the disk of ${host}, or use a faster one.`,
       ),
     ];
-  const free = freeBytes === null ? '' : `, and has ${gibibytesText(freeBytes)} free`;
+  const free = freeBytes === null ? '' : `, and has ${bytesText(freeBytes)} free`;
   return [okFinding('witness', `The witness stores 4 KiB in ${roundedTimeText(storeMs)}${free}.`)];
 }
 

@@ -2,7 +2,7 @@
  * Explains what prevents a server from becoming active, and what to do about it. Every text about this uses
  * the same answer. Source: PROTOCOL.md §2 Claim.
  */
-import { otherServer } from '../../base/index.ts';
+import { otherServer, pluralText } from '../../base/index.ts';
 import { isNewer, lockLabels } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 
@@ -48,7 +48,7 @@ export function obstacleOf(own: ReportedStatus): Obstacle {
 }
 
 export const syncProgressText = ({ sync }: ReportedStatus): string =>
-  sync === null ? '' : ` (${Math.floor(sync.percent)} %, ${sync.entriesToGo} entries left)`;
+  sync === null ? '' : ` (${Math.floor(sync.percent)} %, ${pluralText(sync.entriesToGo, 'entry', 'entries')} left)`;
 
 /** Turns `fix it` into `Fix it.` */
 export const verdictSentence = (text: string): string =>

@@ -55,6 +55,6 @@ const reasonOf = (why: string): string => (isDiskFullError(why) ? `the disk is f
 
 /** A server keeps this much free for itself. If the disk is still full, other programs have used up that space too. */
 export const remedyFor = (why: string): string =>
-  isDiskFullError(why) ? 'Free at least 256 MB there' : 'Check the disk';
+  isDiskFullError(why) ? 'Free at least 256 MiB there' : 'Check the disk';
 
 export const storageErrorReason = (error: unknown): string => errorCode(error) ?? errorText(error);

@@ -1,4 +1,5 @@
 /** Log texts for errors of clients of any protocol. */
+import { pluralText } from '../../base/index.ts';
 
 export const connectionErrors = {
   LS_CLIENT_ID_SHARED: (who: string, previous: string, next: string) =>
@@ -6,5 +7,5 @@ export const connectionErrors = {
   LS_STALLED: (ms: number) =>
     `was disconnected, because it read nothing for ${ms} ms (mqtt.stallTimeout) while its backlog was full (mqtt.backlogSizeMax). Check the client and its network, or subscribe to fewer topics`,
   LS_QUEUE_FULL: (dropped: number) =>
-    `${dropped} messages were dropped, oldest first, because the queues of their clients were full. Make sure that these clients connect and read, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax. For clients without durable sessions, raise mqtt.localQueuesSizeMax`,
+    `${pluralText(dropped, 'message was', 'messages were')} dropped, oldest first, because the queues of their clients were full. Make sure that these clients connect and read, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax. For clients without durable sessions, raise mqtt.localQueuesSizeMax`,
 } as const;

@@ -3,7 +3,7 @@
  * and the space of the messages that they have read is reused. The disk is checked every second, and sooner after
  * much new data, so a single message costs only one addition. Source: core/pair/health.ts; PROTOCOL.md §2 Shrink.
  */
-import type { Cancel, Clock } from '../../base/index.ts';
+import { bytesText, type Cancel, type Clock } from '../../base/index.ts';
 import type { CheckResult } from '../../core/pair/index.ts';
 import type { DiskSpace } from '../../ports/index.ts';
 
@@ -151,14 +151,14 @@ export class DiskSpaceMonitor {
   }
 
   #resultOf(isMet: boolean | null): CheckResult {
-    const [left, reserve] = [megabytes(this.#left), megabytes(this.#reserve)];
+    const [left, reserve] = [spaceText(this.#left), spaceText(this.#reserve)];
     const isShort = isMet === false;
     return {
       isMet,
-      value: isMet === null ? 'not reported by the system' : `${left} MB free`,
+      value: isMet === null ? 'not reported by the system' : `${left} free`,
       isScant: this.#isScant,
       why: isShort
-        ? `the disk of ${this.#disk?.place ?? ''} has ${left} MB left for the store, and it needs ${reserve} MB`
+        ? `the disk of ${this.#disk?.place ?? ''} has ${left} left for the store, and it needs ${reserve}`
         : '',
       remedy: isShort ? `free some space on that disk, or let subscribers read their queued messages` : '',
     };
@@ -171,5 +171,4 @@ const reserveOf = (total: number, { reserveBytes, reserveFraction, inFlightBytes
     Math.min(IN_FLIGHT_FACTOR * inFlightBytesMax, total * RESERVE_FRACTION_MAX),
   );
 
-const megabytes = (bytes: number): string =>
-  Number.isFinite(bytes) ? Math.max(0, Math.floor(bytes / 1e6)).toString() : '?';
+const spaceText = (bytes: number): string => (Number.isFinite(bytes) ? bytesText(Math.max(0, bytes)) : '?');

@@ -3,7 +3,7 @@
  * and remaining entries. A short one (a delta of a few entries) logs only its start and end. Source: PROTOCOL.md
  * §5.
  */
-import type { Clock, Log } from '../../base/index.ts';
+import { bytesText, pluralText, type Clock, type Log } from '../../base/index.ts';
 
 export type SyncView = Readonly<{
   kind: 'delta' | 'full';
@@ -34,8 +34,8 @@ export class SyncProgressLogger {
     this.#since = clock.now();
     this.#lastLine = this.#since;
     this.#entriesLeft = plan.entries;
-    const size = plan.kind === 'full' ? `, about ${megabytes(plan.bytes)} MB` : '';
-    this.#writeLine(`begins: ${plan.entries} entries to go${size}`);
+    const size = plan.kind === 'full' ? `, about ${bytesText(plan.bytes)}` : '';
+    this.#writeLine(`begins: ${pluralText(plan.entries, 'entry', 'entries')} to go${size}`);
   }
 
   moved(bytes: number): void {
@@ -55,7 +55,7 @@ export class SyncProgressLogger {
     const seconds = (this.#clock.now() - this.#since) / 1000;
     this.#writeLine(
       why === null
-        ? `has ended: ${megabytes(this.#bytes)} MB in ${seconds.toFixed(1)} s`
+        ? `has ended: ${bytesText(this.#bytes)} in ${seconds.toFixed(1)} s`
         : `was interrupted: ${why}`,
     );
   }
@@ -78,7 +78,7 @@ export class SyncProgressLogger {
     if (this.#isStopped || now - this.#lastLine < LINE_EVERY_MS) return;
     this.#lastLine = now;
     const { percent, megabytesPerSecond, entriesLeft } = this.view();
-    this.#writeLine(`${percent ?? 0} %, ${megabytesPerSecond} MB/s, ${entriesLeft} entries to go`);
+    this.#writeLine(`${percent ?? 0} %, ${bytesText(megabytesPerSecond * 1e6)}/s, ${pluralText(entriesLeft, 'entry', 'entries')} to go`);
   }
 
   #writeLine(text: string): void {
@@ -90,5 +90,3 @@ export class SyncProgressLogger {
     });
   }
 }
-
-const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);

@@ -3,6 +3,7 @@
  * acknowledged (rule Tail). After a force, however, a server that was active alone may have acknowledged entries
  * that the forced server never had. Source: PROTOCOL.md §2 Tail, Force.
  */
+import { pluralText } from '../../base/index.ts';
 import { decodeOps } from '../../core/broker/index.ts';
 import { seq, type ArbitrationRecord, type Forced, type Seq } from '../../core/pair/index.ts';
 import { epochAt, readEntries, type Entry } from '../../core/replication/index.ts';
@@ -70,14 +71,14 @@ export function setAsideMessage(record: ArbitrationRecord, epoch: number): strin
 
 export function truncationMessage({ entries, file }: CutTail, truncation: Truncation | null): string {
   if (truncation === null)
-    return `${entries} entries that were never acknowledged were cut from the journal and kept in ${file}`;
+    return `${pluralText(entries, 'entry that was never acknowledged was', 'entries that were never acknowledged were')} cut from the journal and kept in ${file}`;
   const { forced, epoch, isAcknowledged, times } = truncation;
   const did = isAcknowledged ? 'had acknowledged alone' : 'may have acknowledged alone';
   const when =
     times === null
       ? `before ${forced.at}`
       : `at about ${new Date(times.first).toISOString()} to ${new Date(times.last).toISOString()}`;
-  return `${entries} entries that this server ${did}, in epoch ${epoch}, ${when}, are no longer in the pair. It was forced to continue without them by ${forced.by}, at ${forced.at} (see docs/EMERGENCY.md). They were cut from the journal and kept in ${file}`;
+  return `${pluralText(entries, 'entry', 'entries')} that this server ${did}, in epoch ${epoch}, ${when}, ${entries === 1 ? 'is' : 'are'} no longer in the pair. It was forced to continue without them by ${forced.by}, at ${forced.at} (see docs/EMERGENCY.md). They were cut from the journal and kept in ${file}`;
 }
 
 async function* entriesAfter(journal: Journal, common: Seq): AsyncGenerator<Entry> {

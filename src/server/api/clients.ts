@@ -3,6 +3,7 @@
  * each turn of its event loop, and answers with one page.
  */
 import * as z from 'zod';
+import { pluralText } from '../../base/index.ts';
 import {
   AdminError,
   adminErrors,
@@ -278,7 +279,7 @@ async function purge(
   if (!isTrial && sessions > 0)
     log.write({
       level: 'info',
-      text: `An operator has ended ${sessions} unused sessions with ${messages} queued messages`,
+      text: `An operator has ended ${pluralText(sessions, 'unused session')} with ${pluralText(messages, 'queued message')}`,
     });
   return { kind: 'done', sessions, messages };
 }

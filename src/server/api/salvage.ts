@@ -3,6 +3,7 @@
  * journal entry with the messages, so it is correct after any interruption and on either server.
  */
 import * as z from 'zod';
+import { pluralText } from '../../base/index.ts';
 import { listOf, opIdSchema, resultSchema, type ApiRefusal } from '../../admin/index.ts';
 import type { Op, OpOutcome, OpId } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
@@ -114,7 +115,7 @@ async function published(
 
 function reportCompletion(server: ServerContext, claimId: string, by: string): void {
   const count = readProgress(server.metadata, claimId).published;
-  const why = `${count} messages that were set aside have been published`;
+  const why = `${pluralText(count, 'message that was set aside has', 'messages that were set aside have')} been published`;
   recordCommand(server, { order: 'salvage', why: `claim ${claimId}` }, by, { kind: 'done', why });
   server.log.write({ level: 'info', text: `Salvage by ${by} is complete: ${why}` });
 }

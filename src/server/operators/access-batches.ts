@@ -1,6 +1,6 @@
 /** Records one event for all users and rules of a file, because one for each would push older events out of the log. */
 import type { ChangeBatch } from '../../admin/index.ts';
-import type { Cancel, Clock } from '../../base/index.ts';
+import { pluralText, type Cancel, type Clock } from '../../base/index.ts';
 import type { EventPayload } from '../../core/events/index.ts';
 
 /**
@@ -50,7 +50,7 @@ export class AccessBatches {
     open.cancel();
     this.#open.delete(id);
     const { users, rules, by } = open;
-    const why = `${users} users and ${rules} rules from a file`;
+    const why = `${pluralText(users, 'user')} and ${pluralText(rules, 'rule')} from a file`;
     this.#deps.emit({ type: 'order', fields: { order: 'access', why, by, outcome } });
   }
 }

@@ -3,7 +3,7 @@
  * `per_listener_settings`, each listener has its own settings, but a pair has one for all listeners. Then the
  * strictest is used, and a note describes the differences. Source: mosquitto.conf(5).
  */
-import { errorText, shellQuote, parseYesNo } from '../../base/index.ts';
+import { errorText, parseYesNo, pluralText, shellQuote } from '../../base/index.ts';
 import { ruleArguments, type Rule } from '../../core/access/index.ts';
 import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
 import type { AccessFile, NewUser } from '../access-file.ts';
@@ -276,7 +276,7 @@ function rulesOf(
     if (left.length > 0)
       notes.push({
         where: setting.where,
-        text: `${left.length} rules in this file were left out, because they allow more than another listener does, and in the pair every rule applies to all listeners. To add one: lockstep rule add ${left.slice(0, SHOWN).join('; ')}${left.length > SHOWN ? '; …' : ''}`,
+        text: `${pluralText(left.length, 'rule in this file was left out, because it allows', 'rules in this file were left out, because they allow')} more than another listener does, and in the pair every rule applies to all listeners. To add one: lockstep rule add ${left.slice(0, SHOWN).join('; ')}${left.length > SHOWN ? '; …' : ''}`,
       });
   }
   // Without any rules everything would be allowed.

@@ -106,7 +106,7 @@ test('a tail that was cut off by a force is told as what it is: acknowledged, by
   // The record is no longer known, but an entry shows that the one before it was committed.
   const told = (entries: SampleEntries): void => void entries.committed(2).batch(published(null));
   expect(await cutOf(forcedAt(1007), told, inEpoch(7, 7))).toMatch(
-    /^1 entries that this server had acknowledged alone, in epoch 7, before 2030-01-02/,
+    /^1 entry that this server had acknowledged alone, in epoch 7, before 2030-01-02/,
   );
   const untold = (entries: SampleEntries): void => void entries.batch(published(null));
   expect(await cutOf(forcedAt(1007), untold, inEpoch(7, 7))).toMatch(/may have acknowledged alone/);
@@ -116,7 +116,7 @@ test('a tail that nobody has forced off was never acknowledged (Tail)', async ()
   const tail = (entries: SampleEntries): void => void entries.batch(published(null));
   for (const record of [inEpoch(8, 9), { ...forcedAt(5), epoch: epoch(8) }])
     expect(await cutOf(record, tail, { ...inEpoch(7, 7), inSync: isAlone })).toMatch(
-      /^1 entries that were never acknowledged were cut from the journal and kept in \S+$/,
+      /^1 entry that was never acknowledged was cut from the journal and kept in \S+$/,
     );
 });
 

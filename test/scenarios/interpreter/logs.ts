@@ -10,7 +10,7 @@ const NAME_WIDTH = 11;
 export const line = (who: string, what: string): string => `${who.padEnd(NAME_WIDTH)}${what}`;
 
 /** The speed of a synchronisation says nothing about the protocol. The following change of state does. */
-const PROGRESS = /has ended: [\d.]+ MB in [\d.]+ s$|\d %, [\d.]+ MB\/s/;
+const PROGRESS = /has ended: [\d.]+ \w*B in [\d.]+ s$|\d %, [\d.]+ \w*B\/s/;
 /** Removes the storeId from a line, because people identify stores by their directory. */
 const STORE_ID = / \([0-9a-f]{32}\)/;
 

@@ -100,7 +100,7 @@ test('access add hashes as many passwords at a time as there are processors, by 
   onTestFinished(() => [now, error, log].forEach((spy) => spy.mockRestore()));
   const sets = [`pair.secret=${SECRET}`, `admin.port=${port}`].flatMap((set) => ['--set', set]);
   await (await createProgram()).parseAsync(['access', 'add', 'primary', file, ...sets], { from: 'user' });
-  expect(told.log).toEqual(['Added: 30 users and 1 rules.']);
+  expect(told.log).toEqual(['Added: 30 users and 1 rule.']);
   expect(told.error.slice(0, 2)).toEqual(['5 of 31 done', '10 of 31 done']);
   expect([batches.length, seen.connections]).toEqual([31, 1]);
   expect(hashes).toEqual({ running: 0, most: PROCESSORS, all: 30 });

@@ -1,5 +1,5 @@
 /** Formats forwards and their messages that were set aside, one line each. */
-import { dateText, SERVERS, type ServerName } from '../../../base/index.ts';
+import { dateText, pluralText, SERVERS, type ServerName } from '../../../base/index.ts';
 import { forwardText } from '../../../core/verdict/index.ts';
 import { quoteClientId, stripUnprintable } from '../../../cli/terminal/quote-client-id.ts';
 import type { ResponseOf } from '../../../cli/target-options.ts';
@@ -40,6 +40,6 @@ export function forwardLines(
 export const deadLetterLine = ({ at, topic, why, payload, bytes }: DeadLetterRow): string => {
   // The last character may be cut.
   const isText = !payload.slice(0, -1).includes('\ufffd');
-  const content = isText ? quoteClientId(payload) : `${bytes} bytes of binary data`;
+  const content = isText ? quoteClientId(payload) : `${pluralText(bytes, 'byte')} of binary data`;
   return `${dateText(at)}  ${quoteClientId(topic)}  ${stripUnprintable(why)}  ${content}`;
 };

@@ -13,7 +13,7 @@ const fullSyncHint = (name: string): string =>
 
 /** The state of a directory in which nothing is left to do. `count`: number of files that differ from the last copy. */
 export function syncStateText(name: string, sync: SyncKind, count: number): string {
-  const files = pluralText(count, 'file', 'files');
+  const files = pluralText(count, 'file');
   if (sync === 'full')
     return count === 0 ? 'is in sync on both servers' : `differs from the list in ${files}`;
   if (count === 0) return 'is unchanged since the last copy';

@@ -138,7 +138,7 @@ export class RepositoryPublisher {
       if (!isFilled) return times.settleTime;
       log.write({
         level: 'info',
-        text: `Repository ${name}: this directory now has the files from the ${other} (${pluralText(response.files, 'file', 'files')})`,
+        text: `Repository ${name}: this directory now has the files from the ${other} (${pluralText(response.files, 'file')})`,
       });
       return 0;
     }
@@ -226,7 +226,7 @@ export class RepositoryPublisher {
         text:
           isFirst && files === 0
             ? `is being compared with the directory on the ${other}`
-            : `has ${pluralText(files, 'file', 'files')} (${bytesText(bytes)}) left to copy`,
+            : `has ${pluralText(files, 'file')} (${bytesText(bytes)}) left to copy`,
       });
       await task.sleep(OFFER_BACKOFF_MS[Math.min(round, OFFER_BACKOFF_MS.length - 1)] ?? 500);
     }
