@@ -25,7 +25,7 @@ const AREAS: Readonly<Record<string, Area>> = {
   'core/access': { may: ['base'], packages: { crypto: ['hashes'] } },
   'core/doctor': { may: ['base', 'core/pair'], packages: NONE },
   'core/verdict': { may: ['base', 'core/pair'], packages: NONE },
-  'core/events': { may: [], packages: NONE },
+  'core/events': { may: ['base'], packages: NONE },
   'core/broker': { may: ['base', 'core/pair', 'core/access'], packages: NONE },
   'core/mqtt': { may: ['base', 'core/broker'], packages: NONE },
   ports: { may: ['base', 'core'], packages: NONE },

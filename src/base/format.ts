@@ -64,8 +64,8 @@ export function profileSizeText(bytes: number): string {
 export const countText = (count: number): string => count.toLocaleString('en-US');
 
 /** For example `1 message` or `12,000 messages`. */
-export const countWithNoun = (count: number, what: string): string =>
-  `${countText(count)} ${what}${count === 1 ? '' : 's'}`;
+export const countWithNoun = (count: number, one: string, many = `${one}s`): string =>
+  `${countText(count)} ${count === 1 ? one : many}`;
 
 /** For example `1 file` or `12000 files`, without separators. */
 export const pluralText = (count: number, one: string, many = `${one}s`): string =>

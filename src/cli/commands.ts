@@ -1,6 +1,6 @@
 /**
  * Lists the commands of `lockstep`, and creates the program from them. A new command needs a file with a function
- * that adds it, and a line in `COMMANDS`. Errors reject; `run-command.ts` prints them and sets the exit code.
+ * that adds it, and a line in `GROUPS`. Errors reject; `run-command.ts` prints them and sets the exit code.
  */
 import { Command, Help, type Option } from 'commander';
 import { version } from '../profile/index.ts';
@@ -8,76 +8,107 @@ import { parseDuration } from './terminal/duration.ts';
 
 type AddCommand = (program: Command) => void;
 
-/** In the order of the help page. */
-const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
-  init: async () => (await import('./setup/init.ts')).addInitCommand,
-  pair: async () => (await import('./lifecycle/pair.ts')).addPairCommand,
-  serve: async () => (await import('./lifecycle/serve.ts')).addServeCommand,
-  pub: async () => (await import('./messages/pub.ts')).addPubCommand,
-  sub: async () => (await import('./messages/sub.ts')).addSubCommand,
-  witness: async () => (await import('./witness/witness.ts')).addWitnessCommand,
-  container: async () => (await import('./container/container.ts')).addContainerCommand,
-  status: async () => (await import('./status/status.ts')).addStatusCommand,
-  pairs: async () => (await import('./status/pairs.ts')).addPairsCommand,
-  web: async () => (await import('./status/web.ts')).addWebCommand,
-  doctor: async () => (await import('./doctor/doctor.ts')).addDoctorCommand,
-  log: async () => (await import('./status/log.ts')).addLogCommand,
-  report: async () => (await import('./status/report.ts')).addReportCommand,
-  switchover: async () => (await import('./lifecycle/switchover.ts')).addSwitchoverCommand,
-  wait: async () => (await import('./lifecycle/wait.ts')).addWaitCommand,
-  stop: async () => (await import('./lifecycle/stop.ts')).addStopCommand,
-  restart: async () => (await import('./lifecycle/restart.ts')).addRestartCommand,
-  certificates: async () => (await import('./setup/certificates.ts')).addCertificatesCommand,
-  reload: async () => (await import('./lifecycle/reload.ts')).addReloadCommand,
-  token: async () => (await import('./status/token.ts')).addTokenCommand,
-  drill: async () => (await import('./drill/drill.ts')).addDrillCommand,
-  'force-active': async () => (await import('./rescue/force-active.ts')).addForceActiveCommand,
-  salvage: async () => (await import('./rescue/salvage.ts')).addSalvageCommand,
-  backup: async () => (await import('./rescue/backup.ts')).addBackupCommand,
-  restore: async () => (await import('./rescue/restore.ts')).addRestoreCommand,
-  user: async () => (await import('./access/user.ts')).addUserCommand,
-  rule: async () => (await import('./access/rule.ts')).addRuleCommand,
-  operator: async () => (await import('./access/operator.ts')).addOperatorCommand,
-  queue: async () => (await import('./queues/queue.ts')).addQueueCommand,
-  trigger: async () => (await import('../features/alerts/cli/trigger.ts')).addTriggerCommand,
-  service: async () => (await import('../features/services/cli/service.ts')).addServiceCommand,
-  forward: async () => (await import('../features/forwards/cli/forward.ts')).addForwardCommand,
-  repository: async () => (await import('../features/repositories/cli/repository.ts')).addRepositoryCommand,
-  registry: async () => (await import('../features/services/cli/registry.ts')).addRegistryCommand,
-  access: async () => (await import('./access/access-file.ts')).addAccessCommand,
-  import: async () => (await import('./setup/import.ts')).addImportCommand,
-  clients: async () => {
-    const { addClientsCommand } = await import('./access/clients.ts');
-    const { queueTotalLines } = await import('./status/queue-totals.ts');
-    return (program) => addClientsCommand(program, queueTotalLines);
+type Loaders = Readonly<Record<string, () => Promise<AddCommand>>>;
+
+/** By the headings of the help page, and in its order. */
+const GROUPS: Readonly<Record<string, Loaders>> = {
+  'Everyday work:': {
+    status: async () => (await import('./status/status.ts')).addStatusCommand,
+    web: async () => (await import('./status/web.ts')).addWebCommand,
+    log: async () => (await import('./status/log.ts')).addLogCommand,
+    switchover: async () => (await import('./lifecycle/switchover.ts')).addSwitchoverCommand,
+    doctor: async () => (await import('./doctor/doctor.ts')).addDoctorCommand,
   },
-  profiles: async () => (await import('./setup/profiles.ts')).addProfilesCommand,
-  options: async () => (await import('./setup/options-command.ts')).addOptionsCommand,
-  tails: async () => (await import('./rescue/tails.ts')).addTailsCommand,
-  simulate: async () => (await import('./verify/simulate.ts')).addSimulateCommand,
-  explore: async () => (await import('./verify/explore.ts')).addExploreCommand,
+  'Messages and clients:': {
+    queue: async () => (await import('./queues/queue.ts')).addQueueCommand,
+    forward: async () => (await import('../features/forwards/cli/forward.ts')).addForwardCommand,
+    pub: async () => (await import('./messages/pub.ts')).addPubCommand,
+    sub: async () => (await import('./messages/sub.ts')).addSubCommand,
+    clients: async () => {
+      const { addClientsCommand } = await import('./access/clients.ts');
+      const { queueTotalLines } = await import('./status/queue-totals.ts');
+      return (program) => addClientsCommand(program, queueTotalLines);
+    },
+  },
+  'Users and permissions:': {
+    user: async () => (await import('./access/user.ts')).addUserCommand,
+    rule: async () => (await import('./access/rule.ts')).addRuleCommand,
+    access: async () => (await import('./access/access-file.ts')).addAccessCommand,
+    operator: async () => (await import('./access/operator.ts')).addOperatorCommand,
+    token: async () => (await import('./status/token.ts')).addTokenCommand,
+  },
+  'Alerts, programs and files:': {
+    trigger: async () => (await import('../features/alerts/cli/trigger.ts')).addTriggerCommand,
+    service: async () => (await import('../features/services/cli/service.ts')).addServiceCommand,
+    repository: async () => (await import('../features/repositories/cli/repository.ts')).addRepositoryCommand,
+    registry: async () => (await import('../features/services/cli/registry.ts')).addRegistryCommand,
+  },
+  'Set up:': {
+    pair: async () => (await import('./lifecycle/pair.ts')).addPairCommand,
+    init: async () => (await import('./setup/init.ts')).addInitCommand,
+    witness: async () => (await import('./witness/witness.ts')).addWitnessCommand,
+    pairs: async () => (await import('./status/pairs.ts')).addPairsCommand,
+    profiles: async () => (await import('./setup/profiles.ts')).addProfilesCommand,
+    options: async () => (await import('./setup/options-command.ts')).addOptionsCommand,
+    certificates: async () => (await import('./setup/certificates.ts')).addCertificatesCommand,
+    import: async () => (await import('./setup/import.ts')).addImportCommand,
+    container: async () => (await import('./container/container.ts')).addContainerCommand,
+  },
+  'Start and stop:': {
+    serve: async () => (await import('./lifecycle/serve.ts')).addServeCommand,
+    stop: async () => (await import('./lifecycle/stop.ts')).addStopCommand,
+    restart: async () => (await import('./lifecycle/restart.ts')).addRestartCommand,
+    reload: async () => (await import('./lifecycle/reload.ts')).addReloadCommand,
+    wait: async () => (await import('./lifecycle/wait.ts')).addWaitCommand,
+  },
+  'Backups, audits and emergencies:': {
+    backup: async () => (await import('./rescue/backup.ts')).addBackupCommand,
+    restore: async () => (await import('./rescue/restore.ts')).addRestoreCommand,
+    drill: async () => (await import('./drill/drill.ts')).addDrillCommand,
+    report: async () => (await import('./status/report.ts')).addReportCommand,
+    'force-active': async () => (await import('./rescue/force-active.ts')).addForceActiveCommand,
+    salvage: async () => (await import('./rescue/salvage.ts')).addSalvageCommand,
+    tails: async () => (await import('./rescue/tails.ts')).addTailsCommand,
+  },
+  'For developers:': {
+    simulate: async () => (await import('./verify/simulate.ts')).addSimulateCommand,
+    explore: async () => (await import('./verify/explore.ts')).addExploreCommand,
+  },
 };
+
+/** Words that users of other brokers try, and that no similar spelling would lead to. */
+const HINTS = new Map([
+  ['start', 'To run a server, use lockstep serve, or systemctl start lockstep.'],
+  ['config', 'The configuration is in the profile. Edit it, then run lockstep apply. See also lockstep profiles.'],
+  ['version', 'Use lockstep --version.'],
+]);
 
 /** `commandName`: the first word of the command line. Only the code that it needs is loaded. */
 export async function createProgram(commandName = ''): Promise<Command> {
   const program = new Command('lockstep')
     .description(
-      'Run and manage an MQTT broker on two servers. The standby takes over if the active server fails.',
+      'Run and manage an MQTT broker on two servers. The standby takes over if the active server fails.\n\n' +
+        'Run lockstep without a command to see whether the pair is protected, and what to do.',
     )
     .version(version)
-    .configureHelp({ optionDescription })
+    .configureHelp({ optionDescription, subcommandTerm })
     .exitOverride()
-    .showSuggestionAfterError();
-  for (const add of await Promise.all(loadersFor(commandName).map((load) => load()))) add(program);
-  return program;
+    .showSuggestionAfterError(!HINTS.has(commandName))
+    .showHelpAfterError(HINTS.get(commandName) ?? false);
+  if (commandName === '--version' || commandName === '-V') return program;
+  // The help page, and the suggestions for an unknown command, need all commands.
+  const isKnown = Object.values(GROUPS).some((loaders) => Object.hasOwn(loaders, commandName));
+  for (const [heading, loaders] of Object.entries(GROUPS)) {
+    const wanted = Object.entries(loaders).filter(([name]) => !isKnown || name === commandName);
+    program.commandsGroup(heading);
+    for (const add of await Promise.all(wanted.map(([, load]) => load()))) add(program);
+  }
+  return program.commandsGroup('Help:').helpCommand('help [command]', 'show the options of a command');
 }
 
-/** The help page, and the suggestions for an unknown command, need all commands. */
-function loadersFor(commandName: string): (() => Promise<AddCommand>)[] {
-  if (commandName === '--version' || commandName === '-V') return [];
-  const one = Object.hasOwn(COMMANDS, commandName) ? COMMANDS[commandName] : undefined;
-  return one === undefined ? Object.values(COMMANDS) : [one];
-}
+/** The first page lists only the names, so that each description has more of its line. */
+const subcommandTerm = (command: Command): string =>
+  command.parent?.parent === null ? command.name() : new Help().subcommandTerm(command);
 
 /** Omits defaults that say nothing, and shows durations as users type them. */
 function optionDescription(option: Option): string {

@@ -1,8 +1,11 @@
 /**
  * Adds the default server to a command line that names none. Users can name the server first or after `--on`, or
- * leave it out if this machine knows which server it is, or runs both.
+ * leave it out if this machine knows which server it is, or if it makes no difference.
  */
 import type { Command } from 'commander';
+import { CliError, cliErrors } from './errors.ts';
+import { exitCode } from './exit-codes.ts';
+import { listInstances } from './server-env.ts';
 import type { TargetOptions } from './target-options.ts';
 
 const isServer = (arg: string | undefined): boolean => /^(primary|secondary)$/i.test(arg ?? '');
@@ -47,8 +50,8 @@ const PAIR_COMMANDS = [
   ...['rule', 'operator', 'queue', 'trigger', 'service', 'forward', 'repository', 'access', 'clients'],
 ];
 
-/** Adds `--on` if no server is named, and both servers run on this machine. `program`: must be new. */
-export async function withDemoServer(program: Command, args: readonly string[]): Promise<readonly string[]> {
+/** Adds `--on` to a command about the pair that names no server. `program`: must be new. */
+export async function withEitherServer(program: Command, args: readonly string[]): Promise<readonly string[]> {
   const { command, at } = commandIn(program, args);
   const hasOn = command.options.some(({ long }) => long === '--on');
   if (!PAIR_COMMANDS.includes(args[0] ?? '') || !hasOn || hasHelpFlag(args)) return args;
@@ -56,10 +59,16 @@ export async function withDemoServer(program: Command, args: readonly string[]):
   const options = command.opts<TargetOptions & { on?: string; servers?: string }>();
   const isPositional = command.registeredArguments[0]?.name() === 'server' && isServer(operands[0]);
   if (isPositional || options.on !== undefined || options.servers !== undefined) return args;
-  const { demoServer } = await import('./demo-server.ts');
-  // A script may wait for a pair that is still starting.
-  const server = await demoServer(options, args[0] === 'wait' ? 'primary' : undefined);
-  return server === undefined ? args : args.toSpliced(at, 0, '--on', server);
+  const { respondingServer } = await import('./responding-server.ts');
+  const server = await respondingServer(options);
+  if (server === undefined && command.getOptionValueSource('profile') !== 'cli') {
+    // The command then asks for `--pair`.
+    if (listInstances().length > 0) return args;
+    // A script may wait for a pair that is still starting.
+    if (args[0] !== 'wait' && args[0] !== 'status' && process.env['LOCKSTEP_PROFILE'] === undefined)
+      throw new CliError('LS_CLI_NO_PAIR', cliErrors.LS_CLI_NO_PAIR(), exitCode('usage'));
+  }
+  return args.toSpliced(at, 0, '--on', server ?? 'primary');
 }
 
 /** `program`: must be new, because repeated options accumulate. `own`: the server on this machine. */

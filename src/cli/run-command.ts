@@ -12,7 +12,7 @@ import {
   withDefaultCommand,
   isForMember,
   moveServerToFlag,
-  withDemoServer,
+  withEitherServer,
 } from './default-server.ts';
 import { sanitiseOutput } from './terminal/sanitise.ts';
 import { unreadableServerEnv } from './server-env.ts';
@@ -38,7 +38,7 @@ export async function runCommand(): Promise<void> {
     const withCommand = withDefaultCommand(typed, own);
     const isUnset = own === undefined && unreadableServerEnv(process.env) === null;
     const named = isUnset
-      ? await withDemoServer(await createProgram(withCommand[0]), withCommand)
+      ? await withEitherServer(await createProgram(withCommand[0]), withCommand)
       : withCommand;
     const args = withDefaultServer(await createProgram(withCommand[0]), named, own);
     const program = await createProgram(withCommand[0]);

@@ -72,6 +72,21 @@ test('a server may stand first, and in capital letters', () => {
   expect(parseServerName('Secondary')).toBe('secondary');
 });
 
+test('the help groups the commands by task, and starts with the everyday ones', async () => {
+  const help = (await createProgram()).helpInformation();
+  expect(help).toMatch(/Run lockstep without a command[^]*\nEveryday work:\n +status /);
+  expect(help).toMatch(/\nFor developers:\n +simulate /);
+  expect(help).not.toContain('\nCommands:');
+});
+
+test('`lockstep start` leads to `serve`, not to `restart`', async () => {
+  let text = '';
+  const program = (await createProgram('start')).configureOutput({ writeErr: (more) => (text += more) });
+  await expect(program.parseAsync(['start'], { from: 'user' })).rejects.toThrow(/unknown command/);
+  expect(text).toContain('lockstep serve');
+  expect(text).not.toContain('restart');
+});
+
 test('the help leaves out `tails`, which still works', async () => {
   const program = await createProgram();
   expect(program.helpInformation()).toMatch(/^ +salvage /m);

@@ -22,7 +22,8 @@ test('the printed commands carry messages through a kill -9, and others need no 
     const command = shell(`bin/lockstep ${words} --profile ${folder.profile}`);
     return `${await command.ended} ${command.lines.join('\n')}`;
   };
-  expect(await lockstep('status')).toMatch(/^2 which server\?.*lockstep pair/);
+  expect(await lockstep('status')).toMatch(/^6 .*not responding/s);
+  expect(await lockstep('queue list')).toMatch(/^6 /);
 
   const pair = shell(`bin/lockstep pair --profile ${folder.profile}`);
   await waitUntilUp(pair);

@@ -3,7 +3,7 @@
  * clients.
  */
 import { rm } from 'node:fs/promises';
-import type { ServerName } from '../../../src/base/index.ts';
+import { parseQuantity, SIZE_UNITS, type ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest, ServerUnderTest } from '../../../test/support/processes/pair.ts';
 import type { Bench } from '../bench.ts';
 import { pairRoles, startedPair } from '../brokers.ts';
@@ -130,9 +130,8 @@ async function measured(
   const processes = cost();
   const found = await traffic.finish();
   if (!isLossless(found)) process.exitCode = 1;
-  const [, megabytes = NaN, seconds = NaN] = (/has ended: ([\d.]+) MB in ([\d.]+) s/.exec(line) ?? []).map(
-    Number,
-  );
+  const [, size = '', time] = /has ended: (.+) in ([\d.]+) s/.exec(line) ?? [];
+  const [megabytes, seconds] = [(parseQuantity(size, SIZE_UNITS, 1)[0] ?? NaN) / 1e6, Number(time)];
   const rates = { before: rate(found, before, killed), meanwhile: rate(found, begun, ended) };
   return {
     figures: {

@@ -3,6 +3,7 @@ import { fstatSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { pluralText } from '../../base/index.ts';
 import type { FailoverClient, OutgoingMessage } from '../../client/index.ts';
 import { REASON } from '../../core/mqtt/index.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -147,7 +148,7 @@ async function publishAll(
     stop.abort();
     const verb = template.qos === 0 ? 'sent' : 'acknowledged';
     if (count.sent !== 1 || process.exitCode !== undefined)
-      console.error(`${count.acknowledged} of ${count.sent} messages were ${verb}.`);
+      console.error(`${count.acknowledged} of ${pluralText(count.sent, 'message was', 'messages were')} ${verb}.`);
     if (count.unmatched > 0 && !template.isRetained)
       console.error(
         `No subscriber or queue got ${count.sent === 1 ? 'the message' : `${count.unmatched} of them`}.`,

@@ -4,7 +4,7 @@
  */
 import type { ForceLoss } from '../../core/verdict/index.ts';
 import type { PairEvent } from '../../core/events/index.ts';
-import { countText, dateText, otherServer, type ServerName } from '../../base/index.ts';
+import { countText, countWithNoun, dateText, otherServer, type ServerName } from '../../base/index.ts';
 
 /** `inSyncUntil`: time until which both servers were in sync (ms since 1970); null if unknown. */
 export function forceScreen(loss: ForceLoss, inSyncUntil: number | null): string {
@@ -19,14 +19,14 @@ export function forceScreen(loss: ForceLoss, inSyncUntil: number | null): string
     '',
     row(
       server,
-      `${countText(own.seq)} entries`,
+      countWithNoun(own.seq, 'entry', 'entries'),
       inSyncUntil === null ? '' : `in sync until ${dateText(inSyncUntil)}`,
     ),
     other === null
       ? row(them, 'unknown', 'no report from it, and no mark')
       : row(
           them,
-          `${countText(other.stamp.seq)} entries`,
+          countWithNoun(other.stamp.seq, 'entry', 'entries'),
           `according to ${other.from}${other.at === null ? '' : `, ${dateText(other.at)}`}`,
         ),
     '',

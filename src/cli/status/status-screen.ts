@@ -40,7 +40,7 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
   ['clients', (s) => String(s.clients)],
   ['queued', (s) => `${pluralText(s.queuedMessages, 'message')}`],
   [lockLabels(site).name, (s) => `${shareText(s)}${agoText(s, 'share')}`],
-  ['gateway', (s) => `${gatewayText(s.gateway)}${agoText(s, 'gateway')}`],
+  ...(site?.kind === 'witness' ? [] : [['gateway', gatewayCheckText] as const]),
   ['ports', (s) => checkText(s, 'ports')],
   ['disk space', (s) => checkText(s, 'room')],
   ['open files', (s) => checkText(s, 'descriptors')],
@@ -51,6 +51,8 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
 
 /** Rows that are shown only if a server has a value. */
 const OPTIONAL_ROWS: readonly Row[] = [
+  // A witness is its own gateway, unless the profile names another one.
+  ['gateway', (s) => (s.lock.kind === 'witness' && s.gateway.lastAnswered === false ? gatewayCheckText(s) : '')],
   ['cable', (s) => optionalCheckText(s, 'cable')],
   ['networks', (s) => optionalCheckText(s, 'networks')],
   ['clients at', (s) => optionalCheckText(s, 'clients')],
@@ -157,6 +159,9 @@ function agoText({ looks = [] }: ServerStatus, need: string): string {
   const check = looks.find((one) => one.need === need);
   return check === undefined ? '' : `, checked ${durationText(Date.now() - check.at)} ago`;
 }
+
+const gatewayCheckText = (status: ServerStatus): string =>
+  `${gatewayText(status.gateway)}${agoText(status, 'gateway')}`;
 
 function gatewayText({ hasEverAnswered, lastAnswered }: ServerStatus['gateway']): string {
   if (lastAnswered === null) return 'not checked yet';

@@ -94,8 +94,12 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
     readMergedEvents(profile, options, { bytesMax: EVENTS_BYTES, timeoutMs: TIMEOUT_MS }),
   ]);
   const { length } = listInstances();
-  if (isUnset(options) && pair.primary === null && pair.secondary === null)
-    return { text: length === 0 ? UNSET : NO_FIRST, code: exitCode(exitReasonOf(pair)) };
+  if (isUnset(options) && pair.primary === null && pair.secondary === null) {
+    const witness = length === 0 ? await (await import('../witness/summary.ts')).witnessSummary() : null;
+    if (witness !== null) return witness;
+    if (!installPaths.isCheckout)
+      return { text: length === 0 ? UNSET : NO_FIRST, code: exitCode(exitReasonOf(pair)) };
+  }
   const isHere = process.env['LOCKSTEP_SERVER'] === server;
   const text = summaryScreen({
     pair,
@@ -124,9 +128,9 @@ lockstep witness. To try a pair on this machine alone, run lockstep pair.`;
 const NO_FIRST = `NOT SET UP   This machine has no first pair, so each command needs --pair.
 Do now: run lockstep pairs to see the names of the other pairs.`;
 
-/** Returns true if the program is installed but not configured, so it uses the profiles that it came with. */
+/** Returns true if the machine is not configured, so the program uses the profiles that it came with. */
 const isUnset = ({ profile }: TargetOptions): boolean =>
-  !installPaths.isCheckout && process.env['LOCKSTEP_SERVER'] === undefined && profile === 'haprofile1';
+  process.env['LOCKSTEP_SERVER'] === undefined && profile === 'haprofile1';
 
 /** Reports errors of the check itself in the same form, as UNKNOWN. */
 async function nagios(server: ServerName, options: TargetOptions & StatusOptions): Promise<number> {

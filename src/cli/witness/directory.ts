@@ -10,7 +10,7 @@ import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 
 /** The same as in lockstep-witness.service. */
-const MACHINE_DIRECTORY = '/var/lib/lockstep-witness';
+export const MACHINE_DIRECTORY = '/var/lib/lockstep-witness';
 const USER = 'lockstep-witness';
 
 const isPackaged = (): boolean => projectDirectory.startsWith('/usr/lib/lockstep/');

@@ -2,6 +2,7 @@
  * Defines the event types: everything that a server records about its pair, with the names of the fields. The event
  * log, `lockstep log`, the triggers of a profile with their checks, and the manual all use this table.
  */
+import { bytesText, pluralText } from '../../base/index.ts';
 
 export type EventField = Readonly<{
   kind: 'text' | 'number';
@@ -353,7 +354,7 @@ export const eventTypes = {
     },
     ({ client, present, waiting, bytes, since, clients }) => {
       const who = `client ${JSON.stringify(client)}`;
-      const many = `${waiting} messages (${bytes} bytes)`;
+      const many = `${pluralText(waiting, 'message')} (${bytesText(bytes)})`;
       if (present !== 'grows') return `still has ${many} queued for ${who}`;
       const others = clients > 1 ? `; ${clients} clients have such a queue` : '';
       return `has ${many} queued for ${who}, which ${since === '' ? 'is not reading them' : `has been disconnected since ${since}`}${others}`;
@@ -381,8 +382,8 @@ export const eventTypes = {
     },
     ({ messages, client, queue, why }) =>
       queue !== ''
-        ? `dropped ${messages} messages from queue ${JSON.stringify(queue)}${because(why)}`
-        : `dropped ${messages} messages, because ${client === '' ? 'too many were queued' : `the queue of client ${JSON.stringify(client)} is full`}`,
+        ? `dropped ${pluralText(messages, 'message')} from queue ${JSON.stringify(queue)}${because(why)}`
+        : `dropped ${pluralText(messages, 'message')}, because ${client === '' ? 'too many were queued' : `the queue of client ${JSON.stringify(client)} is full`}`,
   ),
   'named-queue': lasting(
     'A queue of the profile is half full or full, has its first dead letter, or is back to normal.',
@@ -421,9 +422,9 @@ export const eventTypes = {
     },
     ({ forward, present, waiting, hours, dropped, why }) => {
       const what = present === 'runs' && why !== '' ? 'needs attention' : (FORWARD_TEXTS[present] ?? present);
-      const lost = dropped === 0 ? '' : `; ${dropped} messages were dropped`;
+      const lost = dropped === 0 ? '' : `; ${pluralText(dropped, 'message was', 'messages were')} dropped`;
       const space = hours === FORWARD_HOURS_MAX ? '' : `, with space for another ${hours} h`;
-      const queued = waiting === 0 ? '' : `; ${waiting} messages are queued${space}`;
+      const queued = waiting === 0 ? '' : `; ${pluralText(waiting, 'message is', 'messages are')} queued${space}`;
       return `reports that forward ${forward} ${what}${because(why)}${lost}${queued}`;
     },
   ),

@@ -38,6 +38,17 @@ Last 24 hours: no events.
 Do now: nothing.`);
 });
 
+test('one client and one message are counted in the singular', () => {
+  const primary = { ...active, clients: 1, queuedMessages: 1 };
+  expect(screen({ primary, secondary: passive })).toContain('  1 client    1 queued message\n');
+});
+
+test('a witness that responds without the record is empty, not silent', () => {
+  const looks = [{ ...healthResult('share', { why: 'no record', remedy: 'add it' }), value: 'empty' }];
+  const text = screen({ primary: { ...active, looks }, secondary: { ...passive, looks } });
+  expect(text).toMatch(/^ {2}share +nas +empty +lock held by primary$/m);
+});
+
 test('a pair that is well, with a service that has failed and a repository that has stopped: both are named', () => {
   const failed = {
     name: 'scan',
@@ -58,9 +69,9 @@ test('a pair that is well, with a service that has failed and a repository that 
     secondary: { ...passive, repositories: [stopped] },
   }).split('\n');
   expect(lines.slice(-4)).toEqual([
+    'Last 24 hours: no events.',
     'Service scan failed on the primary: exit code 3.',
     'Repository plans on the secondary has stopped: the disk is full.',
-    'Last 24 hours: no events.',
     'Do now: fix that, then check lockstep service list and lockstep repository list.',
   ]);
 });
@@ -81,9 +92,9 @@ test('forwards have a line, and another one if something is wrong', () => {
   }).split('\n');
   expect(lines.slice(-5)).toEqual([
     '  1 of 2 forwards running',
+    'Last 24 hours: no events.',
     'Forward office: not connected since 02:10: b is not responding; 7 queued.',
     'The secondary could not take over forward cloud: a refuses connections.',
-    'Last 24 hours: no events.',
     'Do now: fix that, then check lockstep forward list.',
   ]);
 });

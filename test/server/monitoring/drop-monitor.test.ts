@@ -42,7 +42,7 @@ test('drops that are held back by the interval are reported later, or by the nex
     totals.set('orders', { full });
     await clock.run(MINUTE);
   }
-  expect(events.splice(0)).toEqual(['dropped 1 messages from queue "orders": the queue was full']);
+  expect(events.splice(0)).toEqual(['dropped 1 message from queue "orders": the queue was full']);
   await clock.run(10 * MINUTE);
   expect(events.splice(0)).toEqual(['dropped 2 messages from queue "orders": the queue was full']);
   totals.set('orders', { full: 3, expired: 4 });
