@@ -1,6 +1,7 @@
 /** Defines the errors of a server's endpoints and resources. */
 import { CodedError, type ServerName } from '../base/index.ts';
 import type { StateName } from '../core/pair/index.ts';
+import { FORMAT_WARNING } from '../core/verdict/index.ts';
 
 export const resourceErrors = {
   LS_OPEN_FILES_LIMIT: (clients: number, wanted: number) =>
@@ -48,8 +49,25 @@ export const serviceApiErrors = {
 export const queueApiErrors = {
   LS_QUEUE_UNKNOWN: (name: string) =>
     `there is no queue ${name}; \`lockstep queue list\` shows all queues that clients share`,
-  LS_QUEUE_IN_PROFILE: (name: string) =>
-    `the queue ${name} is in the profile. Remove it there on both servers and restart them, then run this command again`,
+  LS_QUEUE_IN_PROFILE: (name: string, command: 'set' | 'delete') =>
+    `the queue ${name} is in the profile. ${
+      command === 'delete'
+        ? 'Remove it there and run `lockstep apply`, then run this command again'
+        : 'Change it there, and run `lockstep apply`'
+    }`,
+  LS_QUEUE_EXISTS: (name: string) =>
+    `the queue ${name} already exists with other settings. To change them, use \`lockstep queue set\``,
+  LS_QUEUE_SETTINGS: (issues: readonly string[]) => issues.join('; '),
+  LS_QUEUE_LIMIT: (count: number) =>
+    `the pair already has ${count} queues, which is the limit. Delete one with \`lockstep queue delete\``,
+  LS_QUEUE_FORMAT: () =>
+    `${FORMAT_WARNING} To agree, send the request again with raiseFormat: true`,
+  LS_QUEUE_RELEASES: (why: string) =>
+    `the first command that creates, sets or purges a queue needs both servers, with release 0.4.0 or later, but ${why}`,
+  LS_QUEUE_NO_MESSAGE: (number: number) =>
+    `there is no message ${number}; it may have been processed or deleted. Browse again to see the current numbers`,
+  LS_CLIENT_NO_SESSION: (clientId: string) =>
+    `client ${clientId} is not connected and has no session; \`lockstep clients list --all\` shows all clients`,
 } as const;
 
 export const dropErrors = {

@@ -16,7 +16,7 @@ export { outageOf } from './outage.ts';
 export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdict.ts';
 export {
   dropReasonsText,
-  FULL_FROM,
+  FORMAT_WARNING, FULL_FROM,
   isQueueReportFull,
   notCollectedText,
   queueNotes,

@@ -21,6 +21,10 @@ export const declaredQueueSchema = z.object({
     .describe(
       'waits: not declared yet, so it gets no messages; see `whyNot`. leftOver: it is no longer in any profile.',
     ),
+  origin: z
+    .enum(['profile', 'operator'])
+    .optional()
+    .describe('operator: made with `create`, so `set` and `delete` work on it. Absent in older releases.'),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,
@@ -52,6 +56,10 @@ export const declaredQueuesEndpoint = endpoint({
       .string()
       .nullable()
       .describe('Why queues of the profile are not declared yet; null if they are.'),
+    isFormatRaised: z
+      .boolean()
+      .optional()
+      .describe('False: `create`, `set` and `purge` need `raiseFormat`. Absent in older releases, which have none of them.'),
     queues: listOf(declaredQueueSchema),
     details: details.nullable().optional(),
   }),
@@ -154,7 +162,7 @@ async function deleteQueue(
   { name, queue }: DeclaredQueueView,
 ): Result {
   if (Object.hasOwn(profile.queues, name))
-    return refusedResult('LS_QUEUE_IN_PROFILE', queueApiErrors.LS_QUEUE_IN_PROFILE(JSON.stringify(name)));
+    return refusedResult('LS_QUEUE_IN_PROFILE', queueApiErrors.LS_QUEUE_IN_PROFILE(JSON.stringify(name), 'delete'));
   const letters = deadLetterQueueOf(name);
   const messages = queue.length + (broker.queues.get(letters)?.queue.length ?? 0);
   dropMonitor.flush(name);

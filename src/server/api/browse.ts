@@ -1,0 +1,159 @@
+/** Browses the messages of a queue, a forward or a client's session, without consuming them. */
+import * as z from 'zod';
+import { CLIENT_BYTES_MAX, listOf, resultSchema, timestamp, type ApiRefusal } from '../../admin/index.ts';
+import {
+  deadLetterQueueOf,
+  fromDeadLetter,
+  isDeadLetterQueue,
+  type MessageQueue,
+  type QueuedMessage,
+} from '../../core/broker/index.ts';
+import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import type { ServerContext } from '../context.ts';
+import { forwardApiErrors, queueApiErrors } from '../errors.ts';
+import { doneResult, endpoint, refusedResult, type AuditEntry } from './admin-endpoint.ts';
+import { messageSchema, messageViewOf } from './message-view.ts';
+
+const [COUNT_USUAL, COUNT_MAX] = [20, 500] as const;
+/** A page ends with the message with which it has read this many bytes. */
+const PAGE_BYTES = 1024 * 1024;
+/** A page has this many bytes of each payload. */
+const PREVIEW_BYTES = 4096;
+/** Maximum number of bytes in one answer with a part of a payload. */
+const PART_BYTES = 2 * 1024 * 1024;
+
+const whereShape = {
+  source: z
+    .enum(['queue', 'deadLetters', 'forward', 'forwardDeadLetters', 'session'])
+    .describe('forwardDeadLetters: the messages of a forward that were set aside.'),
+  name: z.string().describe('The name of the queue or forward, or the client ID.'),
+};
+type Where = z.infer<z.ZodObject<typeof whereShape>>;
+
+const browsedMessageSchema = messageSchema.extend({
+  number: z.number().describe('Identifies the message in its queue. Later messages have higher numbers.'),
+  deadLetter: z
+    .object({ at: timestamp, why: z.string() })
+    .optional()
+    .describe('When and why it became a dead letter.'),
+});
+type BrowsedMessage = z.infer<typeof browsedMessageSchema>;
+
+export const browseEndpoint = endpoint({
+  role: 'decide',
+  meaning: `Returns a page of queued messages, oldest first, with the first ${PREVIEW_BYTES} bytes of each payload. The messages stay queued.`,
+  requestSchema: z.strictObject({
+    ...whereShape,
+    from: z.int().min(0).optional().describe('The lowest message number; default: the oldest message.'),
+    count: z
+      .int()
+      .min(1)
+      .max(COUNT_MAX)
+      .optional()
+      .describe(`Up to ${COUNT_MAX}; default: ${COUNT_USUAL}. A page of large messages has fewer.`),
+  }),
+  expectedBody: `source and name, and optionally from and count (up to ${COUNT_MAX})`,
+  bodyBytesMax: () => CLIENT_BYTES_MAX,
+  responseSchema: resultSchema({
+    messages: listOf(browsedMessageSchema),
+    next: z.number().nullable().describe('`from` for the next page; null if there are no more messages.'),
+    total: z.number().describe('Number of messages on all pages.'),
+  }),
+  needsActive: () => true,
+  event: (body) => auditEntry(body, body.from === undefined ? '' : ` from ${body.from}`),
+  handle: (server, { from = 0, count = COUNT_USUAL, ...where }) => {
+    const found = find(server, where);
+    if ('kind' in found) return found;
+    const messages: BrowsedMessage[] = [];
+    const total = found.queue?.length ?? 0;
+    let bytes = 0;
+    for (const queued of found.queue?.since(from) ?? []) {
+      if (messages.length === count || bytes >= PAGE_BYTES) return doneResult({ messages, next: queued.number, total });
+      messages.push(viewOf(queued, found.hasDeadLetters));
+      bytes += queued.message.bytes + queued.message.address.length;
+    }
+    return doneResult({ messages, next: null, total });
+  },
+});
+
+export const payloadEndpoint = endpoint({
+  role: 'decide',
+  meaning: 'Returns the whole payload of a queued message, in parts of up to 2 MiB. The message stays queued.',
+  requestSchema: z.strictObject({
+    ...whereShape,
+    number: z.int().min(0).describe('As in `POST /browse`.'),
+    offset: z.int().min(0).optional().describe('The first byte; default: 0.'),
+  }),
+  expectedBody: 'source, name and number, and optionally offset',
+  bodyBytesMax: () => CLIENT_BYTES_MAX,
+  responseSchema: resultSchema({
+    payload: z.string().describe('This part, in base64.'),
+    next: z.number().nullable().describe('`offset` for the next part; null if this is the last one.'),
+  }),
+  needsActive: () => true,
+  event: (body) => auditEntry(body, `, the payload of ${body.number}`),
+  handle: (server, { number, offset = 0, ...where }) => {
+    const found = find(server, where);
+    if ('kind' in found) return found;
+    const payload = found.queue?.get(number)?.message.payload;
+    if (payload === undefined) return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
+    const end = offset + PART_BYTES;
+    return doneResult({
+      payload: Buffer.from(payload.subarray(offset, end)).toString('base64'),
+      next: end < payload.length ? end : null,
+    });
+  },
+});
+
+/** A client ID can have 64 KiB. */
+const quoted = (name: string): string => JSON.stringify(name.slice(0, 400));
+
+const SOURCE_TEXTS = {
+  queue: 'queue',
+  deadLetters: 'dead letters of queue',
+  forward: 'forward',
+  forwardDeadLetters: 'set-aside messages of forward',
+  session: 'session',
+} as const;
+
+const auditEntry = ({ source, name }: Where, part: string): AuditEntry => ({
+  order: 'browse',
+  why: `${SOURCE_TEXTS[source]} ${quoted(name)}${part}`,
+});
+
+/** `queue`: null for the dead letters of a queue that never had any. */
+type Found = Readonly<{ queue: MessageQueue | null; hasDeadLetters: boolean }>;
+
+/** The sessions from which this server reads the queues of forwards belong to no client, so they are not found. */
+function find({ broker, connections }: ServerContext, { source, name }: Where): Found | ApiRefusal {
+  if (source === 'session') {
+    const session = broker.sessionOf(name) ?? connections.connectionOf(name)?.session ?? null;
+    return session === null
+      ? refusedResult('LS_CLIENT_NO_SESSION', queueApiErrors.LS_CLIENT_NO_SESSION(quoted(name)))
+      : { queue: session.queue, hasDeadLetters: false };
+  }
+  const isForward = source === 'forward' || source === 'forwardDeadLetters';
+  const owner = broker.queues.get(isForward ? forwardQueueName(name) : name);
+  if (owner?.settings.readers !== (isForward ? 'server' : 'clients'))
+    return isForward
+      ? refusedResult(
+          'LS_FORWARD_ORDER',
+          forwardApiErrors.LS_FORWARD_ORDER(
+            `there is no forward ${quoted(name)} with a queue; \`lockstep forward list\` shows all forwards`,
+          ),
+        )
+      : refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(quoted(name)));
+  if (source === 'queue' || source === 'forward')
+    return { queue: owner.queue, hasDeadLetters: isDeadLetterQueue(owner.name) };
+  return { queue: broker.queues.get(deadLetterQueueOf(owner.name))?.queue ?? null, hasDeadLetters: true };
+}
+
+function viewOf({ number, message }: QueuedMessage, isDeadLetter: boolean): BrowsedMessage {
+  const { content, letter } = isDeadLetter
+    ? fromDeadLetter(message.content)
+    : { content: message.content, letter: null };
+  if (letter === null) return { number, ...messageViewOf(content, PREVIEW_BYTES) };
+  // Dead letters don't expire.
+  const view = messageViewOf({ ...content, expiresAt: null }, PREVIEW_BYTES);
+  return { number, ...view, deadLetter: { at: letter.at, why: letter.why } };
+}

@@ -1,0 +1,67 @@
+/** Defines the schemas of the commands for queues, and of their result. */
+import * as z from 'zod';
+import { listOf, resultSchema } from '../../admin/index.ts';
+
+/** Maximum number of dead letters that one command names. */
+export const NUMBERS_MAX = 500;
+
+export const messageNumbersSchema = z
+  .array(z.int().min(0))
+  .min(1)
+  .max(NUMBERS_MAX)
+  .describe(`Up to ${NUMBERS_MAX} dead letters, by their numbers in \`POST /browse\`.`);
+
+export const missingNumbersSchema = listOf(z.number())
+  .optional()
+  .describe('Those of `numbers` that were not among the dead letters.');
+
+const amount = z.union([z.number(), z.string()]).optional();
+
+const raiseFormat = z
+  .boolean()
+  .optional()
+  .describe(
+    "True: the pair may start to use format 4, which ends the way back to release 0.3.0. Without it, the pair's first `create`, `set` or `purge` is refused with LS_QUEUE_FORMAT.",
+  );
+
+export const queueCommandSchema = z.discriminatedUnion('type', [
+  z.strictObject({
+    type: z.enum(['create', 'set']),
+    name: z.string(),
+    settings: z
+      .strictObject({
+        from: listOf(z.string()).optional(),
+        messagesMax: amount,
+        sizeMax: amount,
+        whenFull: z.string().optional(),
+        failuresMax: amount,
+      })
+      .optional()
+      .describe(
+        'The keys of a queue in a profile. Amounts may be text, such as `2 GiB`. For a key that is left out, `create` takes the default, and `set` keeps the value.',
+      ),
+    raiseFormat,
+  }),
+  z.strictObject({
+    type: z.literal('purge'),
+    name: z.string(),
+    deadLetters: z.boolean().optional().describe('True: deletes the dead letters, and keeps the queued messages.'),
+    raiseFormat,
+  }),
+  z.strictObject({ type: z.enum(['delete', 'end']), name: z.string() }),
+  z.strictObject({ type: z.literal('return'), name: z.string(), numbers: messageNumbersSchema.optional() }),
+  z.strictObject({ type: z.literal('discard'), name: z.string(), numbers: messageNumbersSchema }),
+]);
+export type QueueCommand = z.infer<typeof queueCommandSchema>;
+
+export const queueResultSchema = resultSchema({
+  messages: z
+    .number()
+    .describe('Number of messages that were returned or deleted. For `create` and `set`: that the queue has.'),
+  isFull: z.boolean().describe('True if some dead letters were not returned, because the queue is full.'),
+  missing: missingNumbersSchema,
+  warnings: listOf(z.string())
+    .optional()
+    .describe('For `create` and `set`: values that were accepted, but may not mean what was typed.'),
+});
+export type QueueResult = z.infer<typeof queueResultSchema>;
