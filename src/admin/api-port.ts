@@ -36,6 +36,10 @@ export type ApiPortOptions = Readonly<{
   authenticate: (request: IncomingMessage) => Principal | null | Promise<Principal | null>;
   /** Handles a request that is not for an endpoint, and returns true. Returns false for all others. */
   intercept: (path: string, request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
+  /** Returns the path of the endpoint or file that a request's path stands for. By default, they are the same. */
+  resolvePath?: (path: string) => string;
+  /** Returns true if a request without TLS has come from a proxy that ends TLS. */
+  isFromProxy?: (request: IncomingMessage) => boolean;
   /** Allows clients to log in with a name and a password. */
   acceptsPasswords: boolean;
   log: Log;
@@ -96,7 +100,7 @@ async function handleRequest(
 ): Promise<void> {
   const { routes, log } = context;
   try {
-    const [path, query] = splitUrl(request);
+    const [path, query] = splitUrl(request, context);
     const isHandled = context.intercept(path, request, response);
     if (isHandled === true || (isHandled !== false && (await isHandled))) return;
     const pending = context.authenticate(request);
@@ -113,7 +117,7 @@ async function handleRequest(
       principal,
       query: new URLSearchParams(query),
       batch: parseBatchHeader(request),
-      isPrivate: isSecure(request.socket) || LOOPBACK.test(request.socket.remoteAddress ?? ''),
+      isPrivate: isSecure(request.socket) || LOOPBACK.test(request.socket.remoteAddress ?? '') || context.isFromProxy?.(request) === true,
       afterResponse: (act) =>
         response.once('finish', () => {
           act().catch((error: unknown) => {
@@ -139,10 +143,10 @@ async function handleRequest(
   }
 }
 
-function splitUrl({ url = '/' }: IncomingMessage): [path: string, query: string] {
+function splitUrl({ url = '/' }: IncomingMessage, { resolvePath }: ApiPortOptions): [path: string, query: string] {
   // Some programs send the server's name too. Source: RFC 9112 §3.2.2.
   const [path = '/', query = ''] = url.replace(/^https?:\/\/[^/?]*/i, '').split('?');
-  return [path, query];
+  return [resolvePath?.(path) ?? path, query];
 }
 
 function routeFor(routes: ApiRoutes, path: string, method = ''): ApiRoute {
@@ -193,6 +197,7 @@ const STATUS_OF: Readonly<Partial<Record<AdminErrorCode, number>>> = {
   LS_ADMIN_LOGIN: 401,
   LS_ADMIN_SITE: 403,
   LS_ADMIN_TLS: 403,
+  LS_ADMIN_PROXY: 403,
   LS_ADMIN_ROLE: 403,
   LS_ADMIN_WAIT: 429,
   LS_ADMIN_LINK: 401,
@@ -224,7 +229,7 @@ function sendError(
 
 /** Returns headers that help programs to correct their request. Source: RFC 9110 §10.2, §11.6.1. */
 function errorHeaders(
-  { routes, acceptsPasswords }: PortContext,
+  context: PortContext,
   status: number,
   request: IncomingMessage,
 ): Record<string, string | string[]> {
@@ -233,10 +238,10 @@ function errorHeaders(
       // Asks for a password only if nobody else can read it.
       return {
         'www-authenticate':
-          acceptsPasswords && isSecure(request.socket) ? [BASIC_CHALLENGE, 'Bearer'] : 'Bearer',
+          context.acceptsPasswords && isSecure(request.socket) ? [BASIC_CHALLENGE, 'Bearer'] : 'Bearer',
       };
     case 405:
-      return { allow: methodsAt(routes, splitUrl(request)[0]).join(', ') };
+      return { allow: methodsAt(context.routes, splitUrl(request, context)[0]).join(', ') };
     case 429:
       return { 'retry-after': '60' };
     default:

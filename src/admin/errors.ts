@@ -13,9 +13,11 @@ export const adminErrors = {
   LS_ADMIN_LOGIN: () =>
     'the login failed: the name, password or token is wrong, or the token has expired. `lockstep operator list` shows all operators',
   LS_ADMIN_SITE: () =>
-    "nothing was done, because the request comes from another website and uses the browser's saved password",
+    'nothing was done, because the request comes from another website. Behind a proxy, pass the header Host on, or set web.address',
   LS_ADMIN_TLS: () =>
     'this request requires TLS, so that nobody else can read it. Use an address that starts with https://',
+  LS_ADMIN_PROXY: (address: string) =>
+    `the proxy at ${address} has passed this request on without TLS. Let it connect with https://, or add its address to web.proxies if the network in between is private`,
   LS_ADMIN_NO_TLS: (address: string) =>
     `no request was sent to ${address}, because it does not support TLS. Upgrade that server`,
   LS_ADMIN_OLD: (address: string, todo: string) =>

@@ -5,7 +5,7 @@
 import { resolve } from 'node:path';
 import { SERVERS, type AnyOption, type ServerName } from '../base/index.ts';
 import { enabledListeners } from '../io/net/options.ts';
-import { isLoopbackHost } from './cross-key-rules.ts';
+import { isLoopbackHost } from './host.ts';
 import { valueAt } from './parse-yaml.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';

@@ -1,8 +1,8 @@
-/** Checks the rules that concern several keys of a profile: timing, secrets, ports and web addresses. */
+/** Checks the rules that concern several keys of a profile: timing, secrets, hosts, ports and web addresses. */
 import { isIP } from 'node:net';
 import { checkPairOptions, type PairOptions } from '../core/pair/options.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
-import { parseHostAndPort } from './host.ts';
+import { isLoopbackHost, listenHostIssue, parseNetwork, parseWebAddress } from './host.ts';
 import { schemaOf } from './schema-of-options.ts';
 import { isOption, profileKeysOf, profileOptions, type ProfileKey } from './profile-keys.ts';
 import { type ProfileSource } from './source.ts';
@@ -20,7 +20,7 @@ export const SHIPPED_SECRET = 'shipped-with-lockstep-change-me';
 const SECRET_LENGTH_MIN = 6;
 
 export const crossKeyIssues = (source: ProfileSource): ProfileIssue[] =>
-  [timingIssues, secretIssues, portIssues, webAddressIssues].flatMap((check) => check(source));
+  [timingIssues, secretIssues, hostIssues, portIssues, webAddressIssues, proxyIssues].flatMap((check) => check(source));
 
 function timingIssues(source: ProfileSource): ProfileIssue[] {
   const given = source.values['timing'];
@@ -69,18 +69,40 @@ function webAddressIssues(source: ProfileSource): ProfileIssue[] {
     const path = key.split('.');
     const address = valueAt(source.values, path);
     try {
-      if (typeof address === 'string' && address !== '') parseHostAndPort(address, 1);
+      if (typeof address === 'string' && address !== '') parseWebAddress(address, 1);
       return [];
     } catch {
-      const wanted = 'a host and its port, for example localhost:8380';
+      const wanted = 'a host and its port, for example localhost:8380, or an https:// address, which may have a path';
       const text = profileErrors.LS_PROFILE_VALUE(key, JSON.stringify(address), wanted);
       return [profileIssue(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, key)];
     }
   });
 }
 
-export const isLoopbackHost = (host: unknown): boolean =>
-  typeof host === 'string' && (host === 'localhost' || host === '::1' || host.startsWith('127.'));
+function proxyIssues(source: ProfileSource): ProfileIssue[] {
+  const path = ['web', 'proxies'];
+  return [valueAt(source.values, path)].flat().flatMap((proxy) => {
+    if (typeof proxy !== 'string' || parseNetwork(proxy) !== null) return [];
+    const wanted = 'an IP address or a network, for example 10.0.0.5 or 10.0.0.0/24';
+    const text = profileErrors.LS_PROFILE_VALUE('web.proxies', foundText(proxy), wanted);
+    return [profileIssue(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, 'web.proxies')];
+  });
+}
+
+/** Checks the form of the hosts on which the server listens. */
+function hostIssues(source: ProfileSource): ProfileIssue[] {
+  return profileKeysOf(source.values).flatMap(({ key, path }) => {
+    const [section = ''] = path;
+    if (path.at(-1) !== 'host' || !['listeners', 'backchannel', 'admin', 'web'].includes(section)) return [];
+    const host = valueAt(source.values, path);
+    const wanted = typeof host === 'string' && !source.reportedKeys.has(key) ? listenHostIssue(host) : null;
+    if (wanted === null) return [];
+    const text = profileErrors.LS_PROFILE_VALUE(key, foundText(host), wanted);
+    // A server starts without its web console, and without a listener that is disabled.
+    const isWarning = section === 'web' || (section === 'listeners' && !isEnabled(source, path.slice(0, -1)));
+    return [{ ...profileIssue(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, key), isWarning }];
+  });
+}
 
 /** Checks that no two listeners share an address and port. Disabled ones are ignored. */
 function portIssues(source: ProfileSource): ProfileIssue[] {

@@ -4,13 +4,14 @@
  * prints options for profiles, the manual and `lockstep options`.
  */
 export { serviceStopMsMax } from '../features/services/options.ts';
-export { isLoopbackHost, SHIPPED_SECRET } from './cross-key-rules.ts';
+export { SHIPPED_SECRET } from './cross-key-rules.ts';
 export { isSection } from './key-tree.ts';
 export { enabledListeners } from '../io/net/options.ts';
 export { resourceConflicts } from './conflicts.ts';
 export { draftProfile, hashOf, type ProfileDraft } from './draft.ts';
 export { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
 export { parseHostAndPort, hostAndPortText, parseHost, type HostAndPort } from './host.ts';
+export { isLoopbackHost, listenHostIssue, parseNetwork, parseWebAddress, webAddressHosts } from './host.ts';
 export { lockLocation, witnessAddress } from './lock.ts';
 export { WITNESS_PORT } from './server-options.ts';
 export { configurationNames, cacheConfiguration, readCachedConfiguration } from './enterprise-layers.ts';

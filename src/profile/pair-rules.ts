@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { isLoopbackHost } from './cross-key-rules.ts';
+import { isLoopbackHost } from './host.ts';
 import { isOption, profileKeys, type ProfileKey, type Profile } from './profile-keys.ts';
 import { foreignKind } from './lock.ts';
 import { counterpart } from './describe-option.ts';

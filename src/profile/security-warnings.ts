@@ -4,7 +4,8 @@
  */
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isLoopbackHost, SHIPPED_SECRET } from './cross-key-rules.ts';
+import { SHIPPED_SECRET } from './cross-key-rules.ts';
+import { isLoopbackHost } from './host.ts';
 import { profileErrors, type ProfileErrorCode } from './errors.ts';
 import type { Profile } from './profile-keys.ts';
 import { readTextFile } from './text-file.ts';

@@ -113,8 +113,13 @@ export const webOptions = {
   port: networkPort(8380, 'Port of the web console. 0: no web console.', { min: 0 }),
   address: text(
     '',
-    'Address at which browsers reach the web console over HTTPS, as host:port. You need it only if it differs from web.host and web.port, for example in a container with published ports.',
+    'Address at which browsers reach the web console over HTTPS: host:port, or a URL such as https://example.org/broker. You need it only if it differs from web.host and web.port, for example behind a reverse proxy or in a container with published ports.',
     { isEmptyAllowed: true },
+  ),
+  proxies: list(
+    'an IP address or a network',
+    "Reverse proxies that end TLS in front of the web console. They may connect without TLS, and must add each browser's address to X-Forwarded-For. A proxy on this machine works without being listed.",
+    { countMax: 32 },
   ),
 } as const;
 

@@ -9,7 +9,7 @@ import type { SecureContextOptions } from 'node:tls';
 import * as z from 'zod';
 import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
 import { readFile, writeDurably } from '../io/side-process/index.ts';
-import type { Profile } from '../profile/index.ts';
+import { webAddressHosts, type Profile } from '../profile/index.ts';
 
 /** A certificate that expires sooner is replaced at the start. */
 const LEFT_MS_MIN = 90 * 86_400_000;
@@ -22,7 +22,7 @@ export async function selfSignedCertificate({
   server,
   store,
 }: Profile): Promise<SecureContextOptions> {
-  const hosts = [...new Set([admin.host, web.host, hostname(), 'localhost', '127.0.0.1'])];
+  const hosts = [...new Set([admin.host, web.host, hostname(), 'localhost', '127.0.0.1', ...webAddressHosts(web.address)])];
   const file = join(store.path, 'certificate.json');
   const stored = await readStored(file, hosts);
   if (stored !== null) return { cert: stored.certificate, key: stored.key };

@@ -6,7 +6,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode } from '../base/index.ts';
-import type { Profile } from '../profile/index.ts';
+import { webAddressHosts, type Profile } from '../profile/index.ts';
 import { serverCertificate } from '../io/certificates/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import { certificateFiles, certificateHosts, type PlannedFile } from './plan.ts';
@@ -36,7 +36,7 @@ export async function renewedCertificateFiles(
   );
   const hosts = certificateHosts(
     peers.map(({ clientHost, host }) => clientHost || host),
-    [...peers.map(({ host }) => host), ...moving],
+    [...peers.map(({ host }) => host), ...moving, ...peers.flatMap(({ webAddress }) => webAddressHosts(webAddress))],
   );
   return named.flatMap(({ server, pair, tls }) =>
     certificateFiles(tls, serverCertificate({ certificate, key }, `${pair.name} ${server}`, hosts)),

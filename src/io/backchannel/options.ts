@@ -57,7 +57,7 @@ export const peerOptions = {
   }),
   webAddress: text(
     '',
-    "Address at which browsers reach the other server's web console, as host:port. Empty: peer.clientHost and peer.webPort.",
+    "Address at which browsers reach the other server's web console: its web.address. Empty: peer.clientHost and peer.webPort.",
     { isEmptyAllowed: true, relation: { crosses: 'web.address' } },
   ),
 } as const;

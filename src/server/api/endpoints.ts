@@ -27,7 +27,7 @@ import { metricsEndpoint } from './metrics-endpoint.ts';
 import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';
 import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './profile.ts';
 import { longestQueuesEndpoint } from './longest-queues.ts';
-import { pairEndpoint, watchEndpoint, webLinkEndpoint } from './pair.ts';
+import { pairEndpoint, watchEndpoint, webLinkEndpoint, webSessionEndpoint } from './pair.ts';
 import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
 import { reloadEndpoint } from './reload.ts';
 import {
@@ -92,6 +92,7 @@ export const endpoints = {
   'POST /profile': profileChangeEndpoint,
   'POST /profile-part': profilePartEndpoint,
   'POST /web-link': webLinkEndpoint,
+  'POST /web-session': webSessionEndpoint,
 } as const;
 
 export type Endpoints = typeof endpoints;

@@ -1,7 +1,7 @@
 /** Returns the status of both servers, for the web console and for monitors. */
 import * as z from 'zod';
-import { AdminError, adminErrors, serverNameSchema, timestamp } from '../../admin/index.ts';
-import { webAddress } from '../web/addresses.ts';
+import { AdminError, adminErrors, ROLES, serverNameSchema, timestamp } from '../../admin/index.ts';
+import { ownPageOf } from '../web/addresses.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { statusEndpoint } from './status.ts';
 
@@ -46,10 +46,26 @@ export const webLinkEndpoint = endpoint({
   meaning: 'Creates a sign-in link for the web console. It works once and expires after ten minutes.',
   requestSchema: z.strictObject({}),
   responseSchema: z.object({ url: z.string().nullable().describe('Null: this server has no web console.') }),
-  handle: ({ profile, webSessions }, _, { principal }) => {
-    const { host, port, address } = profile.web;
-    const url =
-      port === 0 ? null : `${webAddress(host, port, address)}/#in=${webSessions.createLoginLink(principal)}`;
-    return { url };
+  handle: async ({ profile, certificates, webSessions }, _, { principal }) => {
+    if (profile.web.port === 0) return { url: null };
+    const [certificate = null] = [certificates[0]?.current.usual.cert ?? []].flat();
+    return { url: `${await ownPageOf(profile, certificate)}/#in=${webSessions.createLoginLink(principal)}` };
+  },
+});
+
+export const webSessionEndpoint = endpoint({
+  role: 'decide',
+  meaning:
+    'Uses a sign-in link of this server. The other server sends this request if both web consoles have the same address.',
+  requestSchema: z.strictObject({ link: z.string().describe('The code at the end of the link.') }),
+  responseSchema: z.object({
+    session: z
+      .object({ pass: z.string(), until: timestamp, name: z.string(), role: z.enum(ROLES) })
+      .nullable()
+      .describe('Null: the link is not valid.'),
+  }),
+  handle: ({ webSessions }, { link }) => {
+    const principal = webSessions.redeemLoginLink(link);
+    return { session: principal === null ? null : webSessions.issue(principal) };
   },
 });

@@ -26,6 +26,7 @@ const BLOCKED_ROUTES = [
   'POST /profile-part',
   // A removed operator could stay signed in by creating one link after another.
   'POST /web-link',
+  'POST /web-session',
 ];
 
 export function proxyRoutes(routes: ApiRoutes, server: ServerContext): ApiRoutes {

@@ -13,6 +13,7 @@ import {
   BODY_BYTES_MAX,
   isToken,
   openApiPort,
+  QUICK_MS_MAX,
   sendJson,
   acceptsGzip,
   type ApiPort,
@@ -21,10 +22,13 @@ import {
 } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
 import { isSecure } from '../../io/tls-port/index.ts';
-import { isLoopbackHost, type Profile } from '../../profile/index.ts';
+import type { Profile } from '../../profile/index.ts';
 import { webErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
-import { otherPageOf } from './addresses.ts';
+import type { webSessionEndpoint } from '../api/pair.ts';
+import { peerAdminClient } from '../peer-client.ts';
+import { isSharedAddress, otherPageOf, policySourceOf } from './addresses.ts';
+import { hasProxyEndedTls, ReverseProxies } from './reverse-proxies.ts';
 import { loadStaticFiles, type StaticFiles } from './static-files.ts';
 import { proxyRoutes } from './proxy.ts';
 import type { WebSession } from './web-sessions.ts';
@@ -44,6 +48,7 @@ export async function openWebServer(
   try {
     if (ownPorts(profile).includes(port)) throw new Error('another port of this server has the same number');
     const front = new WebServer(server, await loadStaticFiles());
+    const isEndpoint = (path: string): boolean => `GET ${path}` in routes || `POST ${path}` in routes;
     return await openApiPort({
       ...profile.web,
       tls: {},
@@ -51,6 +56,8 @@ export async function openWebServer(
       routes: proxyRoutes(routes, server),
       authenticate: (request) => front.authenticate(request),
       intercept: (path, request, response) => front.handle(path, request, response),
+      resolvePath: (path) => front.proxies.resolvePath(path, isEndpoint),
+      isFromProxy: (request) => front.proxies.allowsPlain(request),
       acceptsPasswords: false,
       log,
     });
@@ -77,14 +84,17 @@ const signIn = z.union([
 type WebServerDeps = Pick<ServerContext, 'profile' | 'webSessions' | 'operators' | 'statusFeed'>;
 
 export class WebServer {
+  readonly proxies: ReverseProxies;
   readonly #server: WebServerDeps;
   readonly #files: StaticFiles;
-  readonly #otherPage: string | null;
+  /** Where the page may send its requests. */
+  readonly #connectSources: string;
 
   constructor(server: WebServerDeps, files: StaticFiles) {
     this.#server = server;
     this.#files = files;
-    this.#otherPage = otherPageOf(server.profile);
+    this.proxies = new ReverseProxies(server.profile.web);
+    this.#connectSources = `'self' ${policySourceOf(otherPageOf(server.profile) ?? '')}`;
   }
 
   /** Only a session or an operator's token gives access to this port. Pages of other sites have neither. */
@@ -100,7 +110,10 @@ export class WebServer {
 
   handle(path: string, request: IncomingMessage, response: ServerResponse): boolean | Promise<boolean> {
     const { method, headers, socket } = request;
-    if (!isSecure(socket) && !isLoopbackHost(socket.localAddress?.replace(/^::ffff:/, ''))) {
+    if (!isSecure(socket) && !this.proxies.allowsPlain(request)) {
+      // A redirect would lead to the same proxy again.
+      if (hasProxyEndedTls(request))
+        throw new AdminError('LS_ADMIN_PROXY', adminErrors.LS_ADMIN_PROXY(socket.remoteAddress ?? ''));
       response.writeHead(308, { location: `https://${headers.host ?? ''}${request.url ?? '/'}` }).end();
       return true;
     }
@@ -134,7 +147,7 @@ export class WebServer {
     response.writeHead(200, {
       'content-type': 'text/html; charset=utf-8',
       'cache-control': 'no-store',
-      'content-security-policy': `default-src 'none'; ${this.#files.policy}; img-src 'self' data:; connect-src 'self' ${this.#otherPage ?? ''}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
+      'content-security-policy': `default-src 'none'; ${this.#files.policy}; img-src 'self' data:; connect-src ${this.#connectSources}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
       'x-content-type-options': 'nosniff',
       'referrer-policy': 'no-referrer',
       ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
@@ -145,8 +158,7 @@ export class WebServer {
 
   async #signIn(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
     // Only the server's own page signs people in.
-    const { origin, host = '' } = request.headers;
-    if (origin !== undefined && origin !== `${isSecure(request.socket) ? 'https' : 'http'}://${host}`)
+    if (!this.proxies.isFromOwnPage(request))
       throw new AdminError('LS_ADMIN_SITE', adminErrors.LS_ADMIN_SITE());
     const credentials = signIn.safeParse(await readJsonBody(request, BODY_BYTES_MAX));
     if (!credentials.success)
@@ -157,7 +169,7 @@ export class WebServer {
 
   async #createSession(
     credentials: z.infer<typeof signIn>,
-    { socket }: IncomingMessage,
+    request: IncomingMessage,
   ): Promise<WebSession> {
     const { webSessions, operators } = this.#server;
     if ('token' in credentials) {
@@ -167,17 +179,29 @@ export class WebServer {
     }
     if ('link' in credentials) {
       const principal = webSessions.redeemLoginLink(credentials.link);
-      if (principal === null) throw new AdminError('LS_ADMIN_LINK', adminErrors.LS_ADMIN_LINK());
-      return requireSession(webSessions.issue(principal));
+      return principal === null ? this.#redeemOnOther(credentials.link) : requireSession(webSessions.issue(principal));
     }
     const principal = await operators.byPassword({
       ...credentials,
-      address: socket.remoteAddress ?? '',
-      isWanted: () => !socket.destroyed,
+      address: this.proxies.browserAddress(request),
+      isWanted: () => !request.socket.destroyed,
     });
     if (principal === 'wait')
       throw new AdminError('LS_ADMIN_WAIT', adminErrors.LS_ADMIN_WAIT(credentials.name));
     return requireSession(webSessions.issue(requireLogin(principal)));
+  }
+
+  /** Only the server that made a link knows it, but an address that both servers share may lead to this one. */
+  async #redeemOnOther(link: string): Promise<WebSession> {
+    const { profile } = this.#server;
+    const found = isSharedAddress(profile)
+      ? await peerAdminClient<{ 'POST /web-session': typeof webSessionEndpoint }>(profile)
+          .post('/web-session', { link }, { timeoutMs: QUICK_MS_MAX })
+          .catch(() => null)
+      : null;
+    const session = found?.session ?? null;
+    if (session === null) throw new AdminError('LS_ADMIN_LINK', adminErrors.LS_ADMIN_LINK());
+    return session;
   }
 }
 

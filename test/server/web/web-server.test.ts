@@ -11,7 +11,7 @@ test('a page no longer watches the pair once its operator is removed', async () 
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
   let who: Principal | null = { name: 'ann', role: 'look' };
-  const profile = { peer: { webPort: 0 } };
+  const profile = { peer: { webPort: 0 }, web: { address: '', proxies: [] } };
   const server = { profile, webSessions: { isReady: true, verify: () => who } } as unknown as ServerContext; // No other part is used.
   const front = new WebServer(server, { initialHtml: () => '', policy: '', serve: () => false });
   async function* lines() {
@@ -46,7 +46,7 @@ test('a page no longer watches the pair once its operator is removed', async () 
 
 test('a server without the data of the pair signs nobody out', () => {
   const webSessions = { isReady: false, verify: () => null };
-  const server = { profile: { peer: { webPort: 0 } }, webSessions } as unknown as ServerContext; // No other part is used.
+  const server = { profile: { peer: { webPort: 0 }, web: { address: '', proxies: [] } }, webSessions } as unknown as ServerContext; // No other part is used.
   const front = new WebServer(server, { initialHtml: () => '', policy: '', serve: () => false });
   const from = (authorization: string): Principal | null =>
     front.authenticate({ headers: { authorization } } as IncomingMessage);
