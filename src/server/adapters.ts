@@ -97,6 +97,10 @@ type OwnSettings = Pick<
   'incarnation' | 'answers' | 'mayFoundAlone' | 'access' | 'clients' | 'plugins'
 >;
 
+/** Returns the most data that can be accepted and not stored yet. */
+export const inFlightBytesOf = ({ pendingSizeMax, packetSizeMax }: Profile['mqtt']): number =>
+  pendingSizeMax + packetSizeMax;
+
 export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
   const { server, timing, mqtt, queues } = profile;
   return {
@@ -112,7 +116,7 @@ export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
     addresses: clientAddressesOf(profile),
     paging: PAGING,
     checkpoint: CHECKPOINT,
-    diskReserve: { ...DISK_RESERVE, inFlightBytesMax: mqtt.pendingSizeMax + mqtt.packetSizeMax },
+    diskReserve: { ...DISK_RESERVE, inFlightBytesMax: inFlightBytesOf(mqtt) },
     queues: queuesFrom(queues),
   };
 }

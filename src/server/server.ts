@@ -3,6 +3,7 @@
  * was opened is closed in reverse order, even if the start fails halfway.
  */
 import { createHmac } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { getHeapStatistics } from 'node:v8';
 import type { Log } from '../base/index.ts';
 import type { Broker } from '../core/broker/index.ts';
@@ -34,12 +35,12 @@ import { forwardsPluginOf } from '../features/forwards/server/index.ts';
 import { reloadCertificates } from './api/reload.ts';
 import type { ServerContext } from './context.ts';
 import { tuneGc } from './gc-tuning.ts';
-import { createClientListeners } from './clients/listeners.ts';
+import { createClientListeners, setListenerLimits } from './clients/listeners.ts';
 import { PauseMonitor } from './doctor/index.ts';
 import { createTakeoverWarmUp } from './takeover-warm-up.ts';
 import { monitorOpenFiles } from './monitoring/open-files.ts';
 import { peerReference } from './clients/peer-reference.ts';
-import { channelOf, portsOf, settingsOf } from './adapters.ts';
+import { channelOf, inFlightBytesOf, portsOf, settingsOf } from './adapters.ts';
 import { warmUpServer } from './warm-up/index.ts';
 import { startCrashMarker } from './monitoring/crash-marker.ts';
 import { autoSwitchover } from './auto-switchover.ts';
@@ -143,7 +144,8 @@ class ServerProcess {
     const pauses = new PauseMonitor({ profile, clock, state: () => this.#context?.pair.state ?? 'STOPPED' });
     this.#closeLater(() => pauses.close());
     const forwards = forwardsPluginOf(
-      profile,
+      this.#running,
+      clock,
       () => this.#context?.replication.replica.store.identity.pairId ?? '',
     );
     const opened = await ServerCore.open(
@@ -169,6 +171,11 @@ class ServerProcess {
       },
     );
     const { pair } = opened;
+    this.#running.onChange(({ mqtt }, previous) => {
+      if (isDeepStrictEqual(mqtt, previous.mqtt)) return;
+      setListenerLimits(clients, mqtt);
+      opened.setMqtt(mqtt, inFlightBytesOf(mqtt));
+    });
     const context = assemble(opened, {
       ...{ profile, clients, pauses, clock, random, log },
       running: this.#running,

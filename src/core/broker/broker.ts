@@ -53,7 +53,7 @@ export type BrokerStats = Readonly<{
 }>;
 
 export class Broker {
-  readonly #sizes: MemorySizes;
+  #sizes: MemorySizes;
   #state: State;
   #applier: OpApplier;
   #local = new Map<Session, { compactThrough: number }>();
@@ -68,6 +68,12 @@ export class Broker {
     this.#sizes = { paging, localBytesMax };
     this.#state = emptyState(EMPTY_STATE, this.#sizes);
     this.#applier = new OpApplier(this.#state);
+  }
+
+  /** Changes `localBytesMax`, on which no durable state depends. */
+  setLocalBytesMax(localBytesMax: number): void {
+    this.#sizes = { ...this.#sizes, localBytesMax };
+    this.#state.locals.bytesMax = localBytesMax;
   }
 
   /** The latest pair time (ms) named by an operation; 0 if none was. */

@@ -8,14 +8,15 @@ import type { Clock } from '../../base/index.ts';
 import type { OpenFiles } from '../../ports/index.ts';
 import type { AcceptErrorCode } from './errors.ts';
 
-export type AcceptLimitsDeps = Readonly<{
+type AcceptBounds = Readonly<{
   connectionsMax: number;
   /** Connections from one address within a second; 0 for any number. */
   ratePerAddressMax: number;
   /** How long that limit is off after a port was opened, because all clients return at the same time then. */
   rushMs: number;
-  clock: Clock;
 }>;
+
+export type AcceptLimitsDeps = AcceptBounds & Readonly<{ clock: Clock }>;
 
 const SECOND_MS = 1_000;
 
@@ -27,9 +28,8 @@ const SECOND_MS = 1_000;
 export const FILES_RESERVED = 64;
 
 export class AcceptLimits {
-  readonly connectionsMax: number;
-  readonly ratePerAddressMax: number;
-  readonly #rushMs: number;
+  /** May be replaced at any time. Connections that were accepted stay. */
+  bounds: AcceptBounds;
   readonly #clock: Clock;
   #rushUntil = 0;
   #connections = 0;
@@ -38,17 +38,15 @@ export class AcceptLimits {
   #byAddress = new Map<string, number>();
   #since: number;
 
-  constructor({ connectionsMax, ratePerAddressMax, rushMs, clock }: AcceptLimitsDeps) {
-    this.connectionsMax = connectionsMax;
-    this.ratePerAddressMax = ratePerAddressMax;
-    this.#rushMs = rushMs;
+  constructor({ clock, ...bounds }: AcceptLimitsDeps) {
+    this.bounds = bounds;
     this.#clock = clock;
     this.#since = clock.now();
   }
 
   /** Called when a port is opened, which means that this server becomes active. */
   opened(): void {
-    this.#rushUntil = this.#clock.now() + this.#rushMs;
+    this.#rushUntil = this.#clock.now() + this.bounds.rushMs;
   }
 
   /** Takes the number of files that this process has open, including clients' connections, and the system's limit. */
@@ -63,8 +61,8 @@ export class AcceptLimits {
 
   /** Counts one more connection until `release`. If there can't be one, returns the reason and the limit. */
   acquire(): Readonly<{ code: AcceptErrorCode; max: number }> | null {
-    if (this.#connections >= this.connectionsMax)
-      return { code: 'LS_CONNECTIONS_MAX', max: this.connectionsMax };
+    const { connectionsMax } = this.bounds;
+    if (this.#connections >= connectionsMax) return { code: 'LS_CONNECTIONS_MAX', max: connectionsMax };
     if (this.#connections >= this.#files.forClients) return { code: 'LS_OPEN_FILES', max: this.#files.max };
     this.#connections += 1;
     return null;
@@ -80,7 +78,8 @@ export class AcceptLimits {
 
   /** False if this address has reached its limit for this second. */
   admits(address: string): boolean {
-    if (this.ratePerAddressMax === 0) return true;
+    const { ratePerAddressMax } = this.bounds;
+    if (ratePerAddressMax === 0) return true;
     const now = this.#clock.now();
     if (now < this.#rushUntil) return true;
     if (now - this.#since >= SECOND_MS) {
@@ -88,7 +87,7 @@ export class AcceptLimits {
       this.#byAddress = new Map();
     }
     const had = this.#byAddress.get(address) ?? 0;
-    if (had >= this.ratePerAddressMax) return false;
+    if (had >= ratePerAddressMax) return false;
     this.#byAddress.set(address, had + 1);
     return true;
   }

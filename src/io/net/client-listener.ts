@@ -66,6 +66,7 @@ export class ClientListener implements Listener {
   readonly #tls: TlsAcceptor | null;
   readonly #webSockets: WebSocketAcceptor | null;
   readonly #warnings: ThrottledWarnings;
+  #handshakeTimeoutMs: number;
   #server: Server | null = null;
   /** Settles when `#server` is bound or refused. */
   #opening: Promise<void> = Promise.resolve();
@@ -88,10 +89,18 @@ export class ClientListener implements Listener {
   constructor(deps: ClientListenerDeps) {
     const { certificates, webSocket, handshakeTimeoutMs, clock, log } = deps;
     this.#deps = deps;
+    this.#handshakeTimeoutMs = handshakeTimeoutMs;
     this.#transport = transportOf(deps);
     this.#tls = certificates === null ? null : new TlsAcceptor(certificates, handshakeTimeoutMs);
     this.#webSockets = webSocket === null ? null : new WebSocketAcceptor(webSocket);
     this.#warnings = new ThrottledWarnings(clock, log);
+  }
+
+  /** Replaces these limits for later connections. */
+  setLimits(limits: Readonly<{ handshakeTimeoutMs: number; messageBytesMax: number }>): void {
+    this.#handshakeTimeoutMs = limits.handshakeTimeoutMs;
+    this.#tls?.setHandshakeTimeout(limits.handshakeTimeoutMs);
+    this.#webSockets?.setMessageBytesMax(limits.messageBytesMax);
   }
 
   get name(): string {
@@ -267,7 +276,7 @@ export class ClientListener implements Listener {
     this.#acceptProxy(pending, () =>
       this.#acceptTls(pending, (carrier) => this.#acceptWebSocket(pending, carrier, events)),
     );
-    const ms = this.#deps.handshakeTimeoutMs;
+    const ms = this.#handshakeTimeoutMs;
     pending.startTimeout(ms, () => ({
       code: 'LS_ARRIVAL_TIMEOUT',
       text: handshakeErrors.LS_ARRIVAL_TIMEOUT(this.#key, ms),

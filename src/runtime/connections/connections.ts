@@ -332,6 +332,12 @@ export class Connections {
     this.#warnOfDropped();
   }
 
+  /** Call this when the object with the options has new values. A higher limit may end a client's wait. */
+  optionsChanged(): void {
+    for (const { protocol } of this.#protocols.values()) protocol.optionsChanged?.();
+    if (this.#isServing && !this.#drain.isDraining) this.#resumeReading();
+  }
+
   /** Resumes reading if the backpressure has ended. */
   checkBackpressure(): void {
     if (this.#backpressure.hasThrottlingEnded()) this.#resumeReading();

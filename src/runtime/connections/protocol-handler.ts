@@ -34,4 +34,6 @@ export interface ProtocolHandler {
 export interface Protocol extends BrokerPlugin {
   /** Called for a new connection, before the client has sent anything. */
   createHandler(connection: Connection): ProtocolHandler;
+  /** The object with the options has new values. */
+  optionsChanged?(): void;
 }

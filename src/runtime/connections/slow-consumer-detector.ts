@@ -6,8 +6,8 @@ import type { Cancel, Clock } from '../../base/index.ts';
 
 export type SlowConsumerDetectorDeps = Readonly<{
   clock: Clock;
-  /** Maximum time in which none of the backlog is sent. */
-  ms: number;
+  /** `stallTimeout`: maximum time in which none of the backlog is sent. */
+  options: Readonly<{ stallTimeout: number }>;
   /** Returns the size of the client's backlog in bytes. */
   backlog: () => number;
   onStall: (ms: number) => void;
@@ -33,7 +33,8 @@ export class SlowConsumerDetector {
   }
 
   #watch(): void {
-    const { clock, ms, backlog, onStall } = this.#deps;
+    const { clock, options, backlog, onStall } = this.#deps;
+    const ms = options.stallTimeout;
     const before = backlog();
     this.#timer = clock.after(ms, () => {
       this.#timer = null;

@@ -76,7 +76,7 @@ export class StreamConnection implements Connection {
     });
     this.#slowConsumer = new SlowConsumerDetector({
       clock,
-      ms: options.stallTimeout,
+      options,
       backlog: () => stream.backlog(),
       onStall: (ms) => {
         const text = connectionErrors.LS_STALLED(ms);

@@ -102,10 +102,13 @@ export class ServerCore {
   readonly drops: PluginHost['drops'];
   readonly pair: PairDriver;
   #queues: readonly DeclaredQueue[];
+  readonly #limits: Pick<ServerSettings, 'mqtt' | 'diskReserve'>;
   #hasFailed = false;
 
   /** Opens the store. `pair.start()` then looks for the other server. */
-  static async open(settings: ServerSettings, ports: ServerPorts, events: ServerEvents): Promise<ServerCore> {
+  static async open(given: ServerSettings, ports: ServerPorts, events: ServerEvents): Promise<ServerCore> {
+    // The parts share these copies, which `setMqtt` changes.
+    const settings = { ...given, mqtt: { ...given.mqtt }, diskReserve: { ...given.diskReserve } };
     const { timing, mqtt, paging, checkpoint, diskReserve, formats } = settings;
     const { clock, log, root } = ports;
     // The store opens before the parts that it reports to exist.
@@ -162,6 +165,7 @@ export class ServerCore {
     const { me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step } = settings;
     const { clock, random, log, gateway, channel, listeners, clientNetwork } = ports;
     this.me = me;
+    this.#limits = settings;
     this.#queues = settings.queues;
     this.broker = broker;
     this.replication = replication;
@@ -229,6 +233,18 @@ export class ServerCore {
   setQueues(queues: readonly DeclaredQueue[]): Promise<void> {
     this.#queues = queues;
     return this.declarations.redeclare();
+  }
+
+  /**
+   * Replaces `mqtt` of the settings. No operation depends on it when it is applied, so the two servers may differ. The
+   * reserve only grows, because connected clients may still send packets as large as they were told.
+   */
+  setMqtt(options: MqttOptions, inFlightBytes: number): void {
+    const { mqtt, diskReserve } = this.#limits;
+    Object.assign(mqtt, options);
+    Object.assign(diskReserve, { inFlightBytesMax: Math.max(diskReserve.inFlightBytesMax, inFlightBytes) });
+    this.broker.setLocalBytesMax(options.localQueuesSizeMax);
+    this.connections.optionsChanged();
   }
 
   #fail(why: string, { timing }: ServerSettings, { clock }: ServerPorts, { failed }: ServerEvents): void {

@@ -7,7 +7,7 @@ import { LoadAverage } from './load-average.ts';
 export type SysPublisherDeps = Readonly<{
   clock: Clock;
   /** 0: nothing is published. */
-  intervalMs: number;
+  intervalMs: () => number;
   snapshot: () => SysSnapshot;
   /** Sends topics to connected clients that have subscribed to them. */
   publish: (changed: readonly MessageContent[]) => void;
@@ -22,6 +22,8 @@ export class SysPublisher {
   #topics: ReadonlyMap<string, string> = new Map();
   #updatedAt: number;
   #timer: Cancel | null = null;
+  /** Null if this server is not active. */
+  #intervalMs: number | null = null;
 
   constructor(deps: SysPublisherDeps) {
     this.#deps = deps;
@@ -30,13 +32,20 @@ export class SysPublisher {
 
   /** Starts to publish, because this server is now active. */
   begin(): void {
-    const { clock, intervalMs } = this.#deps;
+    const { clock } = this.#deps;
+    const intervalMs = this.#deps.intervalMs();
     this.stop();
+    this.#intervalMs = intervalMs;
     if (intervalMs > 0)
       this.#timer = clock.after(Math.min(intervalMs, FIRST_MS), () => this.#publishChanges());
   }
 
+  intervalChanged(): void {
+    if (this.#intervalMs !== null && this.#intervalMs !== this.#deps.intervalMs()) this.begin();
+  }
+
   stop(): void {
+    this.#intervalMs = null;
     this.#timer?.();
     this.#timer = null;
     this.#topics = new Map();
@@ -57,7 +66,7 @@ export class SysPublisher {
     const previous = this.#topics;
     this.#update();
     publish(sysMessages([...this.#topics].filter(([topic, text]) => previous.get(topic) !== text)));
-    this.#timer = clock.after(intervalMs, () => this.#publishChanges());
+    this.#timer = clock.after(intervalMs(), () => this.#publishChanges());
   }
 
   #update(): void {

@@ -62,18 +62,11 @@ export async function checkCertificates(profile: Profile, log: Log): Promise<voi
  */
 export async function createClientListeners({ profile, clock, log }: ListenerSetDeps): Promise<ListenerSet> {
   const certificates = await certificatesOf({ profile, clock, log }, true);
-  const { packetSizeMax, connectTimeout, connectionsMax, connectionRateMax, connectionRushTime } =
-    profile.mqtt;
-  const limits = new AcceptLimits({
-    connectionsMax,
-    ratePerAddressMax: connectionRateMax,
-    rushMs: connectionRushTime,
-    clock,
-  });
+  const limits = new AcceptLimits({ ...acceptBoundsOf(profile.mqtt), clock });
   const connections = new OpenConnections(
     Object.values(profile.addresses).map(({ address }) => plainAddress(address)),
   );
-  const messageBytesMax = packetSizeMax + FRAMING_BYTES;
+  const { messageBytesMax, handshakeTimeoutMs } = connectionLimitsOf(profile.mqtt);
   const listenerAt = (config: ListenerConfig): ClientListener => {
     const { name, topicPrefix, path } = config;
     return new ClientListener({
@@ -83,7 +76,7 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
       config,
       certificates: certificates.get(name) ?? null,
       webSocket: isWebSocket(config) ? { path, subProtocols: SUB_PROTOCOLS, messageBytesMax } : null,
-      handshakeTimeoutMs: connectTimeout,
+      handshakeTimeoutMs,
       limits,
       connections,
       clock,
@@ -94,3 +87,20 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
   for (const listener of listeners) await listener.probe();
   return { listeners, limits, connections, certificates: [...new Set(certificates.values())] };
 }
+
+/** Gives the listeners the limits of a changed profile. They apply to later connections. */
+export function setListenerLimits({ listeners, limits }: ListenerSet, mqtt: Profile['mqtt']): void {
+  limits.bounds = acceptBoundsOf(mqtt);
+  for (const listener of listeners) listener.setLimits(connectionLimitsOf(mqtt));
+}
+
+const acceptBoundsOf = (mqtt: Profile['mqtt']): AcceptLimits['bounds'] => ({
+  connectionsMax: mqtt.connectionsMax,
+  ratePerAddressMax: mqtt.connectionRateMax,
+  rushMs: mqtt.connectionRushTime,
+});
+
+const connectionLimitsOf = (mqtt: Profile['mqtt']): Parameters<ClientListener['setLimits']>[0] => ({
+  handshakeTimeoutMs: mqtt.connectTimeout,
+  messageBytesMax: mqtt.packetSizeMax + FRAMING_BYTES,
+});

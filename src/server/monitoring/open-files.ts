@@ -44,7 +44,8 @@ export async function monitorOpenFiles({
     cancel = clock.after(POLL_MS, () => void poll());
   };
   await poll();
-  const { filesForClients, connectionsMax } = limits;
+  const { filesForClients } = limits;
+  const { connectionsMax } = limits.bounds;
   if (filesForClients + FEW < connectionsMax)
     log.write({
       level: 'warn',

@@ -22,14 +22,15 @@ const SLOT_BYTES = 100;
 const KEPT_PART = 15 / 16;
 
 export class LocalQueues {
-  readonly #bytesMax: number;
+  /** A lower limit applies from the next `trim`. */
+  bytesMax: number;
   readonly totals = new QueueTotals();
   readonly #nonEmpty = new Set<LocalQueue>();
   #bytes = 0;
   #dropped = 0;
 
   constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+    this.bytesMax = bytesMax;
   }
 
   /** Approximate memory used. */
@@ -68,18 +69,18 @@ export class LocalQueues {
   trim(): void {
     // Each round cuts all queues to a part of the longest. Finding the longest before each drop would be slow
     // if there are many.
-    while (this.#bytes > this.#bytesMax && this.#nonEmpty.size > 0) {
+    while (this.#bytes > this.bytesMax && this.#nonEmpty.size > 0) {
       const level = this.#longest() * KEPT_PART;
       for (const queue of this.#nonEmpty) {
         this.#cut(queue, level);
-        if (this.#bytes <= this.#bytesMax * KEPT_PART) return;
+        if (this.#bytes <= this.bytesMax * KEPT_PART) return;
       }
     }
   }
 
   /** Drops the queue's oldest messages until the queue is down to `level` or the total is low enough. */
   #cut(queue: LocalQueue, level: number): void {
-    while (sizeOf(queue) > level && this.#bytes > this.#bytesMax * KEPT_PART) {
+    while (sizeOf(queue) > level && this.#bytes > this.bytesMax * KEPT_PART) {
       const oldest = queue.from(0);
       if (oldest === null) return;
       queue.discard(oldest.number);

@@ -67,6 +67,8 @@ class BatchLink implements ForwardLink {
   /** To be proposed. */
   #settled: number[] = [];
   #expired: number[] = [];
+  /** Messages that were queued with QoS 2, for an earlier destination. They have no second half here. */
+  #completed: number[] = [];
   #positionSavedAt = -Infinity;
   #isOpen = false;
   #isRunning = false;
@@ -185,7 +187,7 @@ class BatchLink implements ForwardLink {
       this.#next = number + 1;
       if (isPassed && this.#refusedBefore.has(positionText(position)))
         this.#setAside(queued, 'the other system refused it before this server became active');
-      else if (isPassed) this.#settled.push(number);
+      else if (isPassed) this.#settle(queued);
       else if (isExpired) this.#expired.push(number);
       else if (!retries.isDelayed(queued)) batch.push(queued);
     }
@@ -243,7 +245,7 @@ class BatchLink implements ForwardLink {
     const { retries, onConfirmed } = this.#deps;
     const last = messages.at(-1);
     if (last === undefined) return;
-    for (const { number } of messages) this.#settled.push(number);
+    for (const queued of messages) this.#settle(queued);
     onConfirmed(messages.length);
     retries.onAccepted(last.number);
   }
@@ -274,6 +276,11 @@ class BatchLink implements ForwardLink {
     return true;
   }
 
+  #settle({ number, qos }: QueuedMessage): void {
+    this.#settled.push(number);
+    if (qos === 2) this.#completed.push(number);
+  }
+
   #setAside({ number, message }: QueuedMessage, why: string): void {
     const { positionOf, onRefused } = this.#deps;
     this.#refused.push({ number, position: positionOf(message) });
@@ -286,6 +293,8 @@ class BatchLink implements ForwardLink {
     const { clientId } = reader;
     if (this.#settled.length > 0)
       proposeLater({ type: 'settle', clientId, numbers: this.#settled.splice(0) }, null);
+    if (this.#completed.length > 0)
+      proposeLater({ type: 'complete', clientId, numbers: this.#completed.splice(0) }, null);
     if (this.#expired.length > 0) onExpired(this.#expired.splice(0));
   }
 

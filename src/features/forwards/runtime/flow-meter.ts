@@ -53,12 +53,17 @@ export class FlowMeter {
   /** Once a minute. */
   #count(): void {
     const { clock, sent } = this.#deps;
-    for (const [name, count] of sent()) {
+    const counts = new Map(sent());
+    for (const known of [this.#forecasts, this.#rates])
+      for (const name of known.keys()) if (!counts.has(name)) known.delete(name);
+    for (const [name, count] of counts) {
       const queue = this.#declaredQueue(name)?.queue;
       const forecast = this.#forecasts.get(name) ?? new CapacityForecast();
       this.#forecasts.set(name, forecast);
       if (queue !== undefined) forecast.count(clock.now(), queue.next);
-      this.#rates.set(name, { sent: count, perMinute: count - (this.#rates.get(name)?.sent ?? count) });
+      // A forward that was removed and added again counts from 0.
+      const perMinute = Math.max(0, count - (this.#rates.get(name)?.sent ?? count));
+      this.#rates.set(name, { sent: count, perMinute });
     }
     this.#timer = clock.after(MINUTE_MS, () => this.#count());
   }

@@ -47,7 +47,7 @@ export class ForwardAdmin {
 
   list(): readonly ForwardStatus[] {
     const { forwards, broker } = this.#forwards.deps;
-    const names = new Set(Object.keys(forwards));
+    const names = new Set(Object.keys(forwards()));
     for (const { name, settings } of broker.queues.all())
       if (settings.readers === 'server') names.add(name.slice(forwardQueueName('').length));
     return [...names].sort().map((name) => this.#statusOf(name));
@@ -64,27 +64,30 @@ export class ForwardAdmin {
   }
 
   async pause(name: string, by: string, why: string): Promise<RefusalReason> {
-    const forwarder = this.#forwards.running.get(name);
-    if (forwarder === undefined) return this.#whyNotRunning(name);
+    const { running } = this.#forwards;
+    if (!running.has(name)) return this.#whyNotRunning(name);
     await this.#forwards.metadataOf(name).update({ pause: { by, why, at: this.#now() } });
-    forwarder.pause();
+    // A change of the profile may have replaced the forwarder meanwhile.
+    running.get(name)?.pause();
     return null;
   }
 
   async resume(name: string): Promise<RefusalReason> {
-    const forwarder = this.#forwards.running.get(name);
-    if (forwarder === undefined) return this.#whyNotRunning(name);
+    const { running } = this.#forwards;
+    if (!running.has(name)) return this.#whyNotRunning(name);
     await this.#forwards.metadataOf(name).update({ pause: null });
-    forwarder.resume();
+    running.get(name)?.resume();
     return null;
   }
 
   /** Sets the oldest messages aside: those that arrived before `before`, or `count`. */
   async skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<MoveResult> {
-    const forwarder = this.#forwards.running.get(name);
+    const { running, skipping } = this.#forwards;
+    const forwarder = running.get(name);
     const deadLetters = this.#deadLetters(name);
     if (forwarder === undefined || deadLetters === null) return NOTHING_MOVED;
     // A link must not send what is about to leave the queue.
+    skipping.add(name);
     forwarder.pause();
     const why = 'an operator skipped it';
     const fail = { type: 'fail', name: forwardQueueName(name), why, isFinal: true, at: this.#now() } as const;
@@ -105,7 +108,8 @@ export class ForwardAdmin {
       },
       (numbers) => ({ ...fail, numbers }),
     );
-    forwarder.resume();
+    skipping.delete(name);
+    running.get(name)?.resume();
     return { messages, isFull: !hasSpace() };
   }
 
@@ -142,21 +146,22 @@ export class ForwardAdmin {
 
   /** Removes the queue of a forward that no profile names, and the messages that were set aside. */
   async end(name: string): Promise<RefusalReason> {
-    const { deps, isServing } = this.#forwards;
-    if (Object.hasOwn(deps.forwards, name))
-      return `forward ${name} is in the profile. Remove it there in both profiles, and restart the servers first`;
+    const { deps, isServing, running } = this.#forwards;
+    if (Object.hasOwn(deps.forwards(), name))
+      return `forward ${name} is in the profile. Remove it there, and run \`lockstep apply\` first`;
     if (!isServing) return NOT_ACTIVE;
+    if (running.has(name)) return `forward ${name} is still stopping. Try again in a few seconds`;
     if (deps.broker.queues.get(forwardQueueName(name)) === null) return `there is no forward ${name}`;
-    for (const queue of [deadLetterQueueOf(forwardQueueName(name)), forwardQueueName(name)]) {
-      await this.#commit({ type: 'endQueue', name: queue });
-      this.#drops.forget(queue);
-    }
+    const queues = [deadLetterQueueOf(forwardQueueName(name)), forwardQueueName(name)];
+    // Both are proposed in this turn, so that they come before the queues of a new forward with this name.
+    await Promise.all(queues.map((queue) => this.#commit({ type: 'endQueue', name: queue })));
+    for (const queue of queues) this.#drops.forget(queue);
     this.#forwards.metadataOf(name).delete();
     return null;
   }
 
   /** Connects as an additional client, checks login and permissions, and sends nothing. */
-  async testConnection(name: string, forwards = this.#forwards.deps.forwards): Promise<ConnectionTestResult> {
+  async testConnection(name: string, forwards = this.#forwards.deps.forwards()): Promise<ConnectionTestResult> {
     const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
     const unknown = { kind: 'setUp', why: `the profile has no forward ${name}`, todo: '' } as const;
     if (forward === undefined) return unknown;
@@ -234,7 +239,7 @@ export class ForwardAdmin {
 
   #stateOf(name: string): ForwardState {
     const { deps, running, isServing } = this.#forwards;
-    if (!Object.hasOwn(deps.forwards, name)) return 'leftOver';
+    if (!Object.hasOwn(deps.forwards(), name)) return 'leftOver';
     if (!isServing) return 'stands by';
     if (this.#forwards.metadataOf(name).content.pause !== null) return 'paused';
     const forwarder = running.get(name);
@@ -275,7 +280,7 @@ export class ForwardAdmin {
   }
 
   #whyNotRunning(name: string): string {
-    if (!Object.hasOwn(this.#forwards.deps.forwards, name)) return `the profile has no forward ${name}`;
+    if (!Object.hasOwn(this.#forwards.deps.forwards(), name)) return `the profile has no forward ${name}`;
     return this.#whyNotDeclared() ?? NOT_ACTIVE;
   }
 

@@ -41,7 +41,8 @@ export type ForwardLinkDeps = Readonly<{
   isHoldingBack: () => boolean;
   /**
    * The other system must forget its session with this pair, because it is from another time: before a backup was
-   * restored, or before a forward of the same name was removed. It would take new messages for repetitions.
+   * restored, before a forward of the same name was removed, or before this one had another destination. It would take
+   * new messages for repetitions.
    */
   startsClean: boolean;
   /** The connection works. `hasLostSession`: the other system has no session with this pair any more. */

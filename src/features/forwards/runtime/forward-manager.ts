@@ -57,7 +57,10 @@ export const forwardQueues = (forwards: Forwards): DeclaredQueue[] =>
   });
 
 export type ForwardManagerDeps = Readonly<{
-  forwards: Forwards;
+  /** Returns the forwards of the running profile. Call `changed` when they change. */
+  forwards: () => Forwards;
+  /** Declares their queues again: see `QueueDeclarer.redeclare`. */
+  redeclare: () => Promise<void>;
   /** Returns the label of the pair (see `pairLabel`), and its identifier in the record. */
   pair: () => string;
   pairId: () => string;
@@ -73,8 +76,12 @@ export type ForwardManagerDeps = Readonly<{
 export class ForwardManager implements BrokerPlugin {
   readonly deps: ForwardManagerDeps;
   readonly context: ConnectionContext;
-  /** The forwards that this server runs, by name. */
+  /** The forwards that this server runs, by name. One that was changed or removed stays until it has finished. */
   readonly running = new Map<string, Forwarder>();
+  /** The forwards whose messages an operator is setting aside. */
+  readonly skipping = new Set<string>();
+  /** The forwards that are getting the retained messages. */
+  readonly #filling = new Set<string>();
   readonly reachability: ReachabilityCheck;
   readonly flow: FlowMeter;
   readonly #quota: DiskQuota;
@@ -86,6 +93,9 @@ export class ForwardManager implements BrokerPlugin {
   isServing = false;
   /** Pair time at which that last changed. */
   since: number;
+  /** True while the queues are declared as the forwards need them. */
+  #isDeclared = false;
+  #isDraining = false;
 
   constructor(deps: ForwardManagerDeps, context: ConnectionContext) {
     this.deps = deps;
@@ -93,9 +103,10 @@ export class ForwardManager implements BrokerPlugin {
     this.since = context.clock.wall();
     const { forwards, forwarding, broker, disk } = deps;
     const { clock } = context;
-    const targets = Object.entries(forwards).flatMap(([name, forward]) =>
-      forward.to.map((address): ForwardTarget => ({ name, forward, address })),
-    );
+    const targets = (): ForwardTarget[] =>
+      Object.entries(forwards()).flatMap(([name, forward]) =>
+        forward.to.map((address) => ({ name, forward, address })),
+      );
     this.reachability = new ReachabilityCheck({ targets, forwarding, clock });
     this.reachability.start();
     this.#quota = new DiskQuota({
@@ -110,7 +121,7 @@ export class ForwardManager implements BrokerPlugin {
     this.flow = new FlowMeter({
       ...{ broker, clock },
       spaceFor: (queueBytes) => this.#quota.spaceFor(queueBytes),
-      sent: () => Object.keys(forwards).map((name) => [name, this.running.get(name)?.sent ?? 0] as const),
+      sent: () => Object.keys(forwards()).map((name) => [name, this.running.get(name)?.sent ?? 0] as const),
     });
   }
 
@@ -119,46 +130,57 @@ export class ForwardManager implements BrokerPlugin {
     this.since = this.context.pairClock.now();
     this.reachability.stop();
     this.flow.start();
-    if (Object.keys(this.deps.forwards).length > 0) this.#sweep.begin();
+    this.#restartSweep();
     this.#quota.check();
   }
 
   /** Starts the forwards. Called when their queues are declared. */
   declared(): void {
-    const { forwards, broker } = this.deps;
-    for (const [name, forward] of Object.entries(forwards)) {
-      const reader =
-        this.isServing && !this.running.has(name) ? broker.attachReader(forwardQueueName(name)) : null;
-      if (reader === null) continue;
-      const forwarder = new Forwarder(this.#forwarderDeps(name, forward), reader);
-      this.running.set(name, forwarder);
-      this.context.addReader(reader, () => {
-        this.#quota.trim();
-        forwarder.deliver();
-      });
-      if (forward.retained === 'all') void this.#sendRetained(name, forward);
+    if (!this.isServing) return;
+    this.#isDeclared = true;
+    this.#startForwarders();
+    this.#quota.check();
+  }
+
+  /**
+   * Lets the forwards that were changed or removed finish, and starts the new and changed ones. The others continue.
+   * Resolves when they have started, or when they have to wait for their queues or for the end of a drain.
+   */
+  async changed(): Promise<void> {
+    if (!this.isServing) {
+      this.reachability.stop();
+      return this.reachability.start();
     }
-    if (this.isServing) this.#quota.check();
+    this.#isDeclared = false;
+    this.#restartSweep();
+    const forwards = new Map(Object.entries(this.deps.forwards()));
+    // They stop sending first, so that no message of a new filter goes to a previous destination.
+    const finished = [...this.running]
+      .filter(([name, { forward }]) => JSON.stringify(forward) !== JSON.stringify(forwards.get(name)))
+      .map(([, forwarder]) => forwarder.finish().then(() => this.#startForwarders()));
+    await Promise.all([this.deps.redeclare(), ...finished]);
   }
 
   async drain(): Promise<void> {
+    this.#isDraining = true;
     await Promise.all(Array.from(this.running.values(), (forwarder) => forwarder.drain()));
   }
 
   undrained(): void {
+    this.#isDraining = false;
     for (const forwarder of this.running.values()) forwarder.undrain();
+    this.#startForwarders();
   }
 
   end(): void {
-    this.isServing = false;
+    this.isServing = this.#isDeclared = this.#isDraining = false;
     this.since = this.context.pairClock.now();
     this.flow.stop();
     this.#sweep.end();
     this.#quota.stop();
     this.standby = null;
     for (const forwarder of this.running.values()) forwarder.stop();
-    this.running.clear();
-    this.#metadataByName.clear();
+    for (const byName of [this.running, this.skipping, this.#filling, this.#metadataByName]) byName.clear();
     this.reachability.start();
   }
 
@@ -166,6 +188,30 @@ export class ForwardManager implements BrokerPlugin {
     const metadata = this.#metadataByName.get(name) ?? new ForwardMetadata(this.deps.metadata, name);
     if (this.isServing) this.#metadataByName.set(name, metadata);
     return metadata;
+  }
+
+  #restartSweep(): void {
+    this.#sweep.end();
+    if (Object.keys(this.deps.forwards()).length > 0) this.#sweep.begin();
+  }
+
+  /** Starts those that are not running, if they may. Can be repeated. */
+  #startForwarders(): void {
+    const forwards = this.deps.forwards();
+    for (const [name, { isStopped }] of this.running)
+      if (isStopped && !Object.hasOwn(forwards, name)) this.running.delete(name);
+    if (!this.#isDeclared || this.#isDraining) return;
+    for (const [name, forward] of Object.entries(forwards)) {
+      const previous = this.running.get(name);
+      const reader = previous?.isStopped === false ? null : this.deps.broker.attachReader(forwardQueueName(name));
+      if (reader === null) continue;
+      this.running.set(name, new Forwarder(this.#forwarderDeps(name, forward), reader, previous));
+      this.context.addReader(reader, () => {
+        this.#quota.trim();
+        this.running.get(name)?.deliver();
+      });
+      if (forward.retained === 'all') void this.#sendRetained(name, forward);
+    }
   }
 
   #forwarderDeps(name: string, forward: Forward): ConstructorParameters<typeof Forwarder>[0] {
@@ -177,6 +223,7 @@ export class ForwardManager implements BrokerPlugin {
       propose: (op, done) => context.propose(op, done),
       proposeLater: (op, done) => context.proposeLater(op, done),
       isHoldingBack: () => context.isThrottling(),
+      isSkipping: () => this.skipping.has(name),
       published: () => context.traffic.messagesIn,
       pair: pair(),
       openLink: this.#linkOpener(forward),
@@ -204,7 +251,8 @@ export class ForwardManager implements BrokerPlugin {
   async #sendRetained(name: string, { from }: Forward): Promise<void> {
     const { broker } = this.deps;
     const metadata = this.metadataOf(name);
-    if (metadata.content.isFilled) return;
+    if (metadata.content.isFilled || this.#filling.has(name)) return;
+    this.#filling.add(name);
     const addresses = [...new Set(from.flatMap((filter) => broker.retainedMatching(filter, Infinity)))];
     while (addresses.length > 0) {
       for (const address of addresses.splice(0, RETAINED_BATCH)) {
@@ -217,5 +265,6 @@ export class ForwardManager implements BrokerPlugin {
       await new Promise<void>((resolve) => this.context.propose({ type: 'barrier' }, () => resolve()));
     }
     await metadata.update({ isFilled: true });
+    this.#filling.delete(name);
   }
 }

@@ -11,9 +11,19 @@ export type StoredForwardState = Readonly<{
   isFilled: boolean;
   /** What the session at the other broker has subscribed to; null if that is not known. */
   subscribed: string | null;
+  /** The session of the last connection, and earlier ones: see `mqtt/remote-sessions.ts`. */
+  session: string;
+  leftSessions: readonly string[];
 }>;
 
-const INITIAL_STATE: StoredForwardState = { epoch: 0, pause: null, isFilled: false, subscribed: null };
+const INITIAL_STATE: StoredForwardState = {
+  epoch: 0,
+  pause: null,
+  isFilled: false,
+  subscribed: null,
+  session: '',
+  leftSessions: [],
+};
 
 /** The metadata entry that records how far a database has confirmed. */
 export const confirmedPositionKey = (forward: string): string => `forward/${forward}/confirmed`;

@@ -5,6 +5,7 @@
 import { errorText, type Cancel, type Clock, type Log, type Random } from '../../../base/index.ts';
 import type { Message, Session } from '../../../core/broker/index.ts';
 import { CLOUD_LIMITS, kindOfForward, unexpectedFailure, type ForwardFailure } from '../core/index.ts';
+import { withTimeout } from '../../../ports/index.ts';
 import type { SweptQueue } from '../../../runtime/queues/index.ts';
 import { dropMessages, dropOldestMessages, type DropMessagesDeps } from './drop-messages.ts';
 import { forwardQueueName } from './flow-meter.ts';
@@ -12,12 +13,16 @@ import { guardCallback } from './guard-callback.ts';
 import type { ForwardLink, ForwardLinkDeps, LinkOpener } from './forward-link.ts';
 import type { ForwardMetadata } from './forward-metadata.ts';
 import { MessageRetryPolicy } from './message-retry-policy.ts';
+import { isStaleSession, sessionNameOf, sessionsAfterConnect } from './mqtt/remote-sessions.ts';
 import { retryBackoffMs } from './retry-backoff.ts';
 import { ForwardHealth } from './forward-health.ts';
 
 /** A connection works if it has lasted this long. A system that refuses every message is noticed sooner. */
 const STABLE_MS = 15_000;
 const CHECK_MS = 10_000;
+/** How long a forward that was changed or removed waits for the answers to what it has sent. */
+const FINISH_MS_MAX = 5_000;
+const HELD_BACK_MS = 20;
 
 export type ForwarderDeps = Readonly<{
   /** Opens a link to each address of the forward. */
@@ -31,6 +36,8 @@ export type ForwarderDeps = Readonly<{
   random: Random;
   /** The epoch of this server's claim, and the last one in which an operator forced the pair. */
   epochs: () => Readonly<{ current: number; forced: number }>;
+  /** True while an operator takes messages out of the queue, which no link may send. */
+  isSkipping: () => boolean;
 }> &
   Pick<
     ForwardLinkDeps,
@@ -57,6 +64,8 @@ export class Forwarder {
   #notBefore = 0;
   #isStopped = false;
   #isDraining = false;
+  /** Null unless the forward was changed or removed. */
+  #finished: Promise<void> | null = null;
   /** Fulfils when both servers know of the last connection. */
   #epochSaved: Promise<void> = Promise.resolve();
   /** False if this server has just made the other system forget its session. */
@@ -64,7 +73,8 @@ export class Forwarder {
   /** Messages taken since this server became active. */
   sent = 0;
 
-  constructor(deps: ForwarderDeps, reader: Session) {
+  /** `previous`: the one that has run this forward with its earlier settings, and has stopped. */
+  constructor(deps: ForwarderDeps, reader: Session, previous?: Forwarder) {
     const { target, log, now, clock } = deps;
     this.#deps = deps;
     this.reader = reader;
@@ -75,7 +85,16 @@ export class Forwarder {
     const mayOvertake = kindOfForward(forward) !== 'sql' && forward.mqtt.qos === '1';
     this.#retries = new MessageRetryPolicy({ name, queue, mayOvertake, now: () => clock.now() });
     this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
+    if (previous !== undefined) [this.sent, this.#notBefore] = [previous.sent, previous.#notBefore];
     this.resume();
+  }
+
+  get forward(): ForwarderDeps['target']['forward'] {
+    return this.#deps.target.forward;
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
   }
 
   /** The address in use, or the next one to try. */
@@ -97,7 +116,7 @@ export class Forwarder {
     const { forward } = this.#deps.target;
     const { expired } = forward;
     const isDropping = expired === 'drop' || (expired === 'auto' && kindOfForward(forward) === 'mqtt');
-    if (!isDropping || this.health.isRunning) return null;
+    if (!isDropping || this.health.isRunning || this.#finished !== null) return null;
     const { queue, qos2, unsentFrom } = this.reader;
     // A message with QoS 2 that the other broker may have is still delivered. Source: MQTT5-4.3.3-7.
     const from = Math.min(unsentFrom, qos2.assignedThrough);
@@ -118,7 +137,25 @@ export class Forwarder {
     await this.#link?.drain().catch(this.#onError);
   }
 
+  /**
+   * Drains and stops. Messages without an answer by then stay queued, as after a lost connection. It drops nothing
+   * from now on, because its limits may be out of date.
+   */
+  finish(): Promise<void> {
+    this.#finished ??= withTimeout(this.#deps.clock, FINISH_MS_MAX, this.#drainAndSettle()).then(() => this.stop());
+    return this.#finished;
+  }
+
+  /** A link that closes while nothing may be proposed would leave confirmed messages in the queue. */
+  async #drainAndSettle(): Promise<void> {
+    const { clock, isHoldingBack } = this.#deps;
+    await this.drain();
+    while (!this.#isStopped && this.#link !== null && isHoldingBack())
+      await new Promise<void>((resolve) => clock.after(HELD_BACK_MS, resolve));
+  }
+
   undrain(): void {
+    if (this.#finished !== null) return;
     this.pause();
     this.#isDraining = false;
     this.resume();
@@ -126,7 +163,7 @@ export class Forwarder {
 
   /** Starts, unless an operator has paused the forward. */
   resume(): void {
-    const isPaused = this.#deps.metadata.content.pause !== null;
+    const isPaused = this.#deps.metadata.content.pause !== null || this.#deps.isSkipping();
     if (this.#isStopped || this.#isDraining || this.#link !== null || isPaused) return;
     this.#timer();
     const { clock } = this.#deps;
@@ -157,7 +194,7 @@ export class Forwarder {
     let isWanted = true;
     this.#timer = () => (isWanted = false);
     this.#deps.propose({ type: 'barrier' }, () => {
-      if (isWanted) this.#open();
+      if (isWanted && !this.#isDraining) this.#open();
     });
   }
 
@@ -172,14 +209,16 @@ export class Forwarder {
   }
 
   #linkDeps(onError: ForwardLinkDeps['onError']): ForwardLinkDeps {
-    const { target, metadata, epochs, clock, random } = this.#deps;
+    const { metadata, epochs, clock, random } = this.#deps;
     const { pair, now, published, positionOf, propose, proposeLater, isHoldingBack } = this.#deps;
-    const { current, forced } = epochs();
+    const target = { ...this.#deps.target, address: this.address };
+    const session = sessionNameOf(target, pair);
     const { epoch } = metadata.content;
-    const startsClean = epoch === 0 || epoch < forced;
+    const startsClean = epoch === 0 || epoch < epochs().forced || isStaleSession(metadata.content, session, target);
+    let hasLeftSession = false;
     return {
       ...{ pair, now, published, positionOf, isHoldingBack, random, metadata, startsClean, onError },
-      target: { ...target, address: this.address },
+      target,
       reader: this.reader,
       retries: this.#retries,
       clock: {
@@ -195,12 +234,15 @@ export class Forwarder {
         this.health.onConnected();
         this.#delayNextConnect();
         this.#awaitStable();
-        if (epoch !== current) this.#epochSaved = metadata.update({ epoch: current });
-        if (hasLostSession && this.#hasSession) this.#warnOfLostSession();
+        hasLeftSession = this.#recordConnection(session, !hasLostSession && !startsClean);
+        if (hasLostSession && this.#hasSession && !hasLeftSession) this.#warnOfLostSession();
         this.#hasSession = !startsClean;
       },
       onSubscribed: (refusal) => this.health.onSubscribed(refusal),
-      onMessagesLost: (what) => this.health.reportLoss('LS_FORWARD_LOST', what),
+      onMessagesLost: (what) => {
+        // A new destination has lost nothing.
+        if (!hasLeftSession) this.health.reportLoss('LS_FORWARD_LOST', what);
+      },
       onConfirmed: (count) => {
         this.sent += count;
         this.#failures = 0;
@@ -218,6 +260,26 @@ export class Forwarder {
         else this.#backOff(failure);
       },
     };
+  }
+
+  /** Returns true if the forward has left its session at another broker. `isPresent`: a session continues. */
+  #recordConnection(session: string, isPresent: boolean): boolean {
+    const { metadata, epochs, propose } = this.#deps;
+    const { content } = metadata;
+    const { current: epoch } = epochs();
+    const { sessions, left } = sessionsAfterConnect(content, session, isPresent);
+    const { clientId, qos2 } = this.reader;
+    const numbers = left === null ? [] : [...qos2.releasing];
+    if (numbers.length > 0) {
+      propose({ type: 'complete', clientId, numbers }, null);
+      this.health.reportLoss(
+        'LS_FORWARD_LOST',
+        `the session of ${left} was left before the last step of QoS 2, so that broker may not deliver up to ${numbers.length} of the last messages that it had confirmed`,
+      );
+    }
+    if (content.epoch !== epoch || content.session !== session)
+      this.#epochSaved = metadata.update({ epoch, ...sessions });
+    return left !== null;
   }
 
   #awaitStable(): void {
@@ -295,6 +357,7 @@ export class Forwarder {
   }
 
   #dropOld(): void {
+    if (this.#finished !== null) return;
     const { clock, target, now } = this.#deps;
     const { ageMax } = target.forward.limits;
     const isOld = ({ arrivedAt = Infinity }: Message): boolean => ageMax > 0 && arrivedAt + ageMax <= now();

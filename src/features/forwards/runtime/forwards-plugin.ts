@@ -11,15 +11,24 @@ import { ForwardAdmin } from './forward-admin.ts';
 import { ForwardManager, forwardQueues } from './forward-manager.ts';
 
 export class ForwardsPlugin implements ServerPlugin {
-  readonly queues: readonly DeclaredQueue[];
-  readonly #options: Forwards;
   readonly #forwarding: Forwarding;
+  #options: Forwards;
+  #manager: ForwardManager | null = null;
   #admin: ForwardAdmin | null = null;
 
   constructor(options: Forwards, forwarding: Forwarding) {
-    this.queues = forwardQueues(options);
     this.#options = options;
     this.#forwarding = forwarding;
+  }
+
+  get queues(): readonly DeclaredQueue[] {
+    return forwardQueues(this.#options);
+  }
+
+  /** Replaces the forwards, whether this server is active or not. Resolves as `ForwardManager.changed`. */
+  async change(options: Forwards): Promise<void> {
+    this.#options = options;
+    await this.#manager?.changed();
   }
 
   /** What operators see and do. Exists once the server is open. */
@@ -33,7 +42,8 @@ export class ForwardsPlugin implements ServerPlugin {
     const forwards = new ForwardManager(
       {
         ...{ broker, metadata, log },
-        forwards: this.#options,
+        forwards: () => this.#options,
+        redeclare: () => host.declarations.redeclare(),
         forwarding: this.#forwarding,
         pair: host.pairLabel,
         pairId: () => replication.replica.store.identity.pairId ?? '',
@@ -46,6 +56,7 @@ export class ForwardsPlugin implements ServerPlugin {
       },
       context,
     );
+    this.#manager = forwards;
     this.#admin = new ForwardAdmin(forwards, host.drops, () => host.declarations.whyNot);
     return forwards;
   }

@@ -10,7 +10,7 @@ import type { Forwarding, ForwardTarget } from '../ports.ts';
 const [CHECK_MS, RETRY_MS] = [300_000, 30_000] as const;
 
 export type ReachabilityCheckDeps = Readonly<{
-  targets: readonly ForwardTarget[];
+  targets: () => readonly ForwardTarget[];
   forwarding: Forwarding;
   clock: Clock;
 }>;
@@ -30,7 +30,7 @@ export class ReachabilityCheck {
   }
 
   start(): void {
-    if (this.#timer !== null || this.#deps.targets.length === 0) return;
+    if (this.#timer !== null || this.#deps.targets().length === 0) return;
     this.#timer = () => undefined;
     void this.#checkAll();
   }
@@ -50,7 +50,8 @@ export class ReachabilityCheck {
   }
 
   async #checkAll(): Promise<void> {
-    const { targets, clock } = this.#deps;
+    const { clock } = this.#deps;
+    const targets = this.#deps.targets();
     const mine = this.#timer;
     const found = await Promise.all(
       targets.map(async (target) => ({ name: target.name, whyNot: await this.#checkTarget(target) })),

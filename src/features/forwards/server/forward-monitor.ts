@@ -103,6 +103,8 @@ export class ForwardMonitor {
     const { forwards, metadata } = this.#deps;
     const statuses = forwards.list();
     const news = statuses.filter((status) => this.#evaluate(status)).length;
+    for (const name of this.#observation.keys())
+      if (!statuses.some((status) => status.name === name)) this.#observation.delete(name);
     const ended = [...this.#reported].filter(([name]) => !statuses.some((status) => status.name === name));
     for (const [name, { event }] of ended) {
       this.#emit({ ...event.fields, present: 'runs', waiting: 0, aside: 0, dropped: 0, why: '', todo: '' });

@@ -1,17 +1,30 @@
-/** Creates the forwards of a profile, and monitors them while the server runs. */
+/** Creates the forwards of a profile, passes each change of it on to them, and monitors them while the server runs. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../../base/index.ts';
 import { openForwarding } from '../io/index.ts';
-import { isSetIn, type Profile } from '../../../profile/index.ts';
+import type { Forwards } from '../options.ts';
+import { isSetIn, type Profile, type RunningProfile } from '../../../profile/index.ts';
 import { ForwardsPlugin } from '../runtime/index.ts';
+import { withCommitTimeout } from '../../../server/commit-timeout.ts';
 import { ForwardMonitor, type ForwardMonitorDeps } from './forward-monitor.ts';
 import { pollStandbyForwards, type StandbyPollDeps } from './standby-poll.ts';
 
-export function forwardsPluginOf(profile: Profile, pairId: () => string): ForwardsPlugin {
-  const options = Object.entries(profile.forwards).map(
-    ([name, forward]) =>
-      [name, { ...forward, isInFlightMaxSet: isSetIn(profile, ['forwards', name, 'inFlightMax']) }] as const,
-  );
-  return new ForwardsPlugin(Object.fromEntries(options), openForwarding({ pairId }));
+export function forwardsPluginOf(running: RunningProfile, clock: Clock, pairId: () => string): ForwardsPlugin {
+  const plugin = new ForwardsPlugin(forwardsOf(running.current), openForwarding({ pairId }));
+  running.onChange(async (next, previous) => {
+    const forwards = forwardsOf(next);
+    if (!isDeepStrictEqual(forwards, forwardsOf(previous))) await withCommitTimeout(clock, plugin.change(forwards));
+  });
+  return plugin;
 }
+
+const forwardsOf = (profile: Profile): Forwards =>
+  Object.fromEntries(
+    Object.entries(profile.forwards).map(([name, forward]) => [
+      name,
+      { ...forward, isInFlightMaxSet: isSetIn(profile, ['forwards', name, 'inFlightMax']) },
+    ]),
+  );
 
 /** Must be called before the pair starts. */
 export function openForwards(

@@ -30,7 +30,7 @@ export type TlsEvents = Readonly<{
 
 export class TlsAcceptor {
   readonly #certificates: Certificates;
-  readonly #handshakeMs: number;
+  #handshakeMs: number;
   readonly #limiter = new HandshakeLimiter();
   #server: Readonly<{ of: CertificateSet; server: Server }> | null = null;
   /**
@@ -42,6 +42,12 @@ export class TlsAcceptor {
   constructor(certificates: Certificates, handshakeMs: number) {
     this.#certificates = certificates;
     this.#handshakeMs = handshakeMs;
+  }
+
+  /** Applies to handshakes that begin later. */
+  setHandshakeTimeout(ms: number): void {
+    if (ms !== this.#handshakeMs) this.#server = null;
+    this.#handshakeMs = ms;
   }
 
   accept(socket: Socket, events: TlsEvents): void {

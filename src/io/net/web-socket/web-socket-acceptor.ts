@@ -63,6 +63,11 @@ export class WebSocketAcceptor {
     );
   }
 
+  /** Applies to later connections. */
+  setMessageBytesMax(bytes: number): void {
+    this.#upgrader.options.maxPayload = bytes;
+  }
+
   accept(socket: Socket, events: WebSocketEvents): void {
     this.#pending.set(socket, events);
     // Passes the socket to an HTTP server that does not listen. Source: Node's manual, http.Server, event `connection`.

@@ -16,14 +16,14 @@ const MESSAGE_BYTES = 256;
 
 export class BlockedPublishes {
   readonly #all: { bytes: number };
-  readonly #bytesMax: number;
+  readonly #options: Readonly<{ backlogSizeMax: number }>;
   #messages: Message[] = [];
   #taken = 0;
   #bytes = 0;
 
-  constructor(all: { bytes: number }, bytesMax: number) {
+  constructor(all: { bytes: number }, options: Readonly<{ backlogSizeMax: number }>) {
     this.#all = all;
-    this.#bytesMax = bytesMax;
+    this.#options = options;
   }
 
   get bytes(): number {
@@ -36,7 +36,7 @@ export class BlockedPublishes {
 
   /** Nothing more may be read from this client. */
   get isFull(): boolean {
-    return !this.isEmpty && (this.#bytes >= this.#bytesMax || this.#all.bytes >= ALL_BYTES_MAX);
+    return !this.isEmpty && (this.#bytes >= this.#options.backlogSizeMax || this.#all.bytes >= ALL_BYTES_MAX);
   }
 
   add(message: Message): void {

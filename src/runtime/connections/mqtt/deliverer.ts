@@ -26,7 +26,7 @@ export class Deliverer {
   readonly session: Session;
   readonly #deps: DelivererDeps;
   readonly #window: InflightWindow;
-  readonly #windowSettings: WindowSettings;
+  readonly #windowSettings: WindowSettings & { inFlightMax: number };
   readonly #retainedSender: RetainedSender;
   /** Numbers of messages that the client has acknowledged, to be settled in one proposal. */
   #settled: number[] = [];
@@ -83,6 +83,8 @@ export class Deliverer {
     if (!this.#deps.connection.isOpen) return;
     const { context } = this.#deps;
     const now = context.pairClock.now();
+    // The options may have changed.
+    this.#windowSettings.inFlightMax = this.#inFlightMax;
     this.#retainedSender.sendNext();
     this.#deliverDeferred(now);
     this.#deliverTransient(now);

@@ -82,7 +82,7 @@ export class MqttHandler implements ProtocolHandler {
       warn: (code, text) => context.warn(connection, { code, text }),
       publishCache,
     });
-    this.#blockedPublishes = new BlockedPublishes(context.blockedPublishes, options.backlogSizeMax);
+    this.#blockedPublishes = new BlockedPublishes(context.blockedPublishes, options);
   }
 
   get mustWait(): boolean {

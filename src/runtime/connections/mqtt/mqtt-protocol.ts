@@ -4,6 +4,7 @@ import {
   PublishCache,
   InflightWindow,
   type MqttSessionDeps,
+  type SessionLimits,
   type WindowSettings,
 } from '../../../core/mqtt/index.ts';
 import { SysPublisher, type SysPairView, type SysSnapshot } from '../../sys/index.ts';
@@ -13,7 +14,7 @@ import type { ConnectionContext } from '../connection-context.ts';
 import { WillsAndExpiry } from './wills-and-expiry.ts';
 import { SessionExpiryCap } from './session-expiry-cap.ts';
 import { MqttHandler } from './mqtt-handler.ts';
-import { boundsOf, sessionLimitsOf, type MqttOptions } from './options.ts';
+import { boundsOf, sessionLimitsOf, unannouncedLimitsOf, type MqttOptions } from './options.ts';
 import { REPLAY_BATCH } from './retained-sender.ts';
 import type { MqttContext, ReplayBatchLimits } from './context.ts';
 
@@ -45,7 +46,10 @@ export const mqttProtocol =
 
 class MqttProtocol implements Protocol {
   readonly #deps: MqttProtocolDeps;
-  readonly #context: MqttContext;
+  /** For new connections. Each keeps the limits that it was told, and those of its queue. */
+  #context: MqttContext;
+  /** The limits of earlier contexts, which connections may still have. */
+  #earlierLimits: SessionLimits[] = [];
   readonly #sys: SysPublisher;
   readonly #expiryCap: SessionExpiryCap;
   readonly #began: number;
@@ -63,7 +67,7 @@ class MqttProtocol implements Protocol {
     this.#began = clock.now();
     this.#sys = new SysPublisher({
       clock,
-      intervalMs: options.sysInterval,
+      intervalMs: () => options.sysInterval,
       snapshot: () => this.#snapshot(),
       publish: (changed) => {
         for (const content of changed) broker.publishTransient(content, null);
@@ -74,7 +78,6 @@ class MqttProtocol implements Protocol {
     const willsAndExpiry = new WillsAndExpiry({ ...context, isConnected });
     this.#expiryCap = new SessionExpiryCap({
       ...context,
-      secondsMax: options.sessionExpiryMax,
       isConnected,
       disconnected: (clientId, disconnection) => willsAndExpiry.disconnected(clientId, disconnection),
     });
@@ -98,13 +101,21 @@ class MqttProtocol implements Protocol {
     return new MqttHandler(connection, this.#context, this.#deps.peerReference);
   }
 
+  optionsChanged(): void {
+    const { options } = this.#deps;
+    this.#earlierLimits.push(this.#context.limits);
+    for (const limits of this.#earlierLimits) Object.assign(limits, unannouncedLimitsOf(options));
+    this.#context = { ...this.#context, limits: sessionLimitsOf(options), queue: boundsOf(options) };
+    this.#sys.intervalChanged();
+  }
+
   begin(): void {
     this.#sys.begin();
   }
 
   claimed(): void {
     this.#context.willsAndExpiry.claimed();
-    this.#expiryCap.shorten();
+    this.#expiryCap.shorten(this.#deps.options.sessionExpiryMax);
   }
 
   undrained(): void {
@@ -117,6 +128,7 @@ class MqttProtocol implements Protocol {
 
   end(): void {
     this.#windows = new WeakMap();
+    this.#earlierLimits = [];
     this.#context.willsAndExpiry.clear();
     this.#expiryCap.clear();
     this.#sys.stop();

@@ -138,14 +138,11 @@ export const mqttOptions = {
 
 export type MqttOptions = Options<typeof mqttOptions>;
 
-/** Returns the limits for clients, some of which they are told. */
-export const sessionLimitsOf = (options: MqttOptions): SessionLimits => ({
-  packetSizeMax: options.packetSizeMax,
-  receiveMax: options.receiveMax,
-  aliasMax: options.topicAliasMax,
-  sessionExpirySecondsMax: options.sessionExpiryMax,
+/** Returns the limits that no client is told, so that they can change during a connection. */
+export const unannouncedLimitsOf = (
+  options: MqttOptions,
+): Pick<SessionLimits, 'messageExpirySecondsMax' | 'topic' | 'subscriptionsMax' | 'retained'> => ({
   messageExpirySecondsMax: options.messageExpiryMax,
-  keepAliveSecondsMax: options.keepAliveMax,
   topic: { bytesMax: options.topicSizeMax, levelsMax: options.topicLevelsMax },
   subscriptionsMax: options.subscriptionsMax,
   retained: {
@@ -153,6 +150,16 @@ export const sessionLimitsOf = (options: MqttOptions): SessionLimits => ({
     bytes: options.retainedSizeMax,
     perClient: options.retainedPerClientMax,
   },
+});
+
+/** Returns the limits for clients, some of which they are told. */
+export const sessionLimitsOf = (options: MqttOptions): SessionLimits => ({
+  ...unannouncedLimitsOf(options),
+  packetSizeMax: options.packetSizeMax,
+  receiveMax: options.receiveMax,
+  aliasMax: options.topicAliasMax,
+  sessionExpirySecondsMax: options.sessionExpiryMax,
+  keepAliveSecondsMax: options.keepAliveMax,
   capabilities: {
     qosMax: options.qosMax === 0 ? 0 : options.qosMax === 1 ? 1 : 2,
     isRetainAvailable: options.retainAvailable,

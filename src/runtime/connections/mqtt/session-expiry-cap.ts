@@ -17,7 +17,6 @@ export type SessionExpiryCapDeps = Readonly<{
   broker: Broker;
   clock: Clock;
   log: Log;
-  secondsMax: number;
   isConnected: (clientId: string) => boolean;
   /** Returns true while nothing may be proposed. */
   isThrottling: () => boolean;
@@ -27,15 +26,17 @@ export type SessionExpiryCapDeps = Readonly<{
 export class SessionExpiryCap {
   readonly #deps: SessionExpiryCapDeps;
   #cancel: Cancel | null = null;
+  #secondsMax = NEVER_EXPIRES;
 
   constructor(deps: SessionExpiryCapDeps) {
     this.#deps = deps;
   }
 
   /** Called when this server has become active and this is committed. */
-  shorten(): void {
+  shorten(secondsMax: number): void {
     this.clear();
-    if (this.#deps.secondsMax < NEVER_EXPIRES) this.#proceed(this.#sessionsOverCap(), 0);
+    this.#secondsMax = secondsMax;
+    if (secondsMax < NEVER_EXPIRES) this.#proceed(this.#sessionsOverCap(), 0);
   }
 
   /** This server is no longer active. */
@@ -45,7 +46,7 @@ export class SessionExpiryCap {
   }
 
   #proceed(found: Iterator<string | null, void>, before: number): void {
-    const { clock, disconnected, isThrottling, secondsMax } = this.#deps;
+    const { clock, disconnected, isThrottling } = this.#deps;
     let shortened = 0;
     for (
       let checked = 0;
@@ -55,7 +56,7 @@ export class SessionExpiryCap {
       const { value: clientId, done } = found.next();
       if (done === true) return this.#logCount(before + shortened);
       if (clientId === null) continue;
-      disconnected(clientId, { isDurable: true, expirySeconds: secondsMax, will: 'none' });
+      disconnected(clientId, { isDurable: true, expirySeconds: this.#secondsMax, will: 'none' });
       shortened += 1;
     }
     const pauseMs = isThrottling() ? THROTTLED_RETRY_MS : 1;
@@ -64,14 +65,15 @@ export class SessionExpiryCap {
 
   /** Returns null if the session can stay as it is. */
   *#sessionsOverCap(): Generator<string | null> {
-    const { broker, isConnected, secondsMax } = this.#deps;
+    const { broker, isConnected } = this.#deps;
     for (const { clientId, detachedAt, expirySeconds } of broker.sessions())
-      yield detachedAt !== null && expirySeconds > secondsMax && !isConnected(clientId) ? clientId : null;
+      yield detachedAt !== null && expirySeconds > this.#secondsMax && !isConnected(clientId) ? clientId : null;
   }
 
   #logCount(count: number): void {
     if (count === 0) return;
-    const { clock, log, secondsMax } = this.#deps;
+    const { clock, log } = this.#deps;
+    const secondsMax = this.#secondsMax;
     const at = new Date(clock.wall() + secondsMax * 1000).toISOString();
     const text = `${count} sessions of offline clients will expire by ${at}, because mqtt.sessionExpiryMax is ${secondsMax} s; clients that reconnect before then keep their sessions`;
     log.write({ level: 'info', text });

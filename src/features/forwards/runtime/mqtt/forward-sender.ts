@@ -5,7 +5,7 @@
  */
 import type { QueuedMessage } from '../../../../core/broker/index.ts';
 import type { CloudLimits, ForwardFailure } from '../../core/index.ts';
-import { REASON, InflightWindow, type PacketWriter, type ServerAck } from '../../../../core/mqtt/index.ts';
+import { packetIdOf, REASON, InflightWindow, type PacketWriter, type ServerAck } from '../../../../core/mqtt/index.ts';
 import { BacklogThrottle } from '../backlog-throttle.ts';
 import type { ForwardLinkDeps } from '../forward-link.ts';
 import { RateLimiter } from '../rate-limiter.ts';
@@ -90,7 +90,11 @@ export class ForwardSender {
     this.#rateLimiter = new RateLimiter(rateMax);
     this.#byteRateLimiter = new RateLimiter(deps.limits.rateSizeMax);
     this.#throttle = new BacklogThrottle(link);
-    if (!this.#isQos2) this.#completed.push(...reader.qos2.releasing);
+    // These are from before a change to QoS 1. Each gets one PUBREL, because the broker may not support QoS 2.
+    for (const number of this.#isQos2 ? [] : reader.qos2.releasing) {
+      this.#completed.push(number);
+      this.#release(packetIdOf(number));
+    }
     this.#window = new InflightWindow(this.#isQos2 ? reader : qos1Session(reader), {
       level: writer.level,
       inFlightMax: link.target.forward.inFlightMax,

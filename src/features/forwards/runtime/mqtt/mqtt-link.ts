@@ -169,13 +169,16 @@ class MqttForwardLink implements ForwardLink {
   }
 
   #onConnack(connack: Connack): void {
-    const { startsClean, target, metadata, onConnected } = this.#deps;
+    const { startsClean, target, metadata, reader, propose, onConnected } = this.#deps;
     if (this.#encoder !== null) return;
     const isSessionKept = connack.isPresent || connack.code !== REASON.success;
     if (isSessionKept && this.#subscribed !== null) void metadata.update({ subscribed: this.#subscribed });
     if (this.#broker.fallsBack(connack)) return this.#end(null);
     const failure = whyNotAccepted(this.#where, connack, target.forward);
     if (failure !== null) return this.#end(failure);
+    // A broker that starts a new session may use the packet identifiers of earlier messages for new ones.
+    for (const packetId of connack.isPresent ? [] : reader.qos2.received)
+      propose({ type: 'release', clientId: reader.clientId, packetId }, null);
     onConnected(!connack.isPresent && !startsClean);
     // The next connection starts a durable session. In MQTT 3.1.1, this one ends with its connection.
     if (startsClean) this.#end(null);
@@ -183,7 +186,7 @@ class MqttForwardLink implements ForwardLink {
   }
 
   #accepted(connack: Connack): void {
-    const { target, clock, reader, propose, onMessagesLost } = this.#deps;
+    const { target, clock, reader, onMessagesLost } = this.#deps;
     const { mqtt } = target.forward;
     const { expiresAt, keepAliveSeconds } = this.#connection;
     const { level } = this.#writer;
@@ -199,16 +202,11 @@ class MqttForwardLink implements ForwardLink {
       write: (bytes) => this.#connection.write(bytes),
       pause: (isPaused) => this.#connection.pause(isPaused),
     });
-    const { clientId, qos2 } = reader;
-    if (!connack.isPresent) {
-      // A broker that starts a new session may use the packet identifiers of earlier messages for new ones.
-      for (const packetId of qos2.received) propose({ type: 'release', clientId, packetId }, null);
-      const { size } = qos2.releasing;
-      if (size > 0)
-        onMessagesLost(
-          `${this.#where} has lost the session of this pair, and with it perhaps up to ${size} of the last messages that it had confirmed. Enable persistence there`,
-        );
-    }
+    const { size } = reader.qos2.releasing;
+    if (!connack.isPresent && size > 0)
+      onMessagesLost(
+        `${this.#where} has lost the session of this pair, and with it perhaps up to ${size} of the last messages that it had confirmed. Enable persistence there`,
+      );
     // Before MQTT 5, each SUBSCRIBE brings all retained messages again.
     const isSubscribed = connack.isPresent && this.#subscribed === this.#subscriptionsKey;
     if (!isSubscribed && this.#subscribe(new RemoteSubscriptions(target, level))) return;
