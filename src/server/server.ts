@@ -63,6 +63,8 @@ export type ServerRequest = Readonly<{
    * The operator used `--new-pair`: a server with an empty store may found a pair alone. Source: PROTOCOL.md §2 None.
    */
   newPair: boolean;
+  /** Gets each changed profile, before any part of the server does. */
+  onChange?: (next: Profile) => void;
 }>;
 
 export type RunningServer = Readonly<{
@@ -111,6 +113,7 @@ class ServerProcess {
   constructor(request: ServerRequest) {
     this.#request = request;
     this.#running = new RunningProfile(request.profile);
+    if (request.onChange !== undefined) this.#running.onChange(request.onChange);
     const { pair, peer } = request.profile;
     this.#rpc = new HttpPeerRpc({
       incarnation: this.#incarnation,

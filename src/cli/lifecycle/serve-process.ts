@@ -28,13 +28,7 @@ export async function serve(request: ServeRequest, startupLines: readonly LogLin
   const log = openServerLog({
     server: profile.kind === 'member' ? 'member' : profile.server,
     ...profile.log,
-    secrets: [
-      profile.pair.secret,
-      profile.tls.keyPassphrase,
-      profile.enterprise.secret,
-      // Anyone who knows a webhook's address can send messages to it.
-      ...Object.values(profile.triggers).map(({ webhook }) => webhook.url),
-    ],
+    secrets: secretsOf(profile),
     output: process.stdout,
   });
   side.unresponsivePaths.setListener(({ what }, isResolved) =>
@@ -59,6 +53,14 @@ export async function serve(request: ServeRequest, startupLines: readonly LogLin
     side.end();
   }
 }
+
+const secretsOf = (profile: Profile): string[] => [
+  profile.pair.secret,
+  profile.tls.keyPassphrase,
+  profile.enterprise.secret,
+  // Anyone who knows a webhook's address can send messages to it.
+  ...Object.values(profile.triggers).map(({ webhook }) => webhook.url),
+];
 
 async function runUntilStopped(request: ServeRequest, log: ServerLog): Promise<number> {
   // A request to stop that arrives during the start takes effect after it.
@@ -88,7 +90,8 @@ async function runUntilStopped(request: ServeRequest, log: ServerLog): Promise<n
   try {
     const { profile } = request;
     const isMember = profile.kind === 'member';
-    const server = await (isMember ? runMember({ profile, log }) : runServer({ ...request, log }));
+    const onChange = (next: Profile): void => log.change({ level: next.log.level, secrets: secretsOf(next) });
+    const server = await (isMember ? runMember({ profile, log }) : runServer({ ...request, log, onChange }));
     state.server = server;
     if (state.why !== null) void stopServer(server, state.why, log);
     return await server.done;

@@ -39,6 +39,8 @@ export type ServerLogOptions = Readonly<{
 export interface ServerLog extends Log {
   /** Opens the log file again if it was moved or removed. The next line does so too. */
   reopenFile(): void;
+  /** Sets the level. These secrets are hidden too, and the earlier ones still are. */
+  change(options: Pick<ServerLogOptions, 'level' | 'secrets'>): void;
   /**
    * Fulfils when the output and the file have taken every line, or if nothing reads the output. Log nothing
    * afterwards.
@@ -48,7 +50,7 @@ export interface ServerLog extends Log {
 
 /** Opens the log, with its file if the profile has one. Never throws because of the file. */
 export function openServerLog(options: ServerLogOptions): ServerLog {
-  const style: LineStyle = {
+  let style: LineStyle = {
     server: options.server,
     secrets: options.secrets.filter((secret) => secret !== ''),
   };
@@ -81,6 +83,10 @@ export function openServerLog(options: ServerLogOptions): ServerLog {
       });
     },
     reopenFile: () => void file?.stream.write(''),
+    change: ({ level, secrets }) => {
+      logger.level = level;
+      style = { ...style, secrets: [...new Set([...secrets, ...style.secrets])].filter((one) => one !== '') };
+    },
     close: async () => {
       const flushed = Promise.all(transports.map((transport) => once(transport, 'finish')));
       logger.end();

@@ -359,7 +359,7 @@ export class ClientListener implements Listener {
     const { limits } = this.#deps;
     const short = shortAddress(address);
     if (limits.admits(short)) return true;
-    this.#reject(socket, 'LS_CONNECTION_RATE', limits.ratePerAddressMax, short);
+    this.#reject(socket, 'LS_CONNECTION_RATE', limits.bounds.ratePerAddressMax, short);
     return false;
   }
 

@@ -168,6 +168,12 @@ export class MemoryPair {
     await this.#runs();
   }
 
+  /** Changes the forwards while the servers run. Resolves as `ForwardManager.changed`, if the clock runs. */
+  apply(forwards: MemoryPairDeps['forwards']): Promise<void> {
+    this.#forwardOptions = optionsOf(forwards);
+    return this.forwards.changed();
+  }
+
   /** For forwards of other pairs to this one. */
   readonly accept: Forwarding['dial'] = async (_, events) => {
     const port = this.#serving?.events ?? null;
@@ -196,8 +202,8 @@ export class MemoryPair {
     drops: DropTotals;
   }> {
     const { clock, label } = this;
-    const forwards = this.#forwardOptions;
-    const late: { forwards: ForwardManager | null; drops: DropTotals | null } = {
+    const forwards = (): Readonly<Record<string, Forward>> => this.#forwardOptions;
+    const late: { forwards: ForwardManager | null; drops: DropTotals | null; declarer?: QueueDeclarer } = {
       forwards: null,
       drops: null,
     };
@@ -207,20 +213,21 @@ export class MemoryPair {
       ...{ clock, label },
       plugins: [
         ({ propose }) =>
-          new QueueDeclarer({
+          (late.declarer = new QueueDeclarer({
             ...{ broker, clock, propose },
-            queues: () => forwardQueues(forwards),
+            queues: () => forwardQueues(forwards()),
             log: { write: (line) => void this.lines.push(line) },
             whyNotRaise: () => null,
             raise: async () => null,
             onReleased: () => undefined,
             onDeclared: () => late.forwards?.declared(),
-          }),
+          })),
         (context) => (late.drops = new DropTotals({ ...context, metadata: notesFor(context) })),
         (context) =>
           (late.forwards = new ForwardManager(
             {
               ...{ forwards, broker },
+              redeclare: async () => late.declarer?.redeclare(),
               pair: () => label,
               pairId: () => label,
               forwarding: this.#forwarding,
