@@ -183,7 +183,7 @@ export class Broker {
    * use it for checks only.
    */
   digest(): string {
-    return digestOf(this.#state);
+    return digestOf(this.#state, this.#applier.queues);
   }
 
   stats(): BrokerStats {

@@ -4,6 +4,7 @@
  */
 import type { Op } from './operations/op.ts';
 import type { SharedFilter } from './operations/subscription.ts';
+import { END_MAX } from './queues/durable-queue.ts';
 import { GROUP_STEPS } from './router.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
@@ -13,7 +14,7 @@ const SUBSCRIPTION_STEPS = 3;
 /** Removing a message from a queue costs less than adding it. */
 const SETTLED_STEPS = 0.5;
 
-export function costOf(op: Op, { router, sessions, wills }: State): number {
+export function costOf(op: Op, { groups, router, sessions, wills }: State): number {
   switch (op.type) {
     case 'publish':
     case 'receive':
@@ -32,7 +33,15 @@ export function costOf(op: Op, { router, sessions, wills }: State): number {
     case 'endSession':
       return 1 + subscriptionsOf(sessions.get(op.clientId));
     case 'declareQueue':
+    case 'defineQueue':
       return 1 + op.settings.filters.length * GROUP_STEPS;
+    case 'purgeQueue': {
+      const durable = groups.at(op.queue)?.durable;
+      const removed = durable ? Math.min(durable.queue.length, END_MAX) + durable.failures.size : 0;
+      return GROUP_STEPS + removed * SETTLED_STEPS;
+    }
+    case 'requeue':
+      return 1 + op.numbers.length;
     case 'recall':
     case 'dropRetained':
       return 1 + op.addresses.length;

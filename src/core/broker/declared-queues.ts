@@ -2,14 +2,16 @@
  * The queues that operators have declared. Those that clients read are groups, and those that the active server
  * reads are sessions without a client. Source: operations/declared-queue.ts.
  */
-import type { StoredQueue } from './checkpoint/keys.ts';
+import { required } from '../../base/index.ts';
+import { opIdText, stateKey, type StoredQueue, termsValue } from './checkpoint/keys.ts';
 import {
   asDeadLetter,
   DEAD_LETTER_SETTINGS,
+  type DeadLetter,
   deadLetterQueueOf,
   isDeadLetterQueue,
 } from './operations/dead-letters.ts';
-import { type DeclaredQueue, readerClientId } from './operations/declared-queue.ts';
+import { type DeclaredQueue, type QueueOrigin, readerClientId } from './operations/declared-queue.ts';
 import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import { plainSubscription } from './operations/subscription.ts';
@@ -21,38 +23,44 @@ import { sessionOpId } from './sessions/durable-sessions.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
 
-/** A declared queue with its messages. */
-export type DeclaredQueueView = DeclaredQueue & Readonly<{ queue: MessageQueue; opId: OpId }>;
+/** A declared queue with its messages. A purge replaces `queue` and `opId`, so don't keep them across a commit. */
+export type DeclaredQueueView = DeclaredQueue &
+  Readonly<{ queue: MessageQueue; opId: OpId; origin: QueueOrigin }>;
 
 type Failure = Extract<Op, { type: 'fail' }>;
+type QueueState = Pick<State, 'checkpoints' | 'groups' | 'router' | 'sessions'>;
 
 export class DeclaredQueues {
-  readonly #state: Pick<State, 'groups' | 'router' | 'sessions'>;
-  readonly #names = new Set<string>();
+  readonly #state: QueueState;
+  /** Has the name of every queue. */
+  readonly #origins = new Map<string, QueueOrigin>();
   /** No queue has a lower limit for its size. */
   #bytesMin = Infinity;
 
-  constructor(state: Pick<State, 'groups' | 'router' | 'sessions'>) {
+  constructor(state: QueueState) {
     this.#state = state;
   }
 
   /** Null if there is no queue of this name. */
   get(name: string): DeclaredQueueView | null {
+    const origin = this.#origins.get(name);
+    if (origin === undefined) return null;
     const reader = this.#readerOf(name);
-    if (reader?.declared) return { ...reader.declared, queue: reader.queue, opId: sessionOpId(reader) };
+    if (reader?.declared)
+      return { origin, queue: reader.queue, opId: sessionOpId(reader), ...reader.declared };
     const durable = this.#state.groups.queue(name)?.durable ?? null;
     if (!durable?.declared) return null;
-    return { ...durable.declared, queue: durable.queue, opId: durable.opId };
+    return { origin, queue: durable.queue, opId: durable.opId, ...durable.declared };
   }
 
   /** Sorted by name. */
   all(): readonly DeclaredQueueView[] {
-    return [...this.#names].sort().flatMap((name) => this.get(name) ?? []);
+    return [...this.#origins.keys()].sort().flatMap((name) => this.get(name) ?? []);
   }
 
   /** True if a declared queue gets the messages of this address. */
   isRoutedToQueue(address: string): boolean {
-    return this.#names.size > 0 && this.#state.router.isRoutedToQueue(address);
+    return this.#origins.size > 0 && this.#state.router.isRoutedToQueue(address);
   }
 
   /** True if a queue that clients read would get a message of this size, but could never hold it. */
@@ -61,12 +69,13 @@ export class DeclaredQueues {
   }
 
   /** Starts a queue, or changes its settings and keeps its messages. If its kind of reader changes, it starts empty. */
-  declare({ name, settings }: DeclaredQueue, opId: OpId): void {
+  declare({ name, settings }: DeclaredQueue, opId: OpId, origin: QueueOrigin = 'profile'): void {
     const { router, sessions } = this.#state;
     const declared = { name, settings };
+    if (this.get(name)?.settings.readers !== settings.readers) this.end(name);
     const previous = this.get(name);
-    if (previous !== null && previous.settings.readers !== settings.readers) this.end(name);
-    this.#register(declared);
+    this.#storeTerms(previous?.opId ?? opId, previous?.origin ?? null, origin);
+    this.#register(declared, origin);
     if (settings.readers === 'clients') return router.declare(declared, opId);
     const reader = this.#readerOf(name) ?? sessions.beginReader(declared, opId);
     reader.declared = declared;
@@ -75,8 +84,27 @@ export class DeclaredQueues {
     sessions.markChanged(reader);
   }
 
-  restore({ declared, failures }: StoredQueue, queue: DurableQueue): Session | null {
-    this.#register(declared);
+  /** Declares a queue with an origin. Returns false if it exists with another origin, which it keeps. */
+  define(op: Extract<Op, { type: 'defineQueue' }>, opId: OpId): boolean {
+    const { name, origin, isAdopting = false } = op;
+    if (origin !== 'profile' && !isAdopting && (this.#origins.get(name) ?? origin) !== origin) return false;
+    this.declare(op, opId, origin);
+    return true;
+  }
+
+  /** Empties the queue with the op ID `queue`, and returns how many messages it had. It continues under `opId`. */
+  purge(queue: OpId, opId: OpId): number | 'absent' | 'refused' {
+    const group = this.#state.groups.at(queue);
+    if (!group?.declared)
+      return this.all().some((other) => opIdText(other.opId) === opIdText(queue)) ? 'refused' : 'absent';
+    const origin = required(this.#origins.get(group.declared.name), 'the origin of a queue');
+    this.#storeTerms(queue, origin, null);
+    this.#storeTerms(opId, null, origin);
+    return group.applyPurge(opId);
+  }
+
+  restore({ declared, failures }: StoredQueue, origin: QueueOrigin, queue: DurableQueue): Session | null {
+    this.#register(declared, origin);
     if (declared.settings.readers === 'clients') {
       this.#state.groups.restoreQueue({ declared, failures }, queue);
       return null;
@@ -88,7 +116,10 @@ export class DeclaredQueues {
 
   /** Removes a queue with its messages. Returns false if there is none of this name. */
   end(name: string): boolean {
-    this.#names.delete(name);
+    const found = this.get(name);
+    if (found === null) return false;
+    this.#storeTerms(found.opId, found.origin, null);
+    this.#origins.delete(name);
     const { router, sessions } = this.#state;
     const reader = this.#readerOf(name);
     if (reader === null) return router.endQueue(name);
@@ -128,23 +159,40 @@ export class DeclaredQueues {
         ? numbers.flatMap((number) => (reader === null ? [] : this.#removeForDeadLetter(reader, number)))
         : group.applyFail(numbers, isFinal);
     // Only an earlier release proposes this for a dead letter.
-    if (deadLetters.length === 0 || isDeadLetterQueue(name)) return true;
-    const deadLetterQueue = deadLetterQueueOf(name);
+    if (!isDeadLetterQueue(name)) this.#addDeadLetters(deadLetters, { queue: name, why, at }, opId);
+    return true;
+  }
+
+  /** The same for the operation `requeue`. Returns false if no queue that clients read has its op ID. */
+  applyRequeue(op: Extract<Op, { type: 'requeue' }>, opId: OpId): boolean {
+    const group = this.#state.groups.at(op.queue);
+    if (!group?.declared) return false;
+    const letter = { queue: group.declared.name, why: op.why, at: op.at };
+    this.#addDeadLetters(group.applyRequeue(op), letter, opId);
+    return true;
+  }
+
+  #addDeadLetters(deadLetters: readonly Message[], letter: DeadLetter, opId: OpId): void {
+    if (deadLetters.length === 0) return;
+    const deadLetterQueue = deadLetterQueueOf(letter.queue);
     if (this.get(deadLetterQueue) === null)
       this.declare({ name: deadLetterQueue, settings: DEAD_LETTER_SETTINGS }, opId);
     for (const [n, message] of deadLetters.entries())
       this.#add(
         deadLetterQueue,
-        new Message(
-          { seq: opId.seq, index: opId.index + n },
-          asDeadLetter(message.content, { queue: name, why, at }),
-        ),
+        new Message({ seq: opId.seq, index: opId.index + n }, asDeadLetter(message.content, letter)),
       );
-    return true;
   }
 
-  #register({ name, settings }: DeclaredQueue): void {
-    this.#names.add(name);
+  /** Stores the change of a queue's terms. Null: no queue has this op ID. */
+  #storeTerms(opId: OpId, previous: QueueOrigin | null, next: QueueOrigin | null): void {
+    if (previous === next) return;
+    const existed = previous !== null && termsValue(previous) !== null;
+    this.#state.checkpoints.change(stateKey('terms', opId), next && termsValue(next), existed);
+  }
+
+  #register({ name, settings }: DeclaredQueue, origin: QueueOrigin): void {
+    this.#origins.set(name, origin);
     this.#bytesMin = Math.min(this.#bytesMin, settings.bounds.bytes);
   }
 

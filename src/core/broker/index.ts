@@ -27,6 +27,7 @@ export {
   queueAddress,
   isSameQueue,
   type DeclaredQueue,
+  type QueueOrigin,
   type QueueSettings,
 } from './operations/declared-queue.ts';
 export { userProperty, withUserProperties } from './operations/user-properties.ts';
@@ -38,7 +39,14 @@ export {
 } from './operations/delivery.ts';
 export { Message, NO_PROPERTIES, type MessageContent, type OpId, type Qos } from './operations/message.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
-export { NEVER_EXPIRES, type Op, type OpOutcome, type ReplayBatch, type Will } from './operations/op.ts';
+export {
+  NEVER_EXPIRES,
+  type MayPropose,
+  type Op,
+  type OpOutcome,
+  type ReplayBatch,
+  type Will,
+} from './operations/op.ts';
 export { type QueueBounds } from './operations/queue-bounds.ts';
 export { type MessageQueue } from './queues/queue.ts';
 export { PAGING, type PagingSizes } from './checkpoint/paging.ts';

@@ -7,12 +7,16 @@ import { ACCESS_KINDS } from '../access/index.ts';
 import {
   counterFrom,
   endedFrom,
+  failuresFrom,
   firstKeyOf,
   keyKindOf,
   KINDS,
+  numberInKey,
   opIdInKey,
   opIdText,
   queueFrom,
+  stateKey,
+  termsFrom,
   timeFrom,
 } from './checkpoint/keys.ts';
 import type { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
@@ -45,7 +49,8 @@ export function restore(state: State, declared: DeclaredQueues): void {
   eachOf(checkpoints, KINDS.retained, (opId, value) => retained.restore(opId, retainedFrom(opId, value)));
   eachOf(checkpoints, KINDS.will, (opId, value) => wills.restore(opId, willFrom(value)));
   eachOf(checkpoints, KINDS.queue, (opId, value) => {
-    const reader = declared.restore(queueFrom(value), queues.get(opId));
+    const origin = termsFrom(checkpoints.reader.get(stateKey('terms', opId)));
+    const reader = declared.restore(queueFrom(value), origin, queues.get(opId));
     if (reader !== null) sessions.set(opId, reader);
   });
   eachOf(checkpoints, KINDS.handshakes, (opId, value) =>
@@ -54,6 +59,10 @@ export function restore(state: State, declared: DeclaredQueues): void {
   eachOf(checkpoints, KINDS.group, (opId, value) =>
     groups.restoreDurable(groupFrom(value), queues.get(opId)),
   );
+  eachOf(checkpoints, KINDS.failures, (opId, value, key) => {
+    const { failures } = required(groups.at(opId)?.durable, 'the queue of a stored count of failures');
+    failures.restore(numberInKey(key), failuresFrom(value));
+  });
   eachOf(checkpoints, KINDS.time, (_, value) => time.restore(timeFrom(value)));
   for (const kind of Object.values(ACCESS_KINDS))
     eachOf(checkpoints, kind, (opId, value) => access.restore(kind, opId, value));
@@ -63,9 +72,13 @@ export function restore(state: State, declared: DeclaredQueues): void {
   assertKnown(checkpoints);
 }
 
-function eachOf({ reader }: CheckpointTracker, kind: number, put: (opId: OpId, value: Buffer) => void): void {
+function eachOf(
+  { reader }: CheckpointTracker,
+  kind: number,
+  put: (opId: OpId, value: Buffer, key: Buffer) => void,
+): void {
   for (const { key, value } of reader.range(firstKeyOf(kind), firstKeyOf(kind + 1)))
-    put(opIdInKey(key), value);
+    put(opIdInKey(key), value, key);
 }
 
 /** Checks that the store contains only known kinds of keys, without reading all of them. */

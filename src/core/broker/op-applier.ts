@@ -83,6 +83,14 @@ export class OpApplier {
       case 'declareQueue':
         this.queues.declare(op, opId);
         return APPLIED;
+      case 'defineQueue':
+        return this.queues.define(op, opId) ? APPLIED : REFUSED;
+      case 'purgeQueue': {
+        const purged = this.queues.purge(op.queue, opId);
+        return typeof purged === 'number' ? { type: 'purged', messages: purged } : { type: purged };
+      }
+      case 'requeue':
+        return this.queues.applyRequeue(op, opId) ? APPLIED : ABSENT;
       case 'endQueue':
         return this.queues.end(op.name) ? APPLIED : ABSENT;
       case 'send':
@@ -175,7 +183,7 @@ export class OpApplier {
       // The previous active server may have sent any message in a declared queue.
       if (session.declared !== null) session.unsentFrom = session.queue.next;
       else if (session.detachedAt === null) this.#markDetached(session, at);
-    this.#state.groups.endRetired();
+    this.#state.groups.applyClaim();
     return APPLIED;
   }
 

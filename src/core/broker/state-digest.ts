@@ -3,7 +3,8 @@
  * PROTOCOL.md §1 (state).
  */
 import { ByteWriter } from '../../base/index.ts';
-import { counterValue, stateKey, messageValue, pageKey, timeValue } from './checkpoint/keys.ts';
+import { counterValue, stateKey, messageValue, pageKey, termsValue, timeValue } from './checkpoint/keys.ts';
+import type { DeclaredQueues } from './declared-queues.ts';
 import { NO_OP_ID, type OpId } from './operations/message.ts';
 import type { MessageQueue } from './queues/queue.ts';
 import { retainedValue } from './retained/retained-store.ts';
@@ -12,7 +13,7 @@ import { qos2Value, willValue } from './sessions/stored-session.ts';
 import type { State } from './state.ts';
 
 /** Returns equal digests for equal durable states, however much of them is stored. Reads the whole state. */
-export function digestOf(state: State): string {
+export function digestOf(state: State, declared: DeclaredQueues): string {
   const digest = new Digest();
   for (const { message, publisher } of state.retained.all()) {
     digest.add(stateKey('message', message.opId), messageValue(message));
@@ -30,7 +31,12 @@ export function digestOf(state: State): string {
   for (const group of state.groups.durable()) {
     const { key, value } = group.entry();
     digest.add(key, value);
+    for (const count of group.failures.entries()) digest.add(count.key, count.value);
     addQueue(digest, group.opId, group.queue);
+  }
+  for (const { opId, origin } of declared.all()) {
+    const terms = termsValue(origin);
+    if (terms !== null) digest.add(stateKey('terms', opId), terms);
   }
   return digest.text;
 }

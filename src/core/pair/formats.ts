@@ -33,16 +33,24 @@ export type FormatTable = Readonly<{
 
 /**
  * The formats that this program knows. docs/reference/versions.md explains how to extend them. Format 2 of
- * journal and store adds users whose passwords were hashed by Mosquitto. Format 3 adds declared queues.
+ * journal and store adds users whose passwords were hashed by Mosquitto. Format 3 adds declared queues. Format 4 adds queues
+ * that operators create, change and purge at run time.
  */
 export const FORMATS: FormatTable = {
-  knows: { backchannel: 1, journal: 3, store: 3 },
+  knows: { backchannel: 1, journal: 4, store: 4 },
   frames: {},
-  operations: { adopt: 2, declareQueue: 3, endQueue: 3, send: 3, fail: 3 },
+  operations: {
+    adopt: 2,
+    ...{ declareQueue: 3, endQueue: 3, send: 3, fail: 3 },
+    ...{ defineQueue: 4, purgeQueue: 4, requeue: 4 },
+  },
 };
 
 /** The formats that a pair with declared queues uses. */
 export const QUEUE_FORMATS: StoreFormats = { journal: 3, store: 3 };
+
+/** The formats that a pair uses from the first time an operator creates, changes or purges a queue. */
+export const MANAGED_QUEUE_FORMATS: StoreFormats = { journal: 4, store: 4 };
 
 /** What a server says about its program and its store in its hello. */
 export type Release = Readonly<{ program: string; knows: Formats; uses: StoreFormats }>;

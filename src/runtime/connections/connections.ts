@@ -4,7 +4,7 @@
  * discards the answers that were waiting for a commit. Source: PROTOCOL.md §2 Ack, §3.
  */
 import { pluralText, required, ThrottledWarnings, type Clock, type Log, type Random } from '../../base/index.ts';
-import type { Broker, BrokerStats, Session, GroupMember } from '../../core/broker/index.ts';
+import type { Broker, BrokerStats, MayPropose, Session, GroupMember } from '../../core/broker/index.ts';
 import type { CheckResult, ClockReport } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
 import { describeClient, type Access } from '../access/index.ts';
@@ -34,6 +34,7 @@ import type { ConnectionContext } from './connection-context.ts';
 export type ConnectionsDeps = Readonly<{
   broker: Broker;
   proposals: Proposals;
+  mayPropose: MayPropose;
   access: Access;
   listeners: readonly Listener[];
   clock: Clock;
@@ -482,7 +483,8 @@ export class Connections {
   }
 
   #proposeDispatchOps(): void {
-    for (const op of this.#deps.broker.groupDispatch.takeOps()) this.#pending.propose(op, null);
+    const { broker, mayPropose } = this.#deps;
+    for (const op of broker.groupDispatch.takeOps(mayPropose)) this.#pending.propose(op, null);
   }
 
   #isSettled(): boolean {

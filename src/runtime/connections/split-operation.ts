@@ -31,7 +31,7 @@ export function proposeSplit(
     );
   }
   if (
-    (op.type === 'settle' || op.type === 'complete' || op.type === 'drop') &&
+    (op.type === 'settle' || op.type === 'complete' || op.type === 'drop' || op.type === 'requeue') &&
     op.numbers.length > NUMBERS_MAX
   )
     return forEachPiece(piecesOf(op.numbers, NUMBERS_MAX), (numbers, isLast) =>

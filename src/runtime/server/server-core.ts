@@ -205,6 +205,7 @@ export class ServerCore {
     this.connections = new Connections({
       broker,
       proposals: replication.pipeline,
+      mayPropose: (type) => replication.formats.mayPropose(type),
       access: settings.access(broker),
       listeners,
       clock,

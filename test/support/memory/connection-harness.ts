@@ -356,6 +356,7 @@ export class ConnectionHarness {
     // Without this, simulated years would consist of updates below $SYS/.
     const chosen = { ...defaultOptions, sysInterval: 0, ...options };
     this.connections = new Connections({
+      mayPropose: () => true,
       broker,
       proposals: this.proposals,
       access: accessTo(broker, access, hashing),

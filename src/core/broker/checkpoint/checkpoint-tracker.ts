@@ -38,6 +38,8 @@ export class CheckpointTracker {
   /** Counts the messages in all queues that both servers keep. */
   readonly totals = new QueueTotals();
   #changes: KeyChange[] = [];
+  /** The latest values given to `change`, by key. `wasStored`: an earlier checkpoint has written the key. */
+  readonly #latest = new Map<string, KeyChange & Readonly<{ wasStored: boolean }>>();
   /** Parts with changes for the next checkpoint. */
   readonly #dirty = new Set<Checkpointable>();
   #checkpoint = 1;
@@ -99,6 +101,17 @@ export class CheckpointTracker {
 
   push(change: KeyChange): void {
     this.#changes.push(change);
+  }
+
+  /**
+   * Sets or deletes a key that may change several times before the next checkpoint. `existed`: the state had the key
+   * before this call.
+   */
+  change(key: Buffer, value: Uint8Array | null, existed: boolean): void {
+    const name = key.toString('latin1');
+    const wasStored = this.#latest.get(name)?.wasStored ?? existed;
+    if (value === null && !wasStored) this.#latest.delete(name);
+    else this.#latest.set(name, { key, value, wasStored });
   }
 
   /** Counts a message that was queued or retained. */
@@ -179,6 +192,8 @@ export class CheckpointTracker {
   takeChanges(): KeyChange[] {
     for (const part of this.#dirty) part.collect();
     this.#dirty.clear();
+    for (const { key, value } of this.#latest.values()) this.#changes.push({ key, value });
+    this.#latest.clear();
     this.#backlog = { pages: 0, bytes: 0 };
     for (const change of this.orphanedPages.collect(this.#checkpoint, this.#durable))
       this.#changes.push(change);

@@ -24,13 +24,25 @@
  *                                             of kind 1
  *    11 ended       queue's op ID             u64 first: the queue has ended, and its pages are being deleted
  *    12 queue       op ID                     a declared queue (see declared-queue.ts), list of failures: u64 number,
- *                                             u16 count; since store format 3
+ *                                             u16 count, which only the operation `fail` writes; since store format 3
+ *    13 terms       queue's op ID             further terms of a declared queue (see declared-queue.ts); no key for a
+ *                                             queue of the profile; since store format 4, like the next
+ *    14 failures    queue's op ID, number     u32 failures of that message, in addition to those in key 12; optional
+ *                                             fields (see optional-fields.ts)
  *    16, 17        users and rules           see core/access/stored.ts
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { decodeContent, encodeContent, readList } from '../operations/content-codec.ts';
-import { type DeclaredQueue, decodeQueue, encodeQueue } from '../operations/declared-queue.ts';
+import {
+  type DeclaredQueue,
+  decodeQueue,
+  decodeTerms,
+  encodeQueue,
+  encodeTerms,
+  type QueueOrigin,
+} from '../operations/declared-queue.ts';
 import { Message, type OpId } from '../operations/message.ts';
+import { decodeOptionalFields, encodeOptionalFields } from '../operations/optional-fields.ts';
 
 /** A key of the state with its new value; null deletes it. The state store has the same type. */
 export type KeyChange = Readonly<{ key: Uint8Array; value: Uint8Array | null }>;
@@ -48,6 +60,8 @@ export const KINDS = {
   holders: 10,
   ended: 11,
   queue: 12,
+  terms: 13,
+  failures: 14,
 } as const;
 
 type Kind = keyof typeof KINDS;
@@ -61,11 +75,14 @@ export function stateKey(kind: Kind, opId: OpId): Buffer {
   return key;
 }
 
-export function pageKey(queue: OpId, from: number): Buffer {
+export const pageKey = (queue: OpId, from: number): Buffer => numberedKey(KINDS.page, queue, from);
+export const failuresKey = (queue: OpId, number: number): Buffer => numberedKey(KINDS.failures, queue, number);
+
+function numberedKey(kind: number, queue: OpId, number: number): Buffer {
   const key = Buffer.allocUnsafe(KEY_BYTES + 8);
-  key.writeUInt8(KINDS.page, 0);
+  key.writeUInt8(kind, 0);
   writeOpId(key, 1, queue);
-  writeU64(key, KEY_BYTES, from);
+  writeU64(key, KEY_BYTES, number);
   return key;
 }
 
@@ -115,6 +132,30 @@ export function queueFrom(value: Buffer): StoredQueue {
   const reader = new ByteReader(value);
   const declared = decodeQueue(reader);
   return { declared, failures: new Map(readList(reader, () => [reader.u64(), reader.u16()] as const)) };
+}
+
+/** Returns null if the queue has no such key. */
+export function termsValue(origin: QueueOrigin): Buffer | null {
+  if (origin === 'profile') return null;
+  const writer = new ByteWriter(8);
+  encodeTerms(writer, origin);
+  return writer.take();
+}
+
+export const termsFrom = (value: Buffer | null): QueueOrigin =>
+  value === null ? 'profile' : decodeTerms(new ByteReader(value));
+
+export function failuresValue(count: number): Buffer {
+  const writer = new ByteWriter(8).u32(count);
+  encodeOptionalFields(writer);
+  return writer.take();
+}
+
+export function failuresFrom(value: Buffer): number {
+  const reader = new ByteReader(value);
+  const count = reader.u32();
+  decodeOptionalFields(reader);
+  return count;
 }
 
 export function messageValue(message: Message): Buffer {

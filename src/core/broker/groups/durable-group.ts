@@ -12,6 +12,7 @@ import type { OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
 import { DispatchQueue } from '../queues/dispatch-queue.ts';
+import { FailureCounts } from '../queues/failure-counts.ts';
 import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
 /** Flag: a full queue refuses messages. */
@@ -20,6 +21,8 @@ const REFUSES = 1;
 export class DurableGroup {
   readonly queue: DurableQueue;
   readonly source: DispatchQueue<UnackedDelivery>;
+  /** The failures that `requeue` has counted. Those of `fail` are stored with the declared queue. */
+  readonly failures: FailureCounts;
   readonly #checkpoints: CheckpointTracker;
   /** The group, or the declared queue. */
   #stored: StoredGroup | StoredQueue;
@@ -33,7 +36,8 @@ export class DurableGroup {
   ) {
     this.#stored = stored;
     this.queue = queue;
-    this.source = new DispatchQueue(queue);
+    this.failures = new FailureCounts(queue.opId, deps.checkpoints);
+    this.source = new DispatchQueue(queue, (number) => this.failures.forget(number));
     this.#checkpoints = deps.checkpoints;
     this.#wasStored = deps.wasStored;
     if (!this.#wasStored) this.#checkpoints.markDirty(this);
@@ -65,9 +69,15 @@ export class DurableGroup {
     if ('declared' in this.#stored) this.#store({ ...this.#stored, declared });
   }
 
+  /** How often readers have failed to process this message. */
+  failuresOf(number: number): number {
+    const listed = 'declared' in this.#stored ? (this.#stored.failures.get(number) ?? 0) : 0;
+    return listed + this.failures.of(number);
+  }
+
   /**
-   * Counts a reader that could not process this message. Returns true if no other reader may get it. Only a
-   * declared queue counts.
+   * Counts a reader that could not process this message, for the operation `fail` and so in store format 3. Returns
+   * true if no other reader may get it. Only a declared queue counts.
    */
   recordFailure(number: number): boolean {
     if (!('declared' in this.#stored)) return false;
@@ -82,6 +92,7 @@ export class DurableGroup {
 
   end(): void {
     this.queue.end();
+    this.failures.clear();
     if (this.#wasStored) this.#checkpoints.drop(this.entry().key);
     this.#checkpoints.markClean(this);
   }

@@ -3,7 +3,7 @@
  * and which one gets the next available message. None of this is replicated. Changes that must be replicated are
  * returned as operations to propose. Source: MQTT 5.0 §4.8.2.
  */
-import type { Op } from '../operations/op.ts';
+import type { MayPropose, Op } from '../operations/op.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 import type { Session } from '../sessions/session.ts';
@@ -24,6 +24,11 @@ export interface GroupDispatch {
    */
   refuse(unacked: UnackedDelivery, why: string): void;
   /**
+   * Requeues messages that a client has given back without disconnecting. They keep their position. `why`: how they
+   * failed. That is counted in a declared queue, and marks them as redeliveries. Null: the client has not used them.
+   */
+  requeue(deliveries: readonly UnackedDelivery[], why: string | null): void;
+  /**
    * Gives available messages to the members that have capacity, in turn, and puts those members on the ready list.
    * `now`: pair time (ms); expired messages are not dispatched. Call `takeOps` afterwards. Returns the cost: the
    * number of groups visited, counting repeats.
@@ -32,7 +37,7 @@ export interface GroupDispatch {
   /** Drops these expired messages of a declared queue, unless a reader has them. Call `takeOps` afterwards. */
   expire(name: string, numbers: readonly number[]): void;
   /** Returns the operations to propose after messages were dispatched or couldn't be. */
-  takeOps(): readonly Op[];
+  takeOps(mayPropose: MayPropose): readonly Op[];
   /**
    * Forgets which member has which message. Called when this server stops being active and all sessions are
    * detached.

@@ -18,13 +18,16 @@
 import { assert, required } from '../../../base/index.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { StoredQueue } from '../checkpoint/keys.ts';
+import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { deliveryOf, NO_IDS, type QueuedQos } from '../operations/delivery.ts';
 import { type Message, NO_OP_ID, type OpId } from '../operations/message.ts';
+import type { Op } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
 import { Dispatcher, type DispatcherContext, type DispatchableGroup } from '../queues/dispatcher.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
+import { hasFailedTooOften } from '../queues/failure-reports.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import { dropReason, isFullFor, makeSpace } from '../queues/overflow.ts';
 import { DispatchQueue } from '../queues/dispatch-queue.ts';
@@ -142,20 +145,40 @@ export class Group implements DispatchableGroup {
   }
 
   /**
+   * Replaces a declared queue by an empty one with this op ID, and returns how many messages it had. The numbers
+   * continue, so that an operation which finds the queue by its name can't hit a later message.
+   */
+  applyPurge(opId: OpId): number {
+    const previous = required(this.#durable, 'the queue that is purged');
+    const declared = required(previous.declared, 'the settings of the queue that is purged');
+    const messages = previous.queue.length + this.#local.queue.length;
+    const queue = new DurableQueue(opId, this.#context.checkpoints);
+    queue.skip(previous.queue.next);
+    this.dispatcher.onDurableQueueEnded(previous.source);
+    previous.end();
+    this.#local.queue.end();
+    // First, because a group without a queue and without members would be removed.
+    this.#start({ declared, failures: new Map() }, queue);
+    this.#context.onQueueEnded(this, previous.opId);
+    return messages;
+  }
+
+  /**
    * Handles messages that a reader could not process. Returns those that no reader may get any more, which have
    * left the queue. Called when the operation is committed.
    */
   applyFail(numbers: readonly number[], isFinal: boolean): Message[] {
-    const durable = required(this.#durable, 'the queue whose messages have failed');
-    const deadLetters: Message[] = [];
-    for (const number of numbers) {
-      const queued = durable.queue.get(number);
-      if (queued === null || !(isFinal || durable.recordFailure(number))) continue;
-      discard(durable.source, number);
-      deadLetters.push(queued.message);
-    }
-    this.dispatcher.onMessageAdded();
-    return deadLetters;
+    return this.#removeFailed(numbers, (durable, number) => isFinal || durable.recordFailure(number));
+  }
+
+  /** The same for the operation `requeue`. */
+  applyRequeue({ numbers, isCounted, isFinal }: Extract<Op, { type: 'requeue' }>): Message[] {
+    const declared = required(this.declared, 'the settings of the queue whose messages have failed');
+    return this.#removeFailed(numbers, (durable, number) => {
+      if (isCounted) durable.failures.add(number);
+      if (isDeadLetterQueue(declared.name)) return false;
+      return isFinal || (isCounted && hasFailedTooOften(declared, durable.failuresOf(number)));
+    });
   }
 
   restoreDurable(stored: StoredGroup | StoredQueue, queue: DurableQueue): void {
@@ -294,6 +317,23 @@ export class Group implements DispatchableGroup {
     return subscriptionKey(this.names);
   }
 
+  /** Calls `isLast` for each of these messages that is in the queue. Removes and returns those for which it is true. */
+  #removeFailed(
+    numbers: readonly number[],
+    isLast: (durable: DurableGroup, number: number) => boolean,
+  ): Message[] {
+    const durable = required(this.#durable, 'the queue whose messages have failed');
+    const deadLetters: Message[] = [];
+    for (const number of numbers) {
+      const queued = durable.queue.get(number);
+      if (queued === null || !isLast(durable, number)) continue;
+      discard(durable.source, number);
+      deadLetters.push(queued.message);
+    }
+    this.dispatcher.onMessageAdded();
+    return deadLetters;
+  }
+
   #emptyLocal(): DispatchQueue<UnackedDelivery> {
     const source: DispatchQueue<UnackedDelivery> = new DispatchQueue(
       this.#context.locals.create((number) => discard(source, number)),
@@ -329,7 +369,7 @@ export class Group implements DispatchableGroup {
       checkpoints: this.#context.checkpoints,
       wasStored: false,
     });
-    if (this.dispatcher.hasConnectedMembers) this.#durable.source.begin();
+    if ('declared' in stored || this.dispatcher.hasConnectedMembers) this.#durable.source.begin();
     this.#context.onQueueStarted(this, queue.opId);
   }
 

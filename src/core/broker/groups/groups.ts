@@ -7,7 +7,7 @@ import { opIdText, type StoredQueue } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { queueAddress, type DeclaredQueue, QUEUE_PREFIX } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
-import type { Op } from '../operations/op.ts';
+import type { MayPropose, Op } from '../operations/op.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { Dispatcher } from '../queues/dispatcher.ts';
@@ -160,11 +160,13 @@ export class Groups implements GroupDispatch {
   }
 
   /**
-   * Ends all retired queues. Called when all clients are disconnected, so no member is left for their
-   * messages.
+   * Called when a server has become active. The previous one may have sent any message in a declared queue. Retired
+   * queues end, because all clients are disconnected and no member is left for their messages.
    */
-  endRetired(): void {
-    for (const group of this.#durable.values()) group.applyEnd();
+  applyClaim(): void {
+    for (const group of this.#durable.values())
+      if (group.declared === null) group.applyEnd();
+      else group.durable?.source.onClaim();
   }
 
   compact(): void {
@@ -206,6 +208,14 @@ export class Groups implements GroupDispatch {
     unacked.owner.refuse(unacked, why);
   }
 
+  requeue(deliveries: readonly UnackedDelivery[], why: string | null): void {
+    for (const owner of new Set(deliveries.map((unacked) => unacked.owner)))
+      owner.requeue(
+        deliveries.filter((unacked) => unacked.owner === owner),
+        why,
+      );
+  }
+
   /**
    * Takes one message from each group in turn, so that a member of several groups gets messages from all of
    * them.
@@ -225,9 +235,9 @@ export class Groups implements GroupDispatch {
     this.queue(name)?.dispatcher.dropExpired(numbers);
   }
 
-  takeOps(): readonly Op[] {
+  takeOps(mayPropose: MayPropose): readonly Op[] {
     if (this.#withOps.size === 0) return NO_OPS;
-    const ops = [...this.#withOps].flatMap((dispatcher) => dispatcher.takeOps());
+    const ops = [...this.#withOps].flatMap((dispatcher) => dispatcher.takeOps(mayPropose));
     this.#withOps.clear();
     return ops;
   }

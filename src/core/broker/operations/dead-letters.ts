@@ -1,7 +1,7 @@
 /**
  * Dead letters: the name and limits of a dead-letter queue (DLQ), and the properties that record why a message is in
  * it. A reader has refused such a message, or too many readers have failed to process it.
- * `DeclaredQueues.applyFail` moves it there.
+ * `DeclaredQueues` moves it there.
  */
 import type { QueueSettings } from './declared-queue.ts';
 import type { MessageContent } from './message.ts';

@@ -30,8 +30,12 @@
  *    25 endQueue     name
  *    26 send         name, content
  *    27 fail         name, list of u64 numbers, why, u8 1: final, u64 at
+ *    28 defineQueue  as 24, u8 1: adopting, terms (see declared-queue.ts); since journal format 4, like 29 and 34
+ *    29 purgeQueue   op ID of the queue
  *    32 access       bytes (see core/access/access-op.ts)
  *    33 adopt        the same; since journal format 2
+ *    34 requeue      op ID of the queue, list of u64 numbers, why, flags (1: counted, 2: final), u64 at, optional
+ *                    fields (see optional-fields.ts)
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -46,8 +50,9 @@ import {
   readList,
   writeList,
 } from './content-codec.ts';
-import { decodeQueue, encodeQueue } from './declared-queue.ts';
+import { decodeQueue, decodeTerms, encodeQueue, encodeTerms } from './declared-queue.ts';
 import type { Op, Will } from './op.ts';
+import { decodeOptionalFields, encodeOptionalFields } from './optional-fields.ts';
 import type { QueueBounds } from './queue-bounds.ts';
 import { decodeFilter, decodeSubscription, encodeFilter, encodeSubscription } from './subscription.ts';
 
@@ -79,9 +84,14 @@ const KINDS = {
   endQueue: 25,
   send: 26,
   fail: 27,
+  defineQueue: 28,
+  purgeQueue: 29,
   access: 32,
   adopt: 33,
+  requeue: 34,
 } as const satisfies Record<Op['type'], number>;
+
+const [COUNTED, FINAL] = [1, 2] as const;
 
 export function encodeOp(writer: ByteWriter, op: Op): void {
   writer.u8(KINDS[op.type]);
@@ -151,6 +161,19 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
       return;
     case 'declareQueue':
       encodeQueue(writer, op);
+      return;
+    case 'defineQueue':
+      encodeQueue(writer, op);
+      encodeTerms(writer.u8(op.isAdopting === true ? 1 : 0), op.origin);
+      return;
+    case 'purgeQueue':
+      encodeOpId(writer, op.queue);
+      return;
+    case 'requeue':
+      encodeOpId(writer, op.queue);
+      writeNumbers(writer, op.numbers);
+      writer.text(op.why).u8((op.isCounted ? COUNTED : 0) + (op.isFinal ? FINAL : 0));
+      encodeOptionalFields(writer.u64(op.at));
       return;
     case 'endQueue':
       writer.text(op.name);
@@ -274,6 +297,14 @@ function decodeOp(reader: ByteReader): Op {
       return { type: 'endShared', group: decodeOpId(reader) };
     case KINDS.declareQueue:
       return { type: 'declareQueue', ...decodeQueue(reader) };
+    case KINDS.defineQueue: {
+      const [declared, isAdopting] = [decodeQueue(reader), reader.u8() === 1];
+      return { type: 'defineQueue', isAdopting, origin: decodeTerms(reader), ...declared };
+    }
+    case KINDS.purgeQueue:
+      return { type: 'purgeQueue', queue: decodeOpId(reader) };
+    case KINDS.requeue:
+      return decodeRequeue(reader);
     case KINDS.endQueue:
       return { type: 'endQueue', name: reader.text() };
     case KINDS.send:
@@ -301,6 +332,14 @@ const writeNumbers = (writer: ByteWriter, numbers: readonly number[]): void =>
   writeList(writer, numbers, (number) => writer.u64(number));
 
 const numbersIn = (reader: ByteReader): number[] => readList(reader, () => reader.u64());
+
+function decodeRequeue(reader: ByteReader): Op {
+  const [queue, numbers] = [decodeOpId(reader), numbersIn(reader)];
+  const [why, bits, at] = [reader.text(), reader.u8(), reader.u64()];
+  decodeOptionalFields(reader);
+  const [isCounted, isFinal] = [(bits & COUNTED) !== 0, (bits & FINAL) !== 0];
+  return { type: 'requeue', queue, numbers, why, isCounted, isFinal, at };
+}
 
 type OpenSessionOp = Extract<Op, { type: 'openSession' }>;
 const [CLEAN, HAS_WILL, REFUSES] = [1, 2, 4] as const;

@@ -5,7 +5,7 @@
  * Ack.
  */
 import type { AccessOp } from '../../access/index.ts';
-import type { DeclaredQueue } from './declared-queue.ts';
+import type { DeclaredQueue, QueueOrigin } from './declared-queue.ts';
 import type { MessageContent, OpId } from './message.ts';
 import type { QueueBounds } from './queue-bounds.ts';
 import type { SharedFilter, Subscription } from './subscription.ts';
@@ -104,6 +104,11 @@ export type Op = Readonly<
   /**
    * A member has settled these messages of a group, or they can't be delivered because they have expired or
    * are too long.
+   *
+   * An operator removes single messages or dead letters with it too (`group`: the `opId` of the declared queue). That
+   * is safe while readers have them: a reader keeps what it was sent, and its acknowledgement, refusal or lost
+   * connection then changes nothing. Numbers are never reused. Those that are gone are skipped, and the outcome does
+   * not show them.
    */
   | { type: 'settleShared'; group: OpId; numbers: readonly number[] }
   /** Moves a message to a group's durable queue that was queued while the group had no durable members. */
@@ -122,20 +127,57 @@ export type Op = Readonly<
   | { type: 'access'; change: AccessOp }
   /** Adds a user whose password was hashed by another broker. The first release can't read this operation. */
   | { type: 'adopt'; change: AccessOp }
-  /** Starts a queue, or changes its settings and keeps its messages. */
+  /** Starts a queue, or changes its settings and keeps its messages. Its origin is `profile` from now on. */
   | ({ type: 'declareQueue' } & DeclaredQueue)
+  /**
+   * Like `declareQueue`, with an origin. The profile overrides the other origins. These are `refused` if the queue
+   * exists with another origin, so a command that is overtaken by the profile changes nothing. `isAdopting`: it takes
+   * such a queue over, with its messages. That is for a queue which the profile no longer has.
+   */
+  | ({ type: 'defineQueue'; origin: QueueOrigin; isAdopting?: boolean } & DeclaredQueue)
+  /**
+   * Removes all messages of a declared queue, also those that readers have. Its readers, settings and dead letters
+   * stay, and its numbers continue. `queue`: its `opId`. It gets the ID of this operation in its place, so later
+   * operations for the old one are `absent`. A queue that the server reads is `refused`, because the other system may
+   * have its messages with QoS 2.
+   */
+  | { type: 'purgeQueue'; queue: OpId }
   /** Removes a declared queue with its messages. */
   | { type: 'endQueue'; name: string }
-  /** Adds a message to one declared queue. No subscriber gets it. */
+  /**
+   * Adds a message to one declared queue. No subscriber gets it. A full queue with `dropOldest` drops messages instead
+   * of refusing, or this one if it is too large, so check its space first.
+   *
+   * To return a dead letter, propose this, and `settleShared` only after the outcome `applied`. Then it is never lost.
+   * It is processed twice if a reader of the dead letters has it, or if two commands return it at the same time.
+   */
   | ({ type: 'send'; name: string } & MessageContent)
   /**
    * A reader of a declared queue could not process these messages. `isFinal`: they become dead letters now.
    * Otherwise each does when it has failed too often. Source: `deadLetterQueueOf`.
    */
   | { type: 'fail'; name: string; numbers: readonly number[]; why: string; isFinal: boolean; at: number }
+  /**
+   * A reader has given these messages back to a declared queue that clients read. `queue`: its `opId`. They keep their
+   * position; the active server makes them available without waiting for this operation. `isCounted`: each has failed
+   * once more, and becomes a dead letter if that is too often. `isFinal`: they become dead letters now. Messages that
+   * are dead letters already stay.
+   */
+  | {
+      type: 'requeue';
+      queue: OpId;
+      numbers: readonly number[];
+      why: string;
+      isCounted: boolean;
+      isFinal: boolean;
+      at: number;
+    }
   /** Changes nothing. Used for answers that must wait for a commit round. */
   | { type: 'barrier' }
 >;
+
+/** Returns false if the formats that the pair uses don't have this operation. Source: PROTOCOL.md §2 Formats. */
+export type MayPropose = (type: Op['type']) => boolean;
 
 /** The result of applying an operation, returned to its proposer. */
 export type OpOutcome = Readonly<
@@ -144,9 +186,11 @@ export type OpOutcome = Readonly<
   | { type: 'published'; isMatched: boolean }
   /**
    * Result of `publish`, `receive` and `send`: a full queue refuses, so no subscriber gets the message and
-   * nothing of it is kept.
+   * nothing of it is kept. Also of `defineQueue` and `purgeQueue`, which have then changed nothing.
    */
   | { type: 'refused' }
+  /** Result of `purgeQueue`: the number of messages that were removed. */
+  | { type: 'purged'; messages: number }
   /** `isPresent`: the session existed before. `isDurable`: the client now has a durable session. */
   | { type: 'opened'; isPresent: boolean; isDurable: boolean }
   /** Reports for each filter whether there was such a subscription. */
@@ -171,5 +215,5 @@ export type ReplayBatch = Readonly<{
 /** Returns how many op IDs the operation takes. Each queue, replay and message that it starts needs its own. */
 export function opIdCount(op: Op): number {
   if (op.type === 'subscribe') return Math.max(1, op.subscriptions.length);
-  return op.type === 'fail' ? Math.max(1, op.numbers.length) : 1;
+  return op.type === 'fail' || op.type === 'requeue' ? Math.max(1, op.numbers.length) : 1;
 }

@@ -28,18 +28,25 @@ export class DispatchQueue<Unacked extends Numbered> {
   /** Expired messages whose removal is not committed yet. */
   readonly #expired = new Set<number>();
   /**
-   * Messages with lower numbers were in the queue before this server started to dispatch any, so they may have been
-   * sent earlier, by the other server or by this one. Null: it has not started.
+   * Messages with lower numbers may have been sent by a server that was active earlier, which may be this one. Null:
+   * it is not known yet.
    */
   #maybeSentThrough: number | null = null;
+  readonly #onRemoved: ((number: number) => void) | null;
 
-  constructor(queue: MessageQueue) {
+  constructor(queue: MessageQueue, onRemoved: ((number: number) => void) | null = null) {
     this.queue = queue;
+    this.#onRemoved = onRemoved;
   }
 
-  /** Call this when this server starts to dispatch messages. */
+  /** Call this before messages are dispatched. The first call marks those in the queue as redeliveries. */
   begin(): void {
     this.#maybeSentThrough ??= this.queue.next;
+  }
+
+  /** Marks the messages in the queue as redeliveries. Call this when a server has become active. */
+  onClaim(): void {
+    this.#maybeSentThrough = this.queue.next;
   }
 
   /** Returns the oldest available message; null if there is none. */
@@ -100,6 +107,7 @@ export class DispatchQueue<Unacked extends Numbered> {
   remove(number: number): QueuedMessage | null {
     this.#unacked.delete(number);
     if (this.#expired.size > 0) this.#expired.delete(number);
+    this.#onRemoved?.(number);
     return this.queue.remove(number);
   }
 

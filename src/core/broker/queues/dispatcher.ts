@@ -15,11 +15,12 @@ import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
 import { Message, type OpId } from '../operations/message.ts';
-import type { Op } from '../operations/op.ts';
+import type { MayPropose, Op } from '../operations/op.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { DropCounter } from './drops.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
+import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
 import { requeueForRedelivery, suspectedPoisonMessage } from './redelivery.ts';
 import {
   type DeliveryOwner,
@@ -48,7 +49,11 @@ const OVERSIZED_MAX = 64;
 /** Where a dispatcher gets messages from and whom it gives them to: a group or a declared queue. */
 export interface DispatchableGroup {
   /** The queue that both servers have; null if there is none at the moment. */
-  readonly durable: Readonly<{ opId: OpId; source: DispatchQueue<UnackedDelivery> }> | null;
+  readonly durable: Readonly<{
+    opId: OpId;
+    source: DispatchQueue<UnackedDelivery>;
+    failuresOf(number: number): number;
+  }> | null;
   /** The queue that only the active server has. */
   readonly local: DispatchQueue<UnackedDelivery>;
   /** True if the durable queue takes no new messages, because no durable member needs it any more. */
@@ -74,8 +79,6 @@ export interface DispatcherContext {
   hasOps(dispatcher: Dispatcher): void;
 }
 
-type Failure = Readonly<{ number: number; why: string; isFinal: boolean }>;
-
 /** The member whose turn it is, and what it gets. */
 type Assignment = Readonly<{ member: GroupMember; delivery: Delivery }>;
 
@@ -91,8 +94,7 @@ export class Dispatcher implements DeliveryOwner {
   /** Numbers in the durable queue to settle with the next proposal. */
   #settled: number[] = [];
   #transfers = new Map<GroupMember, number[]>();
-  /** Messages of a declared queue that readers could not process, to report with the next proposal. */
-  #failed: Failure[] = [];
+  readonly #failures = new FailureReports();
   /** The pair time at which messages were last dispatched. */
   #dispatchedAt = 0;
   /** Numbers in the local queue that are being moved to the durable one, in order. */
@@ -140,8 +142,19 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Call this when the connection of a member has ended. See redelivery.ts. */
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void {
-    if (isLost) this.#recordFailure(deliveries);
-    requeueForRedelivery(deliveries);
+    const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.durable?.source) : [];
+    const last = this.#reportFailures(failed, 'the connections of its readers were lost');
+    requeueForRedelivery(deliveries.filter(({ unacked }) => !last.has(unacked)));
+    this.#context.busy(this);
+  }
+
+  /** See `GroupDispatch.requeue`. */
+  requeue(deliveries: readonly UnackedDelivery[], why: string | null): void {
+    for (const unacked of deliveries) unacked.member.groupDeliveries?.acknowledge(unacked);
+    const lent = deliveries.filter(({ stage }) => stage === 'lent');
+    const last = why === null ? null : this.#reportFailures(lent, why);
+    const back = lent.filter((unacked) => last?.has(unacked) !== true);
+    requeueForRedelivery(back.map((unacked) => ({ unacked, wasSent: why !== null })));
     this.#context.busy(this);
   }
 
@@ -175,7 +188,8 @@ export class Dispatcher implements DeliveryOwner {
     unacked.member.groupDeliveries?.acknowledge(unacked);
     if (unacked.stage !== 'lent') return;
     unacked.stage = 'done';
-    this.#reportFailure({ number: unacked.number, why, isFinal: true });
+    this.#failures.add({ numbers: [unacked.number], why, isFinal: true });
+    this.#context.hasOps(this);
   }
 
   /**
@@ -212,7 +226,7 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   /** Returns the operations to propose. */
-  takeOps(): readonly Op[] {
+  takeOps(mayPropose: MayPropose): readonly Op[] {
     if (this.#group.durable === null) return [];
     const { opId: group } = this.#group.durable;
     const ops: Op[] = [];
@@ -223,15 +237,7 @@ export class Dispatcher implements DeliveryOwner {
     if (this.#settled.length > 0) this.#settled = [];
     const { declared } = this.#group;
     if (declared !== null)
-      for (const { number, why, isFinal } of this.#failed.splice(0))
-        ops.push({
-          type: 'fail',
-          name: declared.name,
-          numbers: [number],
-          why,
-          isFinal,
-          at: this.#dispatchedAt,
-        });
+      for (const op of this.#failures.takeOps(declared, group, this.#dispatchedAt, mayPropose)) ops.push(op);
     if (!this.#group.isRetired) this.#proposeMigration(group, ops);
     else if (!this.hasConnectedMembers) ops.push({ type: 'endShared', group });
     return ops;
@@ -259,9 +265,11 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Sends a message that had to be settled first. `queued`: null if the message was already gone. */
   settled(unacked: UnackedDelivery | null, queued: QueuedMessage | null): void {
-    if (unacked?.stage !== 'taking') return;
+    if (unacked === null) return;
+    const isTaken = unacked.stage === 'taking';
+    // An operator may remove a message that is being moved to a session.
     unacked.endPending();
-    if (queued !== null) this.#deliverSettled(unacked.member, unacked.delivery);
+    if (isTaken && queued !== null) this.#deliverSettled(unacked.member, unacked.delivery);
   }
 
   /** Removes the oldest message being moved from the local queue, because the durable queue has it now. */
@@ -308,21 +316,24 @@ export class Dispatcher implements DeliveryOwner {
     this.#oversized = [];
     this.#settled = [];
     this.#transfers = new Map();
-    this.#failed = [];
+    this.#failures.clear();
     this.#migrating = [];
   }
 
-  #recordFailure(deliveries: readonly RequeuedDelivery[]): void {
+  /** Returns the messages that have failed for the last time. They stay unacked until they are dead letters. */
+  #reportFailures(failed: readonly UnackedDelivery[], why: string): ReadonlySet<UnackedDelivery> {
     const { declared, durable } = this.#group;
-    if (declared === null || declared.settings.failuresMax === 0 || this.#isDeadLetterQueue) return;
-    const number = suspectedPoisonMessage(deliveries, durable?.source);
-    if (number !== null)
-      this.#reportFailure({ number, why: 'the connections of its readers were lost', isFinal: false });
-  }
-
-  #reportFailure(failure: Failure): void {
-    this.#failed.push(failure);
-    this.#context.hasOps(this);
+    if (declared === null || durable === null) return new Set();
+    const own = failed.filter(({ source }) => source === durable.source);
+    const last = new Set(
+      own.filter(({ number }) => hasFailedTooOften(declared, durable.failuresOf(number) + 1)),
+    );
+    for (const unacked of last) unacked.stage = 'done';
+    for (const isFinal of [false, true]) {
+      const numbers = own.filter((unacked) => last.has(unacked) === isFinal).map(({ number }) => number);
+      this.#failures.add({ numbers, why, isFinal });
+    }
+    return last;
   }
 
   /**

@@ -19,7 +19,7 @@ import type { Message, OpId } from '../operations/message.ts';
 import type { MessageQueue } from './queue.ts';
 
 /** If a queue is entirely in memory and has no more messages than this, `end` removes them immediately. */
-const END_MAX = 1000;
+export const END_MAX = 1000;
 
 /** A page stays open for more messages if a checkpoint finds it smaller than this part of the page size. */
 const SMALL_PART = 1 / 8;

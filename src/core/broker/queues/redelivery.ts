@@ -23,13 +23,14 @@ export function requeueForRedelivery(deliveries: readonly RequeuedDelivery[]): v
 }
 
 /**
- * Returns the number of the oldest message that a lost consumer was sent from this queue; null if there is none. Only
- * that message counts as a possible poison message.
+ * Returns the oldest message that a lost consumer was sent from this queue, if there is one. Only that message counts
+ * as a possible poison message.
  */
 export function suspectedPoisonMessage(
   deliveries: readonly RequeuedDelivery[],
   source: DispatchQueue<UnackedDelivery> | undefined,
-): number | null {
+): readonly UnackedDelivery[] {
   const sent = deliveries.filter(({ unacked, wasSent }) => wasSent && unacked.source === source);
-  return sent.length === 0 ? null : Math.min(...sent.map(({ unacked }) => unacked.number));
+  const oldest = Math.min(...sent.map(({ unacked }) => unacked.number));
+  return sent.flatMap(({ unacked }) => (unacked.number === oldest ? [unacked] : []));
 }

@@ -45,6 +45,8 @@ export interface DeliveryOwner {
   settle(unacked: UnackedDelivery): void;
   /** Settles a message that the member has refused. */
   refuse(unacked: UnackedDelivery, why: string): void;
+  /** Requeues messages that a connected member has given back. `why`: how they failed; null if they did not. */
+  requeue(deliveries: readonly UnackedDelivery[], why: string | null): void;
   /** Requeues the unacked messages of a member whose connection has ended. `isLost`: it did not disconnect cleanly. */
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void;
 }

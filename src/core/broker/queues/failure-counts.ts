@@ -1,0 +1,58 @@
+/**
+ * Counts how often readers have failed to process each message of a declared queue. Each count has a key of its own,
+ * which goes with its message. All are in memory: a requeued message keeps its position, so there are about as many as
+ * readers have in flight. Source: PROTOCOL.md §1 (state).
+ */
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
+import { failuresKey, failuresValue } from '../checkpoint/keys.ts';
+import type { OpId } from '../operations/message.ts';
+
+const COUNT_MAX = 0xffff_ffff;
+
+export class FailureCounts {
+  readonly #queue: OpId;
+  readonly #checkpoints: CheckpointTracker;
+  /** By the number of the message. */
+  readonly #counts = new Map<number, number>();
+
+  constructor(queue: OpId, checkpoints: CheckpointTracker) {
+    this.#queue = queue;
+    this.#checkpoints = checkpoints;
+  }
+
+  /** Number of messages that have a count. */
+  get size(): number {
+    return this.#counts.size;
+  }
+
+  of(number: number): number {
+    return this.#counts.get(number) ?? 0;
+  }
+
+  add(number: number): void {
+    const previous = this.of(number);
+    const count = Math.min(previous + 1, COUNT_MAX);
+    this.#counts.set(number, count);
+    this.#checkpoints.change(failuresKey(this.#queue, number), failuresValue(count), previous > 0);
+  }
+
+  /** Call this when the message has left the queue. */
+  forget(number: number): void {
+    if (this.#counts.size > 0 && this.#counts.delete(number))
+      this.#checkpoints.change(failuresKey(this.#queue, number), null, true);
+  }
+
+  clear(): void {
+    for (const number of this.#counts.keys()) this.forget(number);
+  }
+
+  restore(number: number, count: number): void {
+    this.#counts.set(number, count);
+  }
+
+  /** Returns the keys and values with which the counts are stored. */
+  *entries(): Iterable<Readonly<{ key: Uint8Array; value: Uint8Array }>> {
+    for (const [number, count] of this.#counts)
+      yield { key: failuresKey(this.#queue, number), value: failuresValue(count) };
+  }
+}
