@@ -97,8 +97,10 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const repositories = openRepositories({ ...common, backlog: deps.backlog });
   closeLater(() => repositories.close());
   const queueMonitor = new ClientQueueMonitor({
-    triggers: profile.triggers,
-    limits: { messages: profile.mqtt.queueMessagesMax, bytes: profile.mqtt.queueSizeMax },
+    settings: () => {
+      const { triggers, mqtt } = running.current;
+      return { triggers, limits: { messages: mqtt.queueMessagesMax, bytes: mqtt.queueSizeMax } };
+    },
     broker,
     sessions: () => connections.sessions(),
     metadata,
@@ -118,7 +120,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const declared = (): string[] => broker.queues.all().map(({ name }) => name);
   const dropMonitor = new DropMonitor({ ...common, drops, queues: declared });
   closeLater(() => dropMonitor.update(false));
-  const forwarding = openForwards({ ...common, triggers: profile.triggers, forwards, dropMonitor });
+  const forwarding = openForwards({ ...common, triggers: () => running.current.triggers, forwards, dropMonitor });
   closeLater(forwarding.close);
   const triggers = openTriggers({ ...common, replication });
   closeLater(() => triggers.close());

@@ -31,6 +31,7 @@ import {
   pairMismatches,
   effectiveValuesOf,
   type Profile,
+  type RunningProfile,
   type EffectiveValues,
 } from '../../profile/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
@@ -44,7 +45,9 @@ const SUBJECT = 'doctor';
 const MACHINE_CHECK_MS = 40_000;
 
 export type DoctorDeps = Readonly<{
+  /** The profile at the start. Only for keys that need a restart. */
   profile: Profile;
+  running: Pick<RunningProfile, 'current'>;
   version: string;
   rpc: PeerRpc;
   healthChecks: () => readonly HealthCheck[];
@@ -70,7 +73,7 @@ export class Doctor {
   }
 
   async #handle(request: DoctorRequest): Promise<unknown> {
-    const { profile, version, clock, pauses } = this.#deps;
+    const { profile, running, version, clock, pauses } = this.#deps;
     switch (request.about) {
       case 'clock':
         return { at: clock.wall() };
@@ -78,7 +81,7 @@ export class Doctor {
         const { findings, witness } = await this.#checkMachine(false);
         return {
           version,
-          says: effectiveValuesOf(profile),
+          says: effectiveValuesOf(running.current),
           findings: [...findings, await this.#checkAdminReach()],
           witness,
           pauses: pauses(),
@@ -96,7 +99,7 @@ export class Doctor {
 
   /** Checks this machine, without the checks that the server repeats all the time. */
   async quickCheck(): Promise<readonly Finding[]> {
-    const { profile } = this.#deps;
+    const profile = this.#deps.running.current;
     const running = { healthChecks: [], certificates: [], addresses: [] };
     const { findings } = await examineMachine({ profile, running, isQuick: true });
     return [...findings, ...(await checkForwardReachability(profile.forwards))];
@@ -141,7 +144,8 @@ export class Doctor {
   }
 
   #checkMachine(isQuick: boolean): Promise<MachineReport> {
-    const { profile, healthChecks, certificates, addresses } = this.#deps;
+    const { healthChecks, certificates, addresses } = this.#deps;
+    const profile = this.#deps.running.current;
     const running = { healthChecks: healthChecks(), certificates: certificates(), addresses: addresses() };
     return examineMachine({ profile, running, isQuick });
   }
@@ -238,7 +242,7 @@ export class Doctor {
   }
 
   #compareProfiles(theirs: EffectiveValues): Finding[] {
-    const { profile } = this.#deps;
+    const profile = this.#deps.running.current;
     const mine = effectiveValuesOf(profile);
     const wrong = [
       ...pairMismatches(mine, theirs).map((mismatch) => ({

@@ -51,10 +51,17 @@ type Reported = Readonly<{
   at: number;
 }>;
 
-export type ClientQueueMonitorDeps = Readonly<{
+type Settings = Readonly<{
   triggers: Triggers;
   /** Maximum queue of one client. */
   limits: Readonly<{ messages: number; bytes: number }>;
+}>;
+
+/** The levels are not sorted, because only the number of passed ones counts. */
+type Levels = Readonly<Record<keyof Size, readonly number[]>>;
+
+export type ClientQueueMonitorDeps = Readonly<{
+  settings: () => Settings;
   broker: Pick<Broker, 'droppedMessages' | 'sessionOf'>;
   sessions: () => Iterable<Session>;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
@@ -64,9 +71,7 @@ export type ClientQueueMonitorDeps = Readonly<{
 
 export class ClientQueueMonitor {
   readonly #deps: ClientQueueMonitorDeps;
-  /** The levels are not sorted, because only the number of passed ones counts. */
-  readonly #levels: Readonly<Record<keyof Size, readonly number[]>>;
-  readonly #least: Size;
+  #levels: Levels;
   readonly #reported = new Map<string, Reported>();
   /** Queue lengths of clients that were not reported, at the last check. */
   #previousLengths: ReadonlyMap<string, number> = new Map();
@@ -76,13 +81,8 @@ export class ClientQueueMonitor {
   #timer: Cancel | null = null;
 
   constructor(deps: ClientQueueMonitorDeps) {
-    const { triggers, limits } = deps;
     this.#deps = deps;
-    this.#levels = {
-      waiting: [Math.min(WAITING_USUAL, limits.messages / 2), ...triggerThresholds(triggers, 'waiting')],
-      bytes: [limits.bytes / 2, ...triggerThresholds(triggers, 'bytes')],
-    };
-    this.#least = { waiting: Math.min(...this.#levels.waiting), bytes: Math.min(...this.#levels.bytes) };
+    this.#levels = levelsOf(deps.settings());
   }
 
   /** Returns the sessions with the longest queues at the last check; null if there was none yet. */
@@ -103,7 +103,7 @@ export class ClientQueueMonitor {
     this.#reported.clear();
     this.#previousLengths = new Map();
     for (const reported of parseReported(metadata.read(METADATA_KEY)))
-      this.#reported.set(clientOf(reported), reported);
+      this.#reported.set(fieldsOf(reported).client, reported);
     recorder.inherit(
       'queue',
       [...this.#reported.values()].filter(({ rank }) => rank > 0).map(({ event }) => event),
@@ -115,7 +115,8 @@ export class ClientQueueMonitor {
   async #poll(): Promise<void> {
     const { sessions, clock } = this.#deps;
     const mine = this.#timer;
-    const least = this.#least;
+    this.#updateLevels();
+    const least = { waiting: Math.min(...this.#levels.waiting), bytes: Math.min(...this.#levels.bytes) };
     const found = new Map<string, QueueView>();
     let [scanned, many] = [0, 0];
     let fullest: QueueView | null = null;
@@ -142,6 +143,17 @@ export class ClientQueueMonitor {
     this.#evaluate(found, many);
     this.#reportDropped(fullest);
     this.#timer = clock.after(Math.max(POLL_MS, scanned * POLL_MS_PER_SESSION), () => void this.#poll());
+  }
+
+  /** Ranks the last reports again, so that a level that was added or removed does not look like a change of a queue. */
+  #updateLevels(): void {
+    this.#levels = levelsOf(this.#deps.settings());
+    for (const [client, reported] of this.#reported) {
+      if (reported.rank === 0) continue;
+      const fields = fieldsOf(reported);
+      const rank = Math.max(1, this.#rankOf(fields, fields.present === 'shrinks' ? 2 : 1));
+      this.#reported.set(client, { ...reported, rank, peak: reported.peak + rank - reported.rank });
+    }
   }
 
   #evaluate(found: ReadonlyMap<string, QueueView>, many: number): void {
@@ -221,6 +233,11 @@ export class ClientQueueMonitor {
   }
 }
 
+const levelsOf = ({ triggers, limits }: Settings): Levels => ({
+  waiting: [Math.min(WAITING_USUAL, limits.messages / 2), ...triggerThresholds(triggers, 'waiting')],
+  bytes: [limits.bytes / 2, ...triggerThresholds(triggers, 'bytes')],
+});
+
 /** Returns the limits in the triggers. Each is a level, because a trigger needs an event when its limit is passed. */
 const triggerThresholds = (triggers: Triggers, field: keyof Size): number[] =>
   Object.values(triggers).flatMap(({ on, when }) => {
@@ -239,7 +256,7 @@ function isFull({ queue: { length, bytes }, bounds }: Session): boolean {
   return length >= bounds.messages || bytes + bytes / Math.max(length, 1) > bounds.bytes;
 }
 
-const clientOf = ({ event }: Reported): string => (event.fields as EventFields<'queue'>).client;
+const fieldsOf = ({ event }: Reported): EventFields<'queue'> => event.fields as EventFields<'queue'>;
 
 /**
  * Returns the clients that were reported, from the metadata that both servers have. Empty if another release wrote it

@@ -31,8 +31,7 @@ function watched(triggers: Triggers = {}) {
       onEvent: () => undefined,
     });
     const watch = new ClientQueueMonitor({
-      triggers,
-      limits,
+      settings: () => ({ triggers, limits }),
       broker,
       sessions: () => sessions.values(),
       metadata: {

@@ -50,7 +50,7 @@ const RESOLVE_MS = 10_000;
 type ActiveCondition = Readonly<{ event: PairEvent; since: number; isCounted: boolean }>;
 
 export class AlertPolicy {
-  readonly #trigger: Trigger;
+  #trigger: Trigger;
   #history: AlertHistory;
   /** The events that match now, by subject. */
   readonly #active = new Map<string, ActiveCondition>();
@@ -111,6 +111,26 @@ export class AlertPolicy {
         this.#active.set(subject, { ...condition, isCounted: true });
     }
     this.#isJustUnmuted = false;
+  }
+
+  /**
+   * Continues with new settings. Conditions that were reported are not reported again, and those that no longer
+   * match are forgotten. `events`: those that apply now; the ones that did not match before count as new.
+   */
+  change(trigger: Trigger, events: readonly PairEvent[]): void {
+    const unmatched = events.filter((event) => !this.matches(event));
+    const isOtherEvent = trigger.on !== this.#trigger.on;
+    const wasActive = this.#active.size > 0;
+    this.#trigger = trigger;
+    for (const [subject, { event }] of this.#active) if (!this.matches(event)) this.#active.delete(subject);
+    const { last, isHushed } = this.#history;
+    if (last !== null && !this.matches(last)) this.#history = { ...this.#history, unsaid: 0, last: null };
+    if (wasActive && this.#active.size === 0) this.#history = { ...this.#history, isOpen: false, about: [] };
+    if (isOtherEvent) {
+      this.#history = { ...EMPTY_ALERT_HISTORY, isHushed };
+      this.#resolvedBy = null;
+    }
+    for (const event of unmatched) if (this.matches(event)) this.onEvent(event);
   }
 
   /**

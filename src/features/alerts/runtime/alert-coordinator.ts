@@ -32,10 +32,13 @@ import { AlertQueue, type AlertQueueDeps } from './alert-queue.ts';
 /** `serving`: clients are accepted here. `following`: the other server is active. `leaderless`: no server is. */
 export type AlertRole = 'serving' | 'following' | 'leaderless';
 
+export type AlertSettings = Readonly<{ triggers: Triggers; mail: MailOptions }>;
+
 export type AlertCoordinatorDeps = Readonly<{
   pair: string;
   /** The name of a further pair, which is added to the commands that an alert suggests. */
   instance?: string | undefined;
+  /** The settings at the start. */
   triggers: Triggers;
   mail: MailOptions;
   clock: Clock;
@@ -43,7 +46,7 @@ export type AlertCoordinatorDeps = Readonly<{
   /** The record of a trigger that both servers keep. */
   records: Readonly<{
     read: (trigger: string) => string | null;
-    /** `done` is called when the record is committed. */
+    /** `done` is called when the record is committed. An empty text removes it. */
     write: (trigger: string, text: string, done: () => void) => void;
   }>;
   /** Publishes with QoS 1. `done` is called when the message is committed. */
@@ -91,16 +94,20 @@ const TEST_TIMEOUT_TEXT = `no response within ${TEST_TIMEOUT_MS / 1_000} s: chec
 
 export class AlertCoordinator {
   readonly #deps: AlertCoordinatorDeps;
+  #settings: AlertSettings;
   readonly #queues = new Map<string, AlertQueue>();
   readonly #mailRateLimiter: MailRateLimiter;
   readonly #startedAt: number;
   #role: AlertRole | null = null;
   #observedRole: AlertRole | null = null;
   #waiting: Cancel = () => undefined;
-  #settling: Cancel = () => undefined;
+  /** Null once the queues have been given the conditions that apply. */
+  #settling: Cancel | null = null;
+  #isClosed = false;
 
   constructor(deps: AlertCoordinatorDeps) {
     this.#deps = deps;
+    this.#settings = { triggers: deps.triggers, mail: deps.mail };
     this.#startedAt = deps.clock.now();
     this.#mailRateLimiter = new MailRateLimiter(deps.clock, deps.mail.perHourMax);
     this.#transition('following');
@@ -111,6 +118,38 @@ export class AlertCoordinator {
       // An event about the pair is reported by the other server from now on.
       if (this.#role === 'following' && !this.#isOwn(name) && queue.matches(event)) this.#drop(name);
       else queue.onEvent(event);
+    }
+  }
+
+  /** Continues with new settings. Triggers that have not changed are left alone. */
+  change({ triggers, mail }: AlertSettings): void {
+    if (this.#isClosed) return;
+    const previous = this.#settings;
+    this.#settings = { triggers, mail };
+    this.#mailRateLimiter.max = mail.perHourMax;
+    for (const name of Object.keys(previous.triggers)) if (!Object.hasOwn(triggers, name)) this.#remove(name);
+    for (const [name, trigger] of Object.entries(triggers))
+      if (!isSame(trigger, previous.triggers[name])) this.#addOrChange(name, trigger);
+    if (!isSame(mail, previous.mail)) for (const queue of this.#queues.values()) queue.retryNow('email');
+  }
+
+  #remove(name: string): void {
+    this.#queues.get(name)?.remove();
+    this.#queues.delete(name);
+    // A later trigger with this name must not continue where this one has stopped.
+    if (this.#role === 'serving') this.#deps.records.write(name, '', () => undefined);
+  }
+
+  #addOrChange(name: string, trigger: Trigger): void {
+    const isServing = this.#role === 'serving';
+    const isReporting = this.#role !== 'following' || this.#isOwn(name);
+    const events = isReporting && this.#settling === null ? this.#deps.activeEvents() : [];
+    const queue = this.#queues.get(name);
+    if (queue !== undefined) queue.change(isServing ? trigger : this.#localTrigger(name, trigger), events);
+    else if (isReporting) {
+      const added = isServing ? this.#sharedQueue(name, trigger, null) : this.#localQueue(name, trigger);
+      this.#queues.set(name, added);
+      if (this.#settling === null) added.resume(events);
     }
   }
 
@@ -130,7 +169,7 @@ export class AlertCoordinator {
     const previous = this.#role;
     if (role === previous) return;
     this.#role = role;
-    for (const [name, trigger] of Object.entries(this.#deps.triggers)) {
+    for (const [name, trigger] of Object.entries(this.#settings.triggers)) {
       const own = previous === 'serving' ? null : (this.#queues.get(name)?.record ?? null);
       // The server that reported that no server was active also reports the end of that.
       if (role === 'following' && own?.memory.isOpen === true) continue;
@@ -148,11 +187,12 @@ export class AlertCoordinator {
         if (served !== null) queue.resume(this.#deps.activeEvents());
       }
     }
-    this.#settling();
+    this.#settling?.();
+    this.#settling = null;
     if (role === 'following') return;
-    const begun = [...this.#queues.values()];
     this.#settling = this.#deps.clock.after(SETTLING_MS, () => {
-      for (const queue of begun) queue.resume(this.#deps.activeEvents());
+      this.#settling = null;
+      for (const queue of this.#queues.values()) queue.resume(this.#deps.activeEvents());
     });
   }
 
@@ -173,7 +213,7 @@ export class AlertCoordinator {
   }
 
   #isOwn(name: string): boolean {
-    const trigger = this.#deps.triggers[name];
+    const trigger = this.#settings.triggers[name];
     return trigger !== undefined && eventTypes[trigger.on].isOwn;
   }
 
@@ -187,7 +227,7 @@ export class AlertCoordinator {
    * servers keep a record of them.
    */
   list(): readonly TriggerStatus[] {
-    const { triggers } = this.#deps;
+    const { triggers } = this.#settings;
     return Object.entries(triggers).map(([name, trigger]) => {
       const { owed, arrivals } = this.#queues.get(name)?.record ?? this.#storedRecord(name);
       return {
@@ -214,8 +254,9 @@ export class AlertCoordinator {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#waiting();
-    this.#settling();
+    this.#settling?.();
     for (const name of [...this.#queues.keys()]) this.#drop(name);
   }
 
@@ -224,7 +265,8 @@ export class AlertCoordinator {
    * such trigger.
    */
   async sendTest(name: string): Promise<readonly Readonly<{ way: string; delivery: SendResult }>[] | null> {
-    const trigger = Object.hasOwn(this.#deps.triggers, name) ? this.#deps.triggers[name] : undefined;
+    const { triggers } = this.#settings;
+    const trigger = Object.hasOwn(triggers, name) ? triggers[name] : undefined;
     if (trigger === undefined) return null;
     const { clock } = this.#deps;
     const timedOut = { kind: 'failed', why: TEST_TIMEOUT_TEXT } as const;
@@ -250,9 +292,13 @@ export class AlertCoordinator {
   }
 
   #localQueue(name: string, trigger: Trigger, record: TriggerRecord | null = null): AlertQueue {
-    const atMostEvery = this.#isOwn(name) ? trigger.atMostEvery : Math.max(trigger.atMostEvery, HOUR_MS);
     const save: AlertQueueDeps['save'] = (_, done) => this.#deps.clock.soon(done);
-    return new AlertQueue({ ...this.#queueDeps(name, { ...trigger, atMostEvery }), save }, record);
+    return new AlertQueue({ ...this.#queueDeps(name, this.#localTrigger(name, trigger)), save }, record);
+  }
+
+  /** Returns the trigger as it applies on a server that is not active. */
+  #localTrigger(name: string, trigger: Trigger): Trigger {
+    return this.#isOwn(name) ? trigger : { ...trigger, atMostEvery: Math.max(trigger.atMostEvery, HOUR_MS) };
   }
 
   #queueDeps(name: string, trigger: Trigger) {
@@ -261,7 +307,7 @@ export class AlertCoordinator {
       name,
       trigger,
       clock,
-      send: (alert: PendingAlert) => this.#send(name, trigger, alert),
+      send: (alert: PendingAlert, current: Trigger) => this.#send(name, current, alert),
       onFailed: ({ way }: PendingAlert, outcome: 'waits' | 'lost', why: string) =>
         emit({ type: 'trigger', fields: { trigger: name, way, outcome, why } }),
       activeEvents: this.#deps.activeEvents,
@@ -282,6 +328,8 @@ export class AlertCoordinator {
     if (message.way === 'message')
       return new Promise((settle) => publish(message.topic, message.payload, () => settle({ kind: 'sent' })));
     if (message.way !== 'email') return notifier.send(message);
+    if (message.to.length === 0)
+      return Promise.resolve({ kind: 'refused', why: 'its recipients were removed from the profile' });
     const allowed = this.#mailRateLimiter.take();
     if (allowed === 'none')
       return Promise.resolve({
@@ -295,3 +343,6 @@ export class AlertCoordinator {
     );
   }
 }
+
+const isSame = (one: Trigger | MailOptions, other: Trigger | MailOptions | undefined): boolean =>
+  JSON.stringify(one) === JSON.stringify(other);

@@ -22,13 +22,14 @@ import type { SendResult } from '../ports.ts';
 
 /** Maximum length of a reason, because a mail server may return a long text. */
 const WHY_MAX = 500;
+const REMOVED = 'it was removed from the profile';
 
 export type AlertQueueDeps = Readonly<{
   name: string;
   trigger: Trigger;
   clock: Clock;
   /** Never rejects. */
-  send: (alert: PendingAlert) => Promise<SendResult>;
+  send: (alert: PendingAlert, trigger: Trigger) => Promise<SendResult>;
   /**
    * Stores the record. `done` is called when it can no longer be lost, and never if this server stops being
    * active first.
@@ -41,21 +42,27 @@ export type AlertQueueDeps = Readonly<{
   mutedUntil: () => number | null;
 }>;
 
+/** An alert that has failed, and waits for its next attempt. */
+type Retry = Readonly<{ alert: PendingAlert; attempts: number; cancel: Cancel }>;
+
 export class AlertQueue {
   readonly #deps: AlertQueueDeps;
+  #trigger: Trigger;
   readonly #policy: AlertPolicy;
   #pending: readonly PendingAlert[];
   #results: AlertResults;
   /** Messages whose record can no longer be lost. Only these are sent. */
   readonly #saved = new Set<PendingAlert>();
-  readonly #busy = new Set<AlertMethod>();
-  readonly #timers = new Set<Cancel>();
+  readonly #inFlight = new Map<AlertMethod, PendingAlert>();
+  readonly #retries = new Map<AlertMethod, Retry>();
   #cancelCheck: Cancel = () => undefined;
   #isStopped = false;
+  #isRemoved = false;
 
   /** `record`: the stored record; null if there is none. */
   constructor(deps: AlertQueueDeps, record: TriggerRecord | null) {
     this.#deps = deps;
+    this.#trigger = deps.trigger;
     const now = deps.clock.wall();
     const { memory, owed, arrivals } = record ?? EMPTY_TRIGGER_RECORD;
     // The other server's clock may have been ahead, which must not prolong the silence.
@@ -91,21 +98,67 @@ export class AlertQueue {
   }
 
   onEvent(event: PairEvent): void {
-    if (event.type !== this.#deps.trigger.on) return;
+    if (event.type !== this.#trigger.on) return;
     this.#policy.onEvent(event);
     this.#enqueueDue();
+  }
+
+  /**
+   * Continues with new settings, also for pending alerts. Those of a delivery method that was removed are given up.
+   * `activeEvents`: see `AlertPolicy.change`.
+   */
+  change(trigger: Trigger, activeEvents: readonly PairEvent[]): void {
+    const added = trigger.email.to.filter((address) => !this.#trigger.email.to.includes(address));
+    this.#trigger = trigger;
+    this.#policy.change(trigger, activeEvents);
+    this.#giveUpExcept(alertMethodsOf(trigger));
+    // A new address may be the correction of one that has failed.
+    const retry = this.#retries.get('email');
+    if (retry?.alert.left !== undefined)
+      this.#retries.set('email', { ...retry, alert: this.#left(retry.alert, [...retry.alert.left, ...added]) });
+    this.#enqueueDue();
+    this.#save();
+    for (const way of alertMethodsOf(trigger)) this.retryNow(way);
+  }
+
+  /** Ends the wait of an alert that has failed, because new settings may be what it needed. */
+  retryNow(way: AlertMethod): void {
+    const retry = this.#retries.get(way);
+    if (retry === undefined) return;
+    retry.cancel();
+    this.#retries.delete(way);
+    void this.#send(retry.alert, retry.attempts + 1);
+  }
+
+  /** Gives up the pending alerts, because the trigger was removed. */
+  remove(): void {
+    this.#isRemoved = true;
+    this.#giveUpExcept([]);
+    this.close();
   }
 
   /** Stops sending. The record of pending alerts is kept. */
   close(): void {
     this.#isStopped = true;
     this.#cancelCheck();
-    for (const cancel of this.#timers) cancel();
+    for (const { cancel } of this.#retries.values()) cancel();
+    this.#retries.clear();
+  }
+
+  /** Leaves an alert that is in flight to `#send`, because it may still arrive. */
+  #giveUpExcept(methods: readonly AlertMethod[]): void {
+    for (const alert of this.#pending) {
+      const { way } = alert;
+      if (methods.includes(way) || this.#inFlight.get(way) === alert) continue;
+      this.#retries.get(way)?.cancel();
+      this.#retries.delete(way);
+      this.#finish(alert, { kind: 'refused', why: REMOVED });
+    }
   }
 
   #enqueueDue(): void {
     this.#cancelCheck();
-    const { clock, name, trigger } = this.#deps;
+    const { clock, name } = this.#deps;
     const now = clock.wall();
     const before = this.#policy.history;
     const until = this.#deps.mutedUntil();
@@ -120,7 +173,7 @@ export class AlertQueue {
       const { phase } = notice;
       const event = phase === 'begun' ? this.#withCurrentReason(notice.event) : notice.event;
       const id = `${event.server}-${event.at}-${name}-${phase}`;
-      const alerts = alertMethodsOf(trigger).map((way) => ({ ...notice, event, id, way, owedAt: now }));
+      const alerts = alertMethodsOf(this.#trigger).map((way) => ({ ...notice, event, id, way, owedAt: now }));
       this.#pending = [...this.#pending, ...alerts].slice(-PENDING_ALERTS_MAX);
     }
     if (this.#policy.history !== before) this.#save();
@@ -145,45 +198,45 @@ export class AlertQueue {
   }
 
   #sendNext(): void {
-    for (const way of alertMethodsOf(this.#deps.trigger)) {
+    for (const way of alertMethodsOf(this.#trigger)) {
       const first = this.#pending.find((alert) => alert.way === way);
-      if (this.#isStopped || first === undefined || !this.#saved.has(first) || this.#busy.has(way)) continue;
-      this.#busy.add(way);
-      void this.#send(first, 1);
+      const isBusy = this.#inFlight.has(way) || this.#retries.has(way);
+      if (!this.#isStopped && first !== undefined && this.#saved.has(first) && !isBusy)
+        void this.#send(first, 1);
     }
   }
 
   async #send(alert: PendingAlert, attempts: number): Promise<void> {
     const { clock, send, onFailed } = this.#deps;
-    const result = await send(alert);
+    const { way } = alert;
+    this.#inFlight.set(way, alert);
+    const result = await send(alert, this.#trigger);
+    this.#inFlight.delete(way);
+    if (this.#isRemoved) return this.#finish(alert, result);
     if (this.#isStopped) return;
-    if (result.kind === 'failed') {
-      const ms = alertBackoffMs(attempts, clock.wall() - alert.owedAt);
-      if (ms !== null) {
-        const rest = result.left === undefined ? alert : this.#left(alert, result.left);
-        if (attempts === 1) {
-          onFailed(alert, 'waits', result.why);
-          this.#recordResult(alert, 'waits', result.why);
-        }
-        if (attempts === 1 || rest !== alert) this.#save();
-        const cancel = clock.after(ms, () => {
-          this.#timers.delete(cancel);
-          void this.#send(rest, attempts + 1);
-        });
-        this.#timers.add(cancel);
-        return;
-      }
+    const ms = alertBackoffMs(attempts, clock.wall() - alert.owedAt);
+    if (result.kind !== 'failed' || ms === null || !alertMethodsOf(this.#trigger).includes(way)) {
+      this.#finish(alert, result);
+      return this.#save();
     }
-    if (result.kind !== 'sent') onFailed(alert, 'lost', result.why);
-    this.#recordResult(
-      alert,
-      result.kind === 'sent' ? 'sent' : 'lost',
-      result.kind === 'sent' ? '' : result.why,
-    );
-    this.#busy.delete(alert.way);
+    const rest = result.left === undefined ? alert : this.#left(alert, result.left);
+    this.#retries.set(way, { alert: rest, attempts, cancel: clock.after(ms, () => this.retryNow(way)) });
+    if (attempts === 1) {
+      onFailed(alert, 'waits', result.why);
+      this.#recordResult(alert, 'waits', result.why);
+    }
+    if (attempts === 1 || rest !== alert) this.#save();
+  }
+
+  /** Takes an alert out of the queue, with its last result. */
+  #finish(alert: PendingAlert, result: SendResult): void {
+    if (result.kind === 'sent') this.#recordResult(alert, 'sent', '');
+    else {
+      this.#deps.onFailed(alert, 'lost', result.why);
+      this.#recordResult(alert, 'lost', result.why);
+    }
     this.#saved.delete(alert);
     this.#pending = this.#pending.filter((one) => one !== alert);
-    this.#save();
   }
 
   /** Some recipients have received the message, so it is now pending only for the others. */

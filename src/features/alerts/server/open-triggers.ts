@@ -9,7 +9,7 @@ import { MUTES_KEY, parseMutes, triggerRecordKey, type Mutes } from '../core/ind
 import { SystemNotifier } from '../io/index.ts';
 import { ownInstance } from '../../../io/system/index.ts';
 import type { PeerRpc } from '../../../ports/index.ts';
-import type { Profile } from '../../../profile/index.ts';
+import type { Profile, RunningProfile } from '../../../profile/index.ts';
 import type { PairDriver } from '../../../runtime/pair/index.ts';
 import type { Replication } from '../../../runtime/replication/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
@@ -27,7 +27,7 @@ const SUBJECT = 'told';
 type Message = Readonly<{ topic: string; payload: string }>;
 
 export type TriggersDeps = Readonly<{
-  profile: Profile;
+  running: RunningProfile;
   pair: PairDriver;
   rpc: PeerRpc;
   replication: Replication;
@@ -38,20 +38,22 @@ export type TriggersDeps = Readonly<{
 
 /** Must be called before the pair starts. */
 export function openTriggers(deps: TriggersDeps): AlertCoordinator {
-  const { profile, pair, rpc, replication, metadata, recorder, clock } = deps;
+  const { running, pair, rpc, replication, metadata, recorder, clock } = deps;
+  const profile = running.current;
   const publish = createInternalPublish(replication);
   rpc.handle(SUBJECT, (request) => {
     const { topic, payload } = request as Message; // From `publishViaPeer` of the other server.
     if (!pair.takesClients) throw new Error('only the active server can publish it');
     return new Promise((settle) => publish(topic, Buffer.from(payload), () => settle(null)));
   });
+  let notifier = new SystemNotifier(profile.mail);
   const coordinator = new AlertCoordinator({
     pair: profile.pair.name,
     instance: ownInstance(),
     triggers: profile.triggers,
     mail: profile.mail,
     clock,
-    notifier: new SystemNotifier(profile.mail),
+    notifier: { send: (message) => notifier.send(message) },
     records: {
       read: (trigger) => metadata.read(triggerRecordKey(trigger)),
       write: (trigger, text, done) => metadata.write(triggerRecordKey(trigger), text, RETENTION_MS, done),
@@ -65,7 +67,15 @@ export function openTriggers(deps: TriggersDeps): AlertCoordinator {
     emit: (event) => recorder.emit(event),
     mutes: () => mutesOf(metadata, clock),
   });
-  if (Object.keys(profile.triggers).length > 0) metadata.watch(MUTES_KEY, () => coordinator.mutesChanged());
+  const watchMutes = ({ triggers }: Profile): void => {
+    if (Object.keys(triggers).length > 0) metadata.watch(MUTES_KEY, () => coordinator.mutesChanged());
+  };
+  watchMutes(profile);
+  running.onChange((next) => {
+    notifier = new SystemNotifier(next.mail);
+    coordinator.change(next);
+    watchMutes(next);
+  });
   return coordinator;
 }
 

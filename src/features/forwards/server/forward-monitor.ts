@@ -45,8 +45,10 @@ type Observation = {
   shortest: Readonly<{ at: number; waiting: number }>;
 };
 
+type Levels = Readonly<Record<'hours' | 'waiting' | 'aside', readonly number[]>>;
+
 export type ForwardMonitorDeps = Readonly<{
-  triggers: Triggers;
+  triggers: () => Triggers;
   forwards: Pick<ForwardAdmin, 'list'>;
   dropMonitor: Pick<DropMonitor, 'takeForwardDrops'>;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
@@ -56,20 +58,15 @@ export type ForwardMonitorDeps = Readonly<{
 
 export class ForwardMonitor {
   readonly #deps: ForwardMonitorDeps;
-  readonly #levels: Readonly<Record<'hours' | 'waiting' | 'aside', readonly number[]>>;
+  #levels: Levels;
   readonly #reported = new Map<string, Reported>();
   readonly #observation = new Map<string, Observation>();
   /** Null if this server is not active. */
   #timer: Cancel | null = null;
 
   constructor(deps: ForwardMonitorDeps) {
-    const { triggers } = deps;
     this.#deps = deps;
-    this.#levels = {
-      hours: [...HOURS, ...triggerThresholds(triggers, 'hours', 'below')],
-      waiting: triggerThresholds(triggers, 'waiting', 'above'),
-      aside: triggerThresholds(triggers, 'aside', 'above'),
-    };
+    this.#levels = levelsOf(deps.triggers());
   }
 
   /** Must be called after every step of the pair. */
@@ -81,6 +78,7 @@ export class ForwardMonitor {
     this.#observation.clear();
     const { metadata, recorder } = this.#deps;
     if (isServing) {
+      this.#updateLevels();
       for (const reported of parseReported(metadata.read(METADATA_KEY)))
         this.#reported.set(reported.event.fields.forward, reported);
       this.#schedulePoll();
@@ -101,6 +99,7 @@ export class ForwardMonitor {
 
   #poll(): void {
     const { forwards, metadata } = this.#deps;
+    const reranked = this.#updateLevels();
     const statuses = forwards.list();
     const news = statuses.filter((status) => this.#evaluate(status)).length;
     for (const name of this.#observation.keys())
@@ -110,13 +109,31 @@ export class ForwardMonitor {
       this.#emit({ ...event.fields, present: 'runs', waiting: 0, aside: 0, dropped: 0, why: '', todo: '' });
       this.#reported.delete(name);
     }
-    if (news + ended.length > 0)
+    if (reranked + news + ended.length > 0)
       metadata.write(
         METADATA_KEY,
         JSON.stringify([...this.#reported.values()]),
         RETENTION_MS,
         () => undefined,
       );
+  }
+
+  /**
+   * Ranks the last reports again, so that a level that was added or removed does not look like a change of a forward.
+   * Returns how many have another rank.
+   */
+  #updateLevels(): number {
+    const before = [...this.#reported].map(([name, one]) => [name, one, this.#rankOf(one.event.fields, 1)] as const);
+    this.#levels = levelsOf(this.#deps.triggers());
+    let reranked = 0;
+    for (const [name, { event, rank }, passed] of before) {
+      const more = this.#rankOf(event.fields, 1) - passed;
+      if (more === 0) continue;
+      // A forward that was only reported for a level keeps a rank, so that its end is reported too.
+      this.#reported.set(name, { event, rank: Math.max(rank + more, Number(event.fields.present === 'runs')) });
+      reranked += 1;
+    }
+    return reranked;
   }
 
   /** Returns true if it has reported something. */
@@ -229,6 +246,12 @@ function whyOf(
     ? `${aside} ${aside === 1 ? 'message was' : 'messages were'} refused`
     : 'many messages are queued';
 }
+
+const levelsOf = (triggers: Triggers): Levels => ({
+  hours: [...HOURS, ...triggerThresholds(triggers, 'hours', 'below')],
+  waiting: triggerThresholds(triggers, 'waiting', 'above'),
+  aside: triggerThresholds(triggers, 'aside', 'above'),
+});
 
 /** Returns the limits in the triggers. Each is a level, because a trigger needs an event when its limit is passed. */
 const triggerThresholds = (triggers: Triggers, field: keyof Fields, side: 'above' | 'below'): number[] =>
