@@ -209,3 +209,15 @@ test('the end does not wait for ever for a reader that hangs', async () => {
   opened.write({ level: 'info', text: 'nobody reads this' });
   await opened.close();
 });
+
+test('the level changes while the log is open, and new secrets are hidden besides the earlier ones', async () => {
+  const { output, written } = sink();
+  const log = openServerLog(options({ output }));
+  log.write({ level: 'debug', text: 'first' });
+  log.change({ level: 'debug', secrets: ['psst', ''] });
+  log.write({ level: 'debug', text: 'second hush psst' });
+  log.change({ level: 'warn', secrets: [] });
+  log.write({ level: 'info', text: 'third' });
+  await log.close();
+  expect(written()).toMatch(/^[^\n]* second \(secret\) \(secret\)\n$/);
+});

@@ -106,6 +106,18 @@ describe.each(KINDS.map((kind) => [kind.transport, kind] as const))('%s', (_, ki
     expect(warnings(port)).toEqual([expect.stringContaining('LS_WEBSOCKET')]);
   });
 
+  test('a higher limit for messages applies to the next connection', async () => {
+    const port = await openPort(kind);
+    await port.met();
+    port.listener.setLimits({ handshakeTimeoutMs: 9_000, messageBytesMax: MESSAGE_BYTES_MAX + 1 });
+    const accepted = port.next();
+    const client = await port.webSocket();
+    const one = await accepted;
+    client.webSocket.send(Buffer.alloc(MESSAGE_BYTES_MAX + 1));
+    await until(() => sizeOf(one.data) === MESSAGE_BYTES_MAX + 1);
+    expect(warnings(port)).toEqual([]);
+  });
+
   test('a ping is answered', async () => {
     const port = await openPort(kind);
     const { webSocket } = await port.webSocket();

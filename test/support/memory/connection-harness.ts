@@ -311,6 +311,7 @@ export class ConnectionHarness {
   officeEvents: ListenerEvents | null = null;
   /** Resolves when the port is about to be bound. */
   readonly isOpening: Promise<void>;
+  readonly #options: MqttOptions;
 
   constructor(
     options: Partial<MqttOptions> = {},
@@ -355,6 +356,7 @@ export class ConnectionHarness {
     const log: Log = { write: (line) => void this.lines.push(line) };
     // Without this, simulated years would consist of updates below $SYS/.
     const chosen = { ...defaultOptions, sysInterval: 0, ...options };
+    this.#options = chosen;
     this.connections = new Connections({
       mayPropose: () => true,
       broker,
@@ -378,6 +380,12 @@ export class ConnectionHarness {
       },
     });
     this.proposals.applied = () => this.connections.applied();
+  }
+
+  /** Changes options, as `ServerCore.setMqtt` does. */
+  change(options: Partial<MqttOptions>): void {
+    Object.assign(this.#options, options);
+    this.connections.optionsChanged();
   }
 
   /** `certificateName`: the name in the client's certificate. */

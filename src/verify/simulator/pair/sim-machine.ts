@@ -214,6 +214,13 @@ export class SimMachine {
     );
   }
 
+  /** Gives the running process other forwards. `change` gets those of the profile, with which the next one starts. */
+  changeForwards(change: (forwards: Forwards) => Forwards): void {
+    const { request, plant } = this.#deps;
+    const plugin = this.forwards;
+    this.#process?.whenAwake(() => void plugin?.change(change(plant.forwards?.(request.forwards) ?? request.forwards)));
+  }
+
   /** Stops the server cleanly, as an operator would. If it can't finish, it is cut short. */
   stop(why: string): void {
     const process = this.#process;

@@ -10,6 +10,7 @@ import { SIM_QUEUES } from '../clients/queue-clients.ts';
 import type { Sensor } from '../clients/sensor.ts';
 import { DISK_FAILURES } from '../disk/failures.ts';
 import { FaultInjector, type FaultName } from '../faults/index.ts';
+import { startForwardChanges } from '../forwards/forward-changes.ts';
 import { forwardCounts, forwardingTo } from '../forwards/sim-forwards.ts';
 import { nothingPlanted, type Plant } from '../pair/plant.ts';
 import { SimPair, type LockKind } from '../pair/sim-pair.ts';
@@ -204,6 +205,8 @@ class Simulation {
     this.#faultInjector.start();
     this.#clients.sensor?.startBursts();
     for (const forward of this.#clients.forwards) forward.startFaults();
+    const endChanges =
+      this.#plan.forwards === null ? null : startForwardChanges(pair, this.#seed, (text) => this.#trace.addToStory(text));
     await this.#runUntil(() => false, this.#options.safetyMs);
 
     this.#trace.addToStory('the faults end');
@@ -211,6 +214,7 @@ class Simulation {
     endScenario();
     this.#clients.sensor?.stopBursts();
     for (const forward of this.#clients.forwards) forward.stopFaults();
+    endChanges?.();
     for (const publisher of this.#clients.publishers) publisher.finish();
     const since = pair.clock.now();
     const isHealed = await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS);
