@@ -44,32 +44,21 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     };
   }, 1_800_000);
 
-  /** Edits both profiles on both machines. */
-  const edit = (change: (profile: string) => string): Promise<void> =>
-    both.each(async ({ root }) => {
-      for (const server of ['primary', 'secondary']) {
-        const file = join(root, 'etc/lockstep', server, 'peer.yaml');
-        await writeFile(file, change(await readFile(file, 'utf8')));
-      }
-    });
-
-  /**
-   * As in docs/operate/daily.md. The examples publish to the primary, which is active again after the second
-   * restart.
-   */
-  async function apply(): Promise<void> {
-    await both.primary.runOrThrow('lockstep profiles check');
-    for (const machine of [both.primary, both.secondary]) await machine.runOrThrow('lockstep restart');
-    await both.primary.runOrThrow('lockstep wait protected --for 5m');
-    expect(await both.active()).toBe('primary');
+  /** Edits the profile of the primary, on its machine only. */
+  async function edit(change: (profile: string) => string): Promise<void> {
+    const file = join(both.primary.root, 'etc/lockstep/primary/peer.yaml');
+    await writeFile(file, change(await readFile(file, 'utf8')));
   }
+
+  /** Types the page's `lockstep apply`. There is no terminal for its question. */
+  const apply = (command = ''): Promise<string> => type(both.primary, [`${command} --yes`]);
 
   test('messages arrive in a Mosquitto, also after an outage', async () => {
     const step = (number: number): string[] => PAGE.code('To another MQTT broker', number);
     await type(office, step(1), 2);
     await both.each((machine) => type(machine, step(2), 1));
-    await edit((profile) => `${profile.replace(/^forwards: \{\}.*\n/m, '')}${step(3).join('\n')}\n`);
-    await apply();
+    await edit((profile) => `${profile.replace(/^forwards: \{\}.*\n/m, '')}${step(3).slice(0, -1).join('\n')}\n`);
+    await apply(step(3).at(-1));
 
     const isCommand = (line: string): boolean => line.startsWith('$ ');
     const shown = step(4).filter((line) => !isCommand(line));
@@ -108,9 +97,9 @@ describe.runIf(mayBoot)('by the manual alone', () => {
       await type(both.primary, [print, 'cat tables.sql']),
     );
     await type(office, [`cd /root; ${create}`]);
-    await apply();
 
-    const [publish = '', select = ''] = step(5);
+    const [applyChange, publish = '', select = ''] = step(5);
+    await apply(applyChange);
     await type(office, [publish]);
     await expect.poll(() => type(office, [select])).toMatch(/ \| 3 +\| +21\.5\n\(1 row\)/);
   });
