@@ -95,7 +95,7 @@ const perRow =
     (serves(status.state) ? (rowsOf(status) ?? []) : []).flatMap((row): Sample[] => {
       const [found, labels] = [value(row, now), { [label]: row.name }];
       if (typeof found === 'number') return [[labels, found]];
-      return found === null ? [] : DROP_REASONS.map((reason) => [{ ...labels, reason }, found[reason]]);
+      return found === null ? [] : DROP_REASONS.map((reason) => [{ ...labels, reason }, found[reason] ?? 0]);
     });
 
 /** Metrics of each queue that clients share. */

@@ -17,7 +17,7 @@ import { sectionIssues } from './section-checks.ts';
 
 /** Maximum number of unknown keys reported for each section. */
 const UNKNOWN_MAX = 20;
-const NAMES_WANTED = {
+export const NAMES_WANTED = {
   word: 'up to 64 letters, digits, - and _, starting with a letter',
   topic: 'up to 200 characters without + and #',
 };

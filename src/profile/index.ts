@@ -37,6 +37,7 @@ export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
 export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
 export { type ProfileChange } from './write.ts';
 export { isRecord, parseYaml } from './parse-yaml.ts';
+export { parseQueue } from './parse-queue.ts';
 export { coerceValue } from './coerce.ts';
 export { redactCredentials } from './redact.ts';
 export { nearestKey } from './describe-option.ts';

@@ -118,7 +118,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   });
   closeLater(() => declaredQueueMonitor.update(false));
   const declared = (): string[] => broker.queues.all().map(({ name }) => name);
-  const dropMonitor = new DropMonitor({ ...common, drops, queues: declared });
+  const isOperators = (name: string): boolean => broker.queues.get(name)?.origin === 'operator';
+  const dropMonitor = new DropMonitor({ ...common, drops, queues: declared, isOperators });
   closeLater(() => dropMonitor.update(false));
   const forwarding = openForwards({ ...common, triggers: () => running.current.triggers, forwards, dropMonitor });
   closeLater(forwarding.close);

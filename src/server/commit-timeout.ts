@@ -4,6 +4,8 @@
  */
 import type { ApiRefusal } from '../admin/index.ts';
 import type { Clock } from '../base/index.ts';
+import type { Op, OpOutcome } from '../core/broker/index.ts';
+import type { Replication } from '../runtime/replication/index.ts';
 import { accessApiErrors } from './errors.ts';
 
 /** Longer than a commit takes if the other server fails and has to be removed from the record. */
@@ -16,6 +18,13 @@ export function withCommitTimeout<T>(clock: Clock, work: Promise<T>): Promise<T 
     work.then(resolve, reject).finally(cancel);
   });
 }
+
+/** Proposes an operation, and returns its outcome. */
+export const commit = (
+  { replication, clock }: Readonly<{ replication: Pick<Replication, 'pipeline'>; clock: Clock }>,
+  op: Op,
+): Promise<OpOutcome | 'unconfirmed'> =>
+  withCommitTimeout(clock, new Promise<OpOutcome>((resolve) => replication.pipeline.propose(op, resolve)));
 
 export const unconfirmedResult = (): ApiRefusal => ({
   kind: 'failed',

@@ -5,7 +5,6 @@ import { readFromActive } from '../access/active-server.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 
 export async function queueTotalLines(profile: Profile): Promise<string[]> {
-  if (Object.keys({ ...profile.queues, ...profile.forwards }).length === 0) return [];
   const { queues = [], forwards = [] } = await readFromActive(profile, async (client) => {
     const status = await client.get('/status');
     return { ...status, isServing: /^(ACTIVE|STANDALONE)/.test(status.state) };

@@ -1,4 +1,4 @@
-/** What a server reports about a queue of the profile, and the same in words. */
+/** What a server reports about a queue that clients share, and the same in words. */
 import { countText, countWithNoun, minuteText, shellQuote } from '../../base/index.ts';
 
 /** A queue counts as full at this `fill` or above, because the next message may not fit. */
@@ -17,8 +17,11 @@ const DROP_TEXTS = {
 } as const;
 type DropReason = keyof typeof DROP_TEXTS;
 type Drops = Readonly<Record<DropReason, number>>;
-/** Since the queue was created. `at`: pair time (ms) of the last drop; null if there was none. */
-export type DropReport = Drops & Readonly<{ at: number | null }>;
+/**
+ * Since the queue was created. `purged`: deleted by operators, which needs no attention. `at`: pair time (ms) of the
+ * last other drop; null if there was none.
+ */
+export type DropReport = Drops & Readonly<{ purged?: number | undefined; at: number | null }>;
 
 /** What queues and forwards have in common. Absent in older releases. */
 export type QueueFacts = Readonly<{
@@ -35,6 +38,8 @@ export type QueueReport = QueueFacts &
   Readonly<{
     name: string;
     state: 'ready' | 'waits' | 'leftOver';
+    /** Absent in older releases. */
+    origin?: 'profile' | 'operator' | undefined;
     messages: number;
     bytes: number;
     fill: number;
@@ -67,9 +72,14 @@ export const notCollectedText = (why = ''): string =>
 /** Describes what a queue has dropped, and settings that don't apply yet. */
 export const queueNotes = ({ drops, deadLetterDrops, whyNot }: QueueFacts, isDeclared: boolean): string[] => [
   ...droppedText(drops, 'message'),
+  ...purgedText(drops, 'message'),
   ...droppedText(deadLetterDrops, 'dead letter'),
+  ...purgedText(deadLetterDrops, 'dead letter'),
   ...(isDeclared && whyNot !== undefined ? [`still has its previous settings: ${whyNot}`] : []),
 ];
+
+const purgedText = (drops: DropReport | undefined, what: string): string[] =>
+  drops?.purged ? [`${countWithNoun(drops.purged, what)} purged`] : [];
 
 /** For example `3 messages dropped (expired), the last at 2026-12-18 02:10`. Empty if there were none. */
 function droppedText(drops: DropReport | undefined, what: string): string[] {

@@ -9,7 +9,7 @@ import type { ReplicatedMetadata } from '../metadata/index.ts';
 /** A server that fails can lose the counts of this time. */
 const SAVE_MS = 100;
 
-/** `at`: pair time (ms) of the last drop; null if there was none. */
+/** `at`: pair time (ms) of the last drop that no operator ordered; null if there was none. */
 export type DropTotal = Drops & Readonly<{ at: number | null }>;
 
 const NONE: DropTotal = { ...NO_DROPS, at: null };
@@ -40,6 +40,13 @@ export class DropTotals implements BrokerPlugin {
   sinceActive(queue: string): number {
     this.#collect();
     return this.#changed.get(queue)?.added ?? 0;
+  }
+
+  /** Counts messages that an operator has deleted, and proposes the new total immediately. */
+  countPurged(queue: string, messages: number): void {
+    this.#deps.broker.drops.count(queue, 'purged', messages);
+    this.#collect();
+    this.#save();
   }
 
   /** Call this when the queue is deleted. */
@@ -81,7 +88,8 @@ export class DropTotals implements BrokerPlugin {
     if (!this.#isActive) return;
     const { broker, pairClock } = this.#deps;
     for (const [queue, drops] of broker.drops.take()) {
-      const total = { ...this.#totalOf(queue), at: pairClock.now() };
+      const total = { ...this.#totalOf(queue) };
+      if (totalOf(drops) > drops.purged) total.at = pairClock.now();
       for (const reason of DROP_REASONS) total[reason] += drops[reason];
       this.#changed.set(queue, { total, added: (this.#changed.get(queue)?.added ?? 0) + totalOf(drops) });
       this.#unsaved.add(queue);

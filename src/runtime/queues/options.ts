@@ -10,9 +10,10 @@ import {
   typedTextIssue,
   type ValuesOf,
 } from '../../base/index.ts';
-import type { DeclaredQueue } from '../../core/broker/index.ts';
+import type { DeclaredQueue, QueueSettings } from '../../core/broker/index.ts';
 
 const GIB = 1024 ** 3;
+export const QUEUES_MAX = 1_000;
 
 const queueOptions = {
   from: list(
@@ -43,7 +44,7 @@ const queueOptions = {
 export const queuesOption = named(
   queueOptions,
   'Queues. Each message in a queue goes to one of the clients that subscribe to `$queue/<name>`, and waits on both servers until a client has acknowledged it. docs/QUEUES.md has examples.',
-  { relation: 'same', countMax: 1_000, names: 'topic' },
+  { relation: 'same', countMax: QUEUES_MAX, names: 'topic' },
 );
 
 export type QueueOptions = ValuesOf<typeof queuesOption>;
@@ -66,6 +67,15 @@ export const queuesFrom = (queues: QueueOptions): readonly DeclaredQueue[] =>
       failuresMax,
     },
   }));
+
+/** The reverse of `queuesFrom`. */
+export const queueOptionsOf = ({ filters, bounds, failuresMax }: QueueSettings): QueueOptions[string] => ({
+  from: filters,
+  messagesMax: bounds.messages,
+  sizeMax: bounds.bytes,
+  whenFull: bounds.whenFull === 'dropOldest' ? 'dropOldest' : 'refuse',
+  failuresMax,
+});
 
 type QueueIssue = Readonly<{ path: readonly string[]; found?: string; wanted: string }>;
 

@@ -105,7 +105,8 @@ export class QueueDeclarer implements BrokerPlugin {
     const { queues, broker } = this.#deps;
     this.#missing = queues().filter((queue) => {
       const existing = broker.queues.get(queue.name);
-      return existing === null || !isSameQueue(existing, queue);
+      // The profile takes over a queue that an operator has created.
+      return existing?.origin !== 'profile' || !isSameQueue(existing, queue);
     });
     this.#stage = 'declaring';
   }

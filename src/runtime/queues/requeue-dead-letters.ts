@@ -4,8 +4,10 @@ import {
   fromDeadLetter,
   type Broker,
   type MessageContent,
+  type MessageQueue,
   type Op,
   type OpOutcome,
+  type QueuedMessage,
 } from '../../core/broker/index.ts';
 
 export type RequeueDeps = Readonly<{
@@ -20,14 +22,14 @@ const BATCH = { messages: 500, bytes: 1024 * 1024 };
 export type RequeuedBatch = Readonly<{ count: number; next: 'more' | 'none' | 'full' }>;
 
 /**
- * Requeues some of the dead letters numbered below `through`, oldest first and without their expiry. Each is removed
- * only when the queue has it. If the server fails in between, the message is in both queues. Never resolves if this
- * server stops being active first.
+ * Requeues some dead letters, oldest first and without their expiry. `which`: their numbers in ascending order, or a
+ * number that all of them are below. Each is removed only when the queue has it. If the server fails in between, the
+ * message is in both queues. Never resolves if this server stops being active first.
  */
 export async function requeueDeadLetters(
   { broker, propose }: RequeueDeps,
   name: string,
-  through: number,
+  which: number | readonly number[],
 ): Promise<RequeuedBatch> {
   const deadLetters = broker.queues.get(deadLetterQueueOf(name));
   const target = broker.queues.get(name);
@@ -39,8 +41,8 @@ export async function requeueDeadLetters(
   const batch: Readonly<{ number: number; content: MessageContent }>[] = [];
   let bytes = 0;
   let isFull = false;
-  for (const queued of deadLetters.queue.since(0)) {
-    if (queued.number >= through || batch.length === BATCH.messages || bytes > BATCH.bytes) break;
+  for (const queued of chosenIn(deadLetters.queue, which)) {
+    if (batch.length === BATCH.messages || bytes > BATCH.bytes) break;
     const content = { ...fromDeadLetter(queued.message.content).content, expiresAt: null };
     bytes += content.payload.length + content.properties.length;
     // A queue with `dropOldestMessages` would make space by dropping other messages.
@@ -58,4 +60,18 @@ export async function requeueDeadLetters(
     count: numbers.length,
     next: isFull || numbers.length < batch.length ? 'full' : batch.length > 0 ? 'more' : 'none',
   };
+}
+
+function* chosenIn(queue: MessageQueue, which: number | readonly number[]): Iterable<QueuedMessage> {
+  if (typeof which === 'number') {
+    for (const queued of queue.since(0)) {
+      if (queued.number >= which) return;
+      yield queued;
+    }
+    return;
+  }
+  for (const number of which) {
+    const queued = queue.get(number);
+    if (queued !== null) yield queued;
+  }
 }

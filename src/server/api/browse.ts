@@ -12,13 +12,11 @@ import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { ServerContext } from '../context.ts';
 import { forwardApiErrors, queueApiErrors } from '../errors.ts';
 import { doneResult, endpoint, refusedResult, type AuditEntry } from './admin-endpoint.ts';
-import { messageSchema, messageViewOf } from './message-view.ts';
+import { LISTED_BYTES_MAX, messageSchema, messageViewOf } from './message-view.ts';
 
 const [COUNT_USUAL, COUNT_MAX] = [20, 500] as const;
 /** A page ends with the message with which it has read this many bytes. */
 const PAGE_BYTES = 1024 * 1024;
-/** A page has this many bytes of each payload. */
-const PREVIEW_BYTES = 4096;
 /** Maximum number of bytes in one answer with a part of a payload. */
 const PART_BYTES = 2 * 1024 * 1024;
 
@@ -41,7 +39,7 @@ type BrowsedMessage = z.infer<typeof browsedMessageSchema>;
 
 export const browseEndpoint = endpoint({
   role: 'decide',
-  meaning: `Returns a page of queued messages, oldest first, with the first ${PREVIEW_BYTES} bytes of each payload. The messages stay queued.`,
+  meaning: `Returns a page of queued messages, oldest first, with the first ${LISTED_BYTES_MAX} bytes of each payload. The messages stay queued.`,
   requestSchema: z.strictObject({
     ...whereShape,
     from: z.int().min(0).optional().describe('The lowest message number; default: the oldest message.'),
@@ -152,8 +150,8 @@ function viewOf({ number, message }: QueuedMessage, isDeadLetter: boolean): Brow
   const { content, letter } = isDeadLetter
     ? fromDeadLetter(message.content)
     : { content: message.content, letter: null };
-  if (letter === null) return { number, ...messageViewOf(content, PREVIEW_BYTES) };
+  if (letter === null) return { number, ...messageViewOf(content, LISTED_BYTES_MAX) };
   // Dead letters don't expire.
-  const view = messageViewOf({ ...content, expiresAt: null }, PREVIEW_BYTES);
+  const view = messageViewOf({ ...content, expiresAt: null }, LISTED_BYTES_MAX);
   return { number, ...view, deadLetter: { at: letter.at, why: letter.why } };
 }

@@ -1,14 +1,12 @@
-/** Lists the queues that clients share, sends dead letters back to them, and removes queues that no profile names. */
+/** Lists the queues that clients share, with their settings, readers and dead letters. */
 import * as z from 'zod';
-import { listOf, resultSchema, timestamp } from '../../admin/index.ts';
-import { deadLetterQueueOf, type DeclaredQueueView } from '../../core/broker/index.ts';
-import { serves } from '../../core/pair/index.ts';
-import { requeueDeadLetters } from '../../runtime/queues/index.ts';
-import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
-import { queueApiErrors } from '../errors.ts';
+import { listOf, timestamp } from '../../admin/index.ts';
+import { deadLetterQueueOf, isDeadLetterQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
+import { covers, MANAGED_QUEUE_FORMATS, serves } from '../../core/pair/index.ts';
+import { queueOptionsOf } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { deadLetterSchema, DEAD_LETTERS_SHOWN_MAX, listDeadLetters } from './dead-letters.ts';
-import { doneResult, endpoint, refusedResult } from './admin-endpoint.ts';
+import { endpoint } from './admin-endpoint.ts';
 import { fillSchema, queueFacts, queueFactsIn, type QueueReportDeps } from './queue-facts.ts';
 
 /** Maximum number of readers in one answer. */
@@ -67,6 +65,7 @@ export const declaredQueuesEndpoint = endpoint({
     const common = {
       isServing: serves(server.pair.state),
       whyNot: server.declarations.whyNot,
+      isFormatRaised: isFormatRaised(server),
       queues: queueReportsOf(server),
     };
     const name = query.get('name');
@@ -77,22 +76,36 @@ export const declaredQueuesEndpoint = endpoint({
 type Row = z.infer<typeof declaredQueueSchema>;
 
 export function queueReportsOf(server: QueueReportDeps): Row[] {
-  const declared = server.broker.queues.all().filter((queue) => isShared(queue));
-  const names = new Set([...Object.keys(server.profile.queues), ...declared.map(({ name }) => name)]);
   const factsOf = queueFactsIn(server);
-  return [...names].sort().map((name) => ({ ...rowOf(server, name), ...factsOf(name) }));
+  return [...sharedQueueNames(server)].sort().map((name) => ({ ...rowOf(server, name), ...factsOf(name) }));
+}
+
+export const isFormatRaised = ({ replication }: Pick<ServerContext, 'replication'>): boolean =>
+  covers(replication.formats.current, MANAGED_QUEUE_FORMATS);
+
+/** Includes the queues of the profile that are not declared yet. */
+export function sharedQueueNames({ broker, profile }: QueueReportDeps): ReadonlySet<string> {
+  const declared = broker.queues.all().filter((queue) => isShared(queue));
+  return new Set([...Object.keys(profile.queues), ...declared.map(({ name }) => name)]);
+}
+
+/** Returns null if no queue that clients share is declared with this name. */
+export function sharedQueue({ broker, profile }: QueueReportDeps, name: string): DeclaredQueueView | null {
+  const found = broker.queues.get(name);
+  return found !== null && (isShared(found) || Object.hasOwn(profile.queues, name)) ? found : null;
 }
 
 /** Returns false for the queues of forwards, and for dead letters, which belong to another queue. */
 const isShared = ({ name, settings }: DeclaredQueueView): boolean =>
-  settings.readers === 'clients' && !name.startsWith(deadLetterQueueOf(''));
+  settings.readers === 'clients' && !isDeadLetterQueue(name);
 
 function rowOf({ broker, profile }: QueueReportDeps, name: string): Omit<Row, 'fill'> {
-  const queue = broker.queues.get(name)?.queue;
+  const { queue, origin = 'profile' } = broker.queues.get(name) ?? {};
   const isInProfile = Object.hasOwn(profile.queues, name);
   return {
     name,
-    state: queue === undefined ? 'waits' : isInProfile ? 'ready' : 'leftOver',
+    state: queue === undefined ? 'waits' : isInProfile || origin === 'operator' ? 'ready' : 'leftOver',
+    origin: isInProfile ? 'profile' : origin,
     messages: queue?.length ?? 0,
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.from(0)?.message.arrivedAt ?? null,
@@ -104,73 +117,14 @@ function rowOf({ broker, profile }: QueueReportDeps, name: string): Omit<Row, 'f
 function detailsOf({ broker }: QueueReportDeps, name: string): z.infer<typeof details> | null {
   const found = broker.queues.get(name);
   if (found === null) return null;
-  const { filters, bounds, failuresMax } = found.settings;
   return {
-    from: filters,
-    messagesMax: bounds.messages,
-    sizeMax: bounds.bytes,
-    whenFull: bounds.whenFull,
-    failuresMax,
+    ...queueOptionsOf(found.settings),
+    // The queue of a forward has a third value.
+    whenFull: found.settings.bounds.whenFull,
     readers: broker.queues
       .readersOf(name)
       .slice(0, READERS_MAX)
       .map(({ clientId, isAttached }) => ({ clientId, isConnected: isAttached })),
     deadLetters: listDeadLetters(broker, name),
   };
-}
-
-const responseSchema = resultSchema({
-  messages: z.number().describe('Number of messages that were returned or removed.'),
-  isFull: z.boolean().describe('True if some dead letters were not returned, because the queue is full.'),
-});
-type Result = Promise<z.infer<typeof responseSchema>>;
-
-export const queueCommandEndpoint = endpoint({
-  role: 'decide',
-  meaning:
-    'Sends dead letters back to their queue (`return`), or removes a queue that is no longer in any profile, with its dead letters (`end`).',
-  requestSchema: z.strictObject({ type: z.enum(['return', 'end']), name: z.string() }),
-  expectedBody: 'a command for queues',
-  responseSchema,
-  needsActive: () => true,
-  event: ({ type, name }) => ({ order: 'queue', why: `${type} ${name}` }),
-  handle: (server, { type, name }) => {
-    const queue = server.broker.queues.get(name);
-    if (queue === null || !isShared(queue))
-      return refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(JSON.stringify(name)));
-    return type === 'return' ? requeueAll(server, name) : deleteQueue(server, queue);
-  },
-});
-
-async function requeueAll({ broker, replication, clock }: ServerContext, name: string): Result {
-  // Messages that fail again in the meantime remain dead letters.
-  const through = broker.queues.get(deadLetterQueueOf(name))?.queue.next ?? 0;
-  const deps = {
-    broker,
-    propose: replication.pipeline.propose.bind(replication.pipeline),
-  };
-  for (let messages = 0; ;) {
-    const batch = await withCommitTimeout(clock, requeueDeadLetters(deps, name, through));
-    if (batch === 'unconfirmed') return unconfirmedResult();
-    messages += batch.count;
-    if (batch.next !== 'more') return doneResult({ messages, isFull: batch.next === 'full' });
-  }
-}
-
-async function deleteQueue(
-  { broker, profile, replication, drops, dropMonitor, clock }: ServerContext,
-  { name, queue }: DeclaredQueueView,
-): Result {
-  if (Object.hasOwn(profile.queues, name))
-    return refusedResult('LS_QUEUE_IN_PROFILE', queueApiErrors.LS_QUEUE_IN_PROFILE(JSON.stringify(name), 'delete'));
-  const letters = deadLetterQueueOf(name);
-  const messages = queue.length + (broker.queues.get(letters)?.queue.length ?? 0);
-  dropMonitor.flush(name);
-  const work = new Promise<void>((resolve) => {
-    replication.pipeline.propose({ type: 'endQueue', name: letters }, null);
-    replication.pipeline.propose({ type: 'endQueue', name }, () => resolve());
-  });
-  if ((await withCommitTimeout(clock, work)) === 'unconfirmed') return unconfirmedResult();
-  for (const queueName of [name, letters]) drops.forget(queueName);
-  return doneResult({ messages, isFull: false });
 }

@@ -10,9 +10,11 @@ import {
 import type { ServerContext } from '../context.ts';
 import { accessChangeEndpoint, accessEndpoint } from './access.ts';
 import { backupEndpoint } from './backup.ts';
+import { browseEndpoint, payloadEndpoint } from './browse.ts';
 import { clientWaitsEndpoint } from './client-waits.ts';
 import { clientsEndpoint, clientCommandEndpoint } from './clients.ts';
-import { queueCommandEndpoint, declaredQueuesEndpoint } from './declared-queues.ts';
+import { declaredQueuesEndpoint } from './declared-queues.ts';
+import { queueCommandEndpoint } from './queue-commands.ts';
 import { doctorEndpoint } from './doctor.ts';
 import { drillEndpoint } from './drill.ts';
 import { eventsEndpoint } from './events.ts';
@@ -82,6 +84,8 @@ export const endpoints = {
   'POST /access': accessChangeEndpoint,
   'POST /clients': clientCommandEndpoint,
   'POST /declared-queues': queueCommandEndpoint,
+  'POST /browse': browseEndpoint,
+  'POST /payload': payloadEndpoint,
   'POST /services': serviceCommandEndpoint,
   'POST /forwards': forwardCommandEndpoint,
   'POST /forward-queue': forwardQueueEndpoint,

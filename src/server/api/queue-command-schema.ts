@@ -3,13 +3,17 @@ import * as z from 'zod';
 import { listOf, resultSchema } from '../../admin/index.ts';
 
 /** Maximum number of dead letters that one command names. */
-export const NUMBERS_MAX = 500;
+const NUMBERS_MAX = 500;
 
 export const messageNumbersSchema = z
   .array(z.int().min(0))
   .min(1)
   .max(NUMBERS_MAX)
   .describe(`Up to ${NUMBERS_MAX} dead letters, by their numbers in \`POST /browse\`.`);
+
+/** Names the dead letters of a command in its event. */
+export const numbersText = (numbers: readonly number[] | undefined): string =>
+  numbers === undefined ? '' : `, ${numbers.length === 1 ? 'dead letter' : 'dead letters'} ${numbers.join(' ')}`;
 
 export const missingNumbersSchema = listOf(z.number())
   .optional()

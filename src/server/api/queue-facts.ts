@@ -14,7 +14,8 @@ const dropTotal = z.object({
   expired: z.number().describe('The expiry that the publisher set had passed.'),
   age: z.number().describe('The message was older than `limits.ageMax` of its forward.'),
   disk: z.number().describe('The disk of a server was nearly full.'),
-  at: timestamp.nullable().describe('When the last one was dropped.'),
+  purged: z.number().optional().describe('An operator has deleted it. Absent in older releases.'),
+  at: timestamp.nullable().describe('When the last one was dropped, other than by an operator.'),
 });
 
 export const fillSchema = z

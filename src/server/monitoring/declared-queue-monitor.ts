@@ -1,5 +1,5 @@
 /**
- * Monitors the queues that the profile declares, and reports those that fill up or have dead letters, and those that
+ * Monitors the queues that clients share, and reports those that fill up or have dead letters, and those that
  * have recovered. Both servers remember what was reported, so that a failover does not report it again.
  */
 import type { Cancel, Clock } from '../../base/index.ts';

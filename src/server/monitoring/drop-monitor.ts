@@ -26,6 +26,8 @@ const [QUEUE_MS, FORWARD_MS] = [600_000, 3_600_000] as const;
 export type DropMonitorDeps = Readonly<{
   /** Returns the names of all declared queues. */
   queues: () => readonly string[];
+  /** Returns true if an operator has created this queue, so that the profile has no keys for it. */
+  isOperators: (queue: string) => boolean;
   drops: Pick<DropTotals, 'of' | 'sinceActive'>;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   recorder: Pick<EventRecorder, 'emit'>;
@@ -94,9 +96,10 @@ export class DropMonitor {
 
   /** Returns the drops since the last report if the next one is due, and logs them. */
   #take(queue: string, everyMs: number): Drops {
-    const { clock, log } = this.#deps;
+    const { clock, log, isOperators } = this.#deps;
     const account = this.#accountOf(queue);
-    const drops = eachReason((reason) => account.total[reason] - account.reported[reason]);
+    // The event of the operator's command reports a purge.
+    const drops = { ...eachReason((reason) => account.total[reason] - account.reported[reason]), purged: 0 };
     if (totalOf(drops) === 0 || clock.now() - account.reportedAt < everyMs) return NO_DROPS;
     account.reportedAt = clock.now();
     this.#save(
@@ -105,7 +108,8 @@ export class DropMonitor {
       eachReason((reason) => account.total[reason]),
     );
     const count = countWithNoun(totalOf(drops), 'message');
-    const text = dropErrors.LS_QUEUE_DROPPED(queue, count, dropReasonsText(drops), remediesFor(queue, drops));
+    const todo = remediesFor(queue, drops, isOperators(queue));
+    const text = dropErrors.LS_QUEUE_DROPPED(queue, count, dropReasonsText(drops), todo);
     log.write({ level: 'warn', code: 'LS_QUEUE_DROPPED', text });
     return drops;
   }
@@ -146,7 +150,7 @@ function eachReason(count: (reason: DropReason) => number): Drops {
 }
 
 /** Returns what to do, with the keys that apply to this queue. */
-function remediesFor(queue: string, drops: Drops): string {
+function remediesFor(queue: string, drops: Drops, isOperators: boolean): string {
   const keys = isForward(queue)
     ? `forwards.${queue.slice(forwardQueueName('').length)}.limits`
     : `queues.${queue}`;
@@ -154,12 +158,15 @@ function remediesFor(queue: string, drops: Drops): string {
   const letters = isForward(owner)
     ? `Send them again or remove them with \`lockstep forward aside ${owner.slice(forwardQueueName('').length)}\``
     : `Read them, or return them with \`lockstep queue return\``;
-  const remedies: Readonly<Record<DropReason, string>> = {
-    full: isDeadLetterQueue(queue) ? letters : `Raise ${keys}.messagesMax or ${keys}.sizeMax`,
-    tooLarge: isDeadLetterQueue(queue) ? 'Publish smaller messages' : `Raise ${keys}.sizeMax`,
+  const limits = isOperators
+    ? { all: 'its limits with `lockstep queue set`', size: 'its size with `lockstep queue set --size-max`' }
+    : { all: `${keys}.messagesMax or ${keys}.sizeMax`, size: `${keys}.sizeMax` };
+  const remedies: Readonly<Partial<Record<DropReason, string>>> = {
+    full: isDeadLetterQueue(queue) ? letters : `Raise ${limits.all}`,
+    tooLarge: isDeadLetterQueue(queue) ? 'Publish smaller messages' : `Raise ${limits.size}`,
     expired: 'Publish with a longer expiry',
     age: `Raise ${keys}.ageMax`,
     disk: 'Free disk space on both servers',
   };
-  return DROP_REASONS.flatMap((reason) => (drops[reason] > 0 ? [remedies[reason]] : [])).join('. ');
+  return DROP_REASONS.flatMap((reason) => (drops[reason] > 0 ? (remedies[reason] ?? []) : [])).join('. ');
 }

@@ -14,6 +14,8 @@ import {
   DEAD_LETTERS_SHOWN_MAX,
   listDeadLetters,
 } from '../../../server/api/dead-letters.ts';
+import { discardDeadLetters, inTurn, returnDeadLetters } from '../../../server/api/dead-letter-commands.ts';
+import { messageNumbersSchema, missingNumbersSchema, numbersText } from '../../../server/api/queue-command-schema.ts';
 import { doneResult, endpoint, refusedResult } from '../../../server/api/admin-endpoint.ts';
 import {
   fillSchema,
@@ -156,7 +158,8 @@ export const forwardQueueEndpoint = endpoint({
         .union([z.strictObject({ before: timestamp }), z.strictObject({ count: z.int().min(1) })])
         .describe('The oldest messages to set aside: those that arrived before a time, or a given number.'),
     }),
-    z.strictObject({ type: z.enum(['retry', 'remove', 'end']), name: z.string() }),
+    z.strictObject({ type: z.enum(['retry', 'remove']), name: z.string(), numbers: messageNumbersSchema.optional() }),
+    z.strictObject({ type: z.literal('end'), name: z.string() }),
   ]),
   expectedBody: 'a command for the messages of a forward',
   responseSchema: resultSchema({
@@ -166,9 +169,13 @@ export const forwardQueueEndpoint = endpoint({
       .boolean()
       .optional()
       .describe('True if the other messages stay where they were, because there is no space for them.'),
+    missing: missingNumbersSchema,
   }),
   needsActive: () => true,
-  event: ({ type, name }) => ({ order: 'forward', why: `${type} ${name}` }),
+  event: (body) => ({
+    order: 'forward',
+    why: `${body.type} ${body.name}${'numbers' in body ? numbersText(body.numbers) : ''}`,
+  }),
   handle: async (server, body) => {
     const { forwards, clock } = server;
     const { name } = body;
@@ -181,6 +188,11 @@ export const forwardQueueEndpoint = endpoint({
       const { waiting, aside } = status;
       return refusal === null ? doneResult({ messages: waiting + aside, aside }) : refusedBy(refusal);
     }
+    const queue = forwardQueueName(name);
+    if (body.type !== 'skip' && body.numbers !== undefined) {
+      const [command, numbers] = [body.type === 'retry' ? returnDeadLetters : discardDeadLetters, body.numbers];
+      return inTurn(server, queue, () => command(server, queue, numbers));
+    }
     const moved = await whileMoving(
       server,
       name,
@@ -190,7 +202,9 @@ export const forwardQueueEndpoint = endpoint({
           ? forwards.requeueDeadLetters(name)
           : forwards.removeDeadLetters(name).then((messages) => ({ messages, isFull: false })),
     );
-    return moved === 'unconfirmed' ? unconfirmedResult() : doneResult(moved);
+    if (moved === 'unconfirmed') return unconfirmedResult();
+    if (body.type === 'remove') server.drops.countPurged(deadLetterQueueOf(queue), moved.messages);
+    return doneResult(moved);
   },
 });
 

@@ -1,0 +1,56 @@
+/** Parses the name and settings of a queue that an operator types in a command, by the rules for a profile. */
+import { checkQueues, queuesOption, queueWarnings, type QueueOptions } from '../runtime/queues/options.ts';
+import { NAMES_WANTED } from './check.ts';
+import { coerceValue, listItemIssue, type CoercionIssue } from './coerce.ts';
+import { expectedText } from './describe-option.ts';
+import { profileErrors } from './errors.ts';
+import { foundText } from './issue.ts';
+import { schemaOf } from './schema-of-options.ts';
+
+type Key = keyof QueueOptions[string];
+type TypedQueue = Readonly<Partial<Record<Key, string | number | readonly string[] | undefined>>>;
+
+export type ParsedQueue = Readonly<
+  { options: QueueOptions[string]; warnings: readonly string[] } | { errors: readonly string[] }
+>;
+
+const SECTION = { queues: queuesOption };
+
+/** A key that `typed` leaves out has its value from `previous`, or else its default. */
+export function parseQueue(name: string, typed: TypedQueue, previous?: QueueOptions[string]): ParsedQueue {
+  const [errors, warnings]: [string[], string[]] = [[], []];
+  const values: Record<string, unknown> = { ...previous };
+  if (!schemaOf(SECTION).safeParse({ queues: { [name]: {} } }).success)
+    errors.push(textOf('name', { found: foundText(name), wanted: NAMES_WANTED.topic }));
+  for (const [key, option] of Object.entries(queuesOption.of)) {
+    const value = typed[key as Key]; // Its own keys.
+    if (value === undefined) continue;
+    const coerced = coerceValue(option, { value, typed: String(value) });
+    if (!('value' in coerced)) errors.push(textOf(key, coerced));
+    else if (option.kind === 'list' && Array.isArray(value) && value.length > option.countMax)
+      errors.push(textOf(key, { found: `a list of ${value.length}`, wanted: `at most ${option.countMax}` }));
+    else if (!schemaOf({ [key]: option }).safeParse({ [key]: coerced.value }).success)
+      errors.push(textOf(key, { found: foundText(value), wanted: expectedText(option) }));
+    else {
+      values[key] = coerced.value;
+      if (coerced.warning !== undefined) warnings.push(textOf(key, coerced.warning));
+    }
+  }
+  if (errors.length > 0) return { errors };
+  const options = schemaOf(queuesOption.of).parse(values) as QueueOptions[string]; // Made from the same options.
+  const queues = { [name]: options };
+  const issueText = ({ path, found, wanted }: ReturnType<typeof checkQueues>[number]): string =>
+    textOf(path[2] ?? 'name', { found: foundText(found), wanted });
+  errors.push(...checkQueues(queues).map(issueText));
+  // A profile may have such a name only because earlier releases accepted it.
+  if (name.startsWith('DLQ.')) errors.push(...queueWarnings({ [name]: { ...options, from: [] } }).map(issueText));
+  if (errors.length > 0) return { errors };
+  for (const filter of options.from) {
+    const issue = listItemIssue({ value: filter, typed: filter });
+    if (issue !== null) warnings.push(textOf('from', issue));
+  }
+  return { options, warnings: [...warnings, ...queueWarnings(queues).map(issueText)] };
+}
+
+const textOf = (key: string, { found, wanted }: Omit<CoercionIssue, 'at'>): string =>
+  profileErrors.LS_PROFILE_VALUE(key, found, wanted);

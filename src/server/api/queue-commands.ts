@@ -1,0 +1,167 @@
+/**
+ * Runs the commands for the queues that clients share: creates, changes, purges and deletes them, and returns or
+ * deletes their dead letters.
+ */
+import type { ApiRefusal } from '../../admin/index.ts';
+import { required } from '../../base/index.ts';
+import {
+  deadLetterQueueOf,
+  isSameQueue,
+  type DeclaredQueue,
+  type DeclaredQueueView,
+} from '../../core/broker/index.ts';
+import { MANAGED_QUEUE_FORMATS } from '../../core/pair/index.ts';
+import { parseQueue } from '../../profile/index.ts';
+import { QUEUES_MAX, queueOptionsOf, queuesFrom } from '../../runtime/queues/index.ts';
+import { commit, unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
+import type { ServerContext } from '../context.ts';
+import { queueApiErrors } from '../errors.ts';
+import { doneResult, endpoint, refusedResult, refuseUnlessActive } from './admin-endpoint.ts';
+import { countPurged, discardDeadLetters, inTurn, returnDeadLetters } from './dead-letter-commands.ts';
+import { isFormatRaised, sharedQueue, sharedQueueNames } from './declared-queues.ts';
+import {
+  numbersText,
+  queueCommandSchema,
+  queueResultSchema,
+  type QueueCommand,
+  type QueueResult,
+} from './queue-command-schema.ts';
+
+type Definition = Extract<QueueCommand, { type: 'create' | 'set' }>;
+type Purge = Extract<QueueCommand, { type: 'purge' }>;
+
+export const queueCommandEndpoint = endpoint({
+  role: 'decide',
+  meaning:
+    'Creates a queue (`create`), changes it (`set`), deletes its messages (`purge`), or deletes it with its dead letters (`delete` or `end`). Sends dead letters back to their queue (`return`), or deletes some (`discard`). `set` and `delete` refuse a queue of the profile.',
+  requestSchema: queueCommandSchema,
+  expectedBody: 'a command for queues',
+  responseSchema: queueResultSchema,
+  needsActive: () => true,
+  event: (body) => ({ order: 'queue', why: `${body.type} ${body.name}${detailText(body)}` }),
+  // New queues wait for each other, because their number is limited.
+  handle: (server, body) => inTurn(server, body.type === 'create' ? '' : body.name, () => run(server, body)),
+});
+
+function detailText(body: QueueCommand): string {
+  if ('numbers' in body) return numbersText(body.numbers);
+  if (body.type === 'purge') return body.deadLetters === true ? ', its dead letters' : '';
+  return 'settings' in body && Object.keys(body.settings ?? {}).length > 0
+    ? ` ${JSON.stringify(body.settings)}`
+    : '';
+}
+
+async function run(server: ServerContext, body: QueueCommand): Promise<QueueResult> {
+  // The command may have waited for its turn.
+  const notActive = await refuseUnlessActive(server);
+  if (notActive !== null) return notActive;
+  const found = sharedQueue(server, body.name);
+  switch (body.type) {
+    case 'create':
+    case 'set':
+      return define(server, body);
+    case 'purge':
+      return found === null ? unknown(body.name) : purge(server, body);
+    case 'delete':
+    case 'end':
+      if (isInProfile(server, body.name)) return inProfile(body.name, 'delete');
+      return found === null ? unknown(body.name) : deleteQueue(server, found);
+    case 'return':
+      return found === null ? unknown(body.name) : returnDeadLetters(server, body.name, body.numbers);
+    case 'discard':
+      return found === null ? unknown(body.name) : discardDeadLetters(server, body.name, body.numbers);
+  }
+}
+
+/** A queue that is no longer in the profile becomes the operator's, with its messages. */
+async function define(server: ServerContext, body: Definition): Promise<QueueResult> {
+  const trial = planOf(server, body);
+  const refusal = 'kind' in trial ? trial : await raiseFormat(server, body);
+  // The profile may have changed meanwhile.
+  const plan = refusal ?? planOf(server, body);
+  if ('kind' in plan) return plan;
+  const outcome = await commit(server, { type: 'defineQueue', origin: 'operator', ...plan.queue, isAdopting: plan.isAdopting });
+  if (outcome === 'unconfirmed') return unconfirmedResult();
+  if (outcome.type === 'refused') return inProfile(body.name, 'set');
+  const messages = server.broker.queues.get(plan.queue.name)?.queue.length ?? 0;
+  return doneResult({ messages, isFull: false, warnings: plan.warnings });
+}
+
+type Plan = Readonly<{ queue: DeclaredQueue; isAdopting: boolean; warnings: readonly string[] }>;
+
+function planOf(server: ServerContext, { type, name, settings = {} }: Definition): Plan | ApiRefusal {
+  if (isInProfile(server, name)) return inProfile(name, 'set');
+  const found = sharedQueue(server, name);
+  if (type === 'set' && found === null) return unknown(name);
+  const parsed = parseQueue(name, settings, type === 'set' && found !== null ? queueOptionsOf(found.settings) : undefined);
+  if ('errors' in parsed) return refusedResult('LS_QUEUE_SETTINGS', queueApiErrors.LS_QUEUE_SETTINGS(parsed.errors));
+  const queue = required(queuesFrom({ [name]: parsed.options })[0], 'the queue of these options');
+  if (found === null)
+    return sharedQueueNames(server).size >= QUEUES_MAX
+      ? refusedResult('LS_QUEUE_LIMIT', queueApiErrors.LS_QUEUE_LIMIT(QUEUES_MAX))
+      : { queue, isAdopting: false, warnings: parsed.warnings };
+  const isAdopting = found.origin !== 'operator';
+  const isRepeated = type === 'create' && !isAdopting;
+  if (isRepeated && !isSameQueue(found, queue))
+    return refusedResult('LS_QUEUE_EXISTS', queueApiErrors.LS_QUEUE_EXISTS(JSON.stringify(name)));
+  const more = isRepeated ? ['the queue already existed, with the same settings'] : excessWarnings(found, queue);
+  return { queue, isAdopting, warnings: [...parsed.warnings, ...more] };
+}
+
+function excessWarnings({ queue }: DeclaredQueueView, { settings: { bounds } }: DeclaredQueue): string[] {
+  if (queue.length <= bounds.messages && queue.bytes <= bounds.bytes) return [];
+  const effect =
+    bounds.whenFull === 'dropOldest'
+      ? 'The next message will push out the oldest ones'
+      : 'It refuses new messages until enough were read';
+  return [`the queue holds more than its new limits allow. ${effect}`];
+}
+
+async function purge(server: ServerContext, body: Purge): Promise<QueueResult> {
+  const refusal = await raiseFormat(server, body);
+  if (refusal !== null) return refusal;
+  const name = body.deadLetters === true ? deadLetterQueueOf(body.name) : body.name;
+  const found = server.broker.queues.get(name);
+  const outcome = found === null ? null : await commit(server, { type: 'purgeQueue', queue: found.opId });
+  if (outcome === 'unconfirmed') return unconfirmedResult();
+  const messages = outcome?.type === 'purged' ? outcome.messages : 0;
+  if (messages > 0) await countPurged(server, name, messages);
+  return doneResult({ messages, isFull: false });
+}
+
+async function deleteQueue(server: ServerContext, { name, queue }: DeclaredQueueView): Promise<QueueResult> {
+  const { broker, replication, drops, dropMonitor } = server;
+  // A profile may name the dead-letter queue too.
+  const letters = [deadLetterQueueOf(name)].filter((one) => !isInProfile(server, one));
+  const messages = letters.reduce((sum, one) => sum + (broker.queues.get(one)?.queue.length ?? 0), queue.length);
+  dropMonitor.flush(name);
+  for (const one of letters) replication.pipeline.propose({ type: 'endQueue', name: one }, null);
+  if ((await commit(server, { type: 'endQueue', name })) === 'unconfirmed') return unconfirmedResult();
+  for (const one of [name, ...letters]) drops.forget(one);
+  return doneResult({ messages, isFull: false });
+}
+
+/** Returns null if the operations of format 4 may be proposed now. Source: PROTOCOL.md §2 Formats. */
+async function raiseFormat(server: ServerContext, body: Definition | Purge): Promise<ApiRefusal | null> {
+  if (isFormatRaised(server)) return null;
+  const { formats } = server.replication;
+  // The operator is asked only if the answer can have an effect.
+  if (body.raiseFormat !== true && formats.whyNotRaise(MANAGED_QUEUE_FORMATS) === null)
+    return refusedResult('LS_QUEUE_FORMAT', queueApiErrors.LS_QUEUE_FORMAT());
+  const whyNot = await withCommitTimeout(server.clock, formats.raise(MANAGED_QUEUE_FORMATS));
+  if (whyNot === 'unconfirmed') return unconfirmedResult();
+  if (whyNot !== null) return refusedResult('LS_QUEUE_RELEASES', queueApiErrors.LS_QUEUE_RELEASES(whyNot));
+  server.log.write({
+    level: 'info',
+    text: 'The stores now have the format for queues that operators manage, which release 0.3.0 does not open',
+  });
+  return refuseUnlessActive(server);
+}
+
+const isInProfile = ({ profile }: ServerContext, name: string): boolean => Object.hasOwn(profile.queues, name);
+
+const inProfile = (name: string, command: 'set' | 'delete'): ApiRefusal =>
+  refusedResult('LS_QUEUE_IN_PROFILE', queueApiErrors.LS_QUEUE_IN_PROFILE(JSON.stringify(name), command));
+
+const unknown = (name: string): ApiRefusal =>
+  refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(JSON.stringify(name)));
