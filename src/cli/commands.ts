@@ -27,7 +27,8 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     clients: async () => {
       const { addClientsCommand } = await import('./access/clients.ts');
       const { queueTotalLines } = await import('./status/queue-totals.ts');
-      return (program) => addClientsCommand(program, queueTotalLines);
+      const { addClientsBrowseCommand } = await import('./messages/browse.ts');
+      return (program) => addClientsBrowseCommand(addClientsCommand(program, queueTotalLines));
     },
   },
   'Users and permissions:': {

@@ -44,7 +44,7 @@ type PurgeOptions = TargetOptions & Readonly<{ unusedFor: number; yes: boolean }
 export function addClientsCommand(
   program: Command,
   otherLines: (profile: Profile) => Promise<string[]>,
-): void {
+): Command {
   const clients = program.command('clients').description('manage clients and their sessions');
   serverCommand(clients, 'list', 'list sessions, 100 at a time, the oldest first')
     .option('--search <text>', 'show only clients with this text in their client ID, user or address')
@@ -138,6 +138,7 @@ export function addClientsCommand(
         `This would end ${pluralText(sessions, 'session')} with ${pluralText(messages, 'queued message')}. Add --yes to end them.`,
       );
     });
+  return clients;
 }
 
 const noSlowClientsText = ({ isServing }: ClientsPage): string =>

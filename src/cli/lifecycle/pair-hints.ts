@@ -25,6 +25,7 @@ export function pairHints(active: Profile, { name, pid, page }: PairFacts): stri
     `  kill a server  kill -9 ${pid}`,
     'The other server takes over, both clients follow it, and no message is missing. Also try:',
     `  status         ${typed('status')}`,
+    `  make a queue   ${typed('queue create orders')}`,
     `  switch over    ${typed('switchover')}`,
     ...(page === null
       ? []

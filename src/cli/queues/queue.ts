@@ -1,107 +1,90 @@
-/** Lists the queues that clients share, sends dead letters back to them, and removes queues that no profile names. */
+/** The command `queue`: lists and browses the queues that clients share, and returns or deletes their dead letters. */
 import type { Command } from 'commander';
-import { bytesText, countWithNoun, type ServerName } from '../../base/index.ts';
+import { bytesText, countWithNoun } from '../../base/index.ts';
 import { isQueueReportFull, queueText } from '../../core/verdict/index.ts';
-import { sendToActive, readFromActive, printRefusal } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { deadLetterLine } from '../../features/forwards/cli/forward-lines.ts';
-import {
-  ownServerCommand,
-  profileOf,
-  type ResponseOf,
-  type BodyOf,
-  type TargetOptions,
-} from '../target-options.ts';
-import { requireConfirmation } from '../terminal/confirm.ts';
+import { browse, withBrowseFlags, type BrowseFlags } from '../messages/browse.ts';
+import { ownServerCommand } from '../target-options.ts';
+import { collectMessageNumbers, reportMissingNumbers } from '../terminal/message-numbers.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { jsonText } from '../terminal/json-text.ts';
+import { addDefineCommands, addDeleteCommands } from './queue-changes.ts';
+import {
+  confirm,
+  fetchQueues,
+  rowIn,
+  sendCommand,
+  YES,
+  type QueueFlags,
+  type QueueRow as Row,
+  type QueuesPage,
+} from './queue-requests.ts';
 
-type On = TargetOptions & Readonly<{ on: ServerName }>;
-type Json = On & Readonly<{ json: boolean }>;
-type Page = ResponseOf<'GET /declared-queues'>;
-type Row = Page['queues'][number];
-type Details = NonNullable<Page['details']>;
+type Json = QueueFlags & Readonly<{ json: boolean }>;
+type Details = NonNullable<QueuesPage['details']>;
 
 export function addQueueCommand(program: Command): void {
-  const group = program.command('queue').description('manage queues, whose messages clients share');
+  const group = program.command('queue').description('create, browse and purge queues, whose messages clients share');
   ownServerCommand(group, 'list', 'list the queues with their messages, readers and dead letters')
     .option('--json', 'print JSON', false)
-    .action(async ({ on, json, ...options }: Json) => {
-      const page = await fetchQueues(on, options);
-      if (json) return console.log(jsonText(page));
-      if (page.queues.length === 0)
-        console.log('there are no queues; docs/QUEUES.md shows how to declare one');
+    .action(async (flags: Json) => {
+      const page = await fetchQueues(flags);
+      if (flags.json) return console.log(jsonText(page));
+      if (page.queues.length === 0) console.log('there are no queues; `lockstep queue create <name>` creates one');
       const width = Math.max(...page.queues.map(({ name }) => quoteClientId(name).length));
-      for (const row of page.queues)
-        console.log(`${quoteClientId(row.name).padEnd(width)}  ${rowText(row, page.whyNot)}`);
+      for (const row of page.queues) {
+        const origin = row.origin === 'operator' ? '; created by an operator' : '';
+        console.log(`${quoteClientId(row.name).padEnd(width)}  ${rowText(row, page.whyNot)}${origin}`);
+      }
     });
   ownServerCommand(group, 'show <name>', 'show a queue, its readers, and its dead letters with their reasons')
     .option('--json', 'print JSON', false)
-    .action(async (name: string, { on, json, ...options }: Json) => {
-      const page = await fetchQueues(on, options, name);
+    .action(async (name: string, flags: Json) => {
+      const page = await fetchQueues(flags, name);
       const row = rowIn(page, name);
-      if (json) return console.log(jsonText(row === null ? null : { ...row, details: page.details }));
+      if (flags.json) return console.log(jsonText(row === null ? null : { ...row, details: page.details }));
       if (row === null) return;
       console.log(`${quoteClientId(name)}  ${rowText(row, page.whyNot)}`);
       for (const line of page.details ? detailLines(page.details, row) : []) console.log(line);
     });
-  ownServerCommand(group, 'return <name>', 'send the dead letters of a queue back to it').action(
-    async (name: string, { on, ...options }: On) => {
-      const report = await sendCommand(on, options, { type: 'return', name });
-      if (report === null) return;
-      console.log(`${countWithNoun(report.messages, 'dead letter')} returned to ${quoteClientId(name)}`);
-      if (!report.isFull) return;
-      console.error('The queue is full, so the other dead letters stay. Run this command again later.');
-      process.exitCode = exitCode('refused');
-    },
-  );
-  ownServerCommand(group, 'end <name>', 'remove a queue that is no longer in the profile, with its messages')
-    .option('--yes', 'do it without asking', false)
-    .action(async (name: string, { on, yes, ...options }: On & Readonly<{ yes: boolean }>) => {
-      const row = rowIn(await fetchQueues(on, options), name);
-      if (row === null) return;
-      // Without messages, nothing is lost. The server refuses to remove a queue of the profile.
-      if (row.state === 'leftOver' && row.messages + row.deadLetters > 0)
-        await requireConfirmation(
-          `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.messages, 'message')} and ${countWithNoun(row.deadLetters, 'dead letter')}.`,
-          'deleting it',
-          { flag: '--yes', isConfirmed: yes },
-        );
-      const report = await sendCommand(on, options, { type: 'end', name });
-      if (report !== null)
-        console.log(`removed ${quoteClientId(name)} with ${countWithNoun(report.messages, 'message')}`);
-    });
+  addDefineCommands(group);
+  withBrowseFlags(ownServerCommand(group, 'browse <name>', 'show the messages of a queue, and leave them there'))
+    .option('--dead-letters', 'show its dead letters instead', false)
+    .action((name: string, flags: QueueFlags & BrowseFlags & Readonly<{ deadLetters: boolean }>) =>
+      browse(flags.on, { source: flags.deadLetters ? 'deadLetters' : 'queue', name }, flags),
+    );
+  ownServerCommand(group, 'return <name>', 'send the dead letters of a queue back to it')
+    .argument('[numbers...]', 'only these, as browse --dead-letters shows them', collectMessageNumbers)
+    .action(returnDeadLetters);
+  ownServerCommand(group, 'discard <name>', 'delete single dead letters of a queue')
+    .argument('<numbers...>', 'as browse --dead-letters shows them', collectMessageNumbers)
+    .option(...YES)
+    .action(discardDeadLetters);
+  addDeleteCommands(group);
 }
 
-const fetchQueues = async (
-  on: ServerName,
-  options: TargetOptions,
-  name: string | null = null,
-): Promise<Page> =>
-  readFromActive(await profileOf(on, options, 'look'), (client) => client.get('/declared-queues', { name }));
-
-/** Returns null if there is no such queue, after printing that. */
-function rowIn({ queues }: Page, name: string): Row | null {
-  const row = queues.find((one) => one.name === name);
-  if (row !== undefined) return row;
-  console.error(`there is no queue ${quoteClientId(name)}; \`lockstep queue list\` shows all queues`);
+async function returnDeadLetters(name: string, numbers: number[], flags: QueueFlags): Promise<void> {
+  const report = await sendCommand(flags, { type: 'return', name, ...(numbers.length > 0 && { numbers }) });
+  if (report === null) return;
+  console.log(`${countWithNoun(report.messages, 'dead letter')} returned to ${quoteClientId(name)}`);
+  reportMissingNumbers(report.missing, browseCommand(name));
+  if (!report.isFull) return;
+  console.error('The queue is full, so the other dead letters stay. Run this command again later.');
   process.exitCode = exitCode('refused');
-  return null;
 }
 
-/** Returns null if the command failed, after printing the reason. */
-async function sendCommand(
-  on: ServerName,
-  options: TargetOptions,
-  body: BodyOf<'POST /declared-queues'>,
-): Promise<Extract<ResponseOf<'POST /declared-queues'>, { kind: 'done' }> | null> {
-  const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
-    client.post('/declared-queues', body),
-  );
-  if (report.kind === 'done') return report;
-  printRefusal(report);
-  return null;
+async function discardDeadLetters(name: string, numbers: number[], flags: QueueFlags): Promise<void> {
+  if (rowIn(await fetchQueues(flags), name) === null) return;
+  const count = countWithNoun(new Set(numbers).size, 'dead letter');
+  await confirm(flags, `This deletes ${count} of the queue ${quoteClientId(name)}.`, 'the deletion');
+  const report = await sendCommand(flags, { type: 'discard', name, numbers });
+  if (report === null) return;
+  console.log(`deleted ${countWithNoun(report.messages, 'dead letter')} of ${quoteClientId(name)}`);
+  reportMissingNumbers(report.missing, browseCommand(name));
 }
+
+const browseCommand = (name: string): string => `lockstep queue browse ${quoteClientId(name)} --dead-letters`;
 
 /** Older releases give the reason only once for all queues. */
 const rowText = (row: Row, whyNot: string | null): string =>
@@ -115,10 +98,11 @@ export function queuesText(rows: readonly Row[]): string {
   return `${countWithNoun(rows.length, 'queue')} with ${countWithNoun(sum('messages'), 'message')}${letters}${full === 0 ? '' : `; ${full} full`}`;
 }
 
-function detailLines(details: Details, { deadLetters }: Row): string[] {
+function detailLines(details: Details, { deadLetters, origin }: Row): string[] {
   const { from, messagesMax, sizeMax, whenFull, failuresMax, readers } = details;
   const more = deadLetters - details.deadLetters.length;
   return [
+    `origin       ${origin === 'operator' ? 'created by an operator' : 'the profile'}`,
     ...from.map((filter) => `topics       ${quoteClientId(filter)}`),
     `limits       ${countWithNoun(messagesMax, 'message')}, ${bytesText(sizeMax)}; when full: ${whenFull}`,
     `failures     ${failuresMax === 0 ? 'unlimited' : `${failuresMax}, then a message becomes a dead letter`}`,

@@ -19,6 +19,7 @@ function watched() {
     const watch = new DropMonitor({
       clock,
       queues: () => [...totals.keys()],
+      isOperators: (queue) => queue === 'made',
       drops: { of, sinceActive: (queue) => totalOf(of(queue)) },
       metadata: {
         read: (name) => notes.get(name) ?? null,

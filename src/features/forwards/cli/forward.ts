@@ -11,6 +11,7 @@ import {
   printRefusal,
 } from '../../../cli/access/active-server.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
+import { browse, withBrowseFlags, type BrowseFlags } from '../../../cli/messages/browse.ts';
 import { CliError, cliErrors } from '../../../cli/errors.ts';
 import {
   ownServerCommand,
@@ -22,6 +23,7 @@ import {
 import { requireConfirmation } from '../../../cli/terminal/confirm.ts';
 import { quoteClientId, stripUnprintable } from '../../../cli/terminal/quote-client-id.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
+import { collectMessageNumbers, reportMissingNumbers } from '../../../cli/terminal/message-numbers.ts';
 import { parseSince } from '../../../cli/terminal/since.ts';
 import { deadLetterLine, forwardLines, type ForwardRow } from './forward-lines.ts';
 
@@ -76,6 +78,11 @@ export function addForwardCommand(program: Command): void {
         if (report.kind === 'done') console.log(`${name} ${done}`);
         else printRefusal(report);
       });
+  withBrowseFlags(ownServerCommand(group, 'browse <name>', 'show the queued messages of a forward, and leave them there'))
+    .option('--dead-letters, --aside', 'show the messages that were set aside instead', false)
+    .action((name: string, flags: On & BrowseFlags & Readonly<{ aside: boolean }>) =>
+      browse(flags.on, { source: flags.aside ? 'forwardDeadLetters' : 'forward', name }, flags),
+    );
   addQueueCommands(group);
   ownServerCommand(
     group,
@@ -132,6 +139,7 @@ function addQueueCommands(group: Command): void {
       },
     );
   ownServerCommand(group, 'aside <name>', 'list messages that the other system has refused, with the reasons')
+    .argument('[numbers...]', 'for --again and --remove: only these, as browse --aside shows them', collectMessageNumbers)
     .option('--again', 'send them again', false)
     .option('--remove', 'remove them', false)
     .option('--json', 'print JSON', false)
@@ -139,6 +147,7 @@ function addQueueCommands(group: Command): void {
     .action(
       async (
         name: string,
+        numbers: number[],
         {
           on,
           again,
@@ -147,9 +156,12 @@ function addQueueCommands(group: Command): void {
           yes,
           ...options
         }: Json & Confirmable & Readonly<{ again: boolean; remove: boolean }>,
+        command: Command,
       ) => {
-        const { aside: count } = await rowOf(name, on, options);
-        if (again) return sendQueueCommand(on, options, { type: 'retry', name }, count);
+        if (numbers.length > 0 && again === remove) command.error('error: with numbers, add either --again or --remove');
+        const { aside: all } = await rowOf(name, on, options);
+        const [count, which] = numbers.length > 0 ? [new Set(numbers).size, { numbers }] : [all, {}];
+        if (again) return sendQueueCommand(on, options, { type: 'retry', name, ...which }, count);
         if (count === 0 && !json) return console.log('nothing is set aside');
         if (remove) {
           await requireConfirmation(
@@ -160,7 +172,7 @@ function addQueueCommands(group: Command): void {
               isConfirmed: yes,
             },
           );
-          return sendQueueCommand(on, options, { type: 'remove', name }, count);
+          return sendQueueCommand(on, options, { type: 'remove', name, ...which }, count);
         }
         const { aside = [] } = await readFromActive(await profileOf(on, options, 'look'), (client) =>
           client.get('/forwards', { aside: name }),
@@ -216,6 +228,7 @@ async function sendQueueCommand(
   console.log(
     `${messagesText(messages)} ${messages === 1 ? 'was' : 'were'} ${DONE[request.type]}${including}`,
   );
+  reportMissingNumbers(report.missing, `lockstep forward browse ${request.name} --aside`);
   if (!isFull) return;
   console.error(
     request.type === 'skip'

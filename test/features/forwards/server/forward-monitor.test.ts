@@ -42,7 +42,7 @@ function watched(triggers: Triggers = {}) {
       },
     };
     const dropMonitor = new DropMonitor({
-      ...{ ...common, queues: () => [], log: { write: () => undefined } },
+      ...{ ...common, queues: () => [], isOperators: () => false, log: { write: () => undefined } },
       drops: { of: () => dropped(drops.total, null), sinceActive: () => 0 },
     });
     const watch = new ForwardMonitor({ ...common, triggers: () => triggers, dropMonitor, forwards: { list: () => sights } });

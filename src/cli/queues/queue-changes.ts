@@ -1,0 +1,106 @@
+/** Adds the commands that change queues: `create`, `set`, `purge`, `delete` and `end`. */
+import type { Command } from 'commander';
+import { countText, countWithNoun, profileSizeText } from '../../base/index.ts';
+import { FORMAT_WARNING } from '../../core/verdict/index.ts';
+import { profileOptions } from '../../profile/index.ts';
+import { ownServerCommand } from '../target-options.ts';
+import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
+import { confirm, fetchQueues, rowIn, sendCommand, YES, type QueueFlags } from './queue-requests.ts';
+
+/** The server parses the values, as it does those of a profile. */
+type SettingsFlags = QueueFlags &
+  Readonly<Partial<Record<'messagesMax' | 'sizeMax' | 'whenFull' | 'failuresMax', string>>> &
+  Readonly<{ from?: readonly string[] | false }>;
+
+export function addDefineCommands(group: Command): void {
+  const create = ownServerCommand(group, 'create <name>', 'create a queue, without a restart').alias('add');
+  withSettings(create, true).action((name: string, flags: SettingsFlags) => define('create', name, flags));
+  withSettings(ownServerCommand(group, 'set <name>', 'change a queue that is not in the profile'), false)
+    .option('--no-from', 'collect no topics any more')
+    .action((name: string, flags: SettingsFlags, command: Command) => {
+      if (Object.values(settingsIn(flags)).every((value) => value === undefined))
+        command.error('error: add what to change, for example --size-max 2GiB');
+      return define('set', name, flags);
+    });
+}
+
+function withSettings(command: Command, isNew: boolean): Command {
+  const { messagesMax, sizeMax, whenFull, failuresMax } = profileOptions.queues.of;
+  const usual = (value: string): string => (isNew ? `; default: ${value}` : '');
+  return command
+    .option(
+      '--from <filter>',
+      `topics whose messages also go to the queue; repeatable${isNew ? '' : ', and replaces the present ones'}`,
+      (filter: string, before: readonly string[] | false | undefined) => [...(before || []), filter],
+    )
+    .option('--messages-max <number>', `maximum number of messages${usual(countText(messagesMax.default))}`)
+    .option('--size-max <size>', `maximum size of the messages, for example 500MB${usual(profileSizeText(sizeMax.default))}`)
+    .option('--when-full <action>', `${whenFull.choices.join(' or ')}${usual(whenFull.default)}`)
+    .option(
+      '--failures-max <number>',
+      `failures after which a message becomes a dead letter, or 0 for never${usual(countText(failuresMax.default))}`,
+    )
+    .option('--yes', 'change the format of the stores without asking, if this is the first such command', false);
+}
+
+const settingsIn = ({ from, messagesMax, sizeMax, whenFull, failuresMax }: SettingsFlags) => ({
+  from: from === false ? [] : from,
+  ...{ messagesMax, sizeMax, whenFull, failuresMax },
+});
+
+async function define(type: 'create' | 'set', name: string, flags: SettingsFlags): Promise<void> {
+  const report = await sendCommand(flags, { type, name, settings: settingsIn(flags), raiseFormat: false });
+  if (report === null) return;
+  const kept = report.messages === 0 ? '' : `, which keeps its ${countWithNoun(report.messages, 'message')}`;
+  console.log(
+    type === 'set'
+      ? `changed ${quoteClientId(name)}`
+      : `created ${quoteClientId(name)}${kept}; clients use the topic ${quoteClientId(`$queue/${name}`)}`,
+  );
+  for (const warning of report.warnings ?? []) console.error(`warning: ${stripUnprintable(warning)}`);
+}
+
+export function addDeleteCommands(group: Command): void {
+  ownServerCommand(group, 'purge <name>', 'delete all messages of a queue, and keep the queue')
+    .option('--dead-letters', 'delete its dead letters instead', false)
+    .option(...YES)
+    .action(purge);
+  ownServerCommand(group, 'delete <name>', 'delete a queue that is not in the profile, with its messages')
+    .option(...YES)
+    .action((name: string, flags: QueueFlags) => remove('delete', name, flags));
+  ownServerCommand(group, 'end <name>', 'same as delete, but ask only if the queue has messages')
+    .option(...YES)
+    .action((name: string, flags: QueueFlags) => remove('end', name, flags));
+}
+
+async function purge(name: string, flags: QueueFlags & Readonly<{ deadLetters: boolean }>): Promise<void> {
+  const { deadLetters } = flags;
+  const page = await fetchQueues(flags);
+  const row = rowIn(page, name);
+  if (row === null) return;
+  const noun = deadLetters ? 'dead letter' : 'message';
+  const count = countText(deadLetters ? row.deadLetters : row.messages);
+  const raiseFormat = page.isFormatRaised === false;
+  const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${count} now.`;
+  await confirm(flags, raiseFormat ? `${question}\n${FORMAT_WARNING}` : question, 'deleting them');
+  const report = await sendCommand(flags, { type: 'purge', name, deadLetters, raiseFormat });
+  if (report !== null) console.log(`purged ${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
+}
+
+async function remove(type: 'delete' | 'end', name: string, flags: QueueFlags): Promise<void> {
+  const page = await fetchQueues(flags);
+  const row = rowIn(page, name);
+  if (row === null) return;
+  // The server refuses to remove a queue of the profile.
+  const isRemovable = row.state === 'leftOver' || row.origin === 'operator';
+  if (isRemovable && (type === 'delete' || row.messages + row.deadLetters > 0))
+    await confirm(
+      flags,
+      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.messages, 'message')} and ${countWithNoun(row.deadLetters, 'dead letter')}.`,
+      'deleting it',
+    );
+  // Older releases know only `end`.
+  const report = await sendCommand(flags, { type: row.origin === undefined ? 'end' : type, name });
+  const done = type === 'end' ? 'removed' : 'deleted';
+  if (report !== null) console.log(`${done} ${quoteClientId(name)} with ${countWithNoun(report.messages, 'message')}`);
+}

@@ -1,0 +1,53 @@
+/** Sends the requests of `lockstep queue` to the active server. */
+import { AdminError, adminErrors } from '../../admin/index.ts';
+import type { ServerName } from '../../base/index.ts';
+import { FORMAT_WARNING } from '../../core/verdict/index.ts';
+import { printRefusal, readFromActive, sendToActive } from '../access/active-server.ts';
+import { exitCode } from '../exit-codes.ts';
+import { profileOf, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
+import { requireConfirmation } from '../terminal/confirm.ts';
+import { quoteClientId } from '../terminal/quote-client-id.ts';
+
+export type QueueFlags = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
+export type QueuesPage = ResponseOf<'GET /declared-queues'>;
+export type QueueRow = QueuesPage['queues'][number];
+type Body = BodyOf<'POST /declared-queues'>;
+type Done = Extract<ResponseOf<'POST /declared-queues'>, { kind: 'done' }>;
+
+export const YES = ['--yes', 'do it without asking', false] as const;
+
+export const confirm = ({ yes = false }: QueueFlags, question: string, what: string): Promise<void> =>
+  requireConfirmation(question, what, { flag: '--yes', isConfirmed: yes });
+
+export const fetchQueues = async (flags: QueueFlags, name: string | null = null): Promise<QueuesPage> =>
+  readFromActive(await profileOf(flags.on, flags, 'look'), (client) => client.get('/declared-queues', { name }));
+
+/** Returns null if there is no such queue, after printing that. */
+export function rowIn({ queues }: QueuesPage, name: string): QueueRow | null {
+  const row = queues.find((one) => one.name === name);
+  if (row !== undefined) return row;
+  console.error(`there is no queue ${quoteClientId(name)}; \`lockstep queue list\` shows all queues`);
+  process.exitCode = exitCode('refused');
+  return null;
+}
+
+/**
+ * Asks first if the command would change the format of the stores. Returns null if the command failed, after printing
+ * the reason.
+ */
+export async function sendCommand(flags: QueueFlags, body: Body): Promise<Done | null> {
+  const isInOlderReleases = body.type === 'end' || (body.type === 'return' && body.numbers === undefined);
+  const report = await sendToActive(await profileOf(flags.on, flags, 'look'), async (client) => {
+    // An older release would only answer that the request is not valid.
+    if (!isInOlderReleases && (await client.get('/declared-queues')).isFormatRaised === undefined)
+      throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server'));
+    return client.post('/declared-queues', body);
+  });
+  if (report.kind === 'done') return report;
+  if (report.code === 'LS_QUEUE_FORMAT' && 'raiseFormat' in body) {
+    await confirm(flags, FORMAT_WARNING, 'the new format');
+    return sendCommand(flags, { ...body, raiseFormat: true });
+  }
+  printRefusal(report);
+  return null;
+}
