@@ -23,3 +23,7 @@ export function activeIn({ primary, secondary }: Pick<Pair, 'primary' | 'seconda
   if (isActive(primary?.state) || isActive(secondary?.peer.state)) return 'primary';
   return isActive(secondary?.state) || isActive(primary?.peer.state) ? 'secondary' : 'primary';
 }
+
+/** During a failover, the status of the server that was active is missing. The other one has the same queues. */
+export const activeStatusIn = (pair: Pair): Pair['primary'] =>
+  pair[activeIn(pair)] ?? pair.primary ?? pair.secondary;

@@ -1,59 +1,57 @@
-/** The forwards of the pair, for the Now page. */
+/** The table of the forwards, for the pages Now and Forwards. */
 import type { JSX } from 'preact';
 import { otherServer } from '../base/index.ts';
 import { forwardNotes, forwardStateText } from '../core/verdict/index.ts';
-import { activeIn } from './active.ts';
+import { activeIn, activeStatusIn } from './active.ts';
 import { StateLabel, Card, DataTable, type TableColumn } from './components/index.ts';
 import { isStale, type PairResponse, type ServerOverview } from './state.ts';
 import { countText, shortSpanText } from './format.ts';
+import { withInstanceHint } from './instance-hint.ts';
+import { ItemLink } from './item-link.tsx';
+import { NOW_ROWS_MAX } from './named-queues.tsx';
 
-type Row = NonNullable<ServerOverview['forwards']>[number];
+/** `notes`: lost messages, and what else needs attention besides its state. */
+export type ForwardRow = NonNullable<ServerOverview['forwards']>[number] &
+  Readonly<{ notes: readonly string[] }>;
+
+export function forwardsIn(pair: PairResponse): readonly ForwardRow[] {
+  const standby = otherServer(activeIn(pair));
+  return (activeStatusIn(pair)?.forwards ?? []).map((forward) => {
+    const blocked = pair[standby]?.forwards?.find(({ name }) => name === forward.name)?.unreachable ?? null;
+    const more = blocked === null ? [] : [`The ${standby} could not take over: ${blocked}`];
+    return { notes: [...forwardNotes(forward), ...more], ...forward };
+  });
+}
 
 /** Null if there are none. */
 export function ForwardsCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element | null {
-  const active = activeIn(pair);
-  const standby = otherServer(active);
-  const rows = (pair[active]?.forwards ?? []).map((forward): Row => ({
-    ...forward,
-    blocked: pair[standby]?.forwards?.find(({ name }) => name === forward.name)?.unreachable ?? undefined,
-  }));
+  const rows = forwardsIn(pair);
   if (rows.length === 0) return null;
+  const all = rows.length > NOW_ROWS_MAX ? `all ${countText(rows.length)} forwards` : 'all forwards';
   return (
-    <Card title="Forwards" aside="to other systems" isStale={isStale.value}>
-      <DataTable columns={columnsFor(standby)} rows={rows} keyOf={({ name }) => name} />
+    <Card title="Forwards" aside={<a href="#forwards">{all}</a>} isStale={isStale.value}>
+      <ForwardTable rows={rows.slice(0, NOW_ROWS_MAX)} />
     </Card>
   );
 }
 
-const columnsFor = (standby: string): readonly TableColumn<Row>[] => [
-  { name: 'name', cell: ({ name }) => name },
-  {
-    name: 'state',
-    cell: (forward) => (
-      <>
-        <StateLabel shape={SHAPES[forward.state]}>{stateText(forward)}</StateLabel>
-        {forwardNotes(forward).map((note) => (
-          <p class="soft" key={note}>
-            {note}
-          </p>
-        ))}
-        {forward.blocked === undefined ? null : (
-          <p class="soft">
-            The {standby} could not take over: {forward.blocked}
-          </p>
-        )}
-      </>
-    ),
-  },
+export const ForwardTable = ({ rows }: Readonly<{ rows: readonly ForwardRow[] }>): JSX.Element => (
+  <DataTable columns={COLUMNS} rows={rows} keyOf={({ name }) => name} />
+);
+
+const COLUMNS: readonly TableColumn<ForwardRow>[] = [
+  { name: 'forward', cell: ({ name }) => <ItemLink page="forwards" name={name} /> },
+  { name: 'state', cell: (forward) => <ForwardState forward={forward} /> },
   {
     name: 'space for',
-    cell: ({ state, roomMs }) => (state === 'runs' || roomMs === null ? '' : shortSpanText(roomMs)),
+    kind: 'named',
+    cell: ({ state, roomMs }) => (state === 'runs' || roomMs === null ? null : shortSpanText(roomMs)),
   },
   { name: 'set aside', kind: 'n', cell: ({ aside }) => (aside === 0 ? '' : countText(aside)) },
   { name: 'queued', kind: 'n', cell: ({ waiting }) => countText(waiting) },
 ];
 
-const SHAPES: Readonly<Record<Row['state'], 'on' | 'off' | 'wrong'>> = {
+const SHAPES: Readonly<Record<ForwardRow['state'], 'on' | 'off' | 'wrong'>> = {
   runs: 'on',
   waits: 'wrong',
   stopped: 'wrong',
@@ -62,8 +60,17 @@ const SHAPES: Readonly<Record<Row['state'], 'on' | 'off' | 'wrong'>> = {
   'stands by': 'off',
 };
 
-function stateText(row: Row): string {
-  if (row.state === 'stands by') return 'no server is active';
-  const state = forwardStateText(row, Date.now());
-  return row.todo === '' ? state : `${state}. ${row.todo}`;
-}
+export const ForwardState = ({ forward }: Readonly<{ forward: ForwardRow }>): JSX.Element => (
+  <>
+    <StateLabel shape={SHAPES[forward.state]}>
+      {forward.state === 'stands by'
+        ? 'no server is active'
+        : withInstanceHint(forwardStateText(forward, Date.now()))}
+    </StateLabel>
+    {forward.notes.map((note) => (
+      <p class="soft" key={note}>
+        {note}
+      </p>
+    ))}
+  </>
+);

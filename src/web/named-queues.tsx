@@ -1,31 +1,42 @@
-/** The named queues that clients share, for the Now page. */
+/** The table of the queues that clients share, for the pages Now and Queues. */
 import type { JSX } from 'preact';
-import { notCollectedText, queueNotes } from '../core/verdict/index.ts';
-import { activeIn } from './active.ts';
-import { Card, DataTable, type TableColumn } from './components/index.ts';
+import { isQueueReportFull, notCollectedText, queueNotes } from '../core/verdict/index.ts';
+import { activeStatusIn } from './active.ts';
+import { Card, DataTable, StateLabel, type TableColumn } from './components/index.ts';
 import { isStale, type PairResponse, type ServerOverview } from './state.ts';
-import { countText, localDateText, shortText } from './format.ts';
+import { countText, localDateText } from './format.ts';
+import { ItemLink } from './item-link.tsx';
 
-type Row = NonNullable<ServerOverview['queues']>[number];
+export type QueueRow = NonNullable<ServerOverview['queues']>[number];
+
+/** Number of queues, and of forwards, on the Now page. */
+export const NOW_ROWS_MAX = 5;
+
+export const queuesIn = (pair: PairResponse): readonly QueueRow[] => activeStatusIn(pair)?.queues ?? [];
 
 /** Null if there are none. */
 export function NamedQueuesCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element | null {
-  const rows = pair[activeIn(pair)]?.queues ?? [];
+  const rows = queuesIn(pair);
   if (rows.length === 0) return null;
+  const all = rows.length > NOW_ROWS_MAX ? `all ${countText(rows.length)} queues` : 'all queues';
   return (
-    <Card title="Queues" aside="shared by their readers" isStale={isStale.value}>
-      <DataTable columns={COLUMNS} rows={rows} keyOf={({ name }) => name} />
+    <Card title="Queues" aside={<a href="#queues">{all}</a>} isStale={isStale.value}>
+      <QueueTable rows={rows.slice(0, NOW_ROWS_MAX)} />
     </Card>
   );
 }
 
-const COLUMNS: readonly TableColumn<Row>[] = [
-  { name: 'name', cell: ({ name }) => shortText(name) },
+export const QueueTable = ({ rows }: Readonly<{ rows: readonly QueueRow[] }>): JSX.Element => (
+  <DataTable columns={COLUMNS} rows={rows} keyOf={({ name }) => name} />
+);
+
+const COLUMNS: readonly TableColumn<QueueRow>[] = [
+  { name: 'queue', cell: ({ name }) => <ItemLink page="queues" name={name} /> },
   {
     name: 'state',
     cell: (queue) => (
       <>
-        {stateText(queue)}
+        <QueueState queue={queue} />
         {queueNotes(queue, queue.state !== 'waits').map((note) => (
           <p class="soft" key={note}>
             {note}
@@ -43,10 +54,14 @@ const COLUMNS: readonly TableColumn<Row>[] = [
   { name: 'queued', kind: 'n', cell: ({ messages }) => countText(messages) },
 ];
 
-function stateText({ state, fill, oldestAt, whyNot }: Row): string {
-  if (state === 'waits') return notCollectedText(whyNot);
-  if (state === 'leftOver') return 'no longer in any profile';
-  return oldestAt === null
-    ? 'empty'
-    : `${Math.floor(fill * 100)}\u00a0% full, the oldest since ${localDateText(oldestAt)}`;
+export function QueueState({ queue }: Readonly<{ queue: QueueRow }>): JSX.Element {
+  const { state, messages, fill, oldestAt, whyNot } = queue;
+  if (state === 'waits') return <StateLabel shape="wrong">{notCollectedText(whyNot)}</StateLabel>;
+  if (state === 'leftOver') return <StateLabel shape="off">no longer in any profile</StateLabel>;
+  if (messages === 0) return <StateLabel shape="off">empty</StateLabel>;
+  const percent = fill < 0.01 ? 'under 1' : Math.floor(fill * 100);
+  const oldest = oldestAt === null ? '' : `, the oldest since ${localDateText(oldestAt)}`;
+  return (
+    <StateLabel shape={isQueueReportFull(queue) ? 'wrong' : 'on'}>{`${percent}\u00a0% full${oldest}`}</StateLabel>
+  );
 }

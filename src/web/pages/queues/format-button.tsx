@@ -1,0 +1,79 @@
+/**
+ * A button for a command that needs the newer format of the stores. The pair's first such command also asks whether
+ * the way back to the previous release may end.
+ */
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren, JSX } from 'preact';
+import { FORMAT_WARNING } from '../../../core/verdict/index.ts';
+import { get } from '../../api.ts';
+import { Button, Dialog } from '../../components/index.ts';
+import { asSentence } from '../../format.ts';
+import { activeServer } from '../../state.ts';
+import { usePolling } from '../../use-polling.ts';
+
+type FormatDialogProps = Readonly<{
+  title: string;
+  act: string;
+  /** For destructive actions: text that must be typed first. */
+  name?: string;
+  why?: string | null;
+  isForm?: boolean;
+  run: (raiseFormat: boolean) => Promise<Readonly<{ kind: string; why?: string }>>;
+  children?: ComponentChildren;
+}>;
+
+/** `opened`: called before the dialog is shown. */
+export function FormatButton({
+  label,
+  opened,
+  ...dialog
+}: FormatDialogProps & Readonly<{ label: string; opened?: () => void }>): JSX.Element {
+  const isOpen = useSignal(false);
+  const open = (): void => {
+    opened?.();
+    isOpen.value = true;
+  };
+  return (
+    <>
+      <Button press={open}>{label}</Button>
+      {isOpen.value ? <FormatDialog {...dialog} close={() => (isOpen.value = false)} /> : null}
+    </>
+  );
+}
+
+function FormatDialog({
+  why = null,
+  run,
+  children,
+  ...dialog
+}: FormatDialogProps & Readonly<{ close: () => void }>): JSX.Element {
+  const { data } = usePolling(activeServer.value ?? '', () => get('/declared-queues', { on: 'active' }));
+  const hasAgreed = useSignal(false);
+  const whyNot = (): string | null => {
+    if (data === null) return 'Waiting for the active server …';
+    if (data.isFormatRaised === undefined) return 'The active server runs an older release. Upgrade it first.';
+    return why ?? (data.isFormatRaised || hasAgreed.value ? null : 'Agree to the new format first');
+  };
+  const send = async (): Promise<string | null> => {
+    const report = await run(hasAgreed.value);
+    return report.kind === 'done' ? null : asSentence(report.why ?? report.kind);
+  };
+  return (
+    <Dialog {...dialog} why={whyNot()} run={send}>
+      {children}
+      {data?.isFormatRaised !== false ? null : (
+        <div class="note care">
+          <p>{FORMAT_WARNING}</p>
+          <label class="choice">
+            <input
+              type="checkbox"
+              checked={hasAgreed.value}
+              onChange={({ currentTarget }) => (hasAgreed.value = currentTarget.checked)}
+            />
+            <span>I agree to the new format</span>
+          </label>
+        </div>
+      )}
+    </Dialog>
+  );
+}
