@@ -6,7 +6,8 @@ import { get } from './api.ts';
 import { Card, DataTable, type TableColumn } from './components/index.ts';
 import { activeServer } from './state.ts';
 import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
-import { countText, localDateText, shortText } from './format.ts';
+import { countText, localDateText } from './format.ts';
+import { ItemLink } from './item-link.tsx';
 
 type Row = NonNullable<ResponseTo<'GET /queues'>['queues']>[number];
 
@@ -37,7 +38,7 @@ export function LongestQueuesCard(): JSX.Element {
 const COLUMNS: readonly TableColumn<Row>[] = [
   {
     name: 'client',
-    cell: ({ clientId }) => <a href={`#clients/${encodeURIComponent(clientId)}`}>{shortText(clientId)}</a>,
+    cell: ({ clientId }) => <ItemLink page="clients" name={clientId} />,
   },
   {
     name: 'connection',

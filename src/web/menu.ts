@@ -2,6 +2,8 @@
 export const WEB_PAGES = [
   { name: 'now', title: 'Now' },
   { name: 'clients', title: 'Clients' },
+  { name: 'queues', title: 'Queues' },
+  { name: 'forwards', title: 'Forwards' },
   { name: 'services', title: 'Services' },
   { name: 'history', title: 'History' },
   { name: 'settings', title: 'Settings' },

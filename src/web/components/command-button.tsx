@@ -14,6 +14,8 @@ type CommandButtonProps = Readonly<{
   role?: CurrentUser['role'];
   /** For destructive actions: text that must be typed first. */
   name?: string;
+  /** Why the action is not possible yet. */
+  why?: string | null;
   /** Lets the user enter a reason for the event log. */
   asksWhy?: boolean;
   run: (why: string) => Promise<Readonly<{ kind: string; why?: string }>>;
@@ -28,6 +30,7 @@ export function CommandButton({
   act,
   role = 'decide',
   name,
+  why: whyNot = null,
   asksWhy = false,
   run,
   closed,
@@ -55,6 +58,7 @@ export function CommandButton({
           act={act}
           run={sendCommand}
           close={close}
+          why={whyNot}
           {...(name === undefined ? {} : { name })}
         >
           {children}

@@ -46,6 +46,8 @@ type DialogProps = Readonly<{
   name?: string;
   /** Whether the page shows the result. If this is given, it closes the dialog, with or without an answer. */
   isDone?: boolean;
+  /** For a form that destroys nothing: focus starts on its first field, Enter sends it, and a refusal can be corrected. */
+  isForm?: boolean;
   children?: Some;
 }>;
 
@@ -61,6 +63,7 @@ export function Dialog({
   why = null,
   name,
   isDone,
+  isForm = false,
   children,
 }: DialogProps): JSX.Element {
   const box = useRef<HTMLDialogElement>(null);
@@ -76,9 +79,10 @@ export function Dialog({
   const go = async (): Promise<void> => {
     stage.value = 'runs';
     message.value = 'Waiting for the result …';
+    let isRefused = true;
     try {
       const refused = await run();
-      if (refused === null) return isDone === undefined ? close() : undefined;
+      if (refused === null) return isDone === undefined ? box.current?.close() : undefined;
       message.value = refused;
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NoResponseError)) throw error;
@@ -87,16 +91,22 @@ export function Dialog({
           'Not known yet: the connection broke before the answer came. This page keeps checking.';
         return;
       }
+      isRefused = error instanceof ApiError;
       message.value =
         error instanceof ApiError
           ? error.message
           : 'Not known yet: the connection broke before the answer came. Check the result before you try again.';
     }
-    stage.value = 'refused';
+    stage.value = isForm && isRefused ? 'asks' : 'refused';
   };
   const isReady = stage.value === 'asks' && why === null && (name === undefined || typed.value === name);
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (!isForm || event.key !== 'Enter' || event.isComposing || !(event.target instanceof HTMLInputElement)) return;
+    event.preventDefault();
+    if (isReady) void go();
+  };
   return (
-    <dialog ref={box} aria-labelledby={id} onClose={close}>
+    <dialog ref={box} aria-labelledby={id} onClose={close} onKeyDown={onKeyDown}>
       <h2 id={id}>{title}</h2>
       {children}
       {name === undefined ? null : (
@@ -109,7 +119,7 @@ export function Dialog({
       <p role="status">{message}</p>
       <div class="bar">
         {why === null ? null : <span class="soft">{why}</span>}
-        <button type="button" class="cancel" autofocus onClick={() => box.current?.close()}>
+        <button type="button" class="cancel" autofocus={!isForm} onClick={() => box.current?.close()}>
           {stage.value === 'asks' ? 'Cancel' : 'Close'}
         </button>
         <button type="button" class="first" disabled={!isReady} onClick={() => void go()}>
@@ -135,6 +145,13 @@ export const TextField = ({ name, value, set, type = 'text' }: FieldProps): JSX.
       value={value}
       onInput={({ currentTarget }) => set(currentTarget.value)}
     />
+  </label>
+);
+
+export const TextArea = ({ name, value, set }: Omit<FieldProps, 'type'>): JSX.Element => (
+  <label class="field">
+    <span>{name}</span>
+    <textarea rows={3} spellcheck={false} value={value} onInput={({ currentTarget }) => set(currentTarget.value)} />
   </label>
 );
 

@@ -1,4 +1,4 @@
-/** One client: how it is connected, why it last disconnected, its session and its subscriptions. */
+/** One client: how it is connected, why it last disconnected, its session, subscriptions and messages. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { ResponseTo } from '../responses.ts';
@@ -16,6 +16,7 @@ import {
 import { whyForbidden } from '../session.ts';
 import { usePolling } from '../use-polling.ts';
 import { countText, localDateText, asSentence, shortText, sizeText } from '../format.ts';
+import { MessagesCard, useBrowsing } from './messages/index.ts';
 
 type ClientsResponse = ResponseTo<'GET /clients'>;
 type Row = ClientsResponse['clients'][number];
@@ -29,6 +30,7 @@ export function ClientPage({ clientId }: Readonly<{ clientId: string }>): JSX.El
   );
   // Fixed when the dialog opens, because the client may connect or disconnect while it is open.
   const dialog = useSignal<Readonly<{ command: 'disconnect' | 'end'; row: Row }> | null>(null);
+  const messages = useBrowsing({ source: 'session', name: clientId });
   const [row = null] = data?.clients ?? [];
   const details = data?.details ?? null;
   const openDialog = (command: 'disconnect' | 'end') => (): void => {
@@ -64,6 +66,7 @@ export function ClientPage({ clientId }: Readonly<{ clientId: string }>): JSX.El
           )}
         </Card>
       </TwoColumns>
+      {row === null ? null : <MessagesCard title="Messages" browsing={messages} count={row.queuedMessages} />}
       {dialog.value?.command === 'disconnect' ? (
         <DisconnectDialog row={dialog.value.row} close={close} />
       ) : null}

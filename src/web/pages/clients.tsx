@@ -18,6 +18,7 @@ import {
 import { route } from '../state.ts';
 import { SLOW_POLL_MS, usePolling } from '../use-polling.ts';
 import { countText, localDateText, shortText } from '../format.ts';
+import { itemAddress, openItem } from '../item-link.tsx';
 import { ClientPage } from './client.tsx';
 import { changesBetween, keptOf } from '../sorted-list.ts';
 
@@ -36,23 +37,14 @@ const isSlowOnly = signal(false);
 const page = signal<Readonly<{ after: string | null; from: number }>>(FIRST);
 
 export function ClientsPage(): JSX.Element {
-  const [, clientId] = /^clients\/(.+)$/.exec(route.value) ?? [];
-  if (clientId !== undefined && route.value !== SLOW_CLIENTS)
-    return <ClientPage key={clientId} clientId={decoded(clientId)} />;
+  const clientId = openItem();
+  if (clientId !== null && route.value !== SLOW_CLIENTS)
+    return <ClientPage key={clientId} clientId={clientId} />;
   if (isSlowOnly.peek() !== (route.value === SLOW_CLIENTS)) {
     isSlowOnly.value = route.value === SLOW_CLIENTS;
     page.value = FIRST;
   }
   return <List />;
-}
-
-/** The URL may have been typed by hand, with a `%` that is part of the client ID. */
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
 
 function List(): JSX.Element {
@@ -194,7 +186,7 @@ const COLUMNS: readonly TableColumn<Shown>[] = [
 ];
 
 const ClientLink = ({ clientId }: Readonly<{ clientId: string }>): JSX.Element => (
-  <a href={`#clients/${encodeURIComponent(clientId)}`}>
+  <a href={itemAddress('clients', clientId)}>
     <Highlighted text={shortText(clientId)} />
   </a>
 );

@@ -3,12 +3,16 @@ import type { JSX } from 'preact';
 import type { PageName } from '../menu.ts';
 import { AccessPage } from './access.tsx';
 import { ClientsPage } from './clients.tsx';
+import { ForwardsPage } from './forwards.tsx';
 import { HistoryPage } from './history.tsx';
+import { QueuesPage } from './queues.tsx';
 import { ServicesPage } from './services.tsx';
 import { SettingsPage } from './settings.tsx';
 
 export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now'>, () => JSX.Element>> = {
   clients: ClientsPage,
+  queues: QueuesPage,
+  forwards: ForwardsPage,
   services: ServicesPage,
   history: HistoryPage,
   settings: SettingsPage,
