@@ -16,6 +16,8 @@ type CommandButtonProps = Readonly<{
   name?: string;
   /** Why the action is not possible yet. */
   why?: string | null;
+  /** As for `Dialog`. */
+  isForm?: boolean;
   /** Lets the user enter a reason for the event log. */
   asksWhy?: boolean;
   run: (why: string) => Promise<Readonly<{ kind: string; why?: string }>>;
@@ -31,6 +33,7 @@ export function CommandButton({
   role = 'decide',
   name,
   why: whyNot = null,
+  isForm = false,
   asksWhy = false,
   run,
   closed,
@@ -59,6 +62,7 @@ export function CommandButton({
           run={sendCommand}
           close={close}
           why={whyNot}
+          isForm={isForm}
           {...(name === undefined ? {} : { name })}
         >
           {children}

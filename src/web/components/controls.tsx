@@ -76,13 +76,15 @@ export function Dialog({
   useEffect(() => {
     if (isResultShown) box.current?.close();
   }, [isResultShown]);
+  // The browser gives the focus back to the button that opened the dialog.
+  const finish = (): void => (box.current === null ? close() : box.current.close());
   const go = async (): Promise<void> => {
     stage.value = 'runs';
     message.value = 'Waiting for the result …';
     let isRefused = true;
     try {
       const refused = await run();
-      if (refused === null) return isDone === undefined ? box.current?.close() : undefined;
+      if (refused === null) return isDone === undefined ? finish() : undefined;
       message.value = refused;
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NoResponseError)) throw error;

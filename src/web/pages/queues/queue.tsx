@@ -32,6 +32,7 @@ import {
 } from '../messages/index.ts';
 import { FormatButton } from './format-button.tsx';
 import { ChangeButton, creationWarnings, WHEN_FULL, type QueueDetails } from './queue-form.tsx';
+import { SendButton } from './send-button.tsx';
 
 const ALL_QUEUES = <a href="#queues">all queues</a>;
 
@@ -74,7 +75,7 @@ function ExistingQueue({
           <span class="soft">The commands are not shown. {role}</span>
         ) : state === 'waits' ? null : (
           <>
-            <SendButton topic={`$queue/${name}`} sent={messages.refresh} />
+            <SendButton name={name} outcome={outcome} changed={messages.refresh} />
             {origin !== 'operator' || details === null ? null : (
               <ChangeButton queue={queue} details={details} outcome={outcome} changed={refresh} />
             )}
