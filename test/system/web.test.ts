@@ -11,6 +11,8 @@ import { gzipSync } from 'node:zlib';
 import { connectAsync } from 'mqtt';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { WEB_PAGES } from '../../src/web/menu.ts';
+import { axeViolations } from '../support/browser/axe.ts';
 import { closeBrowser, emptyPage, pageAddress, picture, signedIn } from '../support/browser/pages.ts';
 import { measureFirstLoad, fillEventLog } from '../support/browser/first-load.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
@@ -248,21 +250,12 @@ test(
 
 test('every page can be used by keyboard and screen reader, as far as axe can tell', async () => {
   const { pair, active } = await protectedPair();
-  const axe = await readFile(fileURLToPath(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
   for (const colours of ['light', 'dark'] as const) {
     const page = await signedIn(pair, active, { colours });
-    // The page itself allows no scripts but its own.
-    await page.evaluate(axe);
-    for (const name of ['Now', 'Clients', 'Services', 'History', 'Settings', 'Access']) {
-      await page.getByRole('link', { name, exact: true }).click();
+    for (const { title } of WEB_PAGES) {
+      await page.getByRole('link', { name: title, exact: true }).click();
       await page.getByRole('heading', { level: 1 }).first().waitFor();
-      const found = await page.evaluate(async () => {
-        const { axe } = globalThis as unknown as {
-          axe: { run: () => Promise<{ violations: { id: string; nodes: { html: string }[] }[] }> };
-        };
-        return (await axe.run()).violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html ?? ''}`);
-      });
-      expect(found, name).toEqual([]);
+      expect(await axeViolations(page), title).toEqual([]);
     }
   }
 });

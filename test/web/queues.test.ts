@@ -1,0 +1,81 @@
+/** The lists and forms of the pages Queues and Forwards. */
+import { h } from 'preact';
+import { renderToString } from 'preact-render-to-string';
+import { expect, test } from 'vitest';
+import { queuesOption } from '../../src/runtime/queues/options.ts';
+import { CONNECTED, ORDERS } from '../support/samples/forward-status.ts';
+import { active, passive } from '../support/samples/server-status.ts';
+import { inBrowser } from './browser.ts';
+
+inBrowser();
+const { latestPair, receivedAt, route } = await import('../../src/web/state.ts');
+const { itemAddress, openItem } = await import('../../src/web/item-link.tsx');
+const { ForwardsPage } = await import('../../src/web/pages/forwards.tsx');
+const { QueuesPage } = await import('../../src/web/pages/queues.tsx');
+const { skipAmount } = await import('../../src/web/pages/forwards/forward-commands.tsx');
+const { changesIn, DEFAULTS, fieldsOf } = await import('../../src/web/pages/queues/queue-form.tsx');
+
+function shown(page: typeof QueuesPage, address: string, primary: object | null, secondary: object = {}): string {
+  route.value = address;
+  receivedAt.value = Date.now();
+  latestPair.value = {
+    at: 1.7e12,
+    primary: primary && { ...active, ...primary },
+    secondary: { ...passive, ...secondary },
+  } as never; // No other field is used.
+  return renderToString(h(page, {}));
+}
+
+test('empty pages say how to get the first queue and forward', () => {
+  expect(shown(QueuesPage, 'queues', {})).toContain('lockstep queue create orders');
+  expect(shown(ForwardsPage, 'forwards', {})).toMatch(/lockstep apply.*forwards:\n {2}office:/);
+  expect(shown(ForwardsPage, 'forwards/gone', {})).toContain('There is no forward with this name.');
+});
+
+test('a long list shows 100 rows and a search', () => {
+  const queues = Array.from({ length: 1_000 }, (_, n) => ({ ...ORDERS, name: `q${n}` }));
+  const page = shown(QueuesPage, 'queues', { queues });
+  expect(page.match(/href="#queues\//g)).toHaveLength(100);
+  expect(page).toMatch(/Search queues.*the first 100 of 1,000/);
+});
+
+test('while no server is active, the pages say so and show what the standby has', () => {
+  const standby = {
+    state: 'WAITING',
+    peer: { ...passive.peer, state: 'DEAD' },
+    queues: [ORDERS],
+    forwards: [{ ...CONNECTED, state: 'stands by' }],
+  };
+  expect(shown(QueuesPage, 'queues', null, standby)).toMatch(/No server is active\..*orders/);
+  expect(shown(ForwardsPage, 'forwards', null, standby)).toMatch(/No server is active\..*cloud/);
+});
+
+test.each(['a/b', '100%', '%41', 'two words', '🚚', 'a#b?c', 'a\nb'])('the address keeps the name %j', (name) => {
+  route.value = new URL(itemAddress('queues', name), 'https://srv-a').hash.slice(1);
+  expect(openItem()).toBe(name);
+});
+
+test('the form starts with the defaults of the profile, and sends only what was changed', () => {
+  expect(DEFAULTS).toEqual(
+    Object.fromEntries(Object.entries(queuesOption.of).map(([key, option]) => [key, option.default])),
+  );
+  const before = fieldsOf({ ...DEFAULTS, from: ['a'] });
+  expect(changesIn(before, before)).toEqual({});
+  expect(changesIn({ ...before, from: '' }, before)).toEqual({ from: [] });
+  expect(changesIn({ ...before, from: 'a, b\n\n c ', sizeMax: '2 GB' }, before)).toEqual({
+    from: ['a, b', 'c'],
+    sizeMax: '2 GB',
+  });
+});
+
+test.each([
+  ['count', '1,500', 1_500],
+  ['count', '0', null],
+  ['count', '2.5', null],
+  ['count', '2 h', null],
+  ['age', '1.5 h', 5_400_000],
+  ['age', '2', null],
+  ['age', '1.500 s', null],
+] as const)('skipping by %s reads %j as %j', (by, text, amount) => {
+  expect(skipAmount(by, text)).toBe(amount);
+});
