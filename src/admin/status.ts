@@ -1,6 +1,6 @@
 /** Defines the status that a server reports. */
 import { serves } from '../core/pair/index.ts';
-import type { ForwardReport, QueueReport, ReportedStatus } from '../core/verdict/index.ts';
+import type { ForwardReport, ProfileReport, QueueReport, ReportedStatus } from '../core/verdict/index.ts';
 import type { FloatingAddressStatus, ServiceView } from '../features/services/runtime/index.ts';
 import type { RepositorySummary } from './repository-summary.ts';
 
@@ -36,6 +36,8 @@ export type ServerStatus = ReportedStatus &
     /** Absent if there are none. */
     forwards?: readonly ForwardReport[];
     queues?: readonly QueueReport[];
+    /** Absent if the file, this server and the other one agree, and in older releases. */
+    profile?: ProfileReport;
     /** The time (ms) by which forwards and queues are dated. Absent without them, and in older releases. */
     pairTime?: number;
     /** Absent if the profile has none. */

@@ -19,6 +19,8 @@ type Common = Readonly<{
   relation: Relation;
   /** True if the web console may change it. `src/profile/editable.ts` sets it for whole sections. */
   isChangeable?: boolean;
+  /** True if a change needs no restart. `src/profile/live.ts` sets it. */
+  isLive?: boolean;
   /** True if the profile must contain it because there is no sensible default. */
   isRequired: boolean;
 }>;

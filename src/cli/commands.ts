@@ -16,6 +16,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     status: async () => (await import('./status/status.ts')).addStatusCommand,
     web: async () => (await import('./status/web.ts')).addWebCommand,
     log: async () => (await import('./status/log.ts')).addLogCommand,
+    apply: async () => (await import('./lifecycle/apply.ts')).addApplyCommand,
     switchover: async () => (await import('./lifecycle/switchover.ts')).addSwitchoverCommand,
     doctor: async () => (await import('./doctor/doctor.ts')).addDoctorCommand,
   },

@@ -46,6 +46,7 @@ const hasHelpFlag = (args: readonly string[]): boolean => args.includes('--help'
 
 /** Commands about the pair. Those that stop, start or change one server always need its name. */
 const PAIR_COMMANDS = [
+  'apply',
   ...['status', 'web', 'doctor', 'log', 'report', 'switchover', 'wait', 'token', 'drill', 'backup', 'user'],
   ...['rule', 'operator', 'queue', 'trigger', 'service', 'forward', 'repository', 'access', 'clients'],
 ];
@@ -59,8 +60,8 @@ export async function withEitherServer(program: Command, args: readonly string[]
   const options = command.opts<TargetOptions & { on?: string; servers?: string }>();
   const isPositional = command.registeredArguments[0]?.name() === 'server' && isServer(operands[0]);
   if (isPositional || options.on !== undefined || options.servers !== undefined) return args;
-  const { respondingServer } = await import('./responding-server.ts');
-  const server = await respondingServer(options);
+  const { lastEditedServer, respondingServer } = await import('./responding-server.ts');
+  const server = await (args[0] === 'apply' ? lastEditedServer : respondingServer)(options);
   if (server === undefined && command.getOptionValueSource('profile') !== 'cli') {
     // The command then asks for `--pair`.
     if (listInstances().length > 0) return args;

@@ -25,7 +25,9 @@ export const cliErrors = {
   LS_CLI_AFAR: () =>
     'without a profile, status needs the admin ports of both servers and a token, for example `lockstep status --nagios --servers 10.0.0.1:8301,10.0.0.2:8301 --token-file token --ca-file ca.crt`',
   LS_CLI_MEMBER: (command: string) =>
-    `\`lockstep ${command}\` is not available on a member, because a member has no broker. Use serve, status, stop, service list, service holds or service move, or run the command on a server of the pair`,
+    command === 'apply'
+      ? 'a member reads its profile only at its start. Run lockstep stop, and start it again; its services then move to another server'
+      : `\`lockstep ${command}\` is not available on a member, because a member has no broker. Use serve, status, stop, service list, service holds or service move, or run the command on a server of the pair`,
   LS_CLI_MEMBER_SILENT: (why: string) =>
     `can't connect to this member (${why}). Start it first, and run the command as root or as the user that runs the member`,
   LS_CLI_FORCE: (server: string, other: string) =>

@@ -1,8 +1,9 @@
 /** Chooses a responding server for a command about the pair, if neither the user nor the machine names one. */
+import { statSync } from 'node:fs';
 import { isServing, type ServerStatus } from '../admin/index.ts';
 import { otherServer, SERVERS, type ServerName } from '../base/index.ts';
 import { isLoopbackHost, type Profile } from '../profile/index.ts';
-import { clientsOf, profileOf, type TargetOptions } from './target-options.ts';
+import { clientsOf, profileFile, profileOf, type TargetOptions } from './target-options.ts';
 
 /** Time that a frozen server can delay a command, if the other one is not active. */
 const TIMEOUT_MS = 1_000;
@@ -17,6 +18,15 @@ export async function respondingServer(options: TargetOptions): Promise<ServerNa
   const reached = await Promise.all([primary, await load('secondary')].map(serversReached));
   const most = Math.max(...reached);
   return most === 0 ? undefined : SERVERS[reached.indexOf(most)];
+}
+
+/** If both servers run on this machine, returns the one whose profile was changed last, even if it has errors. */
+export async function lastEditedServer(options: TargetOptions): Promise<ServerName | undefined> {
+  const changedAt = (server: ServerName): number =>
+    statSync(profileFile(server, options), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const last = changedAt('secondary') > changedAt('primary') ? 'secondary' : 'primary';
+  const profile = await profileOf(last, options, 'look').catch(() => null);
+  return profile === null || isLoopbackHost(profile.peer.host) ? last : respondingServer(options);
 }
 
 /** Asks the profile's own server, then the other one. */

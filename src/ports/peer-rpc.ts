@@ -24,8 +24,11 @@ export type RpcResult<T> = Readonly<
 export type RpcHandler = (body: unknown) => Promise<unknown>;
 
 export interface PeerRpc {
-  /** Registers the handler for a subject. Call this before the pair starts. */
-  handle(subject: string, handler: RpcHandler): void;
+  /**
+   * Registers the handler for a subject. Call this before the pair starts. `isConfidential`: requests and responses are
+   * always encrypted, and both sides are authenticated, whatever `backchannel.tls` says.
+   */
+  handle(subject: string, handler: RpcHandler, options?: Readonly<{ isConfidential: boolean }>): void;
   /**
    * Never rejects. `timeoutMs`: timeout for the start of the response, and then for each of its parts; 10 s by
    * default.

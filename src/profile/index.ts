@@ -5,7 +5,7 @@
  */
 export { serviceStopMsMax } from '../features/services/options.ts';
 export { SHIPPED_SECRET } from './cross-key-rules.ts';
-export { isSection } from './key-tree.ts';
+export { isLivePath, isSection } from './key-tree.ts';
 export { enabledListeners } from '../io/net/options.ts';
 export { resourceConflicts } from './conflicts.ts';
 export { draftProfile, hashOf, type ProfileDraft } from './draft.ts';
@@ -24,6 +24,7 @@ export {
   profileIn,
   whyNoDirectory,
   type ProfileRequest,
+  type ValidatedSource,
 } from './load.ts';
 export { readProfileSummary, type ProfileSummary } from './profile-summary.ts';
 export { pairDifferences, pairWarnings, pairIssues } from './compare-pair.ts';
@@ -32,7 +33,7 @@ export { optionsManual, optionsText, profileText, shortProfileText } from './pri
 export { storePermissionWarnings, securityWarnings } from './security-warnings.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';
-export { isCollection, pairMismatches, effectiveValuesOf, type EffectiveValues } from './pair-rules.ts';
+export { isCollection, isSecret, pairMismatches, effectiveValuesOf, type EffectiveValues } from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
 export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
 export { type ProfileChange } from './write.ts';
@@ -41,7 +42,13 @@ export { parseQueue } from './parse-queue.ts';
 export { coerceValue } from './coerce.ts';
 export { redactCredentials } from './redact.ts';
 export { nearestKey } from './describe-option.ts';
-export { profileKeys, profileOptions, type Profile } from './profile-keys.ts';
+export { profileKeys, profileOptions, type Profile, type ProfileKey } from './profile-keys.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';
+export { EDIT_LOCK_STALE_MS, withEditLock } from './edit-lock.ts';
+export { environmentHeader, environmentPathsIn } from './environment-header.ts';
+export { digestOf, isShared, leafChanges, leavesOf, type Leaf } from './leaves.ts';
+export { allChanges, settingChanges, type SettingChange } from './setting-changes.ts';
+export { nextRunning, profileOfSnapshot, snapshotOf, withKeys, type ProfileSnapshot } from './snapshot.ts';
+export { writeLeaves, type LeavesByKey } from './write-leaves.ts';
 export { RunningProfile } from './running-profile.ts';

@@ -25,6 +25,16 @@ export function nodeAt(path: readonly string[]): ProfileKey['option'] | OptionTr
   return node;
 }
 
+/** Returns null if the path leads to a section, or to nothing. */
+export function optionAtPath(path: readonly string[]): ProfileKey['option'] | null {
+  const found = nodeAt(path);
+  return found !== null && isOption(found) ? found : null;
+}
+
+/** Returns true if a change of this key needs no restart. */
+export const isLivePath = (path: readonly string[]): boolean =>
+  path.some((_, depth) => optionAtPath(path.slice(0, depth + 1))?.isLive === true);
+
 /** Returns true if a profile has keys below this one. */
 export function isSection(path: readonly string[]): boolean {
   const node = nodeAt(path);

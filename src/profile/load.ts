@@ -65,17 +65,24 @@ export function profileIn({ source, values, issues }: ValidatedSource, home: str
   if (issues.some(isFatalIssue)) throw new InvalidProfileError(issues);
   resolvePaths(values, home);
   // The schema and the type are made from the same options.
-  const profile = deepFreeze(values) as Profile;
-  written.set(profile, source.values);
+  return restoreProfile(values as Profile, source.values);
+}
+
+/** Freezes a checked profile, and remembers its values as written. A copy from another thread has lost both. */
+export function restoreProfile(profile: Profile, values: unknown): Profile {
+  deepFreeze(profile);
+  written.set(profile, values);
   return profile;
 }
+
+export const writtenValuesOf = (profile: Profile): unknown => written.get(profile);
 
 /** The values of each profile without the defaults. They are kept apart, because profiles are compared by digests. */
 const written = new WeakMap<Profile, unknown>();
 
 /**
  * Returns true if the operator has set this key, in any layer and even to its default. `profile` must be the object
- * that `profileIn` returned, not a copy.
+ * that `profileIn` or `restoreProfile` returned, not a copy.
  */
 export const isSetIn = (profile: Profile, path: readonly string[]): boolean =>
   valueAt(written.get(profile), path) !== undefined;

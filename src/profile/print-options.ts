@@ -13,7 +13,7 @@ import {
 } from './profile-keys.ts';
 import { defaultOf, expectedText } from './describe-option.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { nodeAt } from './key-tree.ts';
+import { isLivePath, nodeAt } from './key-tree.ts';
 import { valueAt } from './parse-yaml.ts';
 import { foreignKind } from './lock.ts';
 
@@ -24,8 +24,8 @@ export function optionsManual(): string {
   const rows = profileKeys()
     .flatMap(withNamed)
     .map(
-      ({ key, option }) =>
-        `| \`${key}\` | ${cell(option.meaning)} | ${cell(expectedText(option))} | ${defaultCell(option)} | ${relationCell(option)} |`,
+      ({ key, path, option }) =>
+        `| \`${key}\` | ${cell(option.meaning)} | ${cell(expectedText(option))} | ${defaultCell(option)} | ${isLivePath(path) ? 'no' : 'yes'} | ${relationCell(option)} |`,
     );
   return [
     '# Options',
@@ -34,10 +34,11 @@ export function optionsManual(): string {
     'Relative paths start at `LOCKSTEP_HOME` (default: `run/` in the project directory). Sizes are in bytes or have a unit, for example `64 MiB`. Times may have a unit too, for example `5 s`.',
     'To change a key for one run only, use `--set`, for example `--set timing.pingInterval=250`.',
     '',
+    'The column "restart" shows whether a change needs one. Otherwise [`lockstep apply`](../operate/apply.md) takes it into effect at once.',
     "The last column shows what the value must match in the other server's profile. `lockstep profiles check` compares the two.",
     '',
-    '| key | meaning | value | default | other profile |',
-    '|---|---|---|---|---|',
+    '| key | meaning | value | default | restart | other profile |',
+    '|---|---|---|---|---|---|',
     ...rows,
     '',
   ].join('\n');
@@ -58,7 +59,10 @@ function withNamed(leaf: ProfileKey): ProfileKey[] {
 export const optionsText = (): string =>
   profileKeys()
     .flatMap(withNamed)
-    .map(({ key, option }) => [key, ...wrap(describeOption(option), '    ')].join('\n'))
+    .map(({ key, path, option }) => {
+      const restart = isLivePath(path) ? 'A change needs no restart.' : 'A change needs a restart.';
+      return [key, ...wrap(`${describeOption(option)} ${restart}`, '    ')].join('\n');
+    })
     .join('\n\n');
 
 /**

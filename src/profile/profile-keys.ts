@@ -20,6 +20,7 @@ import { accessOptions } from '../runtime/access/options.ts';
 import { mqttOptions } from '../runtime/connections/mqtt/options.ts';
 import { queuesOption } from '../runtime/queues/options.ts';
 import { editable } from './editable.ts';
+import { live } from './live.ts';
 import {
   adminOptions,
   clientNetworkOptions,
@@ -47,19 +48,19 @@ export const profileOptions = {
   listeners: editable(listenerOptions),
   clientNetwork: clientNetworkOptions,
   tls: editable(tlsOptions),
-  mqtt: editable(mqttOptions),
+  mqtt: live(editable(mqttOptions)),
   access: editable(accessOptions),
   admin: adminOptions,
   web: webOptions,
-  log: editable(logOptions),
+  log: editable({ ...logOptions, level: live(logOptions.level) }),
   timing: editable({ ...pairOptions, ...serviceTimeOptions }),
-  services: servicesOption,
+  services: live(servicesOption),
   addresses: addressesOption,
   registry: registryOptions,
-  mail: mailOptions,
-  triggers: triggersOption,
-  queues: queuesOption,
-  forwards: forwardsOption,
+  mail: live(mailOptions),
+  triggers: live(triggersOption),
+  queues: live(queuesOption),
+  forwards: live(forwardsOption),
   repositories: repositoriesOption,
   swaps: swapsOption,
   synchronisation: editable(synchronisationOptions),

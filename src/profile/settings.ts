@@ -1,12 +1,12 @@
 /** Lists all settings of one server, with the value in its file and the one in use. */
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyOption } from '../base/index.ts';
-import { nodeAt } from './key-tree.ts';
+import { isLivePath, optionAtPath } from './key-tree.ts';
 import { valueAt } from './parse-yaml.ts';
 import { isFatalIssue, profileIn, type ValidatedSource } from './load.ts';
 import { foreignKind } from './lock.ts';
 import { isSecret } from './pair-rules.ts';
-import { isOption, profileKeys, profileKeysOf, type ProfileKey, type Profile } from './profile-keys.ts';
+import { profileKeys, profileKeysOf, type ProfileKey, type Profile } from './profile-keys.ts';
 import type { ProfileSource } from './source.ts';
 import { optionValueText } from './value-text.ts';
 import { redactCredentials } from './redact.ts';
@@ -24,16 +24,18 @@ export type ProfileSetting = Readonly<{
   isUsual: boolean;
   /** The same value must be in both profiles. */
   isShared: boolean;
+  /** A new value takes effect without a restart. */
+  isLive: boolean;
   /** The key of the other server's profile that gets the same value. */
   writtenAs: string | null;
   value: string;
-  /** The value in use until the next restart; null if it is the one in the file. */
+  /** The value in use; null if it is the one in the file. */
   running: string | null;
   /** Why it can't be changed here; null if it can. */
   whyFixed: string | null;
 }>;
 
-/** `running`: the profile with which the server has started. */
+/** `running`: the profile in use. */
 export function settingsIn(found: ValidatedSource, running: Profile, home: string): ProfileSetting[] {
   const { source } = found;
   // A file with errors is shown as it is written, without a comparison.
@@ -58,6 +60,7 @@ export function settingsIn(found: ValidatedSource, running: Profile, home: strin
         usual: defaultOf(option) === null ? null : optionValueText(option, option.default),
         isUsual: !option.isRequired && isDeepStrictEqual(value, option.default),
         isShared: option.relation === 'same',
+        isLive: isLivePath(path),
         writtenAs: counterpartOf(key),
         value: shown(value),
         running: now === null || isDeepStrictEqual(value, before) ? null : shown(before),
@@ -70,10 +73,7 @@ export function settingsIn(found: ValidatedSource, running: Profile, home: strin
 const topKeys = (): ReadonlySet<string> => new Set(profileKeys().map(({ key }) => key));
 
 /** Returns the option of a key; null if there is none. */
-export function optionAt(key: string): AnyOption | null {
-  const found = nodeAt(key.split('.'));
-  return found !== null && isOption(found) ? found : null;
-}
+export const optionAt = (key: string): AnyOption | null => optionAtPath(key.split('.'));
 
 /** Returns the key of the other profile that must have this key's value; null if there is none. */
 export const counterpartOf = (key: string): string | null =>

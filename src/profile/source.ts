@@ -182,7 +182,7 @@ function valueFrom(value: string): unknown {
   }
 }
 
-function put(values: Record<string, unknown>, path: readonly string[], value: unknown): void {
+export function put(values: Record<string, unknown>, path: readonly string[], value: unknown): void {
   let section = values;
   for (const name of path.slice(0, -1)) {
     const below = Object.hasOwn(section, name) ? section[name] : undefined;

@@ -3,7 +3,7 @@
  * ends.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { isAlias, isMap, isScalar, parse, stringify, type Pair, type YAMLMap } from 'yaml';
+import { isMap, isNode, isScalar, parse, stringify, type Pair, type YAMLMap } from 'yaml';
 import type { AnyOption } from '../base/index.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { missingLines } from './print-options.ts';
@@ -72,11 +72,11 @@ const pairIn = (section: YAMLMap, name: string): Pair | undefined =>
   section.items.findLast(({ key }) => isScalar(key) && String(key.value) === name);
 
 /** True for a key with nothing after its colon. */
-const isEmpty = ({ value }: Pair): boolean =>
+export const isEmpty = ({ value }: Pair): boolean =>
   value === null || value === undefined || (isScalar(value) && rangeOf(value)[0] === rangeOf(value)[1]);
 
-const rangeOf = (node: unknown): readonly [start: number, end: number] => {
-  const range = isScalar(node) || isMap(node) || isAlias(node) ? node.range : null;
+export const rangeOf = (node: unknown): readonly [start: number, end: number] => {
+  const range = isNode(node) ? node.range : null;
   return range === null || range === undefined ? [0, 0] : [range[0], range[1]];
 };
 
@@ -106,7 +106,7 @@ function withKey(text: string, section: YAMLMap, path: readonly string[], depth:
 }
 
 /** Returns the end of everything that belongs to a key. */
-function endOf({ key, value }: Pair): number {
+export function endOf({ key, value }: Pair): number {
   if (isMap(value) && value.flow !== true) {
     const last = value.items.at(-1);
     if (last !== undefined) return endOf(last);
@@ -127,15 +127,15 @@ function withLines(text: string, at: number, path: readonly string[], depth: num
   return text.slice(0, at) + lines.map((line) => lineBreak + line).join('') + text.slice(at);
 }
 
-const indentAt = (text: string, at: number): string =>
+export const indentAt = (text: string, at: number): string =>
   /^\s*/.exec(text.slice(text.lastIndexOf('\n', at - 1) + 1, at))?.[0] ?? '';
 
 /** Returns the indentation that the file uses for each level. */
-const stepIn = (text: string): string =>
+export const stepIn = (text: string): string =>
   /^[^\s#][^\n]*:[^\n]*\n(?:\s*#[^\n]*\n)*( +)[^\s#]/m.exec(text)?.[1] ?? '  ';
 
 /** Returns the end of the line. A block of text ends at the beginning of the next one. */
-function lineEnd(text: string, at: number): number {
+export function lineEnd(text: string, at: number): number {
   const from = text[at - 1] === '\n' ? at - 1 : at;
   const end = text.indexOf('\n', from);
   if (end === -1) return text.length;

@@ -37,6 +37,7 @@ import { queueReportsOf } from './api/declared-queues.ts';
 import { DeclaredQueueMonitor } from './monitoring/declared-queue-monitor.ts';
 import { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
 import { createInternalPublish } from './internal-publish.ts';
+import { fileWatcher, openSettings } from './settings/open-settings.ts';
 import { ProfileThread } from './settings/profile-thread.ts';
 import { TakeoverTimer } from './monitoring/takeover-timer.ts';
 import { Trends } from './monitoring/trends.ts';
@@ -48,7 +49,7 @@ import { ServerServices } from '../features/services/server/index.ts';
 import { openRepositories, updateRepositoryRole } from '../features/repositories/server/index.ts';
 import { openTriggers, reportingRole } from '../features/alerts/server/index.ts';
 import type { PeerRpc } from '../ports/index.ts';
-import { openForwards } from '../features/forwards/server/index.ts';
+import { openForwards, tryForward } from '../features/forwards/server/index.ts';
 
 export type AssemblyDeps = Readonly<{
   /** The profile at the start. Only for keys that need a restart. */
@@ -176,6 +177,15 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     clock,
   });
   closeLater(() => statusFeed.close());
+  const profileFile = new ProfileThread(deps.source);
+  const settings = openSettings({
+    ...common,
+    file: profileFile,
+    hasFileChanged: fileWatcher(deps.source.file),
+    tryForward: (next, name) => tryForward(forwards, next, name),
+    record: (why, by) => emit({ type: 'order', fields: { order: 'profile', why, by, outcome: 'done' } }),
+  });
+  closeLater(settings.close);
   late.server = {
     ...{ broker, replication, connections, declarations, drops, forwards, pair },
     ...{ running, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },
@@ -183,7 +193,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     get profile() {
       return running.current;
     },
-    profileFile: new ProfileThread(deps.source),
+    profileFile,
+    settings,
     status: new StatusCollector({
       ...{ profile, pair, replication, clock, log },
       onStatus: (status) => {

@@ -13,6 +13,7 @@ import type { OpenDoctor } from './doctor/index.ts';
 import type { MetadataUpdates } from './metadata-updates.ts';
 import type { AccessBatches } from './operators/access-batches.ts';
 import type { OperatorAccounts } from './operators/operator-accounts.ts';
+import type { OpenSettings } from './settings/open-settings.ts';
 import type { ProfileCall, ProfileThread } from './settings/profile-thread.ts';
 import type { ServerServices } from '../features/services/server/index.ts';
 import type { EventRecorder } from './monitoring/event-recorder.ts';
@@ -33,8 +34,9 @@ export type ServerContext = Pick<
     /** The same as `running.current`. */
     profile: Profile;
     running: RunningProfile;
-    /** The file from which it was read, with changes for the next start. */
+    /** The file from which it was read, with changes that are not applied yet. */
     profileFile: Pick<ProfileThread, ProfileCall>;
+    settings: OpenSettings;
     status: StatusCollector;
     takeovers: TakeoverTimer;
     events: PairEvents;

@@ -8,7 +8,6 @@ import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parse, stringify } from 'yaml';
-import * as z from 'zod';
 import {
   errorText,
   nullIfMissing,
@@ -19,6 +18,10 @@ import {
 } from '../base/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
 import {
+  EDIT_LOCK_STALE_MS,
+  environmentHeader,
+  environmentPathsIn,
+  withEditLock,
   parseHostAndPort,
   hostAndPortText,
   parseHost,
@@ -41,10 +44,6 @@ const PROFILE_VARIABLES = [
   ...['PRIMARY', 'SECONDARY', 'WITNESS', 'SECRET'],
   ...['SETTINGS', 'PRIMARY_SETTINGS', 'SECONDARY_SETTINGS'],
 ].map((name) => `LOCKSTEP_${name}`);
-
-/** Starts the first line of a profile. That line lists the keys, so that the next start can remove old ones. */
-const HEADER = '# Each start of the container sets these keys from its environment: ';
-const markedPaths = z.array(z.array(z.string()));
 
 /** Returns the lines of an environment file with a new secret, and the witness's key for it. */
 export function newSecrets(): string[] {
@@ -80,11 +79,13 @@ export async function writeProfilesFrom(
 ): Promise<readonly string[]> {
   const variables = new Variables(environment);
   const wanted = await profilesFrom(variables);
-  const files = await Promise.all(
-    SERVERS.map((server) => updated(join(directory, server, 'peer.yaml'), wanted[server])),
-  );
-  for (const { path } of files) await mkdir(dirname(path), { recursive: true, mode: 0o750 });
-  await overwriteFiles(files);
+  const pathOf = (server: ServerName): string => join(directory, server, 'peer.yaml');
+  const write = async (): Promise<void> =>
+    overwriteFiles(await Promise.all(SERVERS.map((server) => updated(pathOf(server), wanted[server]))));
+  for (const server of SERVERS) await mkdir(dirname(pathOf(server)), { recursive: true, mode: 0o750 });
+  // A container that was killed during an edit has left its lock.
+  const waitMs = 2 * EDIT_LOCK_STALE_MS;
+  await withEditLock(pathOf('primary'), () => withEditLock(pathOf('secondary'), write, waitMs), waitMs);
   return variables.warnings;
 }
 
@@ -178,9 +179,9 @@ async function updated(path: string, wanted: Tree): Promise<PlannedFile> {
   try {
     const text = await readFile(path, 'utf8').catch(nullIfMissing);
     if (text !== null) {
-      if (!text.startsWith(HEADER))
+      const previousKeys = environmentPathsIn(text);
+      if (previousKeys === null)
         throw new Error('it was not written from the environment. Remove either this file or the variables');
-      const previousKeys = markedPaths.parse(JSON.parse(text.slice(HEADER.length, text.indexOf('\n'))));
       kept = without(treeIn(text), previousKeys);
     }
   } catch (error) {
@@ -188,7 +189,7 @@ async function updated(path: string, wanted: Tree): Promise<PlannedFile> {
     throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(path, why));
   }
   const values = stringify(merged(merged(wanted, kept), wanted), { lineWidth: 0 });
-  return { path, text: `${HEADER}${JSON.stringify(pathsOf(wanted))}\n${values}`, mode: 0o600 };
+  return { path, text: `${environmentHeader(pathsOf(wanted))}\n${values}`, mode: 0o600 };
 }
 
 /** The values of `over` take precedence. Lists are replaced as a whole. */

@@ -24,6 +24,7 @@ import {
 } from '../target-options.ts';
 
 const POLL_MS = 100;
+export const RESTART_MS_MAX = 300_000;
 
 type RestartOptions = TargetOptions & Readonly<{ why: string; for: number; anyway: boolean }>;
 
@@ -32,47 +33,56 @@ const IF_OLD = 'stop it with `lockstep stop` and start it as before; it then run
 export function addRestartCommand(program: Command): void {
   serverCommand(program, 'restart', 'restart a server and wait until the pair is protected again')
     .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
-    .option('--for <time>', 'maximum wait, for example 60s or 5m', parseDuration, 300_000)
+    .option('--for <time>', 'maximum wait, for example 60s or 5m', parseDuration, RESTART_MS_MAX)
     .option(
       '--anyway',
       "restart even if the other server can't take over and clients are disconnected",
       false,
     )
     .action(async (server: ServerName, options: RestartOptions) => {
-      const { own, peer } = clientsOf(await profileOf(server, options, 'look'));
-      const [before, other] = await Promise.all([own.status(), peer.status()]);
-      const cost = before === null ? null : costOfStop(before, other);
-      if (cost !== null && !options.anyway)
-        throw new CliError('LS_CLI_RESTART', cliErrors.LS_CLI_RESTART(cost), exitCode('refused'));
-      // Two machines can have the same name, and each has only the key of its own server.
-      const { LOCKSTEP_SERVER: here = server } = process.env;
-      const isHere = before?.host === hostname() && here === server;
-      if (isHere && !options.anyway) await refuseInvalidProfile(before, options);
-      const startedAt = performance.now();
-      const { pid } = await own.post(
-        '/restart',
-        { why: options.why, isChecked: isHere || options.anyway },
-        { timeoutMs: QUICK_MS_MAX, ifOld: IF_OLD },
-      );
-      const took = (): string => `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
-      const isInTime = (): boolean => performance.now() - startedAt < options.for;
-
-      const now = await waitForRestart(own, pid, isInTime);
-      if (now === null) throw restartTimeoutError(server, options.for);
-      console.log(
-        `${server} is running again after ${took()}: ${versionText(before, now)}, process ${now.pid}`,
-      );
-
-      const pair = await waitUntilProtected(server, own, peer, isInTime);
-      const isProtected = exitReasonOf(pair) === 'done';
-      const serving = [pair[server], pair[otherServer(server)]].find((one) => one !== null && isServing(one));
-      console.log(
-        isProtected
-          ? `The pair is protected after ${took()}; ${serving?.server ?? 'no server'} is active`
-          : `The pair is still not protected after ${took()}. Run lockstep status to see why`,
-      );
-      process.exitCode = exitCode(exitReasonOf(pair));
+      const clients = clientsOf(await profileOf(server, options, 'look'));
+      process.exitCode = await restartServer(server, clients, options);
     });
+}
+
+/** Returns the exit code. `own`: the client for `server`. */
+export async function restartServer(
+  server: ServerName,
+  { own, peer }: ReturnType<typeof clientsOf>,
+  options: RestartOptions,
+): Promise<number> {
+  const [before, other] = await Promise.all([own.status(), peer.status()]);
+  const cost = before === null ? null : costOfStop(before, other);
+  if (cost !== null && !options.anyway)
+    throw new CliError('LS_CLI_RESTART', cliErrors.LS_CLI_RESTART(cost), exitCode('refused'));
+  // Two machines can have the same name, and each has only the key of its own server.
+  const { LOCKSTEP_SERVER: here = server } = process.env;
+  const isHere = before?.host === hostname() && here === server;
+  if (isHere && !options.anyway) await refuseInvalidProfile(before, options);
+  const startedAt = performance.now();
+  const { pid } = await own.post(
+    '/restart',
+    { why: options.why, isChecked: isHere || options.anyway },
+    { timeoutMs: QUICK_MS_MAX, ifOld: IF_OLD },
+  );
+  const took = (): string => `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
+  const isInTime = (): boolean => performance.now() - startedAt < options.for;
+
+  const now = await waitForRestart(own, pid, isInTime);
+  if (now === null) throw restartTimeoutError(server, options.for);
+  console.log(
+    `${server} is running again after ${took()}: ${versionText(before, now)}, process ${now.pid}`,
+  );
+
+  const pair = await waitUntilProtected(server, own, peer, isInTime);
+  const isProtected = exitReasonOf(pair) === 'done';
+  const serving = [pair[server], pair[otherServer(server)]].find((one) => one !== null && isServing(one));
+  console.log(
+    isProtected
+      ? `The pair is protected after ${took()}; ${serving?.server ?? 'no server'} is active`
+      : `The pair is still not protected after ${took()}. Run lockstep status to see why`,
+  );
+  return exitCode(exitReasonOf(pair));
 }
 
 /**

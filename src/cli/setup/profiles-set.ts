@@ -26,7 +26,7 @@ export function addProfilesSetCommand(profiles: Command): void {
   withProfiles(
     profiles
       .command('set <key=value...>')
-      .description('change settings in both profiles; they apply when each server is restarted')
+      .description('change settings in both profiles; those that need no restart apply at once')
       .option(
         '--on <server>',
         'server to change, if the servers can have different values; default: the server on this machine',
@@ -44,7 +44,11 @@ export function addProfilesSetCommand(profiles: Command): void {
     }
     for (const { on: server, fault } of found.faults) console.error(`${server}: ${fault.text}`);
     for (const note of found.notes) console.log(note);
-    console.log('Saved. To apply the changes, run `lockstep restart` for each server, the standby first.');
+    console.log(
+      found.isApplied === true
+        ? 'Saved and applied.'
+        : 'Saved. To apply the changes that need a restart, run `lockstep restart` for each server, the standby first.',
+    );
     process.exit(exitCode('done'));
   });
 }

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
-import { adviceFor, outageOf, pairVerdict, wrongSecretAdvice, verdict } from '../../core/verdict/index.ts';
+import { adviceFor, outageOf, pairVerdict, profileProblems, wrongSecretAdvice, verdict } from '../../core/verdict/index.ts';
 import { withOwnInstanceHints } from '../../io/system/index.ts';
 import { lockLocation, installPaths, witnessAddress, type Profile } from '../../profile/index.ts';
 import { remoteClients, type RemoteOptions } from './remote.ts';
@@ -25,6 +25,7 @@ import {
   type ServerClient,
 } from '../target-options.ts';
 import { listInstances } from '../server-env.ts';
+import { wrapLines } from '../terminal/wrap.ts';
 import { watchScreen } from '../terminal/watch-screen.ts';
 
 /** Timeout for a result within two seconds. The rest is for starting this process. */
@@ -82,6 +83,9 @@ async function showStatus(server: ServerName, options: TargetOptions & StatusOpt
 
 function printStatus(pair: PairStatus, isJson: boolean): number {
   console.log(isJson ? jsonText(withVerdicts(pair)) : statusScreen(pair));
+  if (!isJson)
+    for (const { text, todo } of profileProblems([pair.primary, pair.secondary]))
+      console.log(wrapLines(`${text} To fix that, ${todo}.`).join('\n'));
   if (pair.stranger !== undefined) console.error(wrongSecretAdvice(pair.stranger));
   return exitCode(exitReasonOf(pair));
 }

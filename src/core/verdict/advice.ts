@@ -1,10 +1,12 @@
 /**
  * Decides what an operator should do now, for `lockstep`, the banner of the web console and `--nagios`. The verdict
- * covers the two servers. The advice adds what runs on them: forwards, queues, services, addresses and repositories.
+ * covers the two servers. The advice adds what runs on them: forwards, queues, services, addresses and repositories, and
+ * the state of their profiles.
  */
 import { otherServer, shellQuote, type ServerName } from '../../base/index.ts';
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
+import { profileProblems, type ProfileReport } from './profile-report.ts';
 import { isQueueReportFull, queueText, type QueueFacts, type QueueReport } from './queue-report.ts';
 
 /** A monitor warns of a forward that has been stuck for this long. */
@@ -21,6 +23,7 @@ type Status = Readonly<{
   state: string;
   peer?: Readonly<{ state: string; missedHeartbeats?: number | undefined; isStopped?: boolean | undefined }>;
   pairTime?: number | undefined;
+  profile?: ProfileReport | undefined;
   forwards?: Listed<ForwardReport>;
   queues?: Listed<QueueReport>;
   services?: Listed<{ name: string; state: string; why: string }>;
@@ -66,6 +69,7 @@ export function adviceFor(input: AdviceInput): Advice {
       ...lostContacts,
       ...all.slice(0, PROBLEMS_MAX).map(({ text }) => text),
       ...(more > 0 ? [`And ${more} more.`] : []),
+      ...profileProblems([primary, secondary]).map(({ text }) => text),
     ],
     todo: lostContacts.length > 0 ? 'check again in a few seconds.' : todoOf(input, all, isWarning),
     isWarning,
@@ -92,7 +96,7 @@ function lostContactTexts(status: Status | null, word: PairVerdict['word']): str
 }
 
 function todoOf(
-  { verdict, stranger, forced }: AdviceInput,
+  { verdict, stranger, forced, primary, secondary }: AdviceInput,
   problems: readonly Problem[],
   isWarning: boolean,
 ): string {
@@ -104,6 +108,8 @@ function todoOf(
   }
   if (forced !== undefined)
     return `check what the pair has been missing since the ${forced} was forced to be active: run lockstep salvage list on the machine of the ${otherServer(forced)}.`;
+  const [profile] = profileProblems([primary, secondary]);
+  if (profile !== undefined) return `${profile.todo}.${lists === '' ? '' : ` Also check ${lists}.`}`;
   return lists === '' ? 'nothing.' : `fix that, then check ${lists}.`;
 }
 

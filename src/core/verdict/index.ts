@@ -14,6 +14,7 @@ export {
 export { obstacleOf } from './obstacle.ts';
 export { outageOf } from './outage.ts';
 export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdict.ts';
+export { profileProblems, type ProfileReport } from './profile-report.ts';
 export {
   dropReasonsText,
   FORMAT_WARNING, FULL_FROM,

@@ -7,7 +7,8 @@
  *
  * The digest is that of the payload. The proof is an HMAC with the pair's secret. It covers the number, the
  * subject, the digest and the processes on both sides, and no number is accepted twice. An eavesdropper
- * therefore can't repeat a request. Requests are encrypted if the frames are.
+ * therefore can't repeat a request. Requests are encrypted if the frames are, or if their subject is confidential.
+ * Without encryption, nothing authenticates a response.
  */
 import { createHash, createHmac } from 'node:crypto';
 import {
@@ -21,7 +22,7 @@ import { pipeline, Readable } from 'node:stream';
 import { errorText } from '../../base/index.ts';
 import type { Incarnation } from '../../core/pair/index.ts';
 import type { RpcResult, RpcHandler, Bytes, PeerRpc } from '../../ports/index.ts';
-import { isSameSecret, keyedClient } from '../tls-port/index.ts';
+import { isSameSecret, isSecure, keyedClient } from '../tls-port/index.ts';
 import type { Encryption } from './encryption.ts';
 import type { BackchannelAddress } from './web-socket.ts';
 
@@ -49,6 +50,7 @@ export type HttpPeerRpcDeps = Readonly<{
 export class HttpPeerRpc implements PeerRpc {
   readonly #deps: HttpPeerRpcDeps;
   readonly #handlers = new Map<string, RpcHandler>();
+  readonly #confidential = new Set<string>();
   #lastNumber = 0;
   /** The request numbers received so far from the peer's current process. */
   #received: Readonly<{ of: Incarnation; numbers: Set<number> }> | null = null;
@@ -64,8 +66,9 @@ export class HttpPeerRpc implements PeerRpc {
     return [...this.#handlers.keys()];
   }
 
-  handle(subject: string, handler: RpcHandler): void {
+  handle(subject: string, handler: RpcHandler, { isConfidential } = { isConfidential: false }): void {
     this.#handlers.set(subject, handler);
+    if (isConfidential) this.#confidential.add(subject);
   }
 
   /** Called when the two servers have connected. Requests then use TLS if that connection does. */
@@ -107,7 +110,7 @@ export class HttpPeerRpc implements PeerRpc {
           ...peer,
           method: 'POST',
           path: PATH + subject,
-          ...this.#connection(),
+          ...this.#connection(subject),
           headers: { authorization: `Lockstep ${number} ${digest} ${proof}`, 'content-length': body.length },
         },
         (response) => {
@@ -124,9 +127,9 @@ export class HttpPeerRpc implements PeerRpc {
   }
 
   /** Opens a new connection for each request. A reused one could lead to a process that has ended. */
-  #connection(): RequestOptions {
+  #connection(subject: string): RequestOptions {
     const { peer, pairName: name, secret } = this.#deps;
-    if (this.#encryption === 'plain') return { agent: false };
+    if (this.#encryption === 'plain' && !this.#confidential.has(subject)) return { agent: false };
     const key = keyedClient({ use: 'backchannel', name, secret });
     return { createConnection: () => connectTls({ ...peer, ...key }) };
   }
@@ -157,6 +160,8 @@ export class HttpPeerRpc implements PeerRpc {
     const fields = { from, to: this.#deps.incarnation, number: Number(number), subject, digest };
     if (!isSameSecret(proof, this.#proof(fields)) || !this.#isNew(from, fields.number))
       return refuse(response, 403, 'the request does not prove that it comes from the other server');
+    if (this.#confidential.has(subject) && !isSecure(request.socket))
+      return refuse(response, 403, `requests about ${subject} must be encrypted`);
     authenticated();
     const body = await bytesOf(request, REQUEST_BYTES_MAX);
     if (digestOf(body) !== digest) return refuse(response, 400, 'the request was modified in transit');

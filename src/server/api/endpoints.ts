@@ -9,6 +9,7 @@ import {
 } from '../../admin/index.ts';
 import type { ServerContext } from '../context.ts';
 import { accessChangeEndpoint, accessEndpoint } from './access.ts';
+import { applyEndpoint } from './apply.ts';
 import { backupEndpoint } from './backup.ts';
 import { browseEndpoint, payloadEndpoint } from './browse.ts';
 import { clientWaitsEndpoint } from './client-waits.ts';
@@ -94,6 +95,7 @@ export const endpoints = {
   'POST /backup': backupEndpoint,
   'POST /operators': operatorChangeEndpoint,
   'POST /profile': profileChangeEndpoint,
+  'POST /apply': applyEndpoint,
   'POST /profile-part': profilePartEndpoint,
   'POST /web-link': webLinkEndpoint,
   'POST /web-session': webSessionEndpoint,

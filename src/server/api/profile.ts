@@ -1,4 +1,4 @@
-/** Lists the settings of the servers and changes them in their profiles. Changes apply after the next start. */
+/** Lists the settings of the servers and changes them in their profiles. Those that need no restart apply at once. */
 import * as z from 'zod';
 import {
   listOf,
@@ -36,6 +36,7 @@ const setting = z.object({
   usual: z.string().nullable().describe('The default; null: the profile must have a value.'),
   isUsual: z.boolean(),
   isShared: z.boolean().describe('Both profiles must have the same value.'),
+  isLive: z.boolean().optional().describe('A new value takes effect without a restart. Absent in older releases.'),
   writtenAs: z
     .string()
     .nullable()
@@ -44,7 +45,7 @@ const setting = z.object({
   running: z
     .string()
     .nullable()
-    .describe('The value in use until the next restart; null if it is the one in the file.'),
+    .describe('The value in use; null if it is the one in the file.'),
   whyFixed: z.string().nullable().describe("Why this setting can't be changed here; null if it can."),
 });
 
@@ -69,11 +70,11 @@ export const profilePartEndpoint = endpoint({
   meaning: "Applies one server's part of a settings change. The other server sends this request.",
   requestSchema: z.object({
     step: z
-      .enum(['draft', 'save', 'takeBack', 'copy'])
+      .enum(['draft', 'save', 'takeBack', 'copy', 'activate'])
       .describe(
-        "draft: only check. takeBack: undo the last change. copy: change this machine's copy of the other profile.",
+        "draft: only check. takeBack: undo the last change. copy: change this machine's copy of the other profile. activate: take the values of the last save into effect.",
       ),
-    hash: hash.describe('SHA-256 of the file before the change; empty for draft and copy.'),
+    hash: hash.describe('SHA-256 of the file before the change; empty for draft, copy and activate.'),
     changes: listOf(z.object({ key, value, former: z.string().optional() })),
   }),
   responseSchema: resultSchema({
@@ -81,6 +82,7 @@ export const profilePartEndpoint = endpoint({
     faults: listOf(profileIssue),
     former: listOf(z.object({ key, value })).describe('The values that the changes would replace.'),
     sayings: z.record(z.string(), z.unknown()).describe('All values, to compare the two profiles.'),
+    canActivate: z.boolean().optional().describe('The server has the step activate.'),
     different: listOf(z.string()).describe(
       'Keys that were not changed, because they had a different value in the copy.',
     ),
@@ -90,10 +92,11 @@ export const profilePartEndpoint = endpoint({
     try {
       if (step === 'save') await side.save(read, changes);
       if (step === 'takeBack') await side.takeBack(read);
+      if (step === 'activate') await side.activate?.();
       const replaced = changes.map((change) => ({ ...change, former: change.former ?? '' }));
       const different = step === 'copy' ? await side.copy(replaced) : [];
       const { hash: now, faults, former, sayings } = await side.draft(step === 'draft' ? changes : []);
-      return doneResult({ hash: now, faults, former, sayings, different });
+      return doneResult({ hash: now, faults, former, sayings, different, canActivate: true });
     } catch (error) {
       return refusalFromError(error);
     }
@@ -109,7 +112,7 @@ const change = z.object({
 export const profileChangeEndpoint = endpoint({
   role: 'decide',
   meaning:
-    'Changes settings in the profiles of both servers. The changes apply after each server is restarted.',
+    'Changes settings in the profiles of both servers. Those that need no restart apply at once.',
   requestSchema: z.object({
     changes: listOf(change),
     hashes: z
@@ -122,6 +125,7 @@ export const profileChangeEndpoint = endpoint({
       kind: z.literal('done'),
       faults: listOf(z.object({ on: serverNameSchema, fault: profileIssue })),
       notes: listOf(z.string()).describe('Remaining steps for the operator.'),
+      isApplied: z.boolean().optional().describe('All changes are in effect. Otherwise some need a restart.'),
     }),
     refusalSchema.extend({
       present: listOf(change).optional().describe('Values that another operator has saved in the meantime.'),
@@ -138,12 +142,13 @@ export const profileChangeEndpoint = endpoint({
 
 /** Records each change in the event log. */
 function localProfile(server: ServerContext, { principal }: RequestContext): ProfileEditor {
-  const { profileFile: file } = server;
+  const { profileFile: file, settings } = server;
   const audit = (why: string): void =>
     recordCommand(server, { order: 'profile', why }, principal.name, { kind: 'done' });
   return {
-    draft: (changes) => file.draft(changes),
+    draft: async (changes) => ({ ...(await file.draft(changes)), canActivate: true }),
     save: async (read, changes) => {
+      settings.refuseIfBusy();
       const { former } = await file.save(read, changes);
       audit(changes.map((one, n) => `${one.key}: ${former[n]?.value ?? ''} → ${one.value}`).join(', '));
     },
@@ -152,6 +157,7 @@ function localProfile(server: ServerContext, { principal }: RequestContext): Pro
         audit("rolled back, because the other server's profile could not be changed");
     },
     copy: (changes) => file.copy(changes),
+    activate: () => settings.activateSaved(principal.name),
   };
 }
 
@@ -164,7 +170,7 @@ function peerProfile({ profile, pair }: ServerContext, { principal }: RequestCon
     principal.name,
   );
   const request = async (
-    step: 'draft' | 'save' | 'takeBack' | 'copy',
+    step: keyof ProfileEditor,
     read: string,
     changes: readonly ProfileChange[],
   ) => {
@@ -182,5 +188,6 @@ function peerProfile({ profile, pair }: ServerContext, { principal }: RequestCon
     save: (read, changes) => request('save', read, changes),
     takeBack: (read) => request('takeBack', read, []),
     copy: async (changes) => (await request('copy', '', changes)).different,
+    activate: () => request('activate', '', []),
   };
 }

@@ -115,6 +115,15 @@ export const statusEndpoint = endpoint({
     repositories: listOf(z.object(repositorySummaryFields)).optional(),
     forwards: listOf(forwardSchema).optional(),
     queues: listOf(declaredQueueSchema).optional(),
+    profile: z
+      .object({
+        edited: listOf(z.string()).describe('Settings that were edited in the file and not applied.'),
+        needRestart: listOf(z.string()).describe('Settings that were applied, and take effect at the next start.'),
+        different: listOf(z.string()).describe('Settings that must be the same, and differ on the other server.'),
+        error: z.string().optional().describe('Why the server would not start with its file.'),
+      })
+      .optional()
+      .describe('Absent if the file, this server and the other one agree. Each list has 20 keys at most.'),
     pairTime: timestamp
       .optional()
       .describe('The current time on the clock by which forwards and queues are dated.'),
@@ -133,6 +142,7 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
   const notResponding = unresponsivePaths();
   const { clients, queuedMessages } = connections.stats();
   const { disk } = replication;
+  const report = server.settings.report();
   return {
     ...status.current(),
     clients,
@@ -149,6 +159,7 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
     ...(views.length === 0 ? {} : { repositories: views.map(repositorySummary) }),
     ...(forwards.length === 0 ? {} : { forwards }),
     ...(queues.length === 0 ? {} : { queues }),
+    ...(report === null ? {} : { profile: report }),
     ...(pairTime === null ? {} : { pairTime }),
     ...(services.statuses.length === 0 ? {} : { services: services.statuses }),
     ...(services.addresses.length === 0 ? {} : { addresses: services.addresses }),

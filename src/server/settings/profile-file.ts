@@ -2,12 +2,19 @@
  * Changes the profile of one server in its file. The caller passes the hash of the text that it has read. If the
  * file has changed since, nothing is written.
  */
-import { mkdir, open, readdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { constants } from 'node:fs';
+import { access, mkdir, open, readdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { decodeText, errorText, otherServer, whyUnreadable } from '../../base/index.ts';
-import { fileLocks, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../../io/system/index.ts';
+import { CodedError, decodeText, errorCode, errorText, otherServer, whyUnreadable } from '../../base/index.ts';
+import { PRIVATE_DIRECTORY, PRIVATE_FILE } from '../../io/system/index.ts';
 import {
+  digestOf,
   draftProfile,
+  leavesOf,
+  nextRunning,
+  profileKeys,
+  withEditLock,
+  withKeys,
   validateProfile,
   hashOf,
   profileErrors,
@@ -19,6 +26,9 @@ import {
   type ProfileRequest,
   type ProfileSetting,
 } from '../../profile/index.ts';
+import { checkText, draftApply, withValues, type ApplyDraft, type CheckedText, type ServerSettings } from './apply-draft.ts';
+import { applyError } from './apply-errors.ts';
+import type { ApplyPart, CopyChange } from './apply-plan.ts';
 import { SaveError, saveErrorFor } from './save-error.ts';
 
 /** `former`: the value that was replaced. */
@@ -31,6 +41,8 @@ export class ProfileFile {
   readonly #request: ProfileRequest;
   /** The last change, which may be rolled back if the other server can't save its part. */
   #last: Readonly<{ former: Uint8Array; hash: string }> | null = null;
+  /** What `save` has written last, until it is taken into effect. */
+  #saved: Readonly<{ bytes: Uint8Array; keys: readonly string[] }> | null = null;
   /** Settles when no write is in progress. */
   #written: Promise<unknown> = Promise.resolve();
 
@@ -38,7 +50,7 @@ export class ProfileFile {
     this.#request = request;
   }
 
-  /** `running`: the profile with which the server has started. */
+  /** `running`: the profile in use. */
   async settings(running: Profile): Promise<
     Readonly<{
       file: string;
@@ -59,6 +71,40 @@ export class ProfileFile {
 
   async draft(changes: readonly ProfileChange[]): Promise<ProfileDraft> {
     return draftProfile(this.#request, await bytesIn(this.#request.file), changes);
+  }
+
+  /** Rejects with `SaveError` if the file has errors. */
+  async read(): Promise<CheckedText & Readonly<{ path: string; hash: string }>> {
+    const { file } = this.#request;
+    const bytes = await bytesIn(file);
+    const checked = await checkText({ ...this.#request, purpose: 'look' }, decodeText(bytes));
+    return { ...checked, path: file, hash: hashOf(bytes) };
+  }
+
+  /** Rejects with `SaveError` if this server can't do its part of an apply. Writes nothing. */
+  async draftApply(now: ServerSettings, part: ApplyPart): Promise<ApplyDraft> {
+    const { file } = this.#request;
+    const bytes = await bytesIn(file);
+    if (hashOf(bytes) !== part.hash) throw applyError('LS_APPLY_CHANGED');
+    const draft = await draftApply(this.#request, bytes, now, part);
+    const why = draft.bytes === null ? null : await whyReadOnly(file);
+    if (why !== null) throw applyError('LS_APPLY_READ_ONLY', file, why);
+    return draft;
+  }
+
+  /** Returns the settings with the keys that `save` has just written, and with no other edit of the file. */
+  async draftSaved(now: ServerSettings): Promise<Pick<ApplyDraft, 'file' | keyof ServerSettings> | null> {
+    const saved = this.#saved;
+    this.#saved = null;
+    if (saved === null) return null;
+    const { snapshot } = await checkText({ ...this.#request, purpose: 'look' }, decodeText(saved.bytes));
+    const applied = withKeys(now.applied, snapshot, saved.keys);
+    return { file: snapshot, applied, running: nextRunning(now.running, applied, this.#request.home) };
+  }
+
+  /** Replaces the text with this hash. `store`: the directory that keeps previous versions. */
+  write(hash: string, bytes: Uint8Array, store: string): Promise<void> {
+    return this.#serialised(async () => this.#write(await bytesIn(this.#request.file), hash, bytes, store));
   }
 
   /** Returns what was written. Rejects with `SaveError`, and the file is then unchanged. */
@@ -85,12 +131,19 @@ export class ProfileFile {
     if (draft.hash !== hash) throw conflictError(file);
     const error = saveErrorFor(draft.faults);
     if (error !== null) throw error;
-    await written(file, async () => {
-      await backUp(draft.store, former);
-      await replace(file, hash, draft.bytes);
-    });
-    this.#last = { former, hash: hashOf(draft.bytes) };
+    await this.#write(former, hash, draft.bytes, draft.store);
+    this.#saved = { bytes: draft.bytes, keys: changes.map(({ key }) => key) };
     return draft;
+  }
+
+  async #write(former: Uint8Array, hash: string, bytes: Uint8Array, store: string): Promise<void> {
+    const { file } = this.#request;
+    await written(file, async () => {
+      await backUp(store, former);
+      await replace(file, hash, bytes);
+    });
+    this.#last = { former, hash: hashOf(bytes) };
+    this.#saved = null;
   }
 
   async #takeBack(hash: string): Promise<boolean> {
@@ -98,6 +151,7 @@ export class ProfileFile {
     if (last === null || hashOf(last.former) !== hash) return false;
     await written(this.#request.file, () => replace(this.#request.file, last.hash, last.former));
     this.#last = null;
+    this.#saved = null;
     return true;
   }
 
@@ -106,23 +160,56 @@ export class ProfileFile {
    * profiles to both machines. Skips keys that had another value in the copy, and returns them.
    */
   async copy(changes: readonly ReplacedValue[]): Promise<readonly string[]> {
-    const { file, server } = this.#request;
-    const other = otherServer(server);
-    const otherFile = join(dirname(dirname(file)), other, basename(file));
-    if (basename(dirname(file)) !== server || (await stat(otherFile).catch(() => null)) === null) return [];
-    const copy = new ProfileFile({
-      ...this.#request,
-      file: otherFile,
-      server: other,
-      sets: [],
-      purpose: 'look',
-    });
+    const request = await this.#copyRequest();
+    if (request === null) return [];
+    const copy = new ProfileFile(request);
     const { hash, bytes, former } = await copy.draft(changes);
     // If both servers run on one machine, this is the file itself.
     if (hashOf(bytes) === hash) return [];
     const isBehind = (change: ReplacedValue, n: number): boolean => former[n]?.value === change.former;
     if (changes.some(isBehind)) await copy.save(hash, changes.filter(isBehind));
     return changes.filter((change, n) => !isBehind(change, n)).map(({ key }) => key);
+  }
+
+  /** The same for the changes of an apply. */
+  async copyLeaves(changes: readonly CopyChange[]): Promise<readonly string[]> {
+    const request = changes.length === 0 ? null : await this.#copyRequest();
+    if (request === null) return [];
+    const bytes = await bytesIn(request.file);
+    const before = await checkText(request, decodeText(bytes));
+    const differing = profileKeys().flatMap((key) => {
+      const change = changes.find((one) => one.key === key.key);
+      if (change === undefined) return [];
+      const digest = digestOf(key, leavesOf(before.snapshot, key));
+      return digest === digestOf(key, change.leaves) ? [] : [{ ...change, isBehind: change.former.includes(digest) }];
+    });
+    const values = differing.flatMap(({ key, leaves, isBehind }) => (isBehind ? [[key, leaves] as const] : []));
+    const { encoded } = await withValues(request, bytes, before, Object.fromEntries(values));
+    if (encoded !== null) await written(request.file, () => replace(request.file, hashOf(bytes), encoded));
+    return differing.flatMap(({ key, isBehind }) => (isBehind ? [] : [key]));
+  }
+
+  /** Returns null if this machine has no copy of the other server's profile. */
+  async #copyRequest(): Promise<ProfileRequest | null> {
+    const { file, server } = this.#request;
+    const other = otherServer(server);
+    const otherFile = join(dirname(dirname(file)), other, basename(file));
+    if (basename(dirname(file)) !== server || (await stat(otherFile).catch(() => null)) === null) return null;
+    return { ...this.#request, file: otherFile, server: other, sets: [], purpose: 'look' };
+  }
+}
+
+/** Returns null if `replace` has the permissions that it needs. */
+async function whyReadOnly(path: string): Promise<string | null> {
+  try {
+    const file = await realpath(path);
+    await access(dirname(file), constants.W_OK);
+    const user = process.getuid?.() ?? 0;
+    return user === 0 || (await stat(file)).uid === user ? null : 'it belongs to another user';
+  } catch (error) {
+    const code = errorCode(error);
+    if (code === 'EACCES') return 'it has no permission for the directory';
+    return code === 'EROFS' ? 'the file system is read-only' : errorText(error);
   }
 }
 
@@ -140,37 +227,19 @@ async function written(file: string, write: () => Promise<void>): Promise<void> 
   try {
     await write();
   } catch (error) {
-    if (error instanceof SaveError) throw error;
+    if (error instanceof CodedError) throw error;
     throw refused('LS_PROFILE_WRITE', profileErrors.LS_PROFILE_WRITE(file, errorText(error)));
   }
 }
 
-/**
- * Replaces the whole file in one step, and keeps its owner and permissions. Locks the directory in the meantime. The
- * system releases this lock even if the process is killed.
- */
-async function replace(path: string, hash: string, bytes: Uint8Array): Promise<void> {
-  // A link stays a link.
-  const file = await realpath(path);
-  const directory = await open(dirname(file), 'r');
-  try {
-    lock(directory.fd, path);
+/** Replaces the whole file in one step, and keeps its owner and permissions. A link stays a link. */
+const replace = (path: string, hash: string, bytes: Uint8Array): Promise<void> =>
+  withEditLock(path, async (file) => {
     if (hashOf(await readFile(file)) !== hash) throw conflictError(path);
     await writeAtomically(file, bytes);
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
-}
-
-function lock(directory: number, path: string): void {
-  try {
-    fileLocks().flockSync(directory, 'exnb');
-  } catch (error) {
-    if (Reflect.get(Object(error), 'code') === 'EAGAIN') throw conflictError(path);
-    throw error;
-  }
-}
+    const directory = await open(dirname(file), 'r');
+    await directory.sync().finally(() => directory.close());
+  });
 
 async function writeAtomically(file: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${file}.tmp`;

@@ -7,7 +7,7 @@ import { fileThread, ThreadCalls } from '../../io/side-process/index.ts';
 import type { ProfileRequest } from '../../profile/index.ts';
 import type { ProfileFile } from './profile-file.ts';
 
-export type ProfileCall = 'settings' | 'draft' | 'save' | 'takeBack' | 'copy';
+export type ProfileCall = keyof ProfileFile;
 
 export class ProfileThread implements Pick<ProfileFile, ProfileCall> {
   readonly #request: ProfileRequest;
@@ -29,6 +29,11 @@ export class ProfileThread implements Pick<ProfileFile, ProfileCall> {
   save = this.#delegate('save');
   takeBack = this.#delegate('takeBack');
   copy = this.#delegate('copy');
+  read = this.#delegate('read');
+  draftApply = this.#delegate('draftApply');
+  draftSaved = this.#delegate('draftSaved');
+  write = this.#delegate('write');
+  copyLeaves = this.#delegate('copyLeaves');
 
   #delegate<N extends ProfileCall>(call: N): ProfileFile[N] {
     // The cast is safe, because the thread has the same functions with the same types.

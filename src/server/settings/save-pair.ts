@@ -1,10 +1,12 @@
 /**
  * Changes the profiles of both servers together. Values that must match are written to both, first on the standby.
- * If the active server can't save them, the standby rolls its change back.
+ * If the active server can't save them, the standby rolls its change back. Then both take them into effect, in the same
+ * order.
  */
-import { otherServer, type ServerName } from '../../base/index.ts';
+import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import {
   counterpartOf,
+  isLivePath,
   pairMismatches,
   optionAt,
   profileErrors,
@@ -17,7 +19,11 @@ import { saveErrorFor } from './save-error.ts';
 
 /** `on`: the server to change. For a value that both share, it can be either. */
 export type PairChange = ProfileChange & Readonly<{ on: ServerName }>;
-type DraftResult = Pick<ProfileDraft, 'hash' | 'faults' | 'former' | 'sayings'>;
+type DraftResult = Pick<ProfileDraft, 'hash' | 'faults' | 'former' | 'sayings'> &
+  Readonly<{
+    /** True for a running server whose release has `activate`. */
+    canActivate?: boolean | undefined;
+  }>;
 
 /** The profile of one server: here, or through its admin port. */
 export type ProfileEditor = Readonly<{
@@ -31,6 +37,8 @@ export type ProfileEditor = Readonly<{
    * different value there.
    */
   copy: (changes: readonly ReplacedValue[]) => Promise<readonly string[]>;
+  /** Takes the saved values into effect, if they need no restart. Absent without a running server. */
+  activate?: () => Promise<unknown>;
 }>;
 
 export type SaveRequest = Readonly<{
@@ -43,7 +51,7 @@ export type SaveRequest = Readonly<{
 
 type ServerIssue = Readonly<{ on: ServerName; fault: ProfileIssue }>;
 export type SaveResult =
-  | Readonly<{ kind: 'done'; faults: readonly ServerIssue[]; notes: readonly string[] }>
+  | Readonly<{ kind: 'done'; faults: readonly ServerIssue[]; notes: readonly string[]; isApplied?: true }>
   | Readonly<{ kind: 'refused'; code: string; why: string; present?: readonly PairChange[] }>;
 
 type ServerDraft = Readonly<{
@@ -86,7 +94,22 @@ export async function savePair(
     const isConflict = refusalFromError(failure).code === 'LS_PROFILE_CHANGED';
     return isConflict ? conflict(touched, changes) : refusalFromError(failure);
   }
-  return { kind: 'done', faults, notes: await copyAll(touched, editors) };
+  // Otherwise one server would run with the new values, and the other one with the old.
+  const canActivate = touched.every(({ found }) => found.canActivate === true);
+  const failures = canActivate ? await activateAll(touched) : [];
+  const isApplied = canActivate && failures.length === 0 && changes.every(({ key }) => isLivePath(key.split('.')));
+  const notes = [...failures, ...(await copyAll(touched, editors))];
+  return { kind: 'done', faults, notes, ...(isApplied ? { isApplied } : {}) };
+}
+
+/** Returns notes about servers that did not confirm it. */
+async function activateAll(drafts: readonly ServerDraft[]): Promise<string[]> {
+  const notes: string[] = [];
+  for (const { on, editor } of drafts)
+    await editor.activate?.().catch((error: unknown) => {
+      notes.push(`The ${on} has saved the values, but may not use them yet (${errorText(error)}). Run lockstep apply there.`);
+    });
+  return notes;
 }
 
 /** Returns what a change means for one server's profile. */

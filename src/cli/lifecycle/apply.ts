@@ -1,0 +1,126 @@
+/** Applies the edits of a server's profile to the running pair, and offers the restarts that they need. */
+import type { Command } from 'commander';
+import { countWithNoun, type ServerName } from '../../base/index.ts';
+import type { Profile } from '../../profile/index.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { exitCode } from '../exit-codes.ts';
+import { clientsOf, profileOf, serverCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
+import { jsonText } from '../terminal/json-text.ts';
+import { readLine } from '../terminal/read-line.ts';
+import { RESTART_MS_MAX, restartServer } from './restart.ts';
+
+type ApplyOptions = TargetOptions &
+  Readonly<Record<'yes' | 'dryRun' | 'restart' | 'alone' | 'overwrite' | 'json', boolean>>;
+type Report = Extract<ResponseOf<'POST /apply'>, { kind: 'done' }>;
+
+const IF_OLD = 'upgrade it. Until then, edit both profiles and restart both servers, the standby first';
+
+export function addApplyCommand(program: Command): void {
+  serverCommand(program, 'apply', 'apply the edits of the profile to both servers, without a restart')
+    .option('--yes', 'do not ask before applying; this restarts no server', false)
+    .option('--dry-run', 'only check and show the changes', false)
+    .option('--restart', 'restart the servers if a setting needs it, the standby first', false)
+    .option('--alone', 'change only this server if the other one is away or has an older release', false)
+    .option('--overwrite', "replace shared values in the other server's profile even if they may be newer", false)
+    .option('--json', 'only check the changes, and print them as JSON', false)
+    .action(async (server: ServerName, options: ApplyOptions) => {
+      const profile = await profileOf(server, options, 'look');
+      const request = async (hash?: string): Promise<Report | null> => {
+        const body = { hash, isAlone: options.alone, overwrites: options.overwrite };
+        const found = await clientsOf(profile).own.post('/apply', body, { ifOld: IF_OLD });
+        if (found.kind === 'done') return found;
+        const isInvalid = found.code === 'LS_PROFILE_REFUSED';
+        console.error(`${found.why}${isInvalid ? '' : ` [${found.code}]`}`);
+        process.exitCode = exitCode(isInvalid ? 'profile' : 'refused');
+        return null;
+      };
+      const plan = await request();
+      if (plan === null) return;
+      if (options.json) return console.log(jsonText(plan));
+      printLines([...planLines(plan, profile), ...warningLines(plan.warnings)]);
+      if (options.dryRun) return;
+      const restarts = await confirm(plan, options);
+      if (plan.changes.length > 0) {
+        const result = await request(plan.hash);
+        if (result === null) return;
+        const later = result.changes.some(({ needsRestart }) => needsRestart);
+        printLines([
+          ...warningLines(result.warnings.filter((text) => !plan.warnings.includes(text))),
+          later ? 'Applied, except for the settings that need a restart.' : 'Applied.',
+        ]);
+      }
+      if (plan.restart.length > 0) await restartAll(profile, plan.restart, { ...options, restart: restarts });
+    });
+}
+
+const printLines = (lines: readonly string[]): void => console.log(lines.join('\n'));
+const warningLines = (warnings: readonly string[]): string[] => warnings.map((text) => `Warning: ${text}`);
+
+function planLines({ file, changes }: Report, { enterprise }: Profile): string[] {
+  return [
+    changes.length === 0
+      ? `Nothing to apply: ${file} has no new settings.`
+      : `${countWithNoun(changes.length, 'change')} from ${file}:`,
+    ...changes.map(changeLine),
+    ...(enterprise.primaryUrl === ''
+      ? []
+      : ['Changes on the enterprise server are loaded at a start: run lockstep restart for each server, the standby first.']),
+  ];
+}
+
+function changeLine({ key, kind, before, after, needsRestart, on }: Report['changes'][number]): string {
+  const notes = [...(on.length === 1 ? [`only on the ${on.join()}`] : []), ...(needsRestart ? ['needs a restart'] : [])];
+  const values = before === after ? 'changed in a part that is not shown' : `${before || '(empty)'} → ${after || '(empty)'}`;
+  const text = {
+    added: `+ ${key}${after === '' ? '' : `  { ${after} }`}`,
+    removed: `- ${key}`,
+    changed: `~ ${key}: ${values}`,
+  }[kind];
+  const section = kind === 'removed' ? /^(queue|forward)s\./.exec(key)?.[1] : undefined;
+  if (section !== undefined) notes.push(`its messages stay until lockstep ${section} end`);
+  return `  ${text}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
+}
+
+/** Returns true if the servers are to be restarted. Rejects if there are changes, and they are not confirmed. */
+async function confirm({ changes, restart }: Report, options: ApplyOptions): Promise<boolean> {
+  if (options.yes || changes.length + restart.length === 0) return options.restart;
+  if (changes.length === 0 && options.restart) return true;
+  const answers = [
+    ...(changes.length > 0 ? [`yes to apply${options.restart && restart.length > 0 ? ' and restart' : ''}`] : []),
+    ...(restart.length > 0 && !options.restart
+      ? [`restart to ${changes.length > 0 ? 'apply and ' : ''}restart ${namesOf(restart)}`]
+      : []),
+  ];
+  if (process.stdin.isTTY) {
+    if (restart.length > 0) console.log('Clients must reconnect when the active server restarts.');
+    process.stdout.write(`Type ${answers.join(', or ')}: `);
+  }
+  const typed = process.stdin.isTTY ? await readLine(process.stdin) : null;
+  if (typed === 'restart') return true;
+  if (typed === 'yes' || changes.length === 0) return options.restart;
+  throw new CliError('LS_CLI_ASK', cliErrors.LS_CLI_ASK('the change', '--yes'), exitCode('refused'));
+}
+
+const namesOf = (servers: readonly ServerName[]): string => servers.map((server) => `the ${server}`).join(', then ');
+
+/** Prints the steps instead if `options.restart` is false, or if this command can't restart the servers. */
+async function restartAll(profile: Profile, servers: readonly ServerName[], options: ApplyOptions): Promise<void> {
+  const names = namesOf(servers);
+  const { own, peer } = clientsOf(profile);
+  const clientsFor = (server: ServerName) => (server === profile.server ? { own, peer } : { own: peer, peer: own });
+  const statuses = await Promise.all(servers.map((server) => clientsFor(server).own.status()));
+  if (!statuses.every((status) => status?.isStartedAgain === true)) {
+    console.log(
+      `Restart ${names}: run lockstep restart on its machine. If you started a server by hand, run lockstep stop and start it again.`,
+    );
+    if (options.restart) process.exitCode = exitCode('refused');
+    return;
+  }
+  if (!options.restart)
+    return console.log(`To restart ${names}, run lockstep apply --restart.`);
+  for (const server of servers) {
+    const restart = { ...options, why: 'to apply new settings', for: RESTART_MS_MAX, anyway: false };
+    process.exitCode = await restartServer(server, clientsFor(server), restart);
+    if (process.exitCode !== exitCode('done')) return;
+  }
+}

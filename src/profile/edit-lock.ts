@@ -1,0 +1,43 @@
+/**
+ * Takes the lock that guards every edit of a profile: the directory `<profile>.lock`, as proper-lockfile makes it with
+ * its defaults. Operators' scripts take the same lock. Source: docs/operate/apply.md.
+ */
+import { realpath } from 'node:fs/promises';
+import { CodedError, errorCode, nullIfMissing } from '../base/index.ts';
+import { profileErrors } from './errors.ts';
+
+/** A lock that its holder has not refreshed for this long is taken over. */
+export const EDIT_LOCK_STALE_MS = 10_000;
+const RETRY_MS = 100;
+
+class ProfileLockedError extends CodedError<'LS_PROFILE_LOCKED'> {
+  override name = 'ProfileLockedError';
+}
+
+/** Passes `edit` the file that a link leads to. Rejects with LS_PROFILE_LOCKED if the lock is not free after `waitMs`. */
+export async function withEditLock<T>(
+  path: string,
+  edit: (file: string) => Promise<T>,
+  waitMs = 3_000,
+): Promise<T> {
+  // The library installs handlers for signals when it is loaded, which a server's own process must not get.
+  const { default: lockfile } = await import('proper-lockfile');
+  const file = (await realpath(path).catch(nullIfMissing)) ?? path;
+  const release = await lockfile
+    .lock(file, {
+      realpath: false,
+      stale: EDIT_LOCK_STALE_MS,
+      retries: { retries: waitMs / RETRY_MS, factor: 1, minTimeout: RETRY_MS },
+      // Only a disk that hangs takes so long. The default would end the process.
+      onCompromised: () => undefined,
+    })
+    .catch((error: unknown) => {
+      if (errorCode(error) !== 'ELOCKED') throw error;
+      throw new ProfileLockedError('LS_PROFILE_LOCKED', profileErrors.LS_PROFILE_LOCKED(file));
+    });
+  try {
+    return await edit(file);
+  } finally {
+    await release().catch(() => undefined);
+  }
+}

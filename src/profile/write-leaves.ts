@@ -1,0 +1,62 @@
+/** Writes the leaves that the other server has handed over into the text of a profile. */
+import { optionAtPath } from './key-tree.ts';
+import { leafChanges, leavesOf, namesIn, ORDERED_KEY, withOwnValues, type Leaf } from './leaves.ts';
+import { isRecord } from './parse-yaml.ts';
+import { patchText, quoted, type Patch } from './patch-text.ts';
+import { profileKeys } from './profile-keys.ts';
+import type { ProfileSnapshot } from './snapshot.ts';
+import { optionValueText } from './value-text.ts';
+
+/** The leaves of some keys of a profile. */
+export type LeavesByKey = Readonly<Record<string, readonly Leaf[]>>;
+
+export type WrittenLeaves = Readonly<{
+  text: string;
+  /** The leaves that each key must have in the new text. */
+  wanted: LeavesByKey;
+}>;
+
+/** `before`: the profile in `text`. Writes only what differs, and keeps this server's own values. */
+export function writeLeaves(text: string, before: ProfileSnapshot, given: LeavesByKey): WrittenLeaves {
+  const patch: Patch = { keys: new Map() };
+  const wanted: Record<string, readonly Leaf[]> = {};
+  for (const key of profileKeys()) {
+    const [own, theirs] = [leavesOf(before, key), given[key.key]];
+    const leaves = theirs === undefined ? own : withOwnValues(key, own, theirs);
+    wanted[key.key] = leaves;
+    if (theirs === undefined) continue;
+    for (const { path, after } of leafChanges(own, leaves)) {
+      const value = after === undefined ? null : after.value === null ? { keys: new Map() } : yamlOf(after);
+      patchAt(patch, path.slice(0, -1))?.keys.set(path.at(-1) ?? '', value);
+    }
+    const ordered = key.key === ORDERED_KEY && leaves.length > 0 ? patchAt(patch, key.path) : null;
+    if (ordered !== null) ordered.order = namesIn(leaves);
+  }
+  return { text: patch.keys.size === 0 ? text : patchText(text, patch), wanted };
+}
+
+/** Returns null below a name that is removed. */
+function patchAt(root: Patch, path: readonly string[]): Patch | null {
+  let patch = root;
+  for (const name of path) {
+    if (!patch.keys.has(name)) patch.keys.set(name, { keys: new Map() });
+    const below = patch.keys.get(name);
+    if (typeof below !== 'object' || below === null) return null;
+    patch = below;
+  }
+  return patch;
+}
+
+function yamlOf({ path, value }: Leaf): string {
+  const option = optionAtPath(path);
+  return option?.kind === 'number' ? optionValueText(option, value) : plainYaml(value);
+}
+
+function plainYaml(value: unknown): string {
+  if (typeof value === 'string') return quoted(value);
+  if (Array.isArray(value)) return `[${value.map(plainYaml).join(', ')}]`;
+  if (!isRecord(value)) return JSON.stringify(value);
+  // A condition has one key.
+  const [name = '', below] = Object.entries(value)[0] ?? [];
+  return name === 'anyOf' ? plainYaml(below) : `{ ${name}: ${plainYaml(below)} }`;
+}

@@ -1,0 +1,44 @@
+/**
+ * Applies the edits of this server's profile to both servers. The request carries no values: each server reads its own
+ * file, so that no operator can name a program, a file or a host through the API.
+ */
+import * as z from 'zod';
+import { listOf, resultSchema, serverNameSchema } from '../../admin/index.ts';
+import { endpoint } from './admin-endpoint.ts';
+
+const change = z.object({
+  key: z.string().describe('As in docs/reference/options.md.'),
+  kind: z.enum(['added', 'removed', 'changed']),
+  before: z.string().describe('Without secrets.'),
+  after: z.string().describe('Without secrets. For a name that was added: its values.'),
+  needsRestart: z.boolean(),
+  on: listOf(serverNameSchema),
+});
+
+export const applyEndpoint = endpoint({
+  role: 'decide',
+  meaning: "Shows the edits of this server's profile, or applies them to both servers.",
+  requestSchema: z.strictObject({
+    hash: z
+      .string()
+      .optional()
+      .describe('From an earlier response: applies the changes that it has shown. Without it, nothing is changed.'),
+    isAlone: z
+      .boolean()
+      .optional()
+      .describe('Changes only this server if the other one is not responding or has an older release.'),
+    overwrites: z
+      .boolean()
+      .optional()
+      .describe("Replaces shared values in the other server's profile even if they may be newer."),
+  }),
+  expectedBody: 'a JSON object with nothing but hash, isAlone and overwrites',
+  responseSchema: resultSchema({
+    hash: z.string().describe('Identifies both files and the changes.'),
+    file: z.string().describe('The profile on the machine of this server.'),
+    changes: listOf(change),
+    warnings: listOf(z.string()),
+    restart: listOf(serverNameSchema).describe('The servers that need a restart afterwards, the standby first.'),
+  }),
+  handle: ({ settings }, body, { principal }) => settings.apply({ ...body, by: principal.name }),
+});

@@ -1,0 +1,139 @@
+/**
+ * Keeps the settings that this server has applied, and compares them with its file and with those of the other
+ * server.
+ */
+import { errorText } from '../../base/index.ts';
+import type { ProfileReport } from '../../core/verdict/index.ts';
+import {
+  allChanges,
+  digestOf,
+  leavesOf,
+  profileOfSnapshot,
+  snapshotOf,
+  type ProfileSnapshot,
+  type RunningProfile,
+} from '../../profile/index.ts';
+import type { ServerSettings } from './apply-draft.ts';
+import { sharedKeys } from './apply-plan.ts';
+
+const KEYS_MAX = 20;
+
+/** For each shared key, the digests of its values. */
+export type SharedDigests = Readonly<Record<string, Readonly<{ running: string; applied: string }>>>;
+
+export type AppliedSettingsDeps = Readonly<{
+  running: RunningProfile;
+  /** Rejects if the file has errors. */
+  read: () => Promise<ProfileSnapshot>;
+  /** Identifies the process of the other server; null while it is not connected. */
+  peerId: () => string | null;
+  /** Sends this server's digests, and returns those of the other one; null if it is not responding. */
+  exchange: (own: SharedDigests) => Promise<SharedDigests | null>;
+}>;
+
+export class AppliedSettings {
+  readonly #deps: AppliedSettingsDeps;
+  #now: ServerSettings;
+  /** The profile in the file, or its first error. */
+  #file: ProfileSnapshot | string;
+  #reads = 0;
+  #digests: SharedDigests | null = null;
+  #peer: Readonly<{ id: string; digests: SharedDigests }> | null = null;
+  /** The other server's process that has this server's current digests. */
+  #informed: string | null = null;
+  readonly #agreed = new Map<string, string>();
+  /** Computed at the first request after a change. */
+  #report: ProfileReport | null = null;
+
+  constructor(deps: AppliedSettingsDeps) {
+    this.#deps = deps;
+    const start = snapshotOf(deps.running.current);
+    this.#now = { running: start, applied: start };
+    this.#file = start;
+  }
+
+  get now(): ServerSettings {
+    return this.#now;
+  }
+
+  /** Returns the digest of the last value that both servers had applied. */
+  agreed(key: string): string | undefined {
+    return this.#agreed.get(key);
+  }
+
+  /** Returns null if the file, this server and the other one agree. */
+  report(): ProfileReport | null {
+    const report = (this.#report ??= this.#newReport());
+    // A server that has restarted may have other settings.
+    const different = this.#peer?.id === this.#deps.peerId() ? report.different : [];
+    const count = report.edited.length + report.needRestart.length + different.length;
+    return count === 0 && report.error === undefined ? null : { ...report, different };
+  }
+
+  async activate({ running, applied, file }: ServerSettings & { file: ProfileSnapshot }): Promise<void> {
+    const isNew = allChanges(this.#now.running, running).length > 0;
+    this.#now = { running, applied };
+    [this.#digests, this.#informed, this.#report] = [null, null, null];
+    this.#file = file;
+    // The file may have been edited again since it was drafted.
+    void this.readFile();
+    if (isNew) await this.#deps.running.replace(profileOfSnapshot(running));
+  }
+
+  /** Never rejects. */
+  async readFile(): Promise<void> {
+    const number = ++this.#reads;
+    const file = await this.#deps.read().catch((error: unknown) => errorText(error).split('\n', 1).join(''));
+    if (number === this.#reads) [this.#file, this.#report] = [file, null];
+  }
+
+  /** Exchanges the digests, unless the other server's process has the current ones. */
+  async compare(): Promise<void> {
+    const id = this.#deps.peerId();
+    if (id === null || id === this.#informed) return;
+    const own = this.#ownDigests();
+    const theirs = await this.#deps.exchange(own);
+    if (theirs === null || id !== this.#deps.peerId()) return;
+    this.receive(theirs);
+    if (own === this.#digests) this.#informed = id;
+  }
+
+  /** Takes the other server's digests, and returns this server's. */
+  receive(digests: SharedDigests): SharedDigests {
+    const [id, own] = [this.#deps.peerId(), this.#ownDigests()];
+    this.#peer = id === null ? null : { id, digests };
+    for (const [key, { applied }] of Object.entries(own))
+      if (digests[key]?.applied === applied) this.#agreed.set(key, applied);
+    this.#report = null;
+    return own;
+  }
+
+  #ownDigests(): SharedDigests {
+    const { running, applied } = this.#now;
+    return (this.#digests ??= Object.fromEntries(
+      sharedKeys().map((key) => [
+        key.key,
+        { running: digestOf(key, leavesOf(running, key)), applied: digestOf(key, leavesOf(applied, key)) },
+      ]),
+    ));
+  }
+
+  #newReport(): ProfileReport {
+    const { running, applied } = this.#now;
+    const file = this.#file;
+    const keysOf = (before: ProfileSnapshot, after: ProfileSnapshot): string[] =>
+      allChanges(before, after)
+        .slice(0, KEYS_MAX)
+        .map(({ path }) => path.join('.'));
+    const different = Object.entries(this.#peer?.digests ?? {}).flatMap(([key, theirs]) => {
+      const own = this.#ownDigests()[key] ?? theirs;
+      return own.running === theirs.running && own.applied === theirs.applied ? [] : [key];
+    });
+    return {
+      edited: typeof file === 'string' ? [] : keysOf(applied, file),
+      needRestart: keysOf(running, applied),
+      different: different.slice(0, KEYS_MAX),
+      ...(typeof file === 'string' ? { error: file } : {}),
+    };
+  }
+}

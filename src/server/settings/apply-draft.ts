@@ -1,0 +1,148 @@
+/**
+ * Drafts one server's part of an apply: its new file, the settings that then count as applied, and its next running
+ * profile. Runs in the profile thread, and writes nothing.
+ */
+import { decodeText, encodeTextLike } from '../../base/index.ts';
+import {
+  digestOf,
+  environmentPathsIn,
+  InvalidProfileError,
+  isFatalIssue,
+  leafChanges,
+  leavesOf,
+  nextRunning,
+  profileErrors,
+  profileIn,
+  profileKeys,
+  settingChanges,
+  snapshotOf,
+  validateProfile,
+  withKeys,
+  writeLeaves,
+  type LeavesByKey,
+  type ProfileIssue,
+  type ProfileKey,
+  type ProfileRequest,
+  type ProfileSnapshot,
+  type SettingChange,
+  type ValidatedSource,
+} from '../../profile/index.ts';
+import { applyError } from './apply-errors.ts';
+import { SaveError } from './save-error.ts';
+
+/** `applied`: the running settings, and those that wait for a restart. */
+export type ServerSettings = Readonly<{ running: ProfileSnapshot; applied: ProfileSnapshot }>;
+
+/** The place outside the file from which a key gets a value. */
+export type Origin = 'set' | 'enterprise';
+
+export type CheckedText = Readonly<{
+  snapshot: ProfileSnapshot;
+  origins: Readonly<Record<string, Origin>>;
+  warnings: readonly ProfileIssue[];
+}>;
+
+export type PlannedChange = SettingChange & Readonly<{ needsRestart: boolean }>;
+
+export type ApplyDraft = ServerSettings &
+  Readonly<{
+    /** Null if the file stays as it is. */
+    bytes: Uint8Array | null;
+    file: ProfileSnapshot;
+    changes: readonly PlannedChange[];
+    warnings: readonly string[];
+  }>;
+
+/** Rejects with `SaveError`, which lists all errors with their places. */
+export async function checkText(request: ProfileRequest, text: string): Promise<CheckedText> {
+  const found = await validateProfile({ ...request, text });
+  const fatal = found.issues.filter(isFatalIssue);
+  if (fatal.length > 0) throw new SaveError('LS_PROFILE_REFUSED', new InvalidProfileError(fatal).message);
+  const snapshot = snapshotOf(profileIn(found, request.home));
+  const origins = profileKeys().flatMap((key) => {
+    const origin = originOf(key, request, found, snapshot);
+    return origin === null ? [] : [[key.key, origin] as const];
+  });
+  return { snapshot, origins: Object.fromEntries(origins), warnings: found.issues };
+}
+
+function originOf(
+  key: ProfileKey,
+  { sets }: ProfileRequest,
+  { source }: ValidatedSource,
+  snapshot: ProfileSnapshot,
+): Origin | null {
+  if (sets.some((set) => overlap(set.split('=', 1)[0]?.split('.') ?? [], key.path))) return 'set';
+  if (snapshot.profile.enterprise.primaryUrl === '') return null;
+  const isLoaded = leavesOf(snapshot, key).some(({ path }) =>
+    source.where(path, 'value').startsWith('enterprise server'),
+  );
+  return isLoaded ? 'enterprise' : null;
+}
+
+const startsWith = (path: readonly string[], start: readonly string[]): boolean =>
+  start.every((name, n) => name === path[n]);
+const overlap = (a: readonly string[], b: readonly string[]): boolean => startsWith(a, b) || startsWith(b, a);
+
+/** `keys`: those to apply. `values`: those among them that the other server has handed over. */
+export async function draftApply(
+  request: ProfileRequest,
+  bytes: Uint8Array,
+  now: ServerSettings,
+  { keys, values }: Readonly<{ keys: readonly string[]; values: LeavesByKey }>,
+): Promise<ApplyDraft> {
+  const text = decodeText(bytes);
+  const before = await checkText({ ...request, purpose: 'look' }, text);
+  const { after, encoded } = await withValues(request, bytes, before, values);
+  const applied = withKeys(now.applied, after.snapshot, keys);
+  const running = nextRunning(now.running, applied, request.home);
+  const changes = profileKeys()
+    .filter(({ key }) => keys.includes(key))
+    .flatMap((key): PlannedChange[] => {
+      const needsRestart = settingChanges(key, running, applied).length > 0;
+      // The running value stays if the change only undoes an edit, or one that waits for a restart.
+      const found = [now.running, now.applied, before.snapshot].map((one) => settingChanges(key, one, applied));
+      return (found.find(({ length }) => length > 0) ?? []).map((one) => ({ ...one, needsRestart }));
+    });
+  const fromEnvironment = environmentPaths(text);
+  const lost = changes.find(({ path }) => fromEnvironment.some((one) => startsWith(one, path)));
+  if (lost !== undefined) throw applyError('LS_APPLY_ENVIRONMENT', lost.path.join('.'));
+  const warnings = after.warnings
+    .filter((issue) => keys.some((key) => issue.text.startsWith(key)))
+    .map((issue) => `${issue.where}: ${issue.text}`);
+  return { bytes: encoded, file: after.snapshot, running, applied, changes, warnings };
+}
+
+/** The container reports a damaged list at its next start. */
+function environmentPaths(text: string): readonly (readonly string[])[] {
+  try {
+    return environmentPathsIn(text) ?? [];
+  } catch {
+    return [];
+  }
+}
+
+/** Writes the values into the text, and checks that nothing else changes. `encoded`: null if it has them already. */
+export async function withValues(
+  request: ProfileRequest,
+  bytes: Uint8Array,
+  before: CheckedText,
+  values: LeavesByKey,
+): Promise<Readonly<{ after: CheckedText; encoded: Uint8Array | null }>> {
+  const { file } = request;
+  const old = decodeText(bytes);
+  const { text, wanted } = writeLeaves(old, before.snapshot, values);
+  const after = await checkText(request, text);
+  for (const key of profileKeys()) {
+    const [found, leaves = []] = [leavesOf(after.snapshot, key), wanted[key.key]];
+    const [wrong] = leafChanges(found, leaves);
+    if (wrong === undefined && digestOf(key, found) === digestOf(key, leaves)) continue;
+    const [name, origin] = [(wrong ?? key).path.join('.'), after.origins[key.key]];
+    if (origin !== undefined) throw applyError('LS_APPLY_OVERRIDDEN', name, origin);
+    throw applyError('LS_APPLY_READ_ONLY', file, `${name} has an anchor (&) or an alias (*)`);
+  }
+  if (text === old) return { after, encoded: null };
+  const encoded = encodeTextLike(bytes, text);
+  if (encoded === null) throw new SaveError('LS_PROFILE_ENCODING', profileErrors.LS_PROFILE_ENCODING(file));
+  return { after, encoded };
+}

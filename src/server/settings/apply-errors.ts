@@ -1,0 +1,35 @@
+/** Defines the errors with which `lockstep apply` refuses a change or fails. */
+import type { ServerName } from '../../base/index.ts';
+import { SaveError } from './save-error.ts';
+
+const applyErrors = {
+  LS_APPLY_AWAY: (other: ServerName, keys: string, why: string) =>
+    `nothing was changed, because the ${other} must get ${keys} too, and it is not responding (${why}). Start it, then run lockstep apply again. If it stays away, add --alone, and run lockstep apply once more when it is back`,
+  LS_APPLY_OLD: (other: ServerName, keys: string) =>
+    `nothing was changed, because the ${other} must get ${keys} too, and its release is older than 0.4.0. Upgrade it. Or make the same change in its profile and restart it while it is the standby; then run lockstep apply --alone here`,
+  LS_APPLY_BUSY: (by: string) =>
+    `nothing was changed, because ${by || 'another operator'} is applying a change at this moment. Try again when that is done`,
+  LS_APPLY_CHANGED: () =>
+    'nothing was changed, because a profile was edited after the changes were shown. Run lockstep apply again',
+  LS_APPLY_CONFLICT: (me: ServerName, other: ServerName, keys: string, why: string) =>
+    `nothing was changed, because the profile of the ${other} has other values for ${keys}, and ${why}. To keep those, run lockstep apply --overwrite on the ${other}. To replace them with the values of the ${me}, add --overwrite here. With --dry-run, both only show the result`,
+  LS_APPLY_STOP_BOTH: (keys: string) =>
+    `nothing was changed, because a running pair can't change ${keys}. Make this change in the profiles of both servers, stop both, and then start them. docs/setup/witness.md shows how to move the lock`,
+  LS_APPLY_READ_ONLY: (file: string, why: string) =>
+    `nothing was changed, because the server can't write ${file} (${why}). Make the same change in that file yourself, then run lockstep apply again. Or give the file and its directory to the user that runs the server`,
+  LS_APPLY_ENVIRONMENT: (key: string) =>
+    `nothing was changed, because the container sets ${key} from its environment at each start. Undo the edit. Change the variables of both containers instead, and recreate them, the standby first`,
+  LS_APPLY_OVERRIDDEN: (key: string, origin: 'set' | 'enterprise') =>
+    origin === 'set'
+      ? `nothing was changed, because --set overrides ${key} in the command that started the server. Restart it without that option`
+      : `nothing was changed, because ${key} comes from the enterprise server. Change it there, then restart both servers, the standby first`,
+  LS_APPLY_UNCONFIRMED: (server: ServerName, why: string) =>
+    `the ${server} did not confirm the change (${why}). Run lockstep status to see whether the servers differ, and lockstep apply again if they do`,
+} as const;
+
+type Errors = typeof applyErrors;
+
+export function applyError<C extends keyof Errors>(code: C, ...facts: Parameters<Errors[C]>): SaveError {
+  const text = applyErrors[code] as (...all: Parameters<Errors[C]>) => string; // The function of this code.
+  return new SaveError(code, text(...facts));
+}

@@ -1,0 +1,189 @@
+/**
+ * Applies an edited profile to both servers of the pair, or to neither.
+ *
+ * 1. Both servers prepare their parts. The primary is first, so that one of two simultaneous applies succeeds.
+ * 2. Both write their files. From here on, a server that restarts has the new settings.
+ * 3. The standby takes them into effect, and then the active server. So whatever the active server has started with
+ *    the new settings, the standby can continue after a takeover.
+ */
+import { createHash } from 'node:crypto';
+import type { ApiRefusal } from '../../admin/index.ts';
+import { errorText, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
+import { counterpartOf } from '../../profile/index.ts';
+import type { PlannedChange } from './apply-draft.ts';
+import { applyError } from './apply-errors.ts';
+import { planApply, sharedKeys, type ApplyPart, type Inspection } from './apply-plan.ts';
+import { SaveError } from './save-error.ts';
+import { refusalFromError } from './save-pair.ts';
+
+export type CheckedPart = Readonly<{
+  changes: readonly PlannedChange[];
+  warnings: readonly string[];
+  /** True if settings wait for a restart afterwards, perhaps from an earlier apply. */
+  needsRestart: boolean;
+}>;
+
+/** Identifies one apply. `by`: the operator. */
+export type ApplyTicket = Readonly<{ id: string; by: string }>;
+
+/** The steps of one server. Each rejects with an error that has a code. */
+export type ApplySteps = Readonly<{
+  inspect: () => Promise<Inspection>;
+  /** Also tries the forwards that are new or changed. Changes nothing. */
+  check: (part: ApplyPart) => Promise<CheckedPart>;
+  /** Checks the part, and reserves the server for this apply. */
+  prepare: (ticket: ApplyTicket, part: ApplyPart) => Promise<CheckedPart>;
+  write: (ticket: ApplyTicket) => Promise<void>;
+  activate: (ticket: ApplyTicket) => Promise<void>;
+  /** Updates the copy of the other server's profile, and ends the reservation. Returns warnings. */
+  finish: (ticket: ApplyTicket) => Promise<readonly string[]>;
+  /** Restores the file if it was written, and ends the reservation. */
+  cancel: (ticket: ApplyTicket) => Promise<void>;
+}>;
+
+/** The other server can't take part. */
+export class PeerMissingError extends Error {
+  override name = 'PeerMissingError';
+  readonly isOld: boolean;
+
+  constructor(why: string, isOld: boolean) {
+    super(why);
+    this.isOld = isOld;
+  }
+}
+
+export type ApplyRequest = ApplyTicket &
+  Readonly<{
+    /** The hash of the plan that the operator has seen. Without it, nothing is changed. */
+    hash?: string | undefined;
+    isAlone?: boolean | undefined;
+    overwrites?: boolean | undefined;
+  }>;
+
+type PairChange = Omit<PlannedChange, 'path'> & Readonly<{ key: string; on: readonly ServerName[] }>;
+
+export type ApplyReport = Readonly<{
+  kind: 'done';
+  hash: string;
+  file: string;
+  changes: readonly PairChange[];
+  warnings: readonly string[];
+  /** The servers that need a restart afterwards, the standby first. */
+  restart: readonly ServerName[];
+}>;
+
+export type ApplyPair = Readonly<{
+  me: ServerName;
+  /** The server that accepts clients, as far as is known. */
+  active: () => ServerName;
+  steps: Readonly<Record<ServerName, ApplySteps>>;
+}>;
+
+type Member = Readonly<{ server: ServerName; steps: ApplySteps; part: ApplyPart }>;
+type Checked = Readonly<{ server: ServerName }> & CheckedPart;
+
+export async function applyPair(pair: ApplyPair, request: ApplyRequest): Promise<ApplyReport | ApiRefusal> {
+  try {
+    const { members, warnings, ...plan } = await planOf(pair, request);
+    if (request.hash !== undefined && request.hash !== plan.hash) throw applyError('LS_APPLY_CHANGED');
+    const checked = await (request.hash === undefined
+      ? Promise.all(members.map(({ server, steps, part }) => checkOn(server, steps.check(part))))
+      : commit(pair, members, { id: request.id, by: request.by }));
+    return {
+      kind: 'done',
+      ...plan,
+      changes: mergedChanges(checked),
+      warnings: [...warnings, ...checked.flatMap((one) => one.warnings.map((text) => `${one.server}: ${text}`))],
+      restart: standbyFirst(pair, checked).flatMap((one) => (one.needsRestart ? [one.server] : [])),
+    };
+  } catch (error) {
+    const refusal = refusalFromError(error);
+    return refusal.code === 'LS_APPLY_UNCONFIRMED' ? { ...refusal, kind: 'failed' } : refusal;
+  }
+}
+
+async function planOf({ me, steps }: ApplyPair, { isAlone = false, overwrites = false }: ApplyRequest) {
+  const other = otherServer(me);
+  const [mine, found] = await Promise.all([
+    steps[me].inspect(),
+    steps[other].inspect().catch((error: unknown) => {
+      if (error instanceof PeerMissingError) return error;
+      throw errorOn(other, error);
+    }),
+  ]);
+  const theirs = found instanceof PeerMissingError ? null : found;
+  const plan = planApply(me, mine, theirs, overwrites);
+  const warnings = [...plan.warnings];
+  if (found instanceof PeerMissingError) {
+    const shared = plan.own.keys
+      .filter((key) => sharedKeys().some((one) => one.key === key) || counterpartOf(key) !== null)
+      .join(', ');
+    if (shared !== '' && !isAlone)
+      throw found.isOld
+        ? applyError('LS_APPLY_OLD', other, shared)
+        : applyError('LS_APPLY_AWAY', other, shared, found.message);
+    warnings.push(
+      found.isOld
+        ? `The ${other} takes no part, because its release is older than 0.4.0.`
+        : `The ${other} takes no part, because it is not responding.${shared === '' ? '' : ' Run lockstep apply again when it is back.'}`,
+    );
+  }
+  const members = SERVERS.flatMap((server): Member[] => {
+    const part = server === me ? plan.own : plan.other;
+    return part === null ? [] : [{ server, steps: steps[server], part }];
+  });
+  const shown = members.map(({ part }) => [part.hash, part.keys, Object.keys(part.values)]);
+  const hash = createHash('sha256').update(JSON.stringify(shown)).digest('hex');
+  return { hash, file: mine.file, members, warnings };
+}
+
+async function commit(pair: ApplyPair, members: readonly Member[], ticket: ApplyTicket): Promise<Checked[]> {
+  const checked: Checked[] = [];
+  try {
+    for (const { server, steps, part } of members)
+      checked.push(await checkOn(server, steps.prepare(ticket, part)));
+    for (const { server, steps } of standbyFirst(pair, members))
+      await steps.write(ticket).catch((error: unknown) => Promise.reject(errorOn(server, error)));
+  } catch (error) {
+    // A server that has stopped responding may have written its file.
+    await Promise.allSettled(members.map(({ steps }) => steps.cancel(ticket)));
+    throw error;
+  }
+  // Both files have the change now. So one server continues if the other fails, which gets it at its next start.
+  const failures: SaveError[] = [];
+  for (const { server, steps } of standbyFirst(pair, members))
+    await steps.activate(ticket).catch((error: unknown) => {
+      failures.push(applyError('LS_APPLY_UNCONFIRMED', server, errorText(error)));
+    });
+  const warnings = await Promise.all(members.map(({ steps }) => steps.finish(ticket).catch(() => [])));
+  if (failures[0] !== undefined) throw failures[0];
+  // The plan has shown the other warnings.
+  return checked.map((one, n) => ({ ...one, warnings: warnings[n] ?? [] }));
+}
+
+const standbyFirst = <T extends Readonly<{ server: ServerName }>>(pair: ApplyPair, all: readonly T[]): T[] =>
+  all.toSorted((a, b) => Number(a.server === pair.active()) - Number(b.server === pair.active()));
+
+const checkOn = (server: ServerName, check: Promise<CheckedPart>): Promise<Checked> =>
+  check.then(
+    (found) => ({ server, ...found }),
+    (error: unknown) => Promise.reject(errorOn(server, error)),
+  );
+
+/** Names the server in the error of one of its steps. */
+function errorOn(server: ServerName, error: unknown): SaveError {
+  if (error instanceof PeerMissingError) return applyError('LS_APPLY_UNCONFIRMED', server, error.message);
+  const { code, why } = refusalFromError(error);
+  return new SaveError(code, `The ${server} refuses:${why.includes('\n') ? '\n' : ' '}${why}`);
+}
+
+/** Lists a change once if it is the same on both servers. */
+function mergedChanges(checked: readonly Checked[]): PairChange[] {
+  const merged = new Map<string, PairChange>();
+  for (const { server, changes } of checked)
+    for (const { path, ...change } of changes) {
+      const id = JSON.stringify([path, change]);
+      merged.set(id, { key: path.join('.'), ...change, on: [...(merged.get(id)?.on ?? []), server] });
+    }
+  return [...merged.values()];
+}

@@ -1,0 +1,161 @@
+/** Plans an apply: decides for each key which server's file has the value to use, and which server must take it. */
+import { otherServer, type ServerName } from '../../base/index.ts';
+import { counterpartOf, isShared, profileKeys, type Leaf, type LeavesByKey } from '../../profile/index.ts';
+import type { Origin } from './apply-draft.ts';
+import { applyError } from './apply-errors.ts';
+
+/** One key on one server. The texts are digests. */
+export type KeyState = Readonly<{
+  file: string;
+  applied: string;
+  /** The last value that both servers had applied, if this server has seen one since its start. */
+  agreed?: string | undefined;
+  /** Also true if only a value that may differ between the servers was edited. */
+  isEdited: boolean;
+  origin?: Origin | undefined;
+  /** The values in the file. Absent for a secret that the other server does not need. */
+  leaves?: readonly Leaf[] | undefined;
+}>;
+
+export type Inspection = Readonly<{ file: string; hash: string; keys: Readonly<Record<string, KeyState>> }>;
+
+/** A change for the copy of the other server's profile. It is made only if the copy has one of the `former` digests. */
+export type CopyChange = Readonly<{ key: string; leaves: readonly Leaf[]; former: readonly string[] }>;
+
+/** One server's part. `keys`: those to apply from its file, after it has written `values` there. */
+export type ApplyPart = Readonly<{
+  hash: string;
+  keys: readonly string[];
+  values: LeavesByKey;
+  copy: readonly CopyChange[];
+}>;
+
+export type ApplyPlan = Readonly<{ own: ApplyPart; other: ApplyPart | null; warnings: readonly string[] }>;
+
+/** With different values, the servers would not form a pair, or would use two locks. */
+export const PAIR_KEYS: readonly string[] = ['pair.name', 'pair.secret', 'lock.kind', 'lock.at', 'lock.file'];
+
+/** Returns the keys that both running servers must have alike. */
+export const sharedKeys = (): ReturnType<typeof profileKeys> =>
+  profileKeys().filter(({ key, option }) => isShared(option) && !PAIR_KEYS.includes(key));
+
+type Side = Readonly<{ found: Inspection; keys: Set<string>; values: Record<string, readonly Leaf[]> }>;
+
+/** `theirs`: null if the other server takes no part. Throws `SaveError` if the operator must decide. */
+export function planApply(
+  me: ServerName,
+  mine: Inspection,
+  theirs: Inspection | null,
+  overwrites: boolean,
+): ApplyPlan {
+  const edited = Object.keys(mine.keys).filter((key) => mine.keys[key]?.isEdited === true);
+  const fixed = edited.filter((key) => PAIR_KEYS.includes(key));
+  if (fixed.length > 0) throw applyError('LS_APPLY_STOP_BOTH', fixed.join(', '));
+  const own: Side = { found: mine, keys: new Set(edited), values: {} };
+  if (theirs === null) return { own: partOf(own, null), other: null, warnings: [] };
+  const other: Side = { found: theirs, keys: new Set(), values: {} };
+  const warnings = planSharedKeys(me, own, other, overwrites);
+  for (const key of edited) {
+    const [here, there] = [mine.keys[key], theirs.keys[key]];
+    if (there?.isEdited === true && there.file === here?.file && there.file !== there.applied)
+      other.keys.add(key);
+    // A server may listen on all addresses, and the other one can't connect to that.
+    const counterpart = key.endsWith('.host') ? null : counterpartOf(key);
+    if (counterpart !== null && counterpart in theirs.keys)
+      give(other, counterpart, here?.leaves?.map(({ value }) => ({ path: counterpart.split('.'), value })));
+  }
+  planMail(own, other);
+  planMail(other, own);
+  const left = Object.keys(theirs.keys).filter((key) => theirs.keys[key]?.isEdited && !other.keys.has(key));
+  if (left.length > 0)
+    warnings.push(
+      `The profile of the ${otherServer(me)} has its own edits of ${left.join(', ')}. To apply them, run lockstep apply on the ${otherServer(me)}.`,
+    );
+  return { own: partOf(own, other), other: partOf(other, own), warnings };
+}
+
+/** Returns warnings. */
+function planSharedKeys(me: ServerName, own: Side, other: Side, overwrites: boolean): string[] {
+  const warnings: string[] = [];
+  const conflicts: Record<Conflict, string[]> = { edited: [], unknown: [] };
+  for (const { key } of sharedKeys()) {
+    const [mine, theirs] = [own.found.keys[key], other.found.keys[key]];
+    // The other server's release may not know the key.
+    if (mine === undefined || theirs === undefined) continue;
+    const step = stepFor(mine, theirs, overwrites);
+    if (step === 'give') give(other, key, mine.leaves);
+    else if (step === 'take') give(own, key, theirs.leaves);
+    else if (step === 'confirm') other.keys.add(key);
+    else if (step === 'set' || step === 'enterprise') warnings.push(ORIGIN_WARNINGS[step](key));
+    else if (step !== 'none') conflicts[step].push(key);
+  }
+  for (const kind of ['edited', 'unknown'] as const)
+    if (conflicts[kind].length > 0)
+      throw applyError('LS_APPLY_CONFLICT', me, otherServer(me), conflicts[kind].join(', '), CONFLICTS[kind]);
+  return warnings;
+}
+
+const CONFLICTS = {
+  edited: 'they were edited there and not applied',
+  unknown: 'they may be newer',
+} as const;
+type Conflict = keyof typeof CONFLICTS;
+
+const ORIGIN_WARNINGS: Readonly<Record<Origin, (key: string) => string>> = {
+  set: (key) => `${key} stays different, because a server was started with --set for it. Restart it without.`,
+  enterprise: (key) =>
+    `${key} stays different, because it comes from the enterprise server. Restart the server that has not loaded the change.`,
+};
+
+/** `confirm`: the other server's file has the value already, and that server applies it. */
+function stepFor(
+  mine: KeyState,
+  theirs: KeyState,
+  overwrites: boolean,
+): 'none' | 'confirm' | 'give' | 'take' | Conflict | Origin {
+  const isTheirsEdited = theirs.file !== theirs.applied;
+  if (mine.file === theirs.file) return isTheirsEdited ? 'confirm' : 'none';
+  const runAlike = mine.applied === theirs.applied;
+  // In a file, such a value would outlast its origin.
+  const origin = mine.origin ?? theirs.origin;
+  if (origin !== undefined && !runAlike) return origin;
+  if (overwrites) return 'give';
+  if (isTheirsEdited) return runAlike && mine.file === mine.applied ? 'none' : 'edited';
+  const [agreed, contradiction] = new Set([mine.agreed, theirs.agreed].filter((one) => one !== undefined));
+  if (runAlike) return 'give';
+  if (contradiction !== undefined) return 'unknown';
+  if (theirs.applied === agreed) return 'give';
+  return mine.applied === agreed && mine.file === agreed ? 'take' : 'unknown';
+}
+
+/** Each server has its own mail server. One that has none gets the other's, because a trigger may need it. */
+function planMail(from: Side, to: Side): void {
+  const hasMail = ({ found }: Side): boolean => found.keys['mail.host']?.leaves?.[0]?.value !== '';
+  if (!hasMail(from) || hasMail(to) || !(from.keys.has('mail.host') || 'triggers' in to.values)) return;
+  for (const [key, { file, leaves }] of Object.entries(from.found.keys))
+    if (key.startsWith('mail.') && (to.found.keys[key]?.file ?? file) !== file) give(to, key, leaves);
+}
+
+function give(to: Side, key: string, leaves: readonly Leaf[] | undefined): void {
+  if (leaves === undefined) return;
+  to.keys.add(key);
+  to.values[key] = leaves;
+}
+
+const partOf = (side: Side, other: Side | null): ApplyPart => ({
+  hash: side.found.hash,
+  keys: [...side.keys],
+  values: side.values,
+  copy: other === null ? [] : copyChanges(side, other),
+});
+
+/** Returns what changes in the profile of `other`, for its copy on the machine of `side`. */
+const copyChanges = (side: Side, other: Side): CopyChange[] =>
+  Object.entries(other.found.keys).flatMap(([key, state]) => {
+    // If this server takes a value, its machine has also missed that change of the copy.
+    const missed = key in side.values ? side.found.keys[key] : undefined;
+    const leaves = other.values[key] ?? state.leaves;
+    if (leaves === undefined || state.origin !== undefined || (!other.keys.has(key) && missed === undefined))
+      return [];
+    return [{ key, leaves, former: [state.file, state.applied, ...(missed ? [missed.file] : [])] }];
+  });

@@ -1,0 +1,204 @@
+/** Runs this server's steps of an apply, for one apply at a time. */
+import { errorText, type Clock } from '../../base/index.ts';
+import type { tryForward } from '../../features/forwards/server/index.ts';
+import { withTimeout } from '../../ports/index.ts';
+import {
+  allChanges,
+  digestOf,
+  isSecret,
+  leavesOf,
+  profileErrors,
+  profileKeys,
+  profileOfSnapshot,
+  settingChanges,
+  type Profile,
+} from '../../profile/index.ts';
+import type { AppliedSettings } from './applied-settings.ts';
+import type { ApplyDraft } from './apply-draft.ts';
+import { applyError } from './apply-errors.ts';
+import type { ApplySteps, ApplyTicket, CheckedPart } from './apply-pair.ts';
+import { sharedKeys, type ApplyPart, type Inspection, type KeyState } from './apply-plan.ts';
+import type { ProfileFile } from './profile-file.ts';
+import type { ProfileCall } from './profile-thread.ts';
+import { SaveError } from './save-error.ts';
+
+/** A reservation ends after this time, in case the request that ends it was lost. */
+const RESERVED_MS = 60_000;
+const TRY_MS_MAX = 10_000;
+const EVENT_CHANGES_MAX = 20;
+
+export type LocalApplyDeps = Readonly<{
+  file: Pick<ProfileFile, ProfileCall>;
+  settings: AppliedSettings;
+  tryForward: (profile: Profile, name: string) => ReturnType<typeof tryForward>;
+  /** Identifies the process of the other server; null while it is not connected. */
+  peerId: () => string | null;
+  record: (what: string, by: string) => void;
+  clock: Pick<Clock, 'now' | 'after'>;
+}>;
+
+type Reservation = ApplyTicket & {
+  /** The process of the other server, if it has made the reservation. */
+  readonly peerId: string | null;
+  until: number;
+  prepared?: Readonly<{ part: ApplyPart; draft: ApplyDraft }>;
+  isWritten?: boolean;
+};
+
+export class LocalApply {
+  readonly #deps: LocalApplyDeps;
+  #reservation: Reservation | null = null;
+
+  constructor(deps: LocalApplyDeps) {
+    this.#deps = deps;
+  }
+
+  /** `caller`: the server that runs the apply. */
+  steps(caller: 'self' | 'peer'): ApplySteps {
+    return {
+      inspect: () => this.#inspect(),
+      check: (part) => this.#check(part),
+      prepare: (ticket, part) => this.#prepare(ticket, part, caller === 'peer' ? this.#deps.peerId() : null),
+      write: (ticket) => this.#write(ticket),
+      activate: (ticket) => this.#activate(ticket),
+      finish: (ticket) => this.#finish(ticket),
+      cancel: (ticket) => this.#cancel(ticket),
+    };
+  }
+
+  /** Throws `SaveError` while an apply is in progress. */
+  refuseIfBusy(): void {
+    const { clock, peerId } = this.#deps;
+    const held = this.#reservation;
+    if (held === null || clock.now() >= held.until) return;
+    const isOrphaned = held.peerId !== null && held.peerId !== peerId() && held.until !== Infinity;
+    if (!isOrphaned) throw applyError('LS_APPLY_BUSY', held.by);
+  }
+
+  /** Takes the keys that the API has just saved into effect, and no other edit of the file. */
+  async activateSaved(by: string): Promise<void> {
+    const { file, settings } = this.#deps;
+    this.refuseIfBusy();
+    this.#reservation = { id: '', by, peerId: null, until: Infinity };
+    try {
+      const draft = await file.draftSaved(settings.now);
+      if (draft !== null) await settings.activate(draft);
+    } finally {
+      this.#reservation = null;
+    }
+  }
+
+  async #inspect(): Promise<Inspection> {
+    const { file, settings } = this.#deps;
+    const { path, hash, snapshot, origins } = await file.read();
+    const { applied } = settings.now;
+    const shared = new Set(sharedKeys());
+    const keys = profileKeys().map((key): [string, KeyState] => {
+      const leaves = leavesOf(snapshot, key);
+      // Even the digest of a secret stays here, unless the other server must have it.
+      const isHidden = isSecret(key.option) && !shared.has(key);
+      return [
+        key.key,
+        {
+          file: isHidden ? '' : digestOf(key, leaves),
+          applied: isHidden ? '' : digestOf(key, leavesOf(applied, key)),
+          agreed: settings.agreed(key.key),
+          isEdited: settingChanges(key, applied, snapshot).length > 0,
+          origin: origins[key.key],
+          leaves: isHidden ? undefined : leaves,
+        },
+      ];
+    });
+    return { file: path, hash, keys: Object.fromEntries(keys) };
+  }
+
+  async #check(part: ApplyPart): Promise<CheckedPart> {
+    const { file, settings } = this.#deps;
+    const draft = await file.draftApply(settings.now, part);
+    const profile = profileOfSnapshot(draft.applied);
+    const tries = Object.keys(profile.forwards)
+      .filter((name) => draft.changes.some(({ path }) => path[0] === 'forwards' && path[1] === name))
+      .map((name) => this.#forwardWarnings(profile, name));
+    return { ...checkedPart(draft), warnings: [...draft.warnings, ...(await Promise.all(tries)).flat()] };
+  }
+
+  async #forwardWarnings(profile: Profile, name: string): Promise<string[]> {
+    const found = await withTimeout(this.#deps.clock, TRY_MS_MAX, this.#deps.tryForward(profile, name));
+    if (found?.kind === 'works') return found.warnings.map((text) => `forward ${name}: ${text}`);
+    const { why, todo } = found ?? { why: `no response within ${TRY_MS_MAX / 1000} s`, todo: '' };
+    return [`forward ${name} does not work from there: ${why}${todo === '' ? '' : `. ${todo}`}`];
+  }
+
+  async #prepare(ticket: ApplyTicket, part: ApplyPart, peerId: string | null): Promise<CheckedPart> {
+    const { file, settings, clock } = this.#deps;
+    this.refuseIfBusy();
+    const held: Reservation = { ...ticket, peerId, until: clock.now() + RESERVED_MS };
+    this.#reservation = held;
+    const draft = await file.draftApply(settings.now, part);
+    held.prepared = { part, draft };
+    return checkedPart(draft);
+  }
+
+  async #write(ticket: ApplyTicket): Promise<void> {
+    const { held, part, draft } = this.#prepared(ticket);
+    if (draft.bytes === null) return;
+    held.isWritten = true;
+    await this.#deps.file.write(part.hash, draft.bytes, draft.file.profile.store.path);
+  }
+
+  async #activate(ticket: ApplyTicket): Promise<void> {
+    const { settings, record, clock } = this.#deps;
+    const { held, draft } = this.#prepared(ticket);
+    held.isWritten = false;
+    // A service may take long to stop.
+    held.until = Infinity;
+    try {
+      if (draft.changes.length > 0) record(eventText(draft), ticket.by);
+      await settings.activate(draft);
+    } finally {
+      held.until = clock.now() + RESERVED_MS;
+    }
+  }
+
+  async #finish(ticket: ApplyTicket): Promise<readonly string[]> {
+    const { file, settings } = this.#deps;
+    const { part } = this.#prepared(ticket);
+    this.#reservation = null;
+    await settings.compare();
+    const note = "the copy of the other server's profile on this machine";
+    return file.copyLeaves(part.copy).then(
+      (keys) => (keys.length === 0 ? [] : [`${note} has other values for ${keys.join(', ')}, which stay`]),
+      (error: unknown) => [`${note} was not updated: ${errorText(error)}`],
+    );
+  }
+
+  async #cancel({ id }: ApplyTicket): Promise<void> {
+    const held = this.#reservation;
+    if (held?.id !== id) return;
+    this.#reservation = null;
+    if (held.isWritten === true) await this.#deps.file.takeBack(held.prepared?.part.hash ?? '');
+  }
+
+  #prepared({ id }: ApplyTicket): Readonly<{ held: Reservation; part: ApplyPart; draft: ApplyDraft }> {
+    const held = this.#reservation;
+    if (held?.id === id && held.prepared !== undefined) return { held, ...held.prepared };
+    throw new SaveError('LS_PROFILE_CHANGED', profileErrors.LS_PROFILE_CHANGED('the profile'));
+  }
+}
+
+const checkedPart = ({ changes, warnings, running, applied }: ApplyDraft): CheckedPart => ({
+  changes,
+  warnings,
+  needsRestart: allChanges(running, applied).length > 0,
+});
+
+/** Operators of every role read events, so a value is shown only if it is a limit, a time or the like. */
+function eventText({ changes }: ApplyDraft): string {
+  const editable = new Set(profileKeys().flatMap(({ key, option }) => (option.isChangeable ? [key] : [])));
+  const texts = changes.slice(0, EVENT_CHANGES_MAX).map(({ path, kind, before, after }) => {
+    const key = path.join('.');
+    return editable.has(key) ? `${key}: ${before} → ${after}` : `${key} ${kind}`;
+  });
+  const more = changes.length - texts.length;
+  return `apply: ${texts.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}

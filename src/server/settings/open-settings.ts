@@ -1,0 +1,132 @@
+/** Opens the parts with which a running server applies changes of its profile, and watches its file. */
+import { otherServer, type Clock, type Random } from '../../base/index.ts';
+import { serves } from '../../core/pair/index.ts';
+import type { ProfileReport } from '../../core/verdict/index.ts';
+import { stat } from '../../io/side-process/index.ts';
+import type { PeerRpc } from '../../ports/index.ts';
+import { serviceStopMsMax, type RunningProfile } from '../../profile/index.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
+import { AppliedSettings, type SharedDigests } from './applied-settings.ts';
+import { applyPair, PeerMissingError, type ApplyRequest, type ApplySteps } from './apply-pair.ts';
+import { LocalApply, type LocalApplyDeps } from './local-apply.ts';
+import { SaveError } from './save-error.ts';
+import { refusalFromError } from './save-pair.ts';
+
+const APPLY_SUBJECT = 'apply';
+const DIGESTS_SUBJECT = 'settings';
+const WATCH_MS = 1_000;
+/** Each step checks a whole profile several times, or tries forwards. */
+const STEP_MS_MAX = 30_000;
+
+export type SettingsDeps = Pick<LocalApplyDeps, 'file' | 'tryForward' | 'record'> &
+  Readonly<{
+    running: RunningProfile;
+    pair: Pick<ServerCore['pair'], 'state' | 'peerHello'>;
+    rpc: PeerRpc;
+    /** Returns true if the file may have changed since the last call. */
+    hasFileChanged: () => Promise<boolean>;
+    clock: Clock;
+    random: Pick<Random, 'id'>;
+  }>;
+
+export type OpenSettings = Pick<LocalApply, 'refuseIfBusy' | 'activateSaved'> &
+  Readonly<{
+    apply: (request: Omit<ApplyRequest, 'id'>) => ReturnType<typeof applyPair>;
+    report: () => ProfileReport | null;
+    close: () => void;
+  }>;
+
+type StepRequest = Readonly<{ step: keyof ApplySteps; args: readonly unknown[] }>;
+type StepResponse = Readonly<{ kind: 'done'; value: unknown }> | ReturnType<typeof refusalFromError>;
+
+export function openSettings(deps: SettingsDeps): OpenSettings {
+  const { running, file, pair, rpc, clock, random } = deps;
+  const me = running.current.server;
+  const peerId = (): string | null => pair.peerHello?.incarnation ?? null;
+  const settings = new AppliedSettings({
+    running,
+    peerId,
+    read: async () => (await file.read()).snapshot,
+    exchange: async (own) => {
+      const response = await rpc.request(DIGESTS_SUBJECT, own);
+      if (response.kind === 'unknown') return {};
+      return response.kind === 'answered' ? (response.value as SharedDigests) : null; // Sent by the other server.
+    },
+  });
+  const local = new LocalApply({ ...deps, settings, peerId });
+  const confidential = { isConfidential: true };
+  // Both requests are sent by the other server.
+  rpc.handle(DIGESTS_SUBJECT, (body) => Promise.resolve(settings.receive(body as SharedDigests)), confidential);
+  rpc.handle(APPLY_SUBJECT, (body) => runStep(local.steps('peer'), body as StepRequest), confidential);
+  const steps = { [me]: local.steps('self'), [otherServer(me)]: peerSteps(deps) };
+  const stops = [
+    repeat(clock, () => settings.compare()),
+    repeat(clock, async () => ((await deps.hasFileChanged()) ? settings.readFile() : undefined)),
+  ];
+  return {
+    apply: (request) =>
+      applyPair(
+        // Both server names are present.
+        { me, active: () => (serves(pair.state) ? me : otherServer(me)), steps: steps as Record<typeof me, ApplySteps> },
+        { ...request, id: random.id() },
+      ),
+    report: () => settings.report(),
+    refuseIfBusy: () => local.refuseIfBusy(),
+    activateSaved: (by) => local.activateSaved(by),
+    close: () => stops.forEach((stop) => stop()),
+  };
+}
+
+/** Waits for each run before the next, so that calls don't pile up while a disk hangs. Returns a function to stop. */
+function repeat(clock: Clock, run: () => Promise<void>): () => void {
+  let isStopped = false;
+  const next = (): void => {
+    if (!isStopped) cancel = clock.after(WATCH_MS, () => void run().then(next));
+  };
+  let cancel = (): void => undefined;
+  next();
+  return () => {
+    isStopped = true;
+    cancel();
+  };
+}
+
+/** Returns `hasFileChanged` for a file that this process has read at its start. The side process makes the calls. */
+export function fileWatcher(path: string): () => Promise<boolean> {
+  let last: string | null = null;
+  return async () => {
+    const found = await stat(path).catch(() => null);
+    const [before, now] = [last, [found?.ino, found?.size, found?.mtimeMs, found?.ctimeMs].join()];
+    last = now;
+    // Most servers never need the thread that reads the file.
+    return before === null ? Number(found?.ctimeMs ?? Infinity) >= performance.timeOrigin : before !== now;
+  };
+}
+
+async function runStep(steps: ApplySteps, { step, args }: StepRequest): Promise<StepResponse> {
+  const run = steps[step] as (...all: readonly unknown[]) => Promise<unknown>; // `peerSteps` has the same types.
+  return run(...args).then((value) => ({ kind: 'done', value }), refusalFromError);
+}
+
+function peerSteps({ rpc, running }: SettingsDeps): ApplySteps {
+  const call = async (step: keyof ApplySteps, args: readonly unknown[]): Promise<unknown> => {
+    const timeoutMs = STEP_MS_MAX + (step === 'activate' ? serviceStopMsMax(running.current.services) : 0);
+    const response = await rpc.request(APPLY_SUBJECT, { step, args } satisfies StepRequest, timeoutMs);
+    if (response.kind !== 'answered')
+      throw new PeerMissingError(response.why, response.kind === 'unknown');
+    const result = response.value as StepResponse; // Sent by `runStep`.
+    if (result.kind === 'refused') throw new SaveError(result.code, result.why);
+    return result.value;
+  };
+  const remote = <S extends keyof ApplySteps>(step: S): ApplySteps[S] =>
+    ((...args: readonly unknown[]) => call(step, args)) as ApplySteps[S]; // The other server has the same types.
+  return {
+    inspect: remote('inspect'),
+    check: remote('check'),
+    prepare: remote('prepare'),
+    write: remote('write'),
+    activate: remote('activate'),
+    finish: remote('finish'),
+    cancel: remote('cancel'),
+  };
+}
