@@ -244,7 +244,9 @@ const messagesText = (count: number): string => countWithNoun(count, 'message');
 function tryLines(report: ResponseOf<'POST /forwards'> | null): string[] {
   if (report === null) return ['not responding'];
   if (report.kind !== 'done') return [report.why];
-  if (report.trouble === null) return ['works', ...(report.warnings ?? []).map((text) => `warning: ${text}`)];
+  const notes = report.isApplied === false ? ['these settings are not applied yet; `lockstep apply` does that'] : [];
+  if (report.trouble === null)
+    return ['works', ...(report.warnings ?? []).map((text) => `warning: ${text}`), ...notes];
   const { why, todo } = report.trouble;
-  return [todo === '' ? why : `${why}. Do now: ${todo}`];
+  return [todo === '' ? why : `${why}. Do now: ${todo}`, ...notes];
 }

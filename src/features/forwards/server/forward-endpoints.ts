@@ -23,6 +23,7 @@ import {
   queueFactsIn,
   type QueueReportDeps,
 } from '../../../server/api/queue-facts.ts';
+import { tryForwardOfFile } from './try-forward.ts';
 
 /** A queue that takes longer than this to fill is treated as never filling. */
 const TIME_TO_FULL_MS_MAX = 365 * 86_400_000;
@@ -108,7 +109,7 @@ export const forwardsEndpoint = endpoint({
 
 export const forwardCommandEndpoint = endpoint({
   role: 'run',
-  meaning: 'Pauses or resumes a forward, or tests its connection without sending anything.',
+  meaning: 'Pauses or resumes a forward, or tests its connection without sending anything. The test uses the forward in this server\'s profile, even if that is not applied yet.',
   requestSchema: z.discriminatedUnion('type', [
     z.object({ type: z.enum(['pause', 'resume']), name: z.string(), why: z.string() }),
     z.object({ type: z.literal('try'), name: z.string() }),
@@ -122,20 +123,24 @@ export const forwardCommandEndpoint = endpoint({
     warnings: listOf(z.string())
       .optional()
       .describe('What the test found that works, but may not do what you expect.'),
+    isApplied: z
+      .literal(false)
+      .optional()
+      .describe('Present if the test used settings of the profile that are not applied yet.'),
   }),
   // Either server may have to connect after a takeover.
   needsActive: ({ type }) => type !== 'try',
   event: (body) =>
     body.type === 'try' ? null : { order: 'forward', why: `${body.type} ${body.name}: ${body.why}` },
-  handle: async ({ forwards, clock }, body, { principal }) => {
+  handle: async (server, body, { principal }) => {
+    const { forwards, clock } = server;
     const { type, name } = body;
     if (type === 'try') {
-      if (!forwards.list().some((one) => one.name === name))
-        return doneResult({ trouble: { why: noSuchForward(name), todo: '' } });
-      const result = await forwards.testConnection(name);
+      const { result, isApplied } = await tryForwardOfFile(server, name);
+      const more = isApplied ? {} : { isApplied };
       return result.kind === 'works'
-        ? doneResult({ trouble: null, warnings: result.warnings })
-        : doneResult({ trouble: { why: result.why, todo: result.todo } });
+        ? doneResult({ trouble: null, warnings: result.warnings, ...more })
+        : doneResult({ trouble: { why: result.why, todo: result.todo }, ...more });
     }
     const refusal = await withCommitTimeout(
       clock,

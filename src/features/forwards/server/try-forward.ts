@@ -1,7 +1,12 @@
 /** Tries a forward of any checked profile from this server. The forward need not be running. */
+import { withTimeout } from '../../../ports/index.ts';
 import type { Profile } from '../../../profile/index.ts';
+import type { ServerContext } from '../../../server/context.ts';
 import type { ConnectionTestResult } from '../ports.ts';
 import type { ForwardAdmin } from '../runtime/index.ts';
+
+/** The running forward is tried if the file can't be read in this time. */
+const READ_MS_MAX = 5_000;
 
 /**
  * Connects as the forward would, checks login and permissions, and sends nothing. Never rejects, and takes about
@@ -13,4 +18,22 @@ export function tryForward(
   name: string,
 ): Promise<ConnectionTestResult> {
   return admin.testConnection(name, forwards);
+}
+
+/** Tries a forward as this server's own file has it, or else as it runs. `isApplied`: it runs with these settings. */
+export async function tryForwardOfFile(
+  { forwards, profile, profileFile, clock }: Pick<ServerContext, 'forwards' | 'profile' | 'profileFile' | 'clock'>,
+  name: string,
+): Promise<Readonly<{ result: ConnectionTestResult; isApplied: boolean }>> {
+  const file = await withTimeout(clock, READ_MS_MAX, profileFile.read()).catch(() => undefined);
+  const found = [file?.snapshot.profile, profile].find((one) => Object.hasOwn(one?.forwards ?? {}, name));
+  if (found === undefined) {
+    const todo =
+      file === undefined
+        ? "This server's profile has errors or can't be read. Run `lockstep profiles check` there."
+        : "Check the name. If it is only in the other server's profile, `lockstep apply --dry-run` there tries it from both servers.";
+    return { result: { kind: 'setUp', why: `there is no forward ${name}`, todo }, isApplied: true };
+  }
+  const isApplied = JSON.stringify(found.forwards[name]) === JSON.stringify(profile.forwards[name]);
+  return { result: await tryForward(forwards, found, name), isApplied };
 }

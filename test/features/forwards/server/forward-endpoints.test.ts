@@ -15,7 +15,10 @@ const sight = {
   aside: 1,
 } as ForwardStatus;
 
-function server(desk: Partial<ForwardAdmin> = {}, state: 'ACTIVE' | 'PASSIVE' = 'ACTIVE') {
+const RUNNING = { cloud: { to: ['mqtt://a'] } };
+
+/** `inFile`: the forwards in the profile's file; null if it has errors. */
+function server(desk: Partial<ForwardAdmin> = {}, state: 'ACTIVE' | 'PASSIVE' = 'ACTIVE', inFile: object | null = RUNNING) {
   const content = { address: 'plant/3', payload: Buffer.from('warm'), properties: NO_PROPERTIES };
   const letter = { queue: 'forward/cloud', why: 'no number', at: 1_000_000 };
   const message = { content: asDeadLetter(content as never, letter) };
@@ -23,7 +26,10 @@ function server(desk: Partial<ForwardAdmin> = {}, state: 'ACTIVE' | 'PASSIVE' = 
     get: (name: string) => (name === 'DLQ.forward/cloud' ? { queue: { since: () => [{ message }] } } : null),
   };
   const forwards = { list: () => [sight], ...desk };
-  return new EndpointHarness({ forwards, broker: { queues }, clock: new SimClock() }, state);
+  const read = async (): Promise<unknown> =>
+    inFile === null ? Promise.reject(new Error('a typing error')) : { snapshot: { profile: { forwards: inFile } } };
+  const profiles = { profile: { forwards: RUNNING }, profileFile: { read } };
+  return new EndpointHarness({ forwards, broker: { queues }, clock: new SimClock(), ...profiles }, state);
 }
 
 test('the list shows no user, no password and no path of an address', async () => {
@@ -75,6 +81,20 @@ test('either server can try a connection, and only the active one changes a queu
   expect(await standby.request('POST /forward-queue', { type: 'retry', name: 'cloud' })).toMatchObject({
     code: 'LS_ACCESS_ELSEWHERE',
   });
+});
+
+test("a test uses the forward in the server's own file, or else the running one", async () => {
+  const testConnection: ForwardAdmin['testConnection'] = async (name, forwards) => ({
+    kind: 'works',
+    warnings: forwards?.[name]?.to ?? [],
+  });
+  const tried = (inFile: object | null, name: string): Promise<unknown> =>
+    server({ testConnection }, 'ACTIVE', inFile).request('POST /forwards', { type: 'try', name });
+  const works = { kind: 'done', trouble: null };
+  for (const name of ['cloud', 'new'])
+    expect(await tried({ [name]: { to: ['mqtt://b'] } }, name)).toEqual({ ...works, warnings: ['mqtt://b'], isApplied: false });
+  for (const inFile of [{}, null]) expect(await tried(inFile, 'cloud')).toEqual({ ...works, warnings: ['mqtt://a'] });
+  expect(await tried(null, 'new')).toMatchObject({ trouble: { todo: expect.stringContaining('profiles check') } });
 });
 
 test('a test reports its warnings, and knows only the names of forwards', async () => {
