@@ -273,7 +273,7 @@ export const METRICS: readonly Metric[] = [
   counter('client_connects', 'Accepted client connections.', ({ counts }) => counts.connects),
   counter(
     'dropped',
-    'Messages dropped because a queue was full, or that expired in a declared queue. Does not include the queues of forwards.',
+    'Messages dropped because a queue was full, or that expired in a declared queue or were purged from it. Does not include the queues of forwards.',
     ({ counts }) => counts.droppedMessages,
   ),
   ...queueMetrics(),

@@ -152,9 +152,13 @@ function countLine(both: readonly (ServerStatus | null)[]): string[] {
 /** Types of events to show: changes of the verdict, takeovers, commands, and alerts that could not be sent. */
 const SHOWN: readonly PairEvent['type'][] = ['verdict', 'takeover', 'order', 'trigger'];
 
+/** Such commands change nothing, and would push a failover off the screen. */
+const isOnlyLooking = ({ type, fields }: PairEvent): boolean =>
+  type === 'order' && ['browse', 'watch'].includes(fields.order);
+
 function recentEventLines(events: readonly PairEvent[], now: number): string[] {
   const recent = withoutRepeatedVerdicts(events).filter(
-    ({ at, type }) => now - at < DAY_MS && SHOWN.includes(type),
+    (event) => now - event.at < DAY_MS && SHOWN.includes(event.type) && !isOnlyLooking(event),
   );
   if (recent.length === 0) return ['Last 24 hours: no events.'];
   const shown = recent.slice(-EVENTS_MAX).flatMap((event) => {

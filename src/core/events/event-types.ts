@@ -84,6 +84,7 @@ const COMMANDS = [
   'trigger',
   'forward',
   'queue',
+  'browse',
 ];
 
 const because = (why: string): string => (why === '' ? '' : `: ${why}`);
@@ -247,7 +248,7 @@ export const eventTypes = {
     'This server got a command from an operator.',
     {
       order: choice(
-        'switchover, stop, restart, reload, force-active, access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
+        'switchover, stop, restart, reload, force-active, access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted), queue (one was created, changed, purged or deleted, or its dead letters were returned or deleted), browse (queued messages were shown) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
         'switchover',
         COMMANDS,
       ),
@@ -361,7 +362,7 @@ export const eventTypes = {
     },
   ),
   dropped: momentary(
-    'Messages for clients, of a queue of the profile, or dead letters were dropped. This is reported at most every ten minutes: once for all clients, and once for each queue.',
+    'Messages for clients, of a named queue, or dead letters were dropped. This is reported at most every ten minutes: once for all clients, and once for each queue.',
     {
       messages: number('Number of messages since the last report.', 250),
       client: text(
@@ -370,7 +371,7 @@ export const eventTypes = {
       ),
       queue: {
         ...text(
-          'The queue of the profile. `DLQ.orders` and `DLQ.forward/cloud` are dead letters. Empty for clients.',
+          'The named queue. `DLQ.orders` and `DLQ.forward/cloud` are dead letters. Empty for clients.',
           '',
         ),
         legacyDefault: '',
@@ -386,9 +387,9 @@ export const eventTypes = {
         : `dropped ${pluralText(messages, 'message')}, because ${client === '' ? 'too many were queued' : `the queue of client ${JSON.stringify(client)} is full`}`,
   ),
   'named-queue': lasting(
-    'A queue of the profile is half full or full, has its first dead letter, or is back to normal.',
+    'A named queue is half full or full, has its first dead letter, or is back to normal.',
     {
-      queue: text("The queue's name in the profile.", 'orders'),
+      queue: text("The queue's name.", 'orders'),
       present: choice('half full, full, or well: it has space.', 'half full', ['half full', 'full', 'well']),
       messages: number('Number of queued messages.', 512_000),
       readers: number('Number of connected clients that read it.', 0),

@@ -1,6 +1,8 @@
 /** The queues of the profile are declared once both servers know such queues. Source: PROTOCOL.md §2 Formats. */
 import { expect, test } from 'vitest';
-import { QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
+import { required, type ServerName } from '../../../src/base/index.ts';
+import type { DeclaredQueue } from '../../../src/core/broker/index.ts';
+import { MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
 import { SIM_QUEUES } from '../../../src/verify/simulator/clients/queue-clients.ts';
 import { secondRelease, CURRENT_RELEASE } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
@@ -69,4 +71,62 @@ test('an older store without the other server serves clients, and says that noth
   const packetId = client.publish('first', 'plain/a');
   expect(await pair.until(() => client.acknowledged.has(packetId), LONG_MS)).toBe(true);
   expect(pair.primary.server?.declarations.whyNot).toContain('not connected');
+});
+
+/** Resolves when `setQueues` has settled. */
+async function setQueues(pair: TestPair, name: ServerName, queues: readonly DeclaredQueue[]): Promise<void> {
+  let isSettled = false;
+  void pair[name].server?.setQueues(queues).then(() => (isSettled = true));
+  expect(await pair.until(() => isSettled, LONG_MS)).toBe(true);
+}
+
+test('a queue that is added while the server runs gets the next message, and stays when it is removed', async () => {
+  const pair = await TestPair.startProtected();
+  const client = await pair.client().connect();
+  const connects = pair.primary.server?.connections.stats().connects;
+  const send = async (): Promise<number | undefined> => {
+    expect(await client.hasAck(client.publish('x', 'plain/a'), LONG_MS)).toBe(true);
+    return pair.primary.server?.broker.queues.get('filled')?.queue.length;
+  };
+  // The second change overtakes the first one.
+  void pair.primary.server?.setQueues(SIM_QUEUES.slice(0, 1));
+  await setQueues(pair, 'primary', SIM_QUEUES);
+  expect(await send()).toBe(1);
+  await setQueues(pair, 'primary', []);
+  expect(await send()).toBe(2);
+  expect(pair.primary.server?.connections.stats().connects).toBe(connects);
+});
+
+test('a standby remembers new queues for its takeover', async () => {
+  const pair = await TestPair.startProtected({ queues: SIM_QUEUES.slice(0, 1) });
+  await setQueues(pair, 'secondary', SIM_QUEUES);
+  expect(declaredAt(pair)).toEqual(['shared']);
+  pair.primary.crash();
+  const client = await pair.client().connect();
+  expect(await client.hasAck(client.publish('x', 'plain/a'), LONG_MS)).toBe(true);
+  expect(pair.secondary.server?.broker.queues.get('filled')?.queue.length).toBe(1);
+});
+
+test('a new queue that must wait for the other server has its reason until it is removed, and clients are served', async () => {
+  const pair = await TestPair.startProtected({ releases: { primary: CURRENT_RELEASE, secondary: secondRelease() } });
+  const client = await pair.client().connect();
+  for (const [queues, whyNot] of [[SIM_QUEUES, expect.stringContaining('Upgrade it')], [[], null]] as const) {
+    await setQueues(pair, 'primary', queues);
+    expect(pair.primary.server?.declarations.whyNot).toEqual(whyNot);
+    expect(await client.hasAck(client.publish('x', 'plain/a'), LONG_MS)).toBe(true);
+  }
+});
+
+test("the profile takes over an operator's queue, even one whose creation is not committed yet", async () => {
+  const pair = await TestPair.startProtected();
+  const { replication, broker } = required(pair.primary.server, 'the active server');
+  void replication.formats.raise(MANAGED_QUEUE_FORMATS);
+  await pair.until(() => replication.formats.mayPropose('defineQueue'), LONG_MS);
+  await setQueues(pair, 'primary', SIM_QUEUES);
+  await setQueues(pair, 'primary', []);
+  for (const queue of SIM_QUEUES)
+    replication.pipeline.propose({ type: 'defineQueue', origin: 'operator', isAdopting: true, ...queue }, null);
+  await setQueues(pair, 'primary', SIM_QUEUES);
+  await pair.run(1_000);
+  expect(broker.queues.all().map(({ origin }) => origin)).toEqual(SIM_QUEUES.map(() => 'profile'));
 });

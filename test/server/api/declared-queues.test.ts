@@ -1,79 +1,26 @@
-/** How operators see the queues that clients share, return dead letters, and remove queues that no profile names. */
+/** How operators see the queues that clients share, and create, change, purge and delete them. Source: docs/QUEUES.md. */
 import { expect, test } from 'vitest';
-import { queueAddress, Broker, NO_PROPERTIES, type Op } from '../../../src/core/broker/index.ts';
-import { queuesFrom, type QueueOptions } from '../../../src/runtime/queues/index.ts';
-import { dropped } from '../../support/samples/forward-status.ts';
-import { ConnectionHarness, subscribePacket } from '../../support/memory/connection-harness.ts';
-import { EndpointHarness } from './endpoint-harness.ts';
+import { MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
+import { queueText } from '../../../src/core/verdict/index.ts';
+import { publish } from '../../support/memory/broker-harness.ts';
+import { pubackPacket, publishPacket, subscribePacket } from '../../support/memory/connection-harness.ts';
+import { queueOperator, TERMS } from './queue-operator.ts';
 
-const TERMS = { from: [], messagesMax: 3, sizeMax: 1e6, whenFull: 'refuse', failuresMax: 3 } as const;
-
-class Operator {
-  readonly server = new ConnectionHarness({}, new Broker());
-  readonly ordered: EndpointHarness;
-  readonly declarations: { whyNot: string | null } = { whyNot: null };
-  readonly forgotten: string[] = [];
-
-  /** `former`: declared, but no longer in the profile. */
-  constructor(queues: QueueOptions, former: QueueOptions = {}) {
-    const { broker, clock, proposals } = this.server;
-    proposals.isImmediate = true;
-    this.ordered = new EndpointHarness({
-      ...{ broker, clock, profile: { queues, forwards: {} } },
-      replication: { pipeline: proposals },
-      declarations: this.declarations,
-      drops: {
-        of: (name: string) => dropped({ full: name.length }, 1),
-        forget: (name: string) => this.forgotten.push(name),
-      },
-    });
-    for (const queue of queuesFrom({ ...queues, ...former })) this.commit({ type: 'declareQueue', ...queue });
-  }
-
-  commit(op: Op): void {
-    this.server.proposals.propose(op, null);
-    this.server.proposals.commitOnce();
-  }
-
-  publish(name: string, ...texts: readonly string[]): void {
-    for (const text of texts)
-      this.commit({
-        type: 'publish',
-        from: null,
-        address: queueAddress(name),
-        payload: Buffer.from(text),
-        qos: 1,
-        isRetained: false,
-        properties: NO_PROPERTIES,
-        expiresAt: null,
-        arrivedAt: 77,
-      });
-  }
-
-  fail(name: string, ...numbers: readonly number[]): void {
-    this.commit({ type: 'fail', name, numbers, why: 'it makes no sense', isFinal: true, at: 5 });
-  }
-
-  waitingIn(name: string): string[] {
-    return [...(this.server.broker.queues.get(name)?.queue.since(0) ?? [])].map(({ message }) =>
-      Buffer.from(message.payload).toString(),
-    );
-  }
-}
+const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const create = (name: string, settings = {}) => ({ type: 'create', name, settings, raiseFormat: true }) as const;
+const refused = (code: string) => ({ kind: 'refused', code });
 
 test('the list has each queue with its messages, readers and dead letters, and details tell why', async () => {
-  const operator = new Operator({ q: TERMS }, { old: TERMS });
-  const { server, ordered } = operator;
-  operator.publish('q', 'bad', 'good', 'fine');
-  operator.fail('q', 0);
-  await server.connections.open();
+  const { server, send, fail, list } = await queueOperator({ queues: { q: TERMS }, former: { old: TERMS } });
+  send('q', ['bad', 'good', 'fine']);
+  fail('q', 0);
   server.connected('reader').send(subscribePacket(1, '$queue/q'));
-  await new Promise((resolve) => setImmediate(resolve));
-  const page = await ordered.request('GET /declared-queues', { name: 'q' });
+  await nextTurn();
+  const page = await list('q');
   expect(page.queues.map(({ fill }) => fill > 0)).toEqual([false, true]);
   expect(page.queues).toMatchObject([
     { name: 'old', state: 'leftOver', messages: 0, bytes: 0, oldestAt: null, readers: 0, deadLetters: 0 },
-    { name: 'q', state: 'ready', messages: 2, bytes: 8, oldestAt: 77, readers: 1, deadLetters: 1 },
+    { name: 'q', state: 'ready', origin: 'profile', messages: 2, bytes: 8, oldestAt: 77, readers: 1, deadLetters: 1 },
   ]);
   expect(page.details).toMatchObject({
     whenFull: 'refuse',
@@ -83,43 +30,207 @@ test('the list has each queue with its messages, readers and dead letters, and d
 });
 
 test('each queue has its drops, and the reason if it is not declared as in the profile', async () => {
-  const operator = new Operator({ a: TERMS, b: TERMS, c: TERMS }, { b: { ...TERMS, messagesMax: 9 } });
-  operator.commit({ type: 'endQueue', name: 'c' });
-  operator.declarations.whyNot = 'alone';
-  const { queues } = await operator.ordered.request('GET /declared-queues', {});
+  const { broker, commit, declarations, list } = await queueOperator({
+    queues: { a: TERMS, b: TERMS, c: TERMS },
+    former: { b: { ...TERMS, messagesMax: 9 } },
+  });
+  commit({ type: 'endQueue', name: 'c' });
+  broker.drops.count('a', 'full', 1);
+  broker.drops.count('DLQ.a', 'full', 5);
+  declarations.whyNot = 'alone';
+  const { queues } = await list();
   expect(queues.map(({ whyNot }) => whyNot)).toEqual([undefined, 'alone', 'alone']);
-  expect(queues[0]).toMatchObject({ drops: { full: 'a'.length }, deadLetterDrops: { full: 'DLQ.a'.length } });
+  expect(queues[0]).toMatchObject({ drops: { full: 1 }, deadLetterDrops: { full: 5 } });
+});
+
+test('a queue that an operator creates is ready and collects messages, and `set` changes only what it names', async () => {
+  const { server, api, command, list, waitingIn } = await queueOperator();
+  const settings = { from: ['plant/#'], sizeMax: '1,5 MB', messagesMax: "1'000", whenFull: 'DropOldest' };
+  expect(await command(create('q', settings))).toEqual({ kind: 'done', messages: 0, isFull: false, warnings: [] });
+  const shop = server.connected('shop');
+  shop.send(publishPacket('plant/1', 'a', 1), publishPacket('$queue/q', 'b', 2), publishPacket('$queue/typo', 'c', 3));
+  await nextTurn();
+  expect([waitingIn('q'), shop.received(), shop.isOpen]).toEqual([['a', 'b'], '4002000140020002', false]);
+  expect(await command({ type: 'set', name: 'q', settings: { failuresMax: '0', messagesMax: 1 } })).toMatchObject({
+    messages: 2,
+    warnings: [expect.stringMatching(/more than its new limits.*push out the oldest/)],
+  });
+  expect(await list('q')).toMatchObject({
+    queues: [{ name: 'q', state: 'ready', origin: 'operator', messages: 2 }],
+    details: { from: ['plant/#'], sizeMax: 1_500_000, messagesMax: 1, whenFull: 'dropOldest', failuresMax: 0 },
+  });
+  expect(api.events.at(-1)?.fields).toEqual({
+    order: 'queue',
+    why: 'set q {"failuresMax":"0","messagesMax":1}',
+    by: 'ann',
+    outcome: 'done',
+  });
+});
+
+test.each([
+  ['', {}, /^name: .* up to 200 characters/],
+  ['a/#', {}, /^name: .* without \+ and #/],
+  ['x'.repeat(201), {}, /^name: .* up to 200/],
+  ['forward/x', {}, /^name: .* forwards use such names/],
+  ['DLQ.x', {}, /^name: .* does not start with DLQ/],
+  ['q', { sizeMax: '5 parsecs' }, /^sizeMax: .* one of the units KB/],
+  ['q', { sizeMax: 5 }, /^sizeMax: found 5, expected a size from 1 KiB/],
+  ['q', { messagesMax: '1.000' }, /^messagesMax: .* can mean 1 or 1000/],
+  ['q', { messagesMax: -1, failuresMax: '70000' }, /^messagesMax: .*; failuresMax: .* to 65535/],
+  ['q', { whenFull: 'drop' }, /^whenFull: .* one of refuse, dropOldest/],
+  ['q', { from: ['a/#/b'] }, /^from: found "a\/#\/b", expected topic filters/],
+  ['q', { from: ['$SYS/#'] }, /^from: .* without \$share, \$SYS/],
+  ['q', { from: ['$\u0000lockstep/#'] }, /^from: /],
+  ['q', { from: Array.from({ length: 101 }, (_, n) => `t/${n}`) }, /^from: .* at most 100/],
+])('a name or setting that is not valid is refused before the format changes (%#)', async (name, settings, why) => {
+  const { broker, command, formats } = await queueOperator();
+  expect(await command(create(name, settings))).toEqual({ ...refused('LS_QUEUE_SETTINGS'), why: expect.stringMatching(why) });
+  expect([broker.queues.all(), formats.current]).toEqual([[], QUEUE_FORMATS]);
+});
+
+test('names and filters that may not mean what was typed get the warnings of a profile', async () => {
+  const { command, list } = await queueOperator();
+  expect(await command(create('$queue/q', { from: ['plant/*'] }))).toMatchObject({
+    warnings: [expect.stringMatching(/^name: .* without \$queue\//), expect.stringMatching(/^from: .* wildcards of MQTT/)],
+  });
+  for (const name of ['__proto__', 'constructor']) await command(create(name));
+  expect((await list()).queues.map(({ name, origin }) => `${name} ${origin}`)).toEqual([
+    '$queue/q operator',
+    '__proto__ operator',
+    'constructor operator',
+  ]);
+});
+
+test('`create` can be repeated, but changes no queue that exists; the number of queues is limited', async () => {
+  const queues = Object.fromEntries(Array.from({ length: 998 }, (_, n) => [`p${n}`, TERMS]));
+  const { command } = await queueOperator({ queues });
+  expect(await Promise.all(['a', 'b', 'c', 'a'].map((name) => command(create(name))))).toMatchObject([
+    { kind: 'done' },
+    { kind: 'done' },
+    refused('LS_QUEUE_LIMIT'),
+    { kind: 'done', warnings: [expect.stringContaining('already existed')] },
+  ]);
+  expect(await command(create('a', { messagesMax: 5 }))).toMatchObject(refused('LS_QUEUE_EXISTS'));
+});
+
+test.each(['create', 'set', 'purge'] as const)('the first `%s` needs both servers, and then the consent of the operator', async (type) => {
+  const { command, formats, list, send, waitingIn } = await queueOperator({ former: { old: TERMS } });
+  send('old', ['kept']);
+  formats.whyNot = 'the other server is not connected. Start it';
+  for (const raiseFormat of [false, true])
+    expect(await command({ type, name: 'old', raiseFormat })).toMatchObject({
+      ...refused('LS_QUEUE_RELEASES'),
+      why: expect.stringMatching(/needs both servers.* Start it$/),
+    });
+  formats.whyNot = null;
+  expect(await command({ type, name: 'old' })).toMatchObject(refused('LS_QUEUE_FORMAT'));
+  expect(await list()).toMatchObject({ isFormatRaised: false, queues: [{ state: 'leftOver', messages: 1 }] });
+  expect(await command({ type, name: 'old', raiseFormat: true })).toMatchObject({ kind: 'done', messages: 1 });
+  expect(formats.current).toEqual(MANAGED_QUEUE_FORMATS);
+  // `create` and `set` take over a queue that has left the profile.
+  expect([(await list()).queues[0]?.state, waitingIn('old')]).toEqual(type === 'purge' ? ['leftOver', []] : ['ready', ['kept']]);
+  formats.whyNot = 'the other server is not connected. Start it';
+  expect(await command({ type: 'create', name: 'new' })).toMatchObject({ kind: 'done' });
+});
+
+test('a queue of the profile is neither changed nor deleted, even if the profile gets it while the format changes', async () => {
+  const { command, formats, profile, list } = await queueOperator({ queues: { q: TERMS } });
+  for (const type of ['create', 'set', 'delete', 'end'] as const)
+    expect(await command({ type, name: 'q' })).toMatchObject({
+      ...refused('LS_QUEUE_IN_PROFILE'),
+      why: expect.stringContaining('lockstep apply'),
+    });
+  const { raise } = formats;
+  formats.raise = () => ((profile.queues['late'] = TERMS), raise());
+  expect(await command(create('late'))).toMatchObject(refused('LS_QUEUE_IN_PROFILE'));
+  expect((await list()).queues).toMatchObject([{ name: 'late', state: 'waits' }, { name: 'q' }]);
+});
+
+test('a purge deletes the messages or the dead letters, counts them without an alert, and keeps the readers', async () => {
+  const { server, command, send, fail, list, metadata, waitingIn } = await queueOperator({ queues: { q: TERMS } });
+  send('q', ['bad', '1', '2']);
+  fail('q', 0);
+  const reader = server.connected('reader');
+  reader.send(subscribePacket(1, '$queue/q'));
+  await nextTurn();
+  reader.received();
+  expect(await command({ type: 'purge', name: 'q', raiseFormat: true })).toMatchObject({ messages: 2 });
+  // A failover right after the command would not lose the count.
+  expect(metadata.read('drops/q')).toContain('"purged":2');
+  expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([[], ['bad']]);
+  expect(await command({ type: 'purge', name: 'q', deadLetters: true })).toMatchObject({ messages: 1 });
+  send('q', ['3']);
+  reader.send(pubackPacket(1), pubackPacket(2));
+  await nextTurn();
+  expect([reader.packets(), waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['$queue/q=3 q1'], ['3'], []]);
+  const [row] = (await list()).queues;
+  expect(row).toMatchObject({ drops: { purged: 2, at: null }, deadLetterDrops: { purged: 1, at: null } });
+  expect(row && queueText(row)).toMatch(/; 2 messages purged; 1 dead letter purged$/);
+});
+
+test.each(['end', 'delete'] as const)('`%s` removes a queue with its dead letters and its counts, and no internal one', async (type) => {
+  const { broker, command, send, fail, addForward, drops, formats } = await queueOperator({ former: { old: TERMS } });
+  addForward();
+  send('old', ['bad', 'good']);
+  fail('old', 0);
+  broker.drops.count('old', 'full', 1);
+  for (const name of ['none', 'forward/cloud', 'DLQ.old'])
+    for (const one of [type, 'set', 'purge', 'return'] as const)
+      expect(await command({ type: one, name })).toMatchObject(refused('LS_QUEUE_UNKNOWN'));
+  expect(await command({ type, name: 'old' })).toEqual({ kind: 'done', messages: 2, isFull: false });
+  expect([drops.of('old').full, formats.current]).toEqual([0, QUEUE_FORMATS]);
+  await command(create('made'));
+  expect(await command({ type, name: 'made' })).toMatchObject({ kind: 'done' });
+  expect(broker.queues.all().map(({ name }) => name)).toEqual(['forward/cloud']);
 });
 
 test('dead letters return to their queue as far as it has room, and the others stay', async () => {
-  const operator = new Operator({ q: TERMS });
-  operator.publish('q', '1', '2', '3');
-  operator.fail('q', 0, 1, 2);
-  operator.publish('q', '4');
+  const { command, send, fail, waitingIn } = await queueOperator({ queues: { q: TERMS } });
+  send('q', ['1', '2', '3']);
+  fail('q', 0, 1, 2);
+  send('q', ['4']);
   const asked = { type: 'return', name: 'q' } as const;
-  expect(await operator.ordered.request('POST /declared-queues', asked)).toEqual({
-    kind: 'done',
-    messages: 2,
-    isFull: true,
-  });
-  expect([operator.waitingIn('q'), operator.waitingIn('DLQ.q')]).toEqual([['4', '1', '2'], ['3']]);
-  operator.fail('q', 3);
-  expect(await operator.ordered.request('POST /declared-queues', asked)).toMatchObject({ messages: 1 });
-  expect([operator.waitingIn('q'), operator.waitingIn('DLQ.q')]).toEqual([['1', '2', '3'], ['4']]);
+  expect(await command(asked)).toEqual({ kind: 'done', messages: 2, isFull: true });
+  expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['4', '1', '2'], ['3']]);
+  fail('q', 3);
+  expect(await command(asked)).toMatchObject({ messages: 1 });
+  expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['1', '2', '3'], ['4']]);
 });
 
-test('only a queue that no profile names is removed, with its dead letters', async () => {
-  const operator = new Operator({ q: TERMS }, { old: TERMS });
-  const forward = { ...queuesFrom({ 'forward/f': TERMS })[0]?.settings, readers: 'server' } as const;
-  operator.commit({ type: 'declareQueue', name: 'forward/f', settings: forward } as Op);
-  operator.publish('old', 'bad', 'good');
-  operator.fail('old', 0);
-  const ends = async (name: string) =>
-    operator.ordered.request('POST /declared-queues', { type: 'end', name });
-  expect(await ends('q')).toMatchObject({ kind: 'refused', code: 'LS_QUEUE_IN_PROFILE' });
-  for (const name of ['none', 'forward/f', 'DLQ.old'])
-    expect(await ends(name)).toMatchObject({ kind: 'refused', code: 'LS_QUEUE_UNKNOWN' });
-  expect(await ends('old')).toEqual({ kind: 'done', messages: 2, isFull: false });
-  expect(operator.server.broker.queues.all().map(({ name }) => name)).toEqual(['forward/f', 'q']);
-  expect(operator.forgotten).toEqual(['old', 'DLQ.old']);
+test('single dead letters are returned once or deleted, while a reader has them in flight', async () => {
+  const { server, command, send, fail, waitingIn, drops, formats } = await queueOperator({ queues: { q: TERMS } });
+  send('q', ['a', 'b', 'c']);
+  fail('q', 0, 1, 2);
+  const reader = server.connected('reader');
+  reader.send(subscribePacket(1, '$queue/DLQ.q'));
+  await nextTurn();
+  const asked = { type: 'return' as const, name: 'q', numbers: [9, 1, 1] };
+  expect(await Promise.all([command(asked), command(asked)])).toMatchObject([
+    { messages: 1, missing: [9] },
+    { messages: 0, missing: [1, 9] },
+  ]);
+  expect(await command({ type: 'discard', name: 'q', numbers: [0, 1] })).toMatchObject({ messages: 1, missing: [1] });
+  reader.send(pubackPacket(1));
+  reader.finish();
+  await nextTurn();
+  const next = server.connected('next');
+  next.send(subscribePacket(1, '$queue/DLQ.q'));
+  await nextTurn();
+  expect(next.packets().filter((packet) => packet.includes('='))).toEqual([expect.stringContaining('=c ')]);
+  expect([waitingIn('q'), waitingIn('DLQ.q'), drops.of('DLQ.q').purged]).toEqual([['b'], ['c'], 1]);
+  expect(formats.current).toEqual(QUEUE_FORMATS);
+});
+
+test("single messages that a forward has set aside are queued again or removed", async () => {
+  const { api, addForward, commit, fail, waitingIn, drops } = await queueOperator();
+  addForward();
+  commit(...['a', 'b', 'c'].map((text) => publish('plant/1', text)));
+  fail('forward/cloud', 0, 1, 2);
+  const command = (type: 'retry' | 'remove', numbers: number[]) =>
+    api.request('POST /forward-queue', { type, name: 'cloud', numbers });
+  expect(await command('retry', [2])).toMatchObject({ messages: 1, missing: [] });
+  expect(await command('remove', [0, 2])).toMatchObject({ messages: 1, missing: [2] });
+  expect([waitingIn('forward/cloud'), waitingIn('DLQ.forward/cloud')]).toEqual([['c'], ['b']]);
+  expect(drops.of('DLQ.forward/cloud').purged).toBe(1);
+  expect(api.events.at(-1)?.fields).toMatchObject({ why: 'remove cloud, dead letters 0 2' });
 });

@@ -90,3 +90,12 @@ test('a queue that is deleted reports the rest first, and its successor starts a
   expect(events.map((text) => text.split(' ')[1])).toEqual(['5', '2', '1']);
   expect(watch.dropped).toBe(8);
 });
+
+test("a purge raises no alert, and the remedy for an operator's queue is a command", async () => {
+  const { clock, totals, events, lines, active } = watched();
+  active();
+  totals.set('orders', { purged: 5 }).set('made', { purged: 5, full: 1 });
+  await clock.run(MINUTE);
+  expect(events).toEqual(['dropped 1 message from queue "made": the queue was full']);
+  expect(lines).toEqual([expect.stringMatching(/Raise its limits with `lockstep queue set`$/)]);
+});
