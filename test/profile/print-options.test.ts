@@ -51,3 +51,15 @@ test('the nearest key is one that is near', () => {
   expect(nearestKey('peer.prot', known)).toBe('peer.port');
   expect(nearestKey('foo', known)).toBeNull();
 });
+
+test('the manual says for each key whether a change needs a restart', () => {
+  const restartOf = (key: string): string | undefined =>
+    optionsManual()
+      .split('\n')
+      .find((line) => line.startsWith(`| \`${key}\` |`))
+      ?.split('|')
+      .at(-3)
+      ?.trim();
+  const keys = ['log.level', 'forwards.<name>.mqtt.qos', 'log.file', 'timing.peerTimeout'];
+  expect(keys.map(restartOf)).toEqual(['no', 'no', 'yes', 'yes']);
+});

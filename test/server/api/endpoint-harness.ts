@@ -22,6 +22,7 @@ export class EndpointHarness {
       changes: { serialised: (_: string, change: () => Promise<unknown>) => change() },
       dropMonitor: { flush: () => undefined },
       clientWaits: { ofEach: async () => () => null },
+      settings: { refuseIfBusy: () => undefined, activateSaved: async () => undefined },
       log: { write: () => undefined },
       ...context,
     } as unknown as ServerContext; // A request that needs another part fails.

@@ -1,0 +1,315 @@
+/** `lockstep apply` changes both servers or neither, and never reverts a newer edit. Source: docs/operate/apply.md. */
+import { chmod, mkdir, readdir, rmdir, utimes, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { otherServer, SERVERS } from '../../../src/base/index.ts';
+import { environmentHeader, isSetIn, withEditLock } from '../../../src/profile/index.ts';
+import { applyEndpoint } from '../../../src/server/api/apply.ts';
+import { ApplyHarness } from './apply-harness.ts';
+
+const QUEUE = 'queues:\n  orders: { from: plant/# }\n';
+const FORWARD = 'forwards:\n  office:\n    from: a/#\n    to: http://127.0.0.1:9/in\n';
+const queuesOf = (pair: ApplyHarness): string[][] => SERVERS.map((one) => Object.keys(pair.profile(one).queues));
+
+test('the other server gets the shared keys and keeps its comments, and the copies follow', async () => {
+  const pair = await ApplyHarness.start((server) => `mqtt:\n  # Of the ${server}.\n  qosMax: 2 # ${server}\n`);
+  await pair.edit('primary', 'qosMax: 1\n  sessionExpiryMax: 30 d', 'qosMax: 2');
+  await pair.edit('primary', `${QUEUE}log: { level: debug }\n`);
+  await pair.tick();
+  expect(pair.report('primary')?.edited).toEqual(['mqtt.qosMax', 'mqtt.sessionExpiryMax', 'log.level', 'queues.orders']);
+  const before = await pair.text('secondary');
+  expect(await pair.plan('primary')).toMatchObject({
+    changes: [
+      { key: 'mqtt.qosMax', before: '2', after: '1', on: SERVERS, needsRestart: false },
+      { key: 'mqtt.sessionExpiryMax', after: '30 d' },
+      { key: 'log.level', on: ['primary'] },
+      { key: 'queues.orders', kind: 'added', after: 'from: plant/#', on: SERVERS },
+    ],
+  });
+  expect([await pair.text('secondary'), queuesOf(pair)]).toEqual([before, [[], []]]);
+
+  expect(await pair.apply('primary')).toMatchObject({ kind: 'done', warnings: [], restart: [] });
+  const text = await pair.text('secondary');
+  expect(text).toContain(
+    'mqtt:\n  # Of the secondary.\n  qosMax: 1 # secondary\n  sessionExpiryMax: 30 d\nqueues:\n  orders:\n    from: [plant/#]\n',
+  );
+  expect(await pair.text('secondary', 'primary')).toBe(text);
+  expect(await pair.text('primary', 'secondary')).toMatch(/qosMax: 1 # primary[^]*level: debug[^]*orders/);
+  expect(SERVERS.map((one) => pair.profile(one).log.level)).toEqual(['debug', 'info']);
+  expect([queuesOf(pair), SERVERS.map(pair.report)]).toEqual([[['orders'], ['orders']], [null, null]]);
+  expect(Object.isFrozen(pair.profile('secondary').queues)).toBe(true);
+  expect(pair.events[0]).toBe(
+    'secondary ann apply: mqtt.qosMax: 2 → 1, mqtt.sessionExpiryMax: 4294967295 s → 30 d, queues.orders added',
+  );
+  expect(await pair.apply('secondary')).toMatchObject({ changes: [] });
+});
+
+test('on one machine, the servers share their files', async () => {
+  const pair = await ApplyHarness.start('', true);
+  await pair.edit('secondary', QUEUE);
+  const edited = await pair.text('secondary');
+  expect(await pair.apply('secondary')).toMatchObject({ kind: 'done', warnings: [] });
+  expect([await pair.text('secondary'), queuesOf(pair)]).toEqual([edited, [['orders'], ['orders']]]);
+  expect(await readdir(dirname(pair.path('primary')))).toEqual(['peer.yaml']);
+});
+
+test('each server keeps its own files and ports, and a relative path stays relative', async () => {
+  const pair = await ApplyHarness.start(
+    (server) =>
+      `${FORWARD}    http: { headersFile: ${server}.txt }\nlisteners:\n  more:\n    yard: { port: ${server === 'primary' ? 1901 : 1902} }\n`,
+  );
+  await pair.edit('primary', 'from: b/#\n    inFlightMax: 100\n    user: not-secondary\n    passwordFile: key.txt', 'from: a/#');
+  await pair.edit('primary', '{ port: 1903, topicPrefix: yard/ }\n    hall: { port: 1904 }\n  mqtt: { port: 1905 }', '{ port: 1901 }');
+  const result = await pair.apply('primary');
+  expect(result).toMatchObject({ kind: 'done', restart: ['secondary', 'primary'] });
+  expect(JSON.stringify(result)).toMatch(/secondary: [^"]*forwards.office.passwordFile/);
+  expect(JSON.stringify(result).match(/\w+: forward office does not work[^"]*/g)).toEqual([
+    'secondary: forward office does not work from there: wrong password',
+  ]);
+  const home = pair.home('secondary');
+  expect(pair.profile('secondary').forwards['office']).toMatchObject({
+    from: ['b/#'],
+    passwordFile: join(home, 'key.txt'),
+    http: { headersFile: join(home, 'secondary.txt') },
+  });
+  expect(isSetIn(pair.profile('secondary'), ['forwards', 'office', 'inFlightMax'])).toBe(true);
+  expect(Object.keys(pair.profile('secondary').listeners.more)).toEqual(['yard']);
+  await pair.restart('secondary');
+  expect(pair.profile('secondary')).toMatchObject({
+    listeners: { more: { yard: { port: 1902, topicPrefix: 'yard/' }, hall: { port: 1904 } } },
+    peer: { clientPort: 1905 },
+  });
+});
+
+test('secrets and programs reach the other server exactly, but neither the plan nor an event', async () => {
+  const pair = await ApplyHarness.start();
+  await pair.edit(
+    'primary',
+    `mail: { host: 127.0.0.1, from: a@example.org }
+triggers:
+  chat:
+    on: order
+    when: { order: [stop, restart], why: { matches: "*: 007" } }
+    email: { to: b@example.org, text: '{{why}}\\n{{by}}' }
+    script: [/bin/echo, -ps3cret, 007]
+    webhook: { url: "https://127.0.0.1:9/s3cret" }
+${FORWARD.replace('/in', '/s3cret')}`,
+  );
+  const result = await pair.apply('primary');
+  expect(result).toMatchObject({ kind: 'done' });
+  for (const key of ['triggers', 'mail', 'forwards'] as const)
+    expect(pair.profile('secondary')[key]).toEqual(pair.profile('primary')[key]);
+  await pair.edit('primary', '9/new-s3cret"', '9/s3cret"');
+  const second = await pair.apply('primary');
+  expect(second).toMatchObject({ changes: [{ key: 'triggers.chat.webhook.url', after: '(secret)' }] });
+  expect(JSON.stringify([result, second, pair.events])).not.toContain('s3cret');
+  expect(applyEndpoint.requestSchema.safeParse({ values: { services: [] } }).success).toBe(false);
+});
+
+test('services keep their order, and one that needs a new repository waits for the restart', async () => {
+  const [a, b] = ['  a: { command: /bin/true }\n', '  b: { command: /bin/true }\n'];
+  const pair = await ApplyHarness.start(`services:\n${a}${b}`);
+  await pair.edit('primary', b + a, a + b);
+  expect(await pair.apply('primary')).toMatchObject({ changes: [{ key: 'services', after: 'b, a' }] });
+  expect(Object.keys(pair.profile('secondary').services)).toEqual(['b', 'a']);
+
+  await pair.edit('primary', `  c: { command: /bin/true, needs: files }\n${QUEUE}`);
+  await pair.edit('primary', 'repositories: { files: { path: files } }\n');
+  expect(await pair.apply('primary')).toMatchObject({
+    code: 'LS_PROFILE_REFUSED',
+    why: expect.stringMatching(/^The secondary refuses.*services.c.needs/s),
+  });
+  expect([queuesOf(pair), await pair.text('secondary')]).toEqual([[[], []], expect.not.stringContaining('orders')]);
+  await pair.edit('secondary', 'repositories: { files: { path: files } }\n');
+  expect(await pair.apply('primary')).toMatchObject({ restart: ['secondary', 'primary'] });
+  expect(queuesOf(pair)).toEqual([['orders'], ['orders']]);
+  expect(Object.keys(pair.profile('primary').services)).toEqual(['b', 'a']);
+  expect(pair.report('secondary')).toEqual({ edited: [], different: [], needRestart: ['services.c', 'repositories.files'] });
+});
+
+test('a key that waits for a restart can be changed again, and changed back', async () => {
+  const pair = await ApplyHarness.start('timing: { ackTimeout: 5000 }\n');
+  for (const [old, ms] of [[5000, 6000], [6000, 7000]]) {
+    await pair.edit('primary', `${ms}`, `${old}`);
+    expect(await pair.apply('primary')).toMatchObject({ changes: [{ before: '5 s', needsRestart: true, on: SERVERS }] });
+  }
+  expect(pair.profile('primary').timing.ackTimeout).toBe(5000);
+  await pair.edit('primary', '5000', '7000');
+  expect(await pair.apply('primary')).toMatchObject({ changes: [{ before: '7 s', after: '5 s' }], restart: [] });
+  expect(SERVERS.map(pair.report)).toEqual([null, null]);
+});
+
+test("the other server's edits are neither applied nor overwritten unless the operator says so", async () => {
+  const pair = await ApplyHarness.start();
+  await pair.edit('secondary', 'queues: { theirs: {} }\n');
+  await pair.edit('primary', 'mqtt: { qosMax: 1 }\n');
+  expect(await pair.apply('primary')).toMatchObject({ warnings: [expect.stringContaining('own edits of queues')] });
+  expect(queuesOf(pair)).toEqual([[], []]);
+  await pair.edit('primary', QUEUE);
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_CONFLICT' });
+  // After a restart of both, neither knows which value is newer.
+  await pair.restart(...SERVERS);
+  expect(pair.report('primary')?.different).toEqual(['queues']);
+  for (const server of SERVERS) expect(await pair.apply(server)).toMatchObject({ code: 'LS_APPLY_CONFLICT' });
+  expect(await pair.apply('primary', { overwrites: true })).toMatchObject({ kind: 'done' });
+  expect([queuesOf(pair), SERVERS.map(pair.report)]).toEqual([[['orders'], ['orders']], [null, null]]);
+});
+
+test('an edit after the plan, an invalid file and a new secret of the pair are refused', async () => {
+  const pair = await ApplyHarness.start();
+  await pair.edit('primary', QUEUE);
+  const plan = await pair.plan('primary');
+  await pair.edit('primary', 'services: { x: { command: /bin/true } }\n');
+  const hash = plan.kind === 'done' ? plan.hash : '';
+  expect(await pair.server('primary').settings.apply({ by: 'ann', hash })).toMatchObject({ code: 'LS_APPLY_CHANGED' });
+  await pair.edit('primary', 'another-secret', 'a-secret');
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_STOP_BOTH' });
+  await pair.edit('primary', 'mqtt: { qosMax: 7 }\n');
+  await pair.tick();
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_PROFILE_REFUSED' });
+  expect(pair.report('primary')?.error).toMatch(/peer.yaml:\d+:\d+: mqtt.qosMax/);
+  expect(queuesOf(pair)).toEqual([[], []]);
+});
+
+test('without the other server, only own keys are applied, unless the operator says so', async () => {
+  const pair = await ApplyHarness.start();
+  pair.server('secondary').handlers.clear();
+  await pair.edit('primary', 'log: { level: warn }\n');
+  expect(await pair.apply('primary')).toMatchObject({ changes: [{ key: 'log.level' }] });
+  await pair.edit('primary', QUEUE);
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_OLD' });
+  pair.kill('secondary');
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_AWAY' });
+  expect(await pair.apply('primary', { isAlone: true })).toMatchObject({ kind: 'done' });
+  await pair.restart('secondary');
+  expect(pair.report('secondary')?.different).toEqual(['queues']);
+  expect(await pair.apply('secondary')).toMatchObject({ changes: [{ key: 'queues.orders', on: ['secondary'] }] });
+  expect(await pair.text('primary', 'secondary')).toContain('orders');
+});
+
+test('values from --set, the environment and an anchor are not overwritten', async () => {
+  const pair = await ApplyHarness.start('mqtt: { qosMax: &n 2, topicLevelsMax: *n }\n');
+  await pair.edit('primary', 'qosMax: 1, topicLevelsMax: 2', 'qosMax: &n 2, topicLevelsMax: *n');
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_READ_ONLY', why: expect.stringContaining('anchor') });
+  await pair.edit('secondary', 'qosMax: 2, topicLevelsMax: 2', 'qosMax: &n 2, topicLevelsMax: *n');
+  await pair.edit('secondary', environmentHeader([['mqtt', 'qosMax']]), '# The secondary.');
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_ENVIRONMENT' });
+  pair.sets.secondary.push('mqtt.qosMax=2', 'mqtt.retainAvailable=false');
+  await pair.restart('secondary');
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_OVERRIDDEN' });
+  await pair.edit('primary', 'qosMax: 2', 'qosMax: 1');
+  await pair.edit('primary', QUEUE);
+  expect(await pair.apply('primary')).toMatchObject({ warnings: [expect.stringMatching(/retainAvailable.*--set/)] });
+  expect([await pair.text('primary'), queuesOf(pair)]).toEqual([
+    expect.not.stringContaining('retainAvailable'),
+    [['orders'], ['orders']],
+  ]);
+});
+
+test("values from an enterprise server never reach a server's own file", async () => {
+  const pair = await ApplyHarness.start('enterprise: { primaryUrl: "http://127.0.0.1:9", secret: a-long-secret-0123456789 }\n');
+  const directory = join(pair.home('primary'), 'store', 'configuration');
+  await mkdir(directory, { recursive: true });
+  await writeFile(join(directory, 'common.yaml'), QUEUE);
+  await pair.restart('primary');
+  expect(await pair.apply('primary')).toMatchObject({
+    changes: [],
+    warnings: [expect.stringMatching(/queues .* enterprise server/)],
+  });
+});
+
+test.skipIf(process.getuid?.() === 0)('a read-only profile needs the same edit, and is then not written', async () => {
+  const pair = await ApplyHarness.start();
+  const directory = dirname(pair.path('secondary'));
+  await chmod(directory, 0o500);
+  await pair.edit('primary', QUEUE);
+  onTestFinished(() => chmod(directory, 0o700));
+  expect(await pair.plan('primary')).toMatchObject({ code: 'LS_APPLY_READ_ONLY' });
+  await pair.edit('secondary', QUEUE);
+  await pair.apply('primary');
+  expect(queuesOf(pair)).toEqual([['orders'], ['orders']]);
+});
+
+test("a script's lock keeps both servers unchanged, and the lock of a crash expires", async () => {
+  const pair = await ApplyHarness.start();
+  await pair.edit('primary', QUEUE);
+  const lock = `${pair.path('secondary')}.lock`;
+  await mkdir(lock);
+  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_PROFILE_LOCKED' });
+  expect(queuesOf(pair)).toEqual([[], []]);
+  await utimes(lock, 1, 1);
+  expect(await pair.apply('primary')).toMatchObject({ kind: 'done' });
+  await expect(rmdir(lock)).rejects.toMatchObject({ code: 'ENOENT' });
+  await withEditLock(pair.path('secondary'), () => expect(mkdir(lock)).rejects.toMatchObject({ code: 'EEXIST' }));
+});
+
+test('if the second file can not be written, the first has its former text again', async () => {
+  const pair = await ApplyHarness.start();
+  await pair.edit('secondary', QUEUE);
+  await pair.restart('secondary');
+  await pair.edit('primary', 'mqtt: { qosMax: 1 }\n');
+  const before = await pair.text('secondary');
+  pair.onStep = async (step) => {
+    if (step !== 'primary write') return;
+    expect(await pair.text('secondary')).toContain('qosMax');
+    await pair.edit('primary', '# An edit in this moment.\n');
+  };
+  expect(await pair.apply('primary')).toMatchObject({ kind: 'refused', code: 'LS_PROFILE_CHANGED' });
+  expect([await pair.text('secondary'), pair.profile('secondary').mqtt.qosMax]).toEqual([before, 2]);
+});
+
+test.each(SERVERS)('while the %s applies, the other server refuses to, and the standby changes first', async (server) => {
+  const pair = await ApplyHarness.start();
+  await pair.edit(server, QUEUE);
+  const steps: string[] = [];
+  let second: unknown;
+  pair.onStep = async (step) => {
+    if (/^\w+ (written|activate)$/.test(step)) steps.push(step);
+    if (step.endsWith(' write')) second = await pair.apply(otherServer(server));
+  };
+  expect(await pair.apply(server)).toMatchObject({ kind: 'done' });
+  expect(second).toMatchObject({ code: 'LS_APPLY_BUSY', why: expect.stringContaining('ann') });
+  expect(steps).toEqual([`${otherServer(server)} written`, 'secondary activate', 'primary activate']);
+});
+
+test('a save through the API takes only its own keys into effect', async () => {
+  const pair = await ApplyHarness.start();
+  await pair.edit('primary', 'services: { x: { command: /bin/true } }\nmail: { host: 127.0.0.1, from: a@example.org }\n');
+  const { file, settings } = pair.server('primary');
+  await file.save((await file.read()).hash, [{ key: 'log.level', value: 'debug' }]);
+  await settings.activateSaved('ann');
+  const { log, services, mail } = pair.profile('primary');
+  expect([log.level, services, mail.host]).toEqual(['debug', {}, '']);
+  expect(pair.report('primary')?.edited).toEqual(['services.x', 'mail.host', 'mail.from']);
+});
+
+test.each(SERVERS.flatMap((editor) => SERVERS.map((victim) => ({ editor, victim }))))(
+  'the $victim is killed at each step of an apply on the $editor: the status shows any difference, and apply repairs it',
+  async ({ editor, victim }) => {
+    const outcomes = new Set<string>();
+    for (let fatal = 1; ; fatal += 1) {
+      const pair = await ApplyHarness.start();
+      await pair.edit(editor, QUEUE);
+      let count = 0;
+      pair.onStep = () => (++count === fatal ? pair.kill(victim) : undefined);
+      const result = await pair.apply(editor);
+      if (count < fatal) break;
+      pair.onStep = () => undefined;
+      await pair.restart(victim);
+      const [first, second] = queuesOf(pair);
+      const isAlike = first?.length === second?.length;
+      outcomes.add(isAlike ? `both have ${first?.length}` : 'they differ');
+      for (const server of SERVERS) expect(pair.report(server)?.different ?? []).toEqual(isAlike ? [] : ['queues']);
+      if (result.kind === 'done') expect(queuesOf(pair)).toEqual([['orders'], ['orders']]);
+      // The server without the edit must not revert it. If neither runs with it yet, it points to the other one.
+      expect(await pair.apply(otherServer(editor))).toMatchObject({ kind: 'done' });
+      if (isAlike && first?.length === 0) {
+        expect(pair.report(editor)?.edited).toEqual(['queues.orders']);
+        await pair.apply(editor);
+      }
+      await pair.tick();
+      expect([queuesOf(pair), SERVERS.map(pair.report)], `step ${fatal}`).toEqual([[['orders'], ['orders']], [null, null]]);
+    }
+    expect([...outcomes]).toEqual(expect.arrayContaining(['they differ', 'both have 1']));
+  },
+);
