@@ -1,5 +1,5 @@
 /** Applies the edits of a server's profile to the running pair, and offers the restarts that they need. */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { countWithNoun, type ServerName } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -22,7 +22,7 @@ export function addApplyCommand(program: Command): void {
     .option('--restart', 'restart the servers if a setting needs it, the standby first', false)
     .option('--alone', 'change only this server if the other one is away or has an older release', false)
     .option('--overwrite', "replace shared values in the other server's profile even if they may be newer", false)
-    .option('--json', 'only check the changes, and print them as JSON', false)
+    .addOption(new Option('--json', 'like --dry-run, but print JSON').default(false).conflicts(['yes', 'restart']))
     .action(async (server: ServerName, options: ApplyOptions) => {
       const profile = await profileOf(server, options, 'look');
       const request = async (hash?: string): Promise<Report | null> => {

@@ -152,10 +152,11 @@ const partOf = (side: Side, other: Side | null): ApplyPart => ({
 /** Returns what changes in the profile of `other`, for its copy on the machine of `side`. */
 const copyChanges = (side: Side, other: Side): CopyChange[] =>
   Object.entries(other.found.keys).flatMap(([key, state]) => {
-    // If this server takes a value, its machine has also missed that change of the copy.
-    const missed = key in side.values ? side.found.keys[key] : undefined;
+    // If this server catches up with a value, its machine has also missed that change of the copy.
+    const own = side.keys.has(key) ? side.found.keys[key] : undefined;
+    const missed = key in side.values || own?.file === state.file ? own : undefined;
     const leaves = other.values[key] ?? state.leaves;
     if (leaves === undefined || state.origin !== undefined || (!other.keys.has(key) && missed === undefined))
       return [];
-    return [{ key, leaves, former: [state.file, state.applied, ...(missed ? [missed.file] : [])] }];
+    return [{ key, leaves, former: [state.file, state.applied, ...(missed ? [missed.applied] : [])] }];
   });

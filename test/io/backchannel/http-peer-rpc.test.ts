@@ -147,17 +147,20 @@ test('without the secret there is no answer, and nobody asks a question again th
   expect(asked).toBe(1);
 });
 
-test('questions and answers are encrypted where the frames are', async () => {
+test.each([
+  ['where the frames are', 'sum', 'required'],
+  ['always if they are confidential', 'secret', 'offered'],
+] as const)('questions and answers are encrypted %s', async (_, subject, tls) => {
   const relay = await TcpRelay.open(await freePort(), 0, () => undefined);
   onTestFinished(() => relay.close());
   const { primary, secondary } = await met(
-    { sum: (numbers) => Promise.resolve(numbers) },
+    { [subject]: (numbers) => Promise.resolve(numbers) },
     { primary: secret, secondary: secret },
     relay.port,
-    'required',
+    tls,
   );
   relay.target = secondary.port;
-  expect(await primary.questions.request('sum', ['nobody else reads this'])).toMatchObject({
+  expect(await primary.questions.request(subject, ['nobody else reads this'])).toMatchObject({
     kind: 'answered',
   });
   expect(Buffer.concat(relay.dialled).toString('latin1')).not.toMatch(/nobody else|requests/);
