@@ -21,7 +21,6 @@ import {
 import { withTimeout } from '../ports/index.ts';
 import {
   RunningProfile,
-  serviceStopMsMax,
   version,
   type Profile,
   type ProfileRequest,
@@ -226,7 +225,7 @@ class ServerProcess {
     const began = this.#clock.now();
     stopWaiting();
     this.#context?.recorder.emit({ type: 'server', fields: { what: 'stopping', version, why } });
-    const endMs = serviceStopMsMax(this.#running.current.services);
+    const endMs = this.#context?.services.stopMsMax ?? 0;
     if (endMs > 0) extendSystemdTimeout(endMs + STOP_MS_MAX * 2);
     await this.#context?.services.stopAll();
     const clean = (async () => {

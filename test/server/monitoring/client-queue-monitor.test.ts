@@ -196,3 +196,20 @@ test('the ten longest queues are known after the first look, and only while this
   watch.update(false);
   expect(watch.longest).toBe(null);
 });
+
+test('a new level of a trigger is reported when it is passed, and a change of levels alone is not', async () => {
+  const triggers: Record<string, Triggers[string]> = {};
+  const { clock, server, waits } = watched(triggers);
+  const { watch, said } = server();
+  watch.update(true);
+  waits('large', 12_000);
+  waits('small', 60);
+  await clock.run(30_000);
+  expect(said()).toEqual(['large grows 12000']);
+  triggers['low'] = asks(50);
+  await clock.run(30_000);
+  expect(said()).toEqual(['small grows 60']);
+  delete triggers['low'];
+  await clock.run(30_000);
+  expect(said()).toEqual(['small read again 60']);
+});

@@ -12,13 +12,14 @@ export {
   type ServiceRole,
 } from './service-lease.ts';
 export {
+  OUTDATED_TEXTS,
   ServiceScheduler,
   type ProcessExit,
   type ServiceEffect,
   type ServiceStatus,
   type SchedulerInput,
-  type OperatorOverride,
 } from './service-scheduler.ts';
+export { type OperatorOverride } from './service-entry.ts';
 export { serviceStopMsMax } from './stop-order.ts';
 export { RegistryLease, type RegistryRow } from './registry-lease.ts';
 export { type Addresses } from './address-options.ts';

@@ -26,9 +26,14 @@ export type LeaseResponse = Readonly<{
   token: number;
   /** Services that are still running on it. */
   running: readonly string[];
+  /**
+   * Any other service may be running too, because an earlier process of that server had other settings. Absent in
+   * older releases.
+   */
+  isUnsure?: boolean;
 }>;
 /**
- * The response of a server without services. It starts none, but services of an earlier process may still be
+ * The response of an older server without services. It starts none, but services of an earlier process may still be
  * stopping.
  */
 export const NO_SERVICES = { token: 0, running: null } as const;
@@ -46,7 +51,7 @@ export type ServiceRole = Readonly<{
 type Term = Readonly<{
   token: number;
   /** The last response of the other server in this term; null if there was none. */
-  peerResponse: Readonly<{ running: readonly string[]; at: number }> | null;
+  peerResponse: (LeaseResponse & Readonly<{ at: number }>) | null;
 }>;
 
 export class ServiceLease {
@@ -95,13 +100,13 @@ export class ServiceLease {
 
   /** `request.at`: a time before the request was sent. */
   onResponse(
-    { token, running }: LeaseResponse | typeof NO_SERVICES,
+    response: LeaseResponse | typeof NO_SERVICES,
     request: LeaseRequest & Readonly<{ at: number }>,
     now: number,
   ): void {
-    this.#highest = Math.max(this.#highest, token);
+    this.#highest = Math.max(this.#highest, response.token);
     if (this.#term?.token !== request.token || this.token === null) return;
-    if (running !== null) this.#term = { token: request.token, peerResponse: { running, at: now } };
+    if (response.running !== null) this.#term = { token: request.token, peerResponse: { ...response, at: now } };
     this.#extend(request.at);
   }
 
@@ -118,7 +123,7 @@ export class ServiceLease {
   waitsUntil(service: string, now: number): number | null {
     if (this.token === null || this.#term === null || this.#until <= now) return Infinity;
     const { peerResponse } = this.#term;
-    if (peerResponse !== null && !peerResponse.running.includes(service)) return null;
+    if (peerResponse !== null && peerResponse.isUnsure !== true && !peerResponse.running.includes(service)) return null;
     const from = Math.max(this.#promisedAt, peerResponse?.at ?? -Infinity);
     const at = from + this.#leaseMs + LEASE_MARGIN_MS;
     return now >= at ? null : at;

@@ -3,7 +3,18 @@
  * order, each after the one before it has started. They stop at the same time, unless one depends on another. The
  * class is pure: it learns what happens to programs, and returns effects for them.
  */
-import { mustStopBefore, requiresService } from './stop-order.ts';
+import {
+  applyNewFiles,
+  applyOverride,
+  hasNewFiles,
+  isOneShot,
+  isWanted,
+  newEntry,
+  outdatedBy,
+  type OperatorOverride,
+  type ServiceEntry,
+} from './service-entry.ts';
+import { mustStopBefore, requiresService, serviceStopMsMax } from './stop-order.ts';
 import type { ServiceOptions, ServiceDefinitions } from './service-options.ts';
 
 /** Pause between an unexpected exit and the next start. */
@@ -13,14 +24,11 @@ const RESTART_DELAY_MS = 1_000;
  * What it needs may become available later, such as a file server that starts late.
  */
 const UP_RETRY_MS = 10_000;
-/**
- * Time without changes before a restart, because repositories that are changed together arrive one after the
- * other.
- */
-const FILES_DEBOUNCE_MS = 1_000;
 
-/** An operator's command for a service. It applies on both servers until the next one. */
-export type OperatorOverride = Readonly<{ is: 'started' | 'stopped'; by: string; why: string; at: number }>;
+export const OUTDATED_TEXTS = {
+  changed: 'its settings have changed',
+  removed: 'it was removed from the profile',
+} as const;
 
 export type SchedulerInput = Readonly<{
   /** Returns null if this server doesn't have the service or is about to give it up. */
@@ -69,62 +77,50 @@ export type ServiceStatus = Readonly<{
   why: string;
 }>;
 
-type ServiceEntry = {
-  readonly name: string;
-  readonly options: ServiceOptions;
-  phase: 'idle' | 'beginning' | 'running' | 'ending';
-  since: number;
-  token: number | null;
-  /** The term in which it has finished its work or was given up. */
-  outcome: { token: number; state: 'done' | 'failed'; until: number } | null;
-  /** Why it must stop or must not start; null if it may run. */
-  stopReason: string | null;
-  isStuck: boolean;
-  /** The last reason for that. */
-  whyStuck: string;
-  /** It is being stopped so that it can restart. This counts as a failure. */
-  isUnhealthy: boolean;
-  /** The files with which it has started, and newer ones with the time they arrived. */
-  files: string | null;
-  newFiles: Readonly<{ are: string; at: number }> | null;
-  why: string;
-  failures: number[];
-  /**
-   * Why it was given up when this server last tried it; null if it may run here. This survives a switchover.
-   */
-  giveUpReason: string | null;
-  /** The time of the last operator's command that was taken into account. */
-  overrideAt: number | null;
-  notBefore: number;
-  checkAt: number;
-  failedChecks: number;
-};
-
 export class ServiceScheduler {
-  readonly #entries: readonly ServiceEntry[];
+  #services: ServiceDefinitions = {};
+  /** In the profile's order, followed by removed services that still have a process. */
+  #entries: readonly ServiceEntry[] = [];
+  /**
+   * The services that have a process, each after those that it may use. A new order in the profile does not change
+   * this, because a program still has its files on the disk that was mounted when it started.
+   */
+  #started: readonly ServiceEntry[] = [];
 
   constructor(services: ServiceDefinitions, now: number) {
-    this.#entries = Object.entries(services).map(([name, options]) => ({
-      name,
-      options,
-      phase: 'idle',
-      since: now,
-      token: null,
-      outcome: null,
-      stopReason: null,
-      isStuck: false,
-      whyStuck: '',
-      isUnhealthy: false,
-      files: null,
-      newFiles: null,
-      why: '',
-      failures: [],
-      giveUpReason: null,
-      overrideAt: null,
-      notBefore: -Infinity,
-      checkAt: Infinity,
-      failedChecks: 0,
-    }));
+    this.change(services, now);
+  }
+
+  /**
+   * Continues with new settings. A service that was changed or removed keeps its old ones until its process has
+   * ended.
+   */
+  change(services: ServiceDefinitions, now: number): void {
+    this.#services = services;
+    const next = new Map(Object.entries(services));
+    for (const entry of this.#entries) entry.outdated = outdatedBy(entry, next.get(entry.name));
+    const kept = this.#entries.filter(({ outdated, phase }) => outdated === null || phase !== 'idle');
+    this.#entries = [
+      ...Array.from(next, ([name, options]) => kept.find((one) => one.name === name) ?? newEntry(name, options, now)),
+      ...kept.filter(({ outdated }) => outdated === 'removed'),
+    ];
+  }
+
+  /** Returns the settings in use: those of the service's process if it has one. Null if there is no such service. */
+  optionsOf(name: string): ServiceOptions | null {
+    return this.#entries.find((one) => one.name === name)?.options ?? null;
+  }
+
+  /** Returns the services with this value of `run`, in the profile or in the settings of their process. */
+  namesWith(run: ServiceOptions['run']): string[] {
+    return this.#entries
+      .filter(({ name, options }) => options.run === run || this.#services[name]?.run === run)
+      .map(({ name }) => name);
+  }
+
+  /** Milliseconds after which every service that has a process has stopped or is known to hang. */
+  get stopMsMax(): number {
+    return serviceStopMsMax(Object.fromEntries(this.#started.map(({ name, options }) => [name, options])));
   }
 
   /** Returns all services that may have a process here. */
@@ -137,6 +133,8 @@ export class ServiceScheduler {
   }
 
   decide(now: number, input: SchedulerInput): ServiceEffect[] {
+    if (this.#entries.some(({ outdated, phase }) => outdated !== null && phase === 'idle'))
+      this.change(this.#services, now);
     for (const entry of this.#entries) {
       applyOverride(entry, input.overrides[entry.name]);
       applyNewFiles(entry, input.filesOf(entry.name), now);
@@ -162,6 +160,7 @@ export class ServiceScheduler {
     const wasRequested = (entry.phase === 'ending' || by !== 'itself') && !isUnhealthy;
     if (by === 'lease' || (!isUnhealthy && entry.phase !== 'ending')) entry.why = why;
     this.#enter(entry, 'idle', now);
+    this.#started = this.#started.filter((one) => one !== entry);
     entry.token = null;
     entry.isStuck = false;
     entry.isUnhealthy = false;
@@ -177,8 +176,8 @@ export class ServiceScheduler {
 
   /** Returns why the service has failed too often; null if it has not. */
   failure(name: string): string | null {
-    const { outcome, why } = this.#entry(name);
-    return outcome?.state === 'failed' ? why : null;
+    const entry = this.#entries.find((one) => one.name === name);
+    return entry?.outcome?.state === 'failed' ? entry.why : null;
   }
 
   /**
@@ -198,8 +197,9 @@ export class ServiceScheduler {
 
   /** Returns true if the service has failed so often that another server should have it for a while. */
   gaveUp(name: string, now: number): boolean {
+    if (this.failure(name) === null) return false;
     const { since, options } = this.#entry(name);
-    return this.failure(name) !== null && now - since < options.restartPeriod;
+    return now - since < options.restartPeriod;
   }
 
   /**
@@ -261,13 +261,20 @@ export class ServiceScheduler {
   }
 
   #stopEffects(now: number, input: SchedulerInput): ServiceEffect[] {
-    // In the profile's order, because a service comes after those that it uses.
     for (const entry of this.#entries) entry.stopReason = this.#stopReason(entry, now, input);
+    // The list grows during the loop, because a service that must stop may be needed in turn.
+    const stopping = this.#entries.filter(({ stopReason }) => stopReason !== null);
+    for (const used of stopping)
+      for (const entry of this.#entries) {
+        if (entry.stopReason !== null || !this.#uses(entry, used)) continue;
+        entry.stopReason = `it needs ${used.name}, which is about to stop`;
+        stopping.push(entry);
+      }
     const effects: ServiceEffect[] = [];
     /** Services that started later and have not stopped yet. */
     const later: ServiceEntry[] = [];
-    for (const entry of this.#entries.toReversed()) {
-      if (entry.phase === 'idle' || entry.stopReason === null) continue;
+    for (const entry of this.#started.toReversed()) {
+      if (entry.stopReason === null) continue;
       if (entry.phase !== 'ending' && !later.some((one) => mustStopBefore(one, entry))) {
         entry.why = entry.stopReason;
         this.#enter(entry, 'ending', now);
@@ -280,22 +287,23 @@ export class ServiceScheduler {
   }
 
   #stopReason(entry: ServiceEntry, now: number, { tokenOf, overrides }: SchedulerInput): string | null {
-    if (entry.phase !== 'idle' && entry.token !== tokenOf(entry.name)) {
+    if (entry.outdated !== null || (entry.phase !== 'idle' && entry.token !== tokenOf(entry.name))) {
       // Its exit no longer counts as a failure, whatever the reason was for stopping it.
       entry.isUnhealthy = false;
-      return 'it now belongs on another server';
+      return entry.outdated === null ? 'it now belongs on another server' : OUTDATED_TEXTS[entry.outdated];
     }
     if (entry.phase === 'ending' || entry.isUnhealthy) return entry.why;
     if (!isWanted(entry, overrides[entry.name])) return 'an operator has stopped it';
-    const used = this.#dependenciesOf(entry).find(({ stopReason }) => stopReason !== null);
-    if (used !== undefined) return `it needs ${used.name}, which is about to stop`;
     if (entry.phase === 'running' && hasNewFiles(entry, now))
       return `it is restarting with new files (${entry.newFiles?.are ?? ''})`;
     return null;
   }
 
-  #dependenciesOf(entry: ServiceEntry): ServiceEntry[] {
-    return this.#entries.slice(0, this.#entries.indexOf(entry)).filter((one) => requiresService(entry, one));
+  /** Returns true if `entry` can't start or continue without `other`. */
+  #uses(entry: ServiceEntry, other: ServiceEntry): boolean {
+    if (!requiresService(entry, other)) return false;
+    const order = entry.phase === 'idle' ? this.#entries : this.#started;
+    return entry.options.needs.includes(other.name) || order.slice(0, order.indexOf(entry)).includes(other);
   }
 
   #startEffects(now: number, input: SchedulerInput): ServiceEffect[] {
@@ -313,6 +321,7 @@ export class ServiceScheduler {
         continue;
       }
       this.#enter(entry, 'beginning', now);
+      this.#started = this.#started.toSpliced(this.#placeOf(entry), 0, entry);
       entry.token = token;
       entry.files = filesOf(entry.name);
       entry.newFiles = null;
@@ -322,11 +331,25 @@ export class ServiceScheduler {
     return effects;
   }
 
+  /** Returns the place of a service in `#started`: that of the profile, as far as the order of the others allows. */
+  #placeOf(entry: ServiceEntry): number {
+    const earlier = this.#entries.slice(0, this.#entries.indexOf(entry));
+    const after = (some: readonly ServiceEntry[]): number =>
+      this.#started.findLastIndex((one) => some.includes(one)) + 1;
+    const firstUser = this.#started.findIndex(({ options }) => options.needs.includes(entry.name));
+    if (firstUser === -1 || firstUser >= after(earlier)) return after(earlier);
+    return Math.max(firstUser, after(earlier.filter((one) => requiresService(entry, one))));
+  }
+
   /** Returns null if the service may start now. */
   #blocker(entry: ServiceEntry, { blockerOf, tokenOf }: SchedulerInput): string | null {
-    const missing = this.#dependenciesOf(entry).find(({ name, phase, outcome, stopReason }) => {
-      const hasDone = outcome?.state === 'done' && outcome.token === tokenOf(name);
-      return stopReason !== null || (phase !== 'running' && !hasDone);
+    // A new service may need the port, the directory or the disk of one that it replaces.
+    const replaced = this.#started.find(({ outdated, isStuck }) => outdated !== null && !isStuck);
+    if (replaced !== undefined) return `${replaced.name} must stop first`;
+    const missing = this.#entries.find((one) => {
+      if (!this.#uses(entry, one)) return false;
+      const hasDone = one.outcome?.state === 'done' && one.outcome.token === tokenOf(one.name);
+      return one.stopReason !== null || (one.phase !== 'running' && !hasDone);
     });
     return (
       blockerOf(entry.name) ??
@@ -365,40 +388,3 @@ export class ServiceScheduler {
     return entry;
   }
 }
-
-/**
- * Takes a new command of an operator into account. It restarts a service that was given up or has finished
- * its work.
- */
-function applyOverride(entry: ServiceEntry, override: OperatorOverride | undefined): void {
-  if (override === undefined || override.at === entry.overrideAt) return;
-  entry.overrideAt = override.at;
-  entry.outcome = null;
-  entry.giveUpReason = null;
-  entry.failures = [];
-  entry.notBefore = -Infinity;
-}
-
-/**
- * Takes new files into account once all of them have arrived. They also restart a service that was given up
- * or has finished its work, because they may be what it needed.
- */
-function applyNewFiles(entry: ServiceEntry, files: string | null, now: number): void {
-  if (files === null || files === entry.files) entry.newFiles = null;
-  else if (files !== entry.newFiles?.are) entry.newFiles = { are: files, at: now };
-  if (entry.outcome === null || !hasNewFiles(entry, now)) return;
-  entry.outcome = null;
-  entry.giveUpReason = null;
-  entry.failures = [];
-}
-
-/** True if the service consists of an `up` command instead of a program that keeps running. */
-const isOneShot = ({ options: { up } }: ServiceEntry): boolean => up.length > 0;
-
-const hasNewFiles = ({ newFiles }: ServiceEntry, now: number): boolean =>
-  newFiles !== null && now - newFiles.at >= FILES_DEBOUNCE_MS;
-
-const isWanted = (
-  { options: { autostart } }: ServiceEntry,
-  override: OperatorOverride | undefined,
-): boolean => (override === undefined ? autostart : override.is === 'started');

@@ -1,4 +1,4 @@
 /** The ports of services: programs, the registry and inboxes. */
 export type { Inbox, TakenFile } from './inbox.ts';
-export type { InterfaceAddress, ProgramSpec, ProgramEvents, Programs } from './programs.ts';
+export type { InboxOptions, InterfaceAddress, ProgramSpec, ProgramEvents, Programs } from './programs.ts';
 export type { ServiceRegistry } from './registry.ts';

@@ -3,7 +3,9 @@
  * the server exits or when its permitted time is over. The same applies to addresses of this machine. Source:
  * docs/features/services.md, docs/features/floating-addresses.md.
  */
-import type { ProcessExit } from '../core/index.ts';
+import type { ProcessExit, ServiceOptions } from '../core/index.ts';
+
+export type InboxOptions = Pick<ServiceOptions, 'folder' | 'topic' | 'settleTime'>;
 
 export type ProgramSpec = Readonly<{
   name: string;
@@ -15,6 +17,8 @@ export type ProgramSpec = Readonly<{
   user: string;
   /** In addition to PATH, HOME and LANG. */
   variables: Readonly<Record<string, string>>;
+  /** Only for a service that processes the files of a directory. */
+  inbox?: InboxOptions;
 }>;
 
 /** An address with its prefix length, and the interface that gets it. */
@@ -43,8 +47,8 @@ export type ProgramEvents = Readonly<{
 
 export interface Programs {
   /**
-   * First stops the programs that an earlier process of this server has left, and reverses what is left of
-   * `undoable`.
+   * First stops the programs that an earlier process of this server has left, and reverses what they have done,
+   * each with the `undo` that it was started with. `undoable` is used if that is not known.
    */
   open(
     given: Readonly<{ undoable: readonly ProgramSpec[]; addresses: readonly InterfaceAddress[] }>,

@@ -8,7 +8,7 @@ import type { RegistryRow } from '../core/index.ts';
 export interface ServiceRegistry {
   /**
    * Registers this server under its name. Returns null if successful. Otherwise another process uses the
-   * name, and the result says so.
+   * name, and the result says so. Call it again if there are new services.
    */
   join(services: readonly string[]): Promise<string | null>;
   read(): Promise<ReadonlyMap<string, RegistryRow>>;

@@ -3,16 +3,15 @@
  * to the warden. The files are passed to one of the warden's programs, or published.
  */
 import { errorText, type Clock, type Log } from '../../../base/index.ts';
-import type { ProcessExit, ServiceOptions, ServiceDefinitions } from '../core/index.ts';
-import type { Inbox, ProgramSpec, ProgramEvents, Programs, TakenFile } from '../ports/index.ts';
+import type { ProcessExit } from '../core/index.ts';
+import type { Inbox, InboxOptions, ProgramSpec, ProgramEvents, Programs, TakenFile } from '../ports/index.ts';
 import { serviceErrors } from './errors.ts';
 import { InboxService, type FileFailure } from './inbox-service.ts';
 
 export type InboxProgramsDeps = Readonly<{
   programs: Programs;
-  services: ServiceDefinitions;
   clock: Clock;
-  inboxOf: (options: ServiceOptions) => Inbox;
+  inboxOf: (options: InboxOptions) => Inbox;
   /** How many bytes a message on this topic may have for clients to accept it. */
   payloadBytesMax: (topic: string) => number;
   /** Resolves when the message is committed, which may never happen. */
@@ -22,7 +21,7 @@ export type InboxProgramsDeps = Readonly<{
 
 type Monitor = {
   readonly monitor: InboxService;
-  readonly options: ServiceOptions;
+  options: InboxOptions;
   /** The program as it was started; null while it is not running. */
   program: ProgramSpec | null;
   /** Ends the wait for a program, or for a message to be committed. */
@@ -34,13 +33,12 @@ const STOPPED = 'it was stopped';
 
 export class InboxPrograms implements Programs {
   readonly #deps: InboxProgramsDeps;
-  readonly #monitors: ReadonlyMap<string, Monitor>;
+  /** The services that were last started as inbox services. */
+  readonly #monitors = new Map<string, Monitor>();
   #events: ProgramEvents | null = null;
 
   constructor(deps: InboxProgramsDeps) {
     this.#deps = deps;
-    const inboxServices = Object.entries(deps.services).filter(([, { folder }]) => folder !== '');
-    this.#monitors = new Map(inboxServices.map(([name, options]) => [name, this.#monitor(name, options)]));
   }
 
   open(given: Parameters<Programs['open']>[0], events: ProgramEvents): void {
@@ -82,11 +80,18 @@ export class InboxPrograms implements Programs {
   }
 
   start(program: ProgramSpec): void {
-    const monitor = this.#monitors.get(program.name);
-    if (monitor === undefined) return this.#deps.programs.start(program);
+    const { name, inbox } = program;
+    const previous = this.#monitors.get(name);
+    this.#monitors.delete(name);
+    if (inbox === undefined) return this.#deps.programs.start(program);
+    // The previous monitor knows which files were processed and could not be moved yet.
+    const isSame = previous?.options.folder === inbox.folder && previous.options.settleTime === inbox.settleTime;
+    const monitor = isSame ? previous : this.#monitor(name, inbox);
+    this.#monitors.set(name, monitor);
+    monitor.options = inbox;
     monitor.program = program;
     monitor.monitor.start(Number(program.variables['LOCKSTEP_TOKEN']));
-    this.#events?.started(program.name);
+    this.#events?.started(name);
   }
 
   stop(name: string, timeoutMs: number): void {
@@ -116,7 +121,7 @@ export class InboxPrograms implements Programs {
     });
   }
 
-  #monitor(name: string, options: ServiceOptions): Monitor {
+  #monitor(name: string, options: InboxOptions): Monitor {
     const { clock, inboxOf, log } = this.#deps;
     const inbox = inboxOf(options);
     const made: Monitor = {
@@ -147,7 +152,7 @@ export class InboxPrograms implements Programs {
       monitor.hasCommand = true;
       this.#deps.programs.start({
         ...program,
-        command: [...options.command, file.path],
+        command: [...program.command, file.path],
         variables: { ...program.variables, LOCKSTEP_FILE: file.name },
       });
     } else {

@@ -9,7 +9,8 @@ import type { ServiceRegistry } from '../ports/index.ts';
 export type RegisteredServicesDeps = Readonly<{
   /** This server's name in the registry. */
   me: string;
-  services: readonly string[];
+  /** Includes services that were removed and have not stopped yet. */
+  services: () => readonly string[];
   registry: ServiceRegistry;
   heartbeatMs: number;
   leaseMs: number;
@@ -28,7 +29,7 @@ export type RegisteredServicesDeps = Readonly<{
 
 export class RegisteredServices {
   readonly #deps: RegisteredServicesDeps;
-  readonly #leases: ReadonlyMap<string, RegistryLease>;
+  readonly #leases = new Map<string, RegistryLease>();
   #next: Cancel | null = null;
   #round: Promise<void> = Promise.resolve();
   #hasJoined = false;
@@ -37,9 +38,6 @@ export class RegisteredServices {
 
   constructor(deps: RegisteredServicesDeps) {
     this.#deps = deps;
-    this.#leases = new Map(
-      deps.services.map((service) => [service, new RegistryLease(deps.me, deps.leaseMs)]),
-    );
   }
 
   start(): void {
@@ -78,8 +76,23 @@ export class RegisteredServices {
     await this.#deps.registry.close();
   }
 
+  /** Follows the profile. The lease of a removed service stays until the service has been released. */
+  #updateLeases(services: readonly string[]): void {
+    const { me, leaseMs, now } = this.#deps;
+    for (const [service, lease] of this.#leases)
+      if (!services.includes(service) && lease.token(now()) === null) this.#leases.delete(service);
+    for (const service of services.filter((one) => !this.#leases.has(one))) {
+      this.#leases.set(service, new RegistryLease(me, leaseMs));
+      // Joining creates the rows.
+      this.#hasJoined = false;
+    }
+  }
+
   async #runRound(): Promise<void> {
-    const { registry, services, onAvailability } = this.#deps;
+    const { registry, onAvailability } = this.#deps;
+    const services = this.#deps.services();
+    this.#updateLeases(services);
+    if (this.#leases.size === 0) return;
     try {
       if (!this.#hasJoined) {
         const why = await registry.join(services);

@@ -18,7 +18,11 @@ const SUBJECT = 'services';
 const RENEWALS_PER_LEASE = 12;
 
 export type RoleServicesDeps = Readonly<{
-  services: readonly string[];
+  /**
+   * Includes removed services that have not stopped yet, and those with `run: one`, which may have had `run: active`
+   * until now.
+   */
+  services: () => readonly string[];
   leaseMs: number;
   rpc: PeerRpc;
   /** The clock of the programs. */
@@ -52,6 +56,12 @@ export class RoleServices {
     return this.#lease.until;
   }
 
+  /** True while an earlier process of this server may have left programs running. Its warden ends them within a lease. */
+  get isUnsure(): boolean {
+    const { leaseMs, running, now } = this.#deps;
+    return running() === null && now() - this.#startedAt < leaseMs + LEASE_MARGIN_MS;
+  }
+
   waitsUntil(service: string): number | null {
     return this.#lease.waitsUntil(service, this.#deps.now());
   }
@@ -63,13 +73,11 @@ export class RoleServices {
   }
 
   #handle(request: LeaseRequest): LeaseResponse {
-    const { services, leaseMs, running, now, changed } = this.#deps;
-    const at = now();
-    // An earlier process of this server may have left programs running. Its warden ends them within a lease.
-    const isUnsure = at - this.#startedAt < leaseMs + LEASE_MARGIN_MS;
-    const response = this.#lease.respond(request, running() ?? (isUnsure ? services : []), at);
+    const { services, running, now, changed } = this.#deps;
+    const { isUnsure } = this;
+    const response = this.#lease.respond(request, isUnsure ? services() : (running() ?? []), now());
     changed();
-    return response;
+    return { ...response, isUnsure };
   }
 
   async #renew(): Promise<void> {
@@ -77,7 +85,7 @@ export class RoleServices {
     const at = now();
     const { token } = this.#lease;
     const isDue = !this.#isRenewing && at - this.#requestedAt >= leaseMs / RENEWALS_PER_LEASE;
-    if (token === null || services.length === 0 || !isDue) return;
+    if (token === null || !isDue || services().length === 0) return;
     this.#requestedAt = at;
     this.#isRenewing = true;
     const response = await rpc.request(SUBJECT, { token }, leaseMs / 3);

@@ -21,12 +21,11 @@ const RESUME_MS = 10_000;
 type StopScope = 'role' | 'all';
 
 type ServiceHandoverDeps = Readonly<{
-  services: ServiceDefinitions;
+  services: () => ServiceDefinitions;
   rpc: PeerRpc;
   clock: Clock;
   scheduler: ServiceScheduler;
-  /** Null if the profile has no services with `run: one`. */
-  registered: RegisteredServices | null;
+  registered: RegisteredServices;
   /** Makes the runner act on a new `scope`. */
   update: () => void;
 }>;
@@ -53,7 +52,7 @@ export class ServiceHandover {
   async stopServices(scope: StopScope): Promise<readonly string[]> {
     const stuck = await this.#stop(scope);
     // Releases the services in the registry, so that another server can take them immediately.
-    if (scope === 'all') await this.#deps.registered?.flush();
+    if (scope === 'all') await this.#deps.registered.flush();
     return stuck;
   }
 
@@ -69,7 +68,7 @@ export class ServiceHandover {
    */
   async stopPeerServices(): Promise<readonly string[]> {
     const { rpc, services } = this.#deps;
-    const response = await rpc.request(SUBJECT, true, serviceStopMsMax(services) + RESPONSE_MS);
+    const response = await rpc.request(SUBJECT, true, serviceStopMsMax(services()) + RESPONSE_MS);
     // The value comes from `stopServices` on the other server.
     return response.kind === 'answered' ? (response.value as readonly string[]) : [];
   }
@@ -88,10 +87,10 @@ export class ServiceHandover {
   }
 
   #stop(scope: StopScope): Promise<readonly string[]> {
-    const { clock, services, scheduler, update } = this.#deps;
-    const timeoutMs = serviceStopMsMax(services);
+    const { clock, scheduler, update } = this.#deps;
+    const timeoutMs = scheduler.stopMsMax;
     const remaining = (): string[] =>
-      scheduler.running.filter((name) => scope === 'all' || services[name]?.run === 'active');
+      scheduler.running.filter((name) => scope === 'all' || scheduler.optionsOf(name)?.run === 'active');
     this.#holdFor(scope, timeoutMs + RESUME_MS);
     return new Promise((resolve) => {
       const finish = (): void => {

@@ -6,6 +6,7 @@ import { unreachable, type Cancel, type Clock, type Log } from '../../../base/in
 import type { EventPayload } from '../../../core/events/index.ts';
 import { checkPassed, type CheckResult } from '../../../core/pair/index.ts';
 import {
+  OUTDATED_TEXTS,
   ServiceScheduler,
   type Addresses,
   type ProcessExit,
@@ -25,11 +26,13 @@ import { nameOfOwner } from './pair-registry.ts';
 import { RegisteredServices } from './registered-services.ts';
 import { ServiceHandover } from './service-handover.ts';
 import { RoleServices } from './role-services.ts';
+import { RunAgreement, type RunAgreementDeps } from './run-agreement.ts';
 
 const POLL_MS = 100;
 
 export type ServiceRunnerDeps = Readonly<{
   me: string;
+  /** The services at the start. */
   services: ServiceDefinitions;
   leaseMs: number;
   addresses: Addresses;
@@ -45,6 +48,8 @@ export type ServiceRunnerDeps = Readonly<{
   clock: Clock;
   log: Log;
   role: () => ServiceRole;
+  /** Absent on a member, which has no other server. */
+  metadata?: RunAgreementDeps['metadata'];
   /** For services with `run: one`. */
   registry: Readonly<{ port: ServiceRegistry; name: string; heartbeatMs: number; leaseMs: number }>;
   /** The operators' overrides for services, as both servers keep them. */
@@ -69,13 +74,17 @@ export type ServiceView = ServiceStatus &
 
 export class ServiceRunner {
   readonly #deps: ServiceRunnerDeps;
+  #services: ServiceDefinitions;
   readonly #role: RoleServices;
-  /** Null if the profile has no such services. */
-  readonly #registered: RegisteredServices | null;
+  readonly #registered: RegisteredServices;
+  readonly #agreement: RunAgreement | null;
   readonly #scheduler: ServiceScheduler;
+  /** False until there is something for the warden to do. */
+  #isOpen = false;
   #isReady = false;
   #isDeciding = false;
   #hasBeenReady = false;
+  #reportsHealth = false;
   #isolationWarning: string | null = null;
   #whyLost = '';
   /** Null if the registry is responding, or if none is needed. */
@@ -88,17 +97,16 @@ export class ServiceRunner {
 
   constructor(deps: ServiceRunnerDeps) {
     this.#deps = deps;
-    const { services, programs, rpc, leaseMs, role, registry, clock } = deps;
+    const { services, programs, rpc, leaseMs, role, registry, metadata, clock } = deps;
+    this.#services = services;
     const now = (): number => programs.now();
     const changed = (): void => {
       if (this.#cancelPoll !== null) this.#update();
     };
     this.#scheduler = new ServiceScheduler(services, now());
     this.#addresses = new FloatingAddresses(deps);
-    const named = (run: ServiceOptions['run']): string[] =>
-      Object.keys(services).filter((name) => services[name]?.run === run);
     this.#role = new RoleServices({
-      services: named('active'),
+      services: () => this.#names,
       leaseMs,
       rpc,
       now,
@@ -106,39 +114,68 @@ export class ServiceRunner {
       running: () => (this.#hasBeenReady ? this.#scheduler.running : null),
       changed,
     });
-    this.#registered =
-      named('one').length === 0
-        ? null
-        : new RegisteredServices({
-            services: named('one'),
-            me: registry.name,
-            registry: registry.port,
-            heartbeatMs: registry.heartbeatMs,
-            leaseMs: registry.leaseMs,
-            now,
-            clock,
-            wants: (name) => this.#wants(name),
-            runs: (name) => this.#scheduler.running.includes(name),
-            changed,
-            onAvailability: (why) => {
-              this.registryFailure = why;
-              if (why === null) this.#info('The service registry is responding again');
-              else this.#warn('LS_REGISTRY', serviceErrors.LS_REGISTRY(why));
-            },
-          });
-    this.handover = new ServiceHandover({
-      services,
-      rpc,
+    this.#registered = new RegisteredServices({
+      services: () => this.#scheduler.namesWith('one'),
+      me: registry.name,
+      registry: registry.port,
+      heartbeatMs: registry.heartbeatMs,
+      leaseMs: registry.leaseMs,
+      now,
       clock,
-      scheduler: this.#scheduler,
-      registered: this.#registered,
+      wants: (name) => this.#wants(name),
+      runs: (name) => this.#isRegistered(name) && this.#scheduler.running.includes(name),
+      changed,
+      onAvailability: (why) => {
+        this.registryFailure = why;
+        if (why === null) this.#info('The service registry is responding again');
+        else this.#warn('LS_REGISTRY', serviceErrors.LS_REGISTRY(why));
+      },
+    });
+    const parts = { scheduler: this.#scheduler, role: this.#role, registered: this.#registered };
+    this.#agreement =
+      metadata === undefined ? null : new RunAgreement({ ...deps, ...parts, metadata, now, changed });
+    this.handover = new ServiceHandover({
+      ...{ ...parts, rpc, clock },
+      services: () => this.#services,
       update: () => this.#update(),
     });
   }
 
-  start(): void {
-    const { programs, services, log } = this.#deps;
-    const undoable = Object.entries(services)
+  /** `mustCleanUp`: an earlier process of this server may have left programs or mounts, even if the profile has none. */
+  start(mustCleanUp = false): void {
+    if (mustCleanUp || Object.keys({ ...this.#services, ...this.#deps.addresses }).length > 0) this.#open();
+    this.#poll();
+    this.#registered.start();
+  }
+
+  /** Continues with new settings. Returns before services have stopped or started. */
+  change(services: ServiceDefinitions): void {
+    if (this.#cancelPoll === null) return;
+    const failed = Object.keys(this.#services).filter((name) => this.#scheduler.failure(name) !== null);
+    this.#services = services;
+    this.#scheduler.change(services, this.#deps.programs.now());
+    this.#agreement?.change(services);
+    // Ends the alerts about failures with the old settings.
+    for (const name of failed.filter((one) => this.#scheduler.failure(one) === null))
+      this.#emitEvent(name, 'ended', OUTDATED_TEXTS[Object.hasOwn(services, name) ? 'changed' : 'removed']);
+    if (!this.#isOpen && Object.keys(services).length > 0) this.#open();
+    this.#update();
+    this.#registered.scheduleRound();
+  }
+
+  /** False if this server has had neither services nor addresses. */
+  get isInUse(): boolean {
+    return this.#isOpen;
+  }
+
+  get stopMsMax(): number {
+    return this.#scheduler.stopMsMax;
+  }
+
+  #open(): void {
+    const { programs, log } = this.#deps;
+    this.#isOpen = true;
+    const undoable = Object.entries(this.#services)
       .filter(([, { down }]) => down.length > 0)
       .map(([name, options]) => this.#program(name, options, 0));
     programs.open(
@@ -154,7 +191,7 @@ export class ServiceRunner {
           this.onTransition();
         },
         stuck: (name, why) => {
-          if (!this.#scheduler.onStuck(name, why)) return;
+          if (this.#scheduler.optionsOf(name) === null || !this.#scheduler.onStuck(name, why)) return;
           this.#warn('LS_SERVICE_STUCK', serviceErrors.LS_SERVICE_STUCK(name, why));
           this.#emitEvent(name, 'stuck', why);
         },
@@ -169,8 +206,6 @@ export class ServiceRunner {
         },
       },
     );
-    this.#poll();
-    this.#registered?.start();
   }
 
   /** Called at each step of the pair, and of a program. */
@@ -208,7 +243,7 @@ export class ServiceRunner {
     this.#cancelPoll?.();
     this.#cancelPoll = null;
     this.handover.close();
-    await this.#registered?.close();
+    await this.#registered.close();
     await this.#deps.programs.close();
   }
 
@@ -218,23 +253,32 @@ export class ServiceRunner {
   }
 
   #update(): void {
-    const { programs } = this.#deps;
     this.#role.update();
     // This server has switched over, and may become active again at any time.
     if (this.#role.token === null && this.handover.scope === 'role') this.handover.cancel();
-    programs.setLeases(
-      Object.fromEntries(Object.keys(this.#deps.services).map((name) => [name, this.#until(name)])),
-    );
+    if (!this.#isOpen) return;
+    this.#agreement?.update();
+    this.#setLeases();
     this.#addresses.renew();
     if (this.#isReady) this.#decide();
     this.#reportHealth();
     this.handover.checkStopped();
   }
 
+  #setLeases(): void {
+    this.#deps.programs.setLeases(Object.fromEntries(this.#names.map((name) => [name, this.#until(name)])));
+  }
+
+  /** The services of the profile, and removed ones that have not stopped yet. */
+  get #names(): string[] {
+    return [...new Set([...Object.keys(this.#services), ...this.#scheduler.running])];
+  }
+
   #reportHealth(): void {
-    const { services, reportHealth } = this.#deps;
-    if (reportHealth === undefined || !Object.values(services).some((one) => one.whenFailed === 'switchover'))
-      return;
+    const { reportHealth } = this.#deps;
+    // Continues after the last such service was removed, so that its failure ends.
+    this.#reportsHealth ||= Object.values(this.#services).some((one) => one.whenFailed === 'switchover');
+    if (reportHealth === undefined || !this.#reportsHealth) return;
     const { failedService } = this.#scheduler;
     if (failedService === null) reportHealth(checkPassed('no service has failed here'));
     else
@@ -267,23 +311,31 @@ export class ServiceRunner {
 
   /** For a service that does not follow the active server. */
   #describeOwner(name: string): string {
-    const owner = this.#registered?.owner(name) ?? null;
-    return owner === null ? '' : `${nameOfOwner(owner)} has it`;
+    if (!this.#isRegistered(name)) return '';
+    const owner = this.#registered.owner(name);
+    return owner === null ? (this.#disagreement(name) ?? '') : `${nameOfOwner(owner)} has it`;
   }
 
   #isRegistered(name: string): boolean {
-    return this.#deps.services[name]?.run === 'one';
+    return this.#scheduler.optionsOf(name)?.run === 'one';
+  }
+
+  /** Returns null if the service may start here with its value of `run`. */
+  #disagreement(name: string): string | null {
+    return this.#agreement?.blockerOf(name, this.#isRegistered(name) ? 'one' : 'active') ?? null;
   }
 
   #until(name: string): number {
-    return (this.#isRegistered(name) ? this.#registered?.until(name) : this.#role.until) ?? -Infinity;
+    return this.#isRegistered(name) ? this.#registered.until(name) : this.#role.until;
   }
 
   /** Whether this server should have a service with `run: one`. */
   #wants(name: string): boolean {
-    const { overrides, services, programs } = this.#deps;
+    const { overrides, programs } = this.#deps;
+    const options = this.#services[name];
+    if (options?.run !== 'one' || !this.#isRegistered(name) || this.#disagreement(name) !== null) return false;
     const now = programs.now();
-    const override = overrides()[name]?.is ?? (services[name]?.autostart === false ? 'stopped' : 'started');
+    const override = overrides()[name]?.is ?? (options.autostart ? 'started' : 'stopped');
     const isAvoided = (this.#avoided.get(name) ?? -Infinity) > now || this.#scheduler.gaveUp(name, now);
     return this.#isReady && override === 'started' && !isAvoided && this.handover.scope !== 'all';
   }
@@ -292,12 +344,12 @@ export class ServiceRunner {
     return {
       tokenOf: (name) => {
         if (this.#isRegistered(name))
-          return this.#wants(name) ? (this.#registered?.token(name) ?? null) : null;
+          return this.#wants(name) ? this.#registered.token(name) : null;
         return this.handover.scope === null ? this.#role.token : null;
       },
       blockerOf: (name) => {
         const mayStart = this.#isRegistered(name) || this.#role.waitsUntil(name) === null;
-        return mayStart ? this.#deps.unmetNeedOf(name) : 'the other server may still be running it';
+        return this.#disagreement(name) ?? (mayStart ? this.#deps.unmetNeedOf(name) : 'the other server may still be running it');
       },
       overrides: this.#deps.overrides(),
       filesOf: this.#deps.filesOf,
@@ -305,14 +357,16 @@ export class ServiceRunner {
   }
 
   #execute(effect: ServiceEffect): void {
-    const { programs, services } = this.#deps;
-    const options = services[effect.name];
-    if (options === undefined) return;
+    const { programs } = this.#deps;
+    const options = this.#scheduler.optionsOf(effect.name);
+    if (options === null) return;
     switch (effect.type) {
       case 'begin': {
         if (this.#scheduler.failure(effect.name) === null)
           this.#info(`Service ${effect.name} is starting here with token ${effect.token}`);
         const program = this.#program(effect.name, options, effect.token);
+        // After a change of `run`, the warden still has the lease of the other kind.
+        this.#setLeases();
         // A service without a command is only assigned to this server; no program starts.
         if (isProgram(options)) programs.start(program);
         else this.#onStarted(effect.name);
@@ -325,6 +379,7 @@ export class ServiceRunner {
       case 'check': {
         const program = { ...this.#program(effect.name, options, 0), command: options.check, undo: null };
         void programs.healthCheck(program, options.checkTimeout).then((why) => {
+          if (this.#scheduler.optionsOf(effect.name) !== options) return;
           if (why !== null)
             this.#warn('LS_SERVICE_UNWELL', serviceErrors.LS_SERVICE_UNWELL(effect.name, why));
           this.#scheduler.onHealthCheck(effect.name, why, programs.now());
@@ -336,13 +391,15 @@ export class ServiceRunner {
     }
   }
 
-  #program(name: string, { command, up, down, user }: ServiceOptions, token: number): ProgramSpec {
+  #program(name: string, options: ServiceOptions, token: number): ProgramSpec {
+    const { command, up, down, user, folder, topic, settleTime } = options;
     return {
       name,
       command: up.length > 0 ? up : command,
       undo: down.length > 0 ? down : null,
       user,
       variables: { LOCKSTEP_SERVICE: name, LOCKSTEP_TOKEN: String(token), LOCKSTEP_SERVER: this.#deps.me },
+      ...(folder === '' ? {} : { inbox: { folder, topic, settleTime } }),
     };
   }
 
@@ -363,6 +420,8 @@ export class ServiceRunner {
   }
 
   #onExited(name: string, exit: ProcessExit): void {
+    // An inbox service may report its end after the loss of the warden has ended it.
+    if (this.#scheduler.optionsOf(name) === null) return;
     const previous = this.#scheduler.failure(name);
     const why = this.#scheduler.onExited(name, exit, this.#deps.programs.now());
     const isFailed = this.#scheduler.failure(name) !== null;
@@ -372,7 +431,7 @@ export class ServiceRunner {
     this.#info(`Service ${name} has ended here: ${exit.why}`);
     if (isFailed) this.#warn('LS_SERVICE_FAILED', serviceErrors.LS_SERVICE_FAILED(name, why, willRetry));
     this.#emitEvent(name, isFailed ? 'failed' : 'ended', why);
-    if (this.#isRegistered(name)) this.#registered?.scheduleRound();
+    if (this.#isRegistered(name)) this.#registered.scheduleRound();
     this.handover.checkStopped();
   }
 

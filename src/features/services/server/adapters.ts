@@ -8,19 +8,21 @@ import { DatabaseRegistry, type DatabaseKind } from '../io/registry/index.ts';
 import type { Profile } from '../../../profile/index.ts';
 import { InboxPrograms, type InboxProgramsDeps } from '../runtime/index.ts';
 
+/** The warden creates it at its first start. */
+export const wardenDirectory = ({ store }: Profile): string => join(store.path, 'services');
+
 export const servicePrograms = (
-  { store, services }: Profile,
+  profile: Profile,
   leaseMs: number,
-  deps: Omit<InboxProgramsDeps, 'programs' | 'services' | 'inboxOf'>,
+  deps: Omit<InboxProgramsDeps, 'programs' | 'inboxOf'>,
 ): InboxPrograms =>
   new InboxPrograms({
     ...deps,
     programs: new WardenPrograms({
-      directory: join(store.path, 'services'),
+      directory: wardenDirectory(profile),
       heartbeatTimeoutMs: leaseMs / 2,
       program: wardenProgram(),
     }),
-    services,
     inboxOf: ({ folder, settleTime }) => new DirectoryInbox(folder, settleTime),
   });
 

@@ -11,34 +11,37 @@ export type RequiredRepositoriesDeps = Readonly<{
 }>;
 
 export class RequiredRepositories {
-  readonly #needs: (service: string) => readonly string[];
-  readonly #services: ServiceDefinitions;
+  #services: ServiceDefinitions = {};
+  readonly #repositoryNames: readonly string[];
   readonly #repositories: Pick<Repositories, 'completeGeneration'>;
   readonly #clock: Clock;
   /** Repositories that are complete on this server, with their generations. */
   readonly #complete = new Map<string, number>();
   #next: Cancel | null = null;
+  #isPolling = false;
   #isClosed = false;
 
-  /** `repositoryNames`: names of the repositories in the profile. Everything else that a service needs is another service. */
-  constructor(
-    services: ServiceDefinitions,
-    repositoryNames: readonly string[],
-    { repositories, clock }: RequiredRepositoriesDeps,
-  ) {
-    this.#needs = (service) =>
-      services[service]?.needs.filter((name) => repositoryNames.includes(name)) ?? [];
-    this.#services = services;
+  /** `repositoryNames`: the repositories with which this server has started. */
+  constructor(repositoryNames: readonly string[], { repositories, clock }: RequiredRepositoriesDeps) {
+    this.#repositoryNames = repositoryNames;
     this.#repositories = repositories;
     this.#clock = clock;
-    const needed = new Set(Object.keys(services).flatMap(this.#needs));
-    if (needed.size > 0) void this.#poll(needed);
+  }
+
+  setServices(services: ServiceDefinitions): void {
+    this.#services = services;
+    if (this.#isPolling || this.#needed.size === 0) return;
+    this.#isPolling = true;
+    void this.#poll();
   }
 
   /** Returns what the service is missing; null if it has everything that it needs. */
   unmetNeedOf(service: string): string | null {
     const missing = this.#needs(service).find((name) => !this.#complete.has(name));
-    return missing === undefined ? null : `the repository ${missing} is not complete on this server yet`;
+    if (missing === undefined) return null;
+    return this.#repositoryNames.includes(missing)
+      ? `the repository ${missing} is not complete on this server yet`
+      : `the repository ${missing} is new, and needs a restart of this server`;
   }
 
   /**
@@ -58,12 +61,24 @@ export class RequiredRepositories {
     this.#next?.();
   }
 
-  async #poll(needed: ReadonlySet<string>): Promise<void> {
-    for (const name of needed) {
-      const generation = await this.#repositories.completeGeneration(name);
+  /** Returns the repositories in `needs`. The other names there are services. */
+  #needs(service: string): readonly string[] {
+    const isRepository = (name: string): boolean =>
+      this.#repositoryNames.includes(name) || !Object.hasOwn(this.#services, name);
+    return this.#services[service]?.needs.filter(isRepository) ?? [];
+  }
+
+  get #needed(): ReadonlySet<string> {
+    return new Set(Object.keys(this.#services).flatMap((service) => this.#needs(service)));
+  }
+
+  async #poll(): Promise<void> {
+    const needed = this.#needed;
+    for (const name of this.#repositoryNames) {
+      const generation = needed.has(name) ? await this.#repositories.completeGeneration(name) : null;
       if (generation === null) this.#complete.delete(name);
       else this.#complete.set(name, generation);
     }
-    if (!this.#isClosed) this.#next = this.#clock.after(POLL_MS, () => void this.#poll(needed));
+    if (!this.#isClosed) this.#next = this.#clock.after(POLL_MS, () => void this.#poll());
   }
 }

@@ -1,4 +1,5 @@
-/** Runs the services in the profile. */
+/** Runs the services in the profile, and follows its changes. */
+import { existsSync } from 'node:fs';
 import type { ApiRefusal } from '../../../admin/index.ts';
 import { otherServer, type Clock, type Log } from '../../../base/index.ts';
 import { serves } from '../../../core/pair/index.ts';
@@ -10,7 +11,7 @@ import {
 } from '../core/index.ts';
 import type { PeerRpc } from '../../../ports/index.ts';
 import type { ServiceRegistry } from '../ports/index.ts';
-import type { Profile } from '../../../profile/index.ts';
+import type { Profile, RunningProfile } from '../../../profile/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import type { PairDriver } from '../../../runtime/pair/index.ts';
 import {
@@ -25,7 +26,7 @@ import type { InternalPublish } from '../../../server/internal-publish.ts';
 import type { Repositories } from '../../repositories/runtime/index.ts';
 import { RequiredRepositories } from './required-repositories.ts';
 import type { MetadataUpdates } from '../../../server/metadata-updates.ts';
-import { databaseRegistry, servicePrograms } from './adapters.ts';
+import { databaseRegistry, servicePrograms, wardenDirectory } from './adapters.ts';
 
 /** Name of the metadata with operators' commands for services. */
 const METADATA_KEY = 'services';
@@ -33,7 +34,9 @@ const METADATA_KEY = 'services';
 const PACKET_OVERHEAD_BYTES = 64;
 
 export type ServicesDeps = Readonly<{
+  /** The profile at the start. Only for keys that need a restart. */
   profile: Profile;
+  running: RunningProfile;
   pair: PairDriver;
   rpc: PeerRpc;
   metadata: ReplicatedMetadata;
@@ -50,8 +53,7 @@ type Overrides = Readonly<Record<string, OperatorOverride>>;
 export class ServerServices {
   readonly #deps: ServicesDeps;
   readonly #required: RequiredRepositories;
-  /** Null if the profile has no services and no addresses. */
-  readonly #runner: ServiceRunner | null;
+  readonly #runner: ServiceRunner;
   readonly #registry: ServiceRegistry;
   #cache: Readonly<{ text: string | null; overrides: Overrides }> = { text: null, overrides: {} };
 
@@ -59,13 +61,10 @@ export class ServerServices {
   constructor(deps: ServicesDeps) {
     this.#deps = deps;
     this.#registry = registryOf(deps);
-    const repositoryNames = Object.keys(deps.profile.repositories);
-    this.#required = new RequiredRepositories(deps.profile.services, repositoryNames, deps);
-    const { profile, pair, rpc, recorder, clock, log } = deps;
-    if (Object.keys({ ...profile.services, ...profile.addresses }).length === 0) {
-      this.#runner = null;
-      return;
-    }
+    const { profile, running, pair, rpc, metadata, recorder, clock, log } = deps;
+    const repositoryNames = Object.keys(profile.repositories);
+    this.#required = new RequiredRepositories(repositoryNames, deps);
+    this.#required.setServices(profile.services);
     const leaseMs = serviceLeaseMs(profile.timing);
     this.#runner = new ServiceRunner({
       me: profile.server,
@@ -77,13 +76,14 @@ export class ServerServices {
       programs: servicePrograms(profile, leaseMs, {
         clock,
         log,
-        payloadBytesMax: (topic) => profile.mqtt.packetSizeMax - topic.length * 3 - PACKET_OVERHEAD_BYTES,
+        payloadBytesMax: (topic) => running.current.mqtt.packetSizeMax - topic.length * 3 - PACKET_OVERHEAD_BYTES,
         publish: (topic, payload) => new Promise((done) => deps.publish(topic, payload, done)),
       }),
       rpc,
       clock,
       log,
       role: () => roleOf(pair),
+      metadata,
       registry: {
         port: this.#registry,
         name: registryName(profile),
@@ -96,29 +96,38 @@ export class ServerServices {
       emit: (event) => recorder.emit(event),
       reportHealth: (result) => pair.health.record('services', result),
     });
-    this.#runner.start();
+    this.#runner.start(existsSync(wardenDirectory(profile)));
+    running.onChange(({ services }) => {
+      this.#required.setServices(services);
+      this.#runner.change(withoutRepositories(services, repositoryNames));
+    });
   }
 
   onTransition(): void {
-    this.#runner?.onTransition();
+    this.#runner.onTransition();
+  }
+
+  /** Milliseconds after which `stopAll` has stopped every service, or knows that it hangs. */
+  get stopMsMax(): number {
+    return this.#runner.stopMsMax;
   }
 
   /** Stops the services while clients are still connected. */
   async stopAll(): Promise<void> {
-    await this.#runner?.handover.stopServices('all');
+    await this.#runner.handover.stopServices('all');
   }
 
   async close(): Promise<void> {
     this.#required.close();
-    await this.#runner?.close();
+    await this.#runner.close();
   }
 
   get statuses(): readonly ServiceView[] {
-    return this.#runner?.statuses ?? [];
+    return this.#runner.statuses;
   }
 
   get addresses(): readonly FloatingAddressStatus[] {
-    return this.#runner?.addresses ?? [];
+    return this.#runner.addresses;
   }
 
   /** Null if the registry is in a database, which members then use directly. */
@@ -128,13 +137,13 @@ export class ServerServices {
 
   /** Leaves a service of the registry to another server. Returns false if the service is not running here. */
   giveUp(name: string): boolean {
-    return this.#runner?.giveUp(name) === true;
+    return this.#runner.giveUp(name);
   }
 
   /** Returns true if the service is in this profile or in that of a member. */
   hasService(service: string): boolean {
     return (
-      Object.hasOwn(this.#deps.profile.services, service) || this.pairRegistry?.hasService(service) === true
+      Object.hasOwn(this.#deps.running.current.services, service) || this.pairRegistry?.hasService(service) === true
     );
   }
 
@@ -155,8 +164,8 @@ export class ServerServices {
    */
   async handOver(): Promise<Readonly<{ stuck: readonly string[]; undo: () => Promise<void> }>> {
     const { state } = this.#deps.pair;
-    const handover = this.#runner?.handover;
-    if (handover === undefined || (state !== 'ACTIVE' && state !== 'PASSIVE'))
+    const { handover, isInUse } = this.#runner;
+    if (!isInUse || (state !== 'ACTIVE' && state !== 'PASSIVE'))
       return { stuck: [], undo: () => Promise.resolve() };
     if (state === 'PASSIVE')
       return { stuck: await handover.stopPeerServices(), undo: () => handover.cancelOnPeer() };

@@ -234,3 +234,24 @@ test('lost messages are reported at once, and a standby that could not take over
   ]);
   expect(await after({}, HOUR)).toEqual(['runs 9999']);
 });
+
+test('a new level of a trigger is reported when it is passed, and a change of levels alone is not', async () => {
+  const triggers: Record<string, Triggers[string]> = {};
+  const { clock, server, is } = watched(triggers);
+  const { watch, said } = server();
+  watch.update(true);
+  is({ waiting: 600 });
+  await clock.run(MINUTE);
+  expect(said()).toEqual([]);
+  triggers['many'] = asks({ waiting: { above: 500 } });
+  await clock.run(MINUTE);
+  expect(said()).toEqual(['runs 9999: many messages are queued']);
+  triggers['some'] = asks({ waiting: { above: 100 } });
+  await clock.run(MINUTE);
+  delete triggers['many'];
+  await clock.run(MINUTE);
+  expect(said()).toEqual([]);
+  delete triggers['some'];
+  await clock.run(MINUTE);
+  expect(said()).toEqual(['runs 9999']);
+});

@@ -61,7 +61,6 @@ function server(
       healthCheck: () => Promise.resolve(null),
       close: () => Promise.resolve(),
     },
-    services: { scan: { ...plainService, command: [], folder: directory, ...options } },
     clock: new SystemClock(),
     inboxOf: (service) => inboxOf(service.folder),
     payloadBytesMax: () => ROOM_BYTES,
@@ -73,7 +72,9 @@ function server(
   });
   onTestFinished(() => programs.close());
   const nothing = (): void => undefined;
-  const events = { ready: nothing, started: nothing, exited: nothing, stuck: nothing, output: nothing };
+  const exits: (number | null)[] = [];
+  const exited: ProgramEvents['exited'] = (_, { code }) => void exits.push(code);
+  const events = { ready: nothing, started: nothing, exited, stuck: nothing, output: nothing };
   programs.open({ undoable: [], addresses: [] }, { ...events, address: nothing, lost: nothing });
   programs.start({
     name: 'scan',
@@ -81,11 +82,13 @@ function server(
     undo: null,
     user: '',
     variables: { LOCKSTEP_TOKEN: String(token) },
+    inbox: { ...plainService, folder: directory, ...options },
   });
   return {
     seen,
     told,
     began,
+    exits,
     names: () => seen.map(({ name }) => name),
     programs,
     commit: (now: boolean) => void (commits = now),
@@ -398,4 +401,27 @@ test('a topic that was written with a slash at its end has none', async () => {
   await writeFile(join(directory, 'page.pdf'), 'x');
   await until(() => names().length === 1);
   expect(names()).toEqual(['scans/new/page.pdf']);
+});
+
+test('a service that is started with other settings uses its new directory and topic, or becomes a plain program', async () => {
+  const [first, second] = [await scratchDirectory('folder'), await scratchDirectory('folder')];
+  const { programs, names, began, ends, exits } = server(first, 1);
+  const scan = { name: 'scan', command: ['/opt/scan'], undo: null, user: '', variables: { LOCKSTEP_TOKEN: '1' } };
+  const restart = async (next: ProgramSpec): Promise<void> => {
+    programs.stop('scan', 0);
+    await until(() => exits.splice(0).length > 0);
+    programs.start(next);
+  };
+  await restart({ ...scan, inbox: { folder: second, topic: 'pages', settleTime: SETTLE_MS } });
+  await writeFile(join(first, 'old'), 'x');
+  await writeFile(join(second, 'a'), 'x');
+  await until(async () => (await filesIn(join(second, 'done'))).length > 0);
+  await restart({ ...scan, inbox: { folder: second, topic: 'sheets', settleTime: SETTLE_MS } });
+  await writeFile(join(second, 'b'), 'x');
+  await until(() => names().length > 1);
+  expect(names()).toEqual(['pages/a', 'sheets/b']);
+  await restart(scan);
+  expect(began).toEqual([scan]);
+  ends(3);
+  expect(exits).toEqual([3]);
 });

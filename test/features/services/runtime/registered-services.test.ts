@@ -75,7 +75,7 @@ class World {
     const local = new LocalClock(this.clock);
     const services: RegisteredServices = new RegisteredServices({
       me: name,
-      services: SERVICES,
+      services: () => SERVICES,
       registry: this.#registry(name, local),
       heartbeatMs: HEARTBEAT_MS,
       leaseMs,

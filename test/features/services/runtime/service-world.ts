@@ -1,11 +1,12 @@
 /**
  * Two servers that run one service, in virtual time. Each has the shipped runner, and programs with a warden
  * that never freezes. The pair is reduced to its rule: only a server that the record names may be active, and
- * only if the lock is free. The seed determines when servers die, freeze, lose each other and switch over.
+ * only if the lock is free. The seed determines when servers die, freeze, lose each other and switch over, and when
+ * their settings change. The registry is like one in a database, so a server that is cut off still reaches it.
  */
 import type { RpcHandler, PeerRpc } from '../../../../src/ports/index.ts';
-import type { ProgramSpec, ProgramEvents, Programs } from '../../../../src/features/services/ports/index.ts';
-import { KILL_AFTER_MS, type ServiceOptions } from '../../../../src/features/services/core/index.ts';
+import type { ProgramSpec, ProgramEvents, Programs, ServiceRegistry } from '../../../../src/features/services/ports/index.ts';
+import { KILL_AFTER_MS, type RegistryRow, type ServiceDefinitions, type ServiceOptions } from '../../../../src/features/services/core/index.ts';
 import { ServiceRunner } from '../../../../src/features/services/runtime/index.ts';
 import { LocalClock } from '../../../../src/verify/simulator/time/local-clock.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
@@ -47,6 +48,7 @@ class SimPrograms implements Programs {
   #events: ProgramEvents | null = null;
   #until = -Infinity;
   #isStopped = false;
+  #isStarting = false;
   isEnding = false;
 
   constructor(world: ServiceWorld, server: Server, local: LocalClock) {
@@ -85,20 +87,25 @@ class SimPrograms implements Programs {
     this.#until = until['report'] ?? -Infinity;
   }
 
-  start({ name, variables }: ProgramSpec): void {
+  start({ name, command, variables }: ProgramSpec): void {
     const { clock, random } = this.#world;
+    this.#isStarting = true;
     clock.after(random.below(20), () => {
+      this.#isStarting = false;
       if (this.#isStopped) return;
       if (clock.now() >= this.#until)
         return this.#tell((events) => events.exited(name, { code: null, why: 'late', by: 'lease' }));
       this.isEnding = false;
+      this.#server.command = command;
       this.#world.began(this.#server, Number(variables['LOCKSTEP_TOKEN']));
       this.#tell((events) => events.started(name));
     });
   }
 
-  stop(_: string, timeoutMs: number): void {
-    this.#ends('order', timeoutMs);
+  stop(name: string, timeoutMs: number): void {
+    // The warden handles its messages in order.
+    if (this.#isStarting) this.#world.clock.after(20, () => this.stop(name, timeoutMs));
+    else this.#ends('order', timeoutMs);
   }
 
   healthCheck(): Promise<string | null> {
@@ -133,19 +140,15 @@ class SimPrograms implements Programs {
   }
 }
 
-const noRegistry = {
-  join: () => Promise.resolve(null),
-  read: () => Promise.resolve(new Map()),
-  acquire: () => Promise.resolve(null),
-  renew: () => Promise.resolve(false),
-  release: () => Promise.resolve(),
-  close: () => Promise.resolve(),
-};
-
 class Server {
   readonly name: Name;
   /** The token of the program that is running, whatever the servers believe. */
   runs: number | null = null;
+  command: readonly string[] = [];
+  /** Its profile, which survives a restart. */
+  services: ServiceDefinitions = {};
+  /** Its copy of the only note. */
+  note: string | null = null;
   state: 'DOWN' | 'WAITING' | 'SERVING' | 'PASSIVE_SYNC' | 'PASSIVE' = 'DOWN';
   token = 0;
   namesOther = false;
@@ -166,6 +169,13 @@ class Server {
   }
 }
 
+type WorldOptions = Readonly<{
+  leases?: Readonly<Record<Name, number>>;
+  services?: ServiceDefinitions;
+  /** False: the servers don't agree on `run`. */
+  hasNotes?: boolean;
+}>;
+
 export class ServiceWorld {
   readonly clock = new SimClock();
   readonly random: SimRandom;
@@ -177,17 +187,53 @@ export class ServiceWorld {
   readonly #leases: Readonly<Record<Name, number>>;
   #record: Readonly<{ epoch: number; named: readonly Name[] }> = { epoch: 0, named: NAMES };
   #isCut = false;
+  #row: RegistryRow = { owner: null, token: 0, beats: 0 };
+  #note: string | null = null;
+  readonly #hasNotes: boolean;
 
   constructor(
     seed: number,
-    leases: Readonly<Record<Name, number>> = { primary: LEASE_MS, secondary: LEASE_MS },
+    {
+      leases = { primary: LEASE_MS, secondary: LEASE_MS },
+      services = { report: plainService },
+      hasNotes = true,
+    }: WorldOptions = {},
   ) {
     this.random = new SimRandom(seed);
     this.#leases = leases;
-    for (const name of NAMES) this.start(name);
+    this.#hasNotes = hasNotes;
+    for (const name of NAMES) {
+      this.servers[name].services = services;
+      this.start(name);
+    }
+  }
+
+  /** Changes the profile of a server. If it is running, it takes the change as soon as it is awake. */
+  change(name: Name, services: ServiceDefinitions): void {
+    const server = this.servers[name];
+    server.services = services;
+    server.local?.whenAwake(() => server.runner?.change(services));
+  }
+
+  /** Applies one of these settings again and again. The second server gets them late, or never. */
+  injectChanges(choices: readonly ServiceDefinitions[], ms: number): void {
+    const { clock, random } = this;
+    const [pauseMs, lateMs] = [random.below(8_000), random.below(random.oneOf([50, 3_000]))];
+    if (pauseMs + lateMs > ms) return;
+    clock.after(pauseMs, () => {
+      const first = this.servers[random.oneOf(NAMES)];
+      const services = random.oneOf(choices);
+      const mayApply = !this.#isCut && first.isAwake && this.#other(first).isAwake;
+      if (mayApply) this.change(first.name, services);
+      clock.after(lateMs, () => {
+        if (mayApply && random.chance(0.7)) this.change(this.#other(first).name, services);
+        this.injectChanges(choices, ms - pauseMs - lateMs - 1);
+      });
+    });
   }
 
   began(server: Server, token: number): void {
+    if (server.runs !== null) this.overlaps.push(`${this.clock.now()}: twice on the ${server.name}`);
     server.runs = token;
     const other = this.#other(server);
     if (other.runs !== null)
@@ -233,11 +279,11 @@ export class ServiceWorld {
     server.programs = new SimPrograms(this, server, local);
     server.runner = new ServiceRunner({
       me: name,
-      services: { report: plainService },
+      services: server.services,
       leaseMs: this.#leases[name],
       addresses: {},
       addressMs: PEER_TIMEOUT_MS,
-      takesClients: () => false,
+      takesClients: () => server.state === 'SERVING',
       programs: server.programs,
       rpc: this.#rpc(server, local),
       clock: local,
@@ -247,13 +293,14 @@ export class ServiceWorld {
         isAlone: !server.namesOther && !server.attempts,
         isJoining: server.state === 'PASSIVE_SYNC',
       }),
-      registry: { port: noRegistry, name, heartbeatMs: 1_000, leaseMs: 5_000 },
+      ...(this.#hasNotes ? { metadata: this.#metadata(server, local) } : {}),
+      registry: { port: this.#registry(name, local), name, heartbeatMs: 1_000, leaseMs: 5_000 },
       overrides: () => ({}),
       unmetNeedOf: () => null,
       filesOf: () => null,
       emit: () => undefined,
     });
-    server.runner.start();
+    server.runner.start(server.command.length > 0);
     const tick = (): void => {
       const { state } = server;
       this.#tick(server);
@@ -265,6 +312,38 @@ export class ServiceWorld {
 
   #other(server: Server): Server {
     return this.servers[server.name === 'primary' ? 'secondary' : 'primary'];
+  }
+
+  /** A note is committed if the record still names this term, and the other server has it or is not named. */
+  #metadata(server: Server, local: LocalClock) {
+    const write = (_: string, text: string, __: null, done: () => void): void => {
+      const { token } = server;
+      const commit = (): void => {
+        if (server.state !== 'SERVING' || this.#record.epoch !== token) return;
+        const isWaiting = server.namesOther && (this.#isCut || !this.#other(server).isAwake);
+        if (isWaiting) return void local.after(TICK_MS, commit);
+        server.note = this.#note = text;
+        done();
+      };
+      local.after(this.random.below(50), commit);
+    };
+    return { read: () => server.note, write };
+  }
+
+  #registry(me: Name, local: LocalClock): ServiceRegistry {
+    const ask = <T>(answer: () => T): Promise<T> =>
+      new Promise((settle) => void local.after(this.random.below(50), () => settle(answer())));
+    const set = (owner: Name | null, token: number): number =>
+      (this.#row = { owner, token, beats: this.#row.beats + 1 }).token;
+    const isMine = (token: number): boolean => this.#row.owner === me && this.#row.token === token;
+    return {
+      join: () => Promise.resolve(null),
+      read: () => ask(() => new Map([['report', this.#row]])),
+      acquire: (_, { token, beats }) => ask(() => (this.#row.beats === beats ? set(me, token + 1) : null)),
+      renew: (_, token) => ask(() => isMine(token) && set(me, token) > 0),
+      release: (_, token) => ask(() => void (isMine(token) && set(null, token))),
+      close: () => Promise.resolve(),
+    };
   }
 
   #rpc(server: Server, local: LocalClock): PeerRpc {
@@ -296,6 +375,9 @@ export class ServiceWorld {
     const other = this.#other(server);
     const now = this.clock.now();
     if (!this.#isCut && other.isAwake) server.heardAt = now;
+    // The standby applies a committed note a moment later.
+    const isFollowing = server.heardAt === now && other.state === 'SERVING' && server.state.startsWith('PASSIVE');
+    if (isFollowing && server.note !== this.#note && this.random.chance(0.1)) server.note = this.#note;
     const sees = now - server.heardAt < PEER_TIMEOUT_MS;
     const isNamed = this.#record.named.includes(server.name);
     const isFree =
@@ -332,6 +414,7 @@ export class ServiceWorld {
   #claim(server: Server): void {
     this.#record = { epoch: this.#record.epoch + 1, named: [server.name] };
     Object.assign(server, {
+      note: this.#note,
       token: this.#record.epoch,
       state: 'SERVING',
       namesOther: false,

@@ -33,7 +33,7 @@ for (const { count, tags } of forms(15, SEEDS))
 test('a server that waits for less than the lease of the other one is found out', async () => {
   let found = 0;
   for (let seed = 1; seed <= SEEDS && found === 0; seed += 1) {
-    const world = new ServiceWorld(seed, { primary: LEASE_MS, secondary: 100 });
+    const world = new ServiceWorld(seed, { leases: { primary: LEASE_MS, secondary: 100 } });
     await world.injectFaults(300_000);
     found = world.overlaps.length;
   }

@@ -1,5 +1,6 @@
 /** The shipped runner of services on a single active server, in virtual time. */
 import type { EventPayload } from '../../../../src/core/events/index.ts';
+import type { CheckResult } from '../../../../src/core/pair/index.ts';
 import type { ServiceDefinitions } from '../../../../src/features/services/core/index.ts';
 import type { ProgramEvents, Programs } from '../../../../src/features/services/ports/index.ts';
 import { ServiceRunner } from '../../../../src/features/services/runtime/index.ts';
@@ -13,11 +14,12 @@ type RunnerOverrides = Readonly<{
   /** What happens to a program that is started, unless it starts normally. */
   begin?: (name: string, events: ProgramEvents) => void;
   tell?: (event: EventPayload) => void;
+  reportHealth?: (result: CheckResult) => void;
 }>;
 
 export function singleRunner(
   services: ServiceDefinitions,
-  { programMs = PROGRAM_MS, begin, tell: emit = () => undefined }: RunnerOverrides = {},
+  { programMs = PROGRAM_MS, begin, tell: emit = () => undefined, reportHealth }: RunnerOverrides = {},
 ) {
   const clock = new SimClock();
   const given: { events: ProgramEvents | null } = { events: null };
@@ -75,8 +77,9 @@ export function singleRunner(
     unmetNeedOf: () => null,
     filesOf: () => null,
     emit,
+    ...(reportHealth === undefined ? {} : { reportHealth }),
   });
   runner.start();
   const count = (): number => runner.statuses.filter(({ state }) => state === 'runs').length;
-  return { clock, runner, count };
+  return { clock, runner, count, hasWarden: () => given.events !== null };
 }

@@ -3,14 +3,13 @@
  * them on its own when their lease is over or the server is gone. It is a process of its own, so that it is awake
  * while the server is frozen. If it is killed itself, the kernel ends the programs.
  */
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { KILL_AFTER_MS, type ProcessExit } from '../../core/index.ts';
 import type { InterfaceAddress, ProgramSpec } from '../../ports/index.ts';
 import { FloatingAddress } from './floating-address.ts';
 import { markedProcesses, type ProcessIsolation } from './process-isolation.ts';
 import { WARDEN_VARIABLE, uptimeMs, type FromWarden, type ToWarden } from './messages.ts';
 import { kill, ProgramProcess } from './program-process.ts';
+import { UndoRecords } from './undo-records.ts';
 
 const POLL_MS = 100;
 /** Pause before the next attempt to undo something. */
@@ -43,6 +42,7 @@ export class Warden {
   readonly #emit: (message: FromWarden) => void;
   readonly #isolation: ProcessIsolation;
   readonly #directory: string;
+  readonly #records: UndoRecords;
   readonly #addresses: readonly FloatingAddress[];
   readonly #supervised = new Map<string, SupervisedProgram>();
   #until: Readonly<Record<string, number>> = {};
@@ -59,7 +59,7 @@ export class Warden {
         new FloatingAddress(address, (status) => emit({ type: 'address', name: address.name, ...status })),
     );
     this.#directory = directory;
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    this.#records = new UndoRecords(directory);
     setInterval(() => this.#checkLeases(), POLL_MS);
     setInterval(() => (this.#lines = 0), 1_000);
   }
@@ -79,8 +79,7 @@ export class Warden {
       }
       await new Promise((settle) => setTimeout(settle, ORPHAN_POLL_MS));
     }
-    const done = readdirSync(this.#directory);
-    for (const program of undoable.filter(({ name }) => done.includes(name)).toReversed())
+    for (const program of this.#records.list(undoable).toReversed())
       await this.#undo({ program, tree: null, stoppedBy: 'order', timeoutMs: UNDO_MS_MAX }, () => true);
   }
 
@@ -138,7 +137,7 @@ export class Warden {
     const { program } = supervised;
     const { name, undo } = program;
     if (!this.#hasLease(name)) return { code: null, why: 'this server may no longer run it', by: 'lease' };
-    if (undo !== null) writeFileSync(join(this.#directory, name), '', { mode: 0o600 });
+    if (undo !== null) this.#records.add(program);
     supervised.tree = this.#tree(program, undo === null ? this.#isolation : NO_ISOLATION);
     if (undo === null) this.#emit({ type: 'begun', name });
     const { code, why } = await supervised.tree.exited;
@@ -164,9 +163,9 @@ export class Warden {
       const timer = setTimeout(() => tree.stop(KILL_AFTER_MS), timeoutMs);
       const { code, why } = await tree.exited;
       clearTimeout(timer);
-      if (code === 0) return rmSync(join(this.#directory, name), { force: true });
+      if (code === 0) return this.#records.remove(name);
       // If nothing was done, there is nothing to undo, which is not an error.
-      if (isEnough(code)) return;
+      if (isEnough(code)) return this.#records.clear(name);
       this.#emit({ type: 'hangs', name, why: `${undo?.join(' ') ?? ''}: ${why}` });
       await new Promise((settle) => setTimeout(settle, UNDO_RETRY_MS));
     }

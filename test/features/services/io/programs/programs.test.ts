@@ -272,6 +272,30 @@ test('what is done is undone: at its end, and at the next start where nobody cou
   expect(existsSync(mount)).toBe(false);
 });
 
+test('after a crash, each `up` is undone with its own `down`, even if the profile has another one or none', async () => {
+  const { programs, comes, script, start, directory, told, killWarden } = await rig();
+  const down = script('down', 'echo $1');
+  programs.setLeases({ removed: programs.now() + 100_000, changed: programs.now() + 100_000 });
+  for (const name of ['removed', 'changed']) {
+    programs.start(program(name, ['/bin/true'], [down, 'old']));
+    await comes(`begun ${name}`);
+  }
+  // An older release has left this record.
+  writeFileSync(join(directory, 'services', 'older'), '');
+  killWarden();
+  await programs.close();
+  told.length = 0;
+  start(['changed', 'older'].map((name) => program(name, ['/bin/true'], [down, 'new'])));
+  await comes(/^ready/);
+  await comes(/^said removed/);
+  expect(told.filter((line) => line.startsWith('said'))).toEqual([
+    'said older new',
+    'said changed old',
+    'said removed old',
+  ]);
+  expect(readdirSync(join(directory, 'services'))).toEqual([]);
+});
+
 test('what could not be done ends, though there is nothing to undo; what is done by half is undone', async () => {
   const { programs, comes, script, directory } = await rig();
   const [disk, mount] = [join(directory, 'disk'), join(directory, 'mounted')];
