@@ -3,6 +3,8 @@
  * Source: docs/operate/alerts.md.
  */
 import { expect, test } from 'vitest';
+import type { EventPayload } from '../../../../src/core/events/index.ts';
+import type { Trigger } from '../../../../src/features/alerts/options.ts';
 import { MINUTE, pairOfDesks, SENT, unprotected } from './alert-pair.ts';
 
 test('what goes wrong is told once, and once more when it is over', async () => {
