@@ -2,8 +2,9 @@
  * Records which `up` commands have not been undone yet, in a file for each service. The file contains the program as
  * it was started, because the profile may have another `down` by the next start, or none.
  */
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { ProgramSpec } from '../../ports/index.ts';
 
 export class UndoRecords {
@@ -18,6 +19,10 @@ export class UndoRecords {
     writeFileSync(join(this.#directory, program.name), JSON.stringify(program), { mode: 0o600 });
   }
 
+  has(name: string): boolean {
+    return existsSync(join(this.#directory, name));
+  }
+
   remove(name: string): void {
     rmSync(join(this.#directory, name), { force: true });
   }
@@ -28,25 +33,26 @@ export class UndoRecords {
   }
 
   /**
-   * Returns the programs in the order of their starts. `configured`: those of the profile, which are used for empty
-   * records. Older releases wrote only those.
+   * Returns the programs to try for each record, in the order of their starts: the recorded one, then that of the
+   * profile (`configured`), which may have a corrected `down`. Older releases wrote only empty records.
    */
-  list(configured: readonly ProgramSpec[]): ProgramSpec[] {
-    const found = readdirSync(this.#directory).flatMap((name) => {
+  list(configured: readonly ProgramSpec[]): ProgramSpec[][] {
+    const found = readdirSync(this.#directory).map((name) => {
       const file = join(this.#directory, name);
       const place = configured.findIndex((one) => one.name === name);
-      const program = programIn(file) ?? configured[place];
-      return program === undefined ? [] : [{ program, place, at: statSync(file).mtimeMs }];
+      const [recorded, present] = [programIn(file), configured[place]];
+      const both = isDeepStrictEqual(recorded?.undo, present?.undo) && recorded?.user === present?.user ? [recorded] : [recorded, present];
+      return { programs: both.filter((one) => one !== undefined), place, at: statSync(file).mtimeMs };
     });
-    return found.sort((a, b) => a.at - b.at || a.place - b.place).map(({ program }) => program);
+    return found.sort((a, b) => a.at - b.at || a.place - b.place).map(({ programs }) => programs);
   }
 }
 
-/** Returns null if the file is empty, or was cut short by a power failure. */
-function programIn(file: string): ProgramSpec | null {
+/** Returns undefined if the file is empty, or was cut short by a power failure. */
+function programIn(file: string): ProgramSpec | undefined {
   try {
     return JSON.parse(readFileSync(file, 'utf8')) as ProgramSpec; // Written by `add`.
   } catch {
-    return null;
+    return undefined;
   }
 }

@@ -272,12 +272,13 @@ test('what is done is undone: at its end, and at the next start where nobody cou
   expect(existsSync(mount)).toBe(false);
 });
 
-test('after a crash, each `up` is undone with its own `down`, even if the profile has another one or none', async () => {
+test('after a crash, each `up` is undone with its own `down`, and only if that fails with the one in the profile', async () => {
   const { programs, comes, script, start, directory, told, killWarden } = await rig();
-  const down = script('down', 'echo $1');
-  programs.setLeases({ removed: programs.now() + 100_000, changed: programs.now() + 100_000 });
-  for (const name of ['removed', 'changed']) {
-    programs.start(program(name, ['/bin/true'], [down, 'old']));
+  const down = script('down', 'echo $1; [ $1 != wrong ]');
+  const until = programs.now() + 100_000;
+  programs.setLeases({ removed: until, changed: until, corrected: until });
+  for (const name of ['removed', 'changed', 'corrected']) {
+    programs.start(program(name, ['/bin/true'], [down, name === 'corrected' ? 'wrong' : 'old']));
     await comes(`begun ${name}`);
   }
   // An older release has left this record.
@@ -285,11 +286,13 @@ test('after a crash, each `up` is undone with its own `down`, even if the profil
   killWarden();
   await programs.close();
   told.length = 0;
-  start(['changed', 'older'].map((name) => program(name, ['/bin/true'], [down, 'new'])));
+  start(['changed', 'corrected', 'older'].map((name) => program(name, ['/bin/true'], [down, 'new'])));
   await comes(/^ready/);
   await comes(/^said removed/);
   expect(told.filter((line) => line.startsWith('said'))).toEqual([
     'said older new',
+    'said corrected wrong',
+    'said corrected new',
     'said changed old',
     'said removed old',
   ]);
