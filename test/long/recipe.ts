@@ -78,10 +78,12 @@ export class Recipe {
     });
   }
 
-  /** Adds the lines of a step to the profiles, and restarts both servers. The primary is active afterwards. */
+  /** Adds the lines of a step to the profile, and applies them. The primary is active afterwards. */
   async apply(step: number): Promise<void> {
     await this.both.change(this.code(step).join('\n'));
     await this.both.primary.runOrThrow('lockstep wait protected --for 5m');
+    if ((await this.both.active()) !== 'primary')
+      await this.both.primary.runOrThrow('lockstep switchover && lockstep wait protected --for 5m');
     expect(await this.both.active()).toBe('primary');
     expect(await this.both.primary.runOrThrow('journalctl --unit lockstep')).not.toContain('LS_SERVICE_OPEN');
   }

@@ -100,10 +100,10 @@ export class TwoMachines {
     await primary.runOrThrow('lockstep wait protected --for 5m');
   }
 
-  /** Adds lines to both profiles, and restarts both servers. */
+  /** Adds lines to the primary's profile and applies them, with restarts if they need any. */
   async change(more: string): Promise<void> {
-    await this.#write(more);
-    for (const name of NAMES) await this[name].runOrThrow('lockstep restart');
+    await this.primary.runOrThrow(`cat >>/etc/lockstep/primary/peer.yaml <<'END'\n${more}\nEND`);
+    await this.primary.runOrThrow('lockstep apply --yes --restart');
   }
 
   async #write(more: string): Promise<void> {
