@@ -306,7 +306,8 @@ test('a service that is stopped and started again while its folder hangs gives a
   await until(() => answers.length === 1);
   programs.stop('scan', 0);
   const variables = { LOCKSTEP_TOKEN: '1' };
-  programs.start({ name: 'scan', command: ['/opt/take'], undo: null, user: '', variables });
+  const inbox = { ...plainService, folder: '/srv/scans' };
+  programs.start({ name: 'scan', command: ['/opt/take'], undo: null, user: '', variables, inbox });
   await until(() => answers.length === 2);
   for (const answer of answers) answer({ name: 'a', path: '/srv/scans/.lockstep/taken/1-a', sizeBytes: 1 });
   await until(() => began.length > 0);

@@ -129,15 +129,17 @@ for (const { count, tags } of forms(200, 5_000))
       };
       /** Mounts that started after a program. If one was above it in the profile then, the program may use it. */
       const laterMounts = new Map<string, string[]>();
+      const above = (name: string): string[] => Object.keys(services).slice(0, Object.keys(services).indexOf(name));
+      const usesOf = (name: string): string[] =>
+        above(name).filter((one) => services[name]?.needs.includes(one) === true || services[one]?.up.length === 1);
       const begin = (name: string, given: number): void => {
         const options = scheduler.optionsOf(name) as ServiceOptions;
-        const names = Object.keys(services);
-        const above = names.slice(0, names.indexOf(name));
-        const uses = above.filter((one) => options.needs.includes(one) || services[one]?.up.length === 1);
+        const uses = usesOf(name);
         check(!processes.has(name), `${name} starts twice`);
         check(options === services[name], `${name} starts with old settings`);
         check(uses.every((one) => processes.get(one)?.phase === 'runs' && !mustStop(one)), `${name} starts too early`);
-        check(above.every((one) => processes.has(one)), `${name} starts out of order`);
+        const waits = (one: string): boolean => usesOf(one).some((used) => !processes.has(used) || mayStop(used));
+        check(above(name).every((one) => processes.has(one) || waits(one)), `${name} starts out of order`);
         if (options.up.length > 0) for (const mounts of laterMounts.values()) mounts.push(name);
         laterMounts.set(name, []);
         processes.set(name, { options, token: given, phase: 'begins', uses });
