@@ -17,6 +17,8 @@ export type ServiceEntry = {
   /** Set if the profile no longer has these settings. The entry is dropped when its process has ended. */
   outdated: 'changed' | 'removed' | null;
   phase: 'idle' | 'beginning' | 'running' | 'ending';
+  /** Services that were running when it started, and were below it in the profile or removed. It does not use them. */
+  unused: readonly ServiceEntry[];
   since: number;
   token: number | null;
   /** The term in which it has finished its work or was given up. */
@@ -49,6 +51,7 @@ export const newEntry = (name: string, options: ServiceOptions, now: number): Se
   options,
   outdated: null,
   phase: 'idle',
+  unused: [],
   since: now,
   token: null,
   outcome: null,

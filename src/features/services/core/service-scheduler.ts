@@ -161,6 +161,7 @@ export class ServiceScheduler {
     if (by === 'lease' || (!isUnhealthy && entry.phase !== 'ending')) entry.why = why;
     this.#enter(entry, 'idle', now);
     this.#started = this.#started.filter((one) => one !== entry);
+    for (const one of this.#entries) one.unused = one.unused.filter((other) => other !== entry);
     entry.token = null;
     entry.isStuck = false;
     entry.isUnhealthy = false;
@@ -302,8 +303,9 @@ export class ServiceScheduler {
   /** Returns true if `entry` can't start or continue without `other`. */
   #uses(entry: ServiceEntry, other: ServiceEntry): boolean {
     if (!requiresService(entry, other)) return false;
-    const order = entry.phase === 'idle' ? this.#entries : this.#started;
-    return entry.options.needs.includes(other.name) || order.slice(0, order.indexOf(entry)).includes(other);
+    if (entry.options.needs.includes(other.name)) return true;
+    if (entry.phase === 'idle') return before(entry, this.#entries).includes(other);
+    return before(entry, this.#started).includes(other) && !entry.unused.includes(other);
   }
 
   #startEffects(now: number, input: SchedulerInput): ServiceEffect[] {
@@ -321,6 +323,7 @@ export class ServiceScheduler {
         continue;
       }
       this.#enter(entry, 'beginning', now);
+      entry.unused = this.#started.filter((one) => !before(entry, this.#entries).includes(one));
       this.#started = this.#started.toSpliced(this.#placeOf(entry), 0, entry);
       entry.token = token;
       entry.files = filesOf(entry.name);
@@ -333,7 +336,7 @@ export class ServiceScheduler {
 
   /** Returns the place of a service in `#started`: that of the profile, as far as the order of the others allows. */
   #placeOf(entry: ServiceEntry): number {
-    const earlier = this.#entries.slice(0, this.#entries.indexOf(entry));
+    const earlier = before(entry, this.#entries);
     const after = (some: readonly ServiceEntry[]): number =>
       this.#started.findLastIndex((one) => some.includes(one)) + 1;
     const firstUser = this.#started.findIndex(({ options }) => options.needs.includes(entry.name));
@@ -388,3 +391,6 @@ export class ServiceScheduler {
     return entry;
   }
 }
+
+const before = (entry: ServiceEntry, order: readonly ServiceEntry[]): readonly ServiceEntry[] =>
+  order.slice(0, order.indexOf(entry));
