@@ -122,7 +122,12 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const isOperators = (name: string): boolean => broker.queues.get(name)?.origin === 'operator';
   const dropMonitor = new DropMonitor({ ...common, drops, queues: declared, isOperators });
   closeLater(() => dropMonitor.update(false));
-  const forwarding = openForwards({ ...common, triggers: () => running.current.triggers, forwards, dropMonitor });
+  const forwarding = openForwards({
+    ...common,
+    triggers: () => running.current.triggers,
+    forwards,
+    dropMonitor,
+  });
   closeLater(forwarding.close);
   const triggers = openTriggers({ ...common, replication });
   closeLater(() => triggers.close());

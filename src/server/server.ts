@@ -19,12 +19,7 @@ import {
   withSources,
 } from '../io/system/index.ts';
 import { withTimeout } from '../ports/index.ts';
-import {
-  RunningProfile,
-  version,
-  type Profile,
-  type ProfileRequest,
-} from '../profile/index.ts';
+import { RunningProfile, version, type Profile, type ProfileRequest } from '../profile/index.ts';
 import { AccessController, HashSemaphore } from '../runtime/access/index.ts';
 import type { SysInfoSource } from '../runtime/connections/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';

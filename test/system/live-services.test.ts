@@ -18,7 +18,9 @@ import { mailServer } from '../support/servers/mail-server.ts';
 test('services and triggers are added, changed and removed while the pair runs, also during a failover', async () => {
   const [pair, mail] = [await freshPair(['registry.heartbeat=300']), await mailServer()];
   const profiles = join(pair.home, 'profiles');
-  await cp(fileURLToPath(new URL('../../profiles/haprofile1', import.meta.url)), profiles, { recursive: true });
+  await cp(fileURLToPath(new URL('../../profiles/haprofile1', import.meta.url)), profiles, {
+    recursive: true,
+  });
   const start = (server: ServerName): void => void pair.start(server, ['--profile', profiles]);
   const apply = async (server: ServerName, sections: Record<string, unknown>): Promise<void> => {
     const file = join(profiles, server, 'peer.yaml');
@@ -35,7 +37,9 @@ test('services and triggers are added, changed and removed while the pair runs, 
 
   // Each start of `steady` or `page` adds a line. The programs run in PID namespaces, so a PID would prove nothing.
   const starts = join(pair.home, 'starts');
-  const program = (word: string) => ({ command: ['/bin/sh', '-c', `echo ${word} >> ${starts}; exec sleep 1000`] });
+  const program = (word: string) => ({
+    command: ['/bin/sh', '-c', `echo ${word} >> ${starts}; exec sleep 1000`],
+  });
   const mounted = (server: string): string => join(pair.home, `mounted-${server}`);
   const disk = {
     up: ['/bin/sh', '-c', `touch ${mounted('$LOCKSTEP_SERVER')}`],
@@ -53,11 +57,20 @@ test('services and triggers are added, changed and removed while the pair runs, 
 
   mail.refuse(true);
   await apply(passive, {
-    services: { steady, page: program('page-1'), broken: { command: ['/bin/false'], restartsMax: 0 }, report, disk },
+    services: {
+      steady,
+      page: program('page-1'),
+      broken: { command: ['/bin/false'], restartsMax: 0 },
+      report,
+      disk,
+    },
     mail: { host: '127.0.0.1', port: mail.port, tls: 'none', from: 'lockstep@example.org' },
     triggers: { failed: trigger('ops@example.org') },
   });
-  await until('the services', async () => (await statesOn(active)) === 'steady runs, page runs, broken failed, report runs, disk runs');
+  await until(
+    'the services',
+    async () => (await statesOn(active)) === 'steady runs, page runs, broken failed, report runs, disk runs',
+  );
   await until('an attempt to send the alert', () => mail.refused.length > 0);
   const first = await diary.waitForStart(active);
 
@@ -67,8 +80,13 @@ test('services and triggers are added, changed and removed while the pair runs, 
     triggers: { failed: trigger('night@example.org') },
   });
   mail.refuse(false);
-  await until('the change', async () => /^page runs, report (runs|stands by), steady runs$/.test(await statesOn(active)));
-  await until('the new programs', async () => (await diary.runs()).length > 1 && (await readFile(starts, 'utf8')).includes('page-2'));
+  await until('the change', async () =>
+    /^page runs, report (runs|stands by), steady runs$/.test(await statesOn(active)),
+  );
+  await until(
+    'the new programs',
+    async () => (await diary.runs()).length > 1 && (await readFile(starts, 'utf8')).includes('page-2'),
+  );
   expect((await readFile(starts, 'utf8')).trim().split('\n').sort()).toEqual(['page-1', 'page-2', 'steady']);
   expect(existsSync(mounted(active))).toBe(false);
   expect((await diary.runs()).find(({ token }) => token === first.token)?.words).toContain('end');
@@ -83,13 +101,20 @@ test('services and triggers are added, changed and removed while the pair runs, 
   pair.server(active).kill('SIGKILL');
   await until('the failover', async () => (await statesOn(passive)) === 'report runs');
   const token = (await pair.status(passive))?.services?.[0]?.token;
-  await until('its first line', async () => (await diary.runs()).some((run) => run.token === token && run.server === passive));
+  await until('its first line', async () =>
+    (await diary.runs()).some((run) => run.token === token && run.server === passive),
+  );
 
   // A restart on the same server keeps the token, so the runs are told apart by their lines.
-  const lines = (await readFile(diary.file, 'utf8')).trim().split('\n').map((line) => line.split(' '));
+  const lines = (await readFile(diary.file, 'utf8'))
+    .trim()
+    .split('\n')
+    .map((line) => line.split(' '));
   const last = lines.findLastIndex(([word]) => word === 'begin');
   expect(lines.slice(last).filter(([, server]) => server === active)).toEqual([]);
-  expect(lines.flatMap(([word]) => (word === 'begin' || word === 'end' ? [word] : [])).join(' ')).toMatch(/^begin end begin end begin (end )?begin$/);
+  expect(lines.flatMap(([word]) => (word === 'begin' || word === 'end' ? [word] : [])).join(' ')).toMatch(
+    /^begin end begin end begin (end )?begin$/,
+  );
   expect(mail.mails[0]).toMatchObject({ messageId: mail.refused[0], to: { text: 'night@example.org' } });
   expect(mail.mails.filter(({ messageId }) => messageId === mail.refused[0])).toHaveLength(1);
 });

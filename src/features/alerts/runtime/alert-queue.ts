@@ -115,7 +115,10 @@ export class AlertQueue {
     // A new address may be the correction of one that has failed.
     const retry = this.#retries.get('email');
     if (retry?.alert.left !== undefined)
-      this.#retries.set('email', { ...retry, alert: this.#left(retry.alert, [...retry.alert.left, ...added]) });
+      this.#retries.set('email', {
+        ...retry,
+        alert: this.#left(retry.alert, [...retry.alert.left, ...added]),
+      });
     this.#enqueueDue();
     this.#save();
     for (const way of alertMethodsOf(trigger)) this.retryNow(way);

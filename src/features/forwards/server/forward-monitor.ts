@@ -123,14 +123,19 @@ export class ForwardMonitor {
    * Returns how many have another rank.
    */
   #updateLevels(): number {
-    const before = [...this.#reported].map(([name, one]) => [name, one, this.#rankOf(one.event.fields, 1)] as const);
+    const before = [...this.#reported].map(
+      ([name, one]) => [name, one, this.#rankOf(one.event.fields, 1)] as const,
+    );
     this.#levels = levelsOf(this.#deps.triggers());
     let reranked = 0;
     for (const [name, { event, rank }, passed] of before) {
       const more = this.#rankOf(event.fields, 1) - passed;
       if (more === 0) continue;
       // A forward that was only reported for a level keeps a rank, so that its end is reported too.
-      this.#reported.set(name, { event, rank: Math.max(rank + more, Number(event.fields.present === 'runs')) });
+      this.#reported.set(name, {
+        event,
+        rank: Math.max(rank + more, Number(event.fields.present === 'runs')),
+      });
       reranked += 1;
     }
     return reranked;

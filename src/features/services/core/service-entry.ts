@@ -71,7 +71,10 @@ export const newEntry = (name: string, options: ServiceOptions, now: number): Se
 });
 
 /** Compares the settings of an entry with those in the profile. */
-export function outdatedBy({ options }: ServiceEntry, next: ServiceOptions | undefined): ServiceEntry['outdated'] {
+export function outdatedBy(
+  { options }: ServiceEntry,
+  next: ServiceOptions | undefined,
+): ServiceEntry['outdated'] {
   if (next === undefined) return 'removed';
   const isSame = Object.entries(options).every(
     ([key, value]) => JSON.stringify(value) === JSON.stringify(Reflect.get(next, key)),

@@ -106,7 +106,8 @@ export class ServiceLease {
   ): void {
     this.#highest = Math.max(this.#highest, response.token);
     if (this.#term?.token !== request.token || this.token === null) return;
-    if (response.running !== null) this.#term = { token: request.token, peerResponse: { ...response, at: now } };
+    if (response.running !== null)
+      this.#term = { token: request.token, peerResponse: { ...response, at: now } };
     this.#extend(request.at);
   }
 
@@ -123,7 +124,8 @@ export class ServiceLease {
   waitsUntil(service: string, now: number): number | null {
     if (this.token === null || this.#term === null || this.#until <= now) return Infinity;
     const { peerResponse } = this.#term;
-    if (peerResponse !== null && peerResponse.isUnsure !== true && !peerResponse.running.includes(service)) return null;
+    if (peerResponse !== null && peerResponse.isUnsure !== true && !peerResponse.running.includes(service))
+      return null;
     const from = Math.max(this.#promisedAt, peerResponse?.at ?? -Infinity);
     const at = from + this.#leaseMs + LEASE_MARGIN_MS;
     return now >= at ? null : at;

@@ -101,7 +101,10 @@ export class ServiceScheduler {
     for (const entry of this.#entries) entry.outdated = outdatedBy(entry, next.get(entry.name));
     const kept = this.#entries.filter(({ outdated, phase }) => outdated === null || phase !== 'idle');
     this.#entries = [
-      ...Array.from(next, ([name, options]) => kept.find((one) => one.name === name) ?? newEntry(name, options, now)),
+      ...Array.from(
+        next,
+        ([name, options]) => kept.find((one) => one.name === name) ?? newEntry(name, options, now),
+      ),
       ...kept.filter(({ outdated }) => outdated === 'removed'),
     ];
   }

@@ -85,7 +85,8 @@ export class InboxPrograms implements Programs {
     this.#monitors.delete(name);
     if (inbox === undefined) return this.#deps.programs.start(program);
     // The previous monitor knows which files were processed and could not be moved yet.
-    const isSame = previous?.options.folder === inbox.folder && previous.options.settleTime === inbox.settleTime;
+    const isSame =
+      previous?.options.folder === inbox.folder && previous.options.settleTime === inbox.settleTime;
     const monitor = isSame ? previous : this.#monitor(name, inbox);
     this.#monitors.set(name, monitor);
     monitor.options = inbox;

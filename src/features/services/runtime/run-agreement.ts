@@ -113,11 +113,16 @@ export class RunAgreement {
     this.#busyIn = term;
     const released = toActive.length === 0 ? [] : await this.#ask({ version, services: toActive });
     const changes = [
-      ...released.filter((name) => this.#unrecorded('active').includes(name)).map((name) => [name, 'active'] as const),
+      ...released
+        .filter((name) => this.#unrecorded('active').includes(name))
+        .map((name) => [name, 'active'] as const),
       ...toOne.filter((name) => this.#unrecorded('one').includes(name)).map((name) => [name, 'one'] as const),
     ];
     if (this.#term === term && changes.length > 0) {
-      const text = JSON.stringify({ version: version + 1, runs: [...new Map([...runs, ...changes])].slice(-SERVICES_MAX) });
+      const text = JSON.stringify({
+        version: version + 1,
+        runs: [...new Map([...runs, ...changes])].slice(-SERVICES_MAX),
+      });
       await new Promise<void>((done) => metadata.write(METADATA_KEY, text, null, done));
     }
     if (this.#busyIn === term) this.#busyIn = null;

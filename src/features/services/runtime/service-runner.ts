@@ -333,7 +333,8 @@ export class ServiceRunner {
   #wants(name: string): boolean {
     const { overrides, programs } = this.#deps;
     const options = this.#services[name];
-    if (options?.run !== 'one' || !this.#isRegistered(name) || this.#disagreement(name) !== null) return false;
+    if (options?.run !== 'one' || !this.#isRegistered(name) || this.#disagreement(name) !== null)
+      return false;
     const now = programs.now();
     const override = overrides()[name]?.is ?? (options.autostart ? 'started' : 'stopped');
     const isAvoided = (this.#avoided.get(name) ?? -Infinity) > now || this.#scheduler.gaveUp(name, now);
@@ -343,13 +344,15 @@ export class ServiceRunner {
   #schedulerInput(): SchedulerInput {
     return {
       tokenOf: (name) => {
-        if (this.#isRegistered(name))
-          return this.#wants(name) ? this.#registered.token(name) : null;
+        if (this.#isRegistered(name)) return this.#wants(name) ? this.#registered.token(name) : null;
         return this.handover.scope === null ? this.#role.token : null;
       },
       blockerOf: (name) => {
         const mayStart = this.#isRegistered(name) || this.#role.waitsUntil(name) === null;
-        return this.#disagreement(name) ?? (mayStart ? this.#deps.unmetNeedOf(name) : 'the other server may still be running it');
+        return (
+          this.#disagreement(name) ??
+          (mayStart ? this.#deps.unmetNeedOf(name) : 'the other server may still be running it')
+        );
       },
       overrides: this.#deps.overrides(),
       filesOf: this.#deps.filesOf,

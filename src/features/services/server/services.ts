@@ -76,7 +76,8 @@ export class ServerServices {
       programs: servicePrograms(profile, leaseMs, {
         clock,
         log,
-        payloadBytesMax: (topic) => running.current.mqtt.packetSizeMax - topic.length * 3 - PACKET_OVERHEAD_BYTES,
+        payloadBytesMax: (topic) =>
+          running.current.mqtt.packetSizeMax - topic.length * 3 - PACKET_OVERHEAD_BYTES,
         publish: (topic, payload) => new Promise((done) => deps.publish(topic, payload, done)),
       }),
       rpc,
@@ -143,7 +144,8 @@ export class ServerServices {
   /** Returns true if the service is in this profile or in that of a member. */
   hasService(service: string): boolean {
     return (
-      Object.hasOwn(this.#deps.running.current.services, service) || this.pairRegistry?.hasService(service) === true
+      Object.hasOwn(this.#deps.running.current.services, service) ||
+      this.pairRegistry?.hasService(service) === true
     );
   }
 

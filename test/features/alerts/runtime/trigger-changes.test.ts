@@ -8,7 +8,10 @@ import type { SendResult } from '../../../../src/features/alerts/ports.ts';
 import { MAIL, MINUTE, pairOfDesks, SENT, unprotected } from './alert-pair.ts';
 
 const LATER: SendResult = { kind: 'failed', why: '451 later' };
-const to = (...addresses: string[]): Trigger => ({ ...unprotected, email: { ...unprotected.email, to: addresses } });
+const to = (...addresses: string[]): Trigger => ({
+  ...unprotected,
+  email: { ...unprotected.email, to: addresses },
+});
 const on = (...words: string[]): Trigger => ({ ...unprotected, when: { word: { anyOf: words } } });
 
 /** A pair whose primary is active, and ALONE. `answer`: that of the mail server to the first alert. */
@@ -23,7 +26,8 @@ async function alone(answer: SendResult | Promise<SendResult> = SENT, trigger = 
     for (const { desk } of [pair.secondary, pair.primary]) desk.change({ triggers, mail });
     return pair.clock.run(100);
   };
-  const lost = () => pair.failures.flatMap(({ fields }) => ('way' in fields && fields.outcome === 'lost' ? [fields.why] : []));
+  const lost = () =>
+    pair.failures.flatMap(({ fields }) => ('way' in fields && fields.outcome === 'lost' ? [fields.why] : []));
   return { ...pair, first: pair.sent(), apply, lost };
 }
 
@@ -67,7 +71,10 @@ test('a changed trigger sends its pending alert immediately and once, to the new
 });
 
 test('a corrected address gets the pending e-mail, and an address that has it does not', async () => {
-  const { apply, sent } = await alone({ ...LATER, left: ['b@exmaple.org'] }, to('a@example.org', 'b@exmaple.org'));
+  const { apply, sent } = await alone(
+    { ...LATER, left: ['b@exmaple.org'] },
+    to('a@example.org', 'b@exmaple.org'),
+  );
   await apply({ unprotected: to('a@example.org', 'b@example.org') });
   expect(sent()).toMatchObject([{ to: ['b@example.org'] }]);
 });
@@ -95,33 +102,41 @@ test('new conditions report what matches now, and forget what no longer does', a
 test.each<[string, Triggers]>([
   ['trigger', {}],
   ['delivery method', { unprotected: { ...to(), message: { topic: 'alerts', payload: '' } } }],
-])('the pending alert of a removed %s is given up and logged, and does not return with it', async (_, triggers) => {
-  const { clock, primary, apply, sent, lost } = await alone(LATER);
-  await apply(triggers);
-  expect(lost()).toEqual(['it was removed from the profile']);
-  await primary.becomes('PROTECTED', MINUTE);
-  await apply({ unprotected });
-  await clock.run(60 * MINUTE);
-  expect(sent()).toEqual([]);
-});
+])(
+  'the pending alert of a removed %s is given up and logged, and does not return with it',
+  async (_, triggers) => {
+    const { clock, primary, apply, sent, lost } = await alone(LATER);
+    await apply(triggers);
+    expect(lost()).toEqual(['it was removed from the profile']);
+    await primary.becomes('PROTECTED', MINUTE);
+    await apply({ unprotected });
+    await clock.run(60 * MINUTE);
+    expect(sent()).toEqual([]);
+  },
+);
 
 test.each<[string, Triggers, SendResult, string[]]>([
   ['changed', { unprotected: to('night@example.org') }, SENT, []],
   ['removed', {}, SENT, []],
   ['removed', {}, LATER, ['451 later']],
-])('an alert in flight when its trigger is %s is not sent again, and logged if it fails', async (_, triggers, result, whys) => {
-  let answer: (result: SendResult) => void = () => undefined;
-  const { clock, apply, sent, lost } = await alone(new Promise((settle) => (answer = settle)));
-  await apply(triggers);
-  answer(result);
-  await clock.run(60 * MINUTE);
-  expect([sent(), lost()]).toEqual([[], whys]);
-});
+])(
+  'an alert in flight when its trigger is %s is not sent again, and logged if it fails',
+  async (_, triggers, result, whys) => {
+    let answer: (result: SendResult) => void = () => undefined;
+    const { clock, apply, sent, lost } = await alone(new Promise((settle) => (answer = settle)));
+    await apply(triggers);
+    answer(result);
+    await clock.run(60 * MINUTE);
+    expect([sent(), lost()]).toEqual([[], whys]);
+  },
+);
 
 test('a new mail server gets pending e-mails immediately, and those of the last hour count towards a new limit', async () => {
   const { primary, first, apply, sent, lost } = await alone(LATER);
   await apply({ unprotected }, { ...MAIL, host: 'relay', perHourMax: 2 });
-  expect(sent()).toMatchObject([{ id: first[0]?.id, text: expect.stringContaining('This is e-mail 2') as string }]);
+  expect(sent()).toMatchObject([
+    { id: first[0]?.id, text: expect.stringContaining('This is e-mail 2') as string },
+  ]);
   await primary.becomes('PROTECTED', MINUTE);
   expect(lost()).toEqual([expect.stringContaining('mail.perHourMax')]);
 });

@@ -45,7 +45,12 @@ function watched(triggers: Triggers = {}) {
       ...{ ...common, queues: () => [], isOperators: () => false, log: { write: () => undefined } },
       drops: { of: () => dropped(drops.total, null), sinceActive: () => 0 },
     });
-    const watch = new ForwardMonitor({ ...common, triggers: () => triggers, dropMonitor, forwards: { list: () => sights } });
+    const watch = new ForwardMonitor({
+      ...common,
+      triggers: () => triggers,
+      dropMonitor,
+      forwards: { list: () => sights },
+    });
     /** Returns a short form of the events since the last call. */
     const said = (): string[] =>
       events.splice(0).map(({ fields }) => {

@@ -407,7 +407,13 @@ test('a topic that was written with a slash at its end has none', async () => {
 test('a service that is started with other settings uses its new directory and topic, or becomes a plain program', async () => {
   const [first, second] = [await scratchDirectory('folder'), await scratchDirectory('folder')];
   const { programs, names, began, ends, exits } = server(first, 1);
-  const scan = { name: 'scan', command: ['/opt/scan'], undo: null, user: '', variables: { LOCKSTEP_TOKEN: '1' } };
+  const scan = {
+    name: 'scan',
+    command: ['/opt/scan'],
+    undo: null,
+    user: '',
+    variables: { LOCKSTEP_TOKEN: '1' },
+  };
   const restart = async (next: ProgramSpec): Promise<void> => {
     programs.stop('scan', 0);
     await until(() => exits.splice(0).length > 0);

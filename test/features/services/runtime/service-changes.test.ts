@@ -34,7 +34,12 @@ function settle(scheduler: ServiceScheduler, input = here, now = 0): string[] {
 
 test.each<[string, ServiceDefinitions, ServiceDefinitions, string[]]>([
   ['new services start in order', { b: other }, { c: other, b: other, a: other }, ['begin c', 'begin a']],
-  ['a changed one restarts alone', { a: other, b: other }, { a: plainService, b: other }, ['end a', 'begin a']],
+  [
+    'a changed one restarts alone',
+    { a: other, b: other },
+    { a: plainService, b: other },
+    ['end a', 'begin a'],
+  ],
   ['a renamed one stops first', { a: other }, { b: other }, ['end a', 'begin b']],
   ['a new order changes nothing', { m: mount, a: other }, { a: { ...other }, m: mount }, []],
   ['a new mount interrupts nothing', { a: other }, { m: mount, a: other }, ['begin m']],
@@ -44,7 +49,12 @@ test.each<[string, ServiceDefinitions, ServiceDefinitions, string[]]>([
     { m: { ...mount, user: 'x' }, a: other },
     ['end m', 'begin m'],
   ],
-  ['a removed mount outlasts its programs', { m: mount, a: other }, { a: other }, ['end a', 'end m', 'begin a']],
+  [
+    'a removed mount outlasts its programs',
+    { m: mount, a: other },
+    { a: other },
+    ['end a', 'end m', 'begin a'],
+  ],
   [
     'a changed service outlasts those that need it',
     { a: other, b: { ...other, needs: ['a'] } },
@@ -68,7 +78,10 @@ test('after a new order and a crash, a service still stops before the one that i
   scheduler.change({ scan: other, database: other, page }, 0);
   scheduler.onExited('database', crashed, 0);
   expect(settle(scheduler, here, 1_000)).toEqual(['begin database']);
-  expect(settle(scheduler, { ...here, tokenOf: () => null }, 1_000)).toEqual(['end scan, end page', 'end database']);
+  expect(settle(scheduler, { ...here, tokenOf: () => null }, 1_000)).toEqual([
+    'end scan, end page',
+    'end database',
+  ]);
 });
 
 test('a removed service is shown, and waited for, with its own timeout until it has stopped', () => {
@@ -124,22 +137,33 @@ for (const { count, tags } of forms(200, 5_000))
       const mustStop = (name: string, seen: readonly string[] = []): boolean => {
         const process = processes.get(name);
         if (process === undefined || seen.includes(name)) return false;
-        if (process.options !== services[name] || process.token !== token || process.phase === 'ends') return true;
+        if (process.options !== services[name] || process.token !== token || process.phase === 'ends')
+          return true;
         return process.uses.some((used) => mustStop(used, [...seen, name]));
       };
       /** Mounts that started after a program. If one was above it in the profile then, the program may use it. */
       const laterMounts = new Map<string, string[]>();
-      const above = (name: string): string[] => Object.keys(services).slice(0, Object.keys(services).indexOf(name));
+      const above = (name: string): string[] =>
+        Object.keys(services).slice(0, Object.keys(services).indexOf(name));
       const usesOf = (name: string): string[] =>
-        above(name).filter((one) => services[name]?.needs.includes(one) === true || services[one]?.up.length === 1);
+        above(name).filter(
+          (one) => services[name]?.needs.includes(one) === true || services[one]?.up.length === 1,
+        );
       const begin = (name: string, given: number): void => {
         const options = scheduler.optionsOf(name) as ServiceOptions;
         const uses = usesOf(name);
         check(!processes.has(name), `${name} starts twice`);
         check(options === services[name], `${name} starts with old settings`);
-        check(uses.every((one) => processes.get(one)?.phase === 'runs' && !mustStop(one)), `${name} starts too early`);
-        const waits = (one: string): boolean => usesOf(one).some((used) => !processes.has(used) || mayStop(used));
-        check(above(name).every((one) => processes.has(one) || waits(one)), `${name} starts out of order`);
+        check(
+          uses.every((one) => processes.get(one)?.phase === 'runs' && !mustStop(one)),
+          `${name} starts too early`,
+        );
+        const waits = (one: string): boolean =>
+          usesOf(one).some((used) => !processes.has(used) || mayStop(used));
+        check(
+          above(name).every((one) => processes.has(one) || waits(one)),
+          `${name} starts out of order`,
+        );
         if (options.up.length > 0) for (const mounts of laterMounts.values()) mounts.push(name);
         laterMounts.set(name, []);
         processes.set(name, { options, token: given, phase: 'begins', uses });
@@ -159,7 +183,10 @@ for (const { count, tags } of forms(200, 5_000))
           if (effect.type === 'begin') begin(name, effect.token);
           else {
             check(mayStop(name), `${name} is interrupted`);
-            check(![...processes.values()].some(({ uses }) => uses.includes(name)), `${name} stops too early`);
+            check(
+              ![...processes.values()].some(({ uses }) => uses.includes(name)),
+              `${name} stops too early`,
+            );
             (processes.get(name) as Process).phase = 'ends';
           }
         }
@@ -173,7 +200,10 @@ for (const { count, tags } of forms(200, 5_000))
             scheduler.onExited(name, ordered, 0);
           }
         }
-        check(scheduler.running.toSorted().join() === [...processes.keys()].sort().join(), 'a process is forgotten');
+        check(
+          scheduler.running.toSorted().join() === [...processes.keys()].sort().join(),
+          'a process is forgotten',
+        );
       };
       for (let n = 2; n < 200; n += 1) {
         if (random.chance(0.1)) scheduler.change((services = randomChange(random, services)), 0);
@@ -183,7 +213,10 @@ for (const { count, tags } of forms(200, 5_000))
       token ??= 200;
       for (let n = 0; n < 100; n += 1) step();
       const running = [...processes].filter(([, { phase }]) => phase === 'runs');
-      expect(Object.fromEntries(running.map(([name, { options }]) => [name, options])), `seed ${seed}`).toEqual(services);
+      expect(
+        Object.fromEntries(running.map(([name, { options }]) => [name, options])),
+        `seed ${seed}`,
+      ).toEqual(services);
     }
   });
 
@@ -204,11 +237,18 @@ for (const { count, tags } of forms(12, 300))
         const world = new ServiceWorld(seed, { services: {} });
         world.injectChanges(CHOICES, 200_000);
         await world.injectFaults(201_000);
-        const last = { ...plainService, command: ['/opt/last'], run: seed % 2 === 0 ? 'one' : 'active' } as const;
+        const last = {
+          ...plainService,
+          command: ['/opt/last'],
+          run: seed % 2 === 0 ? 'one' : 'active',
+        } as const;
         await world.runWithoutFaults(20_000);
         for (const name of ['primary', 'secondary'] as const) world.change(name, { report: last });
         const owners = await world.runWithoutFaults(30_000);
-        expect(owners.map((name) => world.servers[name].command), `seed ${seed}`).toEqual([last.command]);
+        expect(
+          owners.map((name) => world.servers[name].command),
+          `seed ${seed}`,
+        ).toEqual([last.command]);
         expect(world.overlaps, `seed ${seed}`).toEqual([]);
       }
     },
@@ -217,19 +257,25 @@ for (const { count, tags } of forms(12, 300))
 test.each([
   ['active', 'one'],
   ['one', 'active'],
-] as const)('a service that changes from run: %s to %s on one server first runs twice only without their agreement', async (from, to) => {
-  for (const hasNotes of [true, false]) {
-    let overlaps = 0;
-    for (let seed = 1; seed <= 8; seed += 1) {
-      const world = new ServiceWorld(seed, { services: { report: { ...plainService, run: from } }, hasNotes });
-      const [owner] = await world.runWithoutFaults(10_000);
-      world.change(owner === 'primary' ? 'secondary' : 'primary', { report: { ...plainService, run: to } });
-      await world.injectFaults(30_000);
-      overlaps += world.overlaps.length;
+] as const)(
+  'a service that changes from run: %s to %s on one server first runs twice only without their agreement',
+  async (from, to) => {
+    for (const hasNotes of [true, false]) {
+      let overlaps = 0;
+      for (let seed = 1; seed <= 8; seed += 1) {
+        const world = new ServiceWorld(seed, {
+          services: { report: { ...plainService, run: from } },
+          hasNotes,
+        });
+        const [owner] = await world.runWithoutFaults(10_000);
+        world.change(owner === 'primary' ? 'secondary' : 'primary', { report: { ...plainService, run: to } });
+        await world.injectFaults(30_000);
+        overlaps += world.overlaps.length;
+      }
+      expect(overlaps > 0).toBe(!hasNotes);
     }
-    expect(overlaps > 0).toBe(!hasNotes);
-  }
-});
+  },
+);
 
 test('a changed service with run: one stays on its server, with its token; a removed one is released', async () => {
   const world = new ServiceWorld(1, { services: { report: { ...plainService, run: 'one' } } });
@@ -285,5 +331,7 @@ test('a new service waits for its repository, and for a restart if that is new t
   expect(required.unmetNeedOf('report')).toBe('the repository scripts is not complete on this server yet');
   await clock.run(1_000);
   expect(required.unmetNeedOf('report')).toBe(null);
-  expect(required.unmetNeedOf('page')).toBe('the repository pages is new, and needs a restart of this server');
+  expect(required.unmetNeedOf('page')).toBe(
+    'the repository pages is new, and needs a restart of this server',
+  );
 });

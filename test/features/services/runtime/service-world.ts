@@ -5,8 +5,18 @@
  * their settings change. The registry is like one in a database, so a server that is cut off still reaches it.
  */
 import type { RpcHandler, PeerRpc } from '../../../../src/ports/index.ts';
-import type { ProgramSpec, ProgramEvents, Programs, ServiceRegistry } from '../../../../src/features/services/ports/index.ts';
-import { KILL_AFTER_MS, type RegistryRow, type ServiceDefinitions, type ServiceOptions } from '../../../../src/features/services/core/index.ts';
+import type {
+  ProgramSpec,
+  ProgramEvents,
+  Programs,
+  ServiceRegistry,
+} from '../../../../src/features/services/ports/index.ts';
+import {
+  KILL_AFTER_MS,
+  type RegistryRow,
+  type ServiceDefinitions,
+  type ServiceOptions,
+} from '../../../../src/features/services/core/index.ts';
 import { ServiceRunner } from '../../../../src/features/services/runtime/index.ts';
 import { LocalClock } from '../../../../src/verify/simulator/time/local-clock.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
@@ -376,7 +386,8 @@ export class ServiceWorld {
     const now = this.clock.now();
     if (!this.#isCut && other.isAwake) server.heardAt = now;
     // The standby applies a committed note a moment later.
-    const isFollowing = server.heardAt === now && other.state === 'SERVING' && server.state.startsWith('PASSIVE');
+    const isFollowing =
+      server.heardAt === now && other.state === 'SERVING' && server.state.startsWith('PASSIVE');
     if (isFollowing && server.note !== this.#note && this.random.chance(0.1)) server.note = this.#note;
     const sees = now - server.heardAt < PEER_TIMEOUT_MS;
     const isNamed = this.#record.named.includes(server.name);

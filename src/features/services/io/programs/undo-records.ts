@@ -41,7 +41,10 @@ export class UndoRecords {
       const file = join(this.#directory, name);
       const place = configured.findIndex((one) => one.name === name);
       const [recorded, present] = [programIn(file), configured[place]];
-      const both = isDeepStrictEqual(recorded?.undo, present?.undo) && recorded?.user === present?.user ? [recorded] : [recorded, present];
+      const both =
+        isDeepStrictEqual(recorded?.undo, present?.undo) && recorded?.user === present?.user
+          ? [recorded]
+          : [recorded, present];
       return { programs: both.filter((one) => one !== undefined), place, at: statSync(file).mtimeMs };
     });
     return found.sort((a, b) => a.at - b.at || a.place - b.place).map(({ programs }) => programs);

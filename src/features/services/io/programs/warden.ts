@@ -80,7 +80,8 @@ export class Warden {
       await new Promise((settle) => setTimeout(settle, ORPHAN_POLL_MS));
     }
     for (const program of this.#records.list(undoable).toReversed().flat())
-      if (this.#records.has(program.name)) await this.#undo({ program, tree: null, stoppedBy: 'order', timeoutMs: UNDO_MS_MAX }, () => true);
+      if (this.#records.has(program.name))
+        await this.#undo({ program, tree: null, stoppedBy: 'order', timeoutMs: UNDO_MS_MAX }, () => true);
   }
 
   onMessage(message: Exclude<ToWarden, { type: 'open' }>): void {
