@@ -11,6 +11,7 @@ export { mountContaining, mountOption, parseMounts, type MountEntry } from './mo
 export { messageFacts, messagePreview, payloadCutText, type MessageView } from './message-facts.ts';
 export {
   bytesFromBase64,
+  isShownAsHex,
   PAYLOAD_FORMATS,
   payloadText,
   visibleText,

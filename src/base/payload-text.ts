@@ -24,12 +24,15 @@ export const visibleText = (text: string): string => text.replaceAll(UNPRINTABLE
  * byte that is not UTF-8. `isCut`: the bytes are only the start of the payload, and may end within a character.
  */
 export function payloadText(bytes: Uint8Array, format: PayloadFormat, isCut = false): string {
-  const text = format === 'hex' ? null : utf8Of(bytes, isCut);
-  if (format === 'hex' || (format === 'auto' && isBinary(text))) return hexLines(bytes);
+  if (isShownAsHex(bytes, format, isCut)) return hexLines(bytes);
+  const text = utf8Of(bytes, isCut);
   if (text === null) return withInvalidBytes(bytes).replaceAll(UNPRINTABLE_IN_LINES, escaped);
   const isIndented = format !== 'text' && bytes.length <= JSON_BYTES_MAX && isJson(text);
   return (isIndented ? indentedJson(text) : text).replaceAll(UNPRINTABLE_IN_LINES, escaped);
 }
+
+export const isShownAsHex = (bytes: Uint8Array, format: PayloadFormat, isCut: boolean): boolean =>
+  format === 'hex' || (format === 'auto' && isBinary(utf8Of(bytes, isCut)));
 
 /** Returns the start of a payload as one line, for lists. */
 export function payloadPreview(bytes: Uint8Array, isCut = false, lengthMax = PREVIEW_LENGTH): string {

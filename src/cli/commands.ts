@@ -23,6 +23,8 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
   'Messages and clients:': {
     queue: async () => (await import('./queues/queue.ts')).addQueueCommand,
     forward: async () => (await import('../features/forwards/cli/forward.ts')).addForwardCommand,
+    retained: async () => (await import('./messages/retained.ts')).addRetainedCommand,
+    watch: async () => (await import('./messages/watch.ts')).addWatchCommand,
     pub: async () => (await import('./messages/pub.ts')).addPubCommand,
     sub: async () => (await import('./messages/sub.ts')).addSubCommand,
     clients: async () => {

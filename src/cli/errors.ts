@@ -81,6 +81,8 @@ export const cliErrors = {
     `no file ${path} is set aside on a server that is responding; \`lockstep repository aside\` lists the files`,
   LS_CLI_FORWARD: (name: string, what = 'forward') =>
     `there is no ${what} ${name}; \`lockstep forward list\` shows all forwards`,
+  LS_CLI_RETAINED: (topic: string, hasSubtopics: boolean) =>
+    `${topic} has no retained message; \`lockstep retained list${hasSubtopics ? ` ${topic}\` shows the topics below it` : '` shows all topics'}`,
   LS_CLI_STILL_RUNNING: (server: string, pid: number, seconds: number) =>
     `${server} accepted the command to stop, but its process ${pid} is still running after ${seconds} s. Check its log`,
 } as const;

@@ -20,7 +20,15 @@ import { Failover, KEEP_ALIVE_SECONDS, reasonText, type FailoverOptions } from '
 import { FailoverClientError, failoverClientErrors, refusedError } from './errors.ts';
 
 type Qos = Publish['qos'];
-export type OutgoingMessage = Readonly<{ topic: string; payload: Uint8Array; qos: Qos; isRetained: boolean }>;
+export type OutgoingMessage = Readonly<{
+  topic: string;
+  payload: Uint8Array;
+  qos: Qos;
+  isRetained: boolean;
+  /** As in a PUBLISH, without their length. */
+  properties?: Uint8Array;
+  expirySeconds?: number | undefined;
+}>;
 
 export type ClientOptions = FailoverOptions &
   Readonly<{
@@ -160,9 +168,9 @@ export class FailoverClient {
   }
 
   #sendPublish({ message, done }: Pending, packetId: number, isDup: boolean): void {
-    const { topic, payload, qos, isRetained } = message;
-    const marks = { qos, packetId, isRetained, isDup, ids: [], alias: null, expirySeconds: null };
-    const bytes = writer.publish({ address: topic, payload, properties: new Uint8Array() }, marks);
+    const { topic, payload, qos, isRetained, properties = new Uint8Array(), expirySeconds = null } = message;
+    const marks = { qos, packetId, isRetained, isDup, ids: [], alias: null, expirySeconds };
+    const bytes = writer.publish({ address: topic, payload, properties }, marks);
     const sizeMax = this.#connack?.packetSizeMax ?? Infinity;
     if (bytes.length > sizeMax)
       return this.#refused(

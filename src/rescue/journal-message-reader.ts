@@ -2,7 +2,7 @@
  * Reads the messages that journal entries published, as far as the entries alone show what the broker would do. It
  * misses wills that were registered before the first entry.
  */
-import { decodeOps, type MessageContent, type Op, type OpId, type Will } from '../core/broker/index.ts';
+import { decodeOps, isInternalAddress, type MessageContent, type Op, type OpId, type Will } from '../core/broker/index.ts';
 import type { Entry } from '../core/replication/index.ts';
 
 export type JournalMessage = Readonly<{
@@ -14,10 +14,6 @@ export type JournalMessage = Readonly<{
    */
   after: number | null;
 }>;
-
-/** Internal messages have addresses that clients can't use, or are below `$SYS`. */
-export const isInternalAddress = (address: string): boolean =>
-  address.startsWith('$\u0000') || address.startsWith('$SYS/');
 
 export class JournalMessageReader {
   /** QoS 2 messages that may be sent again, by client ID and packet ID. */

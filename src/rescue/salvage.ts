@@ -4,13 +4,13 @@
  * because the pair has the earlier ones. Source: PROTOCOL.md §2 Tail, Force.
  */
 import { join } from 'node:path';
-import { topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
+import { isInternalAddress, topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
 import { claimId, seq, type ClaimId, type EpochStart } from '../core/pair/index.ts';
 import { claimIdIn, endOf, sharedEpochs } from '../core/replication/index.ts';
 import { JournalCorruptError, archivedSegmentStart, readArchivedSegment } from '../io/journal/index.ts';
 import { readdir, readFile } from '../io/side-process/index.ts';
 import { openLmdbState, StoreError } from '../io/store/index.ts';
-import { isInternalAddress, JournalMessageReader, type JournalMessage } from './journal-message-reader.ts';
+import { JournalMessageReader, type JournalMessage } from './journal-message-reader.ts';
 
 /** `claimId` and `place` identify a message permanently, whichever file contains it. */
 export type SalvagedMessage = JournalMessage & Readonly<{ claimId: ClaimId }>;

@@ -195,6 +195,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     ...{ broker, replication, connections, declarations, drops, forwards, pair },
     ...{ running, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },
     ...{ dropMonitor, takeovers, trends, batches, certificates, clock, log },
+    publisher: opened.publisher,
+    watches: opened.watches,
     get profile() {
       return running.current;
     },

@@ -28,7 +28,7 @@ import type { WebSessions } from './web/web-sessions.ts';
 
 export type ServerContext = Pick<
   ServerCore,
-  'broker' | 'replication' | 'connections' | 'declarations' | 'drops' | 'pair'
+  'broker' | 'replication' | 'connections' | 'declarations' | 'drops' | 'publisher' | 'watches' | 'pair'
 > &
   Readonly<{
     /** The same as `running.current`. */

@@ -4,6 +4,7 @@ export const WEB_PAGES = [
   { name: 'clients', title: 'Clients' },
   { name: 'queues', title: 'Queues' },
   { name: 'forwards', title: 'Forwards' },
+  { name: 'topics', title: 'Topics' },
   { name: 'services', title: 'Services' },
   { name: 'history', title: 'History' },
   { name: 'settings', title: 'Settings' },

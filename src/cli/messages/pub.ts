@@ -2,11 +2,14 @@
 import { fstatSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { pluralText } from '../../base/index.ts';
 import type { FailoverClient, OutgoingMessage } from '../../client/index.ts';
-import { REASON } from '../../core/mqtt/index.ts';
+import { encodeMessageProperties, REASON } from '../../core/mqtt/index.ts';
+import { printRefusal, sendToActive } from '../access/active-server.ts';
+import { lockstepCodeOf } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
+import { profileOf } from '../target-options.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import {
   clientCommand,
@@ -18,10 +21,13 @@ import {
   usageError,
   type ClientFlags,
 } from './client-options.ts';
+import { addPropertyOptions, propertiesOf, type PropertyFlags } from './property-options.ts';
 import { linesOf, MESSAGE_BYTES_MAX } from './split-lines.ts';
 
 type PubFlags = ClientFlags &
+  PropertyFlags &
   Readonly<{
+    operator: boolean;
     topic?: string;
     message?: string;
     file?: string;
@@ -34,7 +40,7 @@ type PubFlags = ClientFlags &
 const UNACKNOWLEDGED_MAX = 1_000;
 
 export function addPubCommand(program: Command): void {
-  clientCommand(program, 'pub', 'publish MQTT messages, also through a failover')
+  const command = clientCommand(program, 'pub', 'publish MQTT messages, also through a failover')
     .argument('[topic]', "for example plant/7/state or '$queue/orders'")
     .argument('[message]', 'default: each line of standard input is a message')
     .option('-t, --topic <topic>', 'same as the topic argument')
@@ -52,6 +58,12 @@ export function addPubCommand(program: Command): void {
       parseDuration,
     )
     .option('-i, --client-id <id>', 'client ID; default: a random one', mqttText)
+    .addOption(
+      new Option('--operator', 'send one message through the admin API, which needs no MQTT login')
+        .default(false)
+        .conflicts(['servers', 'user', 'passwordFile', 'caFile', 'certFile', 'keyFile', 'clientId', 'count', 'every']),
+    );
+  addPropertyOptions(command)
     .allowExcessArguments()
     .showHelpAfterError('(put -m before a message that starts with a dash)')
     .action(async (_topic, _message, flags: PubFlags, { args }: Command) => {
@@ -63,12 +75,19 @@ export function addPubCommand(program: Command): void {
           `"${operands.join(' ')}"`,
           'there is already a topic and a message. Put a message with spaces in quotes',
         );
+      if (flags.operator) return publishAsOperator(topic, payloads, flags);
       const client = await startClient('pub', flags, { receiveMax: 1 });
       try {
-        const template = { topic, qos: flags.qos, isRetained: flags.retain };
+        const properties = encodeMessageProperties(propertiesOf(flags));
+        const template = { topic, qos: flags.qos, isRetained: flags.retain, properties, expirySeconds: flags.expiry };
         const isEndless =
           flags.every !== undefined && flags.count === undefined && !(Symbol.asyncIterator in payloads);
         await publishAll(client, payloads, template, { pauseMs: flags.every ?? 0, isEndless });
+      } catch (error) {
+        const isLoginMissing = client.hadSession === null && (flags.user ?? flags.servers ?? flags.certFile) === undefined;
+        if (isLoginMissing && error instanceof Error && lockstepCodeOf(error) === 'LS_CLI_MQTT_REFUSED')
+          error.message += '. To publish without an MQTT login, add --operator';
+        throw error;
       } finally {
         await client.close(client.hadSession !== true);
         // Standard input may still be open.
@@ -86,7 +105,7 @@ function checkedTopic(topic: string | undefined): string {
 
 type Payloads = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-async function payloadsFor({ file, count, every }: PubFlags, text: string | undefined): Promise<Payloads> {
+async function payloadsFor({ file, count, every, operator }: PubFlags, text: string | undefined): Promise<Payloads> {
   if (file !== undefined && text !== undefined) throw usageError('--file', 'there is already a message');
   const times = count ?? (every === undefined ? 1 : Infinity);
   if (file !== undefined) {
@@ -98,6 +117,7 @@ async function payloadsFor({ file, count, every }: PubFlags, text: string | unde
     const isNumbered = count !== undefined || every !== undefined;
     return repeated(times, (n) => Buffer.from(isNumbered ? text.replaceAll('{n}', String(n)) : text));
   }
+  if (operator) throw usageError('--operator', 'it needs a message or --file');
   if (count !== undefined) throw usageError('--count', 'it needs a message');
   if (fstatSync(0).isDirectory()) throw usageError('standard input', 'it is a directory');
   if (process.stdin.isTTY) console.error('Each line that you type is a message. Press Ctrl-D to finish.');
@@ -106,6 +126,20 @@ async function payloadsFor({ file, count, every }: PubFlags, text: string | unde
 
 function* repeated(times: number, payload: (n: number) => Uint8Array): Generator<Uint8Array> {
   for (let n = 1; n <= times; n += 1) yield payload(n);
+}
+
+/** `payloads`: has exactly one. */
+async function publishAsOperator(topic: string, payloads: Payloads, flags: PubFlags): Promise<void> {
+  const { qos, retain: isRetained, expiry: expirySeconds, contentType, responseTopic, correlation, property: user } = flags;
+  const correlationData = correlation === undefined ? undefined : Buffer.from(correlation).toString('base64');
+  const properties = { contentType, responseTopic, correlationData, user };
+  const profile = await profileOf(flags.on, flags, 'look');
+  for await (const bytes of payloads) {
+    const body = { topic, payload: Buffer.from(bytes).toString('base64'), qos, isRetained, expirySeconds, properties };
+    const report = await sendToActive(profile, (client) => client.post('/publish', body));
+    if (report.kind !== 'done') printRefusal(report);
+    else if (!report.isMatched && !isRetained) console.error('No subscriber or queue got the message.');
+  }
 }
 
 /** Prints how many messages were acknowledged, unless there was only one. */

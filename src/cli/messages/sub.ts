@@ -1,9 +1,7 @@
 /** `lockstep sub`: prints messages, and acknowledges each one after it is printed. */
 import { Option, type Command } from 'commander';
-import { errorCode } from '../../base/index.ts';
 import { isUtf8, sharedFilter, type Publish } from '../../core/mqtt/index.ts';
-import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../errors.ts';
+import { outputEnd } from '../terminal/output-end.ts';
 import { sanitise } from '../terminal/sanitise.ts';
 import {
   clientCommand,
@@ -94,17 +92,6 @@ async function subscribe(filters: readonly string[], flags: SubFlags): Promise<v
   }
   // A pipe that is not being read would keep this process running. Those messages are not acknowledged.
   if (process.stdout.writableLength > 0) process.exit();
-}
-
-/** Fulfils when a reader such as `head` has closed the pipe. Rejects with any other error of the output. */
-async function outputEnd(): Promise<void> {
-  const error = await new Promise<Error>((resolve) => process.stdout.on('error', resolve));
-  if (errorCode(error) === 'EPIPE') return;
-  throw new CliError(
-    'LS_CLI_FILE',
-    cliErrors.LS_CLI_FILE('standard output', error.message),
-    exitCode('refused'),
-  );
 }
 
 /** A terminal gets no control characters. A pipe or a file gets the payload as it is. */

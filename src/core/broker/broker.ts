@@ -24,11 +24,13 @@ import type { DropCounter } from './queues/drops.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
 import { restore } from './load-checkpoint.ts';
 import { isPartOfReplay, type RetainedReplay } from './retained/retained-replays.ts';
-import type { RetainedBounds, RetainedCandidate } from './retained/retained-store.ts';
+import type { RetainedBounds, RetainedCandidate, RetainedEntry } from './retained/retained-store.ts';
+import type { Recipients } from './route-cache.ts';
 import { Session } from './sessions/session.ts';
 import type { HeldWill } from './sessions/wills.ts';
 import { digestOf } from './state-digest.ts';
 import { emptyState, type MemorySizes, type State } from './state.ts';
+import type { TreeBrowser } from './topics/tree-browser.ts';
 
 /** Higher than the index of any operation. */
 const LAST_INDEX = 0xffff_ffff;
@@ -254,6 +256,21 @@ export class Broker {
   /** True if a client, a group or a queue would get a message of this address. */
   hasRecipients(address: string): boolean {
     return this.#state.router.recipientCount(address) > 0;
+  }
+
+  /** The sessions and groups that would get a message of this address now. */
+  recipientsOf(address: string): Recipients {
+    return this.#state.router.recipientsOf(address);
+  }
+
+  /** See `Router.observer`. Null and `load` remove it. */
+  observe(observer: ((message: Message) => void) | null): void {
+    this.#state.router.observer = observer;
+  }
+
+  /** The retained messages as a tree, without internal addresses. `load` replaces this object. */
+  get retainedTree(): TreeBrowser<RetainedEntry> {
+    return this.#state.retained.browser;
   }
 
   /** True if any retained message has an expiry time. */

@@ -14,7 +14,8 @@
  * The files of this directory use all of them.
  */
 export { Broker, type BrokerStats } from './broker.ts';
-export { topicMatches } from './topics/filter-tree.ts';
+export { FilterTree, topicMatches } from './topics/filter-tree.ts';
+export { isInternalAddress } from './topics/internal-address.ts';
 export { UnackedDelivery, type GroupMember } from './queues/unacked-deliveries.ts';
 export { type DeclaredQueueView } from './declared-queues.ts';
 export {

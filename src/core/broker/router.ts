@@ -36,6 +36,8 @@ export type RouterDeps = Readonly<{
 }>;
 
 export class Router {
+  /** Gets each message that is published and not refused. It must not change the state. */
+  observer: ((message: Message) => void) | null = null;
   readonly #tree: RouterDeps['tree'];
   readonly #groups: Groups;
   readonly #ready: ReadyMembers;
@@ -143,6 +145,11 @@ export class Router {
     return sessions.length + groups.length;
   }
 
+  /** These sessions and groups. */
+  recipientsOf(address: string): Recipients {
+    return this.#recipientsOf(address, null);
+  }
+
   /**
    * `from`: the publisher, if it may have asked not to get its own messages. `refused`: no subscriber got the
    * message.
@@ -190,6 +197,7 @@ export class Router {
   }
 
   #fanOut(message: Message, { sessions, groups }: Recipients, from: string | null): RouteResult {
+    this.observer?.(message);
     for (const { session, qos, isAsPublished, ids } of sessions) {
       // A message that arrived through a forward is not sent back through it.
       if (session.declared !== null && session.clientId === from) continue;

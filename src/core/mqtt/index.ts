@@ -24,7 +24,7 @@ export {
   type Publish,
 } from './packet.ts';
 export { pairsPassed, withPair } from './loop-detection.ts';
-export { decodeMessageProperties, encodeMessageProperties } from './message-properties.ts';
+export { decodeMessageProperties, encodeMessageProperties, type NamedProperties } from './message-properties.ts';
 export { type Connack, type ServerAck, type ServerPacket } from './parse-server.ts';
 export { type TopicPermissions } from './permissions.ts';
 export { isMarkedUtf8 } from './property-reader.ts';
@@ -32,6 +32,7 @@ export { PublishCache } from './publish-cache.ts';
 export { encodePublish, publishSize, type PublishContent, type PublishHeader } from './publish.ts';
 export { REASON, reasonName, REASONS, type Reason } from './reasons.ts';
 export {
+  cappedExpiry,
   MqttSession,
   type ClientReply,
   type PendingAck,

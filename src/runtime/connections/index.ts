@@ -8,4 +8,4 @@ export { type Connection } from './connection.ts';
 export { type BrokerPlugin } from './broker-plugin.ts';
 export { type ConnectionContext } from './connection-context.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';
-export { mqttOptions, type MqttOptions } from './mqtt/options.ts';
+export { mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';

@@ -28,6 +28,7 @@ import { ReplicatedMetadata } from '../metadata/index.ts';
 import { PairDriver, type DriverDeps } from '../pair/index.ts';
 import { QueueDeclarer, DropTotals, queueRefusals, createExpirySweep } from '../queues/index.ts';
 import { Replication, type ReplicationDeps, type DiskReserve } from '../replication/index.ts';
+import { OperatorPublisher, Watches } from '../topics/index.ts';
 import { pairLabel } from './pair-label.ts';
 import type { AttachedPlugin, PluginHost, ServerPlugin } from './plugin.ts';
 
@@ -100,6 +101,8 @@ export class ServerCore {
   readonly metadata: ReplicatedMetadata;
   readonly declarations: QueueDeclarer;
   readonly drops: PluginHost['drops'];
+  readonly publisher: OperatorPublisher;
+  readonly watches: Watches;
   readonly pair: PairDriver;
   #queues: readonly DeclaredQueue[];
   readonly #limits: Pick<ServerSettings, 'mqtt' | 'diskReserve'>;
@@ -185,7 +188,7 @@ export class ServerCore {
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
     const queueRefusal = queueRefusals(broker, () => this.#queues.length > 0);
     // The connections create these, because they work only while they are open.
-    const late: { drops?: DropTotals } = {};
+    const late: { drops?: DropTotals; publisher?: OperatorPublisher; watches?: Watches } = {};
     const attached: AttachedPlugin[] = [];
     const attach = (plugin: ServerPlugin) => (context: ConnectionContext) => {
       const { metadata, declarations } = this;
@@ -217,10 +220,14 @@ export class ServerCore {
         () => this.declarations,
         createExpirySweep,
         (context) => (late.drops = new DropTotals({ ...context, metadata: this.metadata })),
+        (context) => (late.publisher = new OperatorPublisher(context, queueRefusal)),
+        (context) => (late.watches = new Watches(context)),
         ...settings.plugins.map(attach),
       ],
     });
     this.drops = required(late.drops, 'the totals of dropped messages');
+    this.publisher = required(late.publisher, 'the publisher for operators');
+    this.watches = required(late.watches, 'the watches');
     this.pair = new PairDriver({
       ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },
       ...{ arbiter, gateway, channel, clientNetwork, clock, random, log, replication },

@@ -32,6 +32,9 @@ import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './p
 import { longestQueuesEndpoint } from './longest-queues.ts';
 import { pairEndpoint, watchEndpoint, webLinkEndpoint, webSessionEndpoint } from './pair.ts';
 import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
+import { publishEndpoint } from './publish.ts';
+import { retainedDeletionEndpoint, retainedEndpoint } from './retained.ts';
+import { watchesEndpoint } from './watches.ts';
 import { reloadEndpoint } from './reload.ts';
 import {
   repositoriesEndpoint,
@@ -87,6 +90,10 @@ export const endpoints = {
   'POST /declared-queues': queueCommandEndpoint,
   'POST /browse': browseEndpoint,
   'POST /payload': payloadEndpoint,
+  'POST /retained': retainedEndpoint,
+  'POST /retained-deletion': retainedDeletionEndpoint,
+  'POST /watches': watchesEndpoint,
+  'POST /publish': publishEndpoint,
   'POST /services': serviceCommandEndpoint,
   'POST /forwards': forwardCommandEndpoint,
   'POST /forward-queue': forwardQueueEndpoint,

@@ -1,17 +1,13 @@
 /** Describes a message for operators: its facts, its MQTT 5 properties and the start of its payload. */
 import * as z from 'zod';
 import { listOf, timestamp } from '../../admin/index.ts';
-import type { MessageView } from '../../base/index.ts';
+import { visibleText, type MessageView } from '../../base/index.ts';
 import type { MessageContent } from '../../core/broker/index.ts';
 import { decodeMessageProperties } from '../../core/mqtt/index.ts';
 
-/** Payload bytes of each message in a list. */
-export const LISTED_BYTES_MAX = 4 * 1024;
-/** Payload bytes of a message that is shown alone. */
-export const SHOWN_BYTES_MAX = 1024 ** 2;
-
 /** A message can have 200,000 properties. */
 const PROPERTIES_MAX = 100;
+const PROPERTY_BYTES_MIN = 4 * 1024;
 
 export const messageSchema = z.object({
   topic: z.string(),
@@ -36,13 +32,13 @@ export const messageSchema = z.object({
 
 /**
  * The result shares no memory with the message. `bytesMax` limits the payload, and likewise the properties, which
- * get at least `LISTED_BYTES_MAX`.
+ * get at least 4 KiB.
  */
 export function messageViewOf(content: MessageContent, bytesMax: number): MessageView {
   const { address, payload, qos, isRetained, expiresAt, arrivedAt } = content;
   const { correlationData, ...properties } = decodeMessageProperties(content.properties, {
     count: PROPERTIES_MAX,
-    bytes: Math.max(bytesMax, LISTED_BYTES_MAX),
+    bytes: Math.max(bytesMax, PROPERTY_BYTES_MIN),
   });
   return {
     topic: address,
@@ -56,6 +52,10 @@ export function messageViewOf(content: MessageContent, bytesMax: number): Messag
     isCut: payload.length > bytesMax,
   };
 }
+
+/** Quotes a topic for the event log. A topic can have 64 KiB. */
+export const quotedTopic = (topic: string): string =>
+  `"${visibleText(topic.slice(0, 200))}${topic.length > 200 ? '…' : ''}"`;
 
 const base64Of = ({ buffer, byteOffset, length }: Uint8Array): string =>
   Buffer.from(buffer, byteOffset, length).toString('base64');

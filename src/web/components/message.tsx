@@ -4,6 +4,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import {
   bytesFromBase64,
+  isShownAsHex,
   messageFacts,
   messagePreview,
   payloadCutText,
@@ -35,10 +36,10 @@ export function MessageDetails({
 }>): JSX.Element {
   const format = useSignal<PayloadFormat>('auto');
   const { payload, isCut } = message;
-  const text = useMemo(
-    () => payloadText(bytesFromBase64(payload), format.value, isCut),
-    [payload, isCut, format.value],
-  );
+  const [text, isHex] = useMemo(() => {
+    const bytes = bytesFromBase64(payload);
+    return [payloadText(bytes, format.value, isCut), isShownAsHex(bytes, format.value, isCut)] as const;
+  }, [payload, isCut, format.value]);
   const cut = payloadCutText(message);
   return (
     <div class="message">
@@ -46,7 +47,7 @@ export function MessageDetails({
       {message.bytes === 0 ? (
         <p class="soft">The payload is empty.</p>
       ) : (
-        <pre class="payload" tabIndex={0} role="group" aria-label="Payload">
+        <pre class={isHex ? 'payload hex' : 'payload'} tabIndex={0} role="group" aria-label="Payload">
           {text}
         </pre>
       )}

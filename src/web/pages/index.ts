@@ -8,11 +8,13 @@ import { HistoryPage } from './history.tsx';
 import { QueuesPage } from './queues.tsx';
 import { ServicesPage } from './services.tsx';
 import { SettingsPage } from './settings.tsx';
+import { TopicsPage } from './topics.tsx';
 
 export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now'>, () => JSX.Element>> = {
   clients: ClientsPage,
   queues: QueuesPage,
   forwards: ForwardsPage,
+  topics: TopicsPage,
   services: ServicesPage,
   history: HistoryPage,
   settings: SettingsPage,

@@ -9,6 +9,7 @@ import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { decodeContent, encodeContent } from '../operations/content-codec.ts';
 import { Message, type OpId } from '../operations/message.ts';
 import { TopicTree } from '../topics/topic-tree.ts';
+import type { TreeBrowser } from '../topics/tree-browser.ts';
 import { inOrderOfPublication } from './publication-order.ts';
 
 /** Limits for retained messages. */
@@ -24,7 +25,7 @@ export type RetainedBounds = Readonly<{
 export type RetainedCandidate = Readonly<{ address: string; bytes: number; publisher: string }>;
 
 /** `publisher`: the client that published the message; null if unknown. */
-type RetainedEntry = Readonly<{ message: Message; publisher: string | null }>;
+export type RetainedEntry = Readonly<{ message: Message; publisher: string | null }>;
 
 export class RetainedStore {
   readonly #messages = new TopicTree<RetainedEntry>();
@@ -46,6 +47,10 @@ export class RetainedStore {
 
   get count(): number {
     return this.#messages.size;
+  }
+
+  get browser(): TreeBrowser<RetainedEntry> {
+    return this.#messages.browser;
   }
 
   /** Includes topics, payloads and properties. */
@@ -72,8 +77,9 @@ export class RetainedStore {
 
   /** Replaces the retained message of the address. An empty payload deletes it. */
   set(message: Message, publisher: string | null): void {
-    this.#remove(message.address);
-    if (message.payload.length === 0) return;
+    if (message.payload.length === 0) return this.#remove(message.address);
+    // The address stays in the tree, where it would otherwise have to be sorted in again.
+    this.#release(this.#messages.get(message.address));
     this.#fresh.add(this.#put(message, publisher));
     this.#checkpoints.trackUnstored({ message, bytes: message.bytes });
   }
@@ -106,10 +112,13 @@ export class RetainedStore {
   }
 
   #remove(address: string): void {
-    const previous = this.#messages.get(address);
+    this.#release(this.#messages.delete(address));
+  }
+
+  /** Releases everything of an entry, except for its place in the tree. */
+  #release(previous: RetainedEntry | undefined): void {
     if (previous === undefined) return;
     const { message } = previous;
-    this.#messages.delete(address);
     this.#bytes -= sizeOf(message);
     this.#count(previous, -1);
     this.#expiring.delete(message);

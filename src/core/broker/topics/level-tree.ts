@@ -50,7 +50,13 @@ export const NO = -2;
 export class LevelTree<T> {
   /** Has neither a path (not even an empty one) nor an item. */
   readonly root = new LevelNode<T>('');
+  readonly #createMap: () => Map<string, LevelNode<T>>;
   #nodes = 1;
+
+  /** `createMap`: creates the empty map for a node with many children. */
+  constructor(createMap = (): Map<string, LevelNode<T>> => new Map()) {
+    this.#createMap = createMap;
+  }
 
   /** Number of nodes, including the root. */
   get nodes(): number {
@@ -67,6 +73,18 @@ export class LevelTree<T> {
     return this.#ancestryOf(path)?.node;
   }
 
+  /** Returns the highest node whose path starts with the levels of this one. */
+  topOf(path: string): LevelNode<T> | undefined {
+    for (let node = this.root; ; ) {
+      const from = this.startBelow(node);
+      const child = childAt(node, path, from);
+      const end = child === undefined ? NO : sharedEnd(child.path, path, from);
+      if (end === path.length) return child;
+      if (child?.path.length !== end) return undefined;
+      node = child;
+    }
+  }
+
   /**
    * Returns the path's node and creates it if necessary. The caller must give it an item. The tree keeps a
    * reference to `path`.
@@ -78,7 +96,7 @@ export class LevelTree<T> {
       if (child === undefined) {
         const leaf = new LevelNode<T>(path);
         this.#nodes += 1;
-        add(node, leaf, from);
+        add(node, leaf, from, this.#createMap);
         return leaf;
       }
       const end = sharedEnd(child.path, path, from);
@@ -139,6 +157,8 @@ type Ancestry<T> = Readonly<{ node: LevelNode<T>; parent: LevelNode<T>; grandpar
 
 export const childrenOf = <T>({ children }: LevelNode<T>): Iterable<LevelNode<T>> =>
   children instanceof Map ? children.values() : children;
+
+export const childCount = ({ children }: LevelNode<unknown>): number => sizeOf(children);
 
 export const hasChildren = ({ children }: LevelNode<unknown>): boolean => children !== NONE;
 
@@ -211,12 +231,19 @@ function sharedEnd(a: string, b: string, from: number): number {
 const sizeOf = <T>(children: Children<T>): number =>
   children instanceof Map ? children.size : children.length;
 
-function add<T>(parent: LevelNode<T>, child: LevelNode<T>, from: number): void {
+function add<T>(
+  parent: LevelNode<T>,
+  child: LevelNode<T>,
+  from: number,
+  createMap: () => Map<string, LevelNode<T>>,
+): void {
   const { children } = parent;
   if (children instanceof Map) children.set(copyText(levelAt(child.path, from)), child);
   else if (children.length < FEW) parent.children = ranked([...children, child], from);
-  else
-    parent.children = new Map([...children, child].map((each) => [copyText(levelAt(each.path, from)), each]));
+  else {
+    const map = (parent.children = createMap());
+    for (const each of [...children, child]) map.set(copyText(levelAt(each.path, from)), each);
+  }
 }
 
 function remove<T>(parent: LevelNode<T>, child: LevelNode<T>, from: number): void {

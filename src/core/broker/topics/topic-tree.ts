@@ -17,10 +17,13 @@ import {
   type LevelNode,
   type PendingNode,
 } from './level-tree.ts';
+import { SortedMap } from './sorted-map.ts';
+import { TreeBrowser } from './tree-browser.ts';
 
 /** Items must not be undefined. */
 export class TopicTree<T> {
-  readonly #tree = new LevelTree<T>();
+  readonly #tree = new LevelTree<T>(() => new SortedMap());
+  readonly browser = new TreeBrowser(this.#tree);
   #size = 0;
   #visited = 0;
 

@@ -1,0 +1,145 @@
+/** `lockstep retained`: lists, shows and deletes retained messages. */
+import type { Command } from 'commander';
+import {
+  bytesText,
+  countText,
+  countWithNoun,
+  messagePreview,
+  visibleText,
+  type PayloadFormat,
+  type ServerName,
+} from '../../base/index.ts';
+import { printRefusal, sendToActive } from '../access/active-server.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { exitCode } from '../exit-codes.ts';
+import { ownServerCommand, profileOf, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
+import { requireConfirmation } from '../terminal/confirm.ts';
+import { jsonText } from '../terminal/json-text.ts';
+import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
+import { quoteClientId } from '../terminal/quote-client-id.ts';
+
+type Flags = TargetOptions & Readonly<{ on: ServerName; json: boolean }>;
+type Level = Extract<ResponseOf<'POST /retained'>, { kind: 'done' }>;
+type Row = Level['subtopics'][number];
+
+/** Longer topics don't widen the column. */
+const TOPIC_WIDTH_MAX = 50;
+const PREVIEW_LENGTH = 60;
+
+export function addRetainedCommand(program: Command): void {
+  const group = program.command('retained').description('list, show and delete retained messages');
+  ownServerCommand(group, 'list', 'list one level of the topics that have retained messages')
+    .argument('[branch]', 'for example plant/7; default: the first level')
+    .option('--from <name>', 'start at this name of the level')
+    .option('--json', 'print JSON', false)
+    .action(list);
+  ownServerCommand(group, 'show <topic>', 'show the retained message of a topic, and who subscribes to it')
+    .addOption(payloadFormatOption())
+    .option('--json', 'print JSON', false)
+    .action(show);
+  ownServerCommand(group, 'delete', 'delete the retained message of a topic, or those of a branch')
+    .argument('<filter>', "a topic, or a filter such as 'plant/7/#'")
+    .option('--yes', 'do it without asking', false)
+    .option('--json', 'print JSON', false)
+    .action(deleteMatching);
+}
+
+/** Returns null if the server has refused, after printing the reason. */
+async function fetchLevel(flags: Flags, body: BodyOf<'POST /retained'>): Promise<Level | null> {
+  const level = await sendToActive(await profileOf(flags.on, flags, 'look'), (client) => client.post('/retained', body));
+  if (level.kind === 'done') return level;
+  printRefusal(level);
+  return null;
+}
+
+async function list(typed: string | undefined, flags: Flags & Readonly<{ from?: string }>): Promise<void> {
+  // People also name a branch by its filter.
+  const topic = typed === undefined || typed === '#' || typed === '+' ? null : typed.replace(/\/[#+]$/, '');
+  const { from = '' } = flags;
+  const level = await fetchLevel(flags, { topic, from });
+  if (level === null) return;
+  if (flags.json) return console.log(jsonText(level));
+  const { message, subtopics, next, total } = level;
+  const own = message === null || from !== '' ? [] : [{ topic: message.topic, message, subtopics: 0 }];
+  const rows = [...own, ...subtopics];
+  if (rows.length === 0) return console.log(emptyText(topic, from));
+  const width = Math.min(TOPIC_WIDTH_MAX, Math.max(...rows.map((row) => quoteClientId(row.topic).length)));
+  for (const row of rows) console.log(`${quoteClientId(row.topic).padEnd(width)}  ${rowText(row)}`);
+  const command = `lockstep retained list${topic === null ? '' : ` ${quoteClientId(topic)}`}`;
+  if (next !== null)
+    console.log(
+      `${subtopics.length}${total === null ? '' : ` of ${countText(total)}`} are shown. For more: ${command} --from ${quoteClientId(next)}`,
+    );
+}
+
+function emptyText(topic: string | null, from: string): string {
+  const where = topic === null ? '' : ` at or below ${quoteClientId(topic)}`;
+  const hint = topic?.endsWith('/') === true ? '. A slash at the end starts another level, so try it without' : '';
+  return `there are no retained messages${where}${from === '' ? '' : ` from ${quoteClientId(from)} on`}${hint}`;
+}
+
+const rowText = ({ message, subtopics }: Row): string =>
+  [
+    ...(subtopics === 0 ? [] : [countWithNoun(subtopics, 'subtopic')]),
+    ...(message === null ? [] : [bytesText(message.bytes).padStart(9), messagePreview(message, PREVIEW_LENGTH)]),
+  ].join('  ');
+
+async function show(topic: string, flags: Flags & Readonly<{ as: PayloadFormat }>): Promise<void> {
+  const level = await fetchLevel(flags, { topic, count: 0 });
+  if (level === null) return;
+  const { message, subscribers, total } = level;
+  if (message === null) {
+    const why = cliErrors.LS_CLI_RETAINED(quoteClientId(topic), (total ?? 0) > 0);
+    throw new CliError('LS_CLI_RETAINED', why, exitCode('refused'));
+  }
+  const lines = flags.json
+    ? [jsonText({ ...message, subscribers })]
+    : messageLines(message, flags.as, [['subscribers', subscribersText(subscribers)]]);
+  // `console.log` would adapt a command in the payload to this pair.
+  process.stdout.write(`${lines.join('\n')}\n`);
+}
+
+function subscribersText({ count, first }: Level['subscribers']): string {
+  const names = first.map(({ kind, name }) => `${kind} ${visibleText(name)}`).join(', ');
+  return count === 0 ? 'none' : `${names}${count > first.length ? `, and ${countText(count - first.length)} more` : ''}`;
+}
+
+async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boolean }>): Promise<void> {
+  const profile = await profileOf(flags.on, flags, 'look');
+  const request = (more: Omit<BodyOf<'POST /retained-deletion'>, 'filter'>) =>
+    sendToActive(profile, (client) => client.post('/retained-deletion', { filter, ...more }));
+  if (!flags.yes) {
+    const found = await request({ isDryRun: true });
+    if (found.kind !== 'done') return printRefusal(found);
+    if (found.deleted === 0 && found.next === null) return printDeleted(filter, found, flags.json);
+    await requireConfirmation(
+      `This deletes ${found.next === null ? '' : 'at least '}${countWithNoun(found.deleted, 'retained message')} of ${quoteClientId(filter)}. Connected subscribers, queues and forwards get an empty message for each.`,
+      'the deletion',
+      { flag: '--yes', isConfirmed: false },
+    );
+  }
+  const sum = { deleted: 0, refused: 0 };
+  for (let part = await request({}); ; part = await request({ after: part.next })) {
+    if (part.kind !== 'done') return printRefusal(part);
+    sum.deleted += part.deleted;
+    sum.refused += part.refused;
+    if (part.next === null) return printDeleted(filter, sum, flags.json);
+    console.error(`${countText(sum.deleted)} deleted so far …`);
+  }
+}
+
+function printDeleted(
+  filter: string,
+  { deleted, refused }: Readonly<{ deleted: number; refused: number }>,
+  isJson: boolean,
+): void {
+  const hint = /[+#]/.test(filter) ? '' : `. For the topics below it, use ${quoteClientId(`${filter}/#`)}`;
+  if (isJson) console.log(jsonText({ deleted, refused }));
+  else if (deleted + refused === 0) console.log(`no retained message matches ${quoteClientId(filter)}${hint}`);
+  else console.log(`deleted ${countWithNoun(deleted, 'retained message')}`);
+  if (refused === 0) return;
+  console.error(
+    `${countWithNoun(refused, 'message')} could not be deleted, because a queue that gets their topics is full. Run this command again when it has space.`,
+  );
+  process.exitCode = exitCode('refused');
+}

@@ -1,0 +1,136 @@
+/** `lockstep watch`: prints the messages of a filter as they are published, without subscribing to it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Command } from 'commander';
+import type { ApiRefusal } from '../../admin/index.ts';
+import {
+  countWithNoun,
+  dateText,
+  messagePreview,
+  visibleText,
+  type MessageView,
+  type PayloadFormat,
+  type ServerName,
+} from '../../base/index.ts';
+import { nullIfUnavailable, printRefusal, sendToActive } from '../access/active-server.ts';
+import { clientsOf, ownServerCommand, profileOf, type ServerClient, type TargetOptions } from '../target-options.ts';
+import { jsonText } from '../terminal/json-text.ts';
+import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
+import { outputEnd } from '../terminal/output-end.ts';
+import { parseCount, waitForInterrupt } from './client-options.ts';
+
+type WatchFlags = TargetOptions &
+  Readonly<{ on: ServerName; count?: number; full: boolean; as: PayloadFormat; json: boolean }>;
+type Watch = Readonly<{ kind: 'done'; id: string; client: ServerClient }>;
+
+/** The server answers within two seconds, unless it is frozen. */
+const REQUEST = { timeoutMs: 4_000 } as const;
+const RETRY_MS = 200;
+const PREVIEW_LENGTH = 200;
+
+export function addWatchCommand(program: Command): void {
+  ownServerCommand(program, 'watch', 'show messages as they are published; needs no MQTT login and consumes nothing')
+    .argument('<filter>', "for example 'plant/#' or '$queue/orders'")
+    .option('-C, --count <number>', 'exit after this many messages', parseCount)
+    .option('--full', 'show each message with its properties and up to 64 KiB of its payload', false)
+    .addOption(payloadFormatOption().implies({ full: true }))
+    .option('--json', 'print each message as one line of JSON', false)
+    .action(async (filter: string, flags: WatchFlags) => {
+      const watcher = new Watcher(clientsOf(await profileOf(flags.on, flags, 'look')), filter, flags);
+      try {
+        await Promise.race([watcher.run(), outputEnd(), waitForInterrupt()]);
+      } finally {
+        await watcher.stop();
+      }
+      // A pipe that is not being read would keep this process running.
+      if (process.stdout.writableLength > 0) process.exit();
+    });
+}
+
+class Watcher {
+  readonly #servers: ReturnType<typeof clientsOf>;
+  readonly #filter: string;
+  readonly #flags: WatchFlags;
+  #watch: Watch | null = null;
+  /** Number of messages that are still to be printed. */
+  #left: number;
+
+  constructor(servers: ReturnType<typeof clientsOf>, filter: string, flags: WatchFlags) {
+    this.#servers = servers;
+    this.#filter = filter;
+    this.#flags = flags;
+    this.#left = flags.count ?? Infinity;
+  }
+
+  /** Fails if the first watch can't start. After that, it waits for an active server as long as necessary. */
+  async run(): Promise<void> {
+    for (let started: Watch | ApiRefusal | null = await this.#start(); started !== null; started = await this.#restart()) {
+      if (started.kind !== 'done') return printRefusal(started);
+      this.#watch = started;
+      console.error(`Watching ${visibleText(this.#filter)} at ${started.client.address}.`);
+      await this.#follow(started);
+      if (this.#isOver()) return;
+      this.#watch = null;
+      await this.#printGap(null, 'The watch was interrupted, so messages may be missing. Waiting for an active server.');
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#left = 0;
+    const watch = this.#watch;
+    if (watch !== null)
+      await nullIfUnavailable(() => watch.client.post('/watches', { type: 'stop', id: watch.id }, REQUEST));
+  }
+
+  #isOver(): boolean {
+    return this.#left <= 0;
+  }
+
+  #start(): Promise<Watch | ApiRefusal> {
+    return sendToActive(this.#servers, async (client) => {
+      const result = await client.post('/watches', { type: 'start', filter: this.#filter }, REQUEST);
+      return result.kind === 'done' ? { kind: result.kind, id: result.id, client } : result;
+    });
+  }
+
+  /** Returns null if the command is stopped first. */
+  async #restart(): Promise<Watch | ApiRefusal | null> {
+    for (; !this.#isOver(); await sleep(RETRY_MS)) {
+      const started = await nullIfUnavailable(() => this.#start());
+      if (started !== null && (started.kind === 'done' || started.code !== 'LS_ACCESS_ELSEWHERE')) return started;
+    }
+    return null;
+  }
+
+  /** Reads again only when the output has taken everything, so a slow reader loses messages instead of hoarding them. */
+  async #follow({ client, id }: Watch): Promise<void> {
+    while (!this.#isOver()) {
+      const batch = await nullIfUnavailable(() => client.post('/watches', { type: 'read', id }, REQUEST));
+      if (batch?.kind !== 'done') return;
+      const messages = batch.messages.slice(0, this.#left);
+      this.#left -= messages.length;
+      await print(messages.flatMap((message) => linesOf(message, this.#flags)));
+      if (batch.dropped > 0 && !this.#isOver())
+        await this.#printGap(
+          batch.dropped,
+          `${countWithNoun(batch.dropped, 'message')} not shown: too many for this watch. Subscribers are not affected.`,
+        );
+    }
+  }
+
+  /** `dropped`: null if the number is not known. */
+  async #printGap(dropped: number | null, text: string): Promise<void> {
+    if (this.#flags.json) await print([jsonText({ dropped }, 0)]);
+    console.error(text);
+  }
+}
+
+function linesOf(message: MessageView, { json, full, as }: WatchFlags): string[] {
+  if (json) return [jsonText(message, 0)];
+  if (full) return [...messageLines(message, as), ''];
+  const time = dateText(message.at ?? 0).slice(-8);
+  return [`${time}  ${visibleText(message.topic)}  ${messagePreview(message, PREVIEW_LENGTH)}`];
+}
+
+/** `outputEnd` reports errors. */
+const print = (lines: readonly string[]): Promise<void> =>
+  new Promise((resolve) => process.stdout.write(lines.map((line) => `${line}\n`).join(''), () => resolve()));

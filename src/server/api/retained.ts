@@ -1,0 +1,175 @@
+/** Browses the retained messages as a tree of topics, and deletes those that match a filter. */
+import * as z from 'zod';
+import { CLIENT_BYTES_MAX, listOf, resultSchema } from '../../admin/index.ts';
+import { countText, countWithNoun } from '../../base/index.ts';
+import { topicMatches, type Broker } from '../../core/broker/index.ts';
+import { branchRefusal, filterRefusal, topicErrors } from '../../runtime/topics/index.ts';
+import { withCommitTimeout } from '../commit-timeout.ts';
+import type { ServerContext } from '../context.ts';
+import { doneResult, endpoint, failedResult, recordCommand } from './admin-endpoint.ts';
+import { messageSchema, messageViewOf, quotedTopic } from './message-view.ts';
+
+const TOPICS_MAX = 100;
+/** Payload bytes of the topic's own message, and of each subtopic's. */
+const [SHOWN_BYTES_MAX, PREVIEW_BYTES] = [1024 ** 2, 320] as const;
+const SUBSCRIBERS_MAX = 20;
+/** Number of topics that a deletion checks for one commit, and that a dry run checks in all. */
+const [SLICE_TOPICS, DRY_RUN_TOPICS] = [500, 10_000] as const;
+/** After this time a deletion answers, so that no proxy gives up on it. */
+const DELETION_MS = 5_000;
+
+const subscribersSchema = z.object({
+  count: z.number(),
+  first: listOf(
+    z.object({
+      kind: z.enum(['client', 'group', 'queue', 'forward']).describe('group: a shared subscription.'),
+      name: z.string(),
+    }),
+  ).describe(`Up to ${SUBSCRIBERS_MAX} of them.`),
+});
+
+export const retainedEndpoint = endpoint({
+  role: 'decide',
+  meaning: 'Returns the retained message of a topic, its subscribers, and a page of the topics directly below it.',
+  requestSchema: z.strictObject({
+    topic: z.string().nullable().describe('Null: the root of the tree. Empty: the topics that start with a slash.'),
+    from: z.string().optional().describe('The page starts at this name of the next level, or after it.'),
+    count: z.int().min(0).max(TOPICS_MAX).optional().describe(`Number of subtopics; default: ${TOPICS_MAX}.`),
+  }),
+  expectedBody: `topic (null for the root), and optionally from and count (up to ${TOPICS_MAX})`,
+  bodyBytesMax: () => CLIENT_BYTES_MAX,
+  responseSchema: resultSchema({
+    message: messageSchema.nullable().describe('With up to 1 MiB of its payload.'),
+    subscribers: subscribersSchema.describe('Who would get a message that is published to this topic now.'),
+    subtopics: listOf(
+      z.object({
+        topic: z.string(),
+        message: messageSchema.nullable().describe(`With ${PREVIEW_BYTES} bytes of its payload.`),
+        subtopics: z.number().describe('Number of topics directly below it.'),
+      }),
+    ).describe('Sorted by name.'),
+    next: z.string().nullable().describe('`from` for the next page; null if this is the last one.'),
+    total: z.number().nullable().describe('Number of subtopics on all pages; null for the root.'),
+  }),
+  needsActive: () => true,
+  event: ({ topic, from = '' }) => ({
+    order: 'retained',
+    why: `browse ${topic === null ? 'the root' : quotedTopic(topic)}${from === '' ? '' : ` from ${quotedTopic(from)}`}`,
+  }),
+  handle: ({ broker }, { topic, from = '', count = TOPICS_MAX }) => {
+    const refusal = topic === null ? null : branchRefusal(topic);
+    if (refusal !== null) return refusal;
+    const own = topic === null ? null : broker.retainedTree.topic(topic);
+    const found = firstOf(broker.retainedTree.subtopics(topic, from), count + 1);
+    return doneResult({
+      message: own?.item === undefined ? null : messageViewOf(own.item.message, SHOWN_BYTES_MAX),
+      subscribers: topic === null || topic === '' ? { count: 0, first: [] } : subscribersOf(broker, topic),
+      subtopics: found.slice(0, count).map(({ address, item, subtopics }) => ({
+        topic: address,
+        message: item === undefined ? null : messageViewOf(item.message, PREVIEW_BYTES),
+        subtopics,
+      })),
+      next: found[count]?.address.slice(topic === null ? 0 : topic.length + 1) ?? null,
+      total: own?.subtopics ?? null,
+    });
+  },
+});
+
+function firstOf<T>(items: Iterable<T>, count: number): T[] {
+  const first: T[] = [];
+  for (const item of items) if (first.push(item) === count) break;
+  return first;
+}
+
+function subscribersOf(broker: Broker, topic: string): z.infer<typeof subscribersSchema> {
+  const { sessions, groups } = broker.recipientsOf(topic);
+  const first = [
+    ...groups.slice(0, SUBSCRIBERS_MAX).map(({ declared, names }) =>
+      declared === null
+        ? ({ kind: 'group', name: names.group ?? '' } as const)
+        : ({ kind: 'queue', name: declared.name } as const),
+    ),
+    ...sessions.slice(0, SUBSCRIBERS_MAX).map(({ session: { declared, clientId } }) =>
+      declared === null
+        ? ({ kind: 'client', name: clientId } as const)
+        : ({ kind: 'forward', name: declared.name.slice(declared.name.indexOf('/') + 1) } as const),
+    ),
+  ];
+  return { count: sessions.length + groups.length, first: first.slice(0, SUBSCRIBERS_MAX) };
+}
+
+const deletionSchema = resultSchema({
+  deleted: z.number().describe('Number of messages that this request has deleted, or would delete.'),
+  refused: z.number().describe('Number of messages that stay, because a queue that gets their topic is full.'),
+  next: z.string().nullable().describe('`after` for the next request; null if all topics were checked.'),
+});
+type Deletion = z.infer<typeof deletionSchema>;
+
+export const retainedDeletionEndpoint = endpoint({
+  role: 'decide',
+  meaning: `Deletes the retained messages that match a filter, for up to ${DELETION_MS / 1000} s. Subscribers get an empty message for each.`,
+  requestSchema: z.strictObject({
+    filter: z.string().describe('A topic, or a filter such as plant/7/#.'),
+    after: z.string().optional().describe('Continues after this topic.'),
+    isDryRun: z.boolean().optional().describe(`Only counts, among the first ${countText(DRY_RUN_TOPICS)} topics.`),
+  }),
+  expectedBody: 'filter, and optionally after and isDryRun',
+  bodyBytesMax: () => CLIENT_BYTES_MAX,
+  responseSchema: deletionSchema,
+  needsActive: () => true,
+  handle: async (server, { filter, after = null, isDryRun = false }, { principal }) => {
+    const result: Deletion =
+      filterRefusal(filter) ?? (isDryRun ? dryRun(server, filter, after) : await deleteMatching(server, filter, after));
+    const entry = { order: 'retained', why: `${isDryRun ? 'count' : 'delete'} ${quotedTopic(filter)}` };
+    const outcome = result.kind === 'done' ? { kind: 'done', why: countWithNoun(result.deleted, 'message') } : result;
+    recordCommand(server, entry, principal.name, outcome);
+    return result;
+  },
+});
+
+/** Checks up to `count` topics. `next`: the last of them, unless no others follow. */
+function findSlice(
+  broker: Broker,
+  filter: string,
+  after: string | null,
+  count: number,
+): Readonly<{ addresses: readonly string[]; next: string | null }> {
+  const wildcard = filter.search(/[+#]/);
+  if (wildcard === -1)
+    return { addresses: broker.retainedTree.topic(filter).item === undefined ? [] : [filter], next: null };
+  const branch = wildcard === 0 ? null : filter.slice(0, wildcard - 1);
+  const found = firstOf(broker.retainedTree.addresses(branch, after), count + 1);
+  return {
+    addresses: found.slice(0, count).filter((address) => topicMatches(filter, address)),
+    next: found.length > count ? (found[count - 1] ?? null) : null,
+  };
+}
+
+function dryRun({ broker }: ServerContext, filter: string, after: string | null): Deletion {
+  const { addresses, next } = findSlice(broker, filter, after, DRY_RUN_TOPICS);
+  return doneResult({ deleted: addresses.length, refused: 0, next });
+}
+
+async function deleteMatching(
+  { broker, publisher, clock }: ServerContext,
+  filter: string,
+  after: string | null,
+): Promise<Deletion> {
+  const progress = { deleted: 0, refused: 0, next: after };
+  const find = (): readonly string[] => {
+    const { addresses, next } = findSlice(broker, filter, progress.next, SLICE_TOPICS);
+    progress.next = next;
+    return addresses;
+  };
+  const end = clock.now() + DELETION_MS;
+  do {
+    const slice = await withCommitTimeout(clock, publisher.deleteRetained(find));
+    if (typeof slice === 'string' || slice.kind === 'refused') {
+      const what = `the deletion stopped after at least ${countWithNoun(progress.deleted, 'message')}`;
+      return failedResult('LS_TOPIC_UNCONFIRMED', topicErrors.LS_TOPIC_UNCONFIRMED(what));
+    }
+    progress.deleted += slice.deleted;
+    progress.refused += slice.refused;
+  } while (progress.next !== null && clock.now() < end);
+  return doneResult(progress);
+}

@@ -1,0 +1,129 @@
+/** Shows the open topic of the retained tree with its message and subscribers, and deletes the message or the branch. */
+import { useSignal } from '@preact/signals';
+import { Fragment, type JSX } from 'preact';
+import { useEffect } from 'preact/hooks';
+import { countWithNoun, visibleText } from '../../../base/index.ts';
+import { ApiError, NoResponseError, post } from '../../api.ts';
+import { Button, Card, Dialog, FactList, MessageDetails, TopicText } from '../../components/index.ts';
+import { asSentence, countText, shortText } from '../../format.ts';
+import type { Level, RetainedLevel } from './retained-level.ts';
+
+export function RetainedTopicCard({ tree }: Readonly<{ tree: RetainedLevel }>): JSX.Element {
+  const { topic, level, why, refresh } = tree;
+  /** The filter whose deletion the user is asked to confirm. */
+  const asked = useSignal<string | null>(null);
+  const result = useSignal({ topic, text: '' });
+  const close = (): void => {
+    asked.value = null;
+    refresh();
+  };
+  return (
+    <Card title="Topic" isStale={why !== null}>
+      <div class="stack">
+        {topic === null ? <p class="soft">Choose a topic to see its retained message and its subscribers.</p> : null}
+        {topic === null || level === null ? null : (
+          <Topic topic={topic} level={level} ask={(filter) => (asked.value = filter)} />
+        )}
+        <p role="status">{result.value.topic === topic ? result.value.text : ''}</p>
+      </div>
+      {asked.value === null ? null : (
+        <DeleteDialog filter={asked.value} report={(text) => (result.value = { topic, text })} close={close} />
+      )}
+    </Card>
+  );
+}
+
+function Topic({
+  topic,
+  level: { message, subscribers, total },
+  ask,
+}: Readonly<{ topic: string; level: Level; ask: (filter: string) => void }>): JSX.Element {
+  const subscribersFact = ['subscribers', <Subscribers key="subscribers" {...subscribers} />] as const;
+  const branchButton = total === 0 ? null : <Button press={() => ask(`${topic}/#`)}>Delete the branch …</Button>;
+  if (message !== null)
+    return (
+      <MessageDetails key={topic} message={message} more={[subscribersFact]}>
+        <Button press={() => ask(topic)}>Delete …</Button>
+        {branchButton}
+      </MessageDetails>
+    );
+  return (
+    <>
+      <FactList rows={[['topic', <TopicText key="topic" topic={topic} />], subscribersFact, ['message', 'none is retained']]} />
+      <div class="bar">{branchButton}</div>
+    </>
+  );
+}
+
+const Subscribers = ({ count, first }: Level['subscribers']): JSX.Element => (
+  <>
+    {count === 0 ? 'none' : null}
+    {first.map(({ kind, name }, n) => (
+      <Fragment key={n}>
+        {n === 0 ? '' : ', '}
+        {kind === 'client' ? (
+          <a href={`#clients/${encodeURIComponent(name)}`}>
+            <TopicText topic={name} />
+          </a>
+        ) : (
+          <>
+            {kind} <TopicText topic={name} />
+          </>
+        )}
+      </Fragment>
+    ))}
+    {count > first.length ? `, and ${countText(count - first.length)} more` : null}
+  </>
+);
+
+/** `report`: gets the progress and the result as a sentence. */
+function DeleteDialog({
+  filter,
+  report,
+  close,
+}: Readonly<{ filter: string; report: (text: string) => void; close: () => void }>): JSX.Element {
+  const isBranch = filter.endsWith('#');
+  const amount = useSignal(isBranch ? 'every retained message of the branch' : '1 retained message');
+  useEffect(() => {
+    if (!isBranch) return;
+    post('/retained-deletion', { filter, isDryRun: true }).then(
+      (found) => {
+        if (found.kind === 'done')
+          amount.value = `${found.next === null ? '' : 'at least '}${countWithNoun(found.deleted, 'retained message')}`;
+      },
+      (error: unknown) => {
+        // The question also works without the number.
+        if (!(error instanceof ApiError || error instanceof NoResponseError)) throw error;
+      },
+    );
+  }, []);
+  const run = async (): Promise<string | null> => {
+    let [deleted, refused] = [0, 0];
+    for (let more: Readonly<{ after?: string }> = {}; ; ) {
+      const part = await post('/retained-deletion', { filter, ...more });
+      if (part.kind !== 'done') return asSentence(part.why);
+      deleted += part.deleted;
+      refused += part.refused;
+      report(`Deleted ${countWithNoun(deleted, 'retained message')}${part.next === null ? '.' : ' so far …'}`);
+      if (part.next === null) break;
+      more = { after: part.next };
+    }
+    return refused === 0
+      ? null
+      : `${countWithNoun(refused, 'message')} could not be deleted, because a queue that gets their topics is full.`;
+  };
+  return (
+    <Dialog
+      title={`Delete ${visibleText(shortText(filter))}?`}
+      act={isBranch ? 'Delete the branch' : 'Delete the message'}
+      run={run}
+      close={close}
+      {...(isBranch ? { name: 'delete' } : {})}
+    >
+      <p>
+        This deletes {amount}. Connected subscribers, queues and forwards get an empty message
+        {isBranch ? ' for each' : ''}.
+      </p>
+    </Dialog>
+  );
+}
