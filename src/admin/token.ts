@@ -14,7 +14,7 @@ export const ENTERPRISE_KEY = { use: 'admin', name: 'enterprise' } as const;
 export const adminToken = (secret: string): string =>
   createHmac('sha256', secret).update('lockstep admin 1').digest('hex');
 
-/** Returns the token for monitors, which can read everything but send no commands. */
+/** Returns the token for monitors, which can read everything except messages, but send no commands. */
 export const readOnlyToken = (secret: string): string =>
   createHmac('sha256', secret).update('lockstep look 1').digest('hex');
 

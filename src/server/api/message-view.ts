@@ -5,9 +5,12 @@ import { visibleText, type MessageView } from '../../base/index.ts';
 import type { MessageContent } from '../../core/broker/index.ts';
 import { decodeMessageProperties } from '../../core/mqtt/index.ts';
 
+/** Payload bytes of each message in a list. */
+export const LISTED_BYTES_MAX = 4 * 1024;
+
 /** A message can have 200,000 properties. */
 const PROPERTIES_MAX = 100;
-const PROPERTY_BYTES_MIN = 4 * 1024;
+
 
 export const messageSchema = z.object({
   topic: z.string(),
@@ -32,13 +35,13 @@ export const messageSchema = z.object({
 
 /**
  * The result shares no memory with the message. `bytesMax` limits the payload, and likewise the properties, which
- * get at least 4 KiB.
+ * get at least `LISTED_BYTES_MAX`.
  */
 export function messageViewOf(content: MessageContent, bytesMax: number): MessageView {
   const { address, payload, qos, isRetained, expiresAt, arrivedAt } = content;
   const { correlationData, ...properties } = decodeMessageProperties(content.properties, {
     count: PROPERTIES_MAX,
-    bytes: Math.max(bytesMax, PROPERTY_BYTES_MIN),
+    bytes: Math.max(bytesMax, LISTED_BYTES_MAX),
   });
   return {
     topic: address,

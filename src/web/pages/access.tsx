@@ -26,8 +26,8 @@ type User = AccessPage['users'][number];
 type Rule = AccessPage['rules'][number];
 
 const ROLES: Readonly<Record<CurrentUser['role'], string>> = {
-  look: 'see everything',
-  member: 'see everything, and run services of the registry',
+  look: 'see everything except messages',
+  member: 'see everything except messages, and run services of the registry',
   run: 'switch over, restart a server, reload certificates and mute alerts',
   decide: 'do everything',
 };

@@ -4,7 +4,7 @@ import type { JSX } from 'preact';
 import type { ApiRequestBody } from '../../../admin/index.ts';
 import type { Endpoints } from '../../../server/index.ts';
 import { ApiError, NoResponseError, post } from '../../api.ts';
-import { Card, Select, TextField } from '../../components/index.ts';
+import { Card, Select, TextArea, TextField } from '../../components/index.ts';
 import { asSentence, timeText } from '../../format.ts';
 
 type Body = ApiRequestBody<Endpoints['POST /publish']['requestSchema']>;
@@ -71,17 +71,6 @@ export function PublishCard({ onRetained }: Readonly<{ onRetained: () => void }>
     </Card>
   );
 }
-
-const TextArea = ({
-  name,
-  value,
-  set,
-}: Readonly<{ name: string; value: string; set: (text: string) => void }>): JSX.Element => (
-  <label class="field">
-    <span>{name}</span>
-    <textarea rows={3} spellcheck={false} value={value} onInput={({ currentTarget }) => set(currentTarget.value)} />
-  </label>
-);
 
 const base64Of = (bytes: Iterable<number>): string => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
 

@@ -64,7 +64,7 @@ export function WatchCard(): JSX.Element {
   return (
     <Card title="Watch" aside={filter.value === null ? null : state}>
       <div class="stack">
-        <form class="bar fields" onSubmit={toggle}>
+        <form class="bar inline" onSubmit={toggle}>
           <TextField name="Filter" value={typed.value} set={(text) => (typed.value = text)} />
           <button type="submit">{filter.value === null ? 'Start' : 'Stop'}</button>
         </form>
