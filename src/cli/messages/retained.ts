@@ -89,6 +89,7 @@ async function show(topic: string, flags: Flags & Readonly<{ as: PayloadFormat }
   if (level === null) return;
   const { message, subscribers, total } = level;
   if (message === null) {
+    if (!flags.json && subscribers.count > 0) console.log(`subscribers   ${subscribersText(subscribers)}`);
     const why = cliErrors.LS_CLI_RETAINED(quoteClientId(topic), (total ?? 0) > 0);
     throw new CliError('LS_CLI_RETAINED', why, exitCode('refused'));
   }

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { ApiError, NoResponseError, post } from '../../api.ts';
 import { asSentence } from '../../format.ts';
+import { openItem } from '../../item-link.tsx';
 import type { ResponseTo } from '../../responses.ts';
 import { activeServer, route, serverAddress } from '../../state.ts';
 
@@ -26,19 +27,9 @@ const RETRY_MS = 1_000;
 export const topicLink = (topic: string | null): string =>
   topic === null ? '#topics' : `#topics/${topic.split('/').map(encodeURIComponent).join('/')}`;
 
-/** The URL may have been typed by hand, with a `%` that is part of the topic. */
-function topicIn(name: string): string | null {
-  if (!name.startsWith('topics/')) return null;
-  const text = name.slice('topics/'.length);
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
 export function useRetainedLevel(): RetainedLevel {
-  const topic = topicIn(route.value);
+  // The empty branch has the topics that start with a slash.
+  const topic = route.value === 'topics/' ? '' : openItem();
   const opened = useSignal<Pick<RetainedLevel, 'topic' | 'pages'>>({ topic, pages: [''] });
   const answer = useSignal<Pick<RetainedLevel, 'topic' | 'level' | 'why'>>({ topic, level: null, why: null });
   const round = useSignal(0);

@@ -2,11 +2,12 @@
 import { useSignal } from '@preact/signals';
 import { Fragment, type JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { countWithNoun, visibleText } from '../../../base/index.ts';
+import { countWithNoun } from '../../../base/index.ts';
 import { ApiError, NoResponseError, post } from '../../api.ts';
-import { Button, Card, Dialog, FactList, MessageDetails, TopicText } from '../../components/index.ts';
-import { asSentence, countText, shortText } from '../../format.ts';
-import type { Level, RetainedLevel } from './retained-level.ts';
+import { Button, Card, Dialog, FactList, MessageDetails, TextField, TopicText } from '../../components/index.ts';
+import { asSentence, countText } from '../../format.ts';
+import { ItemLink, nameText } from '../../item-link.tsx';
+import { topicLink, type Level, type RetainedLevel } from './retained-level.ts';
 
 export function RetainedTopicCard({ tree }: Readonly<{ tree: RetainedLevel }>): JSX.Element {
   const { topic, level, why, refresh } = tree;
@@ -20,7 +21,7 @@ export function RetainedTopicCard({ tree }: Readonly<{ tree: RetainedLevel }>): 
   return (
     <Card title="Topic" isStale={why !== null}>
       <div class="stack">
-        {topic === null ? <p class="soft">Choose a topic to see its retained message and its subscribers.</p> : null}
+        {topic === null ? <OpenForm /> : null}
         {topic === null || level === null ? null : (
           <Topic topic={topic} level={level} ask={(filter) => (asked.value = filter)} />
         )}
@@ -30,6 +31,24 @@ export function RetainedTopicCard({ tree }: Readonly<{ tree: RetainedLevel }>): 
         <DeleteDialog filter={asked.value} report={(text) => (result.value = { topic, text })} close={close} />
       )}
     </Card>
+  );
+}
+
+/** Also reaches topics that have subscribers but no retained message. */
+function OpenForm(): JSX.Element {
+  const topic = useSignal('');
+  const open = (event: Event): void => {
+    event.preventDefault();
+    if (topic.value !== '') location.hash = topicLink(topic.value.replace(/\/#$/, ''));
+  };
+  return (
+    <>
+      <p class="soft">Choose or type a topic to see its retained message and its subscribers.</p>
+      <form class="bar inline" onSubmit={open}>
+        <TextField name="Topic to open" value={topic.value} set={(text) => (topic.value = text)} />
+        <button type="submit">Open</button>
+      </form>
+    </>
   );
 }
 
@@ -62,9 +81,7 @@ const Subscribers = ({ count, first }: Level['subscribers']): JSX.Element => (
       <Fragment key={n}>
         {n === 0 ? '' : ', '}
         {kind === 'client' ? (
-          <a href={`#clients/${encodeURIComponent(name)}`}>
-            <TopicText topic={name} />
-          </a>
+          <ItemLink page="clients" name={name} />
         ) : (
           <>
             {kind} <TopicText topic={name} />
@@ -114,7 +131,7 @@ function DeleteDialog({
   };
   return (
     <Dialog
-      title={`Delete ${visibleText(shortText(filter))}?`}
+      title={`Delete ${nameText(filter)}?`}
       act={isBranch ? 'Delete the branch' : 'Delete the message'}
       run={run}
       close={close}
