@@ -131,7 +131,7 @@ test('the page browses, watches, publishes and deletes, shows hostile messages a
 });
 
 test('the role look gets a sentence, and no route', async () => {
-  const token = /^\S{30,}$/m.exec((await run('operator token', 'wall', '--role', 'look')).slice(2))?.[0] ?? '';
+  const token = /lst_\S+/.exec(await run('operator token', 'wall', '--role', 'look'))?.[0] ?? '';
   const page = await emptyPage();
   await page.goto(`${pageAddress(pair, active)}#topics`);
   await page.getByLabel(/password/i).fill(token);

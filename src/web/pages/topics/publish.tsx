@@ -6,6 +6,7 @@ import type { Endpoints } from '../../../server/index.ts';
 import { ApiError, NoResponseError, post } from '../../api.ts';
 import { Card, Select, TextArea, TextField } from '../../components/index.ts';
 import { asSentence, timeText } from '../../format.ts';
+import { activeServer } from '../../state.ts';
 
 type Body = ApiRequestBody<Endpoints['POST /publish']['requestSchema']>;
 
@@ -17,7 +18,8 @@ type Fields = typeof EMPTY;
 export function PublishCard({ onRetained }: Readonly<{ onRetained: () => void }>): JSX.Element {
   const fields = useSignal(EMPTY);
   const isRetained = useSignal(false);
-  const isSending = useSignal(false);
+  /** The server that has not answered yet. A frozen one never does, so the form works again after a takeover. */
+  const waitsFor = useSignal<string | null>(null);
   const result = useSignal('');
   const field = (key: keyof Fields) => ({
     value: fields.value[key],
@@ -25,13 +27,14 @@ export function PublishCard({ onRetained }: Readonly<{ onRetained: () => void }>
   });
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
-    if (isSending.value) return;
+    const server = activeServer.value ?? '';
+    if (waitsFor.value === server) return;
     const body = bodyOf(fields.value, isRetained.value);
     if (typeof body === 'string') return void (result.value = body);
-    isSending.value = true;
+    waitsFor.value = server;
     result.value = 'Waiting for the result …';
     result.value = await publish(body);
-    isSending.value = false;
+    waitsFor.value = null;
     if (body.isRetained === true) onRetained();
   };
   return (
