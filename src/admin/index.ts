@@ -48,5 +48,5 @@ export { repositorySummary } from './repository-summary.ts';
 export { ROLE_MEANINGS, ROLES, type OperatorRole, type Principal } from './roles.ts';
 export { openApiPort, sendJson, acceptsGzip, type ApiPort } from './api-port.ts';
 export { openAdmin, type AdminOptions } from './server.ts';
-export { isServing, type ServerStatus } from './status.ts';
+export { isServing, type ListenerAddresses, type ServerStatus } from './status.ts';
 export { readOnlyToken } from './token.ts';

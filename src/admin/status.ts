@@ -4,6 +4,17 @@ import type { ForwardReport, ProfileReport, QueueReport, ReportedStatus } from '
 import type { FloatingAddressStatus, ServiceView } from '../features/services/runtime/index.ts';
 import type { RepositorySummary } from './repository-summary.ts';
 
+/** The URLs of one listener, for devices. */
+export type ListenerAddresses = Readonly<{
+  name: string;
+  port: number;
+  /** Null if it accepts clients at every address of its machine. */
+  own: string | null;
+  /** On the other server; null if the profile does not name it. */
+  other: string | null;
+  floating: readonly string[];
+}>;
+
 export type ServerStatus = ReportedStatus &
   Readonly<{
     clients: number;
@@ -23,6 +34,8 @@ export type ServerStatus = ReportedStatus &
      * has not taken over, and in older releases.
      */
     lastTakeover?: Readonly<{ at: number; unservedMs: number; clientsBefore: number | null }>;
+    /** Absent in older releases. */
+    listeners?: readonly ListenerAddresses[];
     /** When this server recorded its last event. Absent before the first, and in older releases. */
     lastEventAt?: number;
     /**

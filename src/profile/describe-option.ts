@@ -3,8 +3,9 @@
  * stand for.
  */
 import { profileSizeText, unreachable, type AnyOption, type Relation } from '../base/index.ts';
+import { timeText } from './value-text.ts';
 
-/** Returns for example `a number of milliseconds from 100 to 600000`. */
+/** Returns for example `a time from 100 ms to 10 min (without a unit: milliseconds)`. */
 export function expectedText(option: AnyOption): string {
   switch (option.kind) {
     case 'number':
@@ -31,9 +32,9 @@ export function expectedText(option: AnyOption): string {
 function expectedNumberText({ unit, min, max }: Extract<AnyOption, { kind: 'number' }>): string {
   switch (unit) {
     case 'ms':
-      return `a number of milliseconds from ${min} to ${max}`;
+      return `a time ${rangeText(min, max)} (without a unit: milliseconds)`;
     case 's':
-      return `a number of seconds from ${min} to ${max}`;
+      return `a time ${rangeText(min * 1_000, max * 1_000)} (without a unit: seconds)`;
     case 'bytes':
       return `a size from ${profileSizeText(min)} to ${profileSizeText(max)}`;
     case 'port':
@@ -44,6 +45,13 @@ function expectedNumberText({ unit, min, max }: Extract<AnyOption, { kind: 'numb
       return unreachable(unit);
   }
 }
+
+const YEAR_MS = 365.25 * 86_400_000;
+
+const rangeText = (minMs: number, maxMs: number): string =>
+  maxMs > 2 * YEAR_MS
+    ? `such as 30 d, from ${timeText(minMs)} to about ${Math.round(maxMs / YEAR_MS)} years`
+    : `from ${timeText(minMs)} to ${timeText(maxMs)}`;
 
 /** Returns the default as written in a profile; null if the profile must contain the value. */
 export function defaultOf(option: AnyOption): string | null {

@@ -30,6 +30,7 @@ export const profileErrors = {
   LS_PROFILE_MISSING: (key: string, wanted: string) => `${redactKey(key)}: missing, expected ${wanted}`,
   LS_PROFILE_VALUE: valueText,
   LS_PROFILE_MEANING: valueText,
+  LS_PROFILE_LISTEN: valueText,
   LS_PROFILE_PAIR: ({ key, found, wanted, other }: Record<'key' | 'found' | 'wanted' | 'other', string>) =>
     `${key}: found ${found}, expected ${wanted}, as ${other}`,
   LS_PROFILE_WEAK_SECRET: (key: string) =>

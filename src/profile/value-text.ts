@@ -17,7 +17,7 @@ export function optionValueText(option: AnyOption, value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-function timeText(ms: number): string {
+export function timeText(ms: number): string {
   if (ms === 0) return '0';
   for (const unit of ['d', 'h', 'min', 's'] as const)
     if (ms % TIMES[unit] === 0) return `${ms / TIMES[unit]} ${unit}`;

@@ -16,6 +16,7 @@ import {
 import { HashSemaphore, PasswordVerifier } from '../runtime/access/index.ts';
 import { queuesFrom } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
+import { AwayTimes } from './clients/away-times.ts';
 import { ClientWaits } from './clients/client-waits.ts';
 import { UserRemoval } from './clients/user-removal.ts';
 import { withCommitTimeout } from './commit-timeout.ts';
@@ -155,6 +156,12 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     events: async () => (await late.server?.events.latest())?.events ?? [],
     emit: (payload, at) => void recorder.emit(payload, at),
   });
+  const awayTimes = new AwayTimes({
+    metadata,
+    outageMs: () => takeovers.last?.unservedMs ?? null,
+    isAnyClientAway: () => connections.stats().detachedSessions > 0,
+  });
+  connections.onClaimed = (at) => awayTimes.onClaimed(at);
   const trends = new Trends({ counts: () => (pair.takesClients ? connections.stats() : null), clock });
   closeLater(() => trends.close());
   const batches = new AccessBatches({ clock, emit });
@@ -214,10 +221,12 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
           one.update(pair.takesClients);
         deadConnections.update(pair.takesClients ? 'active' : pair.peerServes ? 'standby' : 'neither');
         takeovers.update(pair, clock.wall());
+        awayTimes.update(pair.takesClients);
         statusFeed.onTransition(status);
         webSessions.ensureSigningKey(pair.takesClients);
       },
     }),
+    awayTimes,
     operators,
     webSessions,
     statusFeed,

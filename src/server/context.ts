@@ -7,6 +7,7 @@ import type { ReplicatedMetadata } from '../runtime/metadata/index.ts';
 import type { Repositories } from '../features/repositories/runtime/index.ts';
 import type { ServerCore } from '../runtime/server/index.ts';
 import type { AlertCoordinator } from '../features/alerts/runtime/index.ts';
+import type { AwayTimes } from './clients/away-times.ts';
 import type { ClientWaits } from './clients/client-waits.ts';
 import type { UserRemoval } from './clients/user-removal.ts';
 import type { OpenDoctor } from './doctor/index.ts';
@@ -54,6 +55,7 @@ export type ServerContext = Pick<
     webSessions: WebSessions;
     statusFeed: PairStatusFeed;
     clientWaits: Pick<ClientWaits, 'ofEach' | 'summary'>;
+    awayTimes: Pick<AwayTimes, 'isUnknown'>;
     userRemoval: UserRemoval;
     batches: AccessBatches;
     doctor: OpenDoctor;

@@ -1,5 +1,5 @@
 /** Finds the active server, and the state of each server. */
-import { otherServer } from '../base/index.ts';
+import { otherServer, SERVERS } from '../base/index.ts';
 import type { ResponseTo } from './responses.ts';
 
 type Pair = ResponseTo<'GET /pair'>;
@@ -27,3 +27,7 @@ export function activeIn({ primary, secondary }: Pick<Pair, 'primary' | 'seconda
 /** During a failover, the status of the server that was active is missing. The other one has the same queues. */
 export const activeStatusIn = (pair: Pair): Pair['primary'] =>
   pair[activeIn(pair)] ?? pair.primary ?? pair.secondary;
+
+/** True if the verdict is still PROTECTED although a server is missing. A new verdict must last a second. */
+export const isVerdictInDoubt = (pair: Pick<Pair, 'primary' | 'secondary' | 'verdict'>): boolean =>
+  pair.verdict.word === 'PROTECTED' && SERVERS.some((server) => [null, 'STANDALONE', 'STOPPED'].includes(stateIn(pair, server)));

@@ -35,6 +35,15 @@ export const eventTimeText = (at: number): string =>
 export const localDateText = (at: number): string =>
   day.format(at) === day.format(Date.now()) ? time.format(at) : `${day.format(at)}, ${time.format(at)}`;
 
+/** For a client that is not connected. */
+export function awayText({
+  unusedSince,
+  hasLeftEarlier,
+}: Readonly<{ unusedSince: number | null; hasLeftEarlier?: boolean | undefined }>): string {
+  if (unusedSince === null) return 'not connected';
+  return hasLeftEarlier === true ? 'away since an outage' : `away since ${localDateText(unusedSince)}`;
+}
+
 /** With a capital letter and a full stop. */
 export const asSentence = (text: string): string =>
   `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;

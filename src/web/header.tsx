@@ -1,7 +1,7 @@
 /** The header of each page: the pair, the menu, the state of the pair, and who is signed in. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { activeIn } from './active.ts';
+import { activeIn, isVerdictInDoubt } from './active.ts';
 import { initialPairName } from './initial-verdict.tsx';
 import { WEB_PAGES } from './menu.ts';
 import { VerdictBadge } from './components/index.ts';
@@ -35,7 +35,7 @@ export function Header(): JSX.Element {
         )}
         {pair === null || page === 'now' || currentUser.value === null ? null : (
           <a class="bare" href="#now" title="Now">
-            <VerdictBadge word={isStale.value ? 'NO ANSWER' : pair.verdict.word} active={activeIn(pair)} />
+            <VerdictBadge word={isStale.value ? 'NO ANSWER' : isVerdictInDoubt(pair) ? 'CHECKING' : pair.verdict.word} active={activeIn(pair)} />
           </a>
         )}
         {currentUser.value === null ? null : <UserMenu />}

@@ -6,7 +6,7 @@ import { get } from './api.ts';
 import { Card, DataTable, type TableColumn } from './components/index.ts';
 import { activeServer } from './state.ts';
 import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
-import { countText, localDateText } from './format.ts';
+import { awayText, countText } from './format.ts';
 import { ItemLink } from './item-link.tsx';
 
 type Row = NonNullable<ResponseTo<'GET /queues'>['queues']>[number];
@@ -42,8 +42,7 @@ const COLUMNS: readonly TableColumn<Row>[] = [
   },
   {
     name: 'connection',
-    cell: ({ unusedSince }) =>
-      unusedSince === null ? 'connected' : `away since ${localDateText(unusedSince)}`,
+    cell: (row) => (row.unusedSince === null ? 'connected' : awayText(row)),
   },
   { name: 'messages', kind: 'n', cell: ({ queuedMessages }) => countText(queuedMessages) },
 ];

@@ -6,6 +6,7 @@ export const WEB_PAGES = [
   { name: 'forwards', title: 'Forwards' },
   { name: 'topics', title: 'Topics' },
   { name: 'services', title: 'Services' },
+  { name: 'alerts', title: 'Alerts' },
   { name: 'history', title: 'History' },
   { name: 'settings', title: 'Settings' },
   { name: 'access', title: 'Access' },

@@ -134,8 +134,8 @@ log:
     '4:26 peer.prot: unknown key; did you mean peer.port?',
     '5:22 backchannel.port: found "73O1", expected a port from 1 to 65535',
     '6:15 lock.file: found …/gone/lock.lck, whose directory is missing, expected a file on a mounted share',
-    '9:17 timing.pingInterval: found 7, expected a number of milliseconds from 20 to 60000',
-    '10:35 timing.passiveLockAcquisitionInterval: found 2000.5, expected a number of milliseconds from 21 to 1800000',
+    '9:17 timing.pingInterval: found 7, expected a time from 20 ms to 1 min (without a unit: milliseconds)',
+    '10:35 timing.passiveLockAcquisitionInterval: found 2000.5, expected a time from 21 ms to 30 min (without a unit: milliseconds)',
     '12:10 log.level: found "loud", expected one of error, warn, info, debug',
   ]);
 });

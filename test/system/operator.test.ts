@@ -210,11 +210,11 @@ describe('a start is refused', () => {
       ],
       [
         valueAt('connectTimeout', 'soon'),
-        /mqtt\.connectTimeout: found "soon", expected a number of milliseconds/,
+        /mqtt\.connectTimeout: found "soon", expected a time from/,
       ],
       [
         valueAt('diskTimeout', '7'),
-        /timing\.diskTimeout: found 7, expected a number of milliseconds from 100/,
+        /timing\.diskTimeout: found 7, expected a time from 100 ms/,
       ],
       [valueAt('segmentSize', '12 bananas'), /journal\.segmentSize: found "12 bananas", expected a size/],
     ] as const;

@@ -136,7 +136,8 @@ test.skipIf(previous === null)('each page works beside a standby of the previous
   await page.getByRole('region', { name: 'secondary' }).getByText('Standby').waitFor();
   for (const [name, text] of Object.entries({
     Clients: 'There are no clients.',
-    Services: 'The profile names no triggers',
+    Services: 'The profile names no services',
+    Alerts: 'The profile names no triggers',
     History: 'secondary: has started',
     Settings: "The settings of the secondary can't be shown.",
     Access: 'There are no users.',

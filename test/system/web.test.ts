@@ -73,7 +73,7 @@ test('through a killed server the page goes on with the other one, and nothing i
     'the takeover',
     async () => (await pair.status(passive))?.lastTakeover ?? null,
   );
-  const right = ['PROTECTED', 'ALONE', ...(unservedMs > 800 ? ['DOWN'] : [])];
+  const right = ['PROTECTED', 'CHECKING', 'ALONE', ...(unservedMs > 800 ? ['DOWN'] : [])];
   expect(seen.filter((word) => !right.includes(word))).toEqual([]);
 
   pair.start(active);

@@ -198,7 +198,8 @@ function expiryText({ isDurable, endsAt, unusedSince }: Row): string {
   return unusedSince === null ? 'not while its client is connected' : 'never';
 }
 
-function usageText({ address, unusedSince }: Row): string {
+function usageText({ address, unusedSince, hasLeftEarlier }: Row): string {
   if (address !== null) return `connected from ${address}`;
+  if (hasLeftEarlier === true) return 'unused since an outage';
   return unusedSince === null ? 'connected' : `unused since ${minuteText(unusedSince)}`;
 }

@@ -3,7 +3,7 @@
  * covers the two servers. The advice adds what runs on them: forwards, queues, services, addresses and repositories, and
  * the state of their profiles.
  */
-import { otherServer, shellQuote, type ServerName } from '../../base/index.ts';
+import { countText, otherServer, shellQuote, type ServerName } from '../../base/index.ts';
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
 import { profileProblems, type ProfileReport } from './profile-report.ts';
@@ -24,6 +24,8 @@ type Status = Readonly<{
   peer?: Readonly<{ state: string; missedHeartbeats?: number | undefined; isStopped?: boolean | undefined }>;
   pairTime?: number | undefined;
   profile?: ProfileReport | undefined;
+  clients?: number | undefined;
+  lastTakeover?: Readonly<{ at: number; clientsBefore: number | null }> | undefined;
   forwards?: Listed<ForwardReport>;
   queues?: Listed<QueueReport>;
   services?: Listed<{ name: string; state: string; why: string }>;
@@ -96,14 +98,15 @@ function lostContactTexts(status: Status | null, word: PairVerdict['word']): str
 }
 
 function todoOf(
-  { verdict, stranger, forced, primary, secondary }: AdviceInput,
+  { verdict, stranger, forced, primary, secondary, now }: AdviceInput,
   problems: readonly Problem[],
   isWarning: boolean,
 ): string {
   if (stranger !== undefined) return wrongSecretAdvice(stranger);
   const lists = [...new Set(problems.map(({ command }) => `lockstep ${command}`))].join(' and ');
   if (verdict.word !== 'PROTECTED') {
-    const todo = isWarning ? verdict.todo.replace('This is not urgent. ', '') : verdict.todo;
+    const missing = [primary, secondary].map((status) => missingClientsAdvice(status, now)).join('');
+    const todo = isWarning || missing !== '' ? missing + verdict.todo.replace('This is not urgent. ', '') : verdict.todo;
     return lists === '' ? todo : `${todo} Also check ${lists}.`;
   }
   if (forced !== undefined)
@@ -111,6 +114,15 @@ function todoOf(
   const [profile] = profileProblems([primary, secondary]);
   if (profile !== undefined) return `${profile.todo}.${lists === '' ? '' : ` Also check ${lists}.`}`;
   return lists === '' ? 'nothing.' : `fix that, then check ${lists}.`;
+}
+
+/** Empty unless the active server has fewer clients than the other one had before a recent takeover. */
+function missingClientsAdvice(status: Status | null, now: number): string {
+  if (status?.lastTakeover === undefined || now - status.lastTakeover.at > RECENT_MS) return '';
+  const missing = (status.lastTakeover.clientsBefore ?? 0) - (status.clients ?? Infinity);
+  if (missing <= 0) return '';
+  const who = missing === 1 ? '1 client has' : `${countText(missing)} clients have`;
+  return `${who} not come back yet: check that every device has the address of the ${status.server}. `;
 }
 
 /** Explains what to do if a server has another secret than the profile. */

@@ -104,6 +104,8 @@ export class Connections {
   /** Changes when the server starts or stops accepting clients. */
   #term = 0;
   #droppedWarned = 0;
+  /** Called when this server's claim is committed, with the time since which former clients count as away. */
+  onClaimed: (at: number) => void = () => undefined;
 
   constructor(deps: ConnectionsDeps) {
     const { access, broker, clock, log, options, proposals, protocols } = deps;
@@ -203,9 +205,11 @@ export class Connections {
     this.#term += 1;
     const term = this.#term;
     this.#pairClock.begin(this.#deps.broker.latestTime);
-    this.#pending.propose({ type: 'claimed', at: this.#pairClock.now() }, () => {
+    const at = this.#pairClock.now();
+    this.#pending.propose({ type: 'claimed', at }, () => {
       this.#forEachPlugin((plugin) => plugin.claimed?.());
       this.#review.check();
+      this.onClaimed(at);
     });
     this.#forEachPlugin((plugin) => plugin.begin?.());
     try {

@@ -57,10 +57,15 @@ export const accessEndpoint = endpoint({
       .object({ users: z.number(), rules: z.number() })
       .optional()
       .describe('Totals, regardless of the query. Absent in older releases.'),
+    anonymous: z
+      .enum(['allow', 'deny'])
+      .optional()
+      .describe('`access.anonymous`, as this server runs with it. Absent in older releases.'),
+    passwordless: z.enum(['allow', 'deny']).optional().describe('The same for `access.passwordless`.'),
     users: listOf(z.object({ name: z.string(), hasPassword: z.boolean(), hasScram: z.boolean() })),
     rules: listOf(z.object(rule.shape)),
   }),
-  handle: ({ broker: { access }, pair }, _, { query }) => {
+  handle: ({ broker: { access }, pair, profile }, _, { query }) => {
     const first = query.get('first');
     const max = first === null ? null : Number(first);
     if (max !== null && !(max >= 0 && max <= FIRST_MAX))
@@ -68,6 +73,8 @@ export const accessEndpoint = endpoint({
     return {
       isServing: serves(pair.state),
       counts: { users: access.userCount, rules: access.ruleCount },
+      anonymous: profile.access.anonymous,
+      passwordless: profile.access.passwordless,
       users: byName(access.users(), max).map(({ name, credential }) => ({
         name,
         hasPassword: credential.password !== null,

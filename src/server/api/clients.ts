@@ -40,6 +40,10 @@ export const clientRow = z.object({
   user: z.string().nullable(),
   address: z.string().nullable(),
   unusedSince: timestamp.nullable(),
+  hasLeftEarlier: z
+    .boolean()
+    .optional()
+    .describe('The client was connected when service stopped. `unusedSince` is the time at which it began again.'),
   endsAt: timestamp.nullable(),
   subscriptions: z.number(),
   queuedMessages: z.number(),
@@ -312,7 +316,7 @@ async function endAndCommit({ clock, connections }: Server, clientIds: readonly 
 }
 
 export function clientRowOf(
-  { connections }: Pick<Server, 'connections'>,
+  { connections, awayTimes }: Pick<ServerContext, 'connections' | 'awayTimes'>,
   { clientId, user, detachedAt, expiresAt, subscriptions, queue, isDurable }: Session,
 ): Row {
   const connection = connections.connectionOf(clientId);
@@ -321,6 +325,7 @@ export function clientRowOf(
     user: user ?? connection?.identity?.user ?? null,
     address: connection?.remote ?? null,
     unusedSince: detachedAt,
+    ...(awayTimes.isUnknown(detachedAt) ? { hasLeftEarlier: true } : {}),
     endsAt: expiresAt,
     subscriptions: subscriptions.size,
     queuedMessages: queue.length,

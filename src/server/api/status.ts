@@ -10,6 +10,7 @@ import {
 } from '../../admin/index.ts';
 import { unresponsivePaths } from '../../io/side-process/index.ts';
 import { version } from '../../profile/index.ts';
+import { listenerAddressesOf } from '../clients/listener-addresses.ts';
 import type { ServerContext } from '../context.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { declaredQueueSchema, queueReportsOf } from './declared-queues.ts';
@@ -98,6 +99,15 @@ export const statusEndpoint = endpoint({
       })
       .optional()
       .describe('How this server, which is active, took over from the other one.'),
+    listeners: listOf(
+      z.object({
+        name: z.string(),
+        port: z.number(),
+        own: z.string().nullable().describe('Its URL; null if it accepts clients at every address of its machine.'),
+        other: z.string().nullable().describe('Its URL on the other server, if the profile names it.'),
+        floating: listOf(z.string()).describe('Its URLs at floating addresses.'),
+      }),
+    ).optional(),
     lastEventAt: timestamp.optional().describe('When this server recorded its last event.'),
     notResponding: listOf(z.object({ what: z.string(), since: timestamp }))
       .optional()
@@ -151,6 +161,7 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
     pid: process.pid,
     host: hostname(),
     isStartedAgain,
+    listeners: listenerAddressesOf(profile),
     store: { path: profile.store.path, storeId: replication.replica.view().storeId },
     ...(disk === null ? {} : { disk: { free: disk.free, size: disk.total } }),
     ...(last === null ? {} : { lastTakeover: last }),

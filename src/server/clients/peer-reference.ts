@@ -10,7 +10,7 @@ type Transport = Connection['transport'];
  */
 export function peerReference(
   { peer, listeners }: Pick<Profile, 'peer' | 'listeners'>,
-  { transport, listener }: Pick<Connection, 'transport' | 'listener'>,
+  { transport, listener }: Readonly<{ transport: Transport; listener: Readonly<{ name: string }> }>,
 ): string | null {
   const further = Object.entries(listeners.more).find(([name]) => `more.${name}` === listener.name);
   if (further !== undefined) return further[1].failover === '' ? null : further[1].failover;

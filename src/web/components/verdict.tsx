@@ -1,17 +1,20 @@
 /** The verdict: the state of the pair in one word, with an icon that shows both servers: the primary on top. */
 import type { ComponentChildren, JSX } from 'preact';
 import type { ServerName } from '../../base/index.ts';
-import type { PairVerdict, PairCondition } from '../../core/verdict/index.ts';
+import type { PairCondition } from '../../core/verdict/index.ts';
 
+/** CHECKING: the moment between a loss of contact and the new verdict. Only the web console shows it. */
+type Word = PairCondition | 'CHECKING';
 type Unit = 'full' | 'half' | 'cracked' | 'gone' | 'asked';
 
 /** The colour of each verdict, and what the sign shows for the active server and for the other one. */
-const STYLES: Readonly<Record<PairCondition, readonly [tone: string, active: Unit, other: Unit]>> = {
+const STYLES: Readonly<Record<Word, readonly [tone: string, active: Unit, other: Unit]>> = {
   PROTECTED: ['well', 'full', 'full'],
   'AT RISK': ['care', 'full', 'cracked'],
   'CATCHING UP': ['care', 'full', 'half'],
   ALONE: ['care', 'full', 'gone'],
   DOWN: ['bad', 'gone', 'gone'],
+  CHECKING: ['dim', 'full', 'asked'],
   'NO ANSWER': ['dim', 'asked', 'asked'],
 };
 
@@ -48,7 +51,7 @@ const UNITS: Readonly<Record<Unit, JSX.Element>> = {
   ),
 };
 
-function PairIcon({ word, active }: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
+function PairIcon({ word, active }: Readonly<{ word: Word; active: ServerName }>): JSX.Element {
   const [, own, other] = STYLES[word];
   const [first, second] = active === 'primary' ? [own, other] : [other, own];
   return (
@@ -67,7 +70,7 @@ function PairIcon({ word, active }: Readonly<{ word: PairCondition; active: Serv
 }
 
 export type VerdictBannerProps = Readonly<{
-  verdict: Pick<PairVerdict, 'word' | 'means'>;
+  verdict: Readonly<{ word: Word; means: string }>;
   active: ServerName;
   /** Set if this is the last known verdict and may be out of date. */
   age?: string | undefined;
@@ -100,7 +103,7 @@ export function VerdictBanner({
 export function VerdictBadge({
   word,
   active,
-}: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
+}: Readonly<{ word: Word; active: ServerName }>): JSX.Element {
   return (
     <span class={`word ${STYLES[word][0]}`}>
       <PairIcon word={word} active={active} />

@@ -40,6 +40,7 @@ export function AccessPage(): JSX.Element {
   return (
     <>
       <PageTitle title="Access" aside="the same on both servers" />
+      {access.data === null ? null : <WhoMayConnect access={access.data} />}
       <Operators
         rows={operators.data?.operators ?? null}
         isStale={operators.isStale}
@@ -48,6 +49,34 @@ export function AccessPage(): JSX.Element {
       <Users access={access.data} isStale={access.isStale} refresh={access.refresh} />
       <Rules access={access.data} isStale={access.isStale} refresh={access.refresh} />
     </>
+  );
+}
+
+/** Null for an older release, which does not report it. */
+export function WhoMayConnect({ access }: Readonly<{ access: AccessPage }>): JSX.Element | null {
+  const { anonymous, passwordless, users, rules } = access;
+  if (anonymous === undefined) return null;
+  const settings = (key: string): JSX.Element => <a href="#settings/access">{key}</a>;
+  if (anonymous === 'allow')
+    return (
+      <section class="note care">
+        <p>
+          <b>Anybody who reaches a listener may connect without a name or password</b>
+          {rules.length === 0
+            ? ', and may publish and subscribe to every topic.'
+            : ', and may do what the rules allow anonymous clients.'}{' '}
+          To prevent this, {users.length === 0 ? 'add users, and then ' : ''}set {settings('access.anonymous')} to deny.
+        </p>
+      </section>
+    );
+  return (
+    <p>
+      Clients without a user name are refused.
+      {rules.length === 0 ? ' Every user may publish and subscribe to every topic.' : ''}
+      {passwordless === 'allow' ? (
+        <> Anybody who knows the name of a user without a password may connect ({settings('access.passwordless')}).</>
+      ) : null}
+    </p>
   );
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
 import { usePolling } from '../use-polling.ts';
-import { countText, localDateText, asSentence, shortText, sizeText } from '../format.ts';
+import { awayText, countText, localDateText, asSentence, shortText, sizeText } from '../format.ts';
 import { MessagesCard, useBrowsing } from './messages/index.ts';
 
 type ClientsResponse = ResponseTo<'GET /clients'>;
@@ -133,9 +133,7 @@ function whyNotEnded(row: Row | null): string | null {
 
 function presence(row: Row | null): string {
   if (row === null) return 'not connected, no session';
-  const { address, unusedSince } = row;
-  if (address !== null) return 'connected';
-  return unusedSince === null ? 'not connected' : `away since ${localDateText(unusedSince)}`;
+  return row.address === null ? awayText(row) : 'connected';
 }
 
 function connectionFacts(details: Details | null): readonly Fact[] {

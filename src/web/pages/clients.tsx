@@ -4,6 +4,7 @@ import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import type { ResponseTo } from '../responses.ts';
 import { get } from '../api.ts';
+import { DeviceAddressesCard } from '../device-addresses.tsx';
 import { ClientWaitsCard, SLOW_CLIENTS } from '../client-waits.tsx';
 import {
   Button,
@@ -17,7 +18,7 @@ import {
 } from '../components/index.ts';
 import { route } from '../state.ts';
 import { SLOW_POLL_MS, usePolling } from '../use-polling.ts';
-import { countText, localDateText, shortText } from '../format.ts';
+import { awayText, countText, shortText } from '../format.ts';
 import { itemAddress, openItem } from '../item-link.tsx';
 import { ClientPage } from './client.tsx';
 import { changesBetween, keptOf } from '../sorted-list.ts';
@@ -101,6 +102,7 @@ function List(): JSX.Element {
       </PageTitle>
       <ClientWaitsCard />
       {data === null ? null : <ClientTable key={requestKey} data={data} isStale={isStale} />}
+      <DeviceAddressesCard />
     </>
   );
 }
@@ -191,12 +193,13 @@ const ClientLink = ({ clientId }: Readonly<{ clientId: string }>): JSX.Element =
   </a>
 );
 
-function Connected({ row: { address, unusedSince, isGone = false } }: Readonly<{ row: Shown }>): JSX.Element {
+function Connected({ row }: Readonly<{ row: Shown }>): JSX.Element {
+  const { address, isGone = false } = row;
   if (isGone) return <StateLabel shape="off">no longer in this list</StateLabel>;
   if (address === null)
     return (
       <StateLabel shape="off">
-        {unusedSince === null ? 'not connected' : `away since ${localDateText(unusedSince)}`}
+        {awayText(row)}
       </StateLabel>
     );
   return (

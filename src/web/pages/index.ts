@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import type { PageName } from '../menu.ts';
 import { AccessPage } from './access.tsx';
+import { AlertsPage } from './alerts.tsx';
 import { ClientsPage } from './clients.tsx';
 import { ForwardsPage } from './forwards.tsx';
 import { HistoryPage } from './history.tsx';
@@ -16,6 +17,7 @@ export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now'>, () => JSX.El
   forwards: ForwardsPage,
   topics: TopicsPage,
   services: ServicesPage,
+  alerts: AlertsPage,
   history: HistoryPage,
   settings: SettingsPage,
   access: AccessPage,

@@ -5,9 +5,10 @@ import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { adviceFor } from '../../core/verdict/index.ts';
 import { LastDayCard } from '../last-day.tsx';
 import { TrafficCard } from '../traffic.tsx';
-import { activeIn, isActive, stateIn } from '../active.ts';
+import { activeIn, isActive, isVerdictInDoubt, stateIn } from '../active.ts';
 import { post } from '../api.ts';
 import { ClientWaitsCard } from '../client-waits.tsx';
+import { DeviceAddressesCard } from '../device-addresses.tsx';
 import { ForwardsCard } from '../forwards.tsx';
 import { LongestQueuesCard } from '../longest-queues.tsx';
 import { NamedQueuesCard } from '../named-queues.tsx';
@@ -28,6 +29,8 @@ import { withInstanceHint } from '../instance-hint.ts';
 /** After this time, this browser has lost both servers, not only the one that it was talking to. */
 const LOST_MS = 8_000;
 
+const CHECKING = { word: 'CHECKING', means: 'The servers have just lost contact. The new state follows in a moment.' } as const;
+
 export function NowPage(): JSX.Element {
   const pair = latestPair.value;
   if (pair === null) return <p>Waiting for the first answer …</p>;
@@ -36,7 +39,7 @@ export function NowPage(): JSX.Element {
       <PairVerdictCard pair={pair} />
       <ServersCard pair={pair} />
       <TrafficCard />
-      {(pair[activeIn(pair)]?.clients ?? 0) === 0 ? null : <ClientWaitsCard isBrief />}
+      {(pair[activeIn(pair)]?.clients ?? 0) === 0 ? <DeviceAddressesCard /> : <ClientWaitsCard isBrief />}
       <NamedQueuesCard pair={pair} />
       <ForwardsCard pair={pair} />
       <TwoColumns>
@@ -74,7 +77,7 @@ export function PairVerdictCard({ pair }: Readonly<{ pair: PairResponse }>): JSX
   const { problems, todo } = adviceFor({ ...pair, now: pair.at });
   return (
     <VerdictBanner
-      verdict={verdict}
+      verdict={isVerdictInDoubt(pair) ? CHECKING : verdict}
       active={active}
       age={isStale.value ? `${shortSpanText(age)} ago` : undefined}
     >
@@ -86,10 +89,10 @@ export function PairVerdictCard({ pair }: Readonly<{ pair: PairResponse }>): JSX
             'Problems',
             problems.length === 0 ? null : problems.map((text) => <p key={text}>{withInstanceHint(text)}</p>),
           ],
-          ['Do now', withInstanceHint(asSentence(todo))],
+          ['Do now', isVerdictInDoubt(pair) ? 'Wait a few seconds.' : withInstanceHint(asSentence(todo))],
         ]}
       />
-      <span class="soft">since {localDateText(verdict.since)}</span>
+      {isVerdictInDoubt(pair) ? null : <span class="soft">since {localDateText(verdict.since)}</span>}
     </VerdictBanner>
   );
 }

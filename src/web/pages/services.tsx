@@ -1,27 +1,22 @@
-/** Services, addresses, directories and alerts: what each server does with them. */
-import { useSignal } from '@preact/signals';
+/** Services, addresses and directories: what each server does with them. */
 import type { ComponentChildren, JSX } from 'preact';
 import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { activeIn } from '../active.ts';
-import type { ResponseTo } from '../responses.ts';
-import { get, post } from '../api.ts';
+import { post } from '../api.ts';
 import {
   StateLabel,
   CommandButton,
-  Select,
   Card,
   DataTable,
   PageTitle,
   type TableColumn,
 } from '../components/index.ts';
 import { isStale, latestPair, type PairResponse, type ServerOverview } from '../state.ts';
-import { usePolling } from '../use-polling.ts';
 import { localDateText } from '../format.ts';
 
 type Service = NonNullable<ServerOverview['services']>[number];
 type Address = NonNullable<ServerOverview['addresses']>[number];
 type Directory = NonNullable<ServerOverview['repositories']>[number];
-type Alert = ResponseTo<'GET /triggers'>['triggers'][number];
 /** One item as each server reports it; null if a server is not responding or has no item with that name. */
 type Row<T> = Readonly<{ name: string } & Record<ServerName, T | null>>;
 
@@ -74,7 +69,6 @@ export function ServicesPage(): JSX.Element {
           />
         </Card>
       )}
-      <Alerts />
     </>
   );
 }
@@ -221,83 +215,6 @@ function DirectoryButton({ row }: Readonly<{ row: Row<Directory> }>): JSX.Elemen
       run={() => post('/repositories', { type: 'sync', name, isWhole: false }, { on: 'active' })}
     >
       <p>Files that differ on the standby are replaced. The replaced files are set aside there for a week.</p>
-    </CommandButton>
-  );
-}
-
-/* Alerts. */
-
-const ALERTS: readonly TableColumn<Alert & Readonly<{ refresh: () => void }>>[] = [
-  { name: 'alert', cell: nameOf },
-  { name: 'sent if', cell: ({ when, ways }) => `${when}, to ${ways.map(({ to }) => to).join(', ')}` },
-  { name: 'last', cell: (alert) => <Latest alert={alert} /> },
-  { name: 'orders', kind: 'act', cell: (alert) => <Mute alert={alert} refresh={alert.refresh} /> },
-];
-
-function Alerts(): JSX.Element {
-  const { data, isStale: areAlertsStale, refresh } = usePolling('', () => get('/triggers', { on: 'active' }));
-  const rows = (data?.triggers ?? []).map((alert) => ({ ...alert, refresh }));
-  return (
-    <Card title="Alerts" isStale={areAlertsStale}>
-      {data === null ? <p class="soft">Not known yet.</p> : null}
-      {data?.triggers.length === 0 ? <p>The profile names no triggers, so nobody gets alerts.</p> : null}
-      {rows.length === 0 ? null : <DataTable isEven columns={ALERTS} rows={rows} keyOf={nameOf} />}
-    </Card>
-  );
-}
-
-function Latest({ alert: { muted, ways } }: Readonly<{ alert: Alert }>): JSX.Element {
-  if (muted !== null)
-    return (
-      <StateLabel shape="off">
-        muted until {localDateText(muted.until)}, by {muted.by}: {muted.why}
-      </StateLabel>
-    );
-  const failed = ways.find(({ latest }) => latest !== null && latest.is !== 'sent');
-  if (failed?.latest != null)
-    return <StateLabel shape="wrong">{`not sent to ${failed.to}: ${failed.latest.why}`}</StateLabel>;
-  const sentAt = Math.max(0, ...ways.map(({ latest }) => latest?.sentAt ?? 0));
-  return sentAt === 0 ? (
-    <StateLabel shape="off">none sent yet</StateLabel>
-  ) : (
-    <StateLabel shape="done">sent at {localDateText(sentAt)}</StateLabel>
-  );
-}
-
-const HOUR_MS = 3_600_000;
-const SPANS = { 1: '1 hour', 8: '8 hours', 24: '1 day', 168: '1 week' } as const;
-
-function Mute({
-  alert: { name, muted },
-  refresh,
-}: Readonly<{ alert: Alert; refresh: () => void }>): JSX.Element {
-  const hours = useSignal<`${keyof typeof SPANS}`>('1');
-  if (muted !== null)
-    return (
-      <CommandButton
-        label="Unmute …"
-        title={`Unmute ${name}?`}
-        act={`Unmute ${name}`}
-        role="run"
-        asksWhy
-        closed={refresh}
-        run={(why) => post('/triggers', { type: 'unmute', name, why })}
-      >
-        <p>Recipients get alerts again, including missed ones about problems that still exist.</p>
-      </CommandButton>
-    );
-  return (
-    <CommandButton
-      label="Mute …"
-      title={`Mute ${name}?`}
-      act={`Mute ${name}`}
-      role="run"
-      asksWhy
-      closed={refresh}
-      run={(why) => post('/triggers', { type: 'mute', name, forMs: Number(hours.value) * HOUR_MS, why })}
-    >
-      <p>Nobody gets this alert for:</p>
-      <Select name="How long" value={hours.value} choices={SPANS} set={(value) => (hours.value = value)} />
     </CommandButton>
   );
 }

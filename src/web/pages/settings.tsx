@@ -1,11 +1,11 @@
-/** The settings of both servers. A value that must match has one field across both columns. */
+/** The settings of both servers, grouped by task. A value that must match has one field across both columns. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { SERVERS, type ServerName } from '../../base/index.ts';
+import { pluralText, SERVERS, type ServerName } from '../../base/index.ts';
 import { Button, SearchField, Select, Card, PageTitle } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
-import { latestPair } from '../state.ts';
+import { latestPair, route } from '../state.ts';
 import { asSentence } from '../format.ts';
 import {
   edits,
@@ -14,49 +14,54 @@ import {
   leftToDo,
   profiles,
   settingAt,
+  shownValue,
   loadErrors,
+  savedWarnings,
+  warningsAt,
   type WebSetting,
 } from './settings/edits.ts';
 import { ProfileFiles } from './settings/files.tsx';
+import { groupOf, isEveryday, SETTING_GROUPS, type SettingGroup } from './settings/groups.ts';
 import { MismatchNote } from './settings/mismatch-note.tsx';
 import { OptionRow } from './settings/option.tsx';
 import { RestartNote } from './settings/restart-note.tsx';
 import { UnsavedNote } from './settings/unsaved-note.tsx';
 
-const SHOWN = { changed: 'changed from the defaults', all: 'all settings' } as const;
+const SHOWN = {
+  everyday: 'everyday settings',
+  changed: 'changed from the defaults',
+  all: 'all settings',
+} as const;
+type Shown = keyof typeof SHOWN;
 
 export function SettingsPage(): JSX.Element {
   const search = useSignal('');
-  const shown = useSignal<keyof typeof SHOWN>('changed');
+  const shown = useSignal<Shown>('everyday');
   // A restarted server runs with new values.
   const processes = SERVERS.map((server) => latestPair.value?.[server]?.pid ?? '').join(' ');
   useEffect(keepLoading, [processes]);
 
-  const role = whyForbidden('decide');
   const all = settings();
-  const searchTerms = search.value.toLowerCase().split(/\s+/);
-  const isShown = (setting: WebSetting): boolean => {
-    // A setting that is being edited stays in place.
-    if (editIssues.value.has(setting.key) || edits.value.some(({ key }) => key === setting.key)) return true;
-    if (search.value.trim() === '') return shown.value === 'all' || !isUsual(setting.key);
-    const text = `${setting.key} ${setting.meaning}`.toLowerCase();
-    return searchTerms.every((term) => text.includes(term));
-  };
-  const found = all.filter(isShown);
+  const chosen = SETTING_GROUPS.find(({ name }) => route.value === `settings/${name}`);
+  const found = all.filter((setting) => isShown(setting, search.value, chosen ?? shown.value));
   const hidden = search.value.trim() === '' ? all.length - found.length : 0;
+  const show = (which: Shown): void => {
+    shown.value = which;
+    if (chosen !== undefined) location.hash = 'settings';
+  };
   return (
     <>
-      <PageTitle title="Settings" aside="of both servers">
+      <PageTitle title="Settings" aside={whyForbidden('decide') === null ? 'of both servers' : `Read only. ${whyForbidden('decide')}`}>
         <SearchField
           name={all.length === 0 ? 'Search settings' : `Search ${all.length} settings`}
           value={search.value}
           set={(value) => (search.value = value)}
         />
-        <Select
+        <Select<string>
           name="Which settings"
-          value={shown.value}
-          choices={SHOWN}
-          set={(value) => (shown.value = value)}
+          value={chosen?.name ?? shown.value}
+          choices={{ ...SHOWN, ...Object.fromEntries(SETTING_GROUPS.map(({ name, title }) => [name, title])) }}
+          set={(value) => (isShownChoice(value) ? show(value) : (location.hash = `settings/${value}`))}
         />
       </PageTitle>
       <MismatchNote />
@@ -65,41 +70,67 @@ export function SettingsPage(): JSX.Element {
       {SERVERS.map((server) => (
         <FileNote key={server} server={server} />
       ))}
-      <Card {...(role === null ? {} : { title: 'Read only', aside: role })}>
-        <ColumnHeadings />
-        {found.filter(isOpen).map((setting) => (
-          <OptionRow key={setting.key} setting={setting} />
-        ))}
-        {found.some(isOpen) ? null : (
-          <p class="soft">
-            {all.length === 0
-              ? 'Waiting for the servers …'
-              : 'There are no settings that can be changed here.'}
-          </p>
-        )}
-        {hidden === 0 ? null : (
-          <div class="bar">
-            <span class="soft">{hidden} more settings have their default values.</span>
-            <Button press={() => (shown.value = 'all')}>Show all settings</Button>
-          </div>
-        )}
-      </Card>
-      {found.every(isOpen) ? null : (
-        <Card title="To change these, edit the files">
+      <WarningsNote />
+      {SETTING_GROUPS.map((group) => (
+        <GroupCard key={group.name} group={group} all={all} found={found} canShowMore={hidden > 0} />
+      ))}
+      {found.length > 0 ? null : <p class="soft">{all.length === 0 ? 'Waiting for the servers …' : 'No setting matches.'}</p>}
+      {all.length === 0 ? null : (
+        <Card title="Files">
           <ProfileFiles servers={SERVERS} />
-          <ColumnHeadings />
-          {found
-            .filter((setting) => !isOpen(setting))
-            .map((setting) => (
-              <OptionRow key={setting.key} setting={setting} />
-            ))}
+          {hidden === 0 ? null : (
+            <div class="bar more">
+              <span class="soft">They have {pluralText(hidden, 'more setting')}.</span>
+              <Button press={() => show('all')}>Show all settings</Button>
+            </div>
+          )}
         </Card>
       )}
     </>
   );
 }
 
-const isOpen = ({ whyFixed }: WebSetting): boolean => whyFixed === null;
+const isShownChoice = (value: string): value is Shown => value in SHOWN;
+
+/** A search covers all settings. */
+function isShown({ key, meaning, whyFixed }: WebSetting, search: string, which: Shown | SettingGroup): boolean {
+  // A setting that is being edited stays in place.
+  if (editIssues.value.has(key) || edits.value.some((edit) => edit.key === key)) return true;
+  if (search.trim() !== '') {
+    const text = `${key} ${meaning} ${groupOf(key)?.title ?? ''}`.toLowerCase();
+    return search.toLowerCase().split(/\s+/).every((term) => text.includes(term));
+  }
+  if (typeof which !== 'string') return groupOf(key) === which;
+  if (which === 'all' || isWaiting(key) || warningsAt(key).length > 0) return true;
+  if (which === 'changed') return !isUsual(key);
+  return isEveryday(key, (other) => shownValue(other, 'both')) || (whyFixed === null && !isUsual(key));
+}
+
+type GroupProps = Readonly<{
+  group: SettingGroup;
+  all: readonly WebSetting[];
+  found: readonly WebSetting[];
+  canShowMore: boolean;
+}>;
+
+function GroupCard({ group, all, found, canShowMore }: GroupProps): JSX.Element | null {
+  const [own = [], rows = []] = [all, found].map((some) => some.filter(({ key }) => groupOf(key) === group));
+  if (rows.length === 0) return null;
+  const more =
+    canShowMore && rows.length < own.length ? (
+      <a href={`#settings/${group.name}`} aria-label={`all ${own.length} settings: ${group.title}`}>
+        all {own.length} settings
+      </a>
+    ) : null;
+  return (
+    <Card title={group.title} aside={more}>
+      <ColumnHeadings />
+      {rows.map((setting) => (
+        <OptionRow key={setting.key} setting={setting} />
+      ))}
+    </Card>
+  );
+}
 
 const ColumnHeadings = (): JSX.Element => (
   <div class="option heads">
@@ -151,6 +182,21 @@ function FileNote({ server }: Readonly<{ server: ServerName }>): JSX.Element | n
   );
 }
 
+/** What the servers warn of in their files. They run despite it. */
+function WarningsNote(): JSX.Element | null {
+  if (savedWarnings.value.length === 0) return null;
+  return (
+    <section class="note care">
+      <div role="status">
+        <b>The saved settings have {pluralText(savedWarnings.value.length, 'warning')}.</b>
+        {savedWarnings.value.map(({ text }) => (
+          <p key={text}>{text}</p>
+        ))}
+      </div>
+    </section>
+  );
+}
+
 /** The settings of both servers, in the order of the profile. A named listener may exist on only one of them. */
 function settings(): readonly WebSetting[] {
   const found = new Map<string, WebSetting>();
@@ -161,7 +207,7 @@ function settings(): readonly WebSetting[] {
 }
 
 const isUsual = (key: string): boolean =>
-  SERVERS.every((server) => {
-    const setting = settingAt(profiles.value, server, key);
-    return setting === undefined || (setting.isUsual && setting.running === null);
-  });
+  SERVERS.every((server) => settingAt(profiles.value, server, key)?.isUsual !== false);
+
+const isWaiting = (key: string): boolean =>
+  SERVERS.some((server) => (settingAt(profiles.value, server, key)?.running ?? null) !== null);

@@ -13,7 +13,7 @@ export class EndpointHarness {
 
   constructor(context: Partial<Record<keyof ServerContext, unknown>>, state: StateName = 'ACTIVE') {
     this.#server = {
-      profile: { server: 'primary', ...(context.profile as object | undefined) },
+      profile: { server: 'primary', access: {}, ...(context.profile as object | undefined) },
       pair: { state, takesClients: serves(state) },
       status: { waitUntil: async (isSo: () => boolean) => isSo() },
       recorder: { emit: (event: EventPayload) => void this.events.push(event) },
@@ -23,6 +23,7 @@ export class EndpointHarness {
       dropMonitor: { flush: () => undefined },
       clientWaits: { ofEach: async () => () => null },
       settings: { refuseIfBusy: () => undefined, activateSaved: async () => undefined },
+      awayTimes: { isUnknown: () => false },
       log: { write: () => undefined },
       ...context,
     } as unknown as ServerContext; // A request that needs another part fails.

@@ -79,7 +79,7 @@ class MqttProtocol implements Protocol {
     this.#expiryCap = new SessionExpiryCap({
       ...context,
       isConnected,
-      disconnected: (clientId, disconnection) => willsAndExpiry.disconnected(clientId, disconnection),
+      disconnected: (clientId, disconnection, at) => willsAndExpiry.disconnected(clientId, disconnection, at),
     });
     this.#context = {
       ...context,

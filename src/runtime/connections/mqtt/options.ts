@@ -112,7 +112,7 @@ export const mqttOptions = {
   ),
   sessionExpiryMax: seconds(
     NEVER_EXPIRES,
-    'Maximum time for which a session is kept after its client has disconnected, even if the client requests more. MQTT 5 clients are informed of it. 4294967295: permanently, which is what durable sessions of MQTT 3.1.1 request.',
+    'Maximum time for which a session is kept after its client has disconnected, even if the client requests more. MQTT 5 clients are informed of it. The highest value, which is the default, means no limit. That is what durable sessions of MQTT 3.1.1 request.',
     { min: 0, max: NEVER_EXPIRES, relation: 'same' },
   ),
   messageExpiryMax: seconds(

@@ -5,7 +5,8 @@
  * million sessions, so each turn checks only some.
  */
 import type { Cancel, Clock, Log } from '../../../base/index.ts';
-import { NEVER_EXPIRES, type Broker } from '../../../core/broker/index.ts';
+import { NEVER_EXPIRES, type Broker, type Session } from '../../../core/broker/index.ts';
+import type { PairClock } from '../pair-clock.ts';
 import type { Disconnection } from './disconnection.ts';
 
 /** Sessions to check in one turn, and sessions to shorten in one turn, with one operation each. */
@@ -16,11 +17,12 @@ const THROTTLED_RETRY_MS = 100;
 export type SessionExpiryCapDeps = Readonly<{
   broker: Broker;
   clock: Clock;
+  pairClock: Pick<PairClock, 'now'>;
   log: Log;
   isConnected: (clientId: string) => boolean;
   /** Returns true while nothing may be proposed. */
   isThrottling: () => boolean;
-  disconnected: (clientId: string, disconnection: Disconnection) => void;
+  disconnected: (clientId: string, disconnection: Disconnection, at: number) => void;
 }>;
 
 export class SessionExpiryCap {
@@ -45,18 +47,21 @@ export class SessionExpiryCap {
     this.#cancel = null;
   }
 
-  #proceed(found: Iterator<string | null, void>, before: number): void {
-    const { clock, disconnected, isThrottling } = this.#deps;
+  #proceed(found: Iterator<Session | null, void>, before: number): void {
+    const { clock, pairClock, disconnected, isThrottling } = this.#deps;
     let shortened = 0;
     for (
       let checked = 0;
       checked < CHECKED_MAX && shortened < SHORTENED_MAX && !isThrottling();
       checked += 1
     ) {
-      const { value: clientId, done } = found.next();
+      const { value: session, done } = found.next();
       if (done === true) return this.#logCount(before + shortened);
-      if (clientId === null) continue;
-      disconnected(clientId, { isDurable: true, expirySeconds: this.#secondsMax, will: 'none' });
+      if (session?.detachedAt == null) continue;
+      // Keeps the time at which the client left, from which the expiry counts.
+      const { clientId, detachedAt } = session;
+      const expirySeconds = Math.floor((pairClock.now() - detachedAt) / 1000) + this.#secondsMax;
+      disconnected(clientId, { isDurable: true, expirySeconds: Math.min(expirySeconds, NEVER_EXPIRES - 1), will: 'none' }, detachedAt);
       shortened += 1;
     }
     const pauseMs = isThrottling() ? THROTTLED_RETRY_MS : 1;
@@ -64,10 +69,13 @@ export class SessionExpiryCap {
   }
 
   /** Returns null if the session can stay as it is. */
-  *#sessionsOverCap(): Generator<string | null> {
-    const { broker, isConnected } = this.#deps;
-    for (const { clientId, detachedAt, expirySeconds } of broker.sessions())
-      yield detachedAt !== null && expirySeconds > this.#secondsMax && !isConnected(clientId) ? clientId : null;
+  *#sessionsOverCap(): Generator<Session | null> {
+    const { broker, pairClock, isConnected } = this.#deps;
+    for (const session of broker.sessions()) {
+      const { clientId, detachedAt, expiresAt } = session;
+      const isOver = detachedAt !== null && (expiresAt ?? Infinity) > pairClock.now() + this.#secondsMax * 1000;
+      yield isOver && !isConnected(clientId) ? session : null;
+    }
   }
 
   #logCount(count: number): void {

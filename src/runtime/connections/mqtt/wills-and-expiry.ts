@@ -39,8 +39,7 @@ export class WillsAndExpiry {
     this.#expiryTimers = new OfflineTimers(clock, pairClock, (clientId) => this.#endSession(clientId));
   }
 
-  disconnected(clientId: string, disconnection: Disconnection): void {
-    const at = this.#deps.pairClock.now();
+  disconnected(clientId: string, disconnection: Disconnection, at = this.#deps.pairClock.now()): void {
     if (this.#deps.isDraining()) this.#deferred.push(() => this.#disconnected(clientId, disconnection, at));
     else this.#disconnected(clientId, disconnection, at);
   }

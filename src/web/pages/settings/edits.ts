@@ -11,11 +11,16 @@ export type WebSetting = Profile['settings'][number];
 /** The server that the value belongs to. `both`: it must match on both. */
 export type EditScope = ServerName | 'both';
 export type SettingEdit = Readonly<{ key: string; place: EditScope; value: string }>;
+/** A server accepts the value, but it may not mean what the operator wants. `text` starts with the key. */
+export type SettingWarning = Readonly<{ key: string; text: string }>;
+type Fault = Profile['faults'][number];
 type Profiles = Readonly<Partial<Record<ServerName, Profile>>>;
 
 /** Time without a keystroke after which the servers check what was typed. */
 const DEBOUNCE_MS = 400;
 const RETRY_MS = 5_000;
+/** MQTT's highest number of seconds means no limit. Files keep the number, which every release can read. */
+const UNLIMITED = { saved: '4294967295', listed: '4294967295 s', shown: 'unlimited' } as const;
 
 export const profiles = signal<Profiles>({});
 /** Why a server does not show its settings, although it is responding: it may have an older release. */
@@ -27,7 +32,30 @@ const typed = signal<ReadonlyMap<string, SettingEdit>>(new Map());
 /** What is wrong with the typed values, by key. */
 export const editIssues = signal<ReadonlyMap<string, string>>(new Map());
 
+/** The warnings that the files would have with the typed values. */
+const trialWarnings = signal<readonly SettingWarning[]>([]);
+
 export const edits = computed(() => [...typed.value.values()]);
+export const savedWarnings = computed(() =>
+  warningsIn(SERVERS.flatMap((server) => profiles.value[server]?.faults ?? [])),
+);
+/** Those that the typed values cause. */
+export const editWarnings = computed(() =>
+  trialWarnings.value.filter(({ key, text }) => isEdited(key) || !savedWarnings.value.some((saved) => saved.text === text)),
+);
+const isEdited = (key: string): boolean => edits.value.some((edit) => edit.key === key);
+
+export const warningsAt = (key: string): readonly string[] =>
+  [...editWarnings.value, ...(isEdited(key) ? [] : savedWarnings.value)]
+    .filter((warning) => warning.key === key)
+    .map(({ text }) => text.replace(`${key}: `, ''));
+
+/** Both servers report a value that both have. */
+export function warningsIn(faults: readonly Fault[]): readonly SettingWarning[] {
+  const warnings = faults.filter(({ isWarning }) => isWarning === true);
+  return [...new Map(warnings.map(({ key = '', text }) => [text, { key, text }])).values()];
+}
+
 const nameOf = (scope: EditScope, key: string): string => `${scope} ${key}`;
 
 export const serversIn = (scope: EditScope): readonly ServerName[] => (scope === 'both' ? SERVERS : [scope]);
@@ -97,11 +125,31 @@ export function keepLoading(): () => void {
 
 /** Returns undefined if the server can't be asked. */
 const profileOf = (on: ServerName): Promise<Profile | undefined> =>
-  get('/profile', { on }).catch((error: unknown) => {
+  get('/profile', { on }).then(readable, (error: unknown) => {
     if (error instanceof ApiError) loadErrors.value = { ...loadErrors.value, [on]: error.message };
     else if (!(error instanceof NoResponseError)) throw error;
     return undefined;
   });
+
+function readable(profile: Profile): Profile {
+  const shown = <T extends string | null>(value: T): T | string => (value === UNLIMITED.listed ? UNLIMITED.shown : value);
+  const settings = profile.settings.map((one) => ({
+    ...one,
+    value: shown(one.value),
+    usual: shown(one.usual),
+    running: shown(one.running),
+    wanted: one.usual === UNLIMITED.listed ? `${UNLIMITED.shown}, or ${one.wanted}` : one.wanted,
+  }));
+  return { ...profile, settings };
+}
+
+function valueToSave({ key, place: scope, value }: SettingEdit): string {
+  const takesIt = serversIn(scope).some((server) => {
+    const setting = settingAt(profiles.value, server, key);
+    return setting?.usual === UNLIMITED.shown || setting?.value === UNLIMITED.shown;
+  });
+  return takesIt && value.trim().toLowerCase() === UNLIMITED.shown ? UNLIMITED.saved : value;
+}
 
 export function applyEdit(edit: SettingEdit): void {
   const next = new Map(typed.value);
@@ -135,6 +183,7 @@ function checkSoon(): void {
   isChecking.value = edits.value.length > 0;
   if (!isChecking.value) {
     editIssues.value = new Map();
+    trialWarnings.value = [];
     return;
   }
   pause = setTimeout(() => void check(number), DEBOUNCE_MS);
@@ -146,6 +195,7 @@ async function check(number: number): Promise<void> {
   if (number !== checks) return;
   isChecking.value = false;
   editIssues.value = found === null ? new Map() : issuesIn(found);
+  trialWarnings.value = found?.kind === 'done' ? warningsIn(found.faults.map(({ fault }) => fault)) : [];
 }
 
 function issuesIn(found: ResponseTo<'POST /profile'>): ReadonlyMap<string, string> {
@@ -160,7 +210,7 @@ function issuesIn(found: ResponseTo<'POST /profile'>): ReadonlyMap<string, strin
 /** Saves all edits, or only checks them. */
 export function sendEdits(isTrial: boolean): Promise<ResponseTo<'POST /profile'>> {
   const changes = edits.value.map(
-    ({ key, place: scope, value }) => ({ key, value, on: scope === 'both' ? 'primary' : scope }) as const,
+    (edit) => ({ key: edit.key, value: valueToSave(edit), on: edit.place === 'both' ? 'primary' : edit.place }) as const,
   );
   const { primary, secondary } = profiles.value;
   return post('/profile', {

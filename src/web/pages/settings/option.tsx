@@ -14,6 +14,7 @@ import {
   shownValue,
   applyEdit,
   loadErrors,
+  warningsAt,
   type EditScope,
   type WebSetting,
 } from './edits.ts';
@@ -27,6 +28,7 @@ export function OptionRow({ setting }: Readonly<{ setting: WebSetting }>): JSX.E
     issue !== undefined ? 'faulty' : isChanged ? 'changed' : waiting(key).length > 0 ? 'waits' : '';
   const why = whyFixed(setting);
   const under = underText(setting, issue, why);
+  const warnings = issue === undefined ? warningsAt(key) : [];
   return (
     <div class={`option ${isShared ? 'one' : ''} ${className}`}>
       <div>
@@ -37,8 +39,13 @@ export function OptionRow({ setting }: Readonly<{ setting: WebSetting }>): JSX.E
         {scopes.map((scope) => (
           <Value key={scope} setting={setting} scope={scope} isFixed={why !== null} />
         ))}
-        {under === '' ? null : (
+        {under === '' && warnings.length === 0 ? null : (
           <p class="under" id={`${key} under`}>
+            {warnings.map((text) => (
+              <span key={text} class="warning">
+                Warning: {text}.{' '}
+              </span>
+            ))}
             {under}
           </p>
         )}
@@ -121,7 +128,7 @@ const waiting = (key: string) =>
   SERVERS.filter((server) => (settingAt(profiles.value, server, key)?.running ?? null) !== null);
 
 function underText(
-  { key, isShared, writtenAs, wanted, choices }: WebSetting,
+  { key, isShared, writtenAs, wanted, choices, usual }: WebSetting,
   issue: string | undefined,
   why: string | null,
 ): string {
@@ -138,15 +145,13 @@ function underText(
       ? [`Both servers must have the same value, but the secondary has ${values[1] ?? ''}.`]
       : []),
     ...was,
-    ...(changed.length > 0 && choices.length === 0 ? [`Expected: ${wanted}.`] : []),
+    ...(changed.length > 0 && choices.length === 0 && wanted !== 'text' ? [`Expected: ${wanted}.`] : []),
+    ...(usual !== null && usual !== '' && values.some((value) => value !== undefined && value !== usual) ? [`Default: ${usual}.`] : []),
     ...(changed.length > 0 ? [] : runningText(key)),
     ...(writtenAs === null || why !== null ? [] : [`Also written as ${writtenAs} of the other server.`]),
-    // The heading says so for all of them.
-    ...(why === null || why === '' || why === FILE_ONLY ? [] : [why]),
+    ...(why === null || why === '' ? [] : [why]),
   ].join(' ');
 }
-
-const FILE_ONLY = 'It can only be changed in the file.';
 
 function runningText(key: string): string[] {
   const found = waiting(key).map((server) => ({

@@ -1,5 +1,5 @@
 /**
- * A note about unsaved changes: their errors, a review before saving, and conflicts with what others have saved
+ * A note about unsaved changes: their errors and warnings, a review before saving, and conflicts with what others have saved
  * meanwhile.
  */
 import { useSignal } from '@preact/signals';
@@ -13,12 +13,15 @@ import {
   discardEdits,
   edits,
   editIssues,
+  editWarnings,
   isChecking,
   leftToDo,
   loadProfiles,
   profiles,
   savedValue,
+  savedWarnings,
   sendEdits,
+  warningsIn,
   type SettingEdit,
 } from './edits.ts';
 import { ProfileFiles } from './files.tsx';
@@ -42,8 +45,12 @@ export function UnsavedNote(): JSX.Element {
     const before = profiles.value;
     const found = await sendEdits(false);
     if (found.kind === 'done') {
-      leftToDo.value = found.notes;
       await loadProfiles();
+      // Some warnings are given only while a value is saved.
+      const once = warningsIn(found.faults.map(({ fault }) => fault))
+        .filter(({ text }) => !savedWarnings.value.some((saved) => saved.text === text))
+        .map(({ text }) => `${text}.`);
+      leftToDo.value = [...once, ...found.notes];
       discardEdits();
       return null;
     }
@@ -72,6 +79,7 @@ export function UnsavedNote(): JSX.Element {
           </>
         ))}
         {general === undefined ? null : ` ${general}`}
+        {editWarnings.value.length === 0 ? null : ` Read the ${editWarnings.value.length === 1 ? 'warning' : 'warnings'} before you save.`}
       </div>
       <div class="bar">
         <Button why={why} press={() => (isReviewing.value = true)}>
@@ -119,6 +127,11 @@ function ReviewDialog({ save, close }: SaveDialogProps): JSX.Element {
             <b>{valueText(edit.value)}</b> for {scopeText(edit)}. It was {valueText(was)}.
           </p>
         </div>
+      ))}
+      {editWarnings.value.map(({ text }) => (
+        <p key={text} class="warning">
+          Warning: {text}.
+        </p>
       ))}
       <p>The servers use the new values after a restart. Their profiles are in these files:</p>
       <ProfileFiles servers={SERVERS} />
