@@ -1,9 +1,11 @@
-/** Commands on the Access page that could affect the wrong person. */
+/** The Access page: who may connect, and commands that could affect the wrong person. */
+import { h } from 'preact';
+import { renderToString } from 'preact-render-to-string';
 import { expect, test, vi } from 'vitest';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
-const { savePerson } = await import('../../src/web/pages/access.tsx');
+const { savePerson, WhoMayConnect } = await import('../../src/web/pages/access.tsx');
 
 test('somebody who adds an operator never replaces one with the same name', async () => {
   const asked: unknown[] = [];
@@ -16,4 +18,13 @@ test('somebody who adds an operator never replaces one with the same name', asyn
   expect(asked).toEqual([]);
   expect(await savePerson(ann, [{ name: 'ben' }])).toEqual({ kind: 'done' });
   expect(asked).toEqual([{ type: 'person', ...ann }]);
+});
+
+test('the page says that anybody may connect, and only if that is so', () => {
+  const shown = (more: object): string =>
+    renderToString(h(WhoMayConnect, { access: { isServing: true, users: [], rules: [], ...more } }));
+  expect(shown({ anonymous: 'allow' })).toMatch(/Anybody .* may connect .* every topic/);
+  expect(shown({ anonymous: 'deny', passwordless: 'deny' })).not.toContain('Anybody');
+  expect(shown({ anonymous: 'deny', passwordless: 'allow' })).toContain('Anybody who knows the name');
+  expect(shown({})).toBe('');
 });

@@ -2,11 +2,15 @@
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import { expect, test } from 'vitest';
+import type { Profile } from '../../src/profile/index.ts';
+import { listenerAddressesOf } from '../../src/server/clients/listener-addresses.ts';
 import { active } from '../support/samples/server-status.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
-const { ServersCard } = await import('../../src/web/pages/now.tsx');
+const { PairVerdictCard, ServersCard } = await import('../../src/web/pages/now.tsx');
+const { DeviceAddressesCard } = await import('../../src/web/device-addresses.tsx');
+const { latestPair } = await import('../../src/web/state.ts');
 
 /** Returns the text of the page if only the primary has answered. */
 function shown(peerState: string, more = {}): string {
@@ -25,4 +29,30 @@ test('missed heartbeats and a clean stop are shown as such', () => {
     /secondary +Not responding +heartbeats +3 missed/,
   );
   expect(shown('DEAD', { isStopped: true })).toMatch(/secondary +Stopped +since/);
+});
+
+test('the banner does not say PROTECTED above a server that is not responding', () => {
+  const wordWith = (peer: object): string | undefined => {
+    const verdict = { word: 'PROTECTED', means: '', why: '', todo: '', since: 0 };
+    const pair = { verdict, primary: { ...active, peer: { ...active.peer, ...peer } }, secondary: null };
+    return /<h1>(.*)<\/h1>/.exec(renderToString(h(PairVerdictCard, { pair: pair as never })))?.[1]; // As above.
+  };
+  expect([{}, { missedHeartbeats: 2 }, { state: 'DEAD' }].map(wordWith)).toEqual(['PROTECTED', 'CHECKING', 'CHECKING']);
+});
+
+test('devices get the addresses of both servers, or the floating one', () => {
+  const urlsWith = (addresses: object): string[] => {
+    const off = { enabled: false };
+    const statusOf = (other: string) => ({
+      listeners: listenerAddressesOf({
+        listeners: { mqtt: off, mqtts: off, ws: off, wss: { enabled: true, host: '::', port: 8084, path: '/mqtt' }, more: {} },
+        peer: { clientHost: other, clientWssPort: 8084 },
+        addresses,
+      } as unknown as Profile), // No other key is used.
+    });
+    latestPair.value = { from: 'primary', primary: statusOf('srv-b'), secondary: statusOf('fd00::1') } as never; // As above.
+    return renderToString(h(DeviceAddressesCard, {})).match(/wss:[^<]+/g) ?? [];
+  };
+  expect(urlsWith({})).toEqual(['wss://[fd00::1]:8084/mqtt', 'wss://srv-b:8084/mqtt']);
+  expect(urlsWith({ plant: { address: '10.0.0.10/24' } })).toEqual(['wss://10.0.0.10:8084/mqtt']);
 });

@@ -66,6 +66,14 @@ test.each<readonly [string, Partial<ServerStatus>, number, RegExp | null]>([
   expect(exitReasonOf(pair)).toBe('done');
 });
 
+test('a missing server is urgent if clients have not come back', () => {
+  const lastTakeover = { at: now - MINUTE, unservedMs: 50, clientsBefore: 3 };
+  expect(adviceOf({ ...alone, clients: 2, lastTakeover }, null).todo).toMatch(
+    /^1 client has not come back yet: .* address of the primary\. Start the secondary/,
+  );
+  expect(adviceOf({ ...alone, clients: 3, lastTakeover }, null).todo).toMatch(/^This is not urgent/);
+});
+
 test('a missing server is urgent if a queue collects nothing', () => {
   expect(adviceOf(alone, null).todo).toMatch(/^This is not urgent/);
   expect(adviceOf({ ...alone, ...queue({ state: 'waits' }) }, null).todo).toMatch(

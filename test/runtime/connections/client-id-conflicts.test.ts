@@ -65,3 +65,29 @@ test('a shorter mqtt.sessionExpiryMax holds for sessions that are there; who com
   server.connected('random-7', { isDurable: true });
   expect(await goOn(2_000)).toBe(1);
 });
+
+test('a shorter mqtt.sessionExpiryMax keeps the time at which a client left, and no takeover extends it', async () => {
+  const broker = new Broker();
+  const server = new ConnectionHarness({ sessionExpiryMax: 60 }, broker);
+  const takeOverAfter = async (ms: number): Promise<void> => {
+    await server.connections.close('stopped');
+    await server.clock.run(ms);
+    await server.connections.open();
+    for (let step = 0; step < 2; step += 1) {
+      await turn();
+      server.proposals.commit();
+    }
+  };
+  await server.connections.open();
+  const left = server.connections.now();
+  const queue = { messagesMax: 10, bytesMax: 1_000, whenFull: 'dropOldest' } as const;
+  const opened = { clientId: 'a', user: null, isClean: false, expirySeconds: 3_600, queue, will: null };
+  server.proposals.propose({ type: 'openSession', ...opened }, () => undefined);
+  server.proposals.propose({ type: 'closeSession', clientId: 'a', at: left, expirySeconds: null }, () => undefined);
+  await server.connections.close('stopped');
+  server.proposals.commit();
+  for (const ms of [120_000, 30_000]) {
+    await takeOverAfter(ms);
+    expect(broker.sessionOf('a')).toMatchObject({ detachedAt: left, expiresAt: left + 180_000 });
+  }
+});

@@ -34,6 +34,8 @@ export async function emptyPage({
     colorScheme: colours,
     reducedMotion: 'reduce',
     javaScriptEnabled: hasScripts,
+    // The certificates of tests are not known to the browser.
+    ignoreHTTPSErrors: true,
   });
   onTestFinished(() => context.close());
   const page = await context.newPage();
