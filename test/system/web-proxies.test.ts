@@ -72,7 +72,22 @@ async function changeSettings(page: Page, files: string): Promise<void> {
   await dialog.waitFor({ state: 'detached' });
   await page.locator('.note', { hasText: 'The saved settings have 1 warning' }).waitFor();
   expect(await readFile(join(files, 'secondary/peer.yaml'), 'utf8')).toContain('1,500 GB');
+  await page.getByText('The servers use the new values now').waitFor();
+  expect(await page.getByRole('button', { name: 'Restart the' }).count()).toBe(0);
+
+  const file = join(files, 'primary/peer.yaml');
+  const text = await readFile(file, 'utf8');
+  await writeFile(file, text.replace('level: info', 'level: debug'));
+  await page.getByText(/edited and not applied: log\.level.* lockstep apply/).waitFor();
+  await page.getByText('Until the file is applied, the primary runs with info').waitFor();
   await picture(page, 'settings-warning');
+  await writeFile(file, text);
+
+  await host.fill('127.0.0.2');
+  await page.getByRole('button', { name: 'Review and save' }).click();
+  await dialog.getByText('It takes effect after a restart').waitFor();
+  await dialog.getByRole('button', { name: 'Save 1 setting' }).click();
+  await page.getByText('1 saved setting waits for a restart of the secondary').waitFor();
 
   await page.getByRole('searchbox').fill('failover timing');
   await page.getByText('timing.peerTimeout', { exact: true }).waitFor();

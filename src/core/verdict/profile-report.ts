@@ -13,7 +13,7 @@ export type ProfileReport = Readonly<{
 }>;
 
 /** `todo`: follows "Do now". */
-export type ProfileProblem = Readonly<{ text: string; todo: string }>;
+export type ProfileProblem = Readonly<{ kind: 'error' | 'edited' | 'different' | 'restart'; text: string; todo: string }>;
 
 const SHOWN_MAX = 3;
 
@@ -31,12 +31,14 @@ export function profileProblems(
   for (const { server, edited, error } of reports) {
     if (error !== undefined)
       problems.push({
-        text: `The ${server} would not start with its profile: ${error}.`,
+        kind: 'error',
+text: `The ${server} would not start with its profile: ${error}.`,
         todo: `correct the profile of the ${server}, then run lockstep apply there`,
       });
     else if (edited.length > 0)
       problems.push({
-        text: `The profile of the ${server} was edited and not applied: ${keysText(edited)}.`,
+        kind: 'edited',
+text: `The profile of the ${server} was edited and not applied: ${keysText(edited)}.`,
         todo: `run lockstep apply on the ${server}`,
       });
   }
@@ -48,12 +50,14 @@ export function profileProblems(
   );
   if (different.length > 0)
     problems.push({
-      text: `The two servers run with different settings: ${keysText(different)}.`,
+      kind: 'different',
+text: `The two servers run with different settings: ${keysText(different)}.`,
       todo: 'run lockstep apply on either server',
     });
   if (waiting.length > 0)
     problems.push({
-      text: `The ${waiting.map(({ server }) => server).join(' and the ')} must be restarted for ${keysText(restartKeys)}.`,
+      kind: 'restart',
+text: `The ${waiting.map(({ server }) => server).join(' and the ')} must be restarted for ${keysText(restartKeys)}.`,
       todo: 'run lockstep apply --restart',
     });
   return problems;

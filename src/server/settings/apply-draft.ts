@@ -28,7 +28,8 @@ import {
   type ValidatedSource,
 } from '../../profile/index.ts';
 import { applyError } from './apply-errors.ts';
-import { SaveError } from './save-error.ts';
+import { listenIssues } from './listen-check.ts';
+import { SaveError, saveErrorFor } from './save-error.ts';
 
 /** `applied`: the running settings, and those that wait for a restart. */
 export type ServerSettings = Readonly<{ running: ProfileSnapshot; applied: ProfileSnapshot }>;
@@ -107,7 +108,12 @@ export async function draftApply(
   const fromEnvironment = environmentPaths(text);
   const lost = changes.find(({ path }) => fromEnvironment.some((one) => startsWith(one, path)));
   if (lost !== undefined) throw applyError('LS_APPLY_ENVIRONMENT', lost.path.join('.'));
-  const warnings = after.warnings
+  // A listener that was added is listed by its name.
+  const changedKeys = changes.map(({ path, kind }) => [...path, ...(kind === 'added' ? ['enabled'] : [])].join('.'));
+  const listening = await listenIssues(applied.profile, changedKeys);
+  const error = saveErrorFor(listening);
+  if (error !== null) throw error;
+  const warnings = [...after.warnings, ...listening]
     .filter((issue) => keys.some((key) => issue.text.startsWith(key)))
     .map((issue) => `${issue.where}: ${issue.text}`);
   return { bytes: encoded, file: after.snapshot, running, applied, changes, warnings };

@@ -16,6 +16,12 @@ const LISTEN_KEY = /^(listeners\..+|backchannel|admin|web)\.(?:host|port|enabled
 
 type Socket = Readonly<{ host: string; port: number; enabled?: boolean }>;
 type Problem = Readonly<{ name: 'host' | 'port'; wanted: string; isWarning?: true }>;
+type Machine = Readonly<{
+  /** Fulfils with the system's error, or with null if the port could be opened. */
+  failureOf: (host: string, port: number) => Promise<unknown>;
+  /** True if this is not the server's machine. */
+  isElsewhere: () => Promise<boolean>;
+}>;
 
 export const concernsListening = (key: string): boolean => LISTEN_KEY.test(key);
 
@@ -36,12 +42,15 @@ export async function listenIssues(
       probe(host, port).then(() => null, (error: unknown) => error),
       sleep(PROBE_MS_MAX, new Error('the name service is not responding'), { ref: false }),
     ]);
+  // While no server runs, `profiles set` changes the profiles of both on one machine.
+  const isElsewhere = async (): Promise<boolean> =>
+    !keys.includes('backchannel.host') && (await failureOf(backchannel.host, 0)) !== null;
   const found = sockets.map(async ([section, socket]): Promise<ProfileIssue[]> => {
     const isChanged = (name: string): boolean => keys.includes(`${section}.${name}`);
     const isUsed = socket.enabled !== false && socket.port !== 0;
     const isOpened = isUsed && (isChanged('port') || isChanged('enabled'));
     if (!isChanged('host') && !isOpened) return [];
-    const problem = await problemOf(profile, socket, isOpened, failureOf);
+    const problem = await problemOf(profile, socket, isOpened, { failureOf, isElsewhere });
     if (problem === null) return [];
     const { name, wanted, isWarning = false } = problem;
     const key = `${section}.${name}`;
@@ -52,10 +61,10 @@ export async function listenIssues(
 }
 
 async function problemOf(
-  { server, addresses, backchannel }: Profile,
+  { server, addresses }: Profile,
   { host, port }: Socket,
   isOpened: boolean,
-  failureOf: (host: string, port: number) => Promise<unknown>,
+  { failureOf, isElsewhere }: Machine,
 ): Promise<Problem | null> {
   const form = host === '*' ? '0.0.0.0 for all addresses' : listenHostIssue(host);
   if (form !== null) return { name: 'host', wanted: form };
@@ -68,8 +77,7 @@ async function problemOf(
   if (Object.values(addresses).some((floating) => plainAddress(floating.address) === plainAddress(address)))
     return floatingProblem(address);
   if (failure === null) return isOpened ? portProblem(await failureOf(host, port), server) : null;
-  // While no server runs, `profiles set` changes the profiles of both on one machine.
-  if ((await failureOf(backchannel.host, 0)) !== null)
+  if (await isElsewhere())
     return { name: 'host', wanted: `${own}. That can't be checked on this machine`, isWarning: true };
   return { name: 'host', wanted: `${own}, or 0.0.0.0 for all of them: ${whyUnusable(failure)}` };
 }

@@ -29,6 +29,7 @@ import {
 import { checkText, draftApply, withValues, type ApplyDraft, type CheckedText, type ServerSettings } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
 import type { ApplyPart, CopyChange } from './apply-plan.ts';
+import { concernsListening, listenIssues } from './listen-check.ts';
 import { SaveError, saveErrorFor } from './save-error.ts';
 
 /** `former`: the value that was replaced. */
@@ -70,7 +71,17 @@ export class ProfileFile {
   }
 
   async draft(changes: readonly ProfileChange[]): Promise<ProfileDraft> {
-    return draftProfile(this.#request, await bytesIn(this.#request.file), changes);
+    return this.#draft(await bytesIn(this.#request.file), changes);
+  }
+
+  async #draft(bytes: Uint8Array, changes: readonly ProfileChange[]): Promise<ProfileDraft> {
+    const request = this.#request;
+    const draft = await draftProfile(request, bytes, changes);
+    const keys = changes.map(({ key }) => key).filter(concernsListening);
+    // A copy of the other server's profile is only looked at.
+    if (request.purpose === 'look' || keys.length === 0 || saveErrorFor(draft.faults) !== null) return draft;
+    const { snapshot } = await checkText({ ...request, purpose: 'look' }, decodeText(draft.bytes));
+    return { ...draft, faults: [...draft.faults, ...(await listenIssues(snapshot.profile, keys))] };
   }
 
   /** Rejects with `SaveError` if the file has errors. */
@@ -127,7 +138,7 @@ export class ProfileFile {
   async #save(hash: string, changes: readonly ProfileChange[]): Promise<ProfileDraft> {
     const { file } = this.#request;
     const former = await bytesIn(file);
-    const draft = await draftProfile(this.#request, former, changes);
+    const draft = await this.#draft(former, changes);
     if (draft.hash !== hash) throw conflictError(file);
     const error = saveErrorFor(draft.faults);
     if (error !== null) throw error;

@@ -1,7 +1,7 @@
 /** The settings of both servers, grouped by task. A value that must match has one field across both columns. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { pluralText, SERVERS, type ServerName } from '../../base/index.ts';
 import { Button, SearchField, Select, Card, PageTitle } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
@@ -10,16 +10,20 @@ import { asSentence } from '../format.ts';
 import {
   edits,
   editIssues,
+  isApplied,
   keepLoading,
   leftToDo,
+  loadProfiles,
   profiles,
   settingAt,
   shownValue,
   loadErrors,
   savedWarnings,
+  waitsFor,
   warningsAt,
   type WebSetting,
 } from './settings/edits.ts';
+import { ApplyNote } from './settings/apply-note.tsx';
 import { ProfileFiles } from './settings/files.tsx';
 import { groupOf, isEveryday, SETTING_GROUPS, type SettingGroup } from './settings/groups.ts';
 import { MismatchNote } from './settings/mismatch-note.tsx';
@@ -40,6 +44,13 @@ export function SettingsPage(): JSX.Element {
   // A restarted server runs with new values.
   const processes = SERVERS.map((server) => latestPair.value?.[server]?.pid ?? '').join(' ');
   useEffect(keepLoading, [processes]);
+  // So does one whose file was edited or applied. While the user types, the next save must find that as a conflict.
+  const reports = JSON.stringify(SERVERS.map((server) => latestPair.value?.[server]?.profile));
+  const loadedReports = useRef(reports);
+  useEffect(() => {
+    if (reports !== loadedReports.current && edits.peek().length === 0) void loadProfiles();
+    loadedReports.current = reports;
+  }, [reports]);
 
   const all = settings();
   const chosen = SETTING_GROUPS.find(({ name }) => route.value === `settings/${name}`);
@@ -66,6 +77,10 @@ export function SettingsPage(): JSX.Element {
       </PageTitle>
       <MismatchNote />
       {edits.value.length > 0 ? <UnsavedNote /> : <RestartNote />}
+      {isApplied.value ? (
+<section class="note dim"><p role="status"><b>Saved.</b> The servers use the new values now.</p></section>
+) : null}
+      <ApplyNote />
       <LeftToDo />
       {SERVERS.map((server) => (
         <FileNote key={server} server={server} />
@@ -210,4 +225,4 @@ const isUsual = (key: string): boolean =>
   SERVERS.every((server) => settingAt(profiles.value, server, key)?.isUsual !== false);
 
 const isWaiting = (key: string): boolean =>
-  SERVERS.some((server) => (settingAt(profiles.value, server, key)?.running ?? null) !== null);
+  SERVERS.some((server) => waitsFor(server, key) !== null);

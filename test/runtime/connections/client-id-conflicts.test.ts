@@ -68,26 +68,23 @@ test('a shorter mqtt.sessionExpiryMax holds for sessions that are there; who com
 
 test('a shorter mqtt.sessionExpiryMax keeps the time at which a client left, and no takeover extends it', async () => {
   const broker = new Broker();
+  const former = new ConnectionHarness({}, broker);
+  await former.connections.open();
+  former.connected('scanner', { isDurable: true }).send(disconnectPacket());
+  await turn();
+  former.proposals.commit();
+  await former.connections.close('stopped');
+  const left = broker.sessionOf('scanner')?.detachedAt ?? NaN;
+
   const server = new ConnectionHarness({ sessionExpiryMax: 60 }, broker);
-  const takeOverAfter = async (ms: number): Promise<void> => {
-    await server.connections.close('stopped');
+  for (const ms of [120_000, 30_000]) {
     await server.clock.run(ms);
     await server.connections.open();
     for (let step = 0; step < 2; step += 1) {
       await turn();
       server.proposals.commit();
     }
-  };
-  await server.connections.open();
-  const left = server.connections.now();
-  const queue = { messagesMax: 10, bytesMax: 1_000, whenFull: 'dropOldest' } as const;
-  const opened = { clientId: 'a', user: null, isClean: false, expirySeconds: 3_600, queue, will: null };
-  server.proposals.propose({ type: 'openSession', ...opened }, () => undefined);
-  server.proposals.propose({ type: 'closeSession', clientId: 'a', at: left, expirySeconds: null }, () => undefined);
-  await server.connections.close('stopped');
-  server.proposals.commit();
-  for (const ms of [120_000, 30_000]) {
-    await takeOverAfter(ms);
-    expect(broker.sessionOf('a')).toMatchObject({ detachedAt: left, expiresAt: left + 180_000 });
+    expect(broker.sessionOf('scanner')).toMatchObject({ detachedAt: left, expiresAt: left + 180_000 });
+    await server.connections.close('stopped');
   }
 });

@@ -27,6 +27,8 @@ export const profiles = signal<Profiles>({});
 export const loadErrors = signal<Readonly<Partial<Record<ServerName, string>>>>({});
 /** Steps that are left for the operator after saving. */
 export const leftToDo = signal<readonly string[]>([]);
+/** True from a save whose values are all in effect until the next edit. */
+export const isApplied = signal(false);
 /** By place and key. */
 const typed = signal<ReadonlyMap<string, SettingEdit>>(new Map());
 /** What is wrong with the typed values, by key. */
@@ -61,6 +63,21 @@ const nameOf = (scope: EditScope, key: string): string => `${scope} ${key}`;
 export const serversIn = (scope: EditScope): readonly ServerName[] => (scope === 'both' ? SERVERS : [scope]);
 export const settingAt = (found: Profiles, server: ServerName, key: string): WebSetting | undefined =>
   found[server]?.settings.find((one) => one.key === key);
+
+/** An older release uses new values only after a restart, and the other server then waits too. */
+const hasOlderRelease = computed(() =>
+  SERVERS.some((server) => profiles.value[server]?.settings.some(({ isLive }) => isLive === undefined)),
+);
+
+export const needsRestart = (key: string): boolean =>
+  hasOlderRelease.value || SERVERS.some((server) => settingAt(profiles.value, server, key)?.isLive === false);
+
+/** Returns what a server waits for before it uses the value in its file; null if it uses that value. */
+export function waitsFor(server: ServerName, key: string): 'restart' | 'apply' | null {
+  if ((settingAt(profiles.value, server, key)?.running ?? null) === null) return null;
+  const isEditedByHand = latestPair.value?.[server]?.profile?.edited.some((one) => `${one}.`.startsWith(`${key}.`));
+  return hasOlderRelease.value || (needsRestart(key) && isEditedByHand !== true) ? 'restart' : 'apply';
+}
 
 /** Returns the value in the files. If they differ although they must not, it is that of the primary. */
 export const savedValue = (key: string, scope: EditScope, found = profiles.value): string =>
@@ -152,6 +169,7 @@ function valueToSave({ key, place: scope, value }: SettingEdit): string {
 }
 
 export function applyEdit(edit: SettingEdit): void {
+  isApplied.value = false;
   const next = new Map(typed.value);
   const isBack = serversIn(edit.place).every((server) => {
     const setting = settingAt(profiles.value, server, edit.key);

@@ -1,6 +1,6 @@
 /** One option of the profile: its meaning, and a field for each server or one for both. */
 import type { JSX } from 'preact';
-import { SERVERS } from '../../../base/index.ts';
+import { SERVERS, type ServerName } from '../../../base/index.ts';
 import { whyForbidden } from '../../session.ts';
 import { latestPair } from '../../state.ts';
 import { asSentence } from '../../format.ts';
@@ -14,6 +14,8 @@ import {
   shownValue,
   applyEdit,
   loadErrors,
+  needsRestart,
+  waitsFor,
   warningsAt,
   type EditScope,
   type WebSetting,
@@ -32,7 +34,7 @@ export function OptionRow({ setting }: Readonly<{ setting: WebSetting }>): JSX.E
   return (
     <div class={`option ${isShared ? 'one' : ''} ${className}`}>
       <div>
-        <code>{key}</code>
+        <code>{key}</code> <span class="effect">{needsRestart(key) ? 'needs a restart' : 'no restart'}</span>
         <p class="meaning">{meaning}</p>
       </div>
       <div class="values">
@@ -123,9 +125,8 @@ function whyFixed({ key, isShared, writtenAs }: WebSetting): string | null {
     : null;
 }
 
-/** Servers that run with another value until their restart. */
-const waiting = (key: string) =>
-  SERVERS.filter((server) => (settingAt(profiles.value, server, key)?.running ?? null) !== null);
+/** Servers that run with another value than their file has. */
+const waiting = (key: string) => SERVERS.filter((server) => waitsFor(server, key) !== null);
 
 function underText(
   { key, isShared, writtenAs, wanted, choices, usual }: WebSetting,
@@ -159,9 +160,11 @@ function runningText(key: string): string[] {
     value: settingAt(profiles.value, server, key)?.running ?? '',
   }));
   const [first, second] = found;
+  const until = (server: ServerName, whose: string): string =>
+    waitsFor(server, key) === 'restart' ? `Until ${whose} restart` : 'Until the file is applied';
   if (first !== undefined && first.value === second?.value)
-    return [`Until their restart, both servers run with ${valueText(first.value)}.`];
-  return found.map(({ server, value }) => `Until its restart, the ${server} runs with ${valueText(value)}.`);
+    return [`${until(first.server, 'their')}, both servers run with ${valueText(first.value)}.`];
+  return found.map(({ server, value }) => `${until(server, 'its')}, the ${server} runs with ${valueText(value)}.`);
 }
 
 const valueText = (value: string): string => (value === '' ? 'an empty value' : value);

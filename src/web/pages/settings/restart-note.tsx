@@ -1,5 +1,5 @@
 /**
- * A note that offers the restarts that apply saved values: first the standby, then, once the pair is protected, the
+ * A note that offers the restarts that some saved values need: first the standby, then, once the pair is protected, the
  * other server.
  */
 import { useSignal } from '@preact/signals';
@@ -11,7 +11,7 @@ import { Button, Dialog } from '../../components/index.ts';
 import { whyForbidden } from '../../session.ts';
 import { isStale, latestPair } from '../../state.ts';
 import { clientsText } from '../../format.ts';
-import { profiles } from './edits.ts';
+import { profiles, waitsFor } from './edits.ts';
 import { withInstanceHint } from '../../instance-hint.ts';
 
 const BACK_MS_MAX = 120_000;
@@ -19,14 +19,10 @@ const BACK_MS_MAX = 120_000;
 export function RestartNote(): JSX.Element | null {
   const restartTarget = useSignal<ServerName | null>(null);
   const pair = latestPair.value;
-  const waiting = SERVERS.filter((server) =>
-    profiles.value[server]?.settings.some(({ running }) => running !== null),
-  );
-  const keys = new Set(
-    SERVERS.flatMap((server) => profiles.value[server]?.settings ?? []).flatMap(({ key, running }) =>
-      running === null ? [] : [key],
-    ),
-  );
+  const keysOf = (server: ServerName): string[] =>
+    (profiles.value[server]?.settings ?? []).map(({ key }) => key).filter((key) => waitsFor(server, key) === 'restart');
+  const waiting = SERVERS.filter((server) => keysOf(server).length > 0);
+  const keys = new Set(SERVERS.flatMap(keysOf));
   if (pair === null || (waiting.length === 0 && restartTarget.value === null)) return null;
   const active = activeIn(pair);
   const standby = otherServer(active);

@@ -14,9 +14,11 @@ import {
   edits,
   editIssues,
   editWarnings,
+  isApplied,
   isChecking,
   leftToDo,
   loadProfiles,
+  needsRestart,
   profiles,
   savedValue,
   savedWarnings,
@@ -52,6 +54,7 @@ export function UnsavedNote(): JSX.Element {
         .map(({ text }) => `${text}.`);
       leftToDo.value = [...once, ...found.notes];
       discardEdits();
+      isApplied.value = found.isApplied === true;
       return null;
     }
     if (found.code !== 'LS_PROFILE_CHANGED') return found.why;
@@ -124,7 +127,8 @@ function ReviewDialog({ save, close }: SaveDialogProps): JSX.Element {
         <div key={`${edit.place} ${edit.key}`}>
           <code>{edit.key}</code>
           <p>
-            <b>{valueText(edit.value)}</b> for {scopeText(edit)}. It was {valueText(was)}.
+            <b>{valueText(edit.value)}</b> for {scopeText(edit)}. It was {valueText(was)}.{' '}
+            {needsRestart(edit.key) ? 'It takes effect after a restart.' : 'It takes effect without a restart.'}
           </p>
         </div>
       ))}
@@ -133,7 +137,7 @@ function ReviewDialog({ save, close }: SaveDialogProps): JSX.Element {
           Warning: {text}.
         </p>
       ))}
-      <p>The servers use the new values after a restart. Their profiles are in these files:</p>
+      <p>The profiles are in these files:</p>
       <ProfileFiles servers={SERVERS} />
     </Dialog>
   );
