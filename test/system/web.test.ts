@@ -186,14 +186,14 @@ test(
     }
     const { active, passive } = await pair.waitUntilProtected();
     const [ann, bob] = [await signedIn(pair, active), await signedIn(pair, passive)];
-    const field = (page: Page): Locator => page.getByLabel('mqtt.subscriptionsMax, both servers');
+    const field = (page: Page): Locator => page.getByLabel('timing.gatewayProbes, both servers');
     // The page asks again if it got no answer.
     await ann.route('**/profile?*', (route) => route.abort(), { times: 2 });
     for (const page of [ann, bob]) {
       await page.getByRole('link', { name: 'Settings' }).click();
       await page.getByRole('button', { name: 'Show all settings' }).click({ timeout: 120_000 });
       await field(page).waitFor();
-      await page.getByRole('searchbox').fill('mqtt maximum client');
+      await page.getByRole('searchbox').fill('gateway probes');
     }
     await field(ann).fill('many');
     await ann.getByText('To correct').waitFor();
@@ -203,38 +203,40 @@ test(
       await page.getByRole('button', { name: 'Review and save' }).click();
       await page.getByRole('dialog').getByRole('button', { name: 'Save 1 setting' }).click();
     };
-    await save(ann, '70');
+    // A page without edits would load the value that the other person has saved.
+    await field(bob).fill('8');
+    await save(ann, '7');
     await ann.getByText('1 saved setting waits for a restart of both servers').waitFor();
     await picture(ann, 'settings');
-    await save(bob, '80');
+    await save(bob, '8');
     const question = bob.getByRole('dialog', { name: /somebody else has changed 1/ });
     await question.getByText('as it is saved now').waitFor();
     await picture(bob, 'settings-conflict');
-    await question.getByLabel('80').check();
+    await question.getByLabel('8').check();
     await question.getByRole('button', { name: 'Save 1 setting' }).click();
     await question.waitFor({ state: 'detached' });
     const has = async (value: number): Promise<void> => {
       for (const name of ['primary', 'secondary'] as const)
         expect(await readFile(fileOf(name), 'utf8')).toBe(
-          texts[name].replace(/(?<=^ {2}subscriptionsMax: )\d+/m, String(value)),
+          texts[name].replace(/(?<=^ {2}gatewayProbes: )\d+/m, String(value)),
         );
     };
-    await has(80);
+    await has(8);
 
     // As if a server had failed between the two files.
     const file = fileOf(active);
     await writeFile(
       file,
-      (await readFile(file, 'utf8')).replace('subscriptionsMax: 80', 'subscriptionsMax: 90'),
+      (await readFile(file, 'utf8')).replace('gatewayProbes: 8', 'gatewayProbes: 9'),
     );
     await bob.reload();
     await bob.getByText('differ where they must match').waitFor();
-    await bob.getByRole('button', { name: `90, as on the ${active}` }).click();
+    await bob.getByRole('button', { name: `9, as on the ${active}` }).click();
     await bob.getByRole('button', { name: 'Review and save' }).click();
     await bob.getByRole('dialog').getByRole('button', { name: 'Save 1 setting' }).click();
     await bob.getByText('differ where they must match').waitFor({ state: 'detached' });
     await bob.getByText('1 saved setting waits').waitFor();
-    await has(90);
+    await has(9);
 
     const name = `Restart the ${passive}`;
     await bob.getByRole('button', { name }).click();
