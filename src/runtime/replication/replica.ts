@@ -323,9 +323,17 @@ export class Replica {
   }
 
   /** Replaces the current store with the installed one. `keep`: the reason to set the previous store aside, or null. */
-  async adopt(next: Store, keep: string | null): Promise<void> {
-    await this.#identifying;
+  adopt(next: Store, keep: string | null): Promise<void> {
+    // Formats that are raised meanwhile must be recorded in the new store, so they wait.
+    const adopted = this.#identifying.then(() => this.#replaceStore(next, keep));
+    this.#identifying = adopted.catch(() => undefined);
+    return adopted;
+  }
+
+  async #replaceStore(next: Store, keep: string | null): Promise<void> {
     const previous = this.#store;
+    // The formats may have been raised during the installation.
+    if (!covers(next.uses, previous.uses)) await next.saveUses(previous.uses);
     const { recordSeen } = previous.identity;
     const own = next.identity;
     const isOfPair = recordSeen !== null && recordSeen.pairId === own.pairId;

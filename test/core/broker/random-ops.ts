@@ -161,6 +161,29 @@ export const op: fc.Arbitrary<Op> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ type: as('access'), change: accessOp }) },
   fc.record({ type: as('barrier') }),
   { weight: 3, arbitrary: fc.record({ type: as('declareQueue'), name, settings }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      type: as('defineQueue'),
+      name,
+      settings,
+      origin: fc.constantFrom('profile', 'operator', 'operator'),
+      isAdopting: fc.boolean(),
+    }),
+  },
+  fc.record({ type: as('purgeQueue'), queue: place }),
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      type: as('requeue'),
+      queue: place,
+      numbers,
+      why: fc.constantFrom('', 'too long'),
+      isCounted: fc.boolean(),
+      isFinal: fc.boolean(),
+      at,
+    }),
+  },
   fc.record({ type: as('endQueue'), name }),
   { weight: 3, arbitrary: fc.record({ type: as('send'), name, ...content }) },
   {

@@ -42,7 +42,7 @@ function saidOf(end: WillLog['end'], received: readonly string[]): string | null
   consumer.subscribedAt = 20;
   for (const id of received) consumer.received.add(id);
   const wills = [{ message: message('mortal:1'), endedAt: 50, end, unackedWills: ['mortal:0'] }];
-  const noQueues = { queues: [], forwards: [], wasDiskFull: () => false };
+  const noQueues = { queues: [], managedQueue: null, forwards: [], wasDiskFull: () => false };
   return willsPublished({
     pair: new SimPair({ seed: 1 }),
     traffic,

@@ -5,10 +5,11 @@
  */
 import { expect, test } from 'vitest';
 import type { Frame, StoreFormats } from '../../../src/core/pair/index.ts';
-import { FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
+import { FORMATS, MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
 import { keyValuesIn, putKeyValue } from '../../../src/core/replication/index.ts';
 import { ByteWriter, type ServerName } from '../../../src/base/index.ts';
 import type { Channel } from '../../../src/ports/index.ts';
+import { SIM_QUEUES } from '../../../src/verify/simulator/clients/queue-clients.ts';
 import {
   firstRelease,
   secondRelease,
@@ -172,6 +173,8 @@ test('formats are not raised while the peer is away or too old, and the reason i
 test.each<[string, string, StoreFormats, SimRelease, SimRelease]>([
   ['users whom Mosquitto has known', 'adopt', { journal: 2, store: 2 }, firstRelease(), secondRelease()],
   ['declared queues', 'declareQueue', QUEUE_FORMATS, secondRelease(), thirdRelease()],
+  ['queues of operators', 'defineQueue', MANAGED_QUEUE_FORMATS, thirdRelease(), CURRENT_RELEASE],
+  ['purges', 'purgeQueue', MANAGED_QUEUE_FORMATS, thirdRelease(), CURRENT_RELEASE],
 ])(
   '%s are refused beside a release that does not know them, and accepted beside one that does (Formats)',
   async (_, operation, wanted, older, newer) => {
@@ -190,6 +193,79 @@ test.each<[string, string, StoreFormats, SimRelease, SimRelease]>([
     expect(await beside(newer)).toBeNull();
   },
 );
+
+/** Raises the formats of the primary to those of operators' queues. */
+async function raiseForOperators(pair: TestPair): Promise<void> {
+  let answer: string | null | undefined;
+  void serverOf(pair, 'primary')
+    .replication.formats.raise(MANAGED_QUEUE_FORMATS)
+    .then((why) => (answer = why));
+  await pair.until(() => answer !== undefined, LONG_MS);
+  expect(answer).toBe(null);
+}
+
+const usesOf = (pair: TestPair, name: ServerName): StoreFormats =>
+  serverOf(pair, name).replication.replica.store.uses;
+
+test('a pair with queues keeps format 3 until it is raised, and then release 0.3.0 has no part in it (Formats)', async () => {
+  const pair = new TestPair({ queues: SIM_QUEUES });
+  pair.primary.start();
+  pair.secondary.start();
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  await pair.run(5_000);
+  expect([usesOf(pair, 'primary'), usesOf(pair, 'secondary')]).toEqual([QUEUE_FORMATS, QUEUE_FORMATS]);
+  await raiseForOperators(pair);
+  expect(usesOf(pair, 'secondary')).toEqual(MANAGED_QUEUE_FORMATS);
+
+  pair.secondary.crash();
+  pair.secondary.wipe();
+  await pair.waitForStates('STANDALONE/-');
+  pair.secondary.install(thirdRelease());
+  pair.secondary.start();
+  await pair.run(LONG_MS);
+  expect(pair.states).toBe('STANDALONE/WAITING');
+  expect(pair.lines.find(({ code }) => code === 'LS_PAIR_RELEASES')?.text).toContain('upgrade the secondary');
+});
+
+test('formats that are raised during a full synchronisation are recorded in the new store (Formats)', async () => {
+  let held: Frame[] | null = [];
+  let release = (): void => undefined;
+  // Holds back the end of the snapshot.
+  const slow: SimRelease = {
+    ...CURRENT_RELEASE,
+    channel: (inner) => ({
+      open: (events) => inner.open(events),
+      backlog: () => inner.backlog(),
+      drop: (why) => inner.drop(why),
+      close: () => inner.close(),
+      send: (frame) => {
+        if (held !== null && frame.type !== 'beat' && (frame.type === 'chunksEnd' || held.length > 0))
+          held.push(frame);
+        else inner.send(frame);
+        release = () => {
+          for (const one of held ?? []) inner.send(one);
+          held = null;
+        };
+      },
+    }),
+  };
+  const pair = started(CURRENT_RELEASE, slow);
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  const client = await pair.client().connect();
+  pair.secondary.crash();
+  pair.secondary.wipe();
+  await pair.waitForStates('STANDALONE/-');
+  for (let n = 0; n < 200; n += 1) client.publish('x'.repeat(500));
+  await pair.run(10_000);
+  pair.secondary.start();
+  expect(await pair.until(() => (held?.length ?? 0) > 0, LONG_MS)).toBe(true);
+  await pair.run(100);
+  await raiseForOperators(pair);
+  release();
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  expect(pair.lines.filter(({ text }) => text.includes('replaced by a full synchronisation'))).toHaveLength(1);
+  expect(usesOf(pair, 'secondary')).toEqual(MANAGED_QUEUE_FORMATS);
+});
 
 // A new key of the record --------------------------------------------------------------------------------------------------------
 

@@ -58,6 +58,22 @@ for (const { count, tags } of forms(3, 10))
     },
   );
 
+for (const { count, tags } of forms(2, 10))
+  test(
+    `a queue that an operator creates, changes, purges and deletes accounts for every message, whatever breaks, in ${count} seeds (Ack, Formats)`,
+    { tags },
+    async () => {
+      const story: string[] = [];
+      for (const seed of SEEDS.slice(0, count)) {
+        const result = await simulate(seed, { safetyMs, hasOperator: true });
+        expect(failureOf(result)).toBe(null);
+        story.push(...result.story);
+      }
+      for (const type of ['defineQueue', 'purgeQueue', 'endQueue'])
+        expect(story.join('\n')).toContain(`an operator proposes ${type}`);
+    },
+  );
+
 for (const forwards of SIM_FORWARD_KINDS)
   for (const { count, tags } of forms(1, 10))
     test(

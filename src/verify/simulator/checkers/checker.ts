@@ -6,6 +6,7 @@ import type { LogLine } from '../../../base/index.ts';
 import type { Stamp } from '../../../core/pair/index.ts';
 import type { WillClient } from '../clients/will-client.ts';
 import type { QueueLog, QueueReadEvent } from '../clients/queue-log.ts';
+import type { QueueCommandEvent } from '../clients/queue-operator.ts';
 import type { ReceivedMessage, SentMessage, SimTraffic } from '../clients/traffic.ts';
 import type { SimForward } from '../forwards/sim-forward.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
@@ -17,6 +18,8 @@ export type CheckerView = Readonly<{
   willClients: readonly Pick<WillClient, 'wills'>[];
   /** The queues that the servers must have declared. */
   queues: readonly QueueLog[];
+  /** The queue that an operator manages; null if there is none in this run. */
+  managedQueue: QueueLog | null;
   forwards: readonly SimForward[];
   /** Returns true if a disk has been full or nearly full in this run. */
   wasDiskFull: () => boolean;
@@ -34,6 +37,8 @@ export interface Checker {
   onReceived?(onReceived: ReceivedMessage): InvariantViolation;
   /** A reader of a declared queue has received a message. */
   onRead?(reading: QueueReadEvent): InvariantViolation;
+  /** An operator's command for a queue has reached its next stage. */
+  onQueueCommand?(event: QueueCommandEvent): InvariantViolation;
   /** A server has logged a line. */
   onLog?(line: LogLine): InvariantViolation;
   /** This message with QoS 1 was published while all other clients were silent, and there was time to deliver it. */

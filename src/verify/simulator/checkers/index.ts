@@ -17,6 +17,7 @@ import { oneAcknowledges } from './one-acknowledges.ts';
 import { onlyCommittedApplied } from './only-committed-applied.ts';
 import { onlyNamedServe } from './only-named-serve.ts';
 import { publisherOrder } from './publisher-order.ts';
+import { queueCommands } from './queue-commands.ts';
 import { queueDrains } from './queue-drains.ts';
 import { queueKeepsAll } from './queue-keeps-all.ts';
 import { queueOneReader } from './queue-one-reader.ts';
@@ -44,6 +45,7 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   queueKeepsAll(view),
   queueOneReader(view),
   queueDrains(view),
+  queueCommands(view),
   forwardOnce(view),
   forwardDeadLetters(view),
   forwardInFlight(view),

@@ -4,12 +4,13 @@
  */
 import type { Checker, CheckerView } from './checker.ts';
 
-export function queueDrains({ pair, queues }: Pick<CheckerView, 'pair' | 'queues'>): Checker {
+export function queueDrains({ pair, queues, managedQueue }: CheckerView): Checker {
   return {
     guarantee: 'nothing waits in a queue while readers are connected',
     onQuietPublish: ({ sentAt }) => {
-      for (const { name, declaredAt, readers } of queues) {
-        if (declaredAt === null) return `the queue ${name} was never declared`;
+      const undeclared = queues.find(({ declaredAt }) => declaredAt === null);
+      if (undeclared !== undefined) return `the queue ${undeclared.name} was never declared`;
+      for (const { name, readers } of managedQueue === null ? queues : [...queues, managedQueue]) {
         const waiting = pair.active?.broker.queues.get(name)?.queue.length ?? 0;
         const reader = readers.find(({ listensSince }) => (listensSince ?? Infinity) < (sentAt ?? 0));
         if (waiting > 0 && reader !== undefined)

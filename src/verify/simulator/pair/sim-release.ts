@@ -96,7 +96,7 @@ export const firstRelease = (without: readonly string[] = []): SimRelease => ear
 /** Creates release 0.2.0, which knows users whose passwords were hashed by Mosquitto, but no declared queues. */
 export const secondRelease = (): SimRelease => earlierRelease(SECOND, []);
 
-/** Creates release 0.3.0, which also knows declared queues and the witness. */
+/** Creates release 0.3.0, which also knows declared queues and the witness, but no operation of format 4. */
 export const thirdRelease = (): SimRelease => earlierRelease(THIRD, []);
 
 function earlierRelease(features: ReleaseFeatures, without: readonly string[]): SimRelease {

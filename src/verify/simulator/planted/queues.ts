@@ -1,8 +1,9 @@
 /**
- * Bugs in declared queues, in requeuing the messages of a reader that has disconnected. Source:
- * src/core/broker/queues/dispatcher.ts.
+ * Bugs in declared queues, in requeuing the messages of a reader that has disconnected, and in purging. Source:
+ * src/core/broker/queues/dispatcher.ts; src/core/broker/declared-queues.ts.
  */
-import type { Session } from '../../../core/broker/index.ts';
+import type { OpOutcome, Session } from '../../../core/broker/index.ts';
+import type { ServerCore } from '../../../runtime/server/index.ts';
 import type { Plant } from '../pair/plant.ts';
 
 type Requeued = ReturnType<NonNullable<Session['groupDeliveries']>['takeUnacked']>;
@@ -46,3 +47,26 @@ export const allReadersLose = (): Plant =>
   });
 
 export const lostReaderKeeps = (): Plant => withRequeueChanged(() => []);
+
+/** Calls `change` when a purge is committed. Its result is the outcome that the operator gets. */
+const withPurgeChanged = (change: (outcome: OpOutcome, server: ServerCore) => OpOutcome): Plant => ({
+  opened: (server) => {
+    const { pipeline } = server.replication;
+    const propose = pipeline.propose.bind(pipeline);
+    pipeline.propose = (op, done) =>
+      propose(op, op.type === 'purgeQueue' ? (outcome) => done?.(change(outcome, server)) : done);
+  },
+});
+
+export const purgeUncounted = (): Plant => withPurgeChanged(() => ({ type: 'purged', messages: 0 }));
+
+export const purgeForgetsFilters = (): Plant =>
+  withPurgeChanged((outcome, { broker, replication }) => {
+    for (const { name, origin, settings } of broker.queues.all())
+      if (origin === 'operator')
+        replication.pipeline.propose(
+          { type: 'defineQueue', name, origin, settings: { ...settings, filters: [] } },
+          null,
+        );
+    return outcome;
+  });

@@ -36,7 +36,7 @@ import {
   unclearConfirms,
 } from './forwards.ts';
 import { appliedBeforeCommitted, grownBeforeLevel, levelByCommitIndex, offerKept, tailKept } from './grow.ts';
-import { allReadersLose, lostReaderAcknowledges, lostReaderKeeps } from './queues.ts';
+import { allReadersLose, lostReaderAcknowledges, lostReaderKeeps, purgeForgetsFilters, purgeUncounted } from './queues.ts';
 import type { FaultScenario } from './scenario.ts';
 import {
   clocksApart,
@@ -70,6 +70,8 @@ export type PlantedBug = Readonly<{
   hasMqtt5?: boolean;
   /** True if the bug needs declared queues. The other bugs are planted without them. */
   hasQueues?: boolean;
+  /** True if the bug needs an operator who manages a queue. The other bugs are planted without one. */
+  hasOperator?: boolean;
   /** The forwards that the bug needs; none if absent. */
   forwards?: ForwardChoice;
   /** The kind of lock that the bug needs; the share if absent. */
@@ -274,6 +276,16 @@ export const PLANTED = {
     description: 'batches ignore inFlightMax (docs/features/forwards.md)',
     plant: inFlightMaxIgnored,
     forwards: 'database',
+  },
+  purgeForgetsFilters: {
+    description: 'a purged queue no longer gets the messages of its topics (core/broker/declared-queues.ts)',
+    plant: purgeForgetsFilters,
+    hasOperator: true,
+  },
+  purgeUncounted: {
+    description: 'a purge does not count the messages that it removes (core/broker/declared-queues.ts)',
+    plant: purgeUncounted,
+    hasOperator: true,
   },
 } as const satisfies Record<string, PlantedBug>;
 

@@ -31,10 +31,11 @@ function optionsFor(name: PlantName): Partial<SimulateOptions> {
     scenario = noScenario,
     hasMqtt5,
     hasQueues = false,
+    hasOperator = false,
     forwards = 'none',
     lock = 'share',
   }: PlantedBug = PLANTED[name];
-  return { scenario, hasMqtt5: hasMqtt5 ?? null, hasQueues, forwards, lock };
+  return { scenario, hasMqtt5: hasMqtt5 ?? null, hasQueues, hasOperator, forwards, lock };
 }
 
 export async function searchForBug(

@@ -4,6 +4,7 @@ import { SimConsumer } from '../clients/consumer.ts';
 import { WillClient } from '../clients/will-client.ts';
 import { SimPublisher, PUBLISHER_5, PUBLISHERS } from '../clients/publisher.ts';
 import { QueueLog, type QueueReadEvent } from '../clients/queue-log.ts';
+import { QueueOperator, type QueueCommandEvent } from '../clients/queue-operator.ts';
 import { QueueReader } from '../clients/queue-reader.ts';
 import { queueClients } from '../clients/queue-clients.ts';
 import { Sensor } from '../clients/sensor.ts';
@@ -50,6 +51,7 @@ type RunClientsDeps = Readonly<{
   trace: Trace;
   onReceived: (received: ReceivedMessage) => void;
   onRead: (reading: QueueReadEvent) => void;
+  onQueueCommand: (event: QueueCommandEvent) => void;
   onViolation: (promise: string, what: string) => void;
 }>;
 
@@ -63,6 +65,8 @@ export class RunClients {
   readonly forwards: SimForward[] = [];
   /** Null if the run has no forwards. */
   readonly sensor: Sensor | null;
+  /** Null if nobody manages a queue in this run. */
+  readonly operator: QueueOperator | null;
   /** Consumers that subscribe during the run. */
   readonly latecomers: { consumer: SimConsumer; afterMs: number }[] = [];
   /** While true, no client sends pings. */
@@ -71,7 +75,7 @@ export class RunClients {
   readonly #random: SimRandom;
 
   constructor(deps: RunClientsDeps) {
-    const { queueRandom, forwards } = deps.plan;
+    const { queueRandom, operatorRandom, forwards } = deps.plan;
     this.#deps = deps;
     this.#random = deps.random;
     this.traffic = new SimTraffic({
@@ -82,6 +86,7 @@ export class RunClients {
     this.#addUsualClients();
     if (queueRandom !== null) this.#addQueues(queueRandom);
     this.sensor = forwards === null ? null : this.#addForwards(forwards);
+    this.operator = operatorRandom === null ? null : this.#addOperator(operatorRandom);
   }
 
   /** The clients that start with the pair. */
@@ -152,6 +157,23 @@ export class RunClients {
     this.queues.push(...queues);
     this.publishers.push(publisher);
     this.readers.push(...readers);
+  }
+
+  #addOperator(random: SimRandom): QueueOperator {
+    const { pair, trace, onRead, onQueueCommand } = this.#deps;
+    const operator = new QueueOperator({
+      ...{ pair, random, onRead },
+      client: (clientId, isClean) => ({
+        ...this.#client(clientId, isClean, random),
+        mqtt5: random.chance(0.7) ? { receiveMax: 3, expirySeconds: this.#expirySeconds } : null,
+      }),
+      traffic: this.#ownTraffic(),
+      onCommand: onQueueCommand,
+      report: (text) => trace.addToStory(text),
+    });
+    this.publishers.push(operator.publisher);
+    this.readers.push(...operator.readers);
+    return operator;
   }
 
   #addForwards({ random, isLimited, plans, queues }: ForwardsPlan): Sensor {

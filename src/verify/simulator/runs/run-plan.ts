@@ -16,6 +16,9 @@ import { SimRandom } from '../time/sim-random.ts';
 /** Fraction of runs that have declared queues. */
 const QUEUES_PART = 0.2;
 
+/** Fraction of runs in which an operator creates, changes, purges and deletes a queue. */
+const OPERATOR_PART = 0.15;
+
 /** Fraction of runs in which one server has an earlier release. */
 const MIXED_PART = 0.1;
 
@@ -28,6 +31,8 @@ export type RunChoices = Readonly<{
   faults: readonly FaultName[] | null;
   /** True to add declared queues; null to let the seed decide. */
   hasQueues: boolean | null;
+  /** True to add an operator who manages a queue; null to let the seed decide. Beside an older release, there is none. */
+  hasOperator: boolean | null;
   /** Null to let the seed decide. Beside a release before 0.3.0, there are none. */
   forwards: ForwardChoice | null;
   /** The server with an earlier release; null to let the seed decide. The seed also decides which release. */
@@ -47,6 +52,8 @@ export type RunPlan = Readonly<{
   releases: Readonly<Record<ServerName, SimRelease>>;
   /** The random numbers for the clients of declared queues; null if the run has no such queues. */
   queueRandom: SimRandom | null;
+  /** The same for the operator who manages a queue, and for its clients. */
+  operatorRandom: SimRandom | null;
   /** Null if the run has no forwards. */
   forwards: ForwardsPlan | null;
 }>;
@@ -57,9 +64,10 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
   const lock = drawLock(seed, choices);
   const drawn = drawOlder(seed, choices.older);
   const older = lock === 'share' || knowsQueuesAndWitness(drawn) ? drawn : null;
-  const queueRandom = drawQueues(seed, choices.hasQueues);
+  const queueRandom = drawPart(seed + 0x90e0e, QUEUES_PART, choices.hasQueues);
+  const operatorRandom = older === null ? drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator) : null;
   const forwards = knowsQueuesAndWitness(older) ? drawForwards(seed, choices.forwards) : null;
-  return { settings, lock, older, releases: releasesWith(older), queueRandom, forwards };
+  return { settings, lock, older, releases: releasesWith(older), queueRandom, operatorRandom, forwards };
 }
 
 const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease } as const;
@@ -89,8 +97,9 @@ function releasesWith(older: OlderServer | null): Readonly<Record<ServerName, Si
   return releases;
 }
 
-function drawQueues(seed: number, hasQueues: boolean | null): SimRandom | null {
-  const random = new SimRandom(seed + 0x90e0e);
-  const isDrawn = random.chance(QUEUES_PART);
-  return (hasQueues ?? isDrawn) ? random : null;
+/** Returns the random numbers for a part that this fraction of runs has; null if this run does not have it. */
+function drawPart(seed: number, fraction: number, isChosen: boolean | null): SimRandom | null {
+  const random = new SimRandom(seed);
+  const isDrawn = random.chance(fraction);
+  return (isChosen ?? isDrawn) ? random : null;
 }

@@ -94,6 +94,7 @@ export function simulate(seed: number, options: Partial<SimulateOptions> = {}): 
     hasGroups: null,
     hasMqtt5: null,
     hasQueues: null,
+    hasOperator: null,
     forwards: null,
     older: null,
     lock: null,
@@ -141,6 +142,7 @@ class Simulation {
         onCommit: (server, stamp) => {
           this.#trace.addToHash(`committed ${server.me} ${stamp.epoch}/${stamp.seq}`);
           for (const queue of this.#clients.queues) queue.update(server.broker, this.#pair.clock.now());
+          this.#clients.operator?.log.update(server.broker, this.#pair.clock.now());
           this.#check((checker) => checker.onCommit?.(server, stamp));
         },
         onExit: (machine, why) => this.#ended(machine.name, why),
@@ -155,6 +157,7 @@ class Simulation {
       trace: this.#trace,
       onReceived: (received) => this.#check((checker) => checker.onReceived?.(received)),
       onRead: (reading) => this.#check((checker) => checker.onRead?.(reading)),
+      onQueueCommand: (event) => this.#check((checker) => checker.onQueueCommand?.(event)),
       onViolation: (promise, what) => this.#reportViolation(promise, what),
     });
     this.#checkers = allCheckers({
@@ -163,6 +166,7 @@ class Simulation {
       willClients: this.#clients.willClients,
       // No server declares a queue beside a release before 0.3.0.
       queues: knowsQueuesAndWitness(older) ? this.#clients.queues : [],
+      managedQueue: this.#clients.operator?.log ?? null,
       forwards: this.#clients.forwards,
       wasDiskFull: () => FULL_DISKS.some((name) => this.#faultInjector.counts.has(name)),
     });
@@ -203,6 +207,7 @@ class Simulation {
       this.#trace.addToStory(`the ${older.server} has a release with journal format ${older.journal}`);
     if (lock === 'witness') this.#trace.addToStory('the pair has a witness');
     this.#faultInjector.start();
+    this.#clients.operator?.start(this.#options.safetyMs / 2);
     this.#clients.sensor?.startBursts();
     for (const forward of this.#clients.forwards) forward.startFaults();
     const endChanges =
@@ -212,6 +217,7 @@ class Simulation {
     this.#trace.addToStory('the faults end');
     this.#faultInjector.stop();
     endScenario();
+    this.#clients.operator?.stop();
     this.#clients.sensor?.stopBursts();
     for (const forward of this.#clients.forwards) forward.stopFaults();
     endChanges?.();
