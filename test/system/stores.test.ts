@@ -3,12 +3,14 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
-import { FIRST, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from '../support/processes/releases.ts';
+import { FIRST, FOURTH, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from '../support/processes/releases.ts';
 import {
   ABSENT,
   ADOPTED,
   clientOf,
+  failOnce,
   FORWARD,
+  MANAGED,
   messages,
   newClient,
   QUEUE,
@@ -19,7 +21,7 @@ import {
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
-describe.each([FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3])('the stores of %s', (release) => {
+describe.each([FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH])('the stores of %s', (release) => {
   test('open whole: sessions with their queues, a group, a retained message, a will, users and rules', async () => {
     const pair = await pairOfStores(release);
     const { active } = await pair.startBoth();
@@ -49,6 +51,15 @@ describe.each([FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3])('the stores of %
       expect(await readFrom(printer, QUEUE.address, QUEUE.gets.length)).toEqual(QUEUE.gets);
       expect(await readFrom(printer, QUEUE.refusedAddress, 1)).toEqual([QUEUE.refused]);
       await printer.endAsync();
+    }
+    if (journalOf(release) >= 4) {
+      expect((await pair.run('queue list --on', active)).output).toMatch(/labels .*created by an operator/);
+      const [failed, ...others] = MANAGED.gets;
+      expect(await failOnce(pair, active)).toBe(failed);
+      const labeller = await clientOf(pair, active, 'next labeller', { clean: true, properties: {} });
+      expect(await readFrom(labeller, MANAGED.refusedAddress, 1)).toEqual([failed]);
+      expect(await readFrom(labeller, MANAGED.address, others.length)).toEqual(others);
+      await labeller.endAsync();
     }
   });
 });

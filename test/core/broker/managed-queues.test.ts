@@ -13,6 +13,8 @@ import {
   type QueueOrigin,
   type QueueSettings,
 } from '../../../src/core/broker/index.ts';
+import type { Entry } from '../../../src/core/replication/index.ts';
+import { JournalMessageReader } from '../../../src/rescue/journal-message-reader.ts';
 import {
   bodyOf,
   Committer,
@@ -98,6 +100,14 @@ test('an origin or an optional field of a later release is not misread', () => {
   expect(ending(1, 0)).toEqual([define()]);
   expect(() => ending(2, 0)).toThrow('origin');
   expect(() => ending(1, 1)).toThrow('unknown tag');
+});
+
+test('salvage reads on past these operations', () => {
+  const queue = { seq: 1, index: 0 };
+  const body = bodyOf(define(), { type: 'purgeQueue', queue }, requeue(queue, [0, 1], { at: 7 }), publish('t', 'm'));
+  const reader = new JournalMessageReader();
+  expect(reader.read({ kind: 'batch', body, seq: 1 } as Entry)).toMatchObject([{ content: { address: 't' }, after: 7 }]);
+  expect(reader.unreadable).toBe(0);
 });
 
 describe('defineQueue', () => {

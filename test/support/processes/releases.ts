@@ -21,10 +21,12 @@ export const RELEASE_0_2 = 'cecd219';
 export const THIRD = 'd32beca';
 /** Release 0.3.0, which uses the same formats, and has forwards and the witness. */
 export const RELEASE_0_3 = '3be50bc';
+/** Names the stores of format 4, with queues of operators. The program of the working tree made them. */
+export const FOURTH = 'format-4';
 
 /** Returns the journal format that the commit knows. */
-export const journalOf = (commit: string): 1 | 2 | 3 =>
-  commit === FIRST ? 1 : commit === SECOND || commit === RELEASE_0_2 ? 2 : 3;
+export const journalOf = (commit: string): 1 | 2 | 3 | 4 =>
+  commit === FIRST ? 1 : commit === SECOND || commit === RELEASE_0_2 ? 2 : commit === FOURTH ? 4 : 3;
 
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;
 

@@ -53,6 +53,15 @@ export const QUEUE = {
   refusedAddress: '$queue/DLQ.prints',
 } as const;
 
+/** A queue that an operator has created and purged. Journals with a format below 4 don't support this. */
+export const MANAGED = {
+  name: 'labels',
+  address: '$queue/labels',
+  refusedAddress: '$queue/DLQ.labels',
+  /** The first one has failed once, and becomes a dead letter with the next failure. */
+  gets: ['label 1', 'label 2', 'label 3'],
+} as const;
+
 /** A forward whose destination was down, so its messages are still queued. Since release 0.3.0. */
 export const FORWARD = {
   setting: (port: number): string => `forwards={ office: { from: meter/#, to: "mqtt://127.0.0.1:${port}" } }`,
@@ -107,10 +116,10 @@ export const ABSENT = [
  * Creates all contents. `name`: the active server. Resolves when everything is acknowledged. `journal`: the
  * journal format that the release knows.
  */
-export async function fill(pair: PairUnderTest, name: ServerName, journal: 1 | 2 | 3): Promise<void> {
+export async function fill(pair: PairUnderTest, name: ServerName, journal: 1 | 2 | 3 | 4): Promise<void> {
   // The active server declares the queue once both stores use this format.
-  await pair.until(`format ${journal}`, async () =>
-    journal < 3 || (await formatsOf(pair, name)).journal === journal ? true : null,
+  await pair.until('format 3', async () =>
+    journal < 3 || (await formatsOf(pair, name)).journal === 3 ? true : null,
   );
   const order = async (command: string, words: readonly string[], typed = ''): Promise<void> => {
     const { code, output } = await pair.run(command, name, words, typed);
@@ -139,6 +148,15 @@ export async function fill(pair: PairUnderTest, name: ServerName, journal: 1 | 2
   if (journal >= 3) {
     await order('rule add', QUEUE.rule.split(' '));
     await fillQueue(publisher);
+  }
+  if (journal >= 4) {
+    await order('queue create --on', [MANAGED.name, '--failures-max', '2', '--yes']);
+    await publisher.publishAsync(MANAGED.address, 'a label that is purged', { qos: 1 });
+    await order('queue purge --on', [MANAGED.name, '--yes']);
+    for (const payload of MANAGED.gets) await publisher.publishAsync(MANAGED.address, payload, { qos: 1 });
+    await failOnce(pair, name);
+    // Gives the server time to notice the lost reader.
+    await order('queue list --on', []);
   }
   if ((await pair.status(name))?.forwards?.length === 1)
     for (const payload of FORWARD.gets) await publisher.publishAsync(FORWARD.topic, payload, { qos: 1 });
@@ -172,6 +190,19 @@ async function fillQueue(publisher: MqttClient): Promise<void> {
   await refused;
   await publisher.unsubscribeAsync(QUEUE.address);
   for (const payload of QUEUE.gets) await publisher.publishAsync(QUEUE.topic, payload, { qos: 1 });
+}
+
+/** Lets a reader of `MANAGED` lose its connection while it has the oldest message. Returns that message. */
+export async function failOnce(pair: PairUnderTest, name: ServerName): Promise<string> {
+  const reader = await clientOf(pair, name, 'labeller', { clean: true, properties: { receiveMaximum: 1 } });
+  const got = new Promise<string>((resolve) => {
+    reader.options.customHandleAcks = (_topic, payload) => resolve(String(payload));
+  });
+  reader.subscribe(MANAGED.address, { qos: 1 });
+  const payload = await got;
+  reader.stream.destroy();
+  await reader.endAsync(true);
+  return payload;
 }
 
 /** Returns the messages for a client until there are `count`. */

@@ -1,16 +1,17 @@
 /**
  * Creates the stores of a released commit: `npx tsx test/system/stores/make.ts 432f819` writes
- * `432f819.tar.gz` next to this file.
+ * `432f819.tar.gz` next to this file. With `format-4` in place of a commit, the built program of the working tree
+ * creates them.
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { freePort } from '../../support/free-ports.ts';
 import { PairUnderTest } from '../../support/processes/pair.ts';
-import { hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
+import { FOURTH, hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
 import { fill, FORWARD, QUEUE, SETTINGS } from './contents.ts';
 
 const [commit = ''] = process.argv.slice(2);
-const main = await releasedProgram(commit);
+const main = commit === FOURTH ? undefined : await releasedProgram(commit);
 if (main === null) throw new Error(`no commit ${commit} here`);
 const journal = journalOf(commit);
 const pair = await PairUnderTest.create([
@@ -19,7 +20,8 @@ const pair = await PairUnderTest.create([
   ...(hasForwards(commit) ? [FORWARD.setting(await freePort())] : []),
 ]);
 try {
-  for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };
+  if (main !== undefined)
+    for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };
   const { active, passive } = await pair.startBoth();
   await fill(pair, active, journal);
   pair.server(active).kill('SIGKILL');

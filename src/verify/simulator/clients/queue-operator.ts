@@ -91,8 +91,9 @@ export class QueueOperator {
       const { server } = machine;
       const turn = (this.#turn += 1);
       this.publisher.burst(random.below(BURST.messagesMax));
-      machine.clock.after(random.unit() * BURST.beforeMsMax, () => {
-        if (server !== null) void this.#command(server, () => turn === this.#turn && machine.server === server);
+      const isCurrent = (): boolean => turn === this.#turn && machine.server === server;
+      pair.clock.after(random.unit() * BURST.beforeMsMax, () => {
+        if (server !== null && !machine.isFrozen) void this.#command(server, isCurrent);
       });
     });
   }

@@ -1,0 +1,62 @@
+/**
+ * When a pair begins to use format 4, and what release 0.3.0 does before and after that. Source:
+ * docs/reference/versions.md; PROTOCOL.md §2 Formats.
+ *
+ * @module-tag integration
+ */
+import { rm } from 'node:fs/promises';
+import { expect, test } from 'vitest';
+import { RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { formatsOf, QUEUE } from './stores/contents.ts';
+import { everythingIn } from './stores/open.ts';
+
+const released = await releasedProgram(RELEASE_0_3);
+
+test.skipIf(released === null)(
+  'an upgrade leaves the way back to 0.3.0 open, and the first queue that an operator creates ends it',
+  async () => {
+    const pair = await freshPair([QUEUE.setting]);
+    const today = pair.hosts.secondary;
+    const older = { ...today, main: released ?? '' };
+    const formats = (): Promise<number[]> =>
+      Promise.all((['primary', 'secondary'] as const).map(async (name) => (await formatsOf(pair, name)).store));
+    const stopSecondary = async (): Promise<void> => {
+      pair.server('secondary').kill('SIGTERM');
+      await pair.server('secondary').ended;
+      await pair.waitForState('primary', 'STANDALONE');
+    };
+    const create = () => pair.run('queue create --on', 'primary', ['labels', '--yes']);
+
+    pair.hosts.secondary = older;
+    expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
+    const refusal = await create();
+    expect(refusal.code).not.toBe(0);
+    expect(refusal.output).toMatch(/release 0\.3\.0.*Upgrade it/);
+
+    await stopSecondary();
+    pair.hosts.secondary = today;
+    pair.start('secondary');
+    await pair.waitUntilProtected();
+    expect(await formats()).toEqual([3, 3]);
+    expect(await create()).toMatchObject({ code: 0 });
+    expect(await formats()).toEqual([4, 4]);
+
+    await stopSecondary();
+    pair.hosts.secondary = older;
+    const store = pair.storePath('secondary');
+    const before = await everythingIn(store);
+    const refused = pair.start('secondary');
+    expect(await refused.ended).not.toBe(0);
+    expect(refused.lines.join('\n')).toMatch(/LS_STORE_NEWER/);
+    expect(await everythingIn(store)).toEqual(before);
+
+    await rm(store, { recursive: true });
+    const primary = pair.server('primary');
+    const from = primary.lines.length;
+    const remedy = /upgrade the secondary to release 0\.4\.0.*LS_PAIR_RELEASES/;
+    const empty = pair.start('secondary');
+    await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
+    expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);
+  },
+);
