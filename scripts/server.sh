@@ -144,7 +144,7 @@ start_daemon() {
     fi
     if grep -q . "$out_file" && answers; then
       pid=$(cat "$pid_file")
-      echo "$server is running in the background as process $pid; console: $out_file; stop it with: $(stop_line)"
+      echo "$server is running in the background as process $pid; log: $out_file; stop it with: $(stop_line)"
       return
     fi
     sleep 0.2
