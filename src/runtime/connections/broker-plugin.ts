@@ -1,0 +1,26 @@
+/**
+ * The hooks of a broker plugin: a component that runs alongside the clients while this server is active. It
+ * implements only the hooks that it needs.
+ */
+
+export interface BrokerPlugin {
+  /** The server is becoming active and will open its ports. */
+  begin?(): void;
+  /**
+   * Returns true while nothing may be accepted from clients. Call `Connections.checkBackpressure` if that ends
+   * without a commit.
+   */
+  isThrottling?(): boolean;
+  /** Everything that previous active servers committed is applied. */
+  claimed?(): void;
+  /**
+   * This server is about to switch over. Finish any work that takes only a moment. Clients are served until then.
+   */
+  drain?(): Promise<void>;
+  /** A drain led to no switchover, and clients are served again. */
+  undrained?(): void;
+  /** All ready messages were sent. */
+  delivered?(): void;
+  /** This server is no longer active. */
+  end?(): void;
+}
