@@ -28,6 +28,7 @@ const AREAS: Readonly<Record<string, Area>> = {
   'core/events': { may: ['base'], packages: NONE },
   'core/broker': { may: ['base', 'core/pair', 'core/access'], packages: NONE },
   'core/mqtt': { may: ['base', 'core/broker'], packages: NONE },
+  'core/amqp': { may: ['base'], packages: NONE },
   ports: { may: ['base', 'core'], packages: NONE },
   runtime: { may: ['base', 'core', 'ports'], packages: NONE },
   io: { may: ['base', 'core', 'ports'] },

@@ -67,4 +67,4 @@ export {
   roundedTimeText,
   timeOfDay,
 } from './format.ts';
-export { putText, textSize } from './utf8.ts';
+export { isUtf8, putText, textSize } from './utf8.ts';

@@ -53,5 +53,5 @@ export {
   type WindowSettings,
 } from './inflight-window.ts';
 export { excessOf, sharedFilter } from './topics.ts';
-export { isUtf8 } from './utf8.ts';
+export { isUtf8 } from '../../base/index.ts';
 export { packetWriter } from './writer.ts';

@@ -2,10 +2,10 @@
  * Reads the fields of one packet in order, and refuses any that are malformed. Source: MQTT 3.1.1 §1.5; MQTT
  * 5.0 §1.5.
  */
+import { isUtf8 } from '../../base/index.ts';
 import { CLAUSE } from './clauses.ts';
 import { malformed, unexpected } from './errors.ts';
 import type { ProtocolLevel } from './packet.ts';
-import { isUtf8 } from './utf8.ts';
 
 export class PacketReader {
   /** For a CONNECT, set when its first fields have been read. */

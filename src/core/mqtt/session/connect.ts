@@ -2,6 +2,7 @@
  * From CONNECT to CONNACK: what the client asks for, what it gets, and how it is refused. Source: MQTT 3.1.1
  * §3.1, §3.2; MQTT 5.0 §3.1, §3.2.
  */
+import { isUtf8 } from '../../../base/index.ts';
 import type { Op, OpOutcome, QueueBounds } from '../../broker/index.ts';
 import { MqttViolation, unexpected } from '../errors.ts';
 import type { ConnackProperties } from '../packet-writer.ts';
@@ -10,7 +11,6 @@ import type { TopicPermissions } from '../permissions.ts';
 import { isMarkedUtf8 } from '../property-reader.ts';
 import { isServerReason, REASON, type Reason } from '../reasons.ts';
 import { excessOf } from '../topics.ts';
-import { isUtf8 } from '../utf8.ts';
 import { ifWithinSize, type SessionClient } from './client.ts';
 import type { ClientReply, NegotiatedSettings } from './effect.ts';
 import { cappedExpiry } from './expiry.ts';

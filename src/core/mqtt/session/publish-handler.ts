@@ -2,12 +2,11 @@
  * Handles a client's PUBLISH and PUBREL: decides what to ask of the broker, and how to answer the client
  * once that is committed. Source: MQTT 3.1.1 §3.3, §4.3; MQTT 5.0 §3.3, §4.3, §4.9.
  */
-import { IntMap, unreachable } from '../../../base/index.ts';
+import { IntMap, unreachable, isUtf8 } from '../../../base/index.ts';
 import type { MessageContent, OpOutcome, QueueRefusal } from '../../broker/index.ts';
 import { mqttErrors, MqttViolation, unexpected } from '../errors.ts';
 import type { Ack, Publish } from '../packet.ts';
 import type { TopicPermissions } from '../permissions.ts';
-import { isUtf8 } from '../utf8.ts';
 import { isFailure, REASON, type Reason } from '../reasons.ts';
 import { excessOf } from '../topics.ts';
 import { InboundAliases } from './aliases.ts';
