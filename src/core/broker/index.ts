@@ -10,6 +10,7 @@
  *     retained/     the last message of each topic, and how a subscriber gets up to a million of them
  *     sessions/     what is kept for a client: its queue, its QoS 2 state, its will
  *     groups/       shared subscriptions
+ *     consumers/    consumers without a session, and their transactions
  *
  * The files of this directory use all of them.
  */
@@ -74,3 +75,17 @@ export {
   type SharedFilter,
   type Subscription,
 } from './operations/subscription.ts';
+export {
+  ANNOTATIONS_BYTES_MAX,
+  type ConsumedMessage,
+  type ConsumerEnd,
+  type ConsumerOptions,
+  type QueueConsumer,
+} from './consumers/queue-consumer.ts';
+export {
+  DUPLICATE_ID_LENGTH_MAX,
+  type DuplicateId,
+  type Sender,
+  type Submission,
+  type SubmitOutcome,
+} from './operations/submission.ts';

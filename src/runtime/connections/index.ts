@@ -9,3 +9,13 @@ export { type BrokerPlugin } from './broker-plugin.ts';
 export { type ConnectionContext } from './connection-context.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';
 export { mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';
+export {
+  type DestinationOwner,
+  type DestinationRefusal,
+  type Destinations,
+  type OpenCallbacks,
+  type QueueHandle,
+  type SubscriptionName,
+  type TopicSelection,
+  type Transaction,
+} from './destinations.ts';

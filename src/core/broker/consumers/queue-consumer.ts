@@ -1,0 +1,84 @@
+/**
+ * A consumer of one queue or topic that has no MQTT session, such as an AMQP link: what its protocol supplies and may
+ * call. Only the active server knows consumers.
+ *
+ * No method sends or proposes anything. After a series of calls, call `ConnectionContext.deliverReady` once: it
+ * dispatches messages, proposes the acknowledgements and failures, and calls `onReady`. So a `barrier` that is proposed
+ * after that is committed after them.
+ */
+import type { Message } from '../operations/message.ts';
+import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
+
+/** Selects messages. Consumers with the same `text` share their position in the queue. */
+export type MessageSelector = Readonly<{ text: string; accepts: (message: Message) => boolean }>;
+
+export type ConsumerOptions = Readonly<{
+  /** Shown to operators as a reader of the queue. */
+  clientId: string;
+  /**
+   * `acknowledge`: a message stays queued until its outcome. `presettled`: `take` returns it when its removal is
+   * committed. `browse`: it gets each message once and removes none.
+   */
+  mode: 'acknowledge' | 'presettled' | 'browse';
+  /** Number of further messages that could be sent now; 0 while the socket or the session window takes none. */
+  credit: () => number;
+  /** False if the message is larger than the client accepts. It then waits for another consumer. */
+  fits: (message: Message) => boolean;
+  /** `take` has a message, or `isDrained` has become true. */
+  onReady: () => void;
+}>;
+
+export type ConsumedMessage = Readonly<{
+  /** A dead letter comes without its expiry. Don't keep the message after it is sent. */
+  message: Message;
+  /** Its failures, including uncommitted ones; at least 1 if it may have been delivered before. */
+  deliveryCount: number;
+  /** The bytes that were last given to `fail`; null if none were. */
+  annotations: Uint8Array | null;
+  /** Names the delivery in its outcome; null unless the mode is `acknowledge`. */
+  unacked: UnackedDelivery | null;
+}>;
+
+/** Maximum size of the annotations that `fail` stores. */
+export const ANNOTATIONS_BYTES_MAX = 4096;
+
+/**
+ * What happens to the messages that a consumer has when it closes. All keep their position. `clean`: they return
+ * unmarked; those that an open transaction has acknowledged stay with it. `interrupted` (silence, switchover): all
+ * return as redeliveries. `lost`: the same, and the oldest has failed once more.
+ */
+export type ConsumerEnd = 'clean' | 'interrupted' | 'lost';
+
+/** An outcome has no effect if the delivery has had one, if the message is gone, or after `close`. */
+export interface QueueConsumer {
+  /** Returns the next message to send; null if there is none now. Take only what the credit allows. */
+  take(): ConsumedMessage | null;
+  /**
+   * Call this whenever `credit` or the wish to drain may have changed, and at the end of each `onReady`. Messages that
+   * were not taken and exceed the credit go back to the queue.
+   */
+  offer(isDraining?: boolean): void;
+  /**
+   * True if the last `offer` asked for a drain, the consumer has credit, and it has taken everything that the queue has
+   * for it. Until then it waits only for the search of its selector and for the removal of presettled messages.
+   */
+  readonly isDrained: boolean;
+  /** Removes the message from the queue. */
+  acknowledge(unacked: UnackedDelivery): void;
+  /**
+   * Requeues the message unmarked. Releases by consumers that have credit are counted in memory, and from the 20th of a
+   * message each is a failure.
+   */
+  release(unacked: UnackedDelivery): void;
+  /**
+   * Requeues the message. `why`: how it failed, which is counted and may make it a dead letter; null: it did not fail.
+   * `annotations` replace those of the message on both servers, so merge them with `ConsumedMessage.annotations` first.
+   */
+  fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void;
+  /** Makes the message a dead letter. A dead letter stays with the consumer until it closes. */
+  reject(unacked: UnackedDelivery, why: string): void;
+  /** Drops a message that has expired at the client, and counts it. A dead letter stays, as with `reject`. */
+  expire(unacked: UnackedDelivery): void;
+  /** Can be repeated. When a connection ends, close its consumers before you roll back its transactions. */
+  close(end: ConsumerEnd): void;
+}

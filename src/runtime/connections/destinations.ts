@@ -1,0 +1,113 @@
+/**
+ * The destinations of JMS clients, as a protocol uses them: queues, subscriptions and temporary queues, with their
+ * consumers, sends and transactions. `runtime/queues` implements this. It checks no access rules. Use it only while this
+ * server is active and the pair has format 4. Callbacks that wait for a commit are not called if the server stops being
+ * active first.
+ */
+import type {
+  ConsumerOptions,
+  DeclaredQueueView,
+  QueueConsumer,
+  Sender,
+  Submission,
+  SubmitOutcome,
+  UnackedDelivery,
+} from '../../core/broker/index.ts';
+
+/**
+ * `invalid`: no queue can have this name. `unknown`: it does not exist and is not created. `limit`: there are too many.
+ * `inUse`: other consumers have the subscription. `notOwner`: it belongs to another client. `text`: a sentence for the
+ * client, which names the option.
+ */
+export type DestinationRefusal = Readonly<{
+  refusal: 'invalid' | 'unknown' | 'limit' | 'inUse' | 'notOwner';
+  text: string;
+}>;
+
+/** A client: its container ID, and its user or null. */
+export type DestinationOwner = Readonly<{ container: string; user: string | null }>;
+
+/** Names a subscription. `isGlobal`: all containers share the name. */
+export type SubscriptionName = Readonly<{ owner: DestinationOwner; name: string; isGlobal: boolean }>;
+
+/** `filter`: an MQTT topic filter. `selector`: a text that `parseSelector` accepts; null: none. */
+export type TopicSelection = Readonly<{ filter: string; selector: string | null; isNoLocal: boolean }>;
+
+/** A link's use of a queue. A queue that is in use does not expire. */
+export interface QueueHandle {
+  /** The name of the queue: `temp/<id>` for a temporary one. */
+  readonly name: string;
+  /** True while the queue refuses messages because it is full. Check it again in `BrokerPlugin.delivered`. */
+  readonly isFull: boolean;
+  /** Adds a consumer or browser. `selector`: as in `TopicSelection`; null for a subscription, which has its own. */
+  consume(options: ConsumerOptions, selector: string | null): QueueConsumer;
+  /** Ends the use; close the consumer first. Can be repeated. A temporary queue stays for 60 s after its last use. */
+  release(): void;
+}
+
+export type OpenCallbacks = Readonly<{
+  /** Called immediately if nothing has to be committed. If the link has ended meanwhile, release the handle. */
+  done: (result: QueueHandle | DestinationRefusal) => void;
+  /** The queue was deleted, and the handle is released. Close its consumer. */
+  onDeleted: () => void;
+}>;
+
+/** Work that takes effect as a whole or not at all. An empty transaction costs nothing. Use it once. */
+export interface Transaction {
+  /** Number of sends and outcomes, for the protocol's limit. */
+  readonly size: number;
+  /** The content's bytes must not change until the commit. Call `Destinations.ensureQueue` as for `submit`. */
+  send(submission: Submission): void;
+  /** These are like the methods of `QueueConsumer`, but take effect with the commit. */
+  acknowledge(unacked: UnackedDelivery): void;
+  reject(unacked: UnackedDelivery, why: string): void;
+  /** `why`: as in `QueueConsumer.fail`. Null is also for a release. */
+  fail(unacked: UnackedDelivery, why: string | null): void;
+  /** Proposes one operation. If it is rejected, the transaction is rolled back. `done` is immediate if it is empty. */
+  commit(sender: Sender, done: (outcome: SubmitOutcome) => void): void;
+  /** Forgets the sends. Each message with an outcome has failed once more and is requeued. Call `deliverReady` then. */
+  rollback(): void;
+}
+
+export interface Destinations {
+  /**
+   * Proposes to create the queue if it is missing and `autoQueues` allows it. Returns null if a message that is
+   * submitted from now on will find it. Cheap enough for each message of an anonymous link.
+   */
+  ensureQueue(name: string): DestinationRefusal | null;
+  /** Finds or creates a queue, for a producer, consumer or browser. It also finds a temporary one: see `ownerOf`. */
+  openQueue(name: string, callbacks: OpenCallbacks): void;
+  /**
+   * Creates a temporary queue with a random name. `previous`: the name of one that the client asks to have again; it
+   * gets that if it exists and has this owner. A temporary topic is such a queue that stays empty: its ID is the
+   * topic's, and it records the owner.
+   */
+  openTemporary(owner: DestinationOwner, previous: string | null, callbacks: OpenCallbacks): void;
+  /** The owner of a temporary queue; null if there is no such queue. Only the owner may consume. */
+  ownerOf(name: string): DestinationOwner | null;
+  /**
+   * Finds or creates a durable subscription. Another selection empties it. It is `inUse` if it has handles and the
+   * selection differs, or if one of them is not shared.
+   */
+  openSubscription(
+    subscription: SubscriptionName & TopicSelection & Readonly<{ isShared: boolean }>,
+    callbacks: OpenCallbacks,
+  ): void;
+  /** Returns a durable subscription with the name of its queue; null if there is none. */
+  findSubscription(name: SubscriptionName): (TopicSelection & Pick<DeclaredQueueView, 'name'>) | null;
+  /** Deletes a durable subscription. Release the link's own handle first: with any handle, it is `inUse`. */
+  unsubscribe(name: SubscriptionName, done: (refusal: DestinationRefusal | null) => void): void;
+  /** Deletes a temporary queue or a subscription by the name of its queue, even if it is in use. */
+  remove(name: string, done: () => void): void;
+  /**
+   * Adds a consumer of a topic, with a subscription that is not durable and takes effect immediately. `sharedAs`: the
+   * consumers with this name share it, and it ends with the last; it is `inUse` if they have another selection.
+   */
+  consumeTopic(
+    selection: TopicSelection & Readonly<{ container: string; sharedAs: SubscriptionName | null }>,
+    options: ConsumerOptions,
+  ): QueueConsumer | DestinationRefusal;
+  /** Proposes one message. Outcomes come in the order of the calls. */
+  submit(sender: Sender, submission: Submission, done: (outcome: SubmitOutcome) => void): void;
+  beginTransaction(): Transaction;
+}
