@@ -39,7 +39,17 @@ export {
   type QueuedMessage,
   type QueuedQos,
 } from './operations/delivery.ts';
-export { Message, NO_PROPERTIES, type MessageContent, type OpId, type Qos } from './operations/message.ts';
+export {
+  DEFAULT_PRIORITY,
+  Message,
+  NO_PROPERTIES,
+  type MessageContent,
+  type MessageHeader,
+  type OpId,
+  type Qos,
+} from './operations/message.ts';
+export { decodeMessageProperties, encodeMessageProperties, type NamedProperties } from './operations/message-properties.ts';
+export { correlationIdOf, isSelected, mqttMessageId } from './operations/selector-fields.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
 export {
   NEVER_EXPIRES,

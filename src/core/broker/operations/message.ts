@@ -19,6 +19,23 @@ export const NO_OP_ID: OpId = { seq: 0, index: 0 };
 
 export const NO_PROPERTIES: Uint8Array = new Uint8Array(0);
 
+/** The priority of a message that has none. Source: AMQP 1.0 §3.2.1. */
+export const DEFAULT_PRIORITY = 4;
+
+/** What the broker must know about a message of another protocol than MQTT. Needs journal and store format 4. */
+export type MessageHeader = Readonly<{
+  /** `amqp`: the payload has the sections from message-annotations to footer, as they arrived. */
+  format: 'amqp';
+  /** The sender's mark, for consumers and selectors. `qos` decides whether the message is kept. */
+  isDurable: boolean;
+  /** As it was sent, from 0 to 255. */
+  priority: number;
+  /** Pair time (ms) before which no consumer of a queue gets the message; null: no delay. */
+  deliverAt: number | null;
+  /** Its message group; null: none. */
+  groupId: string | null;
+}>;
+
 /** What a publisher supplies, whether it arrives in an operation, as a will, or without the journal. */
 export type MessageContent = Readonly<{
   address: string;
@@ -29,13 +46,15 @@ export type MessageContent = Readonly<{
   /**
    * Passed on unchanged with the payload: MQTT 5's payload format, content type, response topic, correlation
    * data and user properties. They are encoded as in a PUBLISH, without their length. Usually empty. Source:
-   * MQTT 5.0 §3.3.2.3.
+   * MQTT 5.0 §3.3.2.3. With a `header`, only what the broker has added: the reply address and dead-letter properties.
    */
   properties: Uint8Array;
   /** Pair time (ms) from which the message is no longer delivered; null: never. */
   expiresAt: number | null;
   /** Pair time (ms) at which it was published. Kept only for messages that are forwarded. */
   arrivedAt?: number | undefined;
+  /** Absent in an MQTT message. If present, only `core/translation` can read the payload. Copy it with the payload. */
+  header?: MessageHeader | undefined;
 }>;
 
 export class Message {
@@ -46,6 +65,7 @@ export class Message {
   readonly isRetained: boolean;
   readonly expiresAt: number | null;
   readonly arrivedAt: number | undefined;
+  readonly header: MessageHeader | undefined;
   /** Number of replicated queues and retained topics that hold the message and are not stored yet. */
   refs = 0;
   /** Number of its slots in queues that are only in memory (see local-queues.ts). */
@@ -63,6 +83,7 @@ export class Message {
     this.isRetained = content.isRetained;
     this.expiresAt = content.expiresAt;
     this.arrivedAt = content.arrivedAt;
+    this.header = content.header;
     this.#payload = content.payload;
     this.#properties = content.properties;
   }
@@ -79,8 +100,21 @@ export class Message {
 
   /** What its publisher supplied, for another message. */
   get content(): MessageContent {
-    const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt } = this;
-    return { address, payload, qos, isRetained, properties, expiresAt, arrivedAt };
+    const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header } = this;
+    return { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header };
+  }
+
+  /** From 0 to 9, the highest. */
+  get priority(): number {
+    return Math.min(this.header?.priority ?? DEFAULT_PRIORITY, 9);
+  }
+
+  get deliverAt(): number | null {
+    return this.header?.deliverAt ?? null;
+  }
+
+  get groupId(): string | null {
+    return this.header?.groupId ?? null;
   }
 
   /** Size of payload and properties. */

@@ -223,9 +223,9 @@ function decodeOp(reader: ByteReader): Op {
   switch (kind) {
     case KINDS.publish: {
       // A spread would take longer than reading the fields.
-      const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt } = decodeContent(reader);
+      const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header } = decodeContent(reader);
       const from = reader.text() || null;
-      return { type: 'publish', address, payload, qos, isRetained, properties, expiresAt, arrivedAt, from };
+      return { type: 'publish', address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header, from };
     }
     case KINDS.openSession:
       return decodeOpen(reader);

@@ -1,8 +1,15 @@
 /**
- * Decodes and encodes the properties that are passed on with a message, for operators who read or write them.
+ * Decodes and encodes the properties that are passed on with a message, for operators, selectors and translation.
  * Source: MQTT 5.0 §3.3.2.3.
  */
-import { PROPERTY } from './property-table.ts';
+
+const PROPERTY = {
+  payloadFormat: 0x01,
+  contentType: 0x03,
+  responseTopic: 0x08,
+  correlationData: 0x09,
+  userProperty: 0x26,
+} as const;
 
 export type NamedProperties = {
   isText: boolean;

@@ -1,0 +1,119 @@
+/**
+ * The expressions of a selector and their values. Null is unknown: the result of a missing field, of operands of
+ * different types, and of an integer division by zero. Source: Jakarta Messaging 3.1 §3.8.1.1, §3.8.1.2.
+ */
+
+/** The value of a field that exists but can't be compared, such as binary data. */
+export const OPAQUE = Symbol('opaque');
+
+/** Integers are `bigint`, and floating-point numbers `number`. */
+export type SelectorValue = null | boolean | string | bigint | number | typeof OPAQUE;
+
+/** Returns the value of a message's header field or property; null if it has none of this name. */
+export type SelectorFields = (name: string) => SelectorValue;
+
+export type Expression = Readonly<{
+  /** `field`: the type depends on the message. */
+  type: 'condition' | 'number' | 'text' | 'field';
+  evaluate: (fields: SelectorFields) => SelectorValue;
+}>;
+
+type Numeric = bigint | number;
+
+const isNumeric = (value: SelectorValue): value is Numeric =>
+  typeof value === 'bigint' || typeof value === 'number';
+
+export const literal = (value: boolean | string | Numeric): Expression => ({
+  type: typeof value === 'boolean' ? 'condition' : typeof value === 'string' ? 'text' : 'number',
+  evaluate: () => value,
+});
+
+export const field = (name: string): Expression => ({ type: 'field', evaluate: (fields) => fields(name) });
+
+export const not = (operand: Expression): Expression => ({
+  type: 'condition',
+  evaluate: (fields) => {
+    const value = operand.evaluate(fields);
+    return typeof value === 'boolean' ? !value : null;
+  },
+});
+
+export const junction = (operator: 'AND' | 'OR', left: Expression, right: Expression): Expression => {
+  const decisive = operator === 'OR';
+  return {
+    type: 'condition',
+    evaluate: (fields) => {
+      const a = left.evaluate(fields);
+      if (a === decisive) return decisive;
+      const b = right.evaluate(fields);
+      return b === decisive || (a === b && b === !decisive) ? b : null;
+    },
+  };
+};
+
+export const isNull = (operand: Expression): Expression => ({
+  type: 'condition',
+  evaluate: (fields) => operand.evaluate(fields) === null,
+});
+
+/** For LIKE and IN. */
+export const textTest = (operand: Expression, test: (text: string) => boolean): Expression => ({
+  type: 'condition',
+  evaluate: (fields) => {
+    const value = operand.evaluate(fields);
+    return typeof value === 'string' ? test(value) : null;
+  },
+});
+
+const COMPARISONS = {
+  '=': (a, b) => a === b,
+  '<>': (a, b) => a !== b,
+  '<': (a, b) => a < b,
+  '<=': (a, b) => a <= b,
+  '>': (a, b) => a > b,
+  '>=': (a, b) => a >= b,
+} as const satisfies Record<string, (a: Numeric, b: Numeric) => boolean>;
+
+type Comparison = keyof typeof COMPARISONS;
+
+export const comparison = (operator: Comparison, left: Expression, right: Expression): Expression => {
+  const compare = COMPARISONS[operator];
+  const isEquality = operator === '=' || operator === '<>';
+  return {
+    type: 'condition',
+    evaluate: (fields) => {
+      const a = left.evaluate(fields);
+      const b = right.evaluate(fields);
+      if (isNumeric(a) && isNumeric(b))
+        return typeof a === typeof b ? compare(a, b) : compare(Number(a), Number(b));
+      if (!isEquality || a === null || a === OPAQUE || typeof a !== typeof b) return null;
+      return (a === b) === (operator === '=');
+    },
+  };
+};
+
+const ARITHMETIC = {
+  '+': { exact: (a, b) => a + b, approximate: (a, b) => a + b },
+  '-': { exact: (a, b) => a - b, approximate: (a, b) => a - b },
+  '*': { exact: (a, b) => a * b, approximate: (a, b) => a * b },
+  '/': { exact: (a, b) => (b === 0n ? null : a / b), approximate: (a, b) => a / b },
+} as const satisfies Record<
+  string,
+  { exact: (a: bigint, b: bigint) => bigint | null; approximate: (a: number, b: number) => number }
+>;
+
+/** Integers wrap around like Java's `long`, so they never grow. */
+export const arithmetic = (operator: keyof typeof ARITHMETIC, left: Expression, right: Expression): Expression => {
+  const { exact, approximate } = ARITHMETIC[operator];
+  return {
+    type: 'number',
+    evaluate: (fields) => {
+      const a = left.evaluate(fields);
+      const b = right.evaluate(fields);
+      if (!isNumeric(a) || !isNumeric(b)) return null;
+      if (typeof a !== 'bigint' || typeof b !== 'bigint') return approximate(Number(a), Number(b));
+      const result = exact(a, b);
+      return result === null ? null : BigInt.asIntN(64, result);
+    },
+  };
+};

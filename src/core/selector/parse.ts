@@ -1,0 +1,239 @@
+/**
+ * Parses a selector. It refuses what could never be true because of its types, so that the mistake shows when the
+ * consumer attaches. Source: Jakarta Messaging 3.1 §3.8.1.1.
+ */
+import { textSize } from '../../base/index.ts';
+import {
+  arithmetic,
+  comparison,
+  field,
+  isNull,
+  junction,
+  literal,
+  not,
+  textTest,
+  type Expression,
+  type SelectorFields,
+} from './expressions.ts';
+import { likeMatcher } from './like.ts';
+import { SelectorSyntaxError, tokensOf, type Token } from './tokens.ts';
+
+/** A term is a name or a literal. The list of IN and the pattern of LIKE don't count. */
+const [BYTES_MAX, TERMS_MAX, NESTING_MAX] = [4096, 200, 200] as const;
+
+export type Selector = Readonly<{
+  /** As it was written. Store this, and parse it again. */
+  text: string;
+  /** True only if the condition is true, and not if it is unknown. Never throws. */
+  matches: (fields: SelectorFields) => boolean;
+}>;
+
+/** `why`: a complete text for the client, with the position and the remedy. It quotes nothing of the selector's texts. */
+export type SelectorRefusal = Readonly<{ code: 'LS_SELECTOR_SYNTAX' | 'LS_SELECTOR_LIMIT'; why: string }>;
+
+class SelectorLimitError extends Error {
+  override name = 'SelectorLimitError';
+}
+
+/** Never throws; test the result with `'why' in`. An empty or blank selector matches every message. */
+export function parseSelector(text: string): Selector | SelectorRefusal {
+  try {
+    if (textSize(text) > BYTES_MAX) throw new SelectorLimitError(`${BYTES_MAX} bytes`);
+    const { evaluate } = new Parser(text).selector();
+    return { text, matches: (fields) => evaluate(fields) === true };
+  } catch (error) {
+    if (error instanceof SelectorLimitError)
+      return { code: 'LS_SELECTOR_LIMIT', why: `the selector has more than ${error.message}. Shorten it` };
+    if (!(error instanceof SelectorSyntaxError)) throw error;
+    const where = error.at === text.length ? 'its end' : `character ${error.at + 1}`;
+    return { code: 'LS_SELECTOR_SYNTAX', why: `the selector is not valid at ${where}: ${error.message}` };
+  }
+}
+
+const NOUNS = { condition: 'a condition', number: 'a number', text: 'text', field: 'a name' } as const;
+
+/** Has a method for each level of precedence, from the lowest to the highest. */
+class Parser {
+  readonly #tokens: readonly Token[];
+  readonly #end: Token;
+  #index = 0;
+  #terms = 0;
+  #nesting = 0;
+
+  constructor(text: string) {
+    this.#tokens = tokensOf(text);
+    this.#end = { kind: 'symbol', value: '', at: text.length, source: '' };
+  }
+
+  selector(): Expression {
+    if (this.#next === this.#end) return literal(true);
+    const expression = this.#or();
+    if (this.#next !== this.#end) throw this.#expected('AND, OR or another operator');
+    return typed(expression, 'condition', 0);
+  }
+
+  #or(): Expression {
+    return this.#chain(['OR'], 'condition', () => this.#and(), junction);
+  }
+
+  #and(): Expression {
+    return this.#chain(['AND'], 'condition', () => this.#not(), junction);
+  }
+
+  #not(): Expression {
+    if (this.#take('NOT') === null) return this.#predicate();
+    return not(this.#nested(() => this.#typed('condition', () => this.#not())));
+  }
+
+  #predicate(): Expression {
+    const { at } = this.#next;
+    const left = this.#sum();
+    const equality = this.#take('=', '<>');
+    if (equality !== null) return comparison(equality, left, this.#comparedWith(left));
+    const order = this.#take('<', '<=', '>', '>=');
+    if (order !== null) return comparison(order, typed(left, 'number', at), this.#number());
+    const isNullTest = this.#take('IS') !== null;
+    const isNegated = this.#take('NOT') !== null;
+    if (isNullTest) this.#require('NULL');
+    const test = isNullTest ? isNull(left) : this.#test(left, at);
+    if (test === null && isNegated) throw this.#expected('BETWEEN, IN or LIKE');
+    return test === null ? left : isNegated ? not(test) : test;
+  }
+
+  #comparedWith(left: Expression): Expression {
+    const { at, kind } = this.#next;
+    if (kind === 'quotedName' && left.type === 'field')
+      throw new SelectorSyntaxError(at, 'text needs single quotes. If this is a name, put it in parentheses');
+    return left.type === 'field' ? this.#sum() : typed(this.#sum(), left.type, at);
+  }
+
+  /** Parses BETWEEN, IN or LIKE, if one of them follows. */
+  #test(left: Expression, at: number): Expression | null {
+    const keyword = this.#take('BETWEEN', 'IN', 'LIKE');
+    if (keyword === null) return null;
+    if (keyword !== 'BETWEEN')
+      return textTest(typed(left, 'text', at), keyword === 'IN' ? this.#list() : this.#pattern());
+    const from = comparison('>=', typed(left, 'number', at), this.#number());
+    this.#require('AND');
+    return junction('AND', from, comparison('<=', left, this.#number()));
+  }
+
+  #list(): (text: string) => boolean {
+    this.#require('(');
+    const texts = new Set([this.#text()]);
+    while (this.#take(',') !== null) texts.add(this.#text());
+    this.#require(')');
+    return (text) => texts.has(text);
+  }
+
+  #pattern(): (text: string) => boolean {
+    const { at } = this.#next;
+    const pattern = this.#text();
+    const escape = this.#take('ESCAPE') === null ? null : this.#text();
+    if (escape !== null && Array.from(escape).length !== 1)
+      throw new SelectorSyntaxError(at, 'ESCAPE needs exactly one character');
+    const matcher = likeMatcher(pattern, escape);
+    if (matcher === null) throw new SelectorSyntaxError(at, 'the pattern ends with its escape character');
+    return matcher;
+  }
+
+  #number(): Expression {
+    return this.#typed('number', () => this.#sum());
+  }
+
+  #sum(): Expression {
+    return this.#chain(['+', '-'], 'number', () => this.#product(), arithmetic);
+  }
+
+  #product(): Expression {
+    return this.#chain(['*', '/'], 'number', () => this.#signed(false), arithmetic);
+  }
+
+  #signed(isAfterMinus: boolean): Expression {
+    const sign = this.#take('+', '-');
+    if (sign === null) return this.#operand(isAfterMinus);
+    const operand = this.#nested(() => this.#typed('number', () => this.#signed(sign === '-')));
+    return arithmetic('*', literal(sign === '-' ? -1n : 1n), operand);
+  }
+
+  #operand(isAfterMinus: boolean): Expression {
+    if (this.#take('(') !== null) {
+      const inner = this.#nested(() => this.#or());
+      this.#require(')');
+      return inner;
+    }
+    this.#terms += 1;
+    if (this.#terms > TERMS_MAX) throw new SelectorLimitError(`${TERMS_MAX} names and values`);
+    const truth = this.#take('TRUE', 'FALSE');
+    if (truth !== null) return literal(truth === 'TRUE');
+    const token = this.#next;
+    if (token.kind === 'symbol')
+      throw token.value === 'NULL'
+        ? new SelectorSyntaxError(token.at, 'NULL is not a value. Write IS NULL or IS NOT NULL')
+        : this.#expected('a name or a value');
+    if (typeof token.value === 'bigint' && token.value >= 2n ** 63n + (isAfterMinus ? 1n : 0n))
+      throw new SelectorSyntaxError(token.at, 'the number is too large');
+    this.#index += 1;
+    return token.kind === 'name' || token.kind === 'quotedName' ? field(token.value) : literal(token.value);
+  }
+
+  /** Parses operands with these operators between them, and joins them from the left. */
+  #chain<Operator extends string>(
+    operators: readonly Operator[],
+    type: Expression['type'],
+    operand: () => Expression,
+    join: (operator: Operator, left: Expression, right: Expression) => Expression,
+  ): Expression {
+    const { at } = this.#next;
+    let left = operand();
+    for (let found = this.#take(...operators); found !== null; found = this.#take(...operators))
+      left = join(found, typed(left, type, at), this.#typed(type, operand));
+    return left;
+  }
+
+  #typed(type: Expression['type'], parse: () => Expression): Expression {
+    const { at } = this.#next;
+    return typed(parse(), type, at);
+  }
+
+  #nested(parse: () => Expression): Expression {
+    this.#nesting += 1;
+    if (this.#nesting > NESTING_MAX) throw new SelectorLimitError(`${NESTING_MAX} levels of nesting`);
+    const expression = parse();
+    this.#nesting -= 1;
+    return expression;
+  }
+
+  #text(): string {
+    const token = this.#next;
+    if (token.kind !== 'text') throw this.#expected('text in single quotes');
+    this.#index += 1;
+    return token.value;
+  }
+
+  get #next(): Token {
+    return this.#tokens[this.#index] ?? this.#end;
+  }
+
+  /** Takes the next token if it is one of these. */
+  #take<Wanted extends string>(...symbols: readonly Wanted[]): Wanted | null {
+    const { kind, value } = this.#next;
+    const found = kind === 'symbol' ? symbols.find((symbol) => symbol === value) : undefined;
+    if (found !== undefined) this.#index += 1;
+    return found ?? null;
+  }
+
+  #require(symbol: string): void {
+    if (this.#take(symbol) === null) throw this.#expected(symbol);
+  }
+
+  #expected(what: string): SelectorSyntaxError {
+    return new SelectorSyntaxError(this.#next.at, `expected ${what}`);
+  }
+}
+
+/** Returns the expression if it can have this type. `at`: where it starts. */
+function typed(expression: Expression, type: Expression['type'], at: number): Expression {
+  if (expression.type === type || expression.type === 'field') return expression;
+  throw new SelectorSyntaxError(at, `expected ${NOUNS[type]}, but found ${NOUNS[expression.type]}`);
+}

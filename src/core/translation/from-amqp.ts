@@ -1,0 +1,201 @@
+/**
+ * Reads what the broker must know about a message from an AMQP client. The body and most other values stay encoded.
+ * Source: AMQP 1.0 §3.2; docs/clients/amqp.md.
+ */
+import {
+  AmqpMessage,
+  amqpNumber,
+  AmqpViolation,
+  CONDITION,
+  NO_SECTION,
+  overAmqpLimit,
+  type AmqpReader,
+} from '../amqp/index.ts';
+import {
+  DEFAULT_PRIORITY,
+  encodeMessageProperties,
+  NO_PROPERTIES,
+  type MessageContent,
+  type MessageHeader,
+} from '../broker/index.ts';
+import { DESTINATION_KINDS, parseAddress, type DestinationKind, type Naming } from './addresses.ts';
+import { valueText } from './json.ts';
+
+export type IncomingMessage = Readonly<{
+  /** For an anonymous link: the message's own address, and the hint for `parseAddress`. Read only if `needsTo`. */
+  to: string | null;
+  toKind: DestinationKind | null;
+  /** The value of `_AMQ_DUPL_ID` if `isExplicitId`, else the message-id of Qpid JMS; null: it has neither. */
+  duplicateId: string | null;
+  isExplicitId: boolean;
+  /** The rest is for `contentAt`. The payload is a view of the bytes that were read. */
+  payload: Uint8Array;
+  properties: Uint8Array;
+  expiresAt: number | null;
+  header: MessageHeader;
+}>;
+
+/** The broker keeps these IDs in memory. */
+const ID_LENGTH_MAX = 256;
+/** The latest time that a `Date` can show. */
+const TIME_MAX = 8.64e15;
+
+/**
+ * Returns the message, or the reason for rejecting it: `instanceof AmqpViolation`. Never throws. `bytes`: the whole
+ * payload of a delivery. `now`: pair time.
+ */
+export function readAmqpMessage(
+  bytes: Buffer,
+  now: number,
+  naming: Naming,
+  needsTo: boolean,
+): IncomingMessage | AmqpViolation {
+  try {
+    const message = new AmqpMessage(bytes);
+    return incomingOf(message, new SentFields(message, needsTo), now, naming);
+  } catch (error) {
+    if (error instanceof AmqpViolation) return error;
+    throw error;
+  }
+}
+
+/** `address`: from `parseAddress`. `qos`: 0 only for a message to a topic that is settled and not durable. */
+export const contentAt = (
+  { payload, properties, expiresAt, header }: IncomingMessage,
+  address: string,
+  qos: 0 | 1,
+): MessageContent => ({ address, payload, qos, isRetained: false, properties, expiresAt, header });
+
+function incomingOf(message: AmqpMessage, sent: SentFields, now: number, naming: Naming): IncomingMessage {
+  const { isDurable, priority, groupId, explicitId, messageId } = sent;
+  checkLength('group-id', groupId);
+  checkLength('_AMQ_DUPL_ID', explicitId);
+  const isJmsId = messageId?.startsWith('ID:') === true && messageId.length <= ID_LENGTH_MAX;
+  // Some libraries send 0 for "never".
+  const expiresAt = sent.ttl > 0 ? now + sent.ttl : sent.expiryTime === 0 ? null : timeOf(sent.expiryTime);
+  return {
+    to: sent.to,
+    toKind: sent.toKind,
+    duplicateId: explicitId ?? (isJmsId ? messageId : null),
+    isExplicitId: explicitId !== null,
+    payload: message.bytes.subarray(message.passedStart),
+    properties: replyPropertiesOf(sent, naming),
+    expiresAt,
+    header: { format: 'amqp', isDurable, priority, deliverAt: deliverAtOf(sent, now), groupId },
+  };
+}
+
+const timeOf = (ms: number): number => Math.min(Math.max(Math.ceil(ms), 0), TIME_MAX);
+
+function checkLength(name: string, id: string | null): void {
+  if (id === null || id.length <= ID_LENGTH_MAX) return;
+  const what = `sent a message whose ${name} has ${id.length} characters`;
+  throw overAmqpLimit(CONDITION.invalidField, what, `the limit is ${ID_LENGTH_MAX}`, 'Use a shorter ID');
+}
+
+/** Qpid JMS adds the delay to its own clock, which may differ from pair time, and sends that clock as creation-time. */
+function deliverAtOf({ isJms, creationTime, deliveryTime, delay }: SentFields, now: number): number | null {
+  const sentAt = isJms && creationTime > 0 ? creationTime : now;
+  const wait = deliveryTime > 0 ? deliveryTime - sentAt : delay;
+  return wait > 0 ? timeOf(now + wait) : null;
+}
+
+/**
+ * Resolves reply-to now, because MQTT consumers, forwards and salvage don't know the sender's naming. Like a response
+ * topic of MQTT, it gets no prefix of the listener.
+ */
+function replyPropertiesOf({ replyTo, replyKind }: SentFields, naming: Naming): Uint8Array {
+  const reply = replyTo === null ? null : parseAddress(replyTo, replyKind, 'send', { ...naming, topicPrefix: '' });
+  if (reply === null || 'why' in reply) return NO_PROPERTIES;
+  const responseTopic = reply.address;
+  return encodeMessageProperties({ isText: false, contentType: null, responseTopic, correlationData: null, user: [] });
+}
+
+/** The fields as the client has sent them. A time that is absent is 0. */
+class SentFields {
+  isDurable = false;
+  priority = DEFAULT_PRIORITY;
+  ttl = 0;
+  isJms = false;
+  toKind: DestinationKind | null = null;
+  replyKind: DestinationKind | null = null;
+  deliveryTime = 0;
+  delay = 0;
+  /** Read only from Qpid JMS, because other clients reuse their IDs. */
+  messageId: string | null = null;
+  to: string | null = null;
+  replyTo: string | null = null;
+  expiryTime = 0;
+  creationTime = 0;
+  groupId: string | null = null;
+  explicitId: string | null = null;
+
+  constructor(message: AmqpMessage, needsTo: boolean) {
+    const { headerAt, annotationsAt, propertiesAt, applicationPropertiesAt, bodyStart } = message;
+    if (headerAt !== NO_SECTION) this.#readHeader(message.reader(headerAt, bodyStart));
+    if (annotationsAt !== NO_SECTION) this.#readAnnotations(message.reader(annotationsAt, bodyStart));
+    if (propertiesAt !== NO_SECTION) this.#readProperties(message.reader(propertiesAt, bodyStart), needsTo);
+    if (applicationPropertiesAt !== NO_SECTION)
+      this.#readApplicationProperties(message.reader(applicationPropertiesAt, bodyStart));
+  }
+
+  #readHeader(reader: AmqpReader): void {
+    reader.openList();
+    this.isDurable = reader.boolean() ?? false;
+    this.priority = Math.min(reader.uint() ?? DEFAULT_PRIORITY, 0xff);
+    this.ttl = reader.uint() ?? 0;
+  }
+
+  #readAnnotations(reader: AmqpReader): void {
+    for (reader.openMap(); reader.left > 0; ) {
+      if (reader.skipIfText('x-opt-jms-msg-type')) {
+        this.isJms = true;
+        reader.skip();
+      } else if (reader.skipIfText('x-opt-jms-dest')) this.toKind = kindFrom(reader);
+      else if (reader.skipIfText('x-opt-jms-reply-to')) this.replyKind = kindFrom(reader);
+      else if (reader.skipIfText('x-opt-delivery-time')) this.deliveryTime = amqpNumber(reader.value()) ?? 0;
+      else if (reader.skipIfText('x-opt-delivery-delay')) this.delay = amqpNumber(reader.value()) ?? 0;
+      else skipEntry(reader);
+    }
+  }
+
+  #readProperties(reader: AmqpReader, needsTo: boolean): void {
+    reader.openList();
+    if (this.isJms && reader.peek() === 'string') this.messageId = reader.text();
+    else reader.skipField();
+    skipFields(reader, 1);
+    if (needsTo) this.to = reader.text();
+    else reader.skipField();
+    skipFields(reader, 1);
+    this.replyTo = reader.text();
+    skipFields(reader, 3);
+    this.expiryTime = reader.number() ?? 0;
+    this.creationTime = reader.number() ?? 0;
+    const groupId = reader.text();
+    this.groupId = groupId === '' ? null : groupId;
+  }
+
+  #readApplicationProperties(reader: AmqpReader): void {
+    for (reader.openMap(); reader.left > 0; ) {
+      if (!reader.skipIfText('_AMQ_DUPL_ID')) {
+        skipEntry(reader);
+        continue;
+      }
+      const value = reader.value();
+      const id = value === null ? '' : valueText(value);
+      this.explicitId = id === '' ? null : id;
+    }
+  }
+}
+
+const kindFrom = (reader: AmqpReader): DestinationKind | null =>
+  DESTINATION_KINDS[amqpNumber(reader.value()) ?? -1] ?? null;
+
+function skipEntry(reader: AmqpReader): void {
+  reader.skip();
+  reader.skip();
+}
+
+function skipFields(reader: AmqpReader, count: number): void {
+  for (let n = 0; n < count; n += 1) reader.skipField();
+}

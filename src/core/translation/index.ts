@@ -1,0 +1,21 @@
+/**
+ * Translates addresses and messages between AMQP and the broker, whose own form is that of MQTT. A message is stored as
+ * it arrived, and translated only for a consumer of the other protocol. Only `readAmqpMessage` refuses anything: a
+ * message that was stored can always be translated. Source: docs/clients/amqp.md.
+ */
+export {
+  addressText,
+  DESTINATION_CAPABILITIES,
+  kindOfAddress,
+  kindOfCapabilities,
+  parseAddress,
+  temporaryDestination,
+  TOPIC_STYLES,
+  type AddressRefusal,
+  type Destination,
+  type DestinationKind,
+  type Naming,
+} from './addresses.ts';
+export { contentAt, readAmqpMessage, type IncomingMessage } from './from-amqp.ts';
+export { mergeAnnotations, toAmqp, type OutgoingTerms } from './to-amqp.ts';
+export { toMqtt } from './to-mqtt.ts';

@@ -1,0 +1,173 @@
+/**
+ * Builds the bytes of a message for an AMQP consumer. An AMQP message gets a new header and keeps its bare message
+ * byte for byte. An MQTT message becomes one `data` section. Source: AMQP 1.0 §3.2; docs/clients/amqp.md.
+ */
+import {
+  amqp,
+  AmqpMessage,
+  AmqpReader,
+  AmqpWriter,
+  DESCRIPTOR,
+  encodeAmqpValue,
+  NO_SECTION,
+  unlessMalformed,
+  type AmqpFields,
+  type AmqpValue,
+} from '../amqp/index.ts';
+import {
+  correlationIdOf,
+  decodeMessageProperties,
+  DEFAULT_PRIORITY,
+  mqttMessageId,
+  type Message,
+  type NamedProperties,
+} from '../broker/index.ts';
+import { addressText, DESTINATION_KINDS, kindOfAddress, type Naming } from './addresses.ts';
+
+export type OutgoingTerms = Readonly<{
+  /** The number of earlier deliveries that count; at least 1 if the consumer may have seen the message. */
+  deliveryCount: number;
+  /** Pair time. */
+  now: number;
+  /** What consumers have added with the outcome `modified`, from `mergeAnnotations`; null: nothing. */
+  annotations: Uint8Array | null;
+  naming: Naming;
+}>;
+
+/** Message annotations by their key, each with its encoded value. */
+type Annotations = Map<string, Uint8Array>;
+
+const ALL = { count: Infinity, bytes: Infinity } as const;
+const UINT_MAX = 0xffff_ffff;
+const ADDED_BYTES_MAX = 16 * 1024;
+const DEAD_LETTER_PROPERTY = /^dead-letter-(?:queue|reason|time)$/;
+
+/** Shared, so that the headers of many messages take one block of memory. */
+const writer = new AmqpWriter(8192);
+
+const bufferOf = (bytes: Uint8Array): Buffer =>
+  Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** Returns the payload of a delivery in two pieces, which must not be modified. The second is a view. Never throws. */
+export function toAmqp(message: Message, terms: OutgoingTerms): readonly [Buffer, Buffer] {
+  writeHeader(message, terms);
+  const payload = bufferOf(message.payload);
+  const isMqtt = message.header === undefined;
+  if (!isMqtt && message.properties.length === 0 && terms.annotations === null) return [writer.take(), payload];
+  const properties = decodeMessageProperties(message.properties, ALL);
+  const added = annotationsIn(terms.annotations);
+  for (const { name, value } of properties.user)
+    if (DEAD_LETTER_PROPERTY.test(name)) added.set(`x-opt-${name}`, encodeAmqpValue(value));
+  if (isMqtt) writeMqttSections(message, properties, added, terms.naming);
+  const start = isMqtt || added.size === 0 ? 0 : rewriteAnnotations(payload, added);
+  return [writer.take(), payload.subarray(start)];
+}
+
+/**
+ * Returns the annotations to store after an outcome `modified`: `added` replaces the same keys of `stored`. If the
+ * result would have more than 16 KiB, `added` is ignored.
+ */
+export function mergeAnnotations(stored: Uint8Array | null, added: AmqpFields): Uint8Array | null {
+  if (added.size === 0) return stored;
+  const merged = annotationsIn(stored);
+  for (const [key, value] of added) merged.set(key, encodeAmqpValue(value));
+  const own = new AmqpWriter();
+  const map = own.open();
+  for (const [key, value] of merged) own.symbol(key).raw(value);
+  return own.closeMap(map, merged.size).length > ADDED_BYTES_MAX ? stored : own.take();
+}
+
+function annotationsIn(map: Uint8Array | null): Annotations {
+  const found: Annotations = new Map();
+  if (map !== null)
+    for (const { name, value } of entriesOf(new AmqpReader(bufferOf(map)))) if (name !== null) found.set(name, value);
+  return found;
+}
+
+/** `name`: null if the key is not text. */
+type Entry = Readonly<{ name: string | null; key: Buffer; value: Buffer }>;
+
+/** Returns the entries of the map that the reader is at, as far as they are well-formed. */
+function entriesOf(reader: AmqpReader): readonly Entry[] {
+  const entries: Entry[] = [];
+  const next = (): Buffer => {
+    const { at } = reader;
+    reader.skip();
+    return reader.between(at, reader.at);
+  };
+  unlessMalformed(() => {
+    for (reader.openMap(); reader.left > 0; ) {
+      const isText = reader.peek() === 'symbol' || reader.peek() === 'string';
+      const [key, value] = [next(), next()];
+      // After the format code, the size has one byte or four.
+      entries.push({ name: isText ? key.toString('utf8', ((key[0] ?? 0) & 0x10) === 0 ? 2 : 5) : null, key, value });
+    }
+  });
+  return entries;
+}
+
+function writeHeader({ header, qos, expiresAt }: Message, { deliveryCount, now }: OutgoingTerms): void {
+  const priority = header?.priority ?? DEFAULT_PRIORITY;
+  const list = writer.descriptor(DESCRIPTOR.header).open();
+  writer.boolean(header?.isDurable ?? qos > 0).ubyte(priority);
+  // Some libraries read a ttl of 0 as "never".
+  const ttl = expiresAt === null ? null : Math.max(Math.ceil(expiresAt - now), 1);
+  writer.uint(ttl !== null && ttl <= UINT_MAX ? ttl : null);
+  writer.boolean(false).uint(Math.min(deliveryCount, UINT_MAX)).closeList(list, 5);
+}
+
+/** Writes the message's annotations with the added ones. Returns where the rest of its payload starts. */
+function rewriteAnnotations(payload: Buffer, added: Annotations): number {
+  const message = unlessMalformed(() => new AmqpMessage(payload));
+  if (message === undefined) return 0;
+  const { annotationsAt, bareStart } = message;
+  writeAnnotations(annotationsAt === NO_SECTION ? [] : entriesOf(message.reader(annotationsAt, bareStart)), added);
+  return bareStart;
+}
+
+function writeAnnotations(own: readonly Entry[], added: Annotations): void {
+  const kept = own.filter(({ name }) => name === null || !added.has(name));
+  const map = writer.descriptor(DESCRIPTOR.messageAnnotations).open();
+  for (const { key, value } of kept) writer.raw(key).raw(value);
+  for (const [key, value] of added) writer.symbol(key).raw(value);
+  writer.closeMap(map, kept.length + added.size);
+}
+
+/** The values of `x-opt-jms-dest`. Qpid JMS discards a message if they have another type than `byte`. */
+const KIND_BYTES = new Map(DESTINATION_KINDS.map((kind, number) => [kind, encodeAmqpValue(amqp.byte(number))]));
+
+/** Writes everything between the header and the bytes of the payload. */
+function writeMqttSections(message: Message, properties: NamedProperties, added: Annotations, naming: Naming): void {
+  const user = properties.user.filter(({ name }) => !DEAD_LETTER_PROPERTY.test(name));
+  const first = new Map<string, string>();
+  for (const { name, value } of user) if (!first.has(name)) first.set(name, value);
+  const annotate = (key: string, value: Uint8Array | undefined): void => {
+    if (value !== undefined && !added.has(key)) added.set(key, value);
+  };
+  annotate('x-opt-jms-dest', KIND_BYTES.get(kindOfAddress(message.address)));
+  if (properties.responseTopic !== null)
+    annotate('x-opt-jms-reply-to', KIND_BYTES.get(kindOfAddress(properties.responseTopic)));
+  if (first.size < user.length) annotate('x-opt-mqtt-user-properties', encodeAmqpValue(pairsOf(user)));
+  writeAnnotations([], added);
+  writeProperties(message, properties, naming);
+  if (first.size > 0) {
+    const map = writer.descriptor(DESCRIPTOR.applicationProperties).open();
+    for (const [name, value] of first) writer.string(name).string(value);
+    writer.closeMap(map, first.size);
+  }
+  writer.descriptor(DESCRIPTOR.data).binaryHead(message.payload.length);
+}
+
+const pairsOf = (user: NamedProperties['user']): AmqpValue =>
+  amqp.list(user.map(({ name, value }) => amqp.list([name, value])));
+
+function writeProperties({ opId, address, arrivedAt }: Message, properties: NamedProperties, naming: Naming): void {
+  const { isText, contentType, responseTopic, correlationData } = properties;
+  const list = writer.descriptor(DESCRIPTOR.properties).open();
+  writer.string(mqttMessageId(opId)).null().string(addressText(address, naming)).null();
+  writer.string(responseTopic === null ? null : addressText(responseTopic, naming));
+  writer.value(correlationIdOf(correlationData));
+  // A symbol has only ASCII.
+  writer.symbol(contentType?.replace(/[^ -~]/g, '?') ?? (isText ? 'text/plain;charset=utf-8' : null));
+  writer.null().null().timestamp(arrivedAt ?? null).closeList(list, 10);
+}
