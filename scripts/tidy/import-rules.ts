@@ -54,7 +54,7 @@ const AREAS: Readonly<Record<string, Area>> = {
   web: { may: ['base', 'core/events', 'core/verdict', 'admin', 'server'] },
   cli: {
     may: [
-      ...['base', 'core/doctor', 'core/events', 'core/mqtt', 'core/pair', 'core/verdict'],
+      ...['base', 'core/doctor', 'core/events', 'core/mqtt', 'core/pair', 'core/translation', 'core/verdict'],
       ...[
         'io/credentials',
         'io/events',

@@ -10,6 +10,8 @@ export type MessageView = Readonly<{
   qos: number;
   isRetained: boolean;
   expiresAt: number | null;
+  format?: 'amqp' | undefined;
+  deliverAt?: number | undefined;
   properties: Readonly<{
     isText: boolean;
     contentType: string | null;
@@ -25,13 +27,16 @@ export type MessageView = Readonly<{
 type Fact = readonly [name: string, value: string];
 
 /** Leaves out the payload, and facts that the message doesn't have. Each value is one line of visible text. */
-export function messageFacts({ topic, at, bytes, qos, isRetained, expiresAt, properties }: MessageView): Fact[] {
+export function messageFacts(view: MessageView): Fact[] {
+  const { topic, at, bytes, qos, isRetained, expiresAt, format, deliverAt, properties } = view;
   const { isText, contentType, responseTopic, correlationData, user, isCut } = properties;
   const facts: (readonly [string, string | null])[] = [
     ['topic', topic],
     ['time', at === null ? null : dateText(at)],
     ['size', bytesText(bytes)],
     ['QoS', `${qos}${isRetained ? ', retained' : ''}`],
+    ['protocol', format === undefined ? null : 'AMQP'],
+    ['delayed to', deliverAt === undefined ? null : dateText(deliverAt)],
     ['expires', expiresAt === null ? null : dateText(expiresAt)],
     ['format', isText ? 'UTF-8 text' : null],
     ['content type', contentType],

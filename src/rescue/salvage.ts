@@ -97,10 +97,10 @@ async function onlyInState(
       const { opId, address } = message;
       if (opId.seq <= divergedAt || opId.seq > first || isInternalAddress(address)) continue;
       message.compact();
-      const { qos, isRetained, expiresAt, payload, properties } = message;
+      const { qos, isRetained, expiresAt, payload, properties, header } = message;
       found.set(`${opId.seq}.${opId.index}`, {
         place: opId,
-        content: { address, qos, isRetained, expiresAt, payload, properties },
+        content: { address, qos, isRetained, expiresAt, payload, properties, header },
         after: null,
         claimId: claimAt(epochs, opId.seq),
       });

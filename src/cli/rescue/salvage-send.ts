@@ -102,7 +102,7 @@ class SalvageSender {
   async add({ claimId, place, content }: SalvagedMessage): Promise<void> {
     if (this.#claimId !== null && this.#claimId !== claimId) await this.end();
     this.#claimId = claimId;
-    const { address, payload, qos, isRetained, properties, expiresAt } = content;
+    const { address, payload, qos, isRetained, properties, expiresAt, header } = content;
     this.#messages.push({
       place,
       topic: this.#below === null ? address : `${this.#below}/${address}`,
@@ -113,6 +113,7 @@ class SalvageSender {
       // An old value must not replace a newer retained message.
       isRetained: isRetained && this.#below !== null,
       expiresAt,
+      ...(header === undefined ? {} : { header }),
     });
     this.#bytes += payload.length;
     if (this.#messages.length >= MESSAGES_MAX || this.#bytes >= BYTES_MAX) await this.#send(null);

@@ -3,6 +3,7 @@
  * is published again only once. Reads the files of this machine's server; `send` uses the active server.
  */
 import type { Command } from 'commander';
+import { toMqtt } from '../../core/translation/index.ts';
 import {
   matchesTopicFilter,
   salvageMessages,
@@ -139,7 +140,7 @@ class MessageLines {
   add(message: SalvagedMessage): void {
     if (!matchesTopicFilter(message, this.#filter)) return;
     const { content, after } = message;
-    const { address, payload, qos } = content;
+    const { address, payload, qos } = toMqtt(content);
     const when = after === null ? 'time unknown       ' : `after ${dateText(after).slice(5)}`;
     this.#lines.push(`${when}  QoS ${qos}  ${quoteClientId(address)}  ${payloadText(payload)}`);
   }

@@ -3,6 +3,8 @@
  * packet identifier, or the same buffer with QoS 0. Only short packets of the latest messages are kept. They
  * keep their messages in memory, so call `clear` after each round of deliveries.
  */
+import type { Message } from '../broker/index.ts';
+import { toMqtt } from '../translation/index.ts';
 import { LEVEL } from './fields.ts';
 import type { ProtocolLevel } from './packet.ts';
 import { DUP, encodePublish, type PublishContent, publishFlags, type PublishHeader } from './publish.ts';
@@ -13,6 +15,9 @@ const PACKET_BYTES_MAX = 4096;
 
 /** Maximum number of packets, addressed by ten bits. They take at most 4 MiB. */
 const SLOTS = 1024;
+
+/** Translations are kept until they are as many as the slots, or have this size. */
+const TRANSLATED_BYTES_MAX = 32 * 1024 ** 2;
 
 type CacheEntry = Readonly<{
   content: PublishContent;
@@ -27,6 +32,19 @@ export class PublishCache {
   readonly #slots: (CacheEntry | null)[] = Array.from({ length: SLOTS }, () => null);
   /** Indexes of the slots in use. */
   #usedSlots: number[] = [];
+  readonly #translated = new Map<Message, PublishContent>();
+  #translatedBytes = 0;
+
+  /** Translates a message of another protocol, once for all clients. */
+  translate(message: Message): PublishContent {
+    const known = this.#translated.get(message);
+    if (known !== undefined) return known;
+    if (this.#translated.size >= SLOTS || this.#translatedBytes >= TRANSLATED_BYTES_MAX) this.#clearTranslated();
+    const content = toMqtt(message);
+    this.#translated.set(message, content);
+    this.#translatedBytes += content.payload.length + content.properties.length;
+    return content;
+  }
 
   /** Only for a client without an alias and subscription identifiers. */
   publish(level: ProtocolLevel, content: PublishContent, header: PublishHeader): Buffer {
@@ -52,9 +70,15 @@ export class PublishCache {
 
   /** Releases all messages and their packets. */
   clear(): void {
+    if (this.#translated.size > 0) this.#clearTranslated();
     if (this.#usedSlots.length === 0) return;
     for (const slot of this.#usedSlots) this.#slots[slot] = null;
     this.#usedSlots = [];
+  }
+
+  #clearTranslated(): void {
+    this.#translated.clear();
+    this.#translatedBytes = 0;
   }
 }
 

@@ -8,6 +8,7 @@ import {
   type MessageQueue,
   type QueuedMessage,
 } from '../../core/broker/index.ts';
+import { toMqtt } from '../../core/translation/index.ts';
 import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { ServerContext } from '../context.ts';
 import { forwardApiErrors, queueApiErrors } from '../errors.ts';
@@ -93,8 +94,9 @@ export const payloadEndpoint = endpoint({
   handle: (server, { number, offset = 0, ...where }) => {
     const found = find(server, where);
     if ('kind' in found) return found;
-    const payload = found.queue?.get(number)?.message.payload;
-    if (payload === undefined) return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
+    const message = found.queue?.get(number)?.message;
+    if (message === undefined) return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
+    const { payload } = toMqtt(message);
     const end = offset + PART_BYTES;
     return doneResult({
       payload: Buffer.from(payload.subarray(offset, end)).toString('base64'),

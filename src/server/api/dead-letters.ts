@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { timestamp } from '../../admin/index.ts';
 import { deadLetterQueueOf, fromDeadLetter, type Broker } from '../../core/broker/index.ts';
+import { toMqtt } from '../../core/translation/index.ts';
 
 /** Maximum number of dead letters in one answer. */
 export const DEAD_LETTERS_SHOWN_MAX = 100;
@@ -24,7 +25,7 @@ export function listDeadLetters(
   const found: z.infer<typeof deadLetterSchema>[] = [];
   for (const { message } of queues.get(deadLetterQueueOf(name))?.queue.since(0) ?? []) {
     const { content, letter } = fromDeadLetter(message.content);
-    const { address, payload } = content;
+    const { address, payload } = toMqtt(content);
     found.push({
       at: letter?.at ?? 0,
       topic: address.slice(0, SHOWN_MAX),

@@ -2,8 +2,8 @@
 import * as z from 'zod';
 import { listOf, timestamp } from '../../admin/index.ts';
 import { visibleText, type MessageView } from '../../base/index.ts';
-import type { MessageContent } from '../../core/broker/index.ts';
-import { decodeMessageProperties } from '../../core/mqtt/index.ts';
+import { decodeMessageProperties, type MessageContent } from '../../core/broker/index.ts';
+import { toMqtt } from '../../core/translation/index.ts';
 
 /** Payload bytes of each message in a list. */
 export const LISTED_BYTES_MAX = 4 * 1024;
@@ -19,6 +19,8 @@ export const messageSchema = z.object({
   qos: z.number(),
   isRetained: z.boolean().describe('True if it was published with the retain flag.'),
   expiresAt: timestamp.nullable(),
+  format: z.literal('amqp').optional().describe('Absent for MQTT. Payload and properties are shown as MQTT clients get them.'),
+  deliverAt: timestamp.optional().describe('End of its delivery delay, if it has one.'),
   properties: z
     .object({
       isText: z.boolean().describe('True if the payload is marked as UTF-8.'),
@@ -37,7 +39,9 @@ export const messageSchema = z.object({
  * The result shares no memory with the message. `bytesMax` limits the payload, and likewise the properties, which
  * get at least `LISTED_BYTES_MAX`.
  */
-export function messageViewOf(content: MessageContent, bytesMax: number): MessageView {
+export function messageViewOf(stored: MessageContent, bytesMax: number): MessageView {
+  const { header } = stored;
+  const content = toMqtt(stored);
   const { address, payload, qos, isRetained, expiresAt, arrivedAt } = content;
   const { correlationData, ...properties } = decodeMessageProperties(content.properties, {
     count: PROPERTIES_MAX,
@@ -50,6 +54,8 @@ export function messageViewOf(content: MessageContent, bytesMax: number): Messag
     qos,
     isRetained,
     expiresAt,
+    ...(header === undefined ? {} : { format: header.format }),
+    ...(header === undefined || header.deliverAt === null ? {} : { deliverAt: header.deliverAt }),
     properties: { correlationData: correlationData === null ? null : base64Of(correlationData), ...properties },
     payload: base64Of(payload.subarray(0, bytesMax)),
     isCut: payload.length > bytesMax,

@@ -7,6 +7,7 @@ import { pluralText } from '../../base/index.ts';
 import { listOf, opIdSchema, resultSchema, type ApiRefusal } from '../../admin/index.ts';
 import type { Op, OpOutcome, OpId } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
+import { toMqtt } from '../../core/translation/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import { withCommitTimeout } from '../commit-timeout.ts';
 import { salvageErrors } from '../errors.ts';
@@ -48,6 +49,16 @@ const message = z.strictObject({
   properties: bytes,
   // Pair time in milliseconds since 1970; null: never.
   expiresAt: integer.nullable(),
+  // Only for an AMQP message, whose payload has AMQP's encoding.
+  header: z
+    .strictObject({
+      format: z.literal('amqp'),
+      isDurable: z.boolean(),
+      priority: integer.max(0xff),
+      deliverAt: integer.nullable(),
+      groupId: z.string().nullable(),
+    })
+    .optional(),
 });
 
 /**
@@ -101,7 +112,8 @@ async function published(
   };
   const progressOp = (what: SalvageProgress): Op =>
     metadata.operation(metadataKey(claimId), JSON.stringify(what), null);
-  const outcomes = wanted.length === 0 ? [] : await commit(server, [progressOp(now), ...wanted.map(opOf)]);
+  const ops = wanted.map((one) => opOf(one, replication));
+  const outcomes = ops.length === 0 ? [] : await commit(server, [progressOp(now), ...ops]);
   if (outcomes === 'unconfirmed') return unconfirmed();
   // The first outcome belongs to the progress.
   const lost = wanted.filter((_, n) => outcomes[n + 1]?.type === 'refused').map((one) => one.place);
@@ -148,16 +160,14 @@ const isTopic = (topic: string): boolean =>
   !/[+#\u0000]/.test(topic) &&
   Buffer.byteLength(topic) <= TOPIC_BYTES_MAX;
 
-const opOf = ({ topic, payload, qos, isRetained, properties, expiresAt }: z.infer<typeof message>): Op => ({
-  type: 'publish',
-  address: topic,
-  payload,
-  qos,
-  isRetained,
-  properties,
-  expiresAt,
-  from: null,
-});
+/** An AMQP message is translated if the pair doesn't use its format, for example because it was founded again. */
+function opOf(one: z.infer<typeof message>, replication: ServerContext['replication']): Op {
+  const { topic: address, payload, qos, properties, expiresAt, header } = one;
+  const isRetained = one.isRetained && header === undefined;
+  const content = { address, payload, qos, isRetained, properties, expiresAt, header };
+  const isKept = header === undefined || replication.formats.mayPropose('header');
+  return { type: 'publish', from: null, ...(isKept ? content : toMqtt(content)) };
+}
 
 const unconfirmed = (): ApiRefusal => ({
   kind: 'failed',

@@ -3,13 +3,14 @@
  * than it accepts. Source: MQTT 3.1.1 §3.3; MQTT 5.0 §3.3.
  */
 import type { Delivery, Message } from '../../broker/index.ts';
+import { toMqtt } from '../../translation/index.ts';
 import { encodePublish, publishSize, type PublishContent, type PublishHeader } from '../publish.ts';
 import { withoutPrefix } from '../topic-prefix.ts';
 import { REASON } from '../reasons.ts';
 import { OutboundAliases } from './aliases.ts';
 import type { SessionClient } from './client.ts';
 import { secondsLeft } from './expiry.ts';
-import type { SessionLimits } from './deps.ts';
+import type { MqttSessionDeps } from './deps.ts';
 
 /** From this size on, payloads are not copied into each client's packet. */
 const OWN_PIECE_BYTES = 16 * 1024;
@@ -20,10 +21,12 @@ export type SendInfo = Readonly<{ packetId: number; isDup: boolean }>;
 export class DeliveryEncoder {
   readonly #client: SessionClient;
   readonly #aliases: OutboundAliases;
+  readonly #cache: MqttSessionDeps['publishCache'];
 
-  constructor(client: SessionClient, { aliasMax }: Pick<SessionLimits, 'aliasMax'>) {
+  constructor(client: SessionClient, { limits, publishCache }: Pick<MqttSessionDeps, 'limits' | 'publishCache'>) {
+    this.#cache = publishCache;
     this.#client = client;
-    this.#aliases = new OutboundAliases(Math.min(client.connect.aliasMax, aliasMax));
+    this.#aliases = new OutboundAliases(Math.min(client.connect.aliasMax, limits.aliasMax));
   }
 
   /**
@@ -57,11 +60,12 @@ export class DeliveryEncoder {
     return this.#client.writer.pubrel(packetId, reason);
   }
 
-  /** Returns the message with its topic as the client knows it. Usually this is the message itself. */
+  /** Returns the message in MQTT's form, with its topic as the client knows it. Usually this is the message itself. */
   #clientView(message: Message): PublishContent {
     const { topicPrefix } = this.#client;
-    if (topicPrefix === '') return message;
-    const { address, payload, properties } = message;
+    const content = message.header === undefined ? message : (this.#cache?.translate(message) ?? toMqtt(message));
+    if (topicPrefix === '') return content;
+    const { address, payload, properties } = content;
     return { address: withoutPrefix(address, topicPrefix), payload, properties };
   }
 

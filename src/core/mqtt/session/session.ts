@@ -140,7 +140,7 @@ export class MqttSession {
 
   /** Encodes messages for the client, once it is connected. */
   createEncoder(): DeliveryEncoder {
-    return new DeliveryEncoder(this.#requireClient(), this.#deps.limits);
+    return new DeliveryEncoder(this.#requireClient(), this.#deps);
   }
 
   /**

@@ -4,6 +4,7 @@
  * a time.
  */
 import { userProperty, type QueuedMessage } from '../../../core/broker/index.ts';
+import { toMqtt } from '../../../core/translation/index.ts';
 import {
   columnSource,
   comparePositions,
@@ -196,7 +197,7 @@ class BatchLink implements ForwardLink {
 
   #outbound({ message }: QueuedMessage): OutboundMessage {
     const position = this.#deps.positionOf(message);
-    const { address: topic, payload, properties, arrivedAt } = message;
+    const { address: topic, payload, properties, arrivedAt } = toMqtt(message);
     return {
       position,
       id: `${this.#batchDeps.pairId()}/${positionText(position)}`,

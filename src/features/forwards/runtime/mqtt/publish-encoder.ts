@@ -1,5 +1,6 @@
 /** Encodes forwarded messages as PUBLISH packets, and knows which ones the other broker would not take. */
-import { NO_PROPERTIES, type QueuedMessage } from '../../../../core/broker/index.ts';
+import { NO_PROPERTIES, type Message, type MessageContent, type QueuedMessage } from '../../../../core/broker/index.ts';
+import { toMqtt } from '../../../../core/translation/index.ts';
 import { positionText, remoteTopicFor, whyOverCloudLimits, type CloudLimits } from '../../core/index.ts';
 import {
   encodePublish,
@@ -30,6 +31,8 @@ export class PublishEncoder {
   readonly #deps: PublishEncoderDeps;
   /** The last second that was formatted, and its text up to the milliseconds. */
   #second = { from: NaN, text: '' };
+  /** The last message that was translated, because it is checked before it is sent. */
+  #translated: Readonly<{ message: Message; content: MessageContent }> | null = null;
 
   constructor(deps: PublishEncoderDeps) {
     this.#deps = deps;
@@ -56,7 +59,8 @@ export class PublishEncoder {
   /** Returns why the other broker would not take the message; null if it would. */
   whyRefused(queued: QueuedMessage): string | null {
     const { level, link, limits, connack } = this.#deps;
-    const { address, payload, properties, bytes } = queued.message;
+    const { address, payload, properties } = this.#inMqttForm(queued.message);
+    const bytes = payload.length + properties.length;
     if (pairsPassed(properties).length >= PAIRS_MAX) return `it has passed ${PAIRS_MAX} pairs`;
     const topic = remoteTopicFor(link.target.forward, address);
     if (topic === '') return 'its topic would be empty at the other broker';
@@ -68,12 +72,18 @@ export class PublishEncoder {
       : `the other broker takes packets of up to ${connack.packetSizeMax} bytes`;
   }
 
+  #inMqttForm(message: Message): MessageContent {
+    if (message.header === undefined) return message;
+    if (this.#translated?.message !== message) this.#translated = { message, content: toMqtt(message) };
+    return this.#translated.content;
+  }
+
   #contentOf({ message }: QueuedMessage): PublishContent {
     const { level, link } = this.#deps;
-    const { arrivedAt, payload } = message;
+    const { arrivedAt, payload, properties: own } = this.#inMqttForm(message);
     const address = remoteTopicFor(link.target.forward, message.address);
     if (level !== 5) return { address, payload, properties: NO_PROPERTIES };
-    const properties = withPair(message.properties, link.pair, {
+    const properties = withPair(own, link.pair, {
       'lockstep-id': `${link.pair}/${positionText(link.positionOf(message))}`,
       'lockstep-time': arrivedAt === undefined ? undefined : this.#timeText(arrivedAt),
     });
