@@ -22,6 +22,9 @@ const PROPERTY_NAMES = [
 
 export type AmqpProperties = Readonly<Partial<Record<(typeof PROPERTY_NAMES)[number], AmqpValue>>>;
 
+/** The place in the order of sections for a footer before the body, where rhea writes it. */
+const EARLY_FOOTER = DESCRIPTOR.data - 0.5;
+
 /** Stands for the position of a section that the message doesn't have. */
 export const NO_SECTION = -1;
 
@@ -48,7 +51,8 @@ export class AmqpMessage {
     this.bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const reader = new AmqpReader(this.bytes);
     for (let count = 1, last = 0; reader.left > 0; count += 1) {
-      const kind = reader.descriptor();
+      const descriptor = reader.descriptor();
+      const kind = descriptor === DESCRIPTOR.footer && this.bodyKind === null ? EARLY_FOOTER : descriptor;
       const { at } = reader;
       checkOrder(last, kind, count);
       if (kind === DESCRIPTOR.data && reader.left > 0) reader.skipBinary();
@@ -60,7 +64,7 @@ export class AmqpMessage {
       else if (isBody(kind)) this.bodyKind = kind;
       if (kind <= DESCRIPTOR.deliveryAnnotations) this.passedStart = reader.at;
       if (kind <= DESCRIPTOR.messageAnnotations) this.bareStart = reader.at;
-      if (kind <= DESCRIPTOR.applicationProperties) this.bodyStart = reader.at;
+      if (kind < DESCRIPTOR.data) this.bodyStart = reader.at;
       if (kind < DESCRIPTOR.footer) this.bodyEnd = reader.at;
       last = kind;
     }
