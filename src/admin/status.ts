@@ -49,6 +49,8 @@ export type ServerStatus = ReportedStatus &
     /** Absent if there are none. */
     forwards?: readonly ForwardReport[];
     queues?: readonly QueueReport[];
+    /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
+    amqpWaits?: string;
     /** Absent if the file, this server and the other one agree, and in older releases. */
     profile?: ProfileReport;
     /** The time (ms) by which forwards and queues are dated. Absent without them, and in older releases. */

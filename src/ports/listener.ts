@@ -64,7 +64,7 @@ export type ListenerEvents = Readonly<{
 export interface Listener {
   /** The listener's name for operators. */
   readonly name: string;
-  /** The protocol of the clients: `mqtt`. */
+  /** The protocol of the clients: `mqtt` or `amqp`. */
   readonly protocol: string;
   /**
    * All topics of the listener's clients are below this prefix, which they don't see. Empty: they see all

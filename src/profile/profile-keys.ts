@@ -17,6 +17,7 @@ import { backchannelOptions, pairIdentityOptions, peerOptions } from '../io/back
 import { journalOptions } from '../io/journal/options.ts';
 import { listenerOptions, tlsOptions } from '../io/net/options.ts';
 import { accessOptions } from '../runtime/access/options.ts';
+import { amqpOptions } from '../runtime/connections/amqp/options.ts';
 import { mqttOptions } from '../runtime/connections/mqtt/options.ts';
 import { queuesOption } from '../runtime/queues/options.ts';
 import { editable } from './editable.ts';
@@ -49,6 +50,7 @@ export const profileOptions = {
   clientNetwork: clientNetworkOptions,
   tls: editable(tlsOptions),
   mqtt: live(editable(mqttOptions)),
+  amqp: editable(amqpOptions),
   access: editable(accessOptions),
   admin: adminOptions,
   web: webOptions,
@@ -78,8 +80,9 @@ export const sectionDescriptions: Readonly<Record<string, string>> = {
   journal: 'Journal to which all data is written first.',
   listeners: 'Ports for clients. They are closed while this server is not active.',
   clientNetwork: 'Check that clients can reach a server.',
-  tls: 'Certificates for listeners.mqtts and listeners.wss. `lockstep reload` reloads the files.',
+  tls: 'Certificates for the listeners with TLS. `lockstep reload` reloads the files.',
   mqtt: 'Limits for MQTT clients.',
+  amqp: 'Addresses, logins and limits for AMQP 1.0 clients, such as JMS programs. listeners.amqp opens their port.',
   access:
     'Access for clients. Users and rules are not set here: use `lockstep user` and `lockstep rule` while the servers are running.',
   admin: "Port for operators' commands.",

@@ -8,6 +8,7 @@ import { FORMATS, stepPair } from '../core/pair/index.ts';
 import { holdTimes } from '../core/witness/index.ts';
 import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitration/index.ts';
 import { WsChannel, type HttpPeerRpc } from '../io/backchannel/index.ts';
+import { enabledListeners, isAmqp } from '../io/net/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
 import { lockLocation, version, witnessAddress, type Profile } from '../profile/index.ts';
@@ -98,17 +99,21 @@ type OwnSettings = Pick<
 >;
 
 /** Returns the most data that can be accepted and not stored yet. */
-export const inFlightBytesOf = ({ pendingSizeMax, packetSizeMax }: Profile['mqtt']): number =>
-  pendingSizeMax + packetSizeMax;
+export function inFlightBytesOf({ mqtt, amqp, listeners }: Profile): number {
+  if (!enabledListeners(listeners).some(isAmqp)) return mqtt.pendingSizeMax + mqtt.packetSizeMax;
+  // AMQP clients are read for longer: see `Backpressure.isOverloaded`.
+  return 2 * mqtt.pendingSizeMax + Math.max(mqtt.packetSizeMax, amqp.messageSizeMax, amqp.transactionSizeMax);
+}
 
 export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
-  const { server, timing, mqtt, queues } = profile;
+  const { server, timing, mqtt, amqp, queues } = profile;
   return {
     ...own,
     pair: profile.pair.name,
     me: server,
     timing,
     mqtt,
+    amqp,
     program: version,
     formats: FORMATS,
     step: stepPair,
@@ -116,7 +121,7 @@ export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
     addresses: clientAddressesOf(profile),
     paging: PAGING,
     checkpoint: CHECKPOINT,
-    diskReserve: { ...DISK_RESERVE, inFlightBytesMax: inFlightBytesOf(mqtt) },
+    diskReserve: { ...DISK_RESERVE, inFlightBytesMax: inFlightBytesOf(profile) },
     queues: queuesFrom(queues),
   };
 }

@@ -202,6 +202,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     ...{ broker, replication, connections, declarations, drops, forwards, pair },
     ...{ running, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },
     ...{ dropMonitor, takeovers, trends, batches, certificates, clock, log },
+    amqp: opened.amqp,
     publisher: opened.publisher,
     watches: opened.watches,
     get profile() {

@@ -168,10 +168,10 @@ class ServerProcess {
       },
     );
     const { pair } = opened;
-    this.#running.onChange(({ mqtt }, previous) => {
-      if (isDeepStrictEqual(mqtt, previous.mqtt)) return;
-      setListenerLimits(clients, mqtt);
-      opened.setMqtt(mqtt, inFlightBytesOf(mqtt));
+    this.#running.onChange((next, previous) => {
+      if (isDeepStrictEqual(next.mqtt, previous.mqtt)) return;
+      setListenerLimits(clients, next);
+      opened.setMqtt(next.mqtt, inFlightBytesOf(next));
     });
     const context = assemble(opened, {
       ...{ profile, clients, pauses, clock, random, log },

@@ -27,6 +27,8 @@ export interface AccessChangeSink {
 
 type AccessEntry<T> = Readonly<{ opId: AccessOpId; item: T }>;
 
+const lacksScram = ({ credential }: User): boolean => credential.password !== null && credential.scram === null;
+
 export class AccessState {
   readonly #users = new Map<string, AccessEntry<User>>();
   readonly #rules = new Map<string, AccessEntry<Rule>>();
@@ -37,6 +39,7 @@ export class AccessState {
   readonly #unstoredRules = new Set<AccessEntry<Rule>>();
   readonly #checkpoints: AccessChangeSink;
   readonly #ruleCounter: RuleCounter = { rules: 0 };
+  #usersWithoutScram = 0;
   #rulesVersion: object = {};
   #userRevocation: object = {};
   #permissionRevocation: object = {};
@@ -70,6 +73,11 @@ export class AccessState {
 
   get userCount(): number {
     return this.#users.size;
+  }
+
+  /** Number of users who have a password, but can't use it with SCRAM. */
+  get usersWithoutScram(): number {
+    return this.#usersWithoutScram;
   }
 
   get ruleCount(): number {
@@ -150,6 +158,7 @@ export class AccessState {
 
   #setUser(entry: AccessEntry<User>, isUnstored: boolean): void {
     this.#users.set(entry.item.name, entry);
+    if (lacksScram(entry.item)) this.#usersWithoutScram += 1;
     if (isUnstored) this.#unstoredUsers.add(entry);
   }
 
@@ -157,6 +166,7 @@ export class AccessState {
     const entry = this.#users.get(name);
     if (entry === undefined) return false;
     this.#users.delete(name);
+    if (lacksScram(entry.item)) this.#usersWithoutScram -= 1;
     if (!this.#unstoredUsers.delete(entry)) this.#checkpoints.drop(accessKey('user', entry.opId));
     this.#userRevocation = {};
     return true;

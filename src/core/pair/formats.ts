@@ -54,6 +54,9 @@ export const QUEUE_FORMATS: StoreFormats = { journal: 3, store: 3 };
 /** The formats that a pair uses from the first time an operator creates, changes or purges a queue. */
 export const MANAGED_QUEUE_FORMATS: StoreFormats = { journal: 4, store: 4 };
 
+/** The formats that a pair with an AMQP listener uses. */
+export const AMQP_FORMATS: StoreFormats = { journal: 4, store: 4 };
+
 /** What a server says about its program and its store in its hello. */
 export type Release = Readonly<{ program: string; knows: Formats; uses: StoreFormats }>;
 

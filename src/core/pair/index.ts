@@ -11,6 +11,7 @@ export {
   covers,
   FIRST_FORMATS,
   FORMATS,
+  AMQP_FORMATS,
   MANAGED_QUEUE_FORMATS,
   QUEUE_FORMATS,
   higherOf,

@@ -24,6 +24,7 @@ type Status = Readonly<{
   peer?: Readonly<{ state: string; missedHeartbeats?: number | undefined; isStopped?: boolean | undefined }>;
   pairTime?: number | undefined;
   profile?: ProfileReport | undefined;
+  amqpWaits?: string | undefined;
   clients?: number | undefined;
   lastTakeover?: Readonly<{ at: number; clientsBefore: number | null }> | undefined;
   forwards?: Listed<ForwardReport>;
@@ -53,7 +54,7 @@ export type Advice = Readonly<{
 
 type Problem = Readonly<{
   /** The command that shows more. */
-  command: `${'forward' | 'queue' | 'service' | 'repository'} list` | 'doctor';
+  command: `${'forward' | 'queue' | 'service' | 'repository'} list` | 'doctor' | 'status';
   text: string;
   isWarning?: boolean;
 }>;
@@ -165,10 +166,22 @@ function problemsOf(status: Status, now: number): Problem[] {
             },
           ],
     ),
+    ...amqpProblem(status),
     ...(isActive ? forwards.flatMap((forward) => forwardProblem(forward, time)) : []),
     ...(isActive ? queues.flatMap((queue) => queueProblem(queue, time)) : []),
   ];
 }
+
+const amqpProblem = ({ server, amqpWaits }: Status): Problem[] =>
+  amqpWaits === undefined
+    ? []
+    : [
+        {
+          command: 'status',
+          text: `AMQP clients are not served yet: ${amqpWaits.replace('the other server', `the ${otherServer(server)}`)}.`,
+          isWarning: true,
+        },
+      ];
 
 function forwardProblem(forward: ForwardReport, now: number): Problem[] {
   const { name, state, since, aside, missing, todo } = forward;

@@ -214,8 +214,8 @@ export class ClientListener implements Listener {
   #keepWaiting(socket: Socket): void {
     socket.on('error', () => undefined);
     const waiting = this.#waiting;
-    const { connectionsMax, filesForClients } = this.#deps.limits;
-    if (waiting === null || waiting.size >= Math.min(connectionsMax, filesForClients))
+    const { bounds, filesForClients } = this.#deps.limits;
+    if (waiting === null || waiting.size >= Math.min(bounds.connectionsMax, filesForClients))
       return void socket.resetAndDestroy();
     waiting.add(socket);
     socket.once('close', () => waiting.delete(socket));
@@ -322,13 +322,15 @@ export class ClientListener implements Listener {
       carrier.resume();
       return this.#startStream(pending, new SocketStream(carrier, client), events);
     }
+    const error = (why: string) =>
+      ({ code: 'LS_WEBSOCKET', text: handshakeErrors.LS_WEBSOCKET(this.#key, why, this.protocol) }) as const;
     this.#webSockets.accept(carrier, {
       accepted: (webSocket) => {
-        const violated = (why: string): void => this.#warn(remote, this.#error('LS_WEBSOCKET', why));
+        const violated = (why: string): void => this.#warn(remote, error(why));
         this.#startStream(pending, new WebSocketStream(webSocket, carrier, client, violated), events);
       },
       proxied: () => pending.fail(this.#unexpectedProxy),
-      refused: (why) => pending.report(this.#error('LS_WEBSOCKET', why)),
+      refused: (why) => pending.report(error(why)),
     });
   }
 

@@ -26,7 +26,7 @@ export const netErrors = {
   LS_TLS_NOT_USED: () => 'there are no certificates to reload, because no TLS listener is enabled',
 } as const;
 
-/** What a client or its load balancer did wrong before MQTT began. Each error closes that connection only. */
+/** What a client or its load balancer did wrong before MQTT or AMQP began. Each error closes that connection only. */
 export const handshakeErrors = {
   LS_PROXY_HEADER: (key: string, why: string) =>
     `was disconnected, because it sent no valid PROXY header (${why}) and ${key}.proxyProtocol is required. Enable PROXY protocol in the load balancer, and make sure that only the load balancer can reach this port`,
@@ -35,7 +35,8 @@ export const handshakeErrors = {
   LS_TLS_HANDSHAKE: (key: string, why: string) => `failed the TLS handshake at ${key}: ${why}`,
   LS_TLS_CLIENT_CERTIFICATE: (key: string, why: string) =>
     `was disconnected at ${key}, because it ${why}. Check tls.clientCertificates and tls.clientCaFile`,
-  LS_WEBSOCKET: (key: string, why: string) => `violated MQTT over WebSocket at ${key}: ${why}`,
+  LS_WEBSOCKET: (key: string, why: string, protocol = 'mqtt') =>
+    `violated ${protocol.toUpperCase()} over WebSocket at ${key}: ${why}`,
   LS_ARRIVAL_TIMEOUT: (key: string, ms: number) =>
     `was disconnected, because it did not complete PROXY header, TLS and WebSocket at ${key} within ${ms} ms (mqtt.connectTimeout)`,
 } as const;

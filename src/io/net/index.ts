@@ -11,9 +11,11 @@ export { SocketStream } from './socket-stream.ts';
 export { ClientListener } from './client-listener.ts';
 export { NetError, netErrors } from './errors.ts';
 export {
+  isAmqp,
   isSecured,
   isWebSocket,
   enabledListeners,
+  LISTENER_KINDS,
   ownTls,
   type ListenerKind,
   type ListenerConfig,

@@ -62,12 +62,25 @@ const wssListenerOptions = {
   proxyProtocol,
 } as const;
 
+/** The listeners for AMQP 1.0 differ only in their transport. */
+const amqpListenerOptions = (transport: string, port: number) =>
+  ({
+    enabled: flag(
+      false,
+      `Listener for AMQP 1.0 clients, such as JMS programs, over ${transport}. Once it was used, the pair can't go back to release 0.3.0.`,
+      { relation: 'same' },
+    ),
+    host: text('127.0.0.1', `Address on which this server listens for these clients. ${EVERYWHERE}`),
+    port: networkPort(port, `Port on which this server listens for these clients. ${OPEN_ONLY}`),
+    proxyProtocol,
+  }) as const;
+
 const file = (meaning: string): ReturnType<typeof text> =>
   text('', `${meaning} Empty: none.`, { form: 'path', isEmptyAllowed: true });
 
 export const tlsOptions = {
   certificateFile: file(
-    'Certificate of this server (PEM), followed by those of the authorities that signed it. listeners.mqtts and listeners.wss require it.',
+    'Certificate of this server (PEM), followed by those of the authorities that signed it. Every listener with TLS requires it.',
   ),
   keyFile: file("Private key of the certificate (PEM). Make sure that only the server's user can read it."),
   keyPassphrase: text('', 'Passphrase of the private keys, if they have one.', {
@@ -95,7 +108,21 @@ export type TlsOptions = Options<typeof tlsOptions>;
 const ownFile = (meaning: string): ReturnType<typeof text> =>
   text('', `${meaning} Empty: the one in section tls.`, { form: 'path', isEmptyAllowed: true });
 
-const KINDS = ['mqtt', 'mqtts', 'ws', 'wss'] as const;
+/** The kinds of listeners. Each has a standard listener of the same name. */
+export const LISTENER_KINDS = {
+  mqtt: { protocol: 'mqtt', transport: 'tcp' },
+  mqtts: { protocol: 'mqtt', transport: 'tls' },
+  ws: { protocol: 'mqtt', transport: 'ws' },
+  wss: { protocol: 'mqtt', transport: 'wss' },
+  amqp: { protocol: 'amqp', transport: 'tcp' },
+  amqps: { protocol: 'amqp', transport: 'tls' },
+  amqpws: { protocol: 'amqp', transport: 'ws' },
+  amqpwss: { protocol: 'amqp', transport: 'wss' },
+} as const;
+
+export type ListenerKind = keyof typeof LISTENER_KINDS;
+
+const KINDS = Object.keys(LISTENER_KINDS) as ListenerKind[]; // Its own keys.
 
 const additionalListenerOptions = {
   enabled: flag(true, 'Listener on or off.', { relation: 'same' }),
@@ -138,6 +165,10 @@ export const listenerOptions = {
   mqtts: mqttsListenerOptions,
   ws: wsListenerOptions,
   wss: wssListenerOptions,
+  amqp: amqpListenerOptions('TCP, without encryption', 5672),
+  amqps: amqpListenerOptions('TLS', 5671),
+  amqpws: amqpListenerOptions('WebSocket, without encryption and with any path', 5680),
+  amqpwss: amqpListenerOptions('secure WebSocket, with any path', 5681),
   more: named(
     additionalListenerOptions,
     'Additional listeners, for example one for the plant and one for the office. Give each a name, with its settings below it.',
@@ -145,7 +176,6 @@ export const listenerOptions = {
   ),
 } as const;
 
-export type ListenerKind = (typeof KINDS)[number];
 type AdditionalListener = Options<typeof additionalListenerOptions>;
 
 export type ListenerSettings = Readonly<
@@ -163,14 +193,14 @@ export type ListenerConfig = Pick<
     /** The listener's keys in the profile are below `listeners.` and this name. */
     name: string;
     kind: ListenerKind;
-    /** Null for the four standard listeners, which are named after their kind. */
+    /** Null for the standard listeners, which are named after their kind. */
     further: AdditionalListener | null;
   }>;
 
 /** Returns the enabled listeners. */
 export function enabledListeners(listeners: ListenerSettings): readonly ListenerConfig[] {
   const usual = KINDS.filter((kind) => listeners[kind].enabled).map((kind) => ({
-    path: '',
+    path: webSocketPath.default,
     ...listeners[kind],
     topicPrefix: '',
     name: kind,
@@ -184,9 +214,11 @@ export function enabledListeners(listeners: ListenerSettings): readonly Listener
 }
 
 export const isSecured = ({ kind }: Pick<ListenerConfig, 'kind'>): boolean =>
-  kind === 'mqtts' || kind === 'wss';
+  ['tls', 'wss'].includes(LISTENER_KINDS[kind].transport);
 export const isWebSocket = ({ kind }: Pick<ListenerConfig, 'kind'>): boolean =>
-  kind === 'ws' || kind === 'wss';
+  ['ws', 'wss'].includes(LISTENER_KINDS[kind].transport);
+export const isAmqp = ({ kind }: Pick<ListenerConfig, 'kind'>): boolean =>
+  LISTENER_KINDS[kind].protocol === 'amqp';
 
 /** Returns a listener's own TLS settings and their section in the profile; null if it uses those in section tls. */
 export function ownTls({ name, further }: ListenerConfig, tls: TlsOptions): OwnTls | null {

@@ -4,7 +4,7 @@
  * Source: MQTT 3.1.1 §5.4.
  */
 import type { AclChecker } from '../../core/access/index.ts';
-import type { Access, LoginResult, ClientCredentials, ClientIdentity, ScramLogin } from './access.ts';
+import type { Access, LoginResult, ClientCredentials, ClientIdentity, LoginOffer, ScramLogin } from './access.ts';
 import { LoginMethods, type AccessDeps } from './login-methods.ts';
 
 export class AccessController implements Access {
@@ -41,6 +41,10 @@ export class AccessController implements Access {
 
   beginScramLogin(clientId: string): ScramLogin {
     return this.#logins.beginScramLogin(clientId);
+  }
+
+  loginOffer(hasCertificate: boolean): LoginOffer {
+    return this.#logins.offer(hasCertificate);
   }
 
   isCurrent(identity: ClientIdentity): boolean {

@@ -63,6 +63,9 @@ export interface ScramLogin {
   step(data: Uint8Array): ScramResponse;
 }
 
+/** The login methods that can succeed, besides name and password. */
+export type LoginOffer = Readonly<{ certificate: boolean; scram: boolean; anonymous: boolean }>;
+
 export interface Access {
   /** A new object whenever a user may have lost access. Connected clients are then checked again. */
   readonly userRevocation: object;
@@ -79,6 +82,8 @@ export interface Access {
    */
   authenticate(credentials: ClientCredentials, isWanted: () => boolean): LoginResult | Promise<LoginResult>;
   beginScramLogin(clientId: string): ScramLogin;
+  /** For protocols in which the client chooses from the server's methods, and gives up if its choice fails. */
+  loginOffer(hasCertificate: boolean): LoginOffer;
   /** False if the user was removed or has a new password since. */
   isCurrent(identity: ClientIdentity): boolean;
   /** False if this user was removed, so that nobody owns the user's sessions. */

@@ -16,6 +16,7 @@ import type {
   LoginResult,
   ClientCredentials,
   ClientIdentity,
+  LoginOffer,
   LoginRefusal,
   ScramResponse,
   ScramLogin,
@@ -81,6 +82,14 @@ export class LoginMethods {
       },
     });
     return { step: (data) => scramResponse(server.step(data), found.user, clientId) };
+  }
+
+  offer(hasCertificate: boolean): LoginOffer {
+    const { options } = this.#deps;
+    const { userCount, usersWithoutScram } = this.#deps.state();
+    const certificate = hasCertificate && options.certificateNames !== 'ignore';
+    const hasOnlyScramUsers = userCount > 0 && usersWithoutScram === 0 && options.passwordless === 'deny';
+    return { certificate, scram: !certificate && hasOnlyScramUsers, anonymous: options.anonymous === 'allow' };
   }
 
   isCurrent({ user, loginMethod }: ClientIdentity): boolean {

@@ -43,6 +43,18 @@ export class Backpressure {
     return isThrottling;
   }
 
+  /**
+   * Returns true while even clients with flow control are not read. Until then they only get no credit, so that
+   * their acknowledgements don't wait behind their messages.
+   */
+  isOverloaded(): boolean {
+    const { proposals, options, isDraining, isPluginThrottling } = this.#deps;
+    const isOverloaded =
+      isDraining() || proposals.pendingBytes() >= 2 * options.pendingSizeMax || isPluginThrottling();
+    if (isOverloaded) this.#wasThrottling = true;
+    return isOverloaded;
+  }
+
   /** Returns true while messages that must be stored can't be accepted. */
   isDiskFull(): boolean {
     const isFull = this.#deps.proposals.isDiskFull();

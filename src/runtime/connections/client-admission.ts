@@ -58,6 +58,13 @@ export class ClientAdmission {
     return { type: 'entered', identity, permissions: this.#permissionsOf(identity, isForeign) };
   }
 
+  /** Admits a client whose ID names no session, so that other clients may have the same one. */
+  admitWithoutSession(identity: ClientIdentity): Admitted | LoginRefusal {
+    if (!this.#deps.access.isCurrent(identity))
+      return notAuthorized('LS_ACCESS_REVOKED', accessErrors.LS_ACCESS_REVOKED(clientText(identity)));
+    return { type: 'entered', identity, permissions: this.#permissionsOf(identity, false) };
+  }
+
   /** Authenticates a connected client again. Its identity must stay the same. Source: MQTT 5.0 §4.12.1. */
   reauthenticate(identity: ClientIdentity, previous: ClientIdentity | null): Admitted | LoginRefusal {
     if (previous === null || identity.user !== previous.user)

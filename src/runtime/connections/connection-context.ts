@@ -38,6 +38,8 @@ export interface ConnectionContext {
   proposeLater(op: Op, done: (() => void) | null): void;
   /** Returns true while nothing may be accepted from clients: see `Backpressure`. `read` is called afterwards. */
   isThrottling(): boolean;
+  /** The same for clients with flow control, which are read for longer. */
+  isOverloaded(): boolean;
   /** Returns true while nothing may be proposed, because this server is about to stop being active. */
   isDraining(): boolean;
   /**
@@ -47,6 +49,8 @@ export interface ConnectionContext {
   isDiskFull(): boolean;
   /** From now on, the connection delivers from this session. */
   attached(session: Session, connection: Connection): void;
+  /** The client is connected, and has no session. */
+  identified(connection: Connection): void;
   /** From now on, this server reads a declared queue. `deliver` is called when there may be new messages. */
   addReader(reader: Session, deliver: () => void): void;
   /** Messages may be ready for other connections. */

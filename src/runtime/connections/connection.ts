@@ -21,7 +21,7 @@ export interface Connection {
   readonly clientId: string | null;
   readonly identity: ClientIdentity | null;
   readonly session: Session | null;
-  /** `since`: pair time (ms) at which the session was attached. Null before. */
+  /** `since`: pair time (ms) at which the client was accepted. Null before. */
   readonly info: (ConnectionInfo & Readonly<{ since: number }>) | null;
   /** The client's backlog is full, or the client has left. It then only gets answers. */
   readonly isBacklogged: boolean;
@@ -39,6 +39,11 @@ export interface Connection {
   claim(clientId: string): void;
   /** From now on, the connection delivers from this session. */
   attach(session: Session, info: ConnectionInfo): void;
+  /**
+   * Replaces `claim` and `attach` for a client without a session. Other connections may have the same name, and an
+   * MQTT client with it is another client.
+   */
+  identify(clientId: string, info: ConnectionInfo): void;
   /** Sets the maximum time without data from the client; 0 for no limit. */
   setKeepAliveTimeout(ms: number): void;
   /** Runs `callback` when the connection has ended. */

@@ -99,6 +99,8 @@ export class Connections {
   readonly #readers = new Map<Session, () => void>();
   readonly #connections = new Set<Connection>();
   readonly #bySession = new Map<Session, Connection>();
+  /** The connected clients that have no session. */
+  readonly #identified = new Set<Connection>();
   readonly #disconnectHistory = new DisconnectHistory();
   #isServing = false;
   /** Changes when the server starts or stops accepting clients. */
@@ -370,7 +372,7 @@ export class Connections {
     return {
       ...broker.stats(),
       droppedMessages: broker.droppedMessages,
-      clients: [...this.#protocols.values()].reduce((sum, { context }) => sum + context.clients.size, 0),
+      clients: [...this.#protocols.values()].reduce((sum, { context }) => sum + context.clients.size, this.#identified.size),
       connections: this.#connections.size,
       messagesIn,
       messagesOut,
@@ -410,12 +412,14 @@ export class Connections {
       proposeConnect: this.#pending.proposeConnect,
       proposeLater: this.#pending.proposeLater,
       isThrottling: () => this.#backpressure.isThrottling(),
+      isOverloaded: () => this.#backpressure.isOverloaded(),
       isDraining: () => this.#drain.isDraining,
       isDiskFull: () => this.#backpressure.isDiskFull(),
       attached: (session, connection) => {
         this.#bySession.set(session, connection);
         this.#review.checkSession(session);
       },
+      identified: (connection) => void this.#identified.add(connection),
       addReader: (reader, deliver) => void this.#readers.set(reader, deliver),
       deliverReady: () => this.#deliverReady(),
       warn: (connection, error) => this.#warn(connection, error),
@@ -453,7 +457,8 @@ export class Connections {
   ): void {
     const { clientId, session } = connection;
     this.#connections.delete(connection);
-    if (clientId !== null && this.#isServing)
+    const hasOwnId = !this.#identified.delete(connection);
+    if (clientId !== null && hasOwnId && this.#isServing)
       this.#disconnectHistory.add(clientId, {
         at: this.#pairClock.now(),
         why: describeDisconnect(reason, error),

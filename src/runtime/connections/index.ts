@@ -7,6 +7,9 @@ export { Connections, type ConnectionsDeps, type ConnectionsStats } from './conn
 export { type Connection } from './connection.ts';
 export { type BrokerPlugin } from './broker-plugin.ts';
 export { type ConnectionContext } from './connection-context.ts';
+export { type AmqpClient, type AmqpLinkView, type AmqpService } from './amqp/amqp-service.ts';
+export { AmqpProtocol } from './amqp/amqp-protocol.ts';
+export { amqpOptions, type AmqpOptions } from './amqp/options.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';
 export { mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';
 export {

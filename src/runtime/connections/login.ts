@@ -42,6 +42,10 @@ export class ClientLogin {
     return this.#isWaiting;
   }
 
+  get hasCertificate(): boolean {
+    return this.#deps.certificateName !== null;
+  }
+
   /** Starts the check. Calls `onResult` if it takes a while. `willTopic`: null without a will. */
   authenticate(
     credentials: Omit<ClientCredentials, 'certificateName' | 'address'>,

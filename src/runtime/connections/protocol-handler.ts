@@ -13,6 +13,10 @@ import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
 export interface ProtocolHandler {
   /** Nothing more of the client may be read until it has an answer or something is free again. */
   readonly mustWait: boolean;
+  /** True if the protocol slows its clients down by itself, so that they can be read under backpressure. */
+  readonly hasFlowControl?: boolean;
+  /** True if a client without a session gets messages. */
+  readonly isReceiver?: boolean;
   /** Number of bytes that were received but not processed yet. */
   readonly bufferedBytes: number;
   /** Receives bytes from the client, and keeps them until `read`. */

@@ -128,13 +128,16 @@ export class StreamConnection implements Connection {
   }
 
   get mustWait(): boolean {
-    const context = this.#context;
-    return this.#handler.mustWait || context.isThrottling() || this.#isFull || context.readQueue.shouldYield;
+    return this.#handler.mustWait || this.#isThrottled || this.#isFull || this.#context.readQueue.shouldYield;
+  }
+
+  get #isThrottled(): boolean {
+    return this.#handler.hasFlowControl === true ? this.#context.isOverloaded() : this.#context.isThrottling();
   }
 
   /** A subscriber gets more messages only when its acknowledgements are read, so they must not wait behind a crowd. */
   get #lane(): Lane {
-    return this.#session?.isReceiver === true ? 'express' : 'usual';
+    return (this.#session ?? this.#handler).isReceiver === true ? 'express' : 'usual';
   }
 
   get #isFull(): boolean {
@@ -207,6 +210,12 @@ export class StreamConnection implements Connection {
     this.#session = session;
     this.#info = { since: this.#context.pairClock.now(), ...info };
     this.#context.attached(session, this);
+  }
+
+  identify(clientId: string, info: ConnectionInfo): void {
+    this.#clientId = clientId;
+    this.#info = { since: this.#context.pairClock.now(), ...info };
+    this.#context.identified(this);
   }
 
   setKeepAliveTimeout(ms: number): void {
@@ -290,7 +299,7 @@ export class StreamConnection implements Connection {
     const isAhead = this.#handler.bufferedBytes >= READ_AHEAD_BYTES;
     // Each of these reasons ends with a call of `read`, which resumes the stream.
     const mustPause =
-      this.#context.isThrottling() ||
+      this.#isThrottled ||
       this.#isFull ||
       (isAhead && (this.#handler.mustWait || this.#context.readQueue.has(this.#readNow)));
     if (mustPause === this.#isPaused) return;

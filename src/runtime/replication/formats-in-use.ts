@@ -17,8 +17,8 @@ import type { Replica } from './replica.ts';
 export type FormatsInUseDeps = Readonly<{
   table: FormatTable;
   replica: Replica;
-  /** The formats that a new store starts with, because the profile needs them. */
-  initial: StoreFormats | null;
+  /** The formats that the profile needs, highest first. A new store starts with the first that both servers know. */
+  initial: readonly StoreFormats[];
   /** What the other server has announced, including its last heartbeat; null if it is not connected. */
   peer: () => Release | null;
 }>;
@@ -86,8 +86,8 @@ export class FormatsInUse {
   #initial(): StoreFormats | null {
     const { initial, replica } = this.#deps;
     const peer = this.#deps.peer() ?? this.#lastPeer;
-    if (initial === null || !isVirgin(replica.view())) return null;
-    return peer === null || covers(peer.knows, initial) ? initial : null;
+    if (initial.length === 0 || !isVirgin(replica.view())) return null;
+    return initial.find((one) => peer === null || covers(peer.knows, one)) ?? null;
   }
 
   /** Resolves when this store has recorded the formats. */

@@ -41,7 +41,7 @@ export type ReplicationDeps = Readonly<{
   log: Log;
   formats: FormatTable;
   /** As `initial` of `FormatsInUse`. */
-  initialFormats?: StoreFormats | undefined;
+  initialFormats?: readonly StoreFormats[];
   /** Gets the time that each append to the journal has taken. */
   appended?: ((ms: number) => void) | undefined;
   times: ClaimTimeouts & Readonly<{ checkpoint: CheckpointTimes }>;
@@ -92,7 +92,7 @@ export class Replication {
     this.formats = new FormatsInUse({
       table: deps.formats,
       replica,
-      initial: deps.initialFormats ?? null,
+      initial: deps.initialFormats ?? [],
       peer: () => hooks.peer(),
     });
     this.#claimDeps = {

@@ -5,7 +5,7 @@
  */
 import { required, type Clock, type Log, type Random, type ServerName } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
-import { covers, QUEUE_FORMATS, type PairFact, type Stamp } from '../../core/pair/index.ts';
+import { AMQP_FORMATS, covers, QUEUE_FORMATS, type PairFact, type Stamp } from '../../core/pair/index.ts';
 import {
   withTimeout,
   type Arbiter,
@@ -18,8 +18,11 @@ import {
 } from '../../ports/index.ts';
 import type { AccessController } from '../access/index.ts';
 import {
+  AmqpProtocol,
   Connections,
   mqttProtocol,
+  type AmqpOptions,
+  type AmqpService,
   type MqttOptions,
   type MqttProtocolDeps,
   type ConnectionContext,
@@ -48,6 +51,7 @@ export type ServerPorts = Readonly<{
 
 export type ServerSettings = Readonly<{
   mqtt: MqttOptions;
+  amqp: AmqpOptions;
   /** Decides who may connect, by the users and rules of this broker. */
   access: (broker: Broker) => AccessController;
   clients: Omit<MqttProtocolDeps, 'options' | 'pair' | 'queueRefusal'>;
@@ -93,11 +97,14 @@ const queuesToDeclare = (queues: readonly DeclaredQueue[], { plugins }: ServerSe
     .filter(({ name }) => !queues.some((own) => own.name === name)),
 ];
 
+const hasAmqp = ({ listeners }: ServerPorts): boolean => listeners.some(({ protocol }) => protocol === 'amqp');
+
 export class ServerCore {
   readonly me: ServerName;
   readonly broker: Broker;
   readonly replication: Replication;
   readonly connections: Connections;
+  readonly amqp: AmqpService;
   readonly metadata: ReplicatedMetadata;
   readonly declarations: QueueDeclarer;
   readonly drops: PluginHost['drops'];
@@ -123,13 +130,14 @@ export class ServerCore {
     });
     const broker = new Broker(paging, mqtt.localQueuesSizeMax);
     const hasQueues = queuesToDeclare(settings.queues, settings).length > 0;
+    const needed = [...(hasAmqp(ports) ? [AMQP_FORMATS] : []), ...(hasQueues ? [QUEUE_FORMATS] : [])];
     const replication = await Replication.open({
       root,
       broker,
       clock,
       log,
       formats,
-      initialFormats: hasQueues && covers(formats.knows, QUEUE_FORMATS) ? QUEUE_FORMATS : undefined,
+      initialFormats: needed.filter((one) => covers(formats.knows, one)),
       appended: ports.appended,
       times: { ackTimeoutMs: timing.ackTimeout, diskTimeoutMs: timing.diskTimeout, checkpoint },
       hooks: {
@@ -188,7 +196,15 @@ export class ServerCore {
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
     const queueRefusal = queueRefusals(broker, () => this.#queues.length > 0);
     // The connections create these, because they work only while they are open.
-    const late: { drops?: DropTotals; publisher?: OperatorPublisher; watches?: Watches } = {};
+    const late: { drops?: DropTotals; publisher?: OperatorPublisher; watches?: Watches; amqp?: AmqpService } = {};
+    const amqp = {
+      options: settings.amqp,
+      isEnabled: hasAmqp(ports),
+      formats: {
+        isInUse: () => covers(replication.formats.current, AMQP_FORMATS),
+        raise: () => replication.formats.raise(AMQP_FORMATS, true),
+      },
+    };
     const attached: AttachedPlugin[] = [];
     const attach = (plugin: ServerPlugin) => (context: ConnectionContext) => {
       const { metadata, declarations } = this;
@@ -215,7 +231,10 @@ export class ServerCore {
       random,
       log,
       options: settings.mqtt,
-      protocols: { mqtt: mqttProtocol({ options: settings.mqtt, pair, queueRefusal, ...settings.clients }) },
+      protocols: {
+        mqtt: mqttProtocol({ options: settings.mqtt, pair, queueRefusal, ...settings.clients }),
+        amqp: (context) => (late.amqp = new AmqpProtocol(amqp, context)),
+      },
       plugins: [
         () => this.declarations,
         createExpirySweep,
@@ -225,6 +244,7 @@ export class ServerCore {
         ...settings.plugins.map(attach),
       ],
     });
+    this.amqp = required(late.amqp, 'the protocol AMQP');
     this.drops = required(late.drops, 'the totals of dropped messages');
     this.publisher = required(late.publisher, 'the publisher for operators');
     this.watches = required(late.watches, 'the watches');

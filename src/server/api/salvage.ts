@@ -81,7 +81,7 @@ export const salvageEndpoint = endpoint({
   meaning: 'Publishes messages that were set aside.',
   requestSchema,
   expectedBody: 'messages to publish',
-  bodyBytesMax: ({ profile }) => bodyOfMessage(profile.mqtt.packetSizeMax),
+  bodyBytesMax: ({ profile }) => bodyOfMessage(Math.max(profile.mqtt.packetSizeMax, profile.amqp.messageSizeMax)),
   responseSchema,
   needsActive: () => true,
   handle: (server, body, { principal }) =>

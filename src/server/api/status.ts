@@ -125,6 +125,7 @@ export const statusEndpoint = endpoint({
     repositories: listOf(z.object(repositorySummaryFields)).optional(),
     forwards: listOf(forwardSchema).optional(),
     queues: listOf(declaredQueueSchema).optional(),
+    amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z
       .object({
         edited: listOf(z.string()).describe('Settings that were edited in the file and not applied.'),
@@ -170,6 +171,7 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
     ...(views.length === 0 ? {} : { repositories: views.map(repositorySummary) }),
     ...(forwards.length === 0 ? {} : { forwards }),
     ...(queues.length === 0 ? {} : { queues }),
+    ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
     ...(report === null ? {} : { profile: report }),
     ...(pairTime === null ? {} : { pairTime }),
     ...(services.statuses.length === 0 ? {} : { services: services.statuses }),

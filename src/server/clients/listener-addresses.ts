@@ -1,10 +1,8 @@
 /** Lists the addresses at which devices reach the listeners of both servers. */
 import type { ListenerAddresses } from '../../admin/index.ts';
-import { enabledListeners, isWebSocket, plainAddress } from '../../io/net/index.ts';
+import { enabledListeners, isWebSocket, LISTENER_KINDS, plainAddress } from '../../io/net/index.ts';
 import { hostAndPortText, type Profile } from '../../profile/index.ts';
 import { peerReference } from './peer-reference.ts';
-
-const TRANSPORTS = { mqtt: 'tcp', mqtts: 'tls', ws: 'ws', wss: 'wss' } as const;
 
 export function listenerAddressesOf(
   profile: Pick<Profile, 'listeners' | 'peer' | 'addresses'>,
@@ -12,11 +10,13 @@ export function listenerAddressesOf(
   const floating = Object.values(profile.addresses).map(({ address }) => plainAddress(address));
   return enabledListeners(profile.listeners).map((listener) => {
     const { name, kind, host, port, path } = listener;
-    const urlOf = (hostAndPort: string): string => `${kind}://${hostAndPort}${isWebSocket(listener) ? path : ''}`;
+    const { protocol, transport } = LISTENER_KINDS[kind];
+    const hasPath = isWebSocket(listener) && (protocol === 'mqtt' || listener.further !== null);
+    const urlOf = (hostAndPort: string): string => `${kind}://${hostAndPort}${hasPath ? path : ''}`;
     const urlAt = (at: string): string => urlOf(hostAndPortText({ host: at, port }));
     const isAccepted = (address: string): boolean =>
       host === '::' || address === plainAddress(host) || (host === '0.0.0.0' && !address.includes(':'));
-    const other = peerReference(profile, { transport: TRANSPORTS[kind], listener });
+    const other = peerReference(profile, { transport, listener });
     return {
       name,
       own: host === '::' || host === '0.0.0.0' ? null : urlAt(host),

@@ -9,6 +9,7 @@ import {
   isWebSocket,
   OpenConnections,
   enabledListeners,
+  LISTENER_KINDS,
   ownTls,
   plainAddress,
   type ListenerConfig,
@@ -21,8 +22,8 @@ import type { Profile } from '../../profile/index.ts';
  */
 const FRAMING_BYTES = 64 * 1024;
 
-/** MQTT 3.1 uses the second one. */
-const SUB_PROTOCOLS = ['mqtt', 'mqttv3.1'];
+/** MQTT 3.1 uses `mqttv3.1`. */
+const SUB_PROTOCOLS = { mqtt: ['mqtt', 'mqttv3.1'], amqp: ['amqp'] } as const;
 
 export type ListenerSet = Readonly<{
   listeners: readonly ClientListener[];
@@ -31,6 +32,8 @@ export type ListenerSet = Readonly<{
   /** Empty if no listener uses TLS. */
   certificates: readonly Certificates[];
 }>;
+
+type Limits = Pick<Profile, 'mqtt' | 'amqp'>;
 
 export type ListenerSetDeps = Readonly<{ profile: Profile; clock: Clock; log: Log }>;
 
@@ -66,16 +69,18 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
   const connections = new OpenConnections(
     Object.values(profile.addresses).map(({ address }) => plainAddress(address)),
   );
-  const { messageBytesMax, handshakeTimeoutMs } = connectionLimitsOf(profile.mqtt);
   const listenerAt = (config: ListenerConfig): ClientListener => {
     const { name, topicPrefix, path } = config;
+    const { protocol } = LISTENER_KINDS[config.kind];
+    const { messageBytesMax, handshakeTimeoutMs } = connectionLimitsOf(profile, protocol);
+    const subProtocols = SUB_PROTOCOLS[protocol];
     return new ClientListener({
       name,
-      protocol: 'mqtt',
+      protocol,
       topicPrefix,
       config,
       certificates: certificates.get(name) ?? null,
-      webSocket: isWebSocket(config) ? { path, subProtocols: SUB_PROTOCOLS, messageBytesMax } : null,
+      webSocket: isWebSocket(config) ? { path, subProtocols, messageBytesMax } : null,
       handshakeTimeoutMs,
       limits,
       connections,
@@ -89,9 +94,9 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
 }
 
 /** Gives the listeners the limits of a changed profile. They apply to later connections. */
-export function setListenerLimits({ listeners, limits }: ListenerSet, mqtt: Profile['mqtt']): void {
-  limits.bounds = acceptBoundsOf(mqtt);
-  for (const listener of listeners) listener.setLimits(connectionLimitsOf(mqtt));
+export function setListenerLimits({ listeners, limits }: ListenerSet, profile: Limits): void {
+  limits.bounds = acceptBoundsOf(profile.mqtt);
+  for (const listener of listeners) listener.setLimits(connectionLimitsOf(profile, listener.protocol));
 }
 
 const acceptBoundsOf = (mqtt: Profile['mqtt']): AcceptLimits['bounds'] => ({
@@ -100,7 +105,7 @@ const acceptBoundsOf = (mqtt: Profile['mqtt']): AcceptLimits['bounds'] => ({
   rushMs: mqtt.connectionRushTime,
 });
 
-const connectionLimitsOf = (mqtt: Profile['mqtt']): Parameters<ClientListener['setLimits']>[0] => ({
+const connectionLimitsOf = ({ mqtt, amqp }: Limits, protocol: string): Parameters<ClientListener['setLimits']>[0] => ({
   handshakeTimeoutMs: mqtt.connectTimeout,
-  messageBytesMax: mqtt.packetSizeMax + FRAMING_BYTES,
+  messageBytesMax: (protocol === 'amqp' ? amqp.messageSizeMax + amqp.frameSizeMax : mqtt.packetSizeMax) + FRAMING_BYTES,
 });

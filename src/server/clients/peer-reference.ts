@@ -14,6 +14,8 @@ export function peerReference(
 ): string | null {
   const further = Object.entries(listeners.more).find(([name]) => `more.${name}` === listener.name);
   if (further !== undefined) return further[1].failover === '' ? null : further[1].failover;
+  // The profile names the other server's ports only for MQTT.
+  if (listener.name.startsWith('amqp')) return null;
   const host = peer.clientHost === '' ? peer.host : peer.clientHost;
   const ports: Readonly<Record<Transport, number>> = {
     tcp: peer.clientPort,

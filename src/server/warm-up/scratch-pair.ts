@@ -20,7 +20,7 @@ import { ServerCore, type ServerSettings } from '../../runtime/server/index.ts';
 import { scratchPorts } from './scratch-ports.ts';
 
 export type ScratchPairDeps = Readonly<{
-  profile: Pick<Profile, 'mqtt' | 'access' | 'timing'>;
+  profile: Pick<Profile, 'mqtt' | 'amqp' | 'access' | 'timing'>;
   directory: string;
   /** The port for the clients of the active server. */
   listener: Listener;
@@ -98,6 +98,7 @@ function settingsOf(me: ServerName, { profile, timeoutMs, random }: ScratchPairD
       startupWait: timeoutMs,
     },
     mqtt: profile.mqtt,
+    amqp: profile.amqp,
     answers: () => [],
     addresses: { peer: { host: '', isAssumed: true }, own: null },
     mayFoundAlone: false,

@@ -12,10 +12,10 @@ import { connectionKey } from '../../tls-port/index.ts';
 import { contextFor, type Certificates, type CertificateSet } from './certificates.ts';
 import { HandshakeLimiter } from './handshake-limiter.ts';
 
-/** The first byte of a client that uses MQTT without TLS. */
-const MQTT_CONNECT = 0x10;
-const PLAIN_MQTT =
-  'it uses MQTT without TLS. Turn on TLS in the client, or connect it to the port of listeners.mqtt';
+/** The protocols of clients without TLS, by their first byte. */
+const PLAIN_PROTOCOLS: Readonly<Partial<Record<number, string>>> = { 0x10: 'mqtt', 0x41: 'amqp' };
+const plainText = (protocol: string): string =>
+  `it uses ${protocol.toUpperCase()} without TLS. Turn on TLS in the client, or connect it to the port of listeners.${protocol}`;
 
 export type TlsEvents = Readonly<{
   /** `certificateName`: the verified certificate's common name. */
@@ -57,8 +57,9 @@ export class TlsAcceptor {
       if (first === null) return void socket.destroy();
       if (beginsWithProxyHeader(first)) return events.proxied();
       socket.unshift(first);
-      const isMqtt = first[0] === MQTT_CONNECT;
-      const handlers = isMqtt ? { ...events, failed: () => events.failed(PLAIN_MQTT) } : events;
+      const plain = PLAIN_PROTOCOLS[first[0] ?? 0];
+      const handlers =
+        plain === undefined ? events : { ...events, failed: () => events.failed(plainText(plain)) };
       this.#limiter.enqueue(() => this.#begin(socket, handlers));
     });
   }

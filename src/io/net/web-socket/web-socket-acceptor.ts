@@ -1,5 +1,5 @@
 /**
- * Accepts WebSocket connections for MQTT, by handling their HTTP upgrade. All other requests are answered
+ * Accepts WebSocket connections for MQTT or AMQP, by handling their HTTP upgrade. All other requests are answered
  * and closed. It does not check origins, because nothing here relies on a browser's cookies.
  * Source: RFC 6455 §4.2; MQTT-6.0.0-3, MQTT-6.0.0-4.
  */
@@ -55,12 +55,16 @@ export class WebSocketAcceptor {
       // Otherwise the request's body would stay unread and block the connection.
       request.resume();
       const head = ['426 Upgrade Required', 'Upgrade: websocket'];
-      respondAndClose(request.socket, head, 'This port is for MQTT over WebSocket.');
+      respondAndClose(request.socket, head, `This port is for ${this.#protocolName} over WebSocket.`);
     });
     this.#http.on('clientError', (error: NodeJS.ErrnoException, socket) => this.#noHttp(error, socket));
     this.#http.on('upgrade', (request: IncomingMessage, socket, head: Buffer) =>
       this.#upgrade(request, socket, head),
     );
+  }
+
+  get #protocolName(): string {
+    return this.#subProtocols[0]?.toUpperCase() ?? '';
   }
 
   /** Applies to later connections. */
@@ -87,7 +91,7 @@ export class WebSocketAcceptor {
       return this.#refuse(
         socket,
         '400 Bad Request',
-        `it did not offer the sub-protocol ${this.#subProtocols.join(' or ')} [MQTT-6.0.0-3]`,
+        `it did not offer the sub-protocol ${this.#subProtocols.join(' or ')}${this.#protocolName === 'MQTT' ? ' [MQTT-6.0.0-3]' : ''}`,
       );
     this.#upgrader.handleUpgrade(request, socket, head, (webSocket) => events?.accepted(webSocket));
   }

@@ -95,7 +95,7 @@ export class WebSocketStream implements ByteStream {
   /** Source: MQTT-6.0.0-1. */
   #refuseText(): void {
     if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
-    this.#violated('it sent a text message, but MQTT needs binary messages');
+    this.#violated('it sent a text message, but MQTT and AMQP need binary messages');
     this.#webSocket.close(CLOSE.unsupportedData);
     this.#closeSoon();
   }

@@ -24,12 +24,15 @@ export interface ClientSocket {
   close(): void;
 }
 
+export type SimProtocol = 'mqtt' | 'amqp';
+
 const LATENCY_MS = { min: 0.1, max: 1 };
 /** Bytes that must have waited before a stream reports that it is drained, as with a socket of Node. */
 const HIGH_WATER_BYTES = 16 * 1024;
 
 /** A connection, seen from the server's side once it is accepted. */
 type Connection = {
+  protocol: SimProtocol;
   toServer: SimWire<TcpSegment>;
   toClient: SimWire<TcpSegment>;
   /** Null if the connection is not accepted yet, or has ended. */
@@ -60,6 +63,8 @@ export class SimListener {
   readonly #connections = new Set<Connection>();
   /** The process that listens, and its event handlers. */
   #open: Binding | null = null;
+  /** The handlers of the AMQP port; null if the process has none. */
+  #amqpEvents: ListenerEvents | null = null;
   /** The directions in which nothing gets through. */
   readonly #blocked = { toServer: false, toClient: false };
   #hasLink = true;
@@ -126,8 +131,22 @@ export class SimListener {
     };
   }
 
-  connect(events: ClientEvents): ClientSocket {
+  /** Returns a port for AMQP. It must be opened before the other one, whose state and faults it shares. */
+  amqpListener(): Listener {
+    return {
+      name: 'amqp',
+      protocol: 'amqp',
+      topicPrefix: '',
+      checkPort: async () => checkPassed('free'),
+      bind: async () => undefined,
+      open: async (events) => void (this.#amqpEvents = events),
+      close: async () => undefined,
+    };
+  }
+
+  connect(events: ClientEvents, protocol: SimProtocol = 'mqtt'): ClientSocket {
     const connection: Connection = {
+      protocol,
       toServer: this.#wire(
         (segment) => this.#atServer(connection, segment),
         () => this.#blocked.toServer || connection.isPaused || this.#isWaitedFor,
@@ -206,12 +225,14 @@ export class SimListener {
   /** Handles the death of the process. The machine informs the clients. */
   crash(): void {
     this.#open = null;
+    this.#amqpEvents = null;
     for (const connection of this.#connections) this.#closeAtServer(connection, false);
   }
 
   /** Handles the failure of the machine. Data on its way is lost, and new data gets no answer. */
   powerLoss(): void {
     this.#open = null;
+    this.#amqpEvents = null;
     this.#isPoweredOff = true;
     for (const connection of this.#connections) {
       connection.toClient.cutTo(0);
@@ -242,7 +263,8 @@ export class SimListener {
       return;
     }
     const process = this.#open?.process;
-    const events = this.#open?.events ?? null;
+    const opened = this.#open?.events ?? null;
+    const events = opened === null || connection.protocol === 'mqtt' ? opened : this.#amqpEvents;
     if (process === undefined || events === null) return this.#closeAtServer(connection, false);
     process.whenAwake(() => {
       if (connection.isServerClosed) return;

@@ -6,7 +6,7 @@ import type { Random, ServerName } from '../../../base/index.ts';
 import type { Broker, DeclaredQueue, PagingSizes } from '../../../core/broker/index.ts';
 import { covers, incarnation, QUEUE_FORMATS, type PairOptions } from '../../../core/pair/index.ts';
 import { AccessController } from '../../../runtime/access/index.ts';
-import type { MqttOptions } from '../../../runtime/connections/index.ts';
+import type { AmqpOptions, MqttOptions } from '../../../runtime/connections/index.ts';
 import type { DiskReserve } from '../../../runtime/replication/index.ts';
 import type { ServerSettings } from '../../../runtime/server/index.ts';
 
@@ -46,9 +46,12 @@ export type SimServerRequest = Readonly<{
   me: ServerName;
   timing: PairOptions;
   mqtt: MqttOptions;
+  amqp: AmqpOptions;
   queues: readonly DeclaredQueue[];
   plugins: ServerSettings['plugins'];
   newPair: boolean;
+  /** By default, all clients are anonymous. */
+  access?: ServerSettings['access'] | undefined;
 }>;
 
 /**
@@ -58,11 +61,11 @@ export type SimServerRequest = Readonly<{
 export type SimProgram = Pick<ServerSettings, 'formats' | 'step'>;
 
 export const simSettings = (
-  { me, timing, mqtt, queues, plugins, newPair }: SimServerRequest,
+  { me, timing, mqtt, amqp, queues, plugins, newPair, access }: SimServerRequest,
   { formats, step }: SimProgram,
   random: Random,
 ): ServerSettings => ({
-  ...{ me, timing, mqtt, formats, step },
+  ...{ me, timing, mqtt, amqp, formats, step },
   /** Generated when the store is open. */
   get incarnation() {
     return incarnation(random.id());
@@ -71,7 +74,7 @@ export const simSettings = (
   answers: () => ['simulated'],
   addresses: { peer: CLIENTS_SIDE, own: null },
   mayFoundAlone: newPair,
-  access: anonymousOnly,
+  access: access ?? anonymousOnly,
   clients: {
     peerReference: () => null,
     replayBatch: PIECES,

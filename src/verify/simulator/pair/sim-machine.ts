@@ -3,7 +3,7 @@
  * is running. The methods are the faults that can happen to it.
  */
 import type { Clock, Log, ServerName } from '../../../base/index.ts';
-import { stepPair, type Stamp } from '../../../core/pair/index.ts';
+import { AMQP_FORMATS, covers, stepPair, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
 import { ForwardsPlugin } from '../../../features/forwards/runtime/index.ts';
 import { withTimeout, type Arbiter, type ArbiterEvents, type Channel } from '../../../ports/index.ts';
@@ -40,7 +40,7 @@ const LONG_TURN_PART = 1 / 50;
 const STOP_MS_MAX = 20_000;
 
 export type SimMachineDeps = Readonly<{
-  request: Omit<SimServerRequest, 'newPair' | 'plugins'> & Readonly<{ forwards: Forwards }>;
+  request: Omit<SimServerRequest, 'newPair' | 'plugins'> & Readonly<{ forwards: Forwards; hasAmqp: boolean }>;
   journal: SimDiskDeps['journal'];
   /** The time of the simulated world. */
   clock: Clock;
@@ -161,6 +161,8 @@ export class SimMachine {
       program,
       this.#random,
     );
+    // Earlier releases have no such listener.
+    const hasAmqp = request.hasAmqp && covers(release.formats.knows, AMQP_FORMATS);
     const ownLog: Log = { write: (line) => log.write({ ...line, text: `${this.name}: ${line.text}` }) };
     const late: { server: ServerCore | null } = { server: null };
     const opened = ServerCore.open(
@@ -176,7 +178,7 @@ export class SimMachine {
         },
         gateway: this.gateway.port(process),
         channel: deferredWhileFrozen(process, plant.channel?.(channel, this) ?? channel),
-        listeners: [this.port.listener(process)],
+        listeners: [...(hasAmqp ? [this.port.amqpListener()] : []), this.port.listener(process)],
         clientNetwork: {
           link: () => {
             const isUp = this.port.hasLink;

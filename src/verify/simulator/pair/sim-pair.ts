@@ -7,7 +7,7 @@ import { SERVERS, type LogLine, type ServerName } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
 import { pairOptions, type PairOptions, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
-import { mqttOptions, type MqttOptions } from '../../../runtime/connections/index.ts';
+import { amqpOptions, mqttOptions, type AmqpOptions, type MqttOptions } from '../../../runtime/connections/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import { NO_FORWARDING } from './no-forwarding.ts';
 import { SimNetwork } from '../network/sim-network.ts';
@@ -35,6 +35,9 @@ export type SimPairOptions = Readonly<{
   lock: LockKind;
   timing: PairOptions;
   mqtt: MqttOptions;
+  /** Null without an AMQP listener. Clients reach it with `port.connect(events, 'amqp')`. */
+  amqp: AmqpOptions | null;
+  access: SimMachineDeps['request']['access'];
   queues: readonly DeclaredQueue[];
   forwards: Forwards;
   forwarding: SimMachineDeps['forwarding'];
@@ -61,6 +64,7 @@ export const defaultsOf = (options: object): unknown =>
 // The same keys, each with its default.
 export const defaultTiming = defaultsOf(pairOptions) as PairOptions;
 export const defaultMqtt = defaultsOf(mqttOptions) as MqttOptions;
+export const defaultAmqp = defaultsOf(amqpOptions) as AmqpOptions;
 
 export class SimPair {
   readonly clock: SimClock;
@@ -74,6 +78,7 @@ export class SimPair {
     const { seed, timing = defaultTiming, mqtt = defaultMqtt, journal = JOURNAL, queues = [] } = options;
     const { plant = nothingPlanted, releases = BOTH_TODAY, events } = options;
     const { forwards = {}, forwarding = () => NO_FORWARDING } = options;
+    const { amqp = null, access } = options;
     const random = new SimRandom(seed);
     const subSeed = (): number => random.below(2 ** 32);
     this.clock = new SimClock();
@@ -98,7 +103,7 @@ export class SimPair {
     this.network = new SimNetwork(this.clock, new SimRandom(subSeed()));
     const machine = (me: ServerName): SimMachine =>
       new SimMachine({
-        request: { me, timing, mqtt, queues, forwards },
+        request: { me, timing, mqtt, amqp: amqp ?? defaultAmqp, hasAmqp: amqp !== null, access, queues, forwards },
         journal,
         clock: this.clock,
         share: this.share,

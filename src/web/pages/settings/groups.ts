@@ -6,6 +6,7 @@ export const SETTING_GROUPS = [
   { name: 'listeners', title: 'Where clients connect', keys: /^listeners\./ },
   { name: 'messages', title: 'Sessions and their messages', keys: /^mqtt\.(session|message|queue|localQueues|retain)/ },
   { name: 'limits', title: 'Limits for clients', keys: /^mqtt\./ },
+  { name: 'amqp', title: 'JMS and AMQP', keys: /^amqp\./ },
   { name: 'log', title: 'Log', keys: /^log\./ },
   { name: 'tls', title: 'TLS and certificates', keys: /^tls\./ },
   { name: 'queues', title: 'Queues, forwards and alerts', keys: /^(queues|forwards|triggers|mail)\b/ },
