@@ -49,6 +49,7 @@ export {
 } from './option.ts';
 export { addInstanceToHints, systemdUnitOf } from './instance-hints.ts';
 export { type Random } from './random.ts';
+export { ReceiveBuffer } from './receive-buffer.ts';
 export { ThrottledWarnings } from './throttled-warnings.ts';
 export { encodeTextLike, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './decode-text.ts';
 export { otherServer, SERVERS, type ServerName } from './server-name.ts';

@@ -37,6 +37,10 @@ export const amqpErrors = {
   LS_AMQP_MALFORMED: (clause: string, what: string) =>
     `sent data that is not valid AMQP 1.0: ${what} [§${clause}]`,
   LS_AMQP_UNEXPECTED: (clause: string, what: string) => `violated AMQP 1.0: ${what} [§${clause}]`,
+  LS_AMQP_HEADER: (protocol: string, remedy: string) =>
+    `uses ${protocol}, but this port is for AMQP 1.0. ${remedy}`,
+  LS_AMQP_UNSUPPORTED: (what: string, remedy: string) =>
+    `asked for ${what}, which this server does not support. ${remedy}`,
   LS_AMQP_LIMIT: (what: string, limit: string, remedy: string) => `${what}, but ${limit}. ${remedy}`,
 } as const;
 
@@ -75,3 +79,6 @@ export const overAmqpLimit = (
   condition: string,
   ...text: Parameters<typeof amqpErrors.LS_AMQP_LIMIT>
 ): AmqpViolation => new AmqpViolation('LS_AMQP_LIMIT', condition, amqpErrors.LS_AMQP_LIMIT(...text));
+
+export const unsupportedAmqp = (what: string, remedy: string): AmqpViolation =>
+  new AmqpViolation('LS_AMQP_UNSUPPORTED', CONDITION.notImplemented, amqpErrors.LS_AMQP_UNSUPPORTED(what, remedy));
