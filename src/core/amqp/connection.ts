@@ -225,8 +225,8 @@ export class AmqpConnection {
   #onFrame({ channel, body, payload }: AmqpFrame): void {
     const max = this.#deps.limits.channelMax;
     if (channel > max) {
-      const remedy = 'Use fewer sessions in one connection';
-      throw overAmqpLimit(CONDITION.framingError, `used the channel ${channel}`, `the channel-max is ${max}`, remedy);
+      const remedy = 'Use fewer sessions on one connection, or raise the limit';
+      throw overAmqpLimit(CONDITION.framingError, `used the channel ${channel}`, `amqp.sessionsMax is ${max + 1}`, remedy);
     }
     if (body === null) return;
     if (this.#phase === 'open') {

@@ -152,10 +152,9 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
   }
 
   override onFlow({ deliveryCount, credit, drain }: AmqpFlow): void {
-    if (credit === null) return;
     const unseen = (this.#deliveryCount - (deliveryCount ?? this.session.firstSerial)) >>> 0;
     // A count that this link has never had is taken as the current one.
-    this.#credit = Math.max(credit - (unseen > this.#advanced ? 0 : unseen), 0);
+    if (credit !== null) this.#credit = Math.max(credit - (unseen > this.#advanced ? 0 : unseen), 0);
     this.#drain = drain;
     this.#drainState = drain ? 'asked' : 'none';
   }

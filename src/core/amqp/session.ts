@@ -263,8 +263,8 @@ export class AmqpSession implements SendingSession {
   #checkHandle(handle: number): void {
     const max = this.limits.handleMax;
     if (handle <= max) return;
-    const remedy = 'Use fewer producers and consumers in one session';
-    throw overAmqpLimit(CONDITION.framingError, `used the handle ${handle}`, `the handle-max is ${max}`, remedy);
+    const remedy = 'Use fewer producers and consumers in one session, or raise the limit';
+    throw overAmqpLimit(CONDITION.framingError, `used the handle ${handle}`, `amqp.linksMax is ${max + 1}`, remedy);
   }
 
   #fail(violation: AmqpViolation): void {
