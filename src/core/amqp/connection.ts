@@ -40,6 +40,11 @@ export interface AmqpHandler {
   /** For the log: a violation is about to end a delivery, link or session. The connection stays open. */
   violated(violation: AmqpViolation): void;
   /**
+   * A send or acknowledgement of this transaction was discarded, for example because its link has ended. If the
+   * transaction is open, its commit must fail. It may be called several times, and with any ID that the client sends.
+   */
+  transactionBroken(transactionId: Buffer): void;
+  /**
    * The client has sent close (`violation` is null), or a violation has ended the connection. All links have ended
    * and the last bytes were written, so end the stream. It is not called for `close`, `lose` or a failed SASL outcome.
    */
@@ -100,6 +105,7 @@ export class AmqpConnection {
       },
       detaching: (link) => (this.#lastLink = link),
       report: (violation) => handler.violated(violation),
+      breakTransaction: (transactionId) => handler.transactionBroken(transactionId),
     };
   }
 
@@ -126,6 +132,12 @@ export class AmqpConnection {
   /** Number of frames that were written so far. */
   get framesSent(): number {
     return this.#writer.frames;
+  }
+
+  /** Returns true if a message of this transaction has begun and not ended. Its commit must then fail (§4.4.1). */
+  hasUnfinished(transactionId: Buffer): boolean {
+    for (const session of this.#sessions.values()) if (session.hasUnfinished(transactionId)) return true;
+    return false;
   }
 
   /** Keeps a view or a copy of `bytes` until `step`. */

@@ -72,6 +72,9 @@ export const OUTCOME_SYMBOLS = {
   modified: 'amqp:modified:list',
 } as const;
 
+export const transactionOf = (state: DeliveryState | null): Buffer | null =>
+  state?.type === 'transactionalState' ? state.transactionId : null;
+
 /** Returns true if one disposition can stand for both states. */
 export const isSameState = (a: DeliveryState, b: DeliveryState): boolean =>
   a === b ||

@@ -3,7 +3,7 @@
  * settled. Source: AMQP 1.0 §2.6.7, §2.6.12 to §2.6.14, §2.7.5.
  */
 import { ByteWriter } from '../../base/index.ts';
-import { OUTCOME_SYMBOLS, violationError, type AmqpError, type AmqpOutcome } from './delivery-state.ts';
+import { OUTCOME_SYMBOLS, transactionOf, violationError, type AmqpError, type AmqpOutcome } from './delivery-state.ts';
 import { CONDITION, overAmqpLimit, unexpectedAmqp, unsupportedAmqp } from './errors.ts';
 import { AmqpLink, type LinkAnswer, type LinkEnd, type LinkHandler } from './link.ts';
 import type { AmqpAttach, AmqpFlow, AmqpTransfer } from './performatives.ts';
@@ -49,6 +49,11 @@ export class IncomingLink extends AmqpLink {
   /** Number of messages that the client may still send. */
   get credit(): number {
     return this.#credit;
+  }
+
+  /** The transaction of the message whose last frame has not arrived. */
+  get unfinishedTransaction(): Buffer | null {
+    return this.#unfinished?.transactionId ?? null;
   }
 
   /**
@@ -119,7 +124,7 @@ export class IncomingLink extends AmqpLink {
     this.#deliveryCount = (this.#deliveryCount + 1) >>> 0;
     this.#inProgress += 1;
     const isSettledSecond = this.attach.receiverSettleMode === 'second' && transfer.receiverSettleMode !== 'first';
-    const transactionId = state?.type === 'transactionalState' ? state.transactionId : null;
+    const transactionId = transactionOf(state);
     const delivery = { id, tag, payload, isSettled, isSettledSecond, transactionId };
     if (transfer.isAborted) return this.#finish();
     if (!transfer.hasMore) return this.#fits(payload.length) ? this.#deliver(delivery, transfer) : undefined;
@@ -140,7 +145,9 @@ export class IncomingLink extends AmqpLink {
   }
 
   protected override release(end: LinkEnd): void {
+    const { unfinishedTransaction } = this;
     this.#dropUnfinished();
+    this.session.breakTransaction(unfinishedTransaction);
     this.#handler?.detached(end);
   }
 
@@ -153,10 +160,10 @@ export class IncomingLink extends AmqpLink {
       this.#dropUnfinished();
       return this.#finish();
     }
-    const { state } = transfer;
-    if (state?.type === 'transactionalState') {
-      unfinished.transactionId ??= Buffer.from(state.transactionId);
-      if (!state.transactionId.equals(unfinished.transactionId))
+    const named = transactionOf(transfer.state);
+    if (named !== null) {
+      unfinished.transactionId ??= Buffer.from(named);
+      if (!named.equals(unfinished.transactionId))
         return this.fail(unexpectedAmqp('4.4.1', 'one message in two transactions', CONDITION.invalidField));
     }
     if (!this.#fits(unfinished.bytes.length + payload.length)) return;
@@ -179,6 +186,7 @@ export class IncomingLink extends AmqpLink {
     if (format === null || format === 0) return this.#handler?.message(delivery);
     const violation = unsupportedAmqp(`the message-format ${format}`, 'Send single messages in the standard format');
     this.session.report(violation);
+    this.session.breakTransaction(delivery.transactionId);
     this.reject(delivery, violationError(violation));
   }
 

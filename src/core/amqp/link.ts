@@ -41,6 +41,8 @@ export interface LinkSession {
   /** Frees the link's handles. */
   remove(link: AmqpLink): void;
   report(violation: AmqpViolation): void;
+  /** Reports that work of a transaction was discarded. Does nothing for null. */
+  breakTransaction(transactionId: Buffer | null): void;
 }
 
 /**

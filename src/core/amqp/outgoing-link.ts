@@ -3,7 +3,7 @@
  * deliveries that have no outcome yet. Source: AMQP 1.0 §2.6.7, §2.6.12, §2.7.6, §4.4.2.
  */
 import { assert, type IntMap } from '../../base/index.ts';
-import type { AmqpOutcome, DeliveryState } from './delivery-state.ts';
+import { transactionOf, type AmqpOutcome, type DeliveryState } from './delivery-state.ts';
 import { unsupportedAmqp } from './errors.ts';
 import type { OutgoingTransfer } from './frame-writer.ts';
 import { AmqpLink, type LinkAnswer, type LinkEnd, type LinkHandler, type LinkSession } from './link.ts';
@@ -46,6 +46,8 @@ export type SentDelivery = {
 /** What an outgoing link needs from its session. */
 export interface SendingSession extends LinkSession {
   readonly unsettled: IntMap<SentDelivery>;
+  /** True once a link has ended with deliveries that had no outcome. */
+  hasReturnedDeliveries: boolean;
   /** The client's window has space for a frame, and no message is unfinished. */
   readonly canTransfer: boolean;
   /** The message whose last frames wait for the window. */
@@ -151,7 +153,9 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
     return !delivery.isSettled;
   }
 
-  override onFlow({ deliveryCount, credit, drain }: AmqpFlow): void {
+  override onFlow({ deliveryCount, credit, drain, properties }: AmqpFlow): void {
+    if ((properties.get('txn-id') ?? null) !== null)
+      return this.fail(unsupportedAmqp('transactional acquisition', 'Acknowledge within the transaction instead'));
     const unseen = (this.#deliveryCount - (deliveryCount ?? this.session.firstSerial)) >>> 0;
     // A count that this link has never had is taken as the current one.
     if (credit !== null) this.#credit = Math.max(credit - (unseen > this.#advanced ? 0 : unseen), 0);
@@ -184,12 +188,11 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
 
   /** For the session: a disposition for one of this link's deliveries has arrived. */
   onDisposition(delivery: SentDelivery, state: DeliveryState | null, isSettled: boolean): void {
-    const isTransactional = state?.type === 'transactionalState';
-    const outcome = isTransactional ? state.outcome : state?.type === 'received' ? null : state;
+    const outcome = state?.type === 'transactionalState' ? state.outcome : state?.type === 'received' ? null : state;
     if (isSettled) this.#forget(delivery);
     if (delivery.hasOutcome || (outcome === null && !isSettled)) return;
     delivery.hasOutcome = true;
-    this.#handler?.outcome(delivery as OutgoingDelivery<T>, outcome, isTransactional ? state.transactionId : null);
+    this.#handler?.outcome(delivery as OutgoingDelivery<T>, outcome, transactionOf(state));
   }
 
   protected override attachFields(): Partial<AmqpAttach> {
@@ -203,6 +206,7 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
       if (!delivery.hasOutcome) open.push(delivery.context as T);
       this.#forget(delivery);
     }
+    if (open.length > 0) this.session.hasReturnedDeliveries = true;
     this.#handler?.detached(end, open.reverse());
   }
 

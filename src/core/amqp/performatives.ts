@@ -17,6 +17,7 @@ import {
 import { ERROR_FIELD, STATE_FIELD } from './delivery-state.ts';
 import type { AmqpReader } from './reader.ts';
 import { COORDINATOR, SOURCE, TARGET } from './terminus.ts';
+import { NO_FIELDS } from './value.ts';
 
 const UINT_MAX = 0xffff_ffff;
 const EXTENSIONS = { offered: FIELD.symbols, desired: FIELD.symbols, properties: FIELD.fields };
@@ -81,6 +82,7 @@ const FLOW = composite('flow', {
   available: optional(FIELD.uint),
   drain: FIELD.flag,
   echo: FIELD.flag,
+  properties: FIELD.fields,
 });
 
 const TRANSFER = composite('transfer', {
@@ -125,6 +127,7 @@ function readFlow(reader: AmqpReader): AmqpFlow {
     available: reader.uint(),
     drain: reader.boolean() === true,
     echo: reader.boolean() === true,
+    properties: FIELD.fields.read(reader) ?? NO_FIELDS,
   };
   reader.close(outerEnd);
   return flow;

@@ -3,7 +3,7 @@
  * so the frames of two messages are never interleaved. Source: AMQP 1.0 §2.5, §2.6.2, §2.7.6.
  */
 import { IntMap } from '../../base/index.ts';
-import { violationError, type AmqpError } from './delivery-state.ts';
+import { transactionOf, violationError, type AmqpError } from './delivery-state.ts';
 import { CONDITION, overAmqpLimit, unexpectedAmqp, type AmqpViolation } from './errors.ts';
 import type { AmqpFrameWriter, OutgoingTransfer } from './frame-writer.ts';
 import { IncomingLink } from './incoming-link.ts';
@@ -25,6 +25,7 @@ export type AmqpSessionDeps = Readonly<{
   /** Gets each link before it handles the client's detach. */
   detaching: (link: AmqpLink) => void;
   report: (violation: AmqpViolation) => void;
+  breakTransaction: (transactionId: Buffer) => void;
 }>;
 
 /** Returns the lowest number that is not in use, or null if that is above `max`. */
@@ -42,6 +43,7 @@ export class AmqpSession implements SendingSession {
   readonly channel: number;
   readonly unsettled = new IntMap<SentDelivery>();
   isMapped = true;
+  hasReturnedDeliveries = false;
   unfinished: OutgoingTransfer | null = null;
   readonly #deps: AmqpSessionDeps;
   readonly #handleMax: number;
@@ -83,7 +85,7 @@ export class AmqpSession implements SendingSession {
 
   /** Handles a frame for a link. Throws a violation that ends the connection. After an end, it discards all frames. */
   onFrame(body: Performative, payload: Buffer): void {
-    if (!this.isMapped) return;
+    if (!this.isMapped) return this.breakTransaction('state' in body ? transactionOf(body.state) : null);
     if (body.type === 'transfer') this.#onTransfer(body, payload);
     else if (body.type === 'disposition') this.#onDisposition(body);
     else if (body.type === 'flow') this.#onFlow(body);
@@ -157,6 +159,16 @@ export class AmqpSession implements SendingSession {
     this.#deps.report(violation);
   }
 
+  breakTransaction(transactionId: Buffer | null): void {
+    if (transactionId !== null) this.#deps.breakTransaction(transactionId);
+  }
+
+  hasUnfinished(transactionId: Buffer): boolean {
+    for (const link of this.#links.values())
+      if (link instanceof IncomingLink && link.unfinishedTransaction?.equals(transactionId) === true) return true;
+    return false;
+  }
+
   #onAttach(attach: AmqpAttach): void {
     this.#checkHandle(attach.handle);
     const previous = this.#links.get(attach.handle);
@@ -180,9 +192,11 @@ export class AmqpSession implements SendingSession {
     if (this.#incomingWindow * 2 <= INCOMING_WINDOW) this.sendFlow(null, null, null, false);
     const link = this.#linkOf(transfer.handle);
     // The client may have sent the frame before it saw the server's detach.
-    if (link === null || !link.isAttached) return;
-    if (link instanceof IncomingLink) link.onTransfer(transfer, payload);
-    else link.fail(unexpectedAmqp('2.7.5', 'a transfer from the receiver of a link', CONDITION.notAllowed));
+    if (link?.isAttached === true) {
+      if (link instanceof IncomingLink) link.onTransfer(transfer, payload);
+      else link.fail(unexpectedAmqp('2.7.5', 'a transfer from the receiver of a link', CONDITION.notAllowed));
+    }
+    if (link?.isAttached !== true) this.breakTransaction(transactionOf(transfer.state));
   }
 
   #onFlow(flow: AmqpFlow): void {
@@ -237,10 +251,14 @@ export class AmqpSession implements SendingSession {
     const span = ((last ?? first) - first) | 0;
     const ids = span > unsettled.size ? this.#unsettledIds(first, span) : null;
     const count = ids?.length ?? span + 1;
+    let isKnown = false;
     for (let n = 0; n < count; n += 1) {
       const delivery = unsettled.get(ids?.[n] ?? (first + n) >>> 0);
+      isKnown ||= delivery !== undefined;
       delivery?.link.onDisposition(delivery, state, isSettled);
     }
+    // The message may have gone to another consumer since.
+    if (!isKnown && this.hasReturnedDeliveries) this.breakTransaction(transactionOf(state));
   }
 
   /** Returns the unsettled IDs of a range, in order. A range may have two billion IDs. */
