@@ -21,6 +21,9 @@ import { SelectorSyntaxError, tokensOf, type Token } from './tokens.ts';
 /** A term is a name or a literal. The list of IN and the pattern of LIKE don't count. */
 const [BYTES_MAX, TERMS_MAX, NESTING_MAX] = [4096, 200, 200] as const;
 
+/** The steps that all LIKE of a selector may take for one message. LIKE is unknown for a text that could need more. */
+const LIKE_STEPS_MAX = 2 ** 20;
+
 export type Selector = Readonly<{
   /** As it was written. Store this, and parse it again. */
   text: string;
@@ -59,6 +62,8 @@ class Parser {
   #index = 0;
   #terms = 0;
   #nesting = 0;
+  /** The steps that all its patterns take for one character. */
+  #likeSteps = 0;
 
   constructor(text: string) {
     this.#tokens = tokensOf(text);
@@ -126,7 +131,7 @@ class Parser {
     return (text) => texts.has(text);
   }
 
-  #pattern(): (text: string) => boolean {
+  #pattern(): (text: string) => boolean | null {
     const { at } = this.#next;
     const pattern = this.#text();
     const escape = this.#take('ESCAPE') === null ? null : this.#text();
@@ -134,7 +139,8 @@ class Parser {
       throw new SelectorSyntaxError(at, 'ESCAPE needs exactly one character');
     const matcher = likeMatcher(pattern, escape);
     if (matcher === null) throw new SelectorSyntaxError(at, 'the pattern ends with its escape character');
-    return matcher;
+    this.#likeSteps += (pattern.length >> 5) + 1;
+    return (text) => (text.length * this.#likeSteps > LIKE_STEPS_MAX ? null : matcher(text));
   }
 
   #number(): Expression {

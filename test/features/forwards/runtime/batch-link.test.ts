@@ -20,6 +20,7 @@ import { MessageRetryPolicy } from '../../../../src/features/forwards/runtime/me
 import type { ForwardLink } from '../../../../src/features/forwards/runtime/forward-link.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../../src/verify/simulator/time/sim-random.ts';
+import { amqpContent } from '../../../core/translation/samples.ts';
 import { Committer, publish, capacityFor } from '../../../support/memory/broker-harness.ts';
 import { targetAt } from '../../../support/samples/forward-options.ts';
 
@@ -446,4 +447,12 @@ test('a database that was restored from a backup is reported once, and gets the 
   await harness.clock.run(1_000);
   expect(harness.lines).toEqual([expect.stringContaining('no longer has all messages')]);
   expect(harness.far.rows).toEqual(['m0', 'm1', 'm2', 'new']);
+});
+
+test('an AMQP message is sent as MQTT clients get it', async () => {
+  const harness = pair();
+  for (const body of [{ a: 1 }, 'text']) harness.commit(publish('plant/a', '', amqpContent({ body }, 'plant/a')));
+  harness.server();
+  await harness.clock.run(1_000);
+  expect(harness.far.rows).toEqual(['{"a":1}', 'text']);
 });
