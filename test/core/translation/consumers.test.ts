@@ -34,8 +34,7 @@ async function throughBroker(contents: readonly MessageContent[], packetSizeMax 
   for (const content of contents) server.proposals.propose(publishOf(content), null);
   server.proposals.commit();
   await new Promise((resolve) => setImmediate(resolve));
-  const decoder = new ServerDecoder(1 << 20);
-  decoder.level = 5;
+  const decoder = new ServerDecoder(1 << 20, 5);
   decoder.push(hex(client.received()));
   const packets = [];
   for (let packet = decoder.next(); packet?.type === 'publish'; packet = decoder.next()) packets.push(packet);

@@ -24,7 +24,7 @@ const WORDS = [...SELECTORS.join(' ').split(' '), '', "'", '"', '0', '1e', '0x',
 
 const MESSAGES = [
   FULL,
-  { ...FULL, body: { a: [1, 2.5, new Date(5), Buffer.of(1)], b: { c: types.wrap_array([1, 2], 0x71) } } },
+  { ...FULL, body: { a: [1, 2.5, new Date(5), Buffer.of(1)], b: { c: types.wrap_array([1, 2], 0x71, undefined) } } },
   { message_id: 5, body: sequences([[1, 'x'], [null]]), application_properties: { _AMQ_DUPL_ID: 'd' } },
   { message_annotations: { 'x-opt-delivery-time': types.wrap_long(NOW + 1) }, body: dataSections([Buffer.of(1), Buffer.of(2)]) },
 ].map(encoded);
@@ -90,8 +90,7 @@ function check(content: MessageContent, selector: Selector | null): void {
 function checkMqtt(message: Message): void {
   const content = toMqtt(message);
   const header = { qos: 1, packetId: 1, isRetained: false, isDup: false, ids: [], alias: null, expirySeconds: null } as const;
-  const decoder = new ServerDecoder(1 << 20);
-  decoder.level = 5;
+  const decoder = new ServerDecoder(1 << 20, 5);
   decoder.push(encodePublish(5, content, header, true));
   assert.equal(decoder.next()?.type, 'publish');
   const { isText, contentType, payload, user } = mqttView(content);
