@@ -8,6 +8,7 @@
 import { assert } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
 import { OpApplier } from './op-applier.ts';
+import { Consumers } from './consumers/consumers.ts';
 import { costOf } from './cost.ts';
 import type { KeyChange } from './checkpoint/keys.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
@@ -58,6 +59,7 @@ export class Broker {
   #sizes: MemorySizes;
   #state: State;
   #applier: OpApplier;
+  #consumers: Consumers;
   #local = new Map<Session, { compactThrough: number }>();
   #appliedSeq = 0;
   #steps = 0;
@@ -70,6 +72,7 @@ export class Broker {
     this.#sizes = { paging, localBytesMax };
     this.#state = emptyState(EMPTY_STATE, this.#sizes);
     this.#applier = new OpApplier(this.#state);
+    this.#consumers = new Consumers(this.#state);
   }
 
   /** Changes `localBytesMax`, on which no durable state depends. */
@@ -111,6 +114,7 @@ export class Broker {
     this.#steps += this.#state.router.steps;
     const state = (this.#state = emptyState(reader, this.#sizes));
     this.#applier = new OpApplier(state);
+    this.#consumers = new Consumers(state);
     this.#local = new Map();
     this.#appliedSeq = 0;
     restore(state, this.#applier.queues);
@@ -146,6 +150,7 @@ export class Broker {
     this.#state.wills.collect();
     this.#state.time.collect();
     this.#state.access.collect();
+    this.#state.duplicateIds.collect();
     for (const [session, progress] of this.#local) {
       if (session.queue.next === progress.compactThrough) continue;
       for (const { message } of session.queue.since(progress.compactThrough)) message.compact();
@@ -243,8 +248,13 @@ export class Broker {
     return clientsIn(this.#state.sessions.after(opId));
   }
 
-  /** The declared queues. */
-  get queues(): Pick<DeclaredQueues, 'get' | 'all' | 'readersOf' | 'isTooLarge'> {
+  /** Opens consumers that have no session. */
+  get consumers(): Consumers {
+    return this.#consumers;
+  }
+
+  /** The declared queues. `load` replaces this object. */
+  get queues(): Pick<DeclaredQueues, 'get' | 'all' | 'countOf' | 'readersOf' | 'isTooLarge' | 'onEnded'> {
     return this.#applier.queues;
   }
 
@@ -409,10 +419,10 @@ export class Broker {
 
   /**
    * Sends a message with QoS 0 to all connected subscribers, without the journal. `from`: as in `publish`.
-   * Returns false if there was no subscriber.
+   * `container`: that of a sender without a session. Returns false if there was no subscriber.
    */
-  publishTransient(content: MessageContent, from: string | null): boolean {
-    return this.#state.router.route(new Message(NO_OP_ID, content), from) === 'matched';
+  publishTransient(content: MessageContent, from: string | null, container: string | null = null): boolean {
+    return this.#state.router.route(new Message(NO_OP_ID, content), from, container) === 'matched';
   }
 
   /**

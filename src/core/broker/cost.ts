@@ -3,6 +3,7 @@
  * entry without a pause, so the server that builds the entry adds up the steps of its operations.
  */
 import type { Op } from './operations/op.ts';
+import { countOf } from './operations/submission.ts';
 import type { SharedFilter } from './operations/subscription.ts';
 import { END_MAX } from './queues/durable-queue.ts';
 import { GROUP_STEPS } from './router.ts';
@@ -19,6 +20,13 @@ export function costOf(op: Op, { groups, router, sessions, wills }: State): numb
     case 'publish':
     case 'receive':
       return 1 + router.recipientCount(op.address);
+    case 'submit':
+      return 1 + router.recipientCount(op.content.address);
+    case 'transact':
+      return op.sends.reduce(
+        (sum, { content }) => sum + 1 + router.recipientCount(content.address),
+        1 + countOf(op.settles) * SETTLED_STEPS + countOf(op.rejects),
+      );
     case 'fireWill': {
       const held = wills.get(op.clientId);
       return 1 + (held === null ? 0 : router.recipientCount(held.will.address));

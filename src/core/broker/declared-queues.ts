@@ -1,5 +1,5 @@
 /**
- * The queues that operators have declared. Those that clients read are groups, and those that the active server
+ * The declared queues. Those that clients read are groups, and those that the active server
  * reads are sessions without a client. Source: operations/declared-queue.ts.
  */
 import { required } from '../../base/index.ts';
@@ -11,9 +11,10 @@ import {
   deadLetterQueueOf,
   isDeadLetterQueue,
 } from './operations/dead-letters.ts';
-import { type DeclaredQueue, type QueueOrigin, readerClientId } from './operations/declared-queue.ts';
+import { type DeclaredQueue, readerClientId } from './operations/declared-queue.ts';
 import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
+import type { QueueOrigin } from './operations/queue-terms.ts';
 import { plainSubscription } from './operations/subscription.ts';
 import type { DurableQueue } from './queues/durable-queue.ts';
 import type { MessageQueue } from './queues/queue.ts';
@@ -23,17 +24,27 @@ import { sessionOpId } from './sessions/durable-sessions.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
 
-/** A declared queue with its messages. A purge replaces `queue` and `opId`, so don't keep them across a commit. */
+/** A declared queue with its messages. Each change of its settings and each purge replaces it, so don't keep it. */
 export type DeclaredQueueView = DeclaredQueue &
   Readonly<{ queue: MessageQueue; opId: OpId; origin: QueueOrigin }>;
 
 type Failure = Extract<Op, { type: 'fail' }>;
 type QueueState = Pick<State, 'checkpoints' | 'groups' | 'router' | 'sessions'>;
 
+/** True if two subscriptions get the same messages. */
+export const isSameSelection = (a: DeclaredQueue, b: DeclaredQueue): boolean =>
+  a.settings.filters[0] === b.settings.filters[0] &&
+  a.terms?.selector === b.terms?.selector &&
+  (a.terms?.isNoLocal === true) === (b.terms?.isNoLocal === true);
+
 export class DeclaredQueues {
+  /** Called with each queue that is removed. It must not change the state. */
+  onEnded: ((queue: DeclaredQueueView) => void) | null = null;
   readonly #state: QueueState;
-  /** Has the name of every queue. */
-  readonly #origins = new Map<string, QueueOrigin>();
+  readonly #byName = new Map<string, DeclaredQueueView>();
+  /** The result of `all`; null after a change. */
+  #sorted: readonly DeclaredQueueView[] | null = null;
+  readonly #counts = { profile: 0, operator: 0, automatic: 0, subscription: 0, temporary: 0 };
   /** No queue has a lower limit for its size. */
   #bytesMin = Infinity;
 
@@ -43,24 +54,22 @@ export class DeclaredQueues {
 
   /** Null if there is no queue of this name. */
   get(name: string): DeclaredQueueView | null {
-    const origin = this.#origins.get(name);
-    if (origin === undefined) return null;
-    const reader = this.#readerOf(name);
-    if (reader?.declared)
-      return { origin, queue: reader.queue, opId: sessionOpId(reader), ...reader.declared };
-    const durable = this.#state.groups.queue(name)?.durable ?? null;
-    if (!durable?.declared) return null;
-    return { origin, queue: durable.queue, opId: durable.opId, ...durable.declared };
+    return this.#byName.get(name) ?? null;
   }
 
   /** Sorted by name. */
   all(): readonly DeclaredQueueView[] {
-    return [...this.#origins.keys()].sort().flatMap((name) => this.get(name) ?? []);
+    return (this.#sorted ??= [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1)));
+  }
+
+  /** Number of queues with this origin. */
+  countOf(origin: QueueOrigin): number {
+    return this.#counts[origin];
   }
 
   /** True if a declared queue gets the messages of this address. */
   isRoutedToQueue(address: string): boolean {
-    return this.#origins.size > 0 && this.#state.router.isRoutedToQueue(address);
+    return this.#byName.size > 0 && this.#state.router.isRoutedToQueue(address);
   }
 
   /** True if a queue that clients read would get a message of this size, but could never hold it. */
@@ -69,48 +78,64 @@ export class DeclaredQueues {
   }
 
   /** Starts a queue, or changes its settings and keeps its messages. If its kind of reader changes, it starts empty. */
-  declare({ name, settings }: DeclaredQueue, opId: OpId, origin: QueueOrigin = 'profile'): void {
+  declare({ name, settings, terms }: DeclaredQueue, opId: OpId, origin: QueueOrigin = 'profile'): void {
     const { router, sessions } = this.#state;
-    const declared = { name, settings };
+    const declared = { name, settings, terms: origin === 'profile' ? undefined : terms };
     if (this.get(name)?.settings.readers !== settings.readers) this.end(name);
-    const previous = this.get(name);
-    this.#storeTerms(previous?.opId ?? opId, previous?.origin ?? null, origin);
-    this.#register(declared, origin);
-    if (settings.readers === 'clients') return router.declare(declared, opId);
-    const reader = this.#readerOf(name) ?? sessions.beginReader(declared, opId);
-    reader.declared = declared;
-    reader.bounds = settings.bounds;
-    this.#subscribeFilters(reader, declared);
-    sessions.markChanged(reader);
+    if (settings.readers === 'clients') router.declare(declared, opId);
+    else {
+      const reader = this.#readerOf(name) ?? sessions.beginReader(declared, opId);
+      reader.declared = declared;
+      reader.bounds = settings.bounds;
+      this.#subscribeFilters(reader, declared);
+      sessions.markChanged(reader);
+    }
+    this.#storeTerms(this.get(name), this.#register(declared, origin));
   }
 
   /** Declares a queue with an origin. Returns false if it exists with another origin, which it keeps. */
   define(op: Extract<Op, { type: 'defineQueue' }>, opId: OpId): boolean {
     const { name, origin, isAdopting = false } = op;
-    if (origin !== 'profile' && !isAdopting && (this.#origins.get(name) ?? origin) !== origin) return false;
+    const previous = this.get(name);
+    if (origin !== 'profile' && !isAdopting && (previous?.origin ?? origin) !== origin) return false;
+    if (origin === 'subscription' && previous !== null && !isSameSelection(previous, op)) this.end(name);
     this.declare(op, opId, origin);
     return true;
   }
 
   /** Empties the queue with the op ID `queue`, and returns how many messages it had. It continues under `opId`. */
   purge(queue: OpId, opId: OpId): number | 'absent' | 'refused' {
-    const group = this.#state.groups.at(queue);
-    if (!group?.declared)
+    const previous = this.#at(queue);
+    if (previous === null)
       return this.all().some((other) => opIdText(other.opId) === opIdText(queue)) ? 'refused' : 'absent';
-    const origin = required(this.#origins.get(group.declared.name), 'the origin of a queue');
-    this.#storeTerms(queue, origin, null);
-    this.#storeTerms(opId, null, origin);
-    return group.applyPurge(opId);
+    const messages = this.#state.groups.at(queue)?.applyPurge(opId) ?? 0;
+    this.#storeTerms(previous, null);
+    this.#storeTerms(null, this.#register(previous, previous.origin));
+    return messages;
+  }
+
+  /** See the operation `endIdleQueue`. */
+  endIdle(queue: OpId): 'applied' | 'absent' | 'refused' {
+    const found = this.#at(queue);
+    if (found === null) return 'absent';
+    if (found.queue.length + (this.get(deadLetterQueueOf(found.name))?.queue.length ?? 0) > 0) return 'refused';
+    this.end(found.name);
+    return 'applied';
+  }
+
+  /** See the operation `markUnused`. Returns false if no queue that a client has created has this op ID. */
+  markUnused(queue: OpId, since: number | null): boolean {
+    const found = this.#at(queue);
+    if (found === null || found.origin === 'profile' || found.origin === 'operator') return false;
+    this.declare({ ...found, terms: { ...found.terms, unusedSince: since ?? undefined } }, queue, found.origin);
+    return true;
   }
 
   restore({ declared, failures }: StoredQueue, origin: QueueOrigin, queue: DurableQueue): Session | null {
+    const reader = declared.settings.readers === 'server' ? this.#state.sessions.restoreReader(declared, queue) : null;
+    if (reader === null) this.#state.groups.restoreQueue({ declared, failures }, queue);
+    else this.#subscribeFilters(reader, declared);
     this.#register(declared, origin);
-    if (declared.settings.readers === 'clients') {
-      this.#state.groups.restoreQueue({ declared, failures }, queue);
-      return null;
-    }
-    const reader = this.#state.sessions.restoreReader(declared, queue);
-    this.#subscribeFilters(reader, declared);
     return reader;
   }
 
@@ -118,8 +143,9 @@ export class DeclaredQueues {
   end(name: string): boolean {
     const found = this.get(name);
     if (found === null) return false;
-    this.#storeTerms(found.opId, found.origin, null);
-    this.#origins.delete(name);
+    this.onEnded?.(found);
+    this.#storeTerms(found, null);
+    this.#unregister(found);
     const { router, sessions } = this.#state;
     const reader = this.#readerOf(name);
     if (reader === null) return router.endQueue(name);
@@ -184,16 +210,41 @@ export class DeclaredQueues {
       );
   }
 
-  /** Stores the change of a queue's terms. Null: no queue has this op ID. */
-  #storeTerms(opId: OpId, previous: QueueOrigin | null, next: QueueOrigin | null): void {
-    if (previous === next) return;
-    const existed = previous !== null && termsValue(previous) !== null;
-    this.#state.checkpoints.change(stateKey('terms', opId), next && termsValue(next), existed);
+  /** The queue with this op ID that clients read; null if there is none. */
+  #at(queue: OpId): DeclaredQueueView | null {
+    const declared = this.#state.groups.at(queue)?.declared;
+    return declared ? this.get(declared.name) : null;
   }
 
-  #register({ name, settings }: DeclaredQueue, origin: QueueOrigin): void {
-    this.#origins.set(name, origin);
+  /** Stores the change of the terms under one op ID. Null: no queue has it. */
+  #storeTerms(previous: DeclaredQueueView | null, next: DeclaredQueueView | null): void {
+    const [before, after] = [previous && termsValue(previous), next && termsValue(next)];
+    const opId = (next ?? previous)?.opId;
+    if (opId !== undefined && (before ?? after) !== null)
+      this.#state.checkpoints.change(stateKey('terms', opId), after, before !== null);
+  }
+
+  /** Call this when the queue exists with these settings. */
+  #register({ name, settings, terms }: DeclaredQueue, origin: QueueOrigin): DeclaredQueueView {
+    const previous = this.get(name);
+    if (previous !== null) this.#unregister(previous);
+    const reader = this.#readerOf(name);
+    const { queue, opId } =
+      reader === null
+        ? required(this.#state.groups.queue(name)?.durable, 'the group of a declared queue')
+        : { queue: reader.queue, opId: sessionOpId(reader) };
+    const view = { name, settings, terms, origin, queue, opId };
+    this.#byName.set(name, view);
+    this.#counts[origin] += 1;
+    this.#sorted = null;
     this.#bytesMin = Math.min(this.#bytesMin, settings.bounds.bytes);
+    return view;
+  }
+
+  #unregister({ name, origin }: DeclaredQueueView): void {
+    this.#byName.delete(name);
+    this.#counts[origin] -= 1;
+    this.#sorted = null;
   }
 
   #add(name: string, message: Message): void {

@@ -18,7 +18,7 @@ export { Broker, type BrokerStats } from './broker.ts';
 export { FilterTree, topicMatches } from './topics/filter-tree.ts';
 export { isInternalAddress } from './topics/internal-address.ts';
 export { UnackedDelivery, type GroupMember } from './queues/unacked-deliveries.ts';
-export { type DeclaredQueueView } from './declared-queues.ts';
+export { isSameSelection, type DeclaredQueueView } from './declared-queues.ts';
 export {
   DEAD_LETTER_SETTINGS,
   deadLetterQueueOf,
@@ -29,7 +29,6 @@ export {
   queueAddress,
   isSameQueue,
   type DeclaredQueue,
-  type QueueOrigin,
   type QueueSettings,
 } from './operations/declared-queue.ts';
 export { userProperty, withUserProperties } from './operations/user-properties.ts';
@@ -92,6 +91,9 @@ export {
   type ConsumerOptions,
   type QueueConsumer,
 } from './consumers/queue-consumer.ts';
+export { OpenTransaction } from './consumers/open-transaction.ts';
+export { MESSAGE_GONE } from './submissions.ts';
+export { type QueueOrigin, type QueueOwner } from './operations/queue-terms.ts';
 export {
   DUPLICATE_ID_LENGTH_MAX,
   type DuplicateId,

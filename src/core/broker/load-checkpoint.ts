@@ -49,8 +49,9 @@ export function restore(state: State, declared: DeclaredQueues): void {
   eachOf(checkpoints, KINDS.retained, (opId, value) => retained.restore(opId, retainedFrom(opId, value)));
   eachOf(checkpoints, KINDS.will, (opId, value) => wills.restore(opId, willFrom(value)));
   eachOf(checkpoints, KINDS.queue, (opId, value) => {
-    const origin = termsFrom(checkpoints.reader.get(stateKey('terms', opId)));
-    const reader = declared.restore(queueFrom(value), origin, queues.get(opId));
+    const { origin, terms } = termsFrom(checkpoints.reader.get(stateKey('terms', opId)));
+    const queue = queueFrom(value);
+    const reader = declared.restore({ ...queue, declared: { terms, ...queue.declared } }, origin, queues.get(opId));
     if (reader !== null) sessions.set(opId, reader);
   });
   eachOf(checkpoints, KINDS.handshakes, (opId, value) =>
@@ -63,6 +64,10 @@ export function restore(state: State, declared: DeclaredQueues): void {
     const { failures } = required(groups.at(opId)?.durable, 'the queue of a stored count of failures');
     failures.restore(numberInKey(key), failuresFrom(value));
   });
+  eachOf(checkpoints, KINDS.priorities, (opId, value) =>
+    required(groups.at(opId)?.durable, 'the queue of stored priorities').restorePriorities(value),
+  );
+  eachOf(checkpoints, KINDS.duplicateId, (opId, value) => state.duplicateIds.restore(opId, value));
   eachOf(checkpoints, KINDS.time, (_, value) => time.restore(timeFrom(value)));
   for (const kind of Object.values(ACCESS_KINDS))
     eachOf(checkpoints, kind, (opId, value) => access.restore(kind, opId, value));

@@ -13,6 +13,7 @@ import { isAfter, isPartOfReplay } from './retained/retained-replays.ts';
 import type { RouteResult } from './router.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
+import { Submissions } from './submissions.ts';
 
 type SessionOp = Extract<
   Op,
@@ -43,10 +44,12 @@ const REFUSED: OpOutcome = { type: 'refused' };
 export class OpApplier {
   readonly #state: State;
   readonly queues: DeclaredQueues;
+  readonly #submissions: Submissions;
 
   constructor(state: State) {
     this.#state = state;
     this.queues = new DeclaredQueues(state);
+    this.#submissions = new Submissions(state, this.queues);
   }
 
   /** `opId`: the operation's position in the journal. */
@@ -55,6 +58,10 @@ export class OpApplier {
     switch (op.type) {
       case 'publish':
         return this.#publish(new Message(opId, op), { from: op.from, publisher: op.from });
+      case 'submit':
+        return this.#submissions.submit(op, opId);
+      case 'transact':
+        return this.#submissions.transact(op, opId);
       case 'openSession':
         return this.#openSession(op, opId);
       case 'closeSession':
@@ -91,6 +98,10 @@ export class OpApplier {
       }
       case 'requeue':
         return this.queues.applyRequeue(op, opId) ? APPLIED : ABSENT;
+      case 'endIdleQueue':
+        return { type: this.queues.endIdle(op.queue) };
+      case 'markUnused':
+        return this.queues.markUnused(op.queue, op.since) ? APPLIED : ABSENT;
       case 'endQueue':
         return this.queues.end(op.name) ? APPLIED : ABSENT;
       case 'send':

@@ -5,14 +5,17 @@
  */
 import { Group } from './groups/group.ts';
 import type { Groups, Subscriber } from './groups/groups.ts';
+import type { MessageFilter } from './groups/message-filter.ts';
 import { NO_IDS, type TransientDelivery } from './operations/delivery.ts';
 import type { DeclaredQueue } from './operations/declared-queue.ts';
 import { lowerQos, type Message, NO_OP_ID, type OpId, type Qos } from './operations/message.ts';
+import type { QueueBounds } from './operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
 import type { DropCounter } from './queues/drops.ts';
 import type { LocalQueues } from './queues/local-queues.ts';
 import type { ReadyMembers } from './queues/ready-members.ts';
-import { dropReason, isFullFor, makeSpace } from './queues/overflow.ts';
+import { dropReason, isFullFor, makeSpace, type PlannedSpace } from './queues/overflow.ts';
+import type { GroupMember } from './queues/unacked-deliveries.ts';
 import { RouteCache, type Recipient, type Recipients } from './route-cache.ts';
 import type { Session } from './sessions/session.ts';
 import type { FilterTree } from './topics/filter-tree.ts';
@@ -107,6 +110,18 @@ export class Router {
     this.unsubscribe(session, [...session.subscriptions.values()]);
   }
 
+  /** Starts a group for consumers of a topic. Only this server knows it. */
+  openLocalGroup(names: SharedFilter, filter: MessageFilter | null, bounds: QueueBounds): Group {
+    this.#routeCache.clear();
+    return this.#groups.openLocal(names, { filter, bounds });
+  }
+
+  /** Removes one of these consumers. The group ends with the last. */
+  leaveLocalGroup(group: Group, member: GroupMember): void {
+    this.#routeCache.clear();
+    this.#groups.remove(member, group);
+  }
+
   /** Starts or changes a declared queue that clients read. */
   declare(declared: DeclaredQueue, opId: OpId): void {
     this.#routeCache.clear();
@@ -131,7 +146,9 @@ export class Router {
   /** See `DeclaredQueues.isTooLarge`. */
   isTooLargeForQueue(address: string, bytes: number): boolean {
     const { groups } = this.#recipientsOf(address, null);
-    return groups.some(({ declared }) => declared !== null && bytes > declared.settings.bounds.bytes);
+    return groups.some(
+      ({ declared }) => declared !== null && declared.terms?.subscription === undefined && bytes > declared.settings.bounds.bytes,
+    );
   }
 
   /** Adds a message to a declared queue that this server reads. */
@@ -151,15 +168,29 @@ export class Router {
   }
 
   /**
-   * `from`: the publisher, if it may have asked not to get its own messages. `refused`: no subscriber got the
-   * message.
+   * `from`: the publisher, if it may have asked not to get its own messages. `container`: the same for a
+   * sender without a session. `refused`: no subscriber got the message.
    */
-  route(message: Message, from: string | null): RouteResult {
-    const recipients = this.#recipientsOf(message.address, from);
+  route(message: Message, from: string | null, container: string | null = null): RouteResult {
+    const recipients = selected(this.#recipientsOf(message.address, from), message, container);
     const { sessions, groups } = recipients;
     if (sessions.some((recipient) => isQueueFull(recipient, message))) return 'refused';
     if (groups.some((group) => group.refuses(message))) return 'refused';
-    return this.#fanOut(message, recipients, from);
+    return this.fanOut(message, recipients, from);
+  }
+
+  /**
+   * Returns the recipients for `fanOut`, and counts the message in `space`; null if a queue would refuse it after what
+   * `space` has counted before.
+   */
+  plan(message: Message, container: string, space: PlannedSpace): Recipients | null {
+    const recipients = selected(this.#recipientsOf(message.address, null), message, container);
+    for (const { session, qos } of recipients.sessions)
+      if (mayRefuse(session, lowerQos(qos, message.qos)) && !space.add(session.queue, session.bounds, message))
+        return null;
+    for (const { refusingQueue } of recipients.groups)
+      if (refusingQueue !== null && !space.add(refusingQueue.queue, refusingQueue.bounds, message)) return null;
+    return recipients;
   }
 
   /**
@@ -167,14 +198,14 @@ export class Router {
    * full queues don't get it, all others do.
    */
   routeSkippingFull(message: Message): RouteResult {
-    const all = this.#recipientsOf(message.address, null);
+    const all = selected(this.#recipientsOf(message.address, null), message, null);
     const sessions = all.sessions.filter((recipient) => !isQueueFull(recipient, message));
     const groups: Group[] = [];
     for (const group of all.groups)
       if (group.refuses(message)) group.countDropped(message, 1);
       else groups.push(group);
     this.#dropped += all.sessions.length - sessions.length;
-    return this.#fanOut(message, { sessions, groups }, null);
+    return this.fanOut(message, { sessions, groups }, null);
   }
 
   /**
@@ -196,7 +227,8 @@ export class Router {
     this.#locals.trim();
   }
 
-  #fanOut(message: Message, { sessions, groups }: Recipients, from: string | null): RouteResult {
+  /** Gives the message to recipients that don't refuse it. */
+  fanOut(message: Message, { sessions, groups }: Recipients, from: string | null): RouteResult {
     this.observer?.(message);
     for (const { session, qos, isAsPublished, ids } of sessions) {
       // A message that arrived through a forward is not sent back through it.
@@ -292,8 +324,20 @@ export class Router {
  * Decides whether to refuse a message, using only state that both servers have. So a session that is not durable
  * drops its oldest message instead.
  */
-const refuses = ({ isDurable, bounds, queue }: Session, message: Message, qos: Qos): boolean =>
-  isDurable && qos !== 0 && bounds.whenFull === 'refuse' && isFullFor(queue, bounds, message);
+const refuses = (session: Session, message: Message, qos: Qos): boolean =>
+  mayRefuse(session, qos) && isFullFor(session.queue, session.bounds, message);
+
+const mayRefuse = ({ isDurable, bounds }: Session, qos: Qos): boolean =>
+  isDurable && qos !== 0 && bounds.whenFull === 'refuse';
+
+const hasFilter = ({ filter }: Group): boolean => filter !== null;
+
+/** Leaves out the groups whose selector or no-local excludes the message. */
+function selected(recipients: Recipients, message: Message, container: string | null): Recipients {
+  const { sessions, groups } = recipients;
+  if (!groups.some(hasFilter)) return recipients;
+  return { sessions, groups: groups.filter(({ filter }) => filter?.accepts(message, container) ?? true) };
+}
 
 const isQueueFull = ({ session, qos }: Recipient, message: Message): boolean =>
   refuses(session, message, lowerQos(qos, message.qos));

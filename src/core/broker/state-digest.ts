@@ -22,6 +22,7 @@ export function digestOf(state: State, declared: DeclaredQueues): string {
   for (const held of state.wills.all()) digest.add(stateKey('will', held.opId), willValue(held));
   digest.add(stateKey('time', NO_OP_ID), timeValue(state.time.latest));
   for (const { key, value } of state.access.entries()) digest.add(key, value);
+  for (const { key, value } of state.duplicateIds.entries()) digest.add(key, value);
   for (const session of state.sessions.all()) {
     const opId = sessionOpId(session);
     digest.add(stateKey(sessionKeyKind(session), opId), sessionKeyValue(session));
@@ -32,11 +33,13 @@ export function digestOf(state: State, declared: DeclaredQueues): string {
     const { key, value } = group.entry();
     digest.add(key, value);
     for (const count of group.failures.entries()) digest.add(count.key, count.value);
+    const priorities = group.source.priorities.value();
+    if (priorities !== null) digest.add(stateKey('priorities', group.opId), priorities);
     addQueue(digest, group.opId, group.queue);
   }
-  for (const { opId, origin } of declared.all()) {
-    const terms = termsValue(origin);
-    if (terms !== null) digest.add(stateKey('terms', opId), terms);
+  for (const queue of declared.all()) {
+    const terms = termsValue(queue);
+    if (terms !== null) digest.add(stateKey('terms', queue.opId), terms);
   }
   return digest.text;
 }

@@ -3,6 +3,7 @@ import { AccessState } from '../access/index.ts';
 import { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import type { PagingSizes } from './checkpoint/paging.ts';
 import type { StateReader } from './checkpoint/state-reader.ts';
+import { DuplicateIds } from './duplicate-ids.ts';
 import { Groups, type Subscriber } from './groups/groups.ts';
 import type { Subscription } from './operations/subscription.ts';
 import { PairTime } from './pair-time.ts';
@@ -21,6 +22,7 @@ export type State = Readonly<{
   retained: RetainedStore;
   wills: Wills;
   time: PairTime;
+  duplicateIds: DuplicateIds;
   access: AccessState;
   ready: ReadyMembers;
   locals: LocalQueues;
@@ -47,6 +49,7 @@ export function emptyState(reader: StateReader, { paging, localBytesMax }: Memor
     retained: new RetainedStore(checkpoints),
     wills: new Wills(checkpoints),
     time: new PairTime(checkpoints),
+    duplicateIds: new DuplicateIds(checkpoints),
     access: new AccessState(checkpoints),
     ready,
     locals,

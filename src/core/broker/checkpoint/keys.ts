@@ -25,24 +25,22 @@
  *    11 ended       queue's op ID             u64 first: the queue has ended, and its pages are being deleted
  *    12 queue       op ID                     a declared queue (see declared-queue.ts), list of failures: u64 number,
  *                                             u16 count, which only the operation `fail` writes; since store format 3
- *    13 terms       queue's op ID             further terms of a declared queue (see declared-queue.ts); no key for a
- *                                             queue of the profile; since store format 4, like the next
+ *    13 terms       queue's op ID             further terms of a declared queue (see queue-terms.ts); no key for a
+ *                                             queue of the profile; since store format 4, like 14, 15 and 18
  *    14 failures    queue's op ID, number     u32 failures of that message, in addition to those in key 12; optional
- *                                             fields (see optional-fields.ts)
+ *                                             fields (see optional-fields.ts; 1: annotations)
+ *    15 duplicateId message's op ID           u8 kind (1: resend, 2: explicit), container or address, the ID, address and
+ *                                             u64 connection of a resend ID, u64 at (see duplicate-ids.ts)
  *    16, 17        users and rules           see core/access/stored.ts
+ *    18 priorities  queue's op ID             list of u8 priority, u64 number from which no message has it (see
+ *                                             priorities.ts); no key if all messages have had the default
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { decodeContent, encodeContent, readList } from '../operations/content-codec.ts';
-import {
-  type DeclaredQueue,
-  decodeQueue,
-  decodeTerms,
-  encodeQueue,
-  encodeTerms,
-  type QueueOrigin,
-} from '../operations/declared-queue.ts';
+import { type DeclaredQueue, decodeQueue, encodeQueue } from '../operations/declared-queue.ts';
 import { Message, type OpId } from '../operations/message.ts';
 import { decodeOptionalFields, encodeOptionalFields } from '../operations/optional-fields.ts';
+import { decodeTerms, encodeTerms, type QueueOrigin, type QueueTerms } from '../operations/queue-terms.ts';
 
 /** A key of the state with its new value; null deletes it. The state store has the same type. */
 export type KeyChange = Readonly<{ key: Uint8Array; value: Uint8Array | null }>;
@@ -62,6 +60,8 @@ export const KINDS = {
   queue: 12,
   terms: 13,
   failures: 14,
+  duplicateId: 15,
+  priorities: 18,
 } as const;
 
 type Kind = keyof typeof KINDS;
@@ -134,28 +134,31 @@ export function queueFrom(value: Buffer): StoredQueue {
   return { declared, failures: new Map(readList(reader, () => [reader.u64(), reader.u16()] as const)) };
 }
 
+type StoredTerms = Readonly<{ origin: QueueOrigin; terms?: QueueTerms | undefined }>;
+
 /** Returns null if the queue has no such key. */
-export function termsValue(origin: QueueOrigin): Buffer | null {
+export function termsValue({ origin, terms }: StoredTerms): Buffer | null {
   if (origin === 'profile') return null;
   const writer = new ByteWriter(8);
-  encodeTerms(writer, origin);
+  encodeTerms(writer, origin, terms);
   return writer.take();
 }
 
-export const termsFrom = (value: Buffer | null): QueueOrigin =>
-  value === null ? 'profile' : decodeTerms(new ByteReader(value));
+export const termsFrom = (value: Buffer | null): StoredTerms =>
+  value === null ? { origin: 'profile' } : decodeTerms(new ByteReader(value));
 
-export function failuresValue(count: number): Buffer {
+/** `annotations`: those that a consumer has left with the message. */
+export type MessageFailures = Readonly<{ count: number; annotations: Uint8Array | undefined }>;
+
+export function failuresValue({ count, annotations }: MessageFailures): Buffer {
   const writer = new ByteWriter(8).u32(count);
-  encodeOptionalFields(writer);
+  encodeOptionalFields(writer, [annotations]);
   return writer.take();
 }
 
-export function failuresFrom(value: Buffer): number {
+export function failuresFrom(value: Buffer): MessageFailures {
   const reader = new ByteReader(value);
-  const count = reader.u32();
-  decodeOptionalFields(reader);
-  return count;
+  return { count: reader.u32(), annotations: decodeOptionalFields(reader, 1)[0] };
 }
 
 export function messageValue(message: Message): Buffer {

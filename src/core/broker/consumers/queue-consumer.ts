@@ -9,9 +9,6 @@
 import type { Message } from '../operations/message.ts';
 import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
-/** Selects messages. Consumers with the same `text` share their position in the queue. */
-export type MessageSelector = Readonly<{ text: string; accepts: (message: Message) => boolean }>;
-
 export type ConsumerOptions = Readonly<{
   /** Shown to operators as a reader of the queue. */
   clientId: string;

@@ -8,17 +8,18 @@ import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { type KeyChange, stateKey, queueValue, type StoredQueue } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
-import type { OpId } from '../operations/message.ts';
+import type { QueuedQos } from '../operations/delivery.ts';
+import type { Message, OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
-import { DispatchQueue } from '../queues/dispatch-queue.ts';
+import { DispatchQueue, type StoredFailures } from '../queues/dispatch-queue.ts';
 import { FailureCounts } from '../queues/failure-counts.ts';
 import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
 /** Flag: a full queue refuses messages. */
 const REFUSES = 1;
 
-export class DurableGroup {
+export class DurableGroup implements StoredFailures {
   readonly queue: DurableQueue;
   readonly source: DispatchQueue<UnackedDelivery>;
   /** The failures that `requeue` has counted. Those of `fail` are stored with the declared queue. */
@@ -28,6 +29,8 @@ export class DurableGroup {
   #stored: StoredGroup | StoredQueue;
   /** True if the stored state has the group, in its present form or an older one. */
   #wasStored: boolean;
+  /** The same for the priorities of its queue. */
+  #hasStoredPriorities = false;
 
   constructor(
     stored: StoredGroup | StoredQueue,
@@ -37,7 +40,7 @@ export class DurableGroup {
     this.#stored = stored;
     this.queue = queue;
     this.failures = new FailureCounts(queue.opId, deps.checkpoints);
-    this.source = new DispatchQueue(queue, (number) => this.failures.forget(number));
+    this.source = new DispatchQueue(queue, 'declared' in stored, this);
     this.#checkpoints = deps.checkpoints;
     this.#wasStored = deps.wasStored;
     if (!this.#wasStored) this.#checkpoints.markDirty(this);
@@ -69,6 +72,23 @@ export class DurableGroup {
     if ('declared' in this.#stored) this.#store({ ...this.#stored, declared });
   }
 
+  add(message: Message, qos: QueuedQos): void {
+    if (this.source.add(message, qos)) this.#checkpoints.markDirty(this);
+  }
+
+  restorePriorities(value: Buffer): void {
+    this.source.priorities.restore(value);
+    this.#hasStoredPriorities = true;
+  }
+
+  annotationsOf(number: number): Uint8Array | null {
+    return this.failures.annotationsOf(number);
+  }
+
+  onRemoved(number: number): void {
+    this.failures.forget(number);
+  }
+
   /** How often readers have failed to process this message. */
   failuresOf(number: number): number {
     const listed = 'declared' in this.#stored ? (this.#stored.failures.get(number) ?? 0) : 0;
@@ -94,6 +114,7 @@ export class DurableGroup {
     this.queue.end();
     this.failures.clear();
     if (this.#wasStored) this.#checkpoints.drop(this.entry().key);
+    if (this.#hasStoredPriorities) this.#checkpoints.drop(stateKey('priorities', this.opId));
     this.#checkpoints.markClean(this);
   }
 
@@ -109,6 +130,10 @@ export class DurableGroup {
   collect(): void {
     this.#checkpoints.push(this.entry());
     this.#wasStored = true;
+    const priorities = this.source.priorities.value();
+    if (priorities === null) return;
+    this.#checkpoints.put(stateKey('priorities', this.opId), priorities);
+    this.#hasStoredPriorities = true;
   }
 
   #store(stored: StoredGroup | StoredQueue): void {

@@ -24,16 +24,18 @@ export interface GroupDispatch {
    */
   refuse(unacked: UnackedDelivery, why: string): void;
   /**
-   * Requeues messages that a client has given back without disconnecting. They keep their position. `why`: how they
-   * failed. That is counted in a declared queue, and marks them as redeliveries. Null: the client has not used them.
-   */
-  requeue(deliveries: readonly UnackedDelivery[], why: string | null): void;
-  /**
    * Gives available messages to the members that have capacity, in turn, and puts those members on the ready list.
    * `now`: pair time (ms); expired messages are not dispatched. Call `takeOps` afterwards. Returns the cost: the
    * number of groups visited, counting repeats.
    */
   dispatch(now: number): number;
+  /**
+   * Pair time (ms) at which to call `wake`, because a delayed message is due or a cursor must go on searching; Infinity
+   * if there is no need. Read it after `dispatch`.
+   */
+  readonly wakeAt: number;
+  /** Call this at most once in a turn of the event loop, and then `dispatch`. */
+  wake(now: number): void;
   /** Drops these expired messages of a declared queue, unless a reader has them. Call `takeOps` afterwards. */
   expire(name: string, numbers: readonly number[]): void;
   /** Returns the operations to propose after messages were dispatched or couldn't be. */

@@ -1,7 +1,8 @@
 /**
  * A group: the members of one shared subscription, `$share/<group>/<filter>`, and the messages that wait for one of
  * them. The active server decides which member gets a message: see `dispatcher.ts`. A declared queue is a group that
- * exists without members: those that subscribe to its address.
+ * exists without members: those that subscribe to its address. Consumers of a topic that have no session read
+ * a group too, whose queue is always local.
  *
  * While a durable session is a member with QoS 1 or 2, the queue is part of the replicated state, and both servers
  * fill it. Otherwise the queue is `local`: only the active server knows it, as it does the members. When the first
@@ -20,7 +21,7 @@ import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { StoredQueue } from '../checkpoint/keys.ts';
 import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
-import { deliveryOf, NO_IDS, type QueuedQos } from '../operations/delivery.ts';
+import { deliveryOf } from '../operations/delivery.ts';
 import { type Message, NO_OP_ID, type OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
@@ -31,9 +32,10 @@ import { hasFailedTooOften } from '../queues/failure-reports.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import { dropReason, isFullFor, makeSpace } from '../queues/overflow.ts';
 import { DispatchQueue } from '../queues/dispatch-queue.ts';
-import type { UnackedDelivery, GroupMember } from '../queues/unacked-deliveries.ts';
+import { MemberDeliveries, type UnackedDelivery, type GroupMember } from '../queues/unacked-deliveries.ts';
 import type { Session } from '../sessions/session.ts';
 import { DurableGroup, type StoredGroup } from './durable-group.ts';
+import { MessageFilter } from './message-filter.ts';
 
 /** The dependencies of a group. */
 export interface GroupContext extends DispatcherContext {
@@ -42,12 +44,17 @@ export interface GroupContext extends DispatcherContext {
   /** Called when the group's durable queue begins. */
   onQueueStarted(group: Group, opId: OpId): void;
   onQueueEnded(group: Group, opId: OpId): void;
-  /** Counts messages dropped from the full queue of a shared subscription. */
-  dropped(count: number): void;
 }
+
+/** What the consumers of a topic ask of their group. */
+export type TopicConsumers = Readonly<{ filter: MessageFilter | null; bounds: QueueBounds }>;
 
 export class Group implements DispatchableGroup {
   readonly names: SharedFilter;
+  /** Null if the group gets all messages of its topics. */
+  filter: MessageFilter | null;
+  /** True if its members are consumers of a topic. They get even messages with QoS 0 from the queue. */
+  readonly #isForConsumers: boolean;
   readonly dispatcher: Dispatcher;
   readonly #context: GroupContext;
   readonly #members = new Map<GroupMember, Subscription>();
@@ -55,12 +62,15 @@ export class Group implements DispatchableGroup {
   readonly #reliableMembers = { durable: 0, local: 0 };
   #durable: DurableGroup | null = null;
   #local: DispatchQueue<UnackedDelivery>;
-  #localBounds: QueueBounds | null = null;
+  #localBounds: QueueBounds | null;
   /** Lower-numbered messages of the local queue have released their journal entries. */
   #compactThrough = 0;
 
-  constructor(names: SharedFilter, context: GroupContext) {
+  constructor(names: SharedFilter, context: GroupContext, consumers: TopicConsumers | null = null) {
     this.names = names;
+    this.filter = consumers?.filter ?? null;
+    this.#isForConsumers = consumers !== null;
+    this.#localBounds = consumers?.bounds ?? null;
     this.#context = context;
     this.#local = this.#emptyLocal();
     this.dispatcher = new Dispatcher(this, context);
@@ -94,6 +104,10 @@ export class Group implements DispatchableGroup {
     return this.#durable !== null && this.#reliableMembers.durable === 0 && this.declared === null;
   }
 
+  has(member: GroupMember): boolean {
+    return this.#members.has(member);
+  }
+
   /** The subscription of a member. */
   subscriptionOf(member: GroupMember): Subscription {
     return required(this.#members.get(member), `the subscription of a member of ${this.#text}`);
@@ -103,27 +117,28 @@ export class Group implements DispatchableGroup {
    * Returns true if the session was not a member before. `opId`: the operation's ID, used as the op ID of a queue
    * that begins with it; null: begin no queue, because a stored one will be restored.
    */
-  join(session: Session, subscription: Subscription, opId: OpId | null): boolean {
+  join(session: GroupMember, subscription: Subscription, opId: OpId | null): boolean {
     const previous = this.#members.get(session);
     this.#members.set(session, subscription);
-    session.join(this.dispatcher);
+    (session.groupDeliveries ??= new MemberDeliveries()).owners.add(this.dispatcher);
     this.#count(session, previous, -1);
     this.#count(session, subscription, 1);
     if (subscription.qos > 0) this.#setBounds(session);
-    if (this.#reliableMembers.durable > 0 && opId !== null) this.#begin(opId, session.bounds);
+    if (this.#reliableMembers.durable > 0 && opId !== null && session.bounds) this.#begin(opId, session.bounds);
     this.#retire();
     if (session.consumer !== null) this.dispatcher.attach(session, session.consumer);
     return previous === undefined;
   }
 
-  leave(session: Session): void {
+  leave(session: GroupMember): void {
     const previous = this.subscriptionOf(session);
     this.#members.delete(session);
     session.groupDeliveries?.owners.delete(this.dispatcher);
     this.dispatcher.onMemberLeft(session);
     this.#count(session, previous, -1);
     this.#retire();
-    if (this.#members.size === 0) this.#local.queue.end();
+    // A declared queue moves what it has there to its durable queue.
+    if (this.memberCount === 0) this.#local.queue.end();
   }
 
   /** Adopts the bounds of a member that has returned. */
@@ -134,6 +149,7 @@ export class Group implements DispatchableGroup {
   /** Makes the queue exist without members, or changes its settings. */
   declare(declared: DeclaredQueue, opId: OpId): void {
     const { checkpoints } = this.#context;
+    this.filter = filterOf(declared);
     if (this.#durable !== null) return this.#durable.declare(declared);
     this.#start({ declared, failures: new Map() }, new DurableQueue(opId, checkpoints));
   }
@@ -172,10 +188,10 @@ export class Group implements DispatchableGroup {
   }
 
   /** The same for the operation `requeue`. */
-  applyRequeue({ numbers, isCounted, isFinal }: Extract<Op, { type: 'requeue' }>): Message[] {
+  applyRequeue({ numbers, isCounted, isFinal, annotations }: Extract<Op, { type: 'requeue' }>): Message[] {
     const declared = required(this.declared, 'the settings of the queue whose messages have failed');
     return this.#removeFailed(numbers, (durable, number) => {
-      if (isCounted) durable.failures.add(number);
+      if (isCounted || annotations !== undefined) durable.failures.add(number, isCounted ? 1 : 0, annotations);
       if (isDeadLetterQueue(declared.name)) return false;
       return isFinal || (isCounted && hasFailedTooOften(declared, durable.failuresOf(number)));
     });
@@ -184,6 +200,7 @@ export class Group implements DispatchableGroup {
   restoreDurable(stored: StoredGroup | StoredQueue, queue: DurableQueue): void {
     const isNeeded = 'declared' in stored || this.#reliableMembers.durable > 0 || queue.length > 0;
     assert(isNeeded, `the stored queue of ${this.#text} is needed`);
+    if ('declared' in stored) this.filter = filterOf(stored.declared);
     this.#durable = new DurableGroup(stored, queue, {
       checkpoints: this.#context.checkpoints,
       wasStored: true,
@@ -191,22 +208,28 @@ export class Group implements DispatchableGroup {
     this.#context.onQueueStarted(this, queue.opId);
   }
 
+  /** The replicated queue, if it refuses new messages while it is full; otherwise null. */
+  get refusingQueue(): DurableGroup | null {
+    const durable = this.#acceptingQueue;
+    return durable?.bounds.whenFull === 'refuse' ? durable : null;
+  }
+
   /** Decides whether to refuse a message, using only state that both servers have. */
   refuses(message: Message): boolean {
-    const durable = this.#acceptingQueue;
-    if (durable === null || message.qos === 0) return false;
-    const { queue, bounds } = durable;
-    return bounds.whenFull === 'refuse' && isFullFor(queue, bounds, message);
+    const durable = this.refusingQueue;
+    return durable !== null && message.qos !== 0 && isFullFor(durable.queue, durable.bounds, message);
   }
 
   /** Queues or passes on a message for one of the members. */
   route(message: Message): void {
     const { declared } = this;
-    const qos = declared?.settings.qos ?? message.qos;
-    const isWanted = declared !== null || this.#reliableMembers.durable + this.#reliableMembers.local > 0;
+    const qos = declared?.settings.qos ?? (this.#isForConsumers ? 1 : message.qos);
+    const isWanted = declared !== null || this.#isForConsumers || this.#reliableMembers.durable + this.#reliableMembers.local > 0;
     if (qos === 0 || !isWanted) return this.dispatcher.dispatchTransient(message);
     // The other server never gets a message without an op ID.
     if (declared !== null && message.opId === NO_OP_ID) return;
+    // Its bytes may belong to the buffer of a socket.
+    if (message.opId === NO_OP_ID) message.compact();
     const durable = this.#acceptingQueue;
     const source = durable?.source ?? this.#local;
     const bounds = durable?.bounds ?? required(this.#localBounds, 'bounds of a queue that is wanted');
@@ -216,7 +239,7 @@ export class Group implements DispatchableGroup {
     const target = { queue: source.queue, bounds, from: 0 };
     const { hasSpace, dropped } = makeSpace(message, target, (number) => discard(source, number));
     if (dropped > 0) this.countDropped(message, dropped);
-    if (hasSpace) add(source, message, qos);
+    if (hasSpace) (durable ?? source).add(message, qos);
     this.dispatcher.onMessageAdded();
   }
 
@@ -232,7 +255,7 @@ export class Group implements DispatchableGroup {
    * message is moved there later.
    */
   requeueUnsent(message: Message): void {
-    add(this.#local, message, message.qos === 2 ? 2 : 1);
+    this.#local.add(message, message.qos === 2 ? 2 : 1);
     this.#context.busy(this.dispatcher);
   }
 
@@ -276,8 +299,7 @@ export class Group implements DispatchableGroup {
    * message ignores the queue's bounds, because it was accepted earlier.
    */
   applyBring(message: Message): void {
-    const { source } = required(this.#durable, 'the queue that is brought to');
-    add(source, message, message.qos === 2 ? 2 : 1);
+    required(this.#durable, 'the queue that is brought to').add(message, message.qos === 2 ? 2 : 1);
     this.dispatcher.onMigrated();
     this.dispatcher.onMessageAdded();
   }
@@ -337,11 +359,12 @@ export class Group implements DispatchableGroup {
   #emptyLocal(): DispatchQueue<UnackedDelivery> {
     const source: DispatchQueue<UnackedDelivery> = new DispatchQueue(
       this.#context.locals.create((number) => discard(source, number)),
+      this.#isForConsumers,
     );
     return source;
   }
 
-  #count(session: Session, subscription: Subscription | undefined, by: 1 | -1): void {
+  #count(session: GroupMember, subscription: Subscription | undefined, by: 1 | -1): void {
     if (subscription === undefined || subscription.qos === 0) return;
     this.#reliableMembers[session.isDurable ? 'durable' : 'local'] += by;
   }
@@ -349,9 +372,10 @@ export class Group implements DispatchableGroup {
   /**
    * Adopts the bounds of the member that joined or returned last, so they follow the servers' options.
    */
-  #setBounds(session: Session): void {
-    if (!session.isDurable) this.#localBounds = session.bounds;
-    else if (this.#durable !== null) this.#durable.bounds = session.bounds;
+  #setBounds({ isDurable, bounds }: GroupMember): void {
+    if (bounds === undefined) return;
+    if (!isDurable) this.#localBounds = bounds;
+    else if (this.#durable !== null) this.#durable.bounds = bounds;
   }
 
   /** Starts the durable queue, or makes a retired one take new messages again. */
@@ -396,6 +420,5 @@ function discard(source: DispatchQueue<UnackedDelivery>, number: number): void {
   source.remove(number);
 }
 
-/** Adds a message without a member's own flags, which are set on delivery. Returns its number. */
-const add = ({ queue }: DispatchQueue<UnackedDelivery>, message: Message, qos: QueuedQos): number =>
-  queue.add(message, { qos, isRetained: false, ids: NO_IDS }).number;
+const filterOf = ({ terms }: DeclaredQueue): MessageFilter | null =>
+  MessageFilter.of(terms?.selector ?? null, terms?.isNoLocal === true ? (terms.owner?.container ?? null) : null);

@@ -15,14 +15,18 @@ import type { DropCounter } from '../queues/drops.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import type { ReadyMembers } from '../queues/ready-members.ts';
-import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
+import { type Selection, SKIPS_MAX } from '../queues/selections.ts';
+import type { GroupMember, UnackedDelivery } from '../queues/unacked-deliveries.ts';
 import { Session } from '../sessions/session.ts';
 import type { FilterTree } from '../topics/filter-tree.ts';
 import type { DurableGroup, StoredGroup } from './durable-group.ts';
-import { Group, type GroupContext } from './group.ts';
+import { Group, type GroupContext, type TopicConsumers } from './group.ts';
 import type { GroupDispatch } from './group-dispatch.ts';
 
 const NO_OPS: readonly Op[] = [];
+
+/** Number of cursors that go on searching in one turn. */
+const RESUMED_MAX = 4;
 
 /** An entry in the tree of filters: a session with its subscriptions, or a group. */
 export type Subscriber = Session | Group;
@@ -46,7 +50,14 @@ export class Groups implements GroupDispatch {
   /** Dispatchers that may have operations to propose. */
   readonly #withOps = new Set<Dispatcher>();
   /** Sessions that may now have capacity for the messages that owners are holding back. */
-  readonly #withCapacity = new Set<Session>();
+  readonly #withCapacity = new Set<GroupMember>();
+  /** The selections whose cursors must go on searching, with the one that has waited longest first. */
+  readonly #paused = new Map<Selection, Dispatcher>();
+  /** When each dispatcher with delayed messages is due, and the earliest of these times. */
+  readonly #delayed = new Map<Dispatcher, number>();
+  #dueAt = Infinity;
+  /** See `awaitDrain`. */
+  readonly #draining = new Map<GroupMember, () => boolean>();
   #dropped = 0;
 
   constructor({ checkpoints, ready, tree, locals, drops }: GroupsDeps) {
@@ -66,6 +77,11 @@ export class Groups implements GroupDispatch {
         this.#withOps.add(dispatcher);
       },
       hasOps: (dispatcher) => void this.#withOps.add(dispatcher),
+      paused: (dispatcher, selection) => void this.#paused.set(selection, dispatcher),
+      delayed: (dispatcher, dueAt) => {
+        this.#delayed.set(dispatcher, dueAt);
+        this.#dueAt = Math.min(this.#dueAt, dueAt);
+      },
       dropped: (count) => void (this.#dropped += count),
     };
   }
@@ -114,7 +130,7 @@ export class Groups implements GroupDispatch {
     this.#subscribeFilters(group, declared);
   }
 
-  /** Removes a declared queue. Its members keep ordinary subscriptions. Returns false if there is none. */
+  /** Removes a declared queue. Sessions keep ordinary subscriptions. Returns false if there is none. */
   endQueue(name: string): boolean {
     const group = this.queue(name);
     if (group === null) return false;
@@ -124,9 +140,8 @@ export class Groups implements GroupDispatch {
     const members = [...group.members];
     group.endQueue();
     for (const [member, subscription] of members) {
-      if (!(member instanceof Session)) continue;
       group.leave(member);
-      this.#tree.set(address, member, subscription);
+      if (member instanceof Session) this.#tree.set(address, member, subscription);
     }
     this.#removeIfUnused(group);
     return true;
@@ -142,10 +157,21 @@ export class Groups implements GroupDispatch {
   /** Removes the session, which must be a member. */
   leave(session: Session, names: SharedFilter): void {
     const name = subscriptionKey(names);
-    const group = required(this.#byName.get(name), `the group ${name}`);
-    group.leave(session);
-    if (group.memberCount === 0) this.#tree.delete(names.filter, group);
+    this.remove(session, required(this.#byName.get(name), `the group ${name}`));
+  }
+
+  remove(member: GroupMember, group: Group): void {
+    group.leave(member);
+    if (group.memberCount === 0) this.#tree.delete(group.names.filter, group);
     this.#removeIfUnused(group);
+  }
+
+  /** Starts a group for consumers of a topic. The first one must join immediately. */
+  openLocal(names: SharedFilter, consumers: TopicConsumers): Group {
+    const group = new Group(names, this.#context, consumers);
+    this.#byName.set(subscriptionKey(names), group);
+    this.#tree.set(names.filter, group, null);
+    return group;
   }
 
   /** Adopts the bounds of a durable session that was opened again. */
@@ -196,7 +222,19 @@ export class Groups implements GroupDispatch {
       );
   }
 
-  offer(session: Session): void {
+  /** Forgets that a consumer which is closing waits for messages. */
+  forget(member: GroupMember): void {
+    this.#withCapacity.delete(member);
+    this.#draining.delete(member);
+  }
+
+  /** Calls `isDrained` after each `dispatch` until it returns true, and then makes the member ready. Null ends this. */
+  awaitDrain(member: GroupMember, isDrained: (() => boolean) | null): void {
+    if (isDrained !== null) this.#draining.set(member, isDrained);
+    else if (this.#draining.size > 0) this.#draining.delete(member);
+  }
+
+  offer(session: GroupMember): void {
     if (session.groupDeliveries?.hasBlockedOwners === true) this.#withCapacity.add(session);
   }
 
@@ -206,14 +244,6 @@ export class Groups implements GroupDispatch {
 
   refuse(unacked: UnackedDelivery, why: string): void {
     unacked.owner.refuse(unacked, why);
-  }
-
-  requeue(deliveries: readonly UnackedDelivery[], why: string | null): void {
-    for (const owner of new Set(deliveries.map((unacked) => unacked.owner)))
-      owner.requeue(
-        deliveries.filter((unacked) => unacked.owner === owner),
-        why,
-      );
   }
 
   /**
@@ -228,7 +258,33 @@ export class Groups implements GroupDispatch {
         for (const dispatcher of this.#busy) if (!dispatcher.dispatch(now)) this.#busy.delete(dispatcher);
       }
     } while (this.#offerCapacity());
+    if (this.#draining.size > 0)
+      for (const [member, isDrained] of this.#draining) {
+        if (!isDrained()) continue;
+        this.#draining.delete(member);
+        this.#context.ready(member);
+      }
     return visited;
+  }
+
+  get wakeAt(): number {
+    return this.#paused.size > 0 ? 0 : this.#dueAt;
+  }
+
+  wake(now: number): void {
+    let resumed = 0;
+    for (const [selection, dispatcher] of this.#paused) {
+      if ((resumed += 1) > RESUMED_MAX) break;
+      this.#paused.delete(selection);
+      selection.skipsLeft = SKIPS_MAX;
+      this.#context.busy(dispatcher);
+    }
+    if (this.#dueAt > now) return;
+    this.#dueAt = Infinity;
+    for (const [dispatcher, dueAt] of this.#delayed) {
+      if (dueAt > now) this.#dueAt = Math.min(this.#dueAt, dueAt);
+      else if (this.#delayed.delete(dispatcher)) this.#context.busy(dispatcher);
+    }
   }
 
   expire(name: string, numbers: readonly number[]): void {
@@ -247,6 +303,9 @@ export class Groups implements GroupDispatch {
     this.#busy.clear();
     this.#withOps.clear();
     this.#withCapacity.clear();
+    this.#paused.clear();
+    this.#delayed.clear();
+    this.#dueAt = Infinity;
   }
 
   /**
@@ -298,5 +357,6 @@ export class Groups implements GroupDispatch {
     // It has nothing left to dispatch, and a server that isn't active would never clear it from these sets.
     this.#busy.delete(group.dispatcher);
     this.#withOps.delete(group.dispatcher);
+    this.#delayed.delete(group.dispatcher);
   }
 }

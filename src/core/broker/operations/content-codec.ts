@@ -16,6 +16,11 @@ export function writeList<T>(writer: ByteWriter, items: readonly T[], write: (it
   for (const item of items) write(item);
 }
 
+export const writeNumbers = (writer: ByteWriter, numbers: readonly number[]): void =>
+  writeList(writer, numbers, (number) => writer.u64(number));
+
+export const numbersIn = (reader: ByteReader): number[] => readList(reader, () => reader.u64());
+
 const [QOS, RETAINED, PROPERTIES, EXPIRES, ARRIVED, HEADER] = [3, 4, 8, 16, 32, 64] as const;
 
 /**

@@ -1,12 +1,12 @@
 /**
- * Queues that operators have declared. Other queues belong to a session or a group and end with it. A declared
- * queue exists without readers, and stays until an operator removes it. Each message goes to one reader.
+ * Declared queues, which operators or clients have created. Other queues belong to a session or a group and end with it. A declared
+ * queue exists without readers, and stays until it is removed. Each message goes to one reader.
  */
-import { type ByteReader, ByteWriter, required } from '../../../base/index.ts';
+import { type ByteReader, ByteWriter } from '../../../base/index.ts';
 import { readList, qosFrom, writeList } from './content-codec.ts';
 import type { QueuedQos } from './delivery.ts';
-import { decodeOptionalFields, encodeOptionalFields } from './optional-fields.ts';
 import type { QueueBounds } from './queue-bounds.ts';
+import type { QueueTerms } from './queue-terms.ts';
 
 export type QueueSettings = Readonly<{
   /**
@@ -23,13 +23,7 @@ export type QueueSettings = Readonly<{
   failuresMax: number;
 }>;
 
-export type DeclaredQueue = Readonly<{ name: string; settings: QueueSettings }>;
-
-/**
- * Who has created a queue, and so may change it. `profile`: it is or was in the profile. Forwards have this origin too,
- * and so has a dead-letter queue that began with its first dead letter. `operator`: a command created it.
- */
-export type QueueOrigin = 'profile' | 'operator';
+export type DeclaredQueue = Readonly<{ name: string; settings: QueueSettings; terms?: QueueTerms | undefined }>;
 
 /** Messages that clients publish to this address go to the queue. */
 export const QUEUE_PREFIX = '$queue/';
@@ -68,21 +62,7 @@ export function decodeQueue(reader: ByteReader): DeclaredQueue {
   };
 }
 
-/** Reserved: 2 automatic, 3 subscription, 4 temporary. */
-const ORIGINS = ['profile', 'operator'] as const;
-
-/** Writes the terms that a queue has besides its settings: u8 origin, optional fields (see optional-fields.ts). */
-export function encodeTerms(writer: ByteWriter, origin: QueueOrigin): void {
-  encodeOptionalFields(writer.u8(ORIGINS.indexOf(origin)));
-}
-
-export function decodeTerms(reader: ByteReader): QueueOrigin {
-  const origin = required(ORIGINS[reader.u8()], 'a known origin of a queue');
-  decodeOptionalFields(reader);
-  return origin;
-}
-
-/** Compares names and settings, but not origins. */
+/** Compares names and settings, but not origins and terms. */
 export const isSameQueue = (a: DeclaredQueue, b: DeclaredQueue): boolean => {
   const [one, other] = [a, b].map((queue) => {
     const writer = new ByteWriter(64);

@@ -24,8 +24,14 @@ export type DeliveryFlags = Pick<QueuedMessage, 'isRetained' | 'ids' | 'qos'>;
 /** Shared by all messages whose subscriptions have no identifier. */
 export const NO_IDS: readonly number[] = [];
 
+/**
+ * What happened to earlier deliveries of a message from a group. `count`: its failures, but at least 1 if it may have
+ * been sent. `annotations`: those that a consumer has left with it.
+ */
+export type DeliveryHistory = Readonly<{ count: number; annotations: Uint8Array | null }>;
+
 /** A message in the form that one subscriber gets. */
-export type Delivery = Readonly<{ message: Message; qos: Qos; isRetained: boolean; ids: readonly number[] }>;
+export type Delivery = TransientDelivery & Readonly<{ qos: Qos }>;
 
 /** Delivers at the lower of the two QoS. Source: MQTT-4.8.2-3. */
 export const deliveryOf = (
@@ -39,4 +45,4 @@ export const deliveryOf = (
 });
 
 /** A message for a client that is connected at the moment. It is never queued or sent again. */
-export type TransientDelivery = Readonly<{ message: Message; isRetained: boolean; ids: readonly number[] }>;
+export type TransientDelivery = Readonly<{ message: Message; isRetained: boolean; ids: readonly number[]; history?: DeliveryHistory }>;

@@ -30,12 +30,17 @@
  *    25 endQueue     name
  *    26 send         name, content
  *    27 fail         name, list of u64 numbers, why, u8 1: final, u64 at
- *    28 defineQueue  as 24, u8 1: adopting, terms (see declared-queue.ts); since journal format 4, like 29 and 34
+ *    28 defineQueue  as 24, u8 1: adopting, terms (see queue-terms.ts); since journal format 4, like 29 to 31
+ *                    and 34 to 36
  *    29 purgeQueue   op ID of the queue
+ *    30 endIdleQueue op ID of the queue
+ *    31 submit       sender, u64 at, submission (see submission.ts)
  *    32 access       bytes (see core/access/access-op.ts)
  *    33 adopt        the same; since journal format 2
  *    34 requeue      op ID of the queue, list of u64 numbers, why, flags (1: counted, 2: final), u64 at, optional
- *                    fields (see optional-fields.ts)
+ *                    fields (see optional-fields.ts; 1: annotations)
+ *    35 transact     sender, u64 at, work (see submission.ts)
+ *    36 markUnused   op ID of the queue, u64 1 + since, or 0 for null
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -47,13 +52,17 @@ import {
   decodeOpId,
   encodeContent,
   encodeOpId,
+  numbersIn,
   readList,
   writeList,
+  writeNumbers,
 } from './content-codec.ts';
-import { decodeQueue, decodeTerms, encodeQueue, encodeTerms } from './declared-queue.ts';
+import { decodeQueue, encodeQueue } from './declared-queue.ts';
 import type { Op, Will } from './op.ts';
 import { decodeOptionalFields, encodeOptionalFields } from './optional-fields.ts';
 import type { QueueBounds } from './queue-bounds.ts';
+import { decodeTerms, encodeTerms } from './queue-terms.ts';
+import { decodeSender, decodeSubmission, decodeWork, encodeSender, encodeSubmission, encodeWork } from './submission.ts';
 import { decodeFilter, decodeSubscription, encodeFilter, encodeSubscription } from './subscription.ts';
 
 const KINDS = {
@@ -86,9 +95,13 @@ const KINDS = {
   fail: 27,
   defineQueue: 28,
   purgeQueue: 29,
+  endIdleQueue: 30,
+  submit: 31,
   access: 32,
   adopt: 33,
   requeue: 34,
+  transact: 35,
+  markUnused: 36,
 } as const satisfies Record<Op['type'], number>;
 
 const [COUNTED, FINAL] = [1, 2] as const;
@@ -164,16 +177,29 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
       return;
     case 'defineQueue':
       encodeQueue(writer, op);
-      encodeTerms(writer.u8(op.isAdopting === true ? 1 : 0), op.origin);
+      encodeTerms(writer.u8(op.isAdopting === true ? 1 : 0), op.origin, op.terms);
       return;
     case 'purgeQueue':
+    case 'endIdleQueue':
       encodeOpId(writer, op.queue);
+      return;
+    case 'markUnused':
+      encodeOpId(writer, op.queue);
+      writer.u64(op.since === null ? 0 : 1 + op.since);
+      return;
+    case 'submit':
+      encodeSender(writer, op.sender);
+      encodeSubmission(writer.u64(op.at), op);
+      return;
+    case 'transact':
+      encodeSender(writer, op.sender);
+      encodeWork(writer.u64(op.at), op);
       return;
     case 'requeue':
       encodeOpId(writer, op.queue);
       writeNumbers(writer, op.numbers);
       writer.text(op.why).u8((op.isCounted ? COUNTED : 0) + (op.isFinal ? FINAL : 0));
-      encodeOptionalFields(writer.u64(op.at));
+      encodeOptionalFields(writer.u64(op.at), [op.annotations]);
       return;
     case 'endQueue':
       writer.text(op.name);
@@ -299,10 +325,24 @@ function decodeOp(reader: ByteReader): Op {
       return { type: 'declareQueue', ...decodeQueue(reader) };
     case KINDS.defineQueue: {
       const [declared, isAdopting] = [decodeQueue(reader), reader.u8() === 1];
-      return { type: 'defineQueue', isAdopting, origin: decodeTerms(reader), ...declared };
+      return { type: 'defineQueue', isAdopting, ...decodeTerms(reader), ...declared };
     }
     case KINDS.purgeQueue:
       return { type: 'purgeQueue', queue: decodeOpId(reader) };
+    case KINDS.endIdleQueue:
+      return { type: 'endIdleQueue', queue: decodeOpId(reader) };
+    case KINDS.markUnused: {
+      const [queue, since] = [decodeOpId(reader), reader.u64() - 1];
+      return { type: 'markUnused', queue, since: since < 0 ? null : since };
+    }
+    case KINDS.submit: {
+      const sender = decodeSender(reader);
+      const at = reader.u64();
+      const { content, duplicateId } = decodeSubmission(reader);
+      return { type: 'submit', sender, at, content, duplicateId };
+    }
+    case KINDS.transact:
+      return { type: 'transact', sender: decodeSender(reader), at: reader.u64(), ...decodeWork(reader) };
     case KINDS.requeue:
       return decodeRequeue(reader);
     case KINDS.endQueue:
@@ -328,17 +368,12 @@ function decodeOp(reader: ByteReader): Op {
   }
 }
 
-const writeNumbers = (writer: ByteWriter, numbers: readonly number[]): void =>
-  writeList(writer, numbers, (number) => writer.u64(number));
-
-const numbersIn = (reader: ByteReader): number[] => readList(reader, () => reader.u64());
-
 function decodeRequeue(reader: ByteReader): Op {
   const [queue, numbers] = [decodeOpId(reader), numbersIn(reader)];
   const [why, bits, at] = [reader.text(), reader.u8(), reader.u64()];
-  decodeOptionalFields(reader);
+  const [annotations] = decodeOptionalFields(reader, 1);
   const [isCounted, isFinal] = [(bits & COUNTED) !== 0, (bits & FINAL) !== 0];
-  return { type: 'requeue', queue, numbers, why, isCounted, isFinal, at };
+  return { type: 'requeue', queue, numbers, why, isCounted, isFinal, at, annotations };
 }
 
 type OpenSessionOp = Extract<Op, { type: 'openSession' }>;

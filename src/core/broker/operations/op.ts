@@ -5,9 +5,11 @@
  * Ack.
  */
 import type { AccessOp } from '../../access/index.ts';
-import type { DeclaredQueue, QueueOrigin } from './declared-queue.ts';
+import type { DeclaredQueue } from './declared-queue.ts';
 import type { MessageContent, OpId } from './message.ts';
 import type { QueueBounds } from './queue-bounds.ts';
+import type { QueueOrigin } from './queue-terms.ts';
+import { countOf, type Sender, type Submission, type SubmitOutcome, type TransactedWork } from './submission.ts';
 import type { SharedFilter, Subscription } from './subscription.ts';
 
 /** Published for a client that disconnects without a DISCONNECT. */
@@ -132,7 +134,8 @@ export type Op = Readonly<
   /**
    * Like `declareQueue`, with an origin. The profile overrides the other origins. These are `refused` if the queue
    * exists with another origin, so a command that is overtaken by the profile changes nothing. `isAdopting`: it takes
-   * such a queue over, with its messages. That is for a queue which the profile no longer has.
+   * such a queue over, with its messages. That is for a queue which the profile no longer has, or which a client
+   * has created. A subscription starts empty if its filter, selector or no-local changes.
    */
   | ({ type: 'defineQueue'; origin: QueueOrigin; isAdopting?: boolean } & DeclaredQueue)
   /**
@@ -144,6 +147,17 @@ export type Op = Readonly<
   | { type: 'purgeQueue'; queue: OpId }
   /** Removes a declared queue with its messages. */
   | { type: 'endQueue'; name: string }
+  /**
+   * Removes the declared queue with this `opId`, but is `refused` if it has messages or dead letters, because a send may
+   * have been in flight. Propose it only for a queue without readers.
+   */
+  | { type: 'endIdleQueue'; queue: OpId }
+  /** Sets `unusedSince` in the terms of a queue that a client has created; null: it is in use again. */
+  | { type: 'markUnused'; queue: OpId; since: number | null }
+  /** A message from a client without an MQTT session. Unlike with `publish`, a queue that it names must exist. */
+  | ({ type: 'submit'; sender: Sender; at: number } & Submission)
+  /** Sends, acknowledgements and rejections that take effect together or not at all. */
+  | ({ type: 'transact'; sender: Sender; at: number } & TransactedWork)
   /**
    * Adds a message to one declared queue. No subscriber gets it. A full queue with `dropOldest` drops messages instead
    * of refusing, or this one if it is too large, so check its space first.
@@ -161,7 +175,7 @@ export type Op = Readonly<
    * A reader has given these messages back to a declared queue that clients read. `queue`: its `opId`. They keep their
    * position; the active server makes them available without waiting for this operation. `isCounted`: each has failed
    * once more, and becomes a dead letter if that is too often. `isFinal`: they become dead letters now. Messages that
-   * are dead letters already stay.
+   * are dead letters already stay. `annotations`: replace those that are kept with each message.
    */
   | {
       type: 'requeue';
@@ -171,6 +185,7 @@ export type Op = Readonly<
       isCounted: boolean;
       isFinal: boolean;
       at: number;
+      annotations?: Uint8Array | undefined;
     }
   /** Changes nothing. Used for answers that must wait for a commit round. */
   | { type: 'barrier' }
@@ -186,9 +201,11 @@ export type OpOutcome = Readonly<
   | { type: 'published'; isMatched: boolean }
   /**
    * Result of `publish`, `receive` and `send`: a full queue refuses, so no subscriber gets the message and
-   * nothing of it is kept. Also of `defineQueue` and `purgeQueue`, which have then changed nothing.
+   * nothing of it is kept. Also of `defineQueue`, `purgeQueue` and `endIdleQueue`, which have then changed nothing.
    */
   | { type: 'refused' }
+  /** Result of `submit` and `transact`. */
+  | SubmitOutcome
   /** Result of `purgeQueue`: the number of messages that were removed. */
   | { type: 'purged'; messages: number }
   /** `isPresent`: the session existed before. `isDurable`: the client now has a durable session. */
@@ -215,5 +232,6 @@ export type ReplayBatch = Readonly<{
 /** Returns how many op IDs the operation takes. Each queue, replay and message that it starts needs its own. */
 export function opIdCount(op: Op): number {
   if (op.type === 'subscribe') return Math.max(1, op.subscriptions.length);
+  if (op.type === 'transact') return Math.max(1, op.sends.length + countOf(op.rejects));
   return op.type === 'fail' || op.type === 'requeue' ? Math.max(1, op.numbers.length) : 1;
 }

@@ -1,16 +1,27 @@
 /**
  * The optional fields at the end of an operation or a stored value: each is a u8 tag and bytes, in ascending order of
  * the tags, and tag 0 ends them. A field that has its default is left out, so adding a tag changes nothing that was
- * written before. No tag is defined yet. One that is added after a release needs a new format.
+ * written before. One that is added after a release needs a new format.
  */
 import { assert, type ByteReader, type ByteWriter } from '../../../base/index.ts';
 
 const END = 0;
 
-export const encodeOptionalFields = (writer: ByteWriter): void => void writer.u8(END);
+/** `fields`: the one with tag 1 comes first. */
+export function encodeOptionalFields(writer: ByteWriter, fields: readonly (Uint8Array | undefined)[]): void {
+  for (const [n, field] of fields.entries()) if (field !== undefined) writer.u8(n + 1).bytes(field);
+  writer.u8(END);
+}
 
-/** Refuses an unknown field, because ignoring it would give another state than on the server that wrote it. */
-export function decodeOptionalFields(reader: ByteReader): void {
-  const tag = reader.u8();
-  assert(tag === END, 'an optional field with an unknown tag', tag);
+/**
+ * Returns copies of the fields. Refuses a tag above `tagMax`, because ignoring it would give another state than on the
+ * server that wrote it.
+ */
+export function decodeOptionalFields(reader: ByteReader, tagMax: number): readonly (Buffer | undefined)[] {
+  const fields: (Buffer | undefined)[] = [];
+  for (let tag = reader.u8(); tag !== END; tag = reader.u8()) {
+    assert(tag <= tagMax, 'an optional field with an unknown tag', tag);
+    fields[tag - 1] = Buffer.from(reader.bytes());
+  }
+  return fields;
 }

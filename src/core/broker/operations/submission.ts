@@ -1,5 +1,7 @@
 /** What the operations `submit` and `transact` carry: messages with their sender and their IDs for duplicate detection. */
-import type { MessageContent } from './message.ts';
+import type { ByteReader, ByteWriter } from '../../../base/index.ts';
+import { decodeContent, decodeOpId, encodeContent, encodeOpId, numbersIn, readList, writeList, writeNumbers } from './content-codec.ts';
+import type { MessageContent, OpId } from './message.ts';
 
 /** The connection that sends messages. */
 export type Sender = Readonly<{
@@ -39,3 +41,66 @@ export type SubmitOutcome = Readonly<
    */
   | { type: 'rejected'; why: 'full' | 'tooLarge' | 'unknown' | 'gone'; address: string }
 >;
+
+/** Messages of a declared queue. `queue`: its op ID. */
+export type QueuedNumbers = Readonly<{ queue: OpId; numbers: readonly number[] }>;
+
+/** `settles`: messages to remove. `rejects`: messages that become dead letters. */
+export type TransactedWork = Readonly<{
+  sends: readonly Submission[];
+  settles: readonly QueuedNumbers[];
+  rejects: readonly (QueuedNumbers & Readonly<{ why: string }>)[];
+}>;
+
+/** Writes container, u64 connection, u32 window. */
+export const encodeSender = (writer: ByteWriter, { container, connection, window }: Sender): void =>
+  void writer.text(container).u64(connection).u32(window);
+
+export const decodeSender = (reader: ByteReader): Sender => ({
+  container: reader.text(),
+  connection: reader.u64(),
+  window: reader.u32(),
+});
+
+const [NO_ID, RESEND, EXPLICIT] = [0, 1, 2] as const;
+
+/** Writes the content, u8 kind of duplicate ID (0: none, 1: resend, 2: explicit), its text if any. */
+export function encodeSubmission(writer: ByteWriter, { content, duplicateId }: Submission): void {
+  encodeContent(writer, content);
+  if (duplicateId === null) writer.u8(NO_ID);
+  else writer.u8(duplicateId.kind === 'resend' ? RESEND : EXPLICIT).text(duplicateId.text);
+}
+
+export function decodeSubmission(reader: ByteReader): Submission {
+  const content = decodeContent(reader);
+  const kind = reader.u8();
+  if (kind === NO_ID) return { content, duplicateId: null };
+  return { content, duplicateId: { kind: kind === RESEND ? 'resend' : 'explicit', text: reader.text() } };
+}
+
+/** Writes the lists of submissions, of settles (op ID, list of u64 numbers), and of rejects (the same, why). */
+export function encodeWork(writer: ByteWriter, { sends, settles, rejects }: TransactedWork): void {
+  const writeQueued = ({ queue, numbers }: QueuedNumbers): void => {
+    encodeOpId(writer, queue);
+    writeNumbers(writer, numbers);
+  };
+  writeList(writer, sends, (send) => encodeSubmission(writer, send));
+  writeList(writer, settles, writeQueued);
+  writeList(writer, rejects, (reject) => {
+    writeQueued(reject);
+    writer.text(reject.why);
+  });
+}
+
+export function decodeWork(reader: ByteReader): TransactedWork {
+  const readQueued = (): QueuedNumbers => ({ queue: decodeOpId(reader), numbers: numbersIn(reader) });
+  return {
+    sends: readList(reader, () => decodeSubmission(reader)),
+    settles: readList(reader, readQueued),
+    rejects: readList(reader, () => ({ ...readQueued(), why: reader.text() })),
+  };
+}
+
+/** Returns how many messages these lists name. */
+export const countOf = (lists: readonly QueuedNumbers[]): number =>
+  lists.reduce((sum, { numbers }) => sum + numbers.length, 0);

@@ -2,11 +2,18 @@
  * Reports whether a consumer has the capacity for a message now. The connection of each protocol answers for its
  * client.
  */
+import type { Selector } from '../../selector/index.ts';
 import type { Delivery } from '../operations/delivery.ts';
-import type { Qos } from '../operations/message.ts';
+import type { Message, Qos } from '../operations/message.ts';
 
 /** The connection that delivers from a member's session, as seen by its groups. */
 export interface Consumer {
+  /** It gets only the messages that match. */
+  readonly selector?: Selector | null;
+  /** True if it gets copies, and the messages stay in the queue. */
+  readonly isBrowser?: boolean;
+  /** Called for each message that it will get. */
+  onAssigned?(message: Message): void;
   /**
    * Returns true if a message with this QoS could be sent immediately. The client must be reading and have no queued
    * messages of its own. With QoS 1 and 2, its window must also have capacity and a free number. After returning

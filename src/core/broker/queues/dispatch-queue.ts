@@ -1,42 +1,60 @@
 /**
- * A queue whose messages are dispatched. On the active server, it also tracks which member has which message. On the
- * standby no member has any, so this is just the queue. `Unacked`: the record kept of each message dispatched (see
- * unacked-deliveries.ts).
+ * A queue whose messages are dispatched. On the active server, it also tracks which member has which message, what
+ * happened to earlier deliveries, and the cursors. On the standby no member has any, so this is just the queue.
+ * `Unacked`: the record kept of each message dispatched (see unacked-deliveries.ts).
  */
 import { IntMap } from '../../../base/index.ts';
-import type { QueuedMessage } from '../operations/delivery.ts';
+import { type DeliveryHistory, NO_IDS, type QueuedMessage, type QueuedQos } from '../operations/delivery.ts';
+import { DEFAULT_PRIORITY, type Message } from '../operations/message.ts';
+import { Cursor, type CursorReader, type CursorSource } from './cursor.ts';
+import { Delays } from './delays.ts';
+import { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
 
-type Numbered = Readonly<{ number: number }>;
+type Dispatched = Readonly<{ number: number; member: object; stage: string }>;
 
-/** A message of `source` that no member has. `isRedelivery`: it may have been sent to a member before. */
-export type AvailableMessage<Unacked extends Numbered> = Readonly<{
+/** A message of `source` that no member has. `history`: null if it was never sent to a member. */
+export type AvailableMessage<Unacked extends Dispatched> = Readonly<{
   source: DispatchQueue<Unacked>;
+  cursor: Cursor;
   queued: QueuedMessage;
-  isRedelivery: boolean;
+  history: DeliveryHistory | null;
 }>;
 
-/** The same, identified by its number. */
-type Redelivery = Numbered & Readonly<{ isRedelivery: boolean }>;
+/** What both servers keep about the messages of the queue. */
+export interface StoredFailures {
+  failuresOf(number: number): number;
+  annotationsOf(number: number): Uint8Array | null;
+  onRemoved(number: number): void;
+}
 
-export class DispatchQueue<Unacked extends Numbered> {
+/** What only this server knows about a message that has come back. `failures`: includes uncommitted ones. */
+type Returned = { isRedelivery: boolean; failures: number; releases: number; annotations: Uint8Array | null };
+
+export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   readonly queue: MessageQueue;
+  readonly isScheduled: boolean;
+  readonly priorities = new Priorities();
+  readonly delays = new Delays();
+  readonly #stored: StoredFailures | null;
+  /** A message that was settled stays here until its removal is committed. */
   readonly #unacked = new IntMap<Unacked>();
-  /** All lower numbers were dispatched or set aside. Those that were requeued are in `#requeued`, in order. */
-  #through = 0;
-  #requeued: Redelivery[] = [];
-  /** Expired messages whose removal is not committed yet. */
-  readonly #expired = new Set<number>();
+  /** Other messages whose removal is not committed yet. */
+  readonly #leaving = new Set<number>();
+  readonly #returned = new Map<number, Returned>();
+  /** For each unacked message of a message group, the function that gives it up. */
+  readonly #grouped = new Map<number, () => void>();
+  readonly #cursors = new Map<CursorReader, Cursor>();
   /**
    * Messages with lower numbers may have been sent by a server that was active earlier, which may be this one. Null:
    * it is not known yet.
    */
   #maybeSentThrough: number | null = null;
-  readonly #onRemoved: ((number: number) => void) | null;
 
-  constructor(queue: MessageQueue, onRemoved: ((number: number) => void) | null = null) {
+  constructor(queue: MessageQueue, isScheduled = false, stored: StoredFailures | null = null) {
     this.queue = queue;
-    this.#onRemoved = onRemoved;
+    this.isScheduled = isScheduled;
+    this.#stored = stored;
   }
 
   /** Call this before messages are dispatched. The first call marks those in the queue as redeliveries. */
@@ -49,28 +67,45 @@ export class DispatchQueue<Unacked extends Numbered> {
     this.#maybeSentThrough = this.queue.next;
   }
 
-  /** Returns the oldest available message; null if there is none. */
-  peek(): AvailableMessage<Unacked> | null {
-    for (let redelivery = this.#requeued[0]; redelivery !== undefined; redelivery = this.#requeued[0]) {
-      const queued = this.queue.get(redelivery.number);
-      if (queued !== null) return { source: this, queued, isRedelivery: redelivery.isRedelivery };
-      this.#requeued.shift();
+  /** Adds a message without a member's own flags, which are set on delivery. Returns true if `priorities` has changed. */
+  add(message: Message, qos: QueuedQos): boolean {
+    const { number } = this.queue.add(message, { qos, isRetained: false, ids: NO_IDS });
+    const { priority } = message;
+    if (priority === DEFAULT_PRIORITY || !this.isScheduled) return false;
+    for (const cursor of this.#cursors.values()) cursor.onPriority(priority, number);
+    this.priorities.add(priority, number);
+    return true;
+  }
+
+  /** Returns the reader's next message; null if there is none. Call `shift` on its cursor to take it. */
+  peek(reader: CursorReader, now: number): AvailableMessage<Unacked> | null {
+    if (this.delays.dueAt <= now) this.delays.takeDue(now, (from, to) => this.reread(from, to));
+    let cursor = this.#cursors.get(reader);
+    if (cursor === undefined) {
+      // Most groups never use one of their two queues.
+      if (this.queue.length === 0) return null;
+      this.#cursors.set(reader, (cursor = new Cursor(this, reader)));
     }
-    let queued = this.queue.from(this.#through);
-    while (queued !== null && this.#unacked.has(queued.number)) queued = this.queue.from(queued.number + 1);
-    this.#through = queued === null ? this.queue.next : queued.number;
-    if (queued === null) return null;
-    return { source: this, queued, isRedelivery: queued.number < (this.#maybeSentThrough ?? 0) };
+    const queued = cursor.peek(now);
+    return queued && { source: this, cursor, queued, history: this.#historyOf(queued.number) };
   }
 
-  /** Marks the message returned by `peek` as no longer available. */
-  shift({ queued: { number } }: AvailableMessage<Unacked>): void {
-    if (this.#requeued[0]?.number === number) this.#requeued.shift();
-    else this.#through = number + 1;
+  /** Call this when the reader has no consumer left. */
+  forget(reader: CursorReader): void {
+    this.#cursors.delete(reader);
   }
 
-  markUnacked(unacked: Unacked): void {
+  /** A browser also sees the messages that members have and have not settled. */
+  isAvailable(number: number, isBrowser: boolean): boolean {
+    if (this.#leaving.size > 0 && this.#leaving.has(number)) return false;
+    return !this.#unacked.has(number) || (isBrowser && this.#unacked.get(number)?.stage === 'lent');
+  }
+
+  markUnacked(unacked: Unacked, { cursor, queued }: AvailableMessage<Unacked>): void {
     this.#unacked.set(unacked.number, unacked);
+    const { groupId } = queued.message;
+    if (groupId !== null && this.isScheduled)
+      this.#grouped.set(unacked.number, cursor.assign(groupId, unacked.member));
   }
 
   /** Returns the record of the member that has the message; null if none has it. */
@@ -83,40 +118,80 @@ export class DispatchQueue<Unacked extends Numbered> {
     return this.#unacked.size === 0 ? [] : Array.from(this.#unacked.entries(), ([, unacked]) => unacked);
   }
 
-  /** Forgets which member had the message. It stays in the queue until its removal is committed. */
-  finish(number: number): void {
-    this.#unacked.delete(number);
-  }
-
-  /** Marks a message as expired. Returns false if it is gone, was marked before, or a member has it. */
-  markExpired(number: number): boolean {
-    if (this.#unacked.has(number) || this.#expired.has(number) || this.queue.get(number) === null)
-      return false;
-    this.#expired.add(number);
+  /** Marks a message that will be removed. Returns false if it is gone, was marked before, or a member has it. */
+  markLeaving(number: number): boolean {
+    if (!this.isAvailable(number, false) || this.queue.get(number) === null) return false;
+    this.#leaving.add(number);
     return true;
   }
 
-  /** Requeues messages that were dispatched but not settled. */
-  requeue(messages: readonly Redelivery[]): void {
-    if (messages.length === 0) return;
-    for (const { number } of messages) this.#unacked.delete(number);
-    this.#requeued = [...messages, ...this.#requeued].sort((a, b) => a.number - b.number);
+  /** Makes messages available again that were dispatched or leaving. */
+  requeue(messages: readonly Readonly<{ number: number; isRedelivery: boolean }>[]): void {
+    for (const { number, isRedelivery } of messages) {
+      this.#takeBack(number);
+      if (isRedelivery) this.#returnedOf(number).isRedelivery = true;
+      this.reread(number, number + 1);
+    }
+  }
+
+  /** Makes all cursors read the numbers from `from` to before `to` again. */
+  reread(from: number, to: number): void {
+    for (const cursor of this.#cursors.values()) cursor.reread(from, to);
+  }
+
+  /** Counts a failure before it is committed, and returns how many the message has had. */
+  countFailure(number: number): number {
+    const returned = this.#returnedOf(number);
+    return (returned.failures = Math.max(returned.failures, this.#stored?.failuresOf(number) ?? 0) + 1);
+  }
+
+  /** Counts a release, and returns how many the message has had on this server. */
+  countRelease(number: number): number {
+    return (this.#returnedOf(number).releases += 1);
+  }
+
+  /** Sets the annotations of a message before they are committed. */
+  annotate(number: number, annotations: Uint8Array): void {
+    this.#returnedOf(number).annotations = annotations;
   }
 
   /** Removes a message, even if a member has it. Returns null if it is not in the queue, which does no harm. */
   remove(number: number): QueuedMessage | null {
-    this.#unacked.delete(number);
-    if (this.#expired.size > 0) this.#expired.delete(number);
-    this.#onRemoved?.(number);
+    this.#takeBack(number);
+    if (this.#returned.size > 0) this.#returned.delete(number);
+    this.#stored?.onRemoved(number);
     return this.queue.remove(number);
   }
 
   /** Forgets all records. When this server starts again, every message in the queue is available. */
   reset(): void {
-    this.#unacked.clear();
-    this.#requeued = [];
-    this.#expired.clear();
-    this.#through = 0;
+    for (const records of [this.#unacked, this.#leaving, this.#returned, this.#grouped, this.#cursors, this.delays])
+      records.clear();
     this.#maybeSentThrough = null;
+  }
+
+  #takeBack(number: number): void {
+    this.#unacked.delete(number);
+    if (this.#leaving.size > 0) this.#leaving.delete(number);
+    if (this.#grouped.size === 0) return;
+    this.#grouped.get(number)?.();
+    this.#grouped.delete(number);
+  }
+
+  #returnedOf(number: number): Returned {
+    const returned = this.#returned.get(number) ?? { isRedelivery: false, failures: 0, releases: 0, annotations: null };
+    this.#returned.set(number, returned);
+    return returned;
+  }
+
+  #historyOf(number: number): DeliveryHistory | null {
+    const returned = this.#returned.size === 0 ? undefined : this.#returned.get(number);
+    const wasSent = number < (this.#maybeSentThrough ?? 0);
+    if (returned === undefined && !wasSent) return null;
+    const least = wasSent || returned?.isRedelivery === true ? 1 : 0;
+    return {
+      count: Math.max(least, returned?.failures ?? 0, this.#stored?.failuresOf(number) ?? 0),
+      annotations: returned?.annotations ?? this.#stored?.annotationsOf(number) ?? null,
+    };
   }
 }

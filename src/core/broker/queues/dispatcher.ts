@@ -1,6 +1,6 @@
 /**
- * Dispatches a group's messages to its members, on the active server, where they are connected. The oldest available
- * message goes to the next member in turn that has capacity:
+ * Dispatches a group's messages to its members, on the active server, where they are connected. The next available
+ * message (see cursor.ts) goes to the next member in turn that has capacity:
  *
  *     QoS 1   the message stays queued as unacked. When the member's connection ends, it is requeued immediately
  *     QoS 2   to a durable session: an operation moves it there, and it stays with that session (MQTT-4.8.2-4, -5)
@@ -11,23 +11,15 @@
  * On the standby no member is connected, so this class does nothing there. Source: MQTT 5.0 §4.8.2.
  */
 import { assert, required } from '../../../base/index.ts';
-import { isDeadLetterQueue } from '../operations/dead-letters.ts';
-import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
 import { Message, type OpId } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
-import type { DropCounter } from './drops.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
-import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
-import { requeueForRedelivery, suspectedPoisonMessage } from './redelivery.ts';
-import {
-  type DeliveryOwner,
-  UnackedDelivery,
-  type RequeuedDelivery,
-  type GroupMember,
-} from './unacked-deliveries.ts';
+import { type Selection, Selections } from './selections.ts';
+import { type DropContext, type SettledGroup, Settlements } from './settlements.ts';
+import { type DeliveryOwner, UnackedDelivery, type RequeuedDelivery, type GroupMember } from './unacked-deliveries.ts';
 
 /**
  * Maximum number of messages moved to a durable queue at the same time. They are in memory twice until they
@@ -47,21 +39,13 @@ const EXPIRED_MAX = 1024;
 const OVERSIZED_MAX = 64;
 
 /** Where a dispatcher gets messages from and whom it gives them to: a group or a declared queue. */
-export interface DispatchableGroup {
-  /** The queue that both servers have; null if there is none at the moment. */
-  readonly durable: Readonly<{
-    opId: OpId;
-    source: DispatchQueue<UnackedDelivery>;
-    failuresOf(number: number): number;
-  }> | null;
+export interface DispatchableGroup extends SettledGroup {
   /** The queue that only the active server has. */
   readonly local: DispatchQueue<UnackedDelivery>;
   /** True if the durable queue takes no new messages, because no durable member needs it any more. */
   readonly isRetired: boolean;
   /** Number of members, including those that are not connected. */
   readonly memberCount: number;
-  /** Null if this is a shared subscription. */
-  readonly declared: DeclaredQueue | null;
   /** The member's subscription. */
   subscriptionOf(member: GroupMember): Subscription;
   /** Requeues a message that was taken out for a member but couldn't be delivered. */
@@ -69,14 +53,17 @@ export interface DispatchableGroup {
 }
 
 /** Receives a dispatcher's notifications of new work. */
-export interface DispatcherContext {
-  readonly drops: DropCounter;
+export interface DispatcherContext extends DropContext {
   /** The member has something new to deliver. */
   ready(member: GroupMember): void;
   /** The dispatcher may have messages to dispatch, and operations to propose as a result. */
   busy(dispatcher: Dispatcher): void;
   /** The dispatcher may have operations to propose. */
   hasOps(dispatcher: Dispatcher): void;
+  /** The selection's cursor has skipped enough for one turn, and must go on in a later one. */
+  paused(dispatcher: Dispatcher, selection: Selection): void;
+  /** The dispatcher has a delayed message that is due at this pair time (ms). */
+  delayed(dispatcher: Dispatcher, dueAt: number): void;
 }
 
 /** The member whose turn it is, and what it gets. */
@@ -87,14 +74,11 @@ export class Dispatcher implements DeliveryOwner {
   readonly #context: DispatcherContext;
   /** Members connected to this server. The next in turn for QoS 0 comes first. */
   readonly #attached = new Map<GroupMember, Consumer>();
-  /** Connected members that may have capacity. The next in turn comes first. */
-  readonly #candidates = new Set<GroupMember>();
+  readonly #selections = new Selections();
   /** Messages that are too long for the members that have capacity, but perhaps not for others. */
   #oversized: AvailableMessage<UnackedDelivery>[] = [];
-  /** Numbers in the durable queue to settle with the next proposal. */
-  #settled: number[] = [];
+  readonly #settlements: Settlements;
   #transfers = new Map<GroupMember, number[]>();
-  readonly #failures = new FailureReports();
   /** The pair time at which messages were last dispatched. */
   #dispatchedAt = 0;
   /** Numbers in the local queue that are being moved to the durable one, in order. */
@@ -103,6 +87,7 @@ export class Dispatcher implements DeliveryOwner {
   constructor(group: DispatchableGroup, context: DispatcherContext) {
     this.#group = group;
     this.#context = context;
+    this.#settlements = new Settlements(group, context);
   }
 
   /** True if members are connected to this server. */
@@ -112,6 +97,7 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Adds a member that has connected. */
   attach(member: GroupMember, consumer: Consumer): void {
+    if (!this.#attached.has(member)) this.#selections.add(consumer);
     this.#attached.set(member, consumer);
     this.#group.durable?.source.begin();
     this.#requeueOversized();
@@ -122,8 +108,13 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Removes a member whose connection has ended. Its messages stay unacked until `requeueUnacked`. */
   detach(member: GroupMember): void {
-    this.#attached.delete(member);
-    this.#candidates.delete(member);
+    const consumer = this.#attached.get(member);
+    if (consumer !== undefined) {
+      const selection = this.#selections.of(consumer);
+      this.#attached.delete(member);
+      selection.candidates.delete(member);
+      if (this.#selections.remove(consumer)) this.#group.durable?.source.forget(selection);
+    }
     member.groupDeliveries?.removeBlocked(this);
     // A retired queue may have no member left that could get its messages.
     if (!this.hasConnectedMembers) this.#context.hasOps(this);
@@ -140,21 +131,13 @@ export class Dispatcher implements DeliveryOwner {
     this.onMessageAdded();
   }
 
-  /** Call this when the connection of a member has ended. See redelivery.ts. */
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void {
-    const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.durable?.source) : [];
-    const last = this.#reportFailures(failed, 'the connections of its readers were lost');
-    requeueForRedelivery(deliveries.filter(({ unacked }) => !last.has(unacked)));
+    this.#settlements.requeueUnacked(deliveries, isLost);
     this.#context.busy(this);
   }
 
-  /** See `GroupDispatch.requeue`. */
-  requeue(deliveries: readonly UnackedDelivery[], why: string | null): void {
-    for (const unacked of deliveries) unacked.member.groupDeliveries?.acknowledge(unacked);
-    const lent = deliveries.filter(({ stage }) => stage === 'lent');
-    const last = why === null ? null : this.#reportFailures(lent, why);
-    const back = lent.filter((unacked) => last?.has(unacked) !== true);
-    requeueForRedelivery(back.map((unacked) => ({ unacked, wasSent: why !== null })));
+  requeue(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void {
+    this.#settlements.requeue(unacked, why, annotations);
     this.#context.busy(this);
   }
 
@@ -162,67 +145,55 @@ export class Dispatcher implements DeliveryOwner {
   offer(member: GroupMember): void {
     const consumer = this.#attached.get(member);
     if (consumer === undefined) return;
-    this.#candidates.add(member);
+    this.#selections.of(consumer).candidates.add(member);
     member.groupDeliveries?.removeBlocked(this);
     if (this.#oversized.some(({ queued }) => consumer.fits(this.#deliveryFor(member, queued))))
       this.#requeueOversized();
     this.#context.busy(this);
   }
 
-  /** Settles a message that a member has acknowledged. */
   settle(unacked: UnackedDelivery): void {
-    unacked.member.groupDeliveries?.acknowledge(unacked);
-    if (unacked.stage !== 'lent') return;
-    unacked.stage = 'done';
-    this.#finish(unacked.source, unacked.number);
+    this.#settlements.settle(unacked);
+    // A local queue has removed the message, which may have freed its message group.
+    if (unacked.source === this.#group.local) this.onMessageAdded();
+    else this.#context.hasOps(this);
   }
 
-  /**
-   * Settles a message that a member has refused. A declared queue keeps it as a dead letter. If it is one already,
-   * it stays with the member until the connection ends.
-   */
   refuse(unacked: UnackedDelivery, why: string): void {
-    const { declared, durable } = this.#group;
-    if (declared === null || unacked.source !== durable?.source) return this.settle(unacked);
-    if (this.#isDeadLetterQueue) return;
-    unacked.member.groupDeliveries?.acknowledge(unacked);
-    if (unacked.stage !== 'lent') return;
-    unacked.stage = 'done';
-    this.#failures.add({ numbers: [unacked.number], why, isFinal: true });
-    this.#context.hasOps(this);
+    this.#settlements.refuse(unacked, why);
+    this.#context.busy(this);
+  }
+
+  expire(unacked: UnackedDelivery): void {
+    this.#settlements.expire(unacked);
+    this.#context.busy(this);
   }
 
   /**
-   * Gives the oldest available message to the next member in turn. Returns false if there is no available message or
+   * Gives the next available message to the next member in turn. Returns false if there is no available message or
    * no member has capacity.
    */
   dispatch(now: number): boolean {
     this.#dispatchedAt = now;
-    for (let available = this.#peek(); available !== null; available = this.#peek()) {
-      const { source, queued } = available;
-      if (queued.message.hasExpired(now) && !this.#isDeadLetterQueue) {
-        if (this.#settled.length >= EXPIRED_MAX) return false;
-        source.shift(available);
-        this.#dropExpired(source, queued.number);
-        continue;
-      }
-      const assignment = this.#nextAssignment(queued);
-      if (assignment !== null) {
-        source.shift(available);
-        this.#assign(available, assignment);
-        return true;
-      }
-      if (this.#candidates.size === 0 || this.#oversized.length === OVERSIZED_MAX) return false;
-      source.shift(available);
-      this.#holdOversized(available);
-    }
+    if (this.#selections.takeTurn(this.#dispatchTo)) return true;
+    const { dueAt } = (this.#group.durable?.source ?? this.#group.local).delays;
+    if (dueAt < Infinity) this.#context.delayed(this, dueAt);
     return false;
+  }
+
+  /** Returns true if the member has capacity and the last `dispatch` has found nothing more for it. */
+  hasNothingFor(member: GroupMember): boolean {
+    const consumer = this.#attached.get(member);
+    if (consumer === undefined) return true;
+    const { candidates, isExhausted } = this.#selections.of(consumer);
+    return isExhausted && candidates.has(member);
   }
 
   /** Drops these expired messages of the durable queue, unless a member has them. */
   dropExpired(numbers: readonly number[]): void {
     const { durable } = this.#group;
     if (durable !== null) for (const number of numbers) this.#dropExpired(durable.source, number);
+    this.#context.busy(this);
   }
 
   /** Returns the operations to propose. */
@@ -233,11 +204,7 @@ export class Dispatcher implements DeliveryOwner {
     for (const [{ clientId }, numbers] of this.#transfers)
       ops.push({ type: 'hand', group, clientId, numbers });
     if (this.#transfers.size > 0) this.#transfers = new Map();
-    if (this.#settled.length > 0) ops.push({ type: 'settleShared', group, numbers: this.#settled });
-    if (this.#settled.length > 0) this.#settled = [];
-    const { declared } = this.#group;
-    if (declared !== null)
-      for (const op of this.#failures.takeOps(declared, group, this.#dispatchedAt, mayPropose)) ops.push(op);
+    this.#settlements.takeOps(group, this.#dispatchedAt, mayPropose, ops);
     if (!this.#group.isRetired) this.#proposeMigration(group, ops);
     else if (!this.hasConnectedMembers) ops.push({ type: 'endShared', group });
     return ops;
@@ -245,7 +212,7 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Call this when the group has a new message. */
   onMessageAdded(): void {
-    if (this.#candidates.size > 0) this.#context.busy(this);
+    if (this.#selections.mayHaveCandidates) this.#context.busy(this);
   }
 
   /**
@@ -297,16 +264,38 @@ export class Dispatcher implements DeliveryOwner {
     if (this.#group.durable !== null) this.#resetSource(this.#group.durable.source);
   }
 
-  get #isDeadLetterQueue(): boolean {
-    const { declared } = this.#group;
-    return declared !== null && isDeadLetterQueue(declared.name);
-  }
+  readonly #dispatchTo = (selection: Selection): boolean => {
+    const { candidates } = selection;
+    selection.isExhausted = false;
+    for (let available = this.#peek(selection); available !== null; available = this.#peek(selection)) {
+      const { source, cursor, queued } = available;
+      if (queued.message.hasExpired(this.#dispatchedAt) && !this.#settlements.isDeadLetterQueue) {
+        if (this.#settlements.size >= EXPIRED_MAX) return false;
+        cursor.shift(queued.number);
+        this.#dropExpired(source, queued.number);
+        continue;
+      }
+      const owner = cursor.ownerOf(queued.message);
+      const assignment = this.#nextAssignment(candidates, queued, owner);
+      if (assignment !== null) {
+        cursor.shift(queued.number);
+        this.#assign(available, assignment);
+        return true;
+      }
+      if (candidates.size === 0) return false;
+      // The cursor now holds the message back for its owner.
+      if (owner !== null && ![...candidates].some((member) => member === owner)) continue;
+      if (this.#oversized.length === OVERSIZED_MAX) break;
+      cursor.shift(queued.number);
+      if (!selection.isBrowser) this.#holdOversized(available);
+    }
+    selection.isExhausted = selection.skipsLeft > 0;
+    if (!selection.isExhausted) this.#context.paused(this, selection);
+    return false;
+  };
 
   #dropExpired(source: DispatchQueue<UnackedDelivery>, number: number): void {
-    if (!source.markExpired(number)) return;
-    const { declared } = this.#group;
-    if (declared !== null) this.#context.drops.count(declared.name, 'expired', 1);
-    this.#finish(source, number);
+    if (source.markLeaving(number)) this.#settlements.removeExpired(source, number);
   }
 
   /** Forgets the messages dispatched from the durable queue, and the operations to propose for it. */
@@ -314,67 +303,56 @@ export class Dispatcher implements DeliveryOwner {
     for (const unacked of source.allUnacked()) unacked.endPending();
     source.reset();
     this.#oversized = [];
-    this.#settled = [];
+    this.#settlements.clear();
     this.#transfers = new Map();
-    this.#failures.clear();
     this.#migrating = [];
-  }
-
-  /** Returns the messages that have failed for the last time. They stay unacked until they are dead letters. */
-  #reportFailures(failed: readonly UnackedDelivery[], why: string): ReadonlySet<UnackedDelivery> {
-    const { declared, durable } = this.#group;
-    if (declared === null || durable === null) return new Set();
-    const own = failed.filter(({ source }) => source === durable.source);
-    const last = new Set(
-      own.filter(({ number }) => hasFailedTooOften(declared, durable.failuresOf(number) + 1)),
-    );
-    for (const unacked of last) unacked.stage = 'done';
-    for (const isFinal of [false, true]) {
-      const numbers = own.filter((unacked) => last.has(unacked) === isFinal).map(({ number }) => number);
-      this.#failures.add({ numbers, why, isFinal });
-    }
-    return last;
   }
 
   /**
    * Returns the next member in turn that can take the message, and what it gets; null if none can take it now. Members
-   * without capacity are skipped until they have capacity again.
+   * without capacity are skipped until they have capacity again. `owner`: no other member may take it.
    */
-  #nextAssignment(queued: QueuedMessage): Assignment | null {
-    for (const member of this.#candidates) {
+  #nextAssignment(candidates: Set<GroupMember>, queued: QueuedMessage, owner: object | null): Assignment | null {
+    for (const member of candidates) {
+      if (owner !== null && member !== owner) continue;
       const consumer = required(
         this.#attached.get(member),
         'the connection of a member that may have capacity',
       );
       const { qos } = this.#group.subscriptionOf(member);
       if (!consumer.hasCapacity(qos)) {
-        this.#candidates.delete(member);
+        candidates.delete(member);
         member.groupDeliveries?.addBlocked(this, qos);
         continue;
       }
       const delivery = this.#deliveryFor(member, queued);
       if (!consumer.fits(delivery)) continue;
-      this.#candidates.delete(member);
-      this.#candidates.add(member);
+      candidates.delete(member);
+      candidates.add(member);
       return { member, delivery };
     }
     return null;
   }
 
-  #assign(
-    { source, queued, isRedelivery }: AvailableMessage<UnackedDelivery>,
-    { member, delivery }: Assignment,
-  ): void {
+  #assign(available: AvailableMessage<UnackedDelivery>, { member, delivery: plain }: Assignment): void {
+    const { source, queued, history } = available;
     const { number } = queued;
+    const delivery = history === null ? plain : { history, ...plain };
+    const isRedelivery = history !== null && history.count > 0;
     const { qos } = delivery;
     member.groupDeliveries?.rotate(this);
+    member.consumer?.onAssigned?.(delivery.message);
+    if (member.consumer?.isBrowser === true) {
+      member.pendingQos0.push(delivery);
+      return this.#context.ready(member);
+    }
     if (qos === 1) {
       const unacked = new UnackedDelivery(
         { owner: this, member, delivery, isRedelivery, stage: 'lent' },
         source,
         number,
       );
-      source.markUnacked(unacked);
+      source.markUnacked(unacked, available);
       member.groupDeliveries?.assign(unacked);
       return this.#context.ready(member);
     }
@@ -388,10 +366,10 @@ export class Dispatcher implements DeliveryOwner {
       source,
       number,
     );
-    source.markUnacked(unacked);
+    source.markUnacked(unacked, available);
     if (member.groupDeliveries !== null) member.groupDeliveries.pending += 1;
     this.#context.hasOps(this);
-    if (stage === 'taking') this.#settled.push(number);
+    if (stage === 'taking') this.#settlements.remove(source, number);
     else {
       const numbers = this.#transfers.get(member);
       if (numbers === undefined) this.#transfers.set(member, [number]);
@@ -420,39 +398,25 @@ export class Dispatcher implements DeliveryOwner {
    * is disconnected, the message waits. Otherwise it is dropped. Source: MQTT 5.0 §3.1.2.11.4.
    */
   #holdOversized(available: AvailableMessage<UnackedDelivery>): void {
-    const { queued } = available;
+    const { source, queued } = available;
     let mayFit = this.#group.memberCount > this.#attached.size;
     for (const [member, consumer] of this.#attached)
       mayFit ||= consumer.fits(this.#deliveryFor(member, queued));
     if (mayFit) this.#oversized.push(available);
-    else this.#finish(available.source, queued.number);
+    else if (source.markLeaving(queued.number)) this.#settlements.remove(source, queued.number);
   }
 
   #requeueOversized(): void {
     if (this.#oversized.length === 0) return;
-    for (const source of new Set(this.#oversized.map((available) => available.source))) {
-      const its = this.#oversized.filter((available) => available.source === source);
-      source.requeue(its.map(({ queued, isRedelivery }) => ({ number: queued.number, isRedelivery })));
-    }
+    for (const { source, queued } of this.#oversized) source.reread(queued.number, queued.number + 1);
     this.#oversized = [];
   }
 
-  /** Settles a message that no member will get any more. */
-  #finish(source: DispatchQueue<UnackedDelivery>, number: number): void {
-    if (source !== this.#group.durable?.source) {
-      source.remove(number);
-      return;
-    }
-    source.finish(number);
-    this.#settled.push(number);
-    this.#context.hasOps(this);
-  }
-
-  /** Returns the oldest available message. Those of a retired queue come first. */
-  #peek(): AvailableMessage<UnackedDelivery> | null {
+  /** Returns the selection's next message. Those of a retired queue come first. */
+  #peek(selection: Selection): AvailableMessage<UnackedDelivery> | null {
     const { durable, isRetired, local } = this.#group;
-    const available = durable?.source.peek() ?? null;
-    return available === null && (durable === null || isRetired) ? local.peek() : available;
+    const available = durable?.source.peek(selection, this.#dispatchedAt) ?? null;
+    return available === null && (durable === null || isRetired) ? local.peek(selection, this.#dispatchedAt) : available;
   }
 
   /**
@@ -461,11 +425,14 @@ export class Dispatcher implements DeliveryOwner {
    */
   #proposeMigration(group: OpId, ops: Op[]): void {
     if (this.#migrating.length > 0) return;
-    for (let available = this.#group.local.peek(); available !== null; available = this.#group.local.peek()) {
-      if (this.#migrating.length === MIGRATING_MAX) return;
-      this.#group.local.shift(available);
-      this.#migrating.push(available.queued.number);
-      ops.push({ type: 'bring', group, ...available.queued.message.content });
+    const { local } = this.#group;
+    while (this.#migrating.length < MIGRATING_MAX) {
+      const available = local.peek(this.#selections.plain, this.#dispatchedAt);
+      if (available === null) return;
+      const { number, message } = available.queued;
+      local.markLeaving(number);
+      this.#migrating.push(number);
+      ops.push({ type: 'bring', group, ...message.content });
     }
   }
 
@@ -475,7 +442,7 @@ export class Dispatcher implements DeliveryOwner {
    */
   #deliveryFor(member: GroupMember, queued: QueuedMessage): Delivery {
     const subscription = this.#group.subscriptionOf(member);
-    if (!this.#isDeadLetterQueue) return deliveryOf(queued, subscription);
+    if (!this.#settlements.isDeadLetterQueue) return deliveryOf(queued, subscription);
     const { opId, content } = queued.message;
     return deliveryOf({ message: new Message(opId, { ...content, expiresAt: null }), qos: 1 }, subscription);
   }

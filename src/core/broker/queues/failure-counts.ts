@@ -1,10 +1,11 @@
 /**
- * Counts how often readers have failed to process each message of a declared queue. Each count has a key of its own,
- * which goes with its message. All are in memory: a requeued message keeps its position, so there are about as many as
+ * Counts how often readers have failed to process each message of a declared queue, and keeps the annotations that
+ * they have left with it. Each count has a key of its own, which goes with its message.
+ * All are in memory: a requeued message keeps its position, so there are about as many as
  * readers have in flight. Source: PROTOCOL.md §1 (state).
  */
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
-import { failuresKey, failuresValue } from '../checkpoint/keys.ts';
+import { failuresKey, failuresValue, type MessageFailures } from '../checkpoint/keys.ts';
 import type { OpId } from '../operations/message.ts';
 
 const COUNT_MAX = 0xffff_ffff;
@@ -13,7 +14,7 @@ export class FailureCounts {
   readonly #queue: OpId;
   readonly #checkpoints: CheckpointTracker;
   /** By the number of the message. */
-  readonly #counts = new Map<number, number>();
+  readonly #counts = new Map<number, MessageFailures>();
 
   constructor(queue: OpId, checkpoints: CheckpointTracker) {
     this.#queue = queue;
@@ -26,14 +27,20 @@ export class FailureCounts {
   }
 
   of(number: number): number {
-    return this.#counts.get(number) ?? 0;
+    return this.#counts.get(number)?.count ?? 0;
   }
 
-  add(number: number): void {
-    const previous = this.of(number);
-    const count = Math.min(previous + 1, COUNT_MAX);
-    this.#counts.set(number, count);
-    this.#checkpoints.change(failuresKey(this.#queue, number), failuresValue(count), previous > 0);
+  annotationsOf(number: number): Uint8Array | null {
+    return this.#counts.get(number)?.annotations ?? null;
+  }
+
+  /** Adds to the count. Annotations replace the previous ones. */
+  add(number: number, failures: 0 | 1, annotations: Uint8Array | undefined): void {
+    const previous = this.#counts.get(number);
+    const count = Math.min((previous?.count ?? 0) + failures, COUNT_MAX);
+    const next = { count, annotations: annotations ?? previous?.annotations };
+    this.#counts.set(number, next);
+    this.#checkpoints.change(failuresKey(this.#queue, number), failuresValue(next), previous !== undefined);
   }
 
   /** Call this when the message has left the queue. */
@@ -46,13 +53,13 @@ export class FailureCounts {
     for (const number of this.#counts.keys()) this.forget(number);
   }
 
-  restore(number: number, count: number): void {
-    this.#counts.set(number, count);
+  restore(number: number, failures: MessageFailures): void {
+    this.#counts.set(number, failures);
   }
 
   /** Returns the keys and values with which the counts are stored. */
   *entries(): Iterable<Readonly<{ key: Uint8Array; value: Uint8Array }>> {
-    for (const [number, count] of this.#counts)
-      yield { key: failuresKey(this.#queue, number), value: failuresValue(count) };
+    for (const [number, failures] of this.#counts)
+      yield { key: failuresKey(this.#queue, number), value: failuresValue(failures) };
   }
 }

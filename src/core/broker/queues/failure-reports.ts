@@ -7,21 +7,34 @@ import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
 
-type Failure = Readonly<{ numbers: readonly number[]; why: string; isFinal: boolean }>;
+type Failure = Pick<Extract<Op, { type: 'requeue' }>, 'why' | 'isCounted' | 'isFinal' | 'annotations'>;
 
 /** True if a message of this queue becomes a dead letter when it has failed this often. */
 export const hasFailedTooOften = ({ name, settings }: DeclaredQueue, failures: number): boolean =>
   settings.failuresMax > 0 && failures >= settings.failuresMax && !isDeadLetterQueue(name);
 
 export class FailureReports {
-  #failures: Failure[] = [];
+  #failures: (Failure & Readonly<{ numbers: number[] }>)[] = [];
+  #size = 0;
 
-  add(failure: Failure): void {
-    if (failure.numbers.length > 0) this.#failures.push(failure);
+  /** Number of messages that are reported and not proposed yet. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Reports that follow each other and differ only in their numbers share an operation. */
+  add(number: number, failure: Failure): void {
+    const last = this.#failures.at(-1);
+    const { why, isCounted, isFinal, annotations } = failure;
+    this.#size += 1;
+    if (last?.why === why && last.isCounted === isCounted && last.isFinal === isFinal && last.annotations === annotations)
+      last.numbers.push(number);
+    else this.#failures.push({ numbers: [number], ...failure });
   }
 
   clear(): void {
     this.#failures = [];
+    this.#size = 0;
   }
 
   /** Returns the operations to propose. `queue`: the queue's op ID. `at`: pair time (ms). */
@@ -29,12 +42,11 @@ export class FailureReports {
     const failures = this.#failures;
     if (failures.length === 0) return [];
     this.clear();
-    if (mayPropose('requeue'))
-      return failures.map((failure) => ({ type: 'requeue', queue, isCounted: true, at, ...failure }));
+    if (mayPropose('requeue')) return failures.map((failure) => ({ type: 'requeue', queue, at, ...failure }));
     // `fail` counts only towards a limit, and would delete a dead letter.
     const hasLimit = hasFailedTooOften(declared, Infinity);
     return failures
       .filter(({ isFinal }) => isFinal || hasLimit)
-      .map((failure) => ({ type: 'fail', name: declared.name, at, ...failure }));
+      .map(({ numbers, why, isFinal }) => ({ type: 'fail', name: declared.name, numbers, why, isFinal, at }));
   }
 }

@@ -38,3 +38,31 @@ export function makeSpace(
 
 const HAS_SPACE = { hasSpace: true, dropped: 0 } as const;
 const NO_SPACE = { hasSpace: false, dropped: 1 } as const;
+
+type Size = Pick<MessageQueue, 'length' | 'bytes'>;
+
+/** The sizes that queues will have after the steps of a transaction so far. */
+export class PlannedSpace {
+  readonly #sizes = new Map<Size, { length: number; bytes: number }>();
+
+  /** Counts the message. Returns false if the queue was full for it. */
+  add(queue: Size, bounds: QueueBounds, message: Message): boolean {
+    const size = this.#sizeOf(queue);
+    const hasSpace = !isFullFor(size, bounds, message);
+    size.length += 1;
+    size.bytes += message.bytes;
+    return hasSpace;
+  }
+
+  remove(queue: Size, message: Message): void {
+    const size = this.#sizeOf(queue);
+    size.length -= 1;
+    size.bytes -= message.bytes;
+  }
+
+  #sizeOf(queue: Size): { length: number; bytes: number } {
+    const size = this.#sizes.get(queue) ?? { length: queue.length, bytes: queue.bytes };
+    this.#sizes.set(queue, size);
+    return size;
+  }
+}

@@ -4,12 +4,13 @@
  * Only the active server knows which member has which message. After a failover, all unsettled messages are
  * redelivered.
  *
- *     DispatchQueue ──> UnackedDelivery ──> GroupMember (an MQTT session) ──> MemberDeliveries
+ *     DispatchQueue ──> UnackedDelivery ──> GroupMember (a session or a consumer) ──> MemberDeliveries
  *
  * Source: MQTT 5.0 §4.8.2.
  */
 import type { Delivery, DeliveryFlags, TransientDelivery } from '../operations/delivery.ts';
 import type { Message, Qos } from '../operations/message.ts';
+import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 
@@ -18,9 +19,13 @@ export interface GroupMember {
   /** True if both servers know the member, so that an operation can move messages to it permanently. */
   readonly isDurable: boolean;
   /** The connection that receives the messages; null if there is none. */
-  readonly consumer: Consumer | null;
+  consumer: Consumer | null;
   /** The messages it has; null if it was never in a group. */
-  readonly groupDeliveries: MemberDeliveries | null;
+  groupDeliveries: MemberDeliveries | null;
+  /** The limits for a group's queue that this member asks for. */
+  readonly bounds?: QueueBounds;
+  /** Delivers what is new, for a member that has no connection of its own. */
+  readonly onReady?: () => void;
   /** True if a connection of this server delivers from it. */
   readonly isAttached: boolean;
   /** True if it is on the list of members with something new (see ready-members.ts). */
@@ -43,10 +48,18 @@ export interface DeliveryOwner {
   offer(member: GroupMember): void;
   /** Settles a message that the member has acknowledged. */
   settle(unacked: UnackedDelivery): void;
-  /** Settles a message that the member has refused. */
+  /**
+   * Settles a message that the member has refused. A declared queue keeps it as a dead letter. If it is one already,
+   * it stays with the member until the connection ends.
+   */
   refuse(unacked: UnackedDelivery, why: string): void;
-  /** Requeues messages that a connected member has given back. `why`: how they failed; null if they did not. */
-  requeue(deliveries: readonly UnackedDelivery[], why: string | null): void;
+  /** Settles a message that has expired at the member. A dead letter stays, as with `refuse`. */
+  expire(unacked: UnackedDelivery): void;
+  /**
+   * Requeues a message that a connected member has given back. It keeps its position. `why`: how it failed. That is
+   * counted in a declared queue, and marks it as a redelivery. Null: the client has not used it.
+   */
+  requeue(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void;
   /** Requeues the unacked messages of a member whose connection has ended. `isLost`: it did not disconnect cleanly. */
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void;
 }
@@ -58,15 +71,16 @@ export type RequeuedDelivery = Readonly<{ unacked: UnackedDelivery; wasSent: boo
  * `'lent'`: with QoS 1, the message is sent without further steps. For other messages, an operation must be committed
  * first. `handing`: it moves the message to the session's own queue, for QoS 2 and a durable session. `taking`: it
  * settles the message before it is sent, for QoS 0, or for QoS 2 and a session that ends with its connection. `done`:
- * the member has settled the message, or the message is gone.
+ * the member has settled the message, or the message is gone. `transacted`: an open transaction has its outcome.
+ * `committing`: that transaction is proposed.
  */
-type Stage = 'lent' | 'handing' | 'taking' | 'done';
+type Stage = 'lent' | 'handing' | 'taking' | 'transacted' | 'committing' | 'done';
 
 /** A message that a member has, or will have when an operation is committed. */
 export class UnackedDelivery {
   readonly owner: DeliveryOwner;
   readonly member: GroupMember;
-  readonly delivery: Delivery;
+  delivery: Delivery;
   /** True if it was or may have been sent before, to this member or another. */
   readonly isRedelivery: boolean;
   stage: Stage;
@@ -75,6 +89,8 @@ export class UnackedDelivery {
   readonly number: number;
   /** Its index among the member's unsettled messages; null if it has none. */
   slot: number | null = null;
+  /** Rises with each message that the member is given. */
+  order = 0;
 
   constructor(
     fields: Readonly<{
@@ -94,6 +110,19 @@ export class UnackedDelivery {
     this.stage = fields.stage;
     this.source = source;
     this.number = number;
+  }
+
+  /** True if the message is still in its queue, and has not been requeued. */
+  get isQueued(): boolean {
+    return this.source.unackedOf(this.number) === this;
+  }
+
+  /** Takes the message from the member. Returns false if it was not lent, so that nothing else must be done. */
+  finish(): boolean {
+    this.member.groupDeliveries?.acknowledge(this);
+    if (this.stage !== 'lent') return false;
+    this.stage = 'done';
+    return true;
   }
 
   /** Call this when the pending operation for the message is committed or has become impossible. */
@@ -125,6 +154,7 @@ export class MemberDeliveries {
   #slots: (UnackedDelivery | null)[] = [];
   #freeSlots: number[] = [];
   #waiting: UnackedDelivery[] = [];
+  #assigned = 0;
 
   /** Number of messages assigned but not sent yet. */
   get waiting(): number {
@@ -173,6 +203,7 @@ export class MemberDeliveries {
   }
 
   assign(unacked: UnackedDelivery): void {
+    unacked.order = this.#assigned += 1;
     unacked.slot = this.#freeSlots.pop() ?? this.#slots.length;
     this.#slots[unacked.slot] = unacked;
     this.#waiting.push(unacked);
@@ -181,6 +212,11 @@ export class MemberDeliveries {
   /** Returns the next message to send; null if there is none. */
   take(): UnackedDelivery | null {
     return this.#waiting.shift() ?? null;
+  }
+
+  /** Returns the messages that are not sent yet, except for the first `count`. */
+  takeExcess(count: number): readonly UnackedDelivery[] {
+    return this.#waiting.splice(Math.max(0, count));
   }
 
   /** Frees the slot of a message that the member has settled. */

@@ -11,7 +11,7 @@ import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { MessageQueue } from '../queues/queue.ts';
-import { MemberDeliveries, type DeliveryOwner, type GroupMember } from '../queues/unacked-deliveries.ts';
+import type { MemberDeliveries, GroupMember } from '../queues/unacked-deliveries.ts';
 import { RetainedReplays } from '../retained/retained-replays.ts';
 import { Qos2State } from './qos2-state.ts';
 import type { SessionSettings } from './stored-session.ts';
@@ -88,12 +88,6 @@ export class Session implements GroupMember {
   get isReceiver(): boolean {
     const held = this.queue.length + this.pendingQos0.length + this.#transient.length;
     return this.subscriptions.size > 0 || this.groupDeliveries !== null || held > 0;
-  }
-
-  /** Lets this owner dispatch messages to the session from now on. */
-  join(owner: DeliveryOwner): void {
-    this.groupDeliveries ??= new MemberDeliveries();
-    this.groupDeliveries.owners.add(owner);
   }
 
   sendTransient(transient: TransientDelivery): void {

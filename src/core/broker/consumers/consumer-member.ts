@@ -1,0 +1,159 @@
+/** Makes a `QueueConsumer` a member of a group, so that the group's dispatcher serves it like an MQTT session. */
+import type { Selector } from '../../selector/index.ts';
+import type { Group } from '../groups/group.ts';
+import type { Groups } from '../groups/groups.ts';
+import { type Delivery, NO_IDS, type TransientDelivery } from '../operations/delivery.ts';
+import { Message, NO_OP_ID, NO_PROPERTIES } from '../operations/message.ts';
+import { plainSubscription } from '../operations/subscription.ts';
+import type { Consumer } from '../queues/consumer-capacity.ts';
+import { MemberDeliveries, type GroupMember, type UnackedDelivery } from '../queues/unacked-deliveries.ts';
+import type { ConsumedMessage, ConsumerEnd, ConsumerOptions, QueueConsumer } from './queue-consumer.ts';
+
+/** A consumer gets no further messages while those that it has not taken have this size. */
+const UNTAKEN_BYTES_MAX = 1024 * 1024;
+
+/** A client whose listener throws releases the message each time, and would get it for ever. */
+const RELEASES_MAX = 20;
+
+/** Replaces a delivery that was taken, so that a consumer with much credit does not keep its messages in memory. */
+const TAKEN: Delivery = {
+  message: new Message(NO_OP_ID, {
+    address: '',
+    payload: NO_PROPERTIES,
+    qos: 1,
+    isRetained: false,
+    properties: NO_PROPERTIES,
+    expiresAt: null,
+  }),
+  qos: 1,
+  isRetained: false,
+  ids: NO_IDS,
+};
+
+/** `leave`: removes the member from the group. */
+export type Membership = Readonly<{ groups: Groups; group: Group; leave: (member: GroupMember) => void }>;
+
+export class ConsumerMember implements QueueConsumer, GroupMember {
+  readonly clientId: string;
+  readonly isDurable = false;
+  readonly groupDeliveries = new MemberDeliveries();
+  /** Messages for a browser, and presettled ones whose removal is committed. */
+  readonly pendingQos0: TransientDelivery[] = [];
+  /** A group gives these two only to members with QoS 2, and to those of an MQTT shared subscription. */
+  readonly queue = { add: ({ address }: Message): never => notForConsumers(address) };
+  readonly sendTransient = ({ message }: TransientDelivery): never => notForConsumers(message.address);
+  readonly onReady: () => void;
+  consumer: Consumer | null;
+  isReady = false;
+  readonly #options: ConsumerOptions;
+  readonly #membership: Membership;
+  #untakenBytes = 0;
+  #isDrained = false;
+
+  constructor(options: ConsumerOptions, selector: Selector | null, membership: Membership) {
+    this.clientId = options.clientId;
+    this.#options = options;
+    this.#membership = membership;
+    this.onReady = () => {
+      if (this.isAttached) options.onReady();
+    };
+    this.consumer = {
+      selector,
+      isBrowser: options.mode === 'browse',
+      hasCapacity: () => this.#untaken < options.credit() && this.#untakenBytes < UNTAKEN_BYTES_MAX,
+      fits: ({ message }) => options.fits(message),
+      onAssigned: ({ bytes }) => void (this.#untakenBytes += bytes),
+    };
+    const { group } = membership;
+    group.join(this, plainSubscription(group.names.filter, options.mode === 'presettled' ? 0 : 1), null);
+  }
+
+  get isAttached(): boolean {
+    return this.consumer !== null;
+  }
+
+  get isDrained(): boolean {
+    return this.#isDrained && this.#untaken === 0;
+  }
+
+  take(): ConsumedMessage | null {
+    const unacked = this.groupDeliveries.take();
+    const delivery = unacked?.delivery ?? this.pendingQos0.shift();
+    if (delivery === undefined) return null;
+    if (unacked !== null) unacked.delivery = TAKEN;
+    const { message, history } = delivery;
+    this.#untakenBytes -= message.bytes;
+    return { message, deliveryCount: history?.count ?? 0, annotations: history?.annotations ?? null, unacked };
+  }
+
+  offer(isDraining = false): void {
+    if (!this.isAttached) return;
+    const { groups, group } = this.#membership;
+    if (this.groupDeliveries.waiting > 0)
+      for (const unacked of this.groupDeliveries.takeExcess(this.#options.credit())) {
+        this.#untakenBytes -= unacked.delivery.message.bytes;
+        unacked.owner.requeue(unacked, null);
+      }
+    // A presettled message may have been purged before it arrived here.
+    if (this.#untaken === 0) this.#untakenBytes = 0;
+    this.#isDrained = false;
+    groups.offer(this);
+    groups.awaitDrain(
+      this,
+      isDraining
+        ? () => (this.#isDrained = this.#untaken === 0 && this.#options.credit() > 0 && group.dispatcher.hasNothingFor(this))
+        : null,
+    );
+  }
+
+  acknowledge(unacked: UnackedDelivery): void {
+    if (unacked.stage === 'lent') unacked.owner.settle(unacked);
+  }
+
+  release(unacked: UnackedDelivery): void {
+    if (unacked.stage !== 'lent') return;
+    const isCounted = unacked.isQueued && this.#options.credit() > 0;
+    const isFailure = isCounted && unacked.source.countRelease(unacked.number) >= RELEASES_MAX;
+    unacked.owner.requeue(unacked, isFailure ? 'its consumers released it again and again' : null);
+  }
+
+  fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void {
+    if (unacked.stage === 'lent') unacked.owner.requeue(unacked, why, annotations && Buffer.from(annotations));
+  }
+
+  reject(unacked: UnackedDelivery, why: string): void {
+    if (unacked.stage === 'lent') unacked.owner.refuse(unacked, why);
+  }
+
+  expire(unacked: UnackedDelivery): void {
+    if (unacked.stage === 'lent') unacked.owner.expire(unacked);
+  }
+
+  close(end: ConsumerEnd): void {
+    if (!this.isAttached) return;
+    const { groups, group, leave } = this.#membership;
+    this.consumer = null;
+    groups.forget(this);
+    // Those of a transaction that is being committed must not return: it may already have removed them.
+    const returned = this.groupDeliveries
+      .takeUnacked()
+      .filter(({ unacked: { stage } }) => stage === 'lent' || (stage === 'transacted' && end !== 'clean'))
+      .map(({ unacked, wasSent }) => ({ unacked, wasSent: wasSent && end !== 'clean' }));
+    group.dispatcher.requeueUnacked(returned, end === 'lost');
+    const unsent = this.pendingQos0.splice(0);
+    // A deleted queue has no members.
+    if (!group.has(this)) return;
+    if (this.#options.mode === 'presettled') for (const { message } of unsent) group.requeueUnsent(message);
+    leave(this);
+  }
+
+  /** Number of messages that are assigned to the consumer and that it has not taken. */
+  get #untaken(): number {
+    const { waiting, pending } = this.groupDeliveries;
+    return waiting + pending + this.pendingQos0.length;
+  }
+}
+
+function notForConsumers(address: string): never {
+  throw new Error(`a consumer without a session got a message of ${address} outside its queue`);
+}

@@ -1,0 +1,92 @@
+/**
+ * An open transaction: collects sends and outcomes on the active server, until it becomes one operation or is rolled
+ * back. Nothing of it is replicated before. Its messages stay unacked meanwhile, so no other consumer gets them.
+ */
+import type { TransactedWork, Submission } from '../operations/submission.ts';
+import { DurableQueue } from '../queues/durable-queue.ts';
+import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
+
+type Outcome = Readonly<{ type: 'acknowledge' } | { type: 'reject'; why: string } | { type: 'fail'; why: string | null }>;
+
+const ACKNOWLEDGE: Outcome = { type: 'acknowledge' };
+
+export class OpenTransaction {
+  #sends: Submission[] = [];
+  readonly #outcomes = new Map<UnackedDelivery, Outcome>();
+
+  get size(): number {
+    return this.#sends.length + this.#outcomes.size;
+  }
+
+  send(submission: Submission): void {
+    this.#sends.push(submission);
+  }
+
+  acknowledge(unacked: UnackedDelivery): void {
+    this.#add(unacked, ACKNOWLEDGE);
+  }
+
+  reject(unacked: UnackedDelivery, why: string): void {
+    this.#add(unacked, { type: 'reject', why });
+  }
+
+  fail(unacked: UnackedDelivery, why: string | null): void {
+    this.#add(unacked, { type: 'fail', why });
+  }
+
+  /**
+   * Returns the work to propose; null if a consumer's end has requeued one of its messages. Call `committed` or
+   * `rollback` afterwards.
+   */
+  prepare(): TransactedWork | null {
+    if ([...this.#outcomes.keys()].some(({ stage }) => stage !== 'transacted')) return null;
+    const settled = new Map<DurableQueue, number[]>();
+    const rejects: TransactedWork['rejects'][number][] = [];
+    for (const [unacked, outcome] of this.#outcomes) {
+      unacked.stage = 'committing';
+      const { number, source: { queue } } = unacked;
+      if (!(queue instanceof DurableQueue)) continue;
+      if (outcome.type === 'reject') rejects.push({ queue: queue.opId, numbers: [number], why: outcome.why });
+      if (outcome.type !== 'acknowledge') continue;
+      const numbers = settled.get(queue) ?? [];
+      numbers.push(number);
+      settled.set(queue, numbers);
+    }
+    const sends = this.#sends;
+    this.#sends = [];
+    return { sends, settles: Array.from(settled, ([{ opId }, numbers]) => ({ queue: opId, numbers })), rejects };
+  }
+
+  /** Applies the outcomes that the operation has not: failures, and all those for queues that are not replicated. */
+  committed(): void {
+    for (const [unacked, outcome] of this.#takeOutcomes()) {
+      const { owner } = unacked;
+      if (!unacked.isQueued) unacked.finish();
+      else if (outcome.type === 'acknowledge') owner.settle(unacked);
+      else if (outcome.type === 'fail') owner.requeue(unacked, outcome.why);
+      else if (unacked.member.isAttached || !(unacked.source.queue instanceof DurableQueue)) owner.refuse(unacked, outcome.why);
+      // A rejected dead letter stays with its consumer only until that closes.
+      else owner.requeue(unacked, null);
+    }
+  }
+
+  rollback(): void {
+    this.#sends = [];
+    for (const [unacked] of this.#takeOutcomes()) unacked.owner.requeue(unacked, 'its transactions were rolled back');
+  }
+
+  #add(unacked: UnackedDelivery, outcome: Outcome): void {
+    if (unacked.stage === 'lent') unacked.stage = 'transacted';
+    // If its consumer has closed, the message is back in its queue, and the commit must fail.
+    else if (unacked.stage !== 'done' || unacked.member.isAttached) return;
+    this.#outcomes.set(unacked, outcome);
+  }
+
+  /** Returns the deliveries that still belong to the transaction, and makes them ordinary ones again. */
+  #takeOutcomes(): readonly (readonly [UnackedDelivery, Outcome])[] {
+    const outcomes = [...this.#outcomes].filter(([{ stage }]) => stage !== 'done');
+    this.#outcomes.clear();
+    for (const [unacked] of outcomes) unacked.stage = 'lent';
+    return outcomes;
+  }
+}

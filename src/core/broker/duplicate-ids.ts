@@ -1,0 +1,168 @@
+/**
+ * Remembers the duplicate IDs of recent messages (see `DuplicateId`). Each ID has a key of its own, and one that comes
+ * and goes between two checkpoints is never written. Both servers must forget the same IDs, so the limits are part of
+ * journal format 4. Source: PROTOCOL.md §1 (state).
+ */
+import { ByteReader, ByteWriter, required } from '../../base/index.ts';
+import type { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
+import { stateKey } from './checkpoint/keys.ts';
+import type { OpId } from './operations/message.ts';
+import type { DuplicateId, Sender, Submission } from './operations/submission.ts';
+
+type Kind = DuplicateId['kind'];
+
+const KEPT_MS = { resend: 10 * 60_000, explicit: 24 * 3_600_000 } as const;
+/** Maximum number of explicit IDs for one address. */
+const EXPLICIT_MAX = 20_000;
+/** Maximum number of IDs of one kind, for all scopes together. */
+const TOTAL_MAX = 200_000;
+
+/** The IDs that are compared with each other: resend IDs of one container, or explicit IDs of one address. */
+type Scope = {
+  readonly name: string;
+  /** The newest entry of each ID. */
+  readonly byText: Map<string, Entry>;
+  size: number;
+  oldest: Entry | null;
+  newest: Entry | null;
+};
+
+type Recorded = Readonly<{ opId: OpId; text: string; address: string; connection: number; at: number }>;
+
+type Entry = Recorded & {
+  readonly scope: Scope;
+  isStored: boolean;
+  nextInScope: Entry | null;
+  /** Its neighbours among all entries of its kind, in the order of their op IDs. */
+  older: Entry | null;
+  newer: Entry | null;
+};
+
+export class DuplicateIds {
+  readonly #lists: Readonly<Record<Kind, IdList>>;
+
+  constructor(checkpoints: CheckpointTracker) {
+    this.#lists = { resend: new IdList('resend', checkpoints), explicit: new IdList('explicit', checkpoints) };
+  }
+
+  has({ container, connection }: Sender, { content: { address }, duplicateId }: Submission): boolean {
+    if (duplicateId === null) return false;
+    const { kind, text } = duplicateId;
+    if (kind === 'explicit') return this.#lists.explicit.find(address, text) !== undefined;
+    const entry = this.#lists.resend.find(container, text);
+    return entry !== undefined && entry.connection !== connection && entry.address === address;
+  }
+
+  /** Call this for each message that is accepted. `opId`: that of the message. `at`: pair time (ms). */
+  add(sender: Sender, { content: { address }, duplicateId }: Submission, opId: OpId, at: number): void {
+    if (duplicateId === null) return;
+    const { kind, text } = duplicateId;
+    const list = this.#lists[kind];
+    if (kind === 'explicit') list.add(address, { opId, text, address: '', connection: 0, at }, EXPLICIT_MAX);
+    else list.add(sender.container, { opId, text, address, connection: sender.connection, at }, sender.window);
+  }
+
+  /** Call this in the order of the keys. */
+  restore(opId: OpId, value: Buffer): void {
+    const reader = new ByteReader(value);
+    const list = reader.u8() === 1 ? this.#lists.resend : this.#lists.explicit;
+    const [scope, text, address] = [reader.text(), reader.text(), reader.text()];
+    list.append(scope, { opId, text, address, connection: reader.u64(), at: reader.u64() }).isStored = true;
+  }
+
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
+  collect(): void {
+    for (const list of Object.values(this.#lists)) list.collect();
+  }
+
+  /** Returns the keys and values with which the IDs are stored. */
+  *entries(): Iterable<Readonly<{ key: Uint8Array; value: Uint8Array }>> {
+    for (const list of Object.values(this.#lists)) yield* list.entries();
+  }
+}
+
+/** The IDs of one kind. The oldest entry of all is also the oldest of its scope. */
+class IdList {
+  readonly #kind: Kind;
+  readonly #checkpoints: CheckpointTracker;
+  readonly #scopes = new Map<string, Scope>();
+  #oldest: Entry | null = null;
+  #newest: Entry | null = null;
+  #size = 0;
+
+  constructor(kind: Kind, checkpoints: CheckpointTracker) {
+    this.#kind = kind;
+    this.#checkpoints = checkpoints;
+  }
+
+  find(scope: string, text: string): Entry | undefined {
+    return this.#scopes.get(scope)?.byText.get(text);
+  }
+
+  /**
+   * Forgets at most one ID for `sizeMax`, so a connection with a smaller window does not forget those of an earlier one,
+   * and at most two for their age.
+   */
+  add(name: string, recorded: Recorded, sizeMax: number): void {
+    const { scope } = this.append(name, recorded);
+    if (scope.size > Math.max(1, sizeMax)) this.#removeOldestOf(scope);
+    const keptFrom = recorded.at - KEPT_MS[this.#kind];
+    for (let n = 0; n < 2; n += 1)
+      if (this.#oldest !== null && (this.#oldest.at < keptFrom || this.#size > TOTAL_MAX))
+        this.#removeOldestOf(this.#oldest.scope);
+  }
+
+  append(name: string, { opId, text, address, connection, at }: Recorded): Entry {
+    let scope = this.#scopes.get(name);
+    if (scope === undefined) {
+      scope = { name, byText: new Map(), size: 0, oldest: null, newest: null };
+      this.#scopes.set(name, scope);
+    }
+    const older = this.#newest;
+    const entry: Entry = { opId, text, address, connection, at, scope, isStored: false, nextInScope: null, older, newer: null };
+    if (older === null) this.#oldest = entry;
+    else older.newer = entry;
+    this.#newest = entry;
+    this.#size += 1;
+    if (scope.newest === null) scope.oldest = entry;
+    else scope.newest.nextInScope = entry;
+    scope.newest = entry;
+    scope.size += 1;
+    scope.byText.set(text, entry);
+    return entry;
+  }
+
+  collect(): void {
+    for (let entry = this.#newest; entry !== null && !entry.isStored; entry = entry.older) {
+      entry.isStored = true;
+      this.#checkpoints.push(this.#storedForm(entry));
+    }
+  }
+
+  *entries(): Iterable<Readonly<{ key: Uint8Array; value: Uint8Array }>> {
+    for (let entry = this.#oldest; entry !== null; entry = entry.newer) yield this.#storedForm(entry);
+  }
+
+  #storedForm({ opId, scope, text, address, connection, at }: Entry): Readonly<{ key: Buffer; value: Buffer }> {
+    const writer = new ByteWriter(192).u8(this.#kind === 'resend' ? 1 : 2);
+    writer.text(scope.name).text(text).text(address).u64(connection).u64(at);
+    return { key: stateKey('duplicateId', opId), value: writer.take() };
+  }
+
+  #removeOldestOf(scope: Scope): void {
+    const entry = required(scope.oldest, 'the oldest ID of a scope');
+    const { older, newer } = entry;
+    if (older === null) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === null) this.#newest = older;
+    else newer.older = older;
+    this.#size -= 1;
+    scope.oldest = entry.nextInScope;
+    scope.size -= 1;
+    if (scope.size === 0) this.#scopes.delete(scope.name);
+    if (scope.byText.get(entry.text) === entry) scope.byText.delete(entry.text);
+    if (entry.isStored) this.#checkpoints.drop(stateKey('duplicateId', entry.opId));
+    // A dead entry in the old space would keep all later ones alive.
+    entry.newer = entry.nextInScope = null;
+  }
+}

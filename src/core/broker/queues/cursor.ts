@@ -1,0 +1,165 @@
+/**
+ * A cursor: finds the next message of a queue for the consumers that share a selector, or for one browser. It reads the
+ * backlog once for each priority, and then only messages that are new, requeued or due.
+ */
+import type { Selector } from '../../selector/index.ts';
+import type { QueuedMessage } from '../operations/delivery.ts';
+import type { Message } from '../operations/message.ts';
+import { isSelected } from '../operations/selector-fields.ts';
+import type { Delays } from './delays.ts';
+import { type MessageGroup, MessageGroups } from './message-groups.ts';
+import type { Priorities } from './priorities.ts';
+import type { MessageQueue } from './queue.ts';
+import { UnreadNumbers } from './unread-numbers.ts';
+
+/** Skipping this many bytes costs as much as skipping one more message. */
+const SKIP_BYTES = 4096;
+
+/** The consumers for which a cursor reads. */
+export interface CursorReader {
+  readonly selector: Selector | null;
+  readonly isBrowser: boolean;
+  /** Those that may have capacity. */
+  readonly candidates: ReadonlySet<object>;
+  /** How many more messages the cursor may skip. At 0 it finds nothing, until this is raised in a later turn. */
+  skipsLeft: number;
+}
+
+/** The queue that a cursor reads. */
+export interface CursorSource {
+  readonly queue: MessageQueue;
+  /** False if priorities, delays and message groups are ignored. */
+  readonly isScheduled: boolean;
+  readonly priorities: Priorities;
+  readonly delays: Delays;
+  /** Returns true if a consumer or a browser could get this message, provided that it is in the queue. */
+  isAvailable(number: number, isBrowser: boolean): boolean;
+}
+
+export class Cursor {
+  readonly #source: CursorSource;
+  readonly #reader: CursorReader;
+  /** By priority. */
+  readonly #unread: (UnreadNumbers | undefined)[] = [];
+  #groups: MessageGroups | null = null;
+  /** Where the last `peek` has found its message. */
+  #foundIn: UnreadNumbers | MessageGroup | null = null;
+
+  constructor(source: CursorSource, reader: CursorReader) {
+    this.#source = source;
+    this.#reader = reader;
+  }
+
+  /** Returns the next message; null if there is none now. `now`: pair time (ms). */
+  peek(now: number): QueuedMessage | null {
+    const { candidates } = this.#reader;
+    for (;;) {
+      const queued = this.#firstUnread(now);
+      const groups = this.#groups;
+      if (groups === null) return queued;
+      if (candidates.size === 0 || this.#reader.skipsLeft <= 0) return null;
+      const unread = this.#foundIn;
+      const held = groups.hasHeld ? this.#firstHeld(groups) : null;
+      if (queued === null || (held !== null && held.number <= queued.number)) return held;
+      const { number, message } = queued;
+      const mustWait = message.groupId !== null && groups.mustWait(message.groupId, number, candidates);
+      if (mustWait && !groups.hold(message.groupId, number)) return held;
+      this.#foundIn = unread;
+      if (!mustWait) return queued;
+      this.shift(number);
+      this.#countSkipped(message);
+    }
+  }
+
+  /** Moves past the message that `peek` has just returned. */
+  shift(number: number): void {
+    if (this.#foundIn instanceof UnreadNumbers) this.#foundIn.advance(number + 1);
+    else if (this.#foundIn !== null) this.#groups?.shift(this.#foundIn);
+  }
+
+  /** Returns the only consumer that may get this message; null if any may. */
+  ownerOf(message: Message): object | null {
+    return this.#groups === null || message.groupId === null ? null : this.#groups.ownerOf(message.groupId);
+  }
+
+  /** See `MessageGroups.assign`. */
+  assign(groupId: string, owner: object): () => void {
+    return (this.#groups ??= new MessageGroups()).assign(groupId, owner);
+  }
+
+  /** Reads the numbers from `from` to before `to` again. A browser shows each message only once. */
+  reread(from: number, to: number): void {
+    if (!this.#reader.isBrowser) for (const unread of this.#unread) unread?.add(from, to);
+  }
+
+  /** Call this before the queue records a new message with a priority, so that the search for it skips all others. */
+  onPriority(priority: number, number: number): void {
+    this.#unreadOf(priority).skip(this.#source.priorities.throughOf(priority), number);
+  }
+
+  #firstUnread(now: number): QueuedMessage | null {
+    for (const priority of this.#source.priorities.levels) {
+      const queued = this.#firstOf(priority, now);
+      if (queued !== null) return queued;
+    }
+    return null;
+  }
+
+  #firstOf(priority: number, now: number): QueuedMessage | null {
+    const source = this.#source;
+    const { queue } = source;
+    const unread = this.#unreadOf(priority);
+    const end = Math.min(queue.next, source.priorities.throughOf(priority));
+    for (let number = unread.first; number < end && this.#reader.skipsLeft > 0; number = unread.first) {
+      const queued = queue.from(number);
+      if (queued?.number !== number) {
+        unread.advance(queued?.number ?? queue.next);
+        continue;
+      }
+      if (source.isAvailable(number, this.#reader.isBrowser)) {
+        if (this.#isWanted(queued, priority, now)) {
+          this.#foundIn = unread;
+          return queued;
+        }
+        this.#countSkipped(queued.message);
+      }
+      unread.advance(number + 1);
+    }
+    return null;
+  }
+
+  #isWanted({ number, message }: QueuedMessage, priority: number, now: number): boolean {
+    const { selector, isBrowser } = this.#reader;
+    if (this.#source.isScheduled) {
+      if (message.priority !== priority) return false;
+      const { deliverAt } = message;
+      if (deliverAt !== null && deliverAt > now) {
+        if (!isBrowser) this.#source.delays.add(number, deliverAt);
+        return false;
+      }
+    }
+    return selector === null || isSelected(selector, message);
+  }
+
+  #firstHeld(groups: MessageGroups): QueuedMessage | null {
+    const { candidates } = this.#reader;
+    for (let group = groups.firstReady(candidates); group !== null; group = groups.firstReady(candidates)) {
+      const [number = -1] = group.held;
+      const queued = this.#source.isAvailable(number, false) ? this.#source.queue.get(number) : null;
+      if (queued !== null) {
+        this.#foundIn = group;
+        return queued;
+      }
+      groups.shift(group);
+    }
+    return null;
+  }
+
+  #unreadOf(priority: number): UnreadNumbers {
+    return (this.#unread[priority] ??= new UnreadNumbers());
+  }
+
+  #countSkipped({ bytes }: Message): void {
+    this.#reader.skipsLeft -= 1 + Math.floor(bytes / SKIP_BYTES);
+  }
+}

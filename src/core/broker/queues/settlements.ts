@@ -1,0 +1,140 @@
+/**
+ * Settles the messages that a dispatcher has given out, or that no member will get: removes them, requeues them or makes
+ * them dead letters. Changes to the durable queue are collected as operations. Only the active server does this.
+ */
+import { isDeadLetterQueue } from '../operations/dead-letters.ts';
+import type { DeclaredQueue } from '../operations/declared-queue.ts';
+import type { OpId } from '../operations/message.ts';
+import type { MayPropose, Op } from '../operations/op.ts';
+import type { DispatchQueue } from './dispatch-queue.ts';
+import type { DropCounter } from './drops.ts';
+import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
+import { requeueForRedelivery, suspectedPoisonMessage } from './redelivery.ts';
+import type { RequeuedDelivery, UnackedDelivery } from './unacked-deliveries.ts';
+
+type Source = DispatchQueue<UnackedDelivery>;
+
+/** A subscription that is not durable has no dead letters. It drops a message that has failed this often. */
+const LOCAL_FAILURES_MAX = 20;
+
+export interface SettledGroup {
+  /** The queue that both servers have; null if there is none at the moment. */
+  readonly durable: Readonly<{ opId: OpId; source: Source }> | null;
+  /** Null if this is a shared subscription. */
+  readonly declared: DeclaredQueue | null;
+}
+
+export interface DropContext {
+  readonly drops: DropCounter;
+  /** Counts messages dropped from a queue that is not declared. */
+  dropped(count: number): void;
+}
+
+export class Settlements {
+  readonly #group: SettledGroup;
+  readonly #context: DropContext;
+  /** Numbers in the durable queue to settle with the next proposal. */
+  #settled: number[] = [];
+  readonly #failures = new FailureReports();
+
+  constructor(group: SettledGroup, context: DropContext) {
+    this.#group = group;
+    this.#context = context;
+  }
+
+  /** Number of messages in the next proposal. */
+  get size(): number {
+    return this.#settled.length + this.#failures.size;
+  }
+
+  get isDeadLetterQueue(): boolean {
+    const { declared } = this.#group;
+    return declared !== null && isDeadLetterQueue(declared.name);
+  }
+
+  /** Removes a message that a member has, or that is marked as leaving. */
+  remove(source: Source, number: number): void {
+    if (source === this.#group.durable?.source) this.#settled.push(number);
+    else source.remove(number);
+  }
+
+  /** The same for a message that has expired. A declared queue counts it, or keeps it as a dead letter. */
+  removeExpired(source: Source, number: number): void {
+    const { declared } = this.#group;
+    if (declared?.terms?.keepsExpired === true)
+      return this.#failures.add(number, { why: 'it has expired', isCounted: false, isFinal: true });
+    if (declared !== null) this.#context.drops.count(declared.name, 'expired', 1);
+    this.remove(source, number);
+  }
+
+  /** See `DeliveryOwner.settle`. */
+  settle(unacked: UnackedDelivery): void {
+    if (unacked.finish()) this.remove(unacked.source, unacked.number);
+  }
+
+  /** See `DeliveryOwner.refuse`. */
+  refuse(unacked: UnackedDelivery, why: string): void {
+    if (!this.#isDeclared(unacked)) return this.settle(unacked);
+    if (!this.isDeadLetterQueue && unacked.finish())
+      this.#failures.add(unacked.number, { why, isCounted: true, isFinal: true });
+  }
+
+  /** See `DeliveryOwner.expire`. */
+  expire(unacked: UnackedDelivery): void {
+    if (!this.isDeadLetterQueue && unacked.finish() && unacked.isQueued)
+      this.removeExpired(unacked.source, unacked.number);
+  }
+
+  /** See `DeliveryOwner.requeue`. */
+  requeue(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void {
+    if (!unacked.finish() || !unacked.isQueued) return;
+    const { source, number } = unacked;
+    if (annotations !== undefined) source.annotate(number, annotations);
+    if (why !== null && this.#reportFailure(unacked, why, annotations)) return;
+    if (why === null && annotations !== undefined && this.#isDeclared(unacked))
+      this.#failures.add(number, { why: '', isCounted: false, isFinal: false, annotations });
+    source.requeue([{ number, isRedelivery: why !== null }]);
+  }
+
+  /** See `DeliveryOwner.requeueUnacked` and redelivery.ts. */
+  requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void {
+    const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.durable?.source) : [];
+    const last = failed.filter((unacked) => this.#reportFailure(unacked, 'the connections of its readers were lost'));
+    for (const unacked of last) unacked.stage = 'done';
+    requeueForRedelivery(deliveries.filter(({ unacked }) => !last.includes(unacked)));
+  }
+
+  /** Adds the operations to propose to `ops`. `queue`: the op ID of the durable queue. `at`: pair time (ms). */
+  takeOps(queue: OpId, at: number, mayPropose: MayPropose, ops: Op[]): void {
+    if (this.#settled.length > 0) ops.push({ type: 'settleShared', group: queue, numbers: this.#settled });
+    if (this.#settled.length > 0) this.#settled = [];
+    const { declared } = this.#group;
+    if (declared !== null) for (const op of this.#failures.takeOps(declared, queue, at, mayPropose)) ops.push(op);
+  }
+
+  clear(): void {
+    this.#settled = [];
+    this.#failures.clear();
+  }
+
+  #isDeclared({ source }: UnackedDelivery): boolean {
+    return this.#group.declared !== null && source === this.#group.durable?.source;
+  }
+
+  /** Returns true if the message has failed for the last time. It then stays unacked until it is a dead letter. */
+  #reportFailure(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): boolean {
+    const { source, number } = unacked;
+    if (!unacked.isQueued || !source.isScheduled) return false;
+    const failures = source.countFailure(number);
+    const { declared } = this.#group;
+    if (declared !== null) {
+      const isFinal = hasFailedTooOften(declared, failures);
+      this.#failures.add(number, { why, isCounted: true, isFinal, annotations });
+      return isFinal;
+    }
+    if (failures < LOCAL_FAILURES_MAX) return false;
+    source.remove(number);
+    this.#context.dropped(1);
+    return true;
+  }
+}

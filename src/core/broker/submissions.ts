@@ -1,0 +1,103 @@
+/**
+ * Applies `submit` and `transact`. Everything is checked before anything changes, and only against state that both
+ * servers have. Source: PROTOCOL.md §1 (state).
+ */
+import type { DeclaredQueues } from './declared-queues.ts';
+import { QUEUE_PREFIX } from './operations/declared-queue.ts';
+import { Message, type OpId } from './operations/message.ts';
+import type { Op } from './operations/op.ts';
+import type { QueuedNumbers, SubmitOutcome } from './operations/submission.ts';
+import { PlannedSpace } from './queues/overflow.ts';
+import type { Recipients } from './route-cache.ts';
+import type { State } from './state.ts';
+
+type Rejection = Extract<SubmitOutcome, { type: 'rejected' }>;
+
+const ACCEPTED: SubmitOutcome = { type: 'accepted', duplicates: 0 };
+const DUPLICATE: SubmitOutcome = { type: 'accepted', duplicates: 1 };
+export const MESSAGE_GONE: SubmitOutcome = { type: 'rejected', why: 'gone', address: '' };
+
+export class Submissions {
+  readonly #state: State;
+  readonly #queues: DeclaredQueues;
+
+  constructor(state: State, queues: DeclaredQueues) {
+    this.#state = state;
+    this.#queues = queues;
+  }
+
+  submit(op: Extract<Op, { type: 'submit' }>, opId: OpId): SubmitOutcome {
+    const { router, duplicateIds } = this.#state;
+    if (duplicateIds.has(op.sender, op)) return DUPLICATE;
+    const message = new Message(opId, op.content);
+    const rejection = this.#whyNever(message);
+    if (rejection !== null) return rejection;
+    if (router.route(message, null, op.sender.container) === 'refused') return rejected('full', message);
+    duplicateIds.add(op.sender, op, opId, op.at);
+    return ACCEPTED;
+  }
+
+  /** Each send takes one op ID, and then each rejected message one. */
+  transact(op: Extract<Op, { type: 'transact' }>, { seq, index }: OpId): SubmitOutcome {
+    const { router, groups, duplicateIds } = this.#state;
+    const { sender, sends, settles, rejects, at } = op;
+    const space = new PlannedSpace();
+    if (!settles.every((list) => this.#areQueued(list, space))) return MESSAGE_GONE;
+    if (!rejects.every((list) => this.#areQueued(list, null))) return MESSAGE_GONE;
+    const planned = new Map<(typeof sends)[number], Readonly<{ message: Message; recipients: Recipients }>>();
+    const explicitIds = new Set<string>();
+    for (const [n, send] of sends.entries()) {
+      const { content, duplicateId } = send;
+      if (duplicateIds.has(sender, send)) continue;
+      if (duplicateId?.kind === 'explicit') {
+        const name = `${content.address}\u0000${duplicateId.text}`;
+        if (explicitIds.has(name)) continue;
+        explicitIds.add(name);
+      }
+      const message = new Message({ seq, index: index + n }, content);
+      const rejection = this.#whyNever(message);
+      if (rejection !== null) return rejection;
+      const recipients = router.plan(message, sender.container, space);
+      if (recipients === null) return rejected('full', message);
+      planned.set(send, { message, recipients });
+    }
+    for (const { queue, numbers } of settles) groups.at(queue)?.applySettle(numbers);
+    for (const [send, { message, recipients }] of planned) {
+      router.fanOut(message, recipients, null);
+      duplicateIds.add(sender, send, message.opId, at);
+    }
+    let next = index + sends.length;
+    for (const reject of rejects) {
+      const requeue = { type: 'requeue', isCounted: true, isFinal: true, at, ...reject } as const;
+      this.#queues.applyRequeue(requeue, { seq, index: next });
+      next += reject.numbers.length;
+    }
+    return { type: 'accepted', duplicates: sends.length - planned.size };
+  }
+
+  /** Returns true if the declared queue has all these messages. `space` then counts them as removed. */
+  #areQueued({ queue, numbers }: QueuedNumbers, space: PlannedSpace | null): boolean {
+    const durable = this.#state.groups.at(queue)?.durable;
+    if (!durable?.declared) return false;
+    for (const number of numbers) {
+      const queued = durable.queue.get(number);
+      if (queued === null) return false;
+      space?.remove(durable.queue, queued.message);
+    }
+    return true;
+  }
+
+  /** Returns why waiting for space would not help the message; null if it may. */
+  #whyNever(message: Message): Rejection | null {
+    const { address } = message;
+    if (address.startsWith(QUEUE_PREFIX)) {
+      const found = this.#queues.get(address.slice(QUEUE_PREFIX.length));
+      if (found?.settings.readers !== 'clients' || found.origin === 'subscription')
+        return rejected('unknown', message);
+    }
+    // With QoS 0 no sender is told, so the queue drops and counts it.
+    return message.qos > 0 && this.#queues.isTooLarge(address, message.bytes) ? rejected('tooLarge', message) : null;
+  }
+}
+
+const rejected = (why: Rejection['why'], { address }: Message): Rejection => ({ type: 'rejected', why, address });
