@@ -69,3 +69,4 @@ export {
   timeOfDay,
 } from './format.ts';
 export { isUtf8, putText, textSize } from './utf8.ts';
+export { matchesPattern } from './pattern.ts';

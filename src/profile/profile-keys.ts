@@ -19,7 +19,7 @@ import { listenerOptions, tlsOptions } from '../io/net/options.ts';
 import { accessOptions } from '../runtime/access/options.ts';
 import { amqpOptions } from '../runtime/connections/amqp/options.ts';
 import { mqttOptions } from '../runtime/connections/mqtt/options.ts';
-import { queuesOption } from '../runtime/queues/options.ts';
+import { autoQueueOptions, queuesOption } from '../runtime/queues/options.ts';
 import { editable } from './editable.ts';
 import { live } from './live.ts';
 import {
@@ -62,6 +62,7 @@ export const profileOptions = {
   mail: live(mailOptions),
   triggers: live(triggersOption),
   queues: live(queuesOption),
+  autoQueues: live(autoQueueOptions),
   forwards: live(forwardsOption),
   repositories: repositoriesOption,
   swaps: swapsOption,
@@ -91,6 +92,7 @@ export const sectionDescriptions: Readonly<Record<string, string>> = {
   timing: 'Times on which the pair bases its decisions.',
   registry: 'Record of which server runs each service with `run: one`.',
   mail: 'Mail server for the e-mails of triggers.',
+  autoQueues: 'Queues that AMQP clients create: on first use, for durable subscriptions, and temporary ones.',
   synchronisation: 'Synchronisation of repositories.',
 };
 

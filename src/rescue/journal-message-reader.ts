@@ -34,9 +34,11 @@ export class JournalMessageReader {
       for (const op of decodeOps(body)) {
         index += 1;
         if ('at' in op) this.#recordTime(op.at);
-        const content = this.#contentOf(op);
-        if (content !== null && !isInternalAddress(content.address))
-          found.push({ place: { seq, index }, content, after: this.#after });
+        const contents = op.type === 'transact' ? op.sends.map(({ content }) => content) : [this.#contentOf(op)];
+        for (const [n, content] of contents.entries())
+          if (content !== null && !isInternalAddress(content.address))
+            found.push({ place: { seq, index: index + n }, content, after: this.#after });
+        index += Math.max(0, contents.length - 1);
       }
     } catch {
       this.unreadable += 1;
@@ -48,6 +50,8 @@ export class JournalMessageReader {
     switch (op.type) {
       case 'publish':
         return op;
+      case 'submit':
+        return op.content;
       case 'receive': {
         const name = `${op.packetId} ${op.clientId}`;
         if (this.#received.has(name)) return null;

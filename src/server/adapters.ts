@@ -123,5 +123,6 @@ export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
     checkpoint: CHECKPOINT,
     diskReserve: { ...DISK_RESERVE, inFlightBytesMax: inFlightBytesOf(profile) },
     queues: queuesFrom(queues),
+    autoQueues: profile.autoQueues,
   };
 }

@@ -110,7 +110,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     clock,
   });
   closeLater(() => queueMonitor.update(false));
-  running.onChange(async ({ queues }, previous) => {
+  running.onChange(async ({ queues, autoQueues }, previous) => {
+    opened.setAutoQueues(autoQueues);
     if (!isDeepStrictEqual(queues, previous.queues))
       await withCommitTimeout(clock, opened.setQueues(queuesFrom(queues)));
   });
@@ -120,8 +121,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   });
   closeLater(() => declaredQueueMonitor.update(false));
   const declared = (): string[] => broker.queues.all().map(({ name }) => name);
-  const isOperators = (name: string): boolean => broker.queues.get(name)?.origin === 'operator';
-  const dropMonitor = new DropMonitor({ ...common, drops, queues: declared, isOperators });
+  const originOf = (name: string) => broker.queues.get(name)?.origin;
+  const dropMonitor = new DropMonitor({ ...common, drops, queues: declared, originOf });
   closeLater(() => dropMonitor.update(false));
   const forwarding = openForwards({
     ...common,

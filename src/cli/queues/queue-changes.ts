@@ -92,7 +92,7 @@ async function remove(type: 'delete' | 'end', name: string, flags: QueueFlags): 
   const row = rowIn(page, name);
   if (row === null) return;
   // The server refuses to remove a queue of the profile.
-  const isRemovable = row.state === 'leftOver' || row.origin === 'operator';
+  const isRemovable = row.state === 'leftOver' || (row.origin ?? 'profile') !== 'profile';
   if (isRemovable && (type === 'delete' || row.messages + row.deadLetters > 0))
     await confirm(
       flags,

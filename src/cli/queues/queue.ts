@@ -1,7 +1,7 @@
 /** The command `queue`: lists and browses the queues that clients share, and returns or deletes their dead letters. */
 import type { Command } from 'commander';
 import { bytesText, countWithNoun } from '../../base/index.ts';
-import { isQueueReportFull, queueText } from '../../core/verdict/index.ts';
+import { isQueueReportFull, queueOriginText, queueText } from '../../core/verdict/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { deadLetterLine } from '../../features/forwards/cli/forward-lines.ts';
 import { browse, withBrowseFlags, type BrowseFlags } from '../messages/browse.ts';
@@ -34,8 +34,8 @@ export function addQueueCommand(program: Command): void {
       if (page.queues.length === 0) console.log('there are no queues; `lockstep queue create <name>` creates one');
       const width = Math.max(...page.queues.map(({ name }) => quoteClientId(name).length));
       for (const row of page.queues) {
-        const origin = row.origin === 'operator' ? '; created by an operator' : '';
-        console.log(`${quoteClientId(row.name).padEnd(width)}  ${rowText(row, page.whyNot)}${origin}`);
+        const origin = queueOriginText(row);
+        console.log(`${quoteClientId(row.name).padEnd(width)}  ${rowText(row, page.whyNot)}${origin === null ? '' : `; ${origin}`}`);
       }
     });
   ownServerCommand(group, 'show <name>', 'show a queue, its readers, and its dead letters with their reasons')
@@ -102,7 +102,7 @@ function detailLines(details: Details, { deadLetters, origin }: Row): string[] {
   const { from, messagesMax, sizeMax, whenFull, failuresMax, readers } = details;
   const more = deadLetters - details.deadLetters.length;
   return [
-    `origin       ${origin === 'operator' ? 'created by an operator' : 'the profile'}`,
+    `origin       ${queueOriginText({ origin }) ?? 'the profile'}`,
     ...from.map((filter) => `topics       ${quoteClientId(filter)}`),
     `limits       ${countWithNoun(messagesMax, 'message')}, ${bytesText(sizeMax)}; when full: ${whenFull}`,
     `failures     ${failuresMax === 0 ? 'unlimited' : `${failuresMax}, then a message becomes a dead letter`}`,

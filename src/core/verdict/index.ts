@@ -21,6 +21,7 @@ export {
   isQueueReportFull,
   notCollectedText,
   queueNotes,
+  queueOriginText,
   queueText,
   type DropReport,
   type QueueReport,

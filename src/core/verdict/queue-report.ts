@@ -39,7 +39,7 @@ export type QueueReport = QueueFacts &
     name: string;
     state: 'ready' | 'waits' | 'leftOver';
     /** Absent in older releases. */
-    origin?: 'profile' | 'operator' | undefined;
+    origin?: 'profile' | 'operator' | 'automatic' | 'subscription' | undefined;
     messages: number;
     bytes: number;
     fill: number;
@@ -47,6 +47,16 @@ export type QueueReport = QueueFacts &
     readers: number;
     deadLetters: number;
   }>;
+
+const ORIGIN_TEXTS = {
+  operator: 'created by an operator',
+  automatic: 'created on first use',
+  subscription: 'a durable subscription',
+} as const;
+
+/** Returns null for a queue of the profile. */
+export const queueOriginText = ({ origin = 'profile' }: Pick<QueueReport, 'origin'>): string | null =>
+  origin === 'profile' ? null : ORIGIN_TEXTS[origin];
 
 export const isQueueReportFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
 

@@ -141,7 +141,7 @@ export class Connections {
       handle: (member) => {
         const connection = byMember.get(member);
         if (connection !== undefined) connection.deliver();
-        else readers.get(member)?.();
+        else (member.onReady ?? readers.get(member))?.();
       },
       onEmpty: () => {
         this.#deliverReady();

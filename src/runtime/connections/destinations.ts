@@ -8,6 +8,7 @@ import type {
   ConsumerOptions,
   DeclaredQueueView,
   QueueConsumer,
+  QueueOwner,
   Sender,
   Submission,
   SubmitOutcome,
@@ -25,7 +26,7 @@ export type DestinationRefusal = Readonly<{
 }>;
 
 /** A client: its container ID, and its user or null. */
-export type DestinationOwner = Readonly<{ container: string; user: string | null }>;
+export type DestinationOwner = QueueOwner;
 
 /** Names a subscription. `isGlobal`: all containers share the name. */
 export type SubscriptionName = Readonly<{ owner: DestinationOwner; name: string; isGlobal: boolean }>;
@@ -63,7 +64,10 @@ export interface Transaction {
   reject(unacked: UnackedDelivery, why: string): void;
   /** `why`: as in `QueueConsumer.fail`. Null is also for a release. */
   fail(unacked: UnackedDelivery, why: string | null): void;
-  /** Proposes one operation. If it is rejected, the transaction is rolled back. `done` is immediate if it is empty. */
+  /**
+   * Proposes one operation. If it is rejected, the transaction is rolled back. `done` is immediate if nothing
+   * must be replicated; call `deliverReady` then.
+   */
   commit(sender: Sender, done: (outcome: SubmitOutcome) => void): void;
   /** Forgets the sends. Each message with an outcome has failed once more and is requeued. Call `deliverReady` then. */
   rollback(): void;

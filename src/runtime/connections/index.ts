@@ -11,7 +11,7 @@ export { type AmqpClient, type AmqpLinkView, type AmqpService } from './amqp/amq
 export { AmqpProtocol } from './amqp/amqp-protocol.ts';
 export { amqpOptions, type AmqpOptions } from './amqp/options.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';
-export { mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';
+export { boundsOf, mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';
 export {
   type DestinationOwner,
   type DestinationRefusal,

@@ -1,7 +1,9 @@
-/** The queues that operators declare, in the profile or with a command. */
+/** The queues that operators declare, in the profile or with a command, and those that clients create. */
 export { QueueDeclarer } from './queue-declarer.ts';
 export { DropTotals } from './drop-totals.ts';
 export { MessageExpirySweep, createExpirySweep, type SweptQueue } from './message-expiry.ts';
 export { queueRefusals } from './refusal.ts';
-export { QUEUES_MAX, queueOptionsOf, queuesFrom, type QueueOptions } from './options.ts';
+export { AUTO_QUEUE_DEFAULTS, QUEUES_MAX, queueOptionsOf, queuesFrom, type AutoQueueOptions, type QueueOptions } from './options.ts';
 export { requeueDeadLetters } from './requeue-dead-letters.ts';
+export { DestinationManager } from './destination-manager.ts';
+export { DispatchTimer } from './dispatch-timer.ts';

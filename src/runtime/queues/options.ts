@@ -1,13 +1,19 @@
-/** Profile section `queues`: the queues whose messages clients share, and the rules for their names and topics. */
+/**
+ * Profile sections `queues` and `autoQueues`: the queues whose messages clients share, the rules for their names and
+ * topics, and the limits of those that clients create.
+ */
 import {
   choice,
   count,
   filterWarning,
+  flag,
   isTopicFilter,
   list,
   named,
+  seconds,
   size,
   typedTextIssue,
+  type AnyOption,
   type ValuesOf,
 } from '../../base/index.ts';
 import type { DeclaredQueue, QueueSettings } from '../../core/broker/index.ts';
@@ -36,7 +42,7 @@ const queueOptions = {
   ),
   failuresMax: count(
     20,
-    'Number of failures after which a message becomes a dead letter. A failure is a reader that lost its connection while it had the message. 0: never.',
+    'Number of failures after which a message becomes a dead letter. A failure is a reader that lost its connection while it had the message, or an AMQP client that reports one or rolls back. 0: never.',
     { min: 0, max: 65_535 },
   ),
 } as const;
@@ -48,6 +54,49 @@ export const queuesOption = named(
 );
 
 export type QueueOptions = ValuesOf<typeof queuesOption>;
+
+const { from: _, ...queueLimits } = queueOptions;
+
+const autoQueueLimits = {
+  ...queueLimits,
+  whenExpired: choice(
+    'drop',
+    ['drop', 'deadLetter'] as const,
+    'What happens to a message that expires in the queue. drop: it is dropped and counted. deadLetter: it becomes a dead letter.',
+  ),
+} as const;
+
+const SAME = { relation: 'same' } as const;
+
+export const autoQueueOptions = {
+  enabled: flag(
+    true,
+    'Creates a queue when an AMQP client first uses it, if the rules allow that use. MQTT clients create no queues.',
+    SAME,
+  ),
+  countMax: count(1_000, 'Maximum number of queues that were created on first use.', { min: 0, max: 100_000, ...SAME }),
+  deleteAfter: seconds(7 * 86_400, 'Time after which such a queue is deleted if it is empty and unused. 0: never.', {
+    min: 0,
+    max: 3650 * 86_400,
+    ...SAME,
+  }),
+  subscriptionsMax: count(10_000, 'Maximum number of durable subscriptions of AMQP clients.', { min: 0, max: 100_000, ...SAME }),
+  temporaryMax: count(10_000, 'Maximum number of temporary queues and topics.', { min: 0, max: 100_000, ...SAME }),
+  limits: named(
+    autoQueueLimits,
+    'Limits of the queues that are created on first use, by a pattern for their names in which * stands for any text, for example `orders.*`. The longest pattern that matches applies.',
+    { countMax: 100, names: 'topic', ...SAME },
+  ),
+} as const;
+
+export type AutoQueueOptions = ValuesOf<typeof autoQueueOptions>;
+
+const defaultsOf = (options: Readonly<Record<string, AnyOption>>): unknown =>
+  Object.fromEntries(Object.entries(options).map(([key, option]) => [key, option.default]));
+
+export const AUTO_QUEUE_DEFAULTS = defaultsOf(autoQueueOptions) as AutoQueueOptions; // Made from the same options.
+/** For a name that no pattern matches. */
+export const AUTO_QUEUE_LIMITS = defaultsOf(autoQueueLimits) as AutoQueueOptions['limits'][string]; // As above.
 
 /**
  * Returns the text as the journal stores it. Otherwise a byte that is not UTF-8 would make a queue look changed for

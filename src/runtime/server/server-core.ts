@@ -26,10 +26,11 @@ import {
   type MqttOptions,
   type MqttProtocolDeps,
   type ConnectionContext,
+  type Destinations,
 } from '../connections/index.ts';
 import { ReplicatedMetadata } from '../metadata/index.ts';
 import { PairDriver, type DriverDeps } from '../pair/index.ts';
-import { QueueDeclarer, DropTotals, queueRefusals, createExpirySweep } from '../queues/index.ts';
+import { AUTO_QUEUE_DEFAULTS, DestinationManager, DispatchTimer, QueueDeclarer, DropTotals, queueRefusals, createExpirySweep, type AutoQueueOptions } from '../queues/index.ts';
 import { Replication, type ReplicationDeps, type DiskReserve } from '../replication/index.ts';
 import { OperatorPublisher, Watches } from '../topics/index.ts';
 import { pairLabel } from './pair-label.ts';
@@ -60,6 +61,8 @@ export type ServerSettings = Readonly<{
   diskReserve: DiskReserve;
   /** The queues to declare while this server is active, besides those of plugins. */
   queues: readonly DeclaredQueue[];
+  /** Absent: the defaults. */
+  autoQueues?: AutoQueueOptions;
   plugins: readonly ServerPlugin[];
   /** The name of the pair. */
   pair: string;
@@ -108,11 +111,13 @@ export class ServerCore {
   readonly metadata: ReplicatedMetadata;
   readonly declarations: QueueDeclarer;
   readonly drops: PluginHost['drops'];
+  readonly destinations: Destinations;
   readonly publisher: OperatorPublisher;
   readonly watches: Watches;
   readonly pair: PairDriver;
   #queues: readonly DeclaredQueue[];
   readonly #limits: Pick<ServerSettings, 'mqtt' | 'diskReserve'>;
+  readonly #autoQueues: AutoQueueOptions;
   #hasFailed = false;
 
   /** Opens the store. `pair.start()` then looks for the other server. */
@@ -178,6 +183,7 @@ export class ServerCore {
     this.me = me;
     this.#limits = settings;
     this.#queues = settings.queues;
+    const autoQueues = (this.#autoQueues = { ...(settings.autoQueues ?? AUTO_QUEUE_DEFAULTS) });
     this.broker = broker;
     this.replication = replication;
     const now = (): number => this.connections.now();
@@ -196,7 +202,7 @@ export class ServerCore {
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
     const queueRefusal = queueRefusals(broker, () => this.#queues.length > 0);
     // The connections create these, because they work only while they are open.
-    const late: { drops?: DropTotals; publisher?: OperatorPublisher; watches?: Watches; amqp?: AmqpService } = {};
+    const late: { drops?: DropTotals; destinations?: Destinations; publisher?: OperatorPublisher; watches?: Watches; amqp?: AmqpService } = {};
     const amqp = {
       options: settings.amqp,
       isEnabled: hasAmqp(ports),
@@ -239,6 +245,11 @@ export class ServerCore {
         () => this.declarations,
         createExpirySweep,
         (context) => (late.drops = new DropTotals({ ...context, metadata: this.metadata })),
+        (context) => {
+          const drops = required(late.drops, 'the totals of dropped messages');
+          return (late.destinations = new DestinationManager({ autoQueues, mqtt: settings.mqtt, drops }, context));
+        },
+        (context) => new DispatchTimer(context),
         (context) => (late.publisher = new OperatorPublisher(context, queueRefusal)),
         (context) => (late.watches = new Watches(context)),
         ...settings.plugins.map(attach),
@@ -246,6 +257,7 @@ export class ServerCore {
     });
     this.amqp = required(late.amqp, 'the protocol AMQP');
     this.drops = required(late.drops, 'the totals of dropped messages');
+    this.destinations = required(late.destinations, 'the destinations');
     this.publisher = required(late.publisher, 'the publisher for operators');
     this.watches = required(late.watches, 'the watches');
     this.pair = new PairDriver({
@@ -261,6 +273,11 @@ export class ServerCore {
   setQueues(queues: readonly DeclaredQueue[]): Promise<void> {
     this.#queues = queues;
     return this.declarations.redeclare();
+  }
+
+  /** Replaces `autoQueues` of the settings. Existing queues get their new limits within seconds. */
+  setAutoQueues(options: AutoQueueOptions): void {
+    Object.assign(this.#autoQueues, options);
   }
 
   /**

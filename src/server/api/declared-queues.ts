@@ -20,9 +20,9 @@ export const declaredQueueSchema = z.object({
       'waits: not declared yet, so it gets no messages; see `whyNot`. leftOver: it is no longer in any profile.',
     ),
   origin: z
-    .enum(['profile', 'operator'])
+    .enum(['profile', 'operator', 'automatic', 'subscription'])
     .optional()
-    .describe('operator: made with `create`, so `set` and `delete` work on it. Absent in older releases.'),
+    .describe('operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator\'s. subscription: a durable subscription of an AMQP client. Absent in older releases.'),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,
@@ -84,10 +84,17 @@ export const isFormatRaised = ({ replication }: Pick<ServerContext, 'replication
   covers(replication.formats.current, MANAGED_QUEUE_FORMATS);
 
 /** Includes the queues of the profile that are not declared yet. */
-export function sharedQueueNames({ broker, profile }: QueueReportDeps): ReadonlySet<string> {
+function sharedQueueNames({ broker, profile }: QueueReportDeps): ReadonlySet<string> {
   const declared = broker.queues.all().filter((queue) => isShared(queue));
   return new Set([...Object.keys(profile.queues), ...declared.map(({ name }) => name)]);
 }
+
+/** Returns the number of queues that the profile and operators have created. */
+export const managedQueueCount = (server: QueueReportDeps): number =>
+  [...sharedQueueNames(server)].filter((name) => {
+    const origin = server.broker.queues.get(name)?.origin;
+    return origin !== 'automatic' && origin !== 'subscription';
+  }).length;
 
 /** Returns null if no queue that clients share is declared with this name. */
 export function sharedQueue({ broker, profile }: QueueReportDeps, name: string): DeclaredQueueView | null {
@@ -95,17 +102,17 @@ export function sharedQueue({ broker, profile }: QueueReportDeps, name: string):
   return found !== null && (isShared(found) || Object.hasOwn(profile.queues, name)) ? found : null;
 }
 
-/** Returns false for the queues of forwards, and for dead letters, which belong to another queue. */
-const isShared = ({ name, settings }: DeclaredQueueView): boolean =>
-  settings.readers === 'clients' && !isDeadLetterQueue(name);
+/** Returns false for the queues of forwards, for temporary ones, and for dead letters, which belong to another queue. */
+const isShared = ({ name, settings, origin }: DeclaredQueueView): boolean =>
+  settings.readers === 'clients' && origin !== 'temporary' && !isDeadLetterQueue(name);
 
 function rowOf({ broker, profile }: QueueReportDeps, name: string): Omit<Row, 'fill'> {
   const { queue, origin = 'profile' } = broker.queues.get(name) ?? {};
   const isInProfile = Object.hasOwn(profile.queues, name);
   return {
     name,
-    state: queue === undefined ? 'waits' : isInProfile || origin === 'operator' ? 'ready' : 'leftOver',
-    origin: isInProfile ? 'profile' : origin,
+    state: queue === undefined ? 'waits' : isInProfile || origin !== 'profile' ? 'ready' : 'leftOver',
+    origin: isInProfile || origin === 'temporary' ? 'profile' : origin,
     messages: queue?.length ?? 0,
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.from(0)?.message.arrivedAt ?? null,

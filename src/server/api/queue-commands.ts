@@ -18,7 +18,7 @@ import type { ServerContext } from '../context.ts';
 import { queueApiErrors } from '../errors.ts';
 import { doneResult, endpoint, refusedResult, refuseUnlessActive } from './admin-endpoint.ts';
 import { countPurged, discardDeadLetters, inTurn, returnDeadLetters } from './dead-letter-commands.ts';
-import { isFormatRaised, sharedQueue, sharedQueueNames } from './declared-queues.ts';
+import { isFormatRaised, managedQueueCount, sharedQueue } from './declared-queues.ts';
 import {
   numbersText,
   queueCommandSchema,
@@ -73,7 +73,7 @@ async function run(server: ServerContext, body: QueueCommand): Promise<QueueResu
   }
 }
 
-/** A queue that is no longer in the profile becomes the operator's, with its messages. */
+/** A queue that a client has created, or that is no longer in the profile, becomes the operator's, with its messages. */
 async function define(server: ServerContext, body: Definition): Promise<QueueResult> {
   const trial = planOf(server, body);
   const refusal = 'kind' in trial ? trial : await raiseFormat(server, body);
@@ -97,7 +97,7 @@ function planOf(server: ServerContext, { type, name, settings = {} }: Definition
   if ('errors' in parsed) return refusedResult('LS_QUEUE_SETTINGS', queueApiErrors.LS_QUEUE_SETTINGS(parsed.errors));
   const queue = required(queuesFrom({ [name]: parsed.options })[0], 'the queue of these options');
   if (found === null)
-    return sharedQueueNames(server).size >= QUEUES_MAX
+    return managedQueueCount(server) >= QUEUES_MAX
       ? refusedResult('LS_QUEUE_LIMIT', queueApiErrors.LS_QUEUE_LIMIT(QUEUES_MAX))
       : { queue, isAdopting: false, warnings: parsed.warnings };
   const isAdopting = found.origin !== 'operator';

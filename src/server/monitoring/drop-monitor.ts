@@ -11,6 +11,7 @@ import {
   totalOf,
   type DropReason,
   type Drops,
+  type QueueOrigin,
 } from '../../core/broker/index.ts';
 import { dropReasonsText } from '../../core/verdict/index.ts';
 import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
@@ -26,8 +27,8 @@ const [QUEUE_MS, FORWARD_MS] = [600_000, 3_600_000] as const;
 export type DropMonitorDeps = Readonly<{
   /** Returns the names of all declared queues. */
   queues: () => readonly string[];
-  /** Returns true if an operator has created this queue, so that the profile has no keys for it. */
-  isOperators: (queue: string) => boolean;
+  /** Returns who has created this queue, which decides where its limits are set. */
+  originOf: (queue: string) => QueueOrigin | undefined;
   drops: Pick<DropTotals, 'of' | 'sinceActive'>;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   recorder: Pick<EventRecorder, 'emit'>;
@@ -96,7 +97,7 @@ export class DropMonitor {
 
   /** Returns the drops since the last report if the next one is due, and logs them. */
   #take(queue: string, everyMs: number): Drops {
-    const { clock, log, isOperators } = this.#deps;
+    const { clock, log, originOf } = this.#deps;
     const account = this.#accountOf(queue);
     // The event of the operator's command reports a purge.
     const drops = { ...eachReason((reason) => account.total[reason] - account.reported[reason]), purged: 0 };
@@ -108,7 +109,7 @@ export class DropMonitor {
       eachReason((reason) => account.total[reason]),
     );
     const count = countWithNoun(totalOf(drops), 'message');
-    const todo = remediesFor(queue, drops, isOperators(queue));
+    const todo = remediesFor(queue, drops, originOf(queue));
     const text = dropErrors.LS_QUEUE_DROPPED(queue, count, dropReasonsText(drops), todo);
     log.write({ level: 'warn', code: 'LS_QUEUE_DROPPED', text });
     return drops;
@@ -150,7 +151,7 @@ function eachReason(count: (reason: DropReason) => number): Drops {
 }
 
 /** Returns what to do, with the keys that apply to this queue. */
-function remediesFor(queue: string, drops: Drops, isOperators: boolean): string {
+function remediesFor(queue: string, drops: Drops, origin: QueueOrigin = 'profile'): string {
   const keys = isForward(queue)
     ? `forwards.${queue.slice(forwardQueueName('').length)}.limits`
     : `queues.${queue}`;
@@ -158,9 +159,14 @@ function remediesFor(queue: string, drops: Drops, isOperators: boolean): string 
   const letters = isForward(owner)
     ? `Send them again or remove them with \`lockstep forward aside ${owner.slice(forwardQueueName('').length)}\``
     : `Read them, or return them with \`lockstep queue return\``;
-  const limits = isOperators
-    ? { all: 'its limits with `lockstep queue set`', size: 'its size with `lockstep queue set --size-max`' }
-    : { all: `${keys}.messagesMax or ${keys}.sizeMax`, size: `${keys}.sizeMax` };
+  const ofClients = { all: 'mqtt.queueMessagesMax or mqtt.queueSizeMax', size: 'mqtt.queueSizeMax' };
+  const limits = {
+    profile: { all: `${keys}.messagesMax or ${keys}.sizeMax`, size: `${keys}.sizeMax` },
+    operator: { all: 'its limits with `lockstep queue set`', size: 'its size with `lockstep queue set --size-max`' },
+    automatic: { all: 'its limits in autoQueues.limits', size: 'its sizeMax in autoQueues.limits' },
+    subscription: ofClients,
+    temporary: ofClients,
+  }[origin];
   const remedies: Readonly<Partial<Record<DropReason, string>>> = {
     full: isDeadLetterQueue(queue) ? letters : `Raise ${limits.all}`,
     tooLarge: isDeadLetterQueue(queue) ? 'Publish smaller messages' : `Raise ${limits.size}`,

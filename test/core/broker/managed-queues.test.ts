@@ -98,8 +98,8 @@ test('an origin or an optional field of a later release is not misread', () => {
     ...decodeOps(Buffer.concat([body.subarray(0, -2), Buffer.from(bytes)])),
   ];
   expect(ending(1, 0)).toEqual([define()]);
-  expect(() => ending(2, 0)).toThrow('origin');
-  expect(() => ending(1, 1)).toThrow('unknown tag');
+  expect(() => ending(5, 0)).toThrow('origin');
+  expect(() => ending(1, 7)).toThrow('unknown tag');
 });
 
 test('salvage reads on past these operations', () => {
@@ -291,7 +291,7 @@ describe('requeue', () => {
       const [packet] = harness.taken('a');
       const unacked = harness.windowOf('a').settle(packet?.packetId ?? 0);
       if (packet === undefined || !(unacked instanceof UnackedDelivery)) return 'nothing';
-      harness.broker.groupDispatch.requeue([unacked], why);
+      unacked.owner.requeue(unacked, why);
       // The window has forgotten the message, so this only lets the harness send the next one.
       harness.acknowledge('a', packet.packetId);
       harness.commit();

@@ -19,7 +19,7 @@ function watched() {
     const watch = new DropMonitor({
       clock,
       queues: () => [...totals.keys()],
-      isOperators: (queue) => queue === 'made',
+      originOf: (queue) => (queue === 'made' ? 'operator' : 'profile'),
       drops: { of, sinceActive: (queue) => totalOf(of(queue)) },
       metadata: {
         read: (name) => notes.get(name) ?? null,

@@ -284,7 +284,7 @@ export class Dispatcher implements DeliveryOwner {
       }
       if (candidates.size === 0) return false;
       // The cursor now holds the message back for its owner.
-      if (owner !== null && ![...candidates].some((member) => member === owner)) continue;
+      if (owner !== null && !selection.hasCandidate(owner)) continue;
       if (this.#oversized.length === OVERSIZED_MAX) break;
       cursor.shift(queued.number);
       if (!selection.isBrowser) this.#holdOversized(available);
@@ -295,7 +295,9 @@ export class Dispatcher implements DeliveryOwner {
   };
 
   #dropExpired(source: DispatchQueue<UnackedDelivery>, number: number): void {
-    if (source.markLeaving(number)) this.#settlements.removeExpired(source, number);
+    if (!source.markLeaving(number)) return;
+    this.#settlements.removeExpired(source, number);
+    this.#context.hasOps(this);
   }
 
   /** Forgets the messages dispatched from the durable queue, and the operations to propose for it. */

@@ -24,6 +24,11 @@ export class Selection implements CursorReader {
     this.selector = selector ?? null;
     this.isBrowser = isBrowser;
   }
+
+  hasCandidate(member: object): boolean {
+    const candidates: ReadonlySet<object> = this.candidates;
+    return candidates.has(member);
+  }
 }
 
 /** A selector's text, or a browser. */

@@ -3,7 +3,7 @@
  * often, and again when it is over. It has no clock, so the caller passes the time (wall clock in milliseconds).
  * Source: docs/operate/alerts.md.
  */
-import type { Condition } from '../../../base/index.ts';
+import { matchesPattern, type Condition } from '../../../base/index.ts';
 import { eventTypes, endsCondition, subjectOf, type PairEvent } from '../../../core/events/index.ts';
 import type { Trigger } from './trigger-options.ts';
 
@@ -218,22 +218,5 @@ export function meetsCondition(condition: Condition, value: unknown): boolean {
   const text = String(value).toLowerCase();
   return 'anyOf' in condition
     ? condition.anyOf.some((one) => one.toLowerCase() === text)
-    : matchesPattern(text, condition.matches.toLowerCase().split('*'));
-}
-
-/**
- * Finds the pieces in their order, the first at the start and the last at the end. A regular expression could
- * take very long for some texts.
- */
-function matchesPattern(text: string, [first = '', ...rest]: readonly string[]): boolean {
-  if (!text.startsWith(first)) return false;
-  const last = rest.pop();
-  if (last === undefined) return text === first;
-  let at = first.length;
-  for (const piece of rest) {
-    const found = text.indexOf(piece, at);
-    if (found === -1) return false;
-    at = found + piece.length;
-  }
-  return text.length - last.length >= at && text.endsWith(last);
+    : matchesPattern(text, condition.matches.toLowerCase());
 }

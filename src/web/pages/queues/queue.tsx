@@ -1,7 +1,7 @@
 /** One queue: its settings, readers, messages and dead letters, and its commands. */
 import type { JSX } from 'preact';
 import { countWithNoun, visibleText } from '../../../base/index.ts';
-import { queueNotes } from '../../../core/verdict/index.ts';
+import { queueNotes, queueOriginText } from '../../../core/verdict/index.ts';
 import { get, post } from '../../api.ts';
 import {
   Card,
@@ -76,11 +76,11 @@ function ExistingQueue({
         ) : state === 'waits' ? null : (
           <>
             <SendButton name={name} outcome={outcome} changed={messages.refresh} />
-            {origin !== 'operator' || details === null ? null : (
+            {(origin !== 'operator' && origin !== 'automatic') || details === null ? null : (
               <ChangeButton queue={queue} details={details} outcome={outcome} changed={refresh} />
             )}
             <PurgeButton queue={queue} outcome={outcome} changed={messages.refresh} />
-            {origin === 'operator' || state === 'leftOver' ? <DeleteButton queue={queue} /> : null}
+            {(origin ?? 'profile') !== 'profile' || state === 'leftOver' ? <DeleteButton queue={queue} /> : null}
           </>
         )}
       </PageTitle>
@@ -152,7 +152,8 @@ const failuresText = (failuresMax: number): string =>
     : `a message becomes a dead letter after ${countWithNoun(failuresMax, 'failure')}`;
 
 function originText({ origin, state }: QueueRow): JSX.Element {
-  if (origin === 'operator') return <>created by an operator</>;
+  const text = queueOriginText({ origin });
+  if (text !== null) return <>{text}</>;
   if (state === 'leftOver') return <>It was removed from the profile, and collects messages until it is deleted.</>;
   return (
     <>

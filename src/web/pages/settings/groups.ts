@@ -9,7 +9,7 @@ export const SETTING_GROUPS = [
   { name: 'amqp', title: 'JMS and AMQP', keys: /^amqp\./ },
   { name: 'log', title: 'Log', keys: /^log\./ },
   { name: 'tls', title: 'TLS and certificates', keys: /^tls\./ },
-  { name: 'queues', title: 'Queues, forwards and alerts', keys: /^(queues|forwards|triggers|mail)\b/ },
+  { name: 'queues', title: 'Queues, forwards and alerts', keys: /^(queues|autoQueues|forwards|triggers|mail)\b/ },
   { name: 'services', title: 'Services, floating addresses and directories', keys: /^(services|addresses|registry|repositories|swaps|synchronisation)\b/ },
   { name: 'timing', title: 'Failover timing', keys: /^(timing|clientNetwork)\./ },
   { name: 'disk', title: 'Storage', keys: /^(store|journal)\./ },

@@ -42,7 +42,7 @@ function watched(triggers: Triggers = {}) {
       },
     };
     const dropMonitor = new DropMonitor({
-      ...{ ...common, queues: () => [], isOperators: () => false, log: { write: () => undefined } },
+      ...{ ...common, queues: () => [], originOf: () => 'profile' as const, log: { write: () => undefined } },
       drops: { of: () => dropped(drops.total, null), sinceActive: () => 0 },
     });
     const watch = new ForwardMonitor({

@@ -1,0 +1,68 @@
+/** The names and settings of the queues that clients create: automatic ones, subscriptions and temporary ones. */
+import { matchesPattern } from '../../base/index.ts';
+import {
+  DEAD_LETTER_SETTINGS,
+  isDeadLetterQueue,
+  type DeclaredQueue,
+  type QueueBounds,
+  type QueueOrigin,
+  type QueueSettings,
+} from '../../core/broker/index.ts';
+import type { DestinationOwner, SubscriptionName, TopicSelection } from '../connections/index.ts';
+import { AUTO_QUEUE_LIMITS, type AutoQueueOptions } from './options.ts';
+
+/** A queue as the operation `defineQueue` needs it. */
+export type ClientQueue = DeclaredQueue & Readonly<{ origin: QueueOrigin }>;
+
+export const TEMPORARY_PREFIX = 'temp/';
+
+export const isClientOrigin = (origin: QueueOrigin): boolean => origin !== 'profile' && origin !== 'operator';
+
+/** The entry of `autoQueues.limits` with the longest matching pattern applies. */
+export function automaticQueue(name: string, { limits }: AutoQueueOptions): ClientQueue {
+  if (isDeadLetterQueue(name)) return { name, origin: 'automatic', settings: DEAD_LETTER_SETTINGS };
+  const [best] = Object.entries(limits)
+    .filter(([pattern]) => matchesPattern(name, pattern))
+    .sort(([a], [b]) => b.length - a.length || (a < b ? -1 : 1));
+  const { messagesMax, sizeMax, whenFull, failuresMax, whenExpired } = best?.[1] ?? AUTO_QUEUE_LIMITS;
+  return {
+    name,
+    origin: 'automatic',
+    settings: { ...settingsOf([], { messages: messagesMax, bytes: sizeMax, whenFull }), failuresMax },
+    terms: { keepsExpired: whenExpired === 'deadLetter' },
+  };
+}
+
+export const temporaryQueue = (name: string, owner: DestinationOwner, bounds: QueueBounds): ClientQueue => ({
+  name,
+  origin: 'temporary',
+  settings: settingsOf([], { ...bounds, whenFull: 'refuse' }),
+  terms: { owner },
+});
+
+export function subscriptionQueue(subscription: SubscriptionName & TopicSelection, bounds: QueueBounds): ClientQueue {
+  const { owner, name, isGlobal, filter, selector, isNoLocal } = subscription;
+  return {
+    name: subscriptionQueueName(subscription),
+    origin: 'subscription',
+    settings: settingsOf([filter], bounds),
+    terms: { owner, subscription: { name, isGlobal }, selector: selectorOf(selector) ?? undefined, isNoLocal },
+  };
+}
+
+/** No topic and no filter can contain such a name, so no client can address the queue. */
+export const subscriptionQueueName = ({ owner, name, isGlobal }: SubscriptionName): string =>
+  `subscription#${isGlobal ? '' : escaped(owner.container) || '%'}#${escaped(name)}`;
+
+/** A blank selector selects everything, as none does. */
+export const selectorOf = (text: string | null): string | null => (text?.trim() === '' ? null : text);
+
+const escaped = (text: string): string => text.replace(/[%#/+\p{Cc}]/gu, encodeURIComponent);
+
+const settingsOf = (filters: readonly string[], bounds: QueueBounds): QueueSettings => ({
+  readers: 'clients',
+  filters,
+  qos: 1,
+  bounds,
+  failuresMax: AUTO_QUEUE_LIMITS.failuresMax,
+});

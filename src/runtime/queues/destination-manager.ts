@@ -1,0 +1,351 @@
+/** Implements `Destinations` on the active server, and knows which links use which queue. */
+import { assert, isTopicFilter } from '../../base/index.ts';
+import {
+  deadLetterQueueOf,
+  isDeadLetterQueue,
+  isSameQueue,
+  isSameSelection,
+  MESSAGE_GONE,
+  OpenTransaction,
+  queueAddress,
+  totalOf,
+  type ConsumerOptions,
+  type DeclaredQueueView,
+  type OpOutcome,
+  type QueueConsumer,
+  type Sender,
+  type Submission,
+  type SubmitOutcome,
+} from '../../core/broker/index.ts';
+import {
+  boundsOf,
+  type BrokerPlugin,
+  type ConnectionContext,
+  type DestinationOwner,
+  type DestinationRefusal,
+  type Destinations,
+  type MqttOptions,
+  type OpenCallbacks,
+  type QueueHandle,
+  type SubscriptionName,
+  type TopicSelection,
+  type Transaction,
+} from '../connections/index.ts';
+import {
+  automaticQueue,
+  isClientOrigin,
+  selectorOf,
+  subscriptionQueue,
+  subscriptionQueueName,
+  TEMPORARY_PREFIX,
+  temporaryQueue,
+  type ClientQueue,
+} from './client-queues.ts';
+import type { DropTotals } from './drop-totals.ts';
+import { destinationRefusals as refusals } from './errors.ts';
+import type { AutoQueueOptions } from './options.ts';
+import { QueueChanges } from './queue-changes.ts';
+import { UnusedQueues } from './unused-queues.ts';
+
+/** The objects with the options get new values while the server runs. */
+export type DestinationManagerDeps = Readonly<{
+  autoQueues: AutoQueueOptions;
+  mqtt: MqttOptions;
+  drops: Pick<DropTotals, 'of' | 'forget'>;
+}>;
+
+/** `keeps`: the queue does not expire meanwhile. `isExclusive`: no other link may use it. */
+type Use = Readonly<{ keeps: boolean; isExclusive: boolean; onDeleted: () => void }>;
+
+const QUEUE_NAME = /^(?!forward\/)[^+#\p{Cc}]{1,200}$/u;
+const SUBSCRIPTION_NAME_MAX = 1_000;
+
+const LIMITS = {
+  automatic: ['queues that clients have created', 'countMax'],
+  subscription: ['durable subscriptions', 'subscriptionsMax'],
+  temporary: ['temporary queues and topics', 'temporaryMax'],
+} as const;
+
+const NOTHING_TO_COMMIT: SubmitOutcome = { type: 'accepted', duplicates: 0 };
+
+export class DestinationManager implements Destinations, BrokerPlugin {
+  readonly #deps: DestinationManagerDeps;
+  readonly #context: ConnectionContext;
+  readonly #changes: QueueChanges;
+  readonly #unused: UnusedQueues;
+  /** By the name of the queue. */
+  readonly #uses = new Map<string, Set<Use>>();
+  /** The queues that the last entries have deleted, with the links that must be told. */
+  #deleted: Readonly<{ queue: DeclaredQueueView; uses: Iterable<Use> }>[] = [];
+  /** The size of a queue when it last refused a message. It counts as full until it is smaller. */
+  readonly #refusedAt = new WeakMap<DeclaredQueueView, number>();
+  #unsharedSubscriptions = 0;
+
+  constructor(deps: DestinationManagerDeps, context: ConnectionContext) {
+    this.#deps = deps;
+    this.#context = context;
+    this.#changes = new QueueChanges(context);
+    this.#unused = new UnusedQueues({
+      ...deps,
+      context,
+      changes: this.#changes,
+      isHeld: (name) => [...(this.#uses.get(name) ?? [])].some(({ keeps }) => keeps),
+      remove: (name) => this.remove(name, () => undefined),
+    });
+  }
+
+  begin(): void {
+    this.#context.broker.queues.onEnded = (queue) => {
+      this.#deleted.push({ queue, uses: this.#uses.get(queue.name) ?? [] });
+      this.#uses.delete(queue.name);
+      this.#unused.forget(queue.name);
+    };
+  }
+
+  claimed(): void {
+    this.#unused.begin();
+  }
+
+  delivered(): void {
+    if (this.#deleted.length === 0) return;
+    const { drops } = this.#deps;
+    for (const { queue, uses } of this.#deleted.splice(0)) {
+      for (const { onDeleted } of uses) onDeleted();
+      if (!isClientOrigin(queue.origin)) continue;
+      for (const name of [queue.name, deadLetterQueueOf(queue.name)])
+        if (this.#queueOf(name) === null && totalOf(drops.of(name)) > 0) drops.forget(name);
+    }
+  }
+
+  end(): void {
+    this.#context.broker.queues.onEnded = null;
+    this.#changes.clear();
+    this.#unused.end();
+    this.#uses.clear();
+    this.#deleted = [];
+  }
+
+  ensureQueue(name: string): DestinationRefusal | null {
+    const found = this.#queueOf(name);
+    if (name.includes('#') || found?.settings.readers === 'server') return refusals.queueName();
+    if (this.#changes.willExist(name)) return null;
+    const owner = isDeadLetterQueue(name) ? name.slice(deadLetterQueueOf('').length) : name;
+    if (owner.startsWith(TEMPORARY_PREFIX)) return refusals.deleted();
+    // A program may wait for the first dead letter of any queue.
+    if (owner === name || !this.#changes.willExist(owner)) {
+      if (!QUEUE_NAME.test(name)) return refusals.queueName();
+      if (!this.#deps.autoQueues.enabled) return refusals.notCreated();
+      const refusal = this.#whyNoMore('automatic');
+      if (refusal !== null) return refusal;
+    }
+    this.#define(automaticQueue(name, this.#deps.autoQueues));
+    return null;
+  }
+
+  openQueue(name: string, callbacks: OpenCallbacks): void {
+    const refusal = this.ensureQueue(name);
+    if (refusal !== null) return callbacks.done(refusal);
+    // A client that sends replies must not keep a temporary queue whose owner has left.
+    this.#open(name, { keeps: this.#queueOf(name)?.origin !== 'temporary', isExclusive: false }, callbacks);
+  }
+
+  openTemporary(owner: DestinationOwner, previous: string | null, callbacks: OpenCallbacks): void {
+    const known = previous !== null && this.#changes.willExist(previous) ? this.ownerOf(previous) : null;
+    const use = { keeps: true, isExclusive: false };
+    if (previous !== null && known?.container === owner.container && known.user === owner.user)
+      return this.#open(previous, use, callbacks);
+    const refusal = this.#whyNoMore('temporary');
+    if (refusal !== null) return callbacks.done(refusal);
+    const name = `${TEMPORARY_PREFIX}${this.#context.random.id()}`;
+    this.#define(temporaryQueue(name, owner, boundsOf(this.#deps.mqtt)));
+    this.#open(name, use, callbacks);
+  }
+
+  ownerOf(name: string): DestinationOwner | null {
+    const found = this.#queueOf(name);
+    return found?.origin === 'temporary' ? (found.terms?.owner ?? null) : null;
+  }
+
+  openSubscription(
+    subscription: SubscriptionName & TopicSelection & Readonly<{ isShared: boolean }>,
+    callbacks: OpenCallbacks,
+  ): void {
+    const { owner, name, filter, isShared } = subscription;
+    if (!isSubscribable(filter)) return callbacks.done(refusals.topic());
+    if (owner.container.length + name.length > SUBSCRIPTION_NAME_MAX)
+      return callbacks.done(refusals.subscriptionName(SUBSCRIPTION_NAME_MAX));
+    const wanted = subscriptionQueue(subscription, boundsOf(this.#deps.mqtt));
+    this.#changes.whenSettled(wanted.name, () => {
+      const found = this.#queueOf(wanted.name);
+      const uses = [...(this.#uses.get(wanted.name) ?? [])];
+      const isSame = found !== null && isSameSelection(found, wanted);
+      const isInUse = uses.length > 0 && (!isSame || !isShared || uses.some(({ isExclusive }) => isExclusive));
+      const refusal =
+        found === null ? this.#whyNoMore('subscription') : (whyNotOwner(found, subscription) ?? (isInUse ? refusals.inUse() : null));
+      if (refusal !== null) return callbacks.done(refusal);
+      if (!isSame || !isSameQueue(found, wanted) || (found.terms?.owner?.user === null && owner.user !== null))
+        this.#define(wanted);
+      this.#open(wanted.name, { keeps: true, isExclusive: !isShared }, callbacks);
+    });
+  }
+
+  findSubscription(name: SubscriptionName): (TopicSelection & Pick<DeclaredQueueView, 'name'>) | null {
+    const found = this.#queueOf(subscriptionQueueName(name));
+    if (found === null) return null;
+    const { settings, terms } = found;
+    const [filter = ''] = settings.filters;
+    return { name: found.name, filter, selector: terms?.selector ?? null, isNoLocal: terms?.isNoLocal === true };
+  }
+
+  unsubscribe(subscription: SubscriptionName, done: (refusal: DestinationRefusal | null) => void): void {
+    const name = subscriptionQueueName(subscription);
+    this.#changes.whenSettled(name, () => {
+      const found = this.#queueOf(name);
+      if (found === null) return done(refusals.noSubscription());
+      const refusal = whyNotOwner(found, subscription) ?? (this.#uses.has(name) ? refusals.inUse() : null);
+      if (refusal !== null) return done(refusal);
+      this.remove(name, () => done(null));
+    });
+  }
+
+  remove(name: string, done: () => void): void {
+    this.#changes.whenSettled(name, () => {
+      const origin = this.#queueOf(name)?.origin;
+      // An operation in flight may still create its dead-letter queue, so that comes second.
+      if (origin === 'subscription' || origin === 'temporary')
+        for (const one of [name, deadLetterQueueOf(name)]) this.#changes.end(one, { type: 'endQueue', name: one });
+      this.#changes.whenSettled(name, done);
+    });
+  }
+
+  consumeTopic(
+    { filter, selector, isNoLocal, container, sharedAs }: Parameters<Destinations['consumeTopic']>[0],
+    options: ConsumerOptions,
+  ): QueueConsumer | DestinationRefusal {
+    if (!isSubscribable(filter)) return refusals.topic();
+    const subscription = {
+      name: sharedAs === null ? `consumer#${(this.#unsharedSubscriptions += 1)}` : subscriptionQueueName(sharedAs),
+      filter,
+      selector: selectorOf(selector),
+      noLocalFor: isNoLocal ? container : null,
+      // Only this server knows the queue, so it can't refuse.
+      bounds: { ...boundsOf(this.#deps.mqtt), whenFull: 'dropOldest' },
+    } as const;
+    return this.#context.broker.consumers.ofTopic(subscription, options) ?? refusals.inUse();
+  }
+
+  submit(sender: Sender, { content, duplicateId }: Submission, done: (outcome: SubmitOutcome) => void): void {
+    const { propose, pairClock } = this.#context;
+    propose({ type: 'submit', sender, at: pairClock.now(), content, duplicateId }, (result) => {
+      const outcome = submitOutcomeOf(result);
+      if (outcome.type === 'rejected' && outcome.why === 'full') this.#noteRefusal(outcome.address);
+      done(outcome);
+    });
+  }
+
+  beginTransaction(): Transaction {
+    const open = new OpenTransaction();
+    return {
+      get size() {
+        return open.size;
+      },
+      send: (submission) => open.send(submission),
+      acknowledge: (unacked) => open.acknowledge(unacked),
+      reject: (unacked, why) => open.reject(unacked, why),
+      fail: (unacked, why) => open.fail(unacked, why),
+      commit: (sender, done) => this.#commit(open, sender, done),
+      rollback: () => open.rollback(),
+    };
+  }
+
+  #commit(open: OpenTransaction, sender: Sender, done: (outcome: SubmitOutcome) => void): void {
+    const { propose, pairClock } = this.#context;
+    const finish = (outcome: SubmitOutcome): void => {
+      if (outcome.type === 'accepted') open.committed();
+      else open.rollback();
+      done(outcome);
+    };
+    const work = open.prepare();
+    if (work === null) return finish(MESSAGE_GONE);
+    if (work.sends.length + work.settles.length + work.rejects.length === 0) return finish(NOTHING_TO_COMMIT);
+    propose({ type: 'transact', sender, at: pairClock.now(), ...work }, (result) => finish(submitOutcomeOf(result)));
+  }
+
+  #queueOf(name: string): DeclaredQueueView | null {
+    return this.#context.broker.queues.get(name);
+  }
+
+  #define(queue: ClientQueue): void {
+    this.#changes.define(queue);
+    this.#unused.watch();
+  }
+
+  #whyNoMore(origin: keyof typeof LIMITS): DestinationRefusal | null {
+    const [what, key] = LIMITS[origin];
+    const countMax = this.#deps.autoQueues[key];
+    return this.#changes.countOf(origin) < countMax ? null : refusals.limit(what, key, countMax);
+  }
+
+  /** The use counts from now on, so that other links and the expiry see it while the queue is being changed. */
+  #open(name: string, kind: Omit<Use, 'onDeleted'>, { done, onDeleted }: OpenCallbacks): void {
+    const waiting = this.#addUse(name, { ...kind, onDeleted: () => undefined });
+    this.#changes.whenSettled(name, () => {
+      waiting();
+      if (this.#queueOf(name) === null) done(refusals.deleted());
+      else done(this.#handleOf(name, { ...kind, onDeleted }));
+    });
+  }
+
+  /** Returns the function that ends the use. */
+  #addUse(name: string, use: Use): () => void {
+    this.#uses.set(name, (this.#uses.get(name) ?? new Set<Use>()).add(use));
+    return () => {
+      const uses = this.#uses.get(name);
+      if (uses?.delete(use) !== true) return;
+      if (uses.size === 0) this.#uses.delete(name);
+      const found = this.#queueOf(name);
+      if (found !== null && use.keeps) this.#unused.used(found);
+    };
+  }
+
+  #handleOf(name: string, use: Use): QueueHandle {
+    const isFull = (): boolean => this.#isFull(name);
+    return {
+      name,
+      get isFull() {
+        return isFull();
+      },
+      consume: (options, selector) => this.#context.broker.consumers.ofQueue(name, selector, options),
+      release: this.#addUse(name, use),
+    };
+  }
+
+  #isFull(name: string): boolean {
+    const found = this.#queueOf(name);
+    if (found?.settings.bounds.whenFull !== 'refuse') return false;
+    const { queue, settings } = found;
+    if (queue.length >= settings.bounds.messages) return true;
+    if (queue.length > 0 && queue.bytes >= (this.#refusedAt.get(found) ?? settings.bounds.bytes)) return true;
+    this.#refusedAt.delete(found);
+    return false;
+  }
+
+  #noteRefusal(address: string): void {
+    const prefix = queueAddress('');
+    const found = address.startsWith(prefix) ? this.#queueOf(address.slice(prefix.length)) : null;
+    if (found !== null) this.#refusedAt.set(found, found.queue.bytes);
+  }
+}
+
+const isSubscribable = (filter: string): boolean => isTopicFilter(filter) && !/^\$(queue|share)(\/|$)/.test(filter);
+
+/** A subscription without a user goes to the first user who opens it. A global one belongs to all. */
+function whyNotOwner({ terms }: DeclaredQueueView, { owner, isGlobal }: SubscriptionName): DestinationRefusal | null {
+  const user = terms?.owner?.user ?? null;
+  return isGlobal || user === null || user === owner.user ? null : refusals.notOwner();
+}
+
+function submitOutcomeOf(outcome: OpOutcome): SubmitOutcome {
+  assert(outcome.type === 'accepted' || outcome.type === 'rejected', 'the outcome of a submission');
+  return outcome;
+}

@@ -1,0 +1,79 @@
+/**
+ * Proposes to create, change and delete the queues of clients, and knows which of these changes are not committed yet.
+ * A decision about a queue waits for them, so that it is made on the state that its own operation will meet.
+ */
+import type { Op, QueueOrigin } from '../../core/broker/index.ts';
+import type { ConnectionContext } from '../connections/index.ts';
+import type { ClientQueue } from './client-queues.ts';
+
+/** `isDefined`: the last of the operations leaves the queue in place. */
+type Pending = { operations: number; isDefined: boolean; readonly waiting: (() => void)[] };
+
+export class QueueChanges {
+  readonly #context: Pick<ConnectionContext, 'broker' | 'propose'>;
+  readonly #pending = new Map<string, Pending>();
+  /** Number of queues that are being created. */
+  readonly #creating = new Map<QueueOrigin, number>();
+
+  constructor(context: Pick<ConnectionContext, 'broker' | 'propose'>) {
+    this.#context = context;
+  }
+
+  get isEmpty(): boolean {
+    return this.#pending.size === 0;
+  }
+
+  isPending(name: string): boolean {
+    return this.#pending.has(name);
+  }
+
+  /** Returns true if the queue exists for an operation that is proposed now. */
+  willExist(name: string): boolean {
+    return this.#pending.get(name)?.isDefined ?? this.#context.broker.queues.get(name) !== null;
+  }
+
+  /** Number of queues with this origin, including those that are being created. */
+  countOf(origin: QueueOrigin): number {
+    return this.#context.broker.queues.countOf(origin) + (this.#creating.get(origin) ?? 0);
+  }
+
+  /** Calls `then` as soon as no change of the queue is pending. */
+  whenSettled(name: string, then: () => void): void {
+    const pending = this.#pending.get(name);
+    if (pending === undefined) then();
+    else pending.waiting.push(then);
+  }
+
+  define(queue: ClientQueue): void {
+    const { name, origin } = queue;
+    const added = this.#context.broker.queues.get(name) === null ? 1 : 0;
+    const count = (by: number): void => void this.#creating.set(origin, (this.#creating.get(origin) ?? 0) + by);
+    count(added);
+    this.#propose(name, { type: 'defineQueue', ...queue }, () => count(-added));
+  }
+
+  /** `op`: deletes the queue of this name, or may do so. */
+  end(name: string, op: Extract<Op, { type: 'endQueue' | 'endIdleQueue' }>): void {
+    this.#propose(name, op, () => undefined);
+  }
+
+  /** Call this when this server is no longer active. */
+  clear(): void {
+    this.#pending.clear();
+    this.#creating.clear();
+  }
+
+  #propose(name: string, op: Op, committed: () => void): void {
+    const pending = this.#pending.get(name) ?? { operations: 0, isDefined: false, waiting: [] };
+    this.#pending.set(name, pending);
+    pending.operations += 1;
+    pending.isDefined = op.type === 'defineQueue';
+    this.#context.propose(op, () => {
+      committed();
+      pending.operations -= 1;
+      if (pending.operations > 0) return;
+      this.#pending.delete(name);
+      for (const then of pending.waiting) this.whenSettled(name, then);
+    });
+  }
+}

@@ -1,0 +1,166 @@
+/**
+ * Deletes the queues that clients have created and no longer use, and keeps automatic ones in line with `autoQueues`.
+ * Both servers know since when a queue is unused once that is ten minutes ago, so a failover does not start its time
+ * again.
+ */
+import { ThrottledWarnings, type Cancel } from '../../base/index.ts';
+import {
+  DEAD_LETTER_SETTINGS,
+  deadLetterQueueOf,
+  isSameQueue,
+  NEVER_EXPIRES,
+  type DeclaredQueueView,
+} from '../../core/broker/index.ts';
+import type { ConnectionContext, MqttOptions } from '../connections/index.ts';
+import { automaticQueue, isClientOrigin } from './client-queues.ts';
+import { queueErrors } from './errors.ts';
+import type { AutoQueueOptions } from './options.ts';
+import type { QueueChanges } from './queue-changes.ts';
+
+const SWEEP_MS = 5_000;
+/** How long clients have to come back after a lost connection or a takeover. */
+const RETURN_MS = 60_000;
+const MARK_AFTER_MS = 10 * 60_000;
+/** Maximum number of queues that one sweep changes. */
+const CHANGES_MAX = 500;
+
+export type UnusedQueuesDeps = Readonly<{
+  context: ConnectionContext;
+  changes: QueueChanges;
+  autoQueues: AutoQueueOptions;
+  mqtt: Pick<MqttOptions, 'sessionExpiryMax'>;
+  /** Returns true if a link keeps the queue. */
+  isHeld: (name: string) => boolean;
+  /** Deletes the queue with its messages and dead letters. */
+  remove: (name: string) => void;
+}>;
+
+/** `at`: pair time (ms) of the queue's last use. `next`: the number that its next message had then. */
+type Use = { at: number; next: number };
+
+export class UnusedQueues {
+  readonly #deps: UnusedQueuesDeps;
+  readonly #warnings: ThrottledWarnings;
+  readonly #uses = new Map<string, Use>();
+  #activeSince = 0;
+  #cancel: Cancel | null = null;
+
+  constructor(deps: UnusedQueuesDeps) {
+    this.#deps = deps;
+    this.#warnings = new ThrottledWarnings(deps.context.clock, deps.context.log);
+  }
+
+  /** Call this when this server has become active. */
+  begin(): void {
+    const { broker, pairClock } = this.#deps.context;
+    this.#activeSince = pairClock.now();
+    if (broker.queues.all().some(({ origin }) => isClientOrigin(origin))) this.watch();
+  }
+
+  /** Call this when a client creates a queue. */
+  watch(): void {
+    this.#cancel ??= this.#deps.context.clock.after(SWEEP_MS, () => this.#sweep());
+  }
+
+  /** Call this when a link has opened the queue, and when it no longer keeps it. */
+  used({ name, origin, queue, opId, terms }: DeclaredQueueView): void {
+    if (!isClientOrigin(origin)) return;
+    const { pairClock, propose, isDraining } = this.#deps.context;
+    this.#uses.set(name, { at: pairClock.now(), next: queue.next });
+    if (terms?.unusedSince !== undefined && !isDraining()) propose({ type: 'markUnused', queue: opId, since: null }, null);
+  }
+
+  /** Call this when the queue is deleted. */
+  forget(name: string): void {
+    this.#uses.delete(name);
+  }
+
+  end(): void {
+    this.#cancel?.();
+    this.#cancel = null;
+    this.#uses.clear();
+  }
+
+  #sweep(): void {
+    const { context, changes } = this.#deps;
+    this.#cancel = null;
+    const queues = context.broker.queues.all().filter(({ origin }) => isClientOrigin(origin));
+    // A queue that is being created is not among them yet.
+    if (queues.length > 0 || !changes.isEmpty) this.watch();
+    let left = context.isThrottling() ? 0 : CHANGES_MAX;
+    for (const queue of queues)
+      if (left > 0 && !changes.isPending(queue.name) && this.#check(queue, context.pairClock.now())) left -= 1;
+  }
+
+  /** Returns true if it has proposed a change. */
+  #check(queue: DeclaredQueueView, now: number): boolean {
+    const { context, changes, autoQueues } = this.#deps;
+    const { name, origin, opId, terms } = queue;
+    const usedAt = this.#lastUseOf(queue, now);
+    const keptMs = this.#keptMs(queue);
+    if (now > usedAt && now - usedAt >= keptMs && now - this.#activeSince >= RETURN_MS) {
+      if (origin === 'automatic') this.#endIdle(queue);
+      else this.#abandon(queue);
+      return true;
+    }
+    const since = now - usedAt >= MARK_AFTER_MS && keptMs < Infinity ? usedAt : undefined;
+    if (since !== terms?.unusedSince) {
+      context.propose({ type: 'markUnused', queue: opId, since: since ?? null }, null);
+      return true;
+    }
+    if (origin !== 'automatic') return false;
+    const wanted = automaticQueue(name, autoQueues);
+    if (isSameQueue(queue, wanted) && (terms?.keepsExpired === true) === (wanted.terms?.keepsExpired === true)) return false;
+    changes.define(wanted);
+    return true;
+  }
+
+  #lastUseOf(view: DeclaredQueueView, now: number): number {
+    const { name, origin, queue, terms } = view;
+    const use = this.#uses.get(name) ?? { at: terms?.unusedSince ?? now, next: queue.next };
+    this.#uses.set(name, use);
+    // MQTT clients use an automatic queue without a link.
+    const isUsed =
+      this.#deps.isHeld(name) ||
+      (origin === 'automatic' &&
+        (queue.next !== use.next || this.#messagesIn(view) > 0 || this.#hasReaders(name)));
+    if (isUsed) Object.assign(use, { at: now, next: queue.next });
+    return use.at;
+  }
+
+  #keptMs({ origin }: DeclaredQueueView): number {
+    const { autoQueues, mqtt } = this.#deps;
+    if (origin === 'temporary') return RETURN_MS;
+    if (origin === 'automatic') return autoQueues.deleteAfter === 0 ? Infinity : autoQueues.deleteAfter * 1000;
+    return mqtt.sessionExpiryMax === NEVER_EXPIRES ? Infinity : mqtt.sessionExpiryMax * 1000;
+  }
+
+  /** Its dead-letter queue goes with it, unless a client uses that or the profile has set it up. */
+  #endIdle({ name, opId }: DeclaredQueueView): void {
+    const { context, changes, isHeld } = this.#deps;
+    changes.end(name, { type: 'endIdleQueue', queue: opId });
+    const letters = context.broker.queues.get(deadLetterQueueOf(name));
+    if (letters === null || isHeld(letters.name) || this.#hasReaders(letters.name)) return;
+    if (isSameQueue(letters, { name: letters.name, settings: DEAD_LETTER_SETTINGS }))
+      changes.end(letters.name, { type: 'endIdleQueue', queue: letters.opId });
+  }
+
+  #abandon(queue: DeclaredQueueView): void {
+    const messages = this.#messagesIn(queue);
+    const why =
+      queue.origin === 'temporary'
+        ? `its client did not come back within ${RETURN_MS / 1000} s`
+        : 'no client has used this subscription for mqtt.sessionExpiryMax';
+    if (messages > 0) this.#warnings.warn('LS_QUEUE_ABANDONED', queueErrors.LS_QUEUE_ABANDONED(queue.name, messages, why));
+    this.#deps.remove(queue.name);
+  }
+
+  #hasReaders(name: string): boolean {
+    return this.#deps.context.broker.queues.readersOf(name).length > 0;
+  }
+
+  /** Includes its dead letters. */
+  #messagesIn({ name, queue }: DeclaredQueueView): number {
+    return queue.length + (this.#deps.context.broker.queues.get(deadLetterQueueOf(name))?.queue.length ?? 0);
+  }
+}
