@@ -27,6 +27,8 @@ export type AccessReviewDeps = Readonly<{
   connections: () => readonly Connection[];
   /** The connections that deliver from a session. */
   bySession: ReadonlyMap<Session, Connection>;
+  /** Returns the steps of the protocols' own reviews. */
+  reviewProtocols: (warn: AccessReviewDeps['warn']) => readonly Iterable<number>[];
   /** Returns true while nothing may be proposed. */
   isDraining: () => boolean;
   propose: (op: Op, done: (() => void) | null) => void;
@@ -123,12 +125,19 @@ export class AccessReview {
       }
       yield isRevoked ? CLOSE_WORK : 1;
     }
+    yield* this.#reviewProtocols();
   }
 
   *#reviewSessions(): Generator<number> {
     const { broker, bySession } = this.#deps;
     for (const session of broker.sessions()) yield* this.#reviewSession(session);
     for (const session of bySession.keys()) if (!session.isDurable) yield* this.#reviewSession(session);
+    yield* this.#reviewProtocols();
+  }
+
+  *#reviewProtocols(): Generator<number> {
+    const { reviewProtocols, warn } = this.#deps;
+    for (const steps of reviewProtocols(warn)) yield* steps;
   }
 
   *#reviewSession(session: Session): Generator<number> {

@@ -155,6 +155,8 @@ export class Connections {
       clock,
       connections: () => [...this.#connections],
       bySession: this.#bySession,
+      reviewProtocols: (warn) =>
+        Array.from(this.#protocols.values(), ({ protocol }) => protocol.reviewAccess?.(warn) ?? []),
       isDraining: () => this.#drain.isDraining,
       propose: this.#pending.propose,
       warn: (code, text) => this.#warnings.warn(code, `A client ${text}`),
@@ -446,6 +448,7 @@ export class Connections {
 
   #resumeReading(): void {
     this.#backpressure.resumed();
+    for (const { protocol } of this.#protocols.values()) protocol.resumed?.();
     for (const connection of [...this.#connections]) connection.read();
     for (const deliver of [...this.#readers.values()]) deliver();
   }

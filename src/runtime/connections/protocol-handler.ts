@@ -40,4 +40,11 @@ export interface Protocol extends BrokerPlugin {
   createHandler(connection: Connection): ProtocolHandler;
   /** The object with the options has new values. */
   optionsChanged?(): void;
+  /** Backpressure has ended, or a full disk has space again. */
+  resumed?(): void;
+  /**
+   * Applies changed users and rules to what the protocol keeps outside of sessions. Each step returns its work: see
+   * `AccessReview`. The text for `warn` continues the sentence "A client …".
+   */
+  reviewAccess?(warn: (code: string, text: string) => void): Iterable<number>;
 }

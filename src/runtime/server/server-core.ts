@@ -204,7 +204,12 @@ export class ServerCore {
     // The connections create these, because they work only while they are open.
     const late: { drops?: DropTotals; destinations?: Destinations; publisher?: OperatorPublisher; watches?: Watches; amqp?: AmqpService } = {};
     const amqp = {
-      options: settings.amqp,
+      options: settings.mqtt,
+      amqp: settings.amqp,
+      destinations: () => this.destinations,
+      containerId: pair,
+      version: program,
+      peerReference: settings.clients.peerReference,
       isEnabled: hasAmqp(ports),
       formats: {
         isInUse: () => covers(replication.formats.current, AMQP_FORMATS),

@@ -1,26 +1,53 @@
-/** The AMQP protocol in one server: the data that its connections share. */
+/** The AMQP protocol in one server: the data that its connections share, and what concerns all of them. */
+import type { AmqpConnection } from '../../../core/amqp/index.ts';
+import { accessErrors, describeClient } from '../../access/index.ts';
 import type { Connection } from '../connection.ts';
 import type { ConnectionContext } from '../connection-context.ts';
 import type { Protocol, ProtocolHandler } from '../protocol-handler.ts';
+import { AmqpHandler, type AmqpHandlerDeps } from './amqp-handler.ts';
 import type { AmqpClient, AmqpService } from './amqp-service.ts';
+import { Containers } from './containers.ts';
+import type { AmqpContext } from './context.ts';
 import { FormatGate, type AmqpFormats } from './format-gate.ts';
-import type { AmqpOptions } from './options.ts';
 
-export type AmqpProtocolDeps = Readonly<{
-  options: AmqpOptions;
-  /** False if this server has no AMQP listener. Its stores then keep their format. */
-  isEnabled: boolean;
-  formats: AmqpFormats;
-}>;
+export type AmqpProtocolDeps = Pick<AmqpContext, 'options' | 'amqp' | 'destinations'> &
+  Pick<AmqpHandlerDeps, 'containerId' | 'version' | 'peerReference'> &
+  Readonly<{
+    /** False if this server has no AMQP listener. Its stores then keep their format. */
+    isEnabled: boolean;
+    formats: AmqpFormats;
+  }>;
 
 export class AmqpProtocol implements Protocol, AmqpService {
-  readonly #deps: AmqpProtocolDeps;
+  readonly #isEnabled: boolean;
+  readonly #context: AmqpContext;
+  readonly #handlerDeps: AmqpHandlerDeps;
   readonly #gate: FormatGate;
-  readonly #byContainer = new Map<string, AmqpClient[]>();
+  readonly #containers = new Containers();
+  /** The engines whose output waits, so that all outcomes of one commit share their frames. */
+  readonly #unflushed = new Set<AmqpConnection>();
+  #isFlushScheduled = false;
+  /** The entry after which the paused producers were last checked. */
+  #checkedSeq = 0;
 
-  constructor(deps: AmqpProtocolDeps, context: ConnectionContext) {
-    this.#deps = deps;
-    this.#gate = new FormatGate({ ...context, formats: deps.formats, onChange: () => undefined });
+  constructor(deps: AmqpProtocolDeps, common: ConnectionContext) {
+    const { options, amqp, destinations, formats, containerId, version, peerReference } = deps;
+    const context = { ...common, options, amqp, destinations, unfinished: { bytes: 0 }, paused: new Set<never>() };
+    const waiting = new Set<Connection>();
+    const wake = (): void => {
+      for (const connection of [...waiting]) connection.read();
+      if (this.#gate.isOpen) waiting.clear();
+    };
+    this.#isEnabled = deps.isEnabled;
+    this.#context = context;
+    // The other plugins must know of the claim before a client is read.
+    this.#gate = new FormatGate({ ...common, formats, onChange: () => common.clock.soon(wake) });
+    this.#handlerDeps = {
+      ...{ context, waiting, containerId, version, peerReference },
+      containers: this.#containers,
+      gate: this.#gate,
+      onOutput: (engine) => this.#onOutput(engine),
+    };
   }
 
   get whyNot(): string | null {
@@ -28,34 +55,74 @@ export class AmqpProtocol implements Protocol, AmqpService {
   }
 
   get size(): number {
-    return [...this.clients()].length;
+    return this.#containers.size;
   }
 
-  *clients(): Iterable<AmqpClient> {
-    for (const clients of this.#byContainer.values()) yield* clients;
+  clients(): Iterable<AmqpClient> {
+    return this.#containers.all();
   }
 
   clientsOf(containerId: string): readonly AmqpClient[] {
-    return this.#byContainer.get(containerId) ?? [];
+    return this.#containers.of(containerId);
   }
 
   createHandler(connection: Connection): ProtocolHandler {
-    return {
-      mustWait: false,
-      bufferedBytes: 0,
-      receive: () => undefined,
-      read: () => connection.close({ type: 'serverStops' }),
-      deliver: () => undefined,
-      closeActionFor: () => ({ finalBytes: null, error: null }),
-      ended: () => undefined,
-    };
+    return new AmqpHandler(connection, this.#handlerDeps);
   }
 
   claimed(): void {
-    if (this.#deps.isEnabled) this.#gate.claimed();
+    if (this.#isEnabled) this.#gate.claimed();
+  }
+
+  delivered(): void {
+    // Only a commit makes space in a queue.
+    if (this.#context.paused.size > 0 && this.#context.broker.appliedSeq !== this.#checkedSeq) this.resumed();
+    if (this.#unflushed.size > 0) this.#flush();
+  }
+
+  resumed(): void {
+    this.#checkedSeq = this.#context.broker.appliedSeq;
+    for (const producer of this.#context.paused) producer.updateCredit();
   }
 
   end(): void {
     this.#gate.end();
+  }
+
+  /** Ends the links and durable subscriptions that the rules no longer allow, and those of removed users. */
+  *reviewAccess(warn: (code: string, text: string) => void): Generator<number> {
+    const { broker, clientAdmission, destinations, deliverReady } = this.#context;
+    const { access } = clientAdmission;
+    for (const client of this.#containers.all()) yield* client.reviewAccess();
+    if (this.size > 0) deliverReady();
+    for (const { name, origin, opId, terms, settings } of broker.queues.all()) {
+      const [filter] = settings.filters;
+      if (origin !== 'subscription' || terms?.owner === undefined || filter === undefined) continue;
+      const { user, container: clientId } = terms.owner;
+      const identity = { type: 'admitted', user, clientId, loginMethod: { kind: 'none' } } as const;
+      const isAllowed = (user === null || access.isKnown(user)) && access.maySubscribe(identity, filter);
+      // The queue may have been replaced since the review began.
+      if (!isAllowed && broker.queues.get(name)?.opId === opId) {
+        warn('LS_ACCESS_UNSUBSCRIBED', accessErrors.LS_ACCESS_UNSUBSCRIBED(describeClient(user, clientId), filter));
+        destinations().remove(name, () => undefined);
+      }
+      yield 1;
+    }
+  }
+
+  /** Most output is flushed sooner: after the frames of its client, or after a commit. */
+  #onOutput(engine: AmqpConnection): void {
+    this.#unflushed.add(engine);
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    this.#context.clock.soon(() => {
+      this.#isFlushScheduled = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    for (const engine of this.#unflushed) engine.flush();
+    this.#unflushed.clear();
   }
 }

@@ -1,5 +1,86 @@
-/** Log texts for AMQP clients. */
+/** The errors of AMQP clients that concern the broker. `core/amqp/errors.ts` has those of the protocol itself. */
+import { amqpError, CONDITION, type AmqpError, type AmqpFields, type AmqpViolation } from '../../../core/amqp/index.ts';
+import type { SubmitOutcome } from '../../../core/broker/index.ts';
+import type { DestinationRefusal } from '../destinations.ts';
 
-export const amqpErrors = {
+/** A client's text, short and quoted. */
+export const quoted = (text: string): string =>
+  JSON.stringify(text.length > 100 ? `${text.slice(0, 97)}...` : text);
+
+export const amqpConnectionErrors = {
   LS_AMQP_WAITS: (whyNot: string) => `AMQP clients are not served yet: ${whyNot}`,
+  LS_AMQP_SILENT: (ms: number, isOpen: boolean) =>
+    isOpen
+      ? `was disconnected, because it sent nothing for ${ms} ms (twice amqp.idleTimeout). Check the client and its network`
+      : `was disconnected, because it did not log in and send open within ${ms} ms (mqtt.connectTimeout)`,
+  LS_AMQP_SASL: (why: string) => `could not log in, because ${why}`,
+  LS_AMQP_CONTAINER: (why: string) => `the client ID ${why}`,
+  LS_AMQP_DENIED: (action: 'publish' | 'subscribe', address: string) =>
+    `no rule allows it to ${action} to ${quoted(address)}. See \`lockstep rule list\``,
+  LS_AMQP_DESTINATION: (why: string) => why,
+  LS_AMQP_FULL: (why: string) => why,
+  LS_AMQP_STOLEN: (name: string) =>
+    `the link ${quoted(name)} was attached again with the same client ID. Give each client its own ID, and each link its own name`,
+  LS_AMQP_TRANSACTION: (why: string) => `the transaction ${why}`,
 } as const;
+
+type Texts = typeof amqpConnectionErrors;
+
+/** Why a connection, link, message or transaction is refused. `text` is for both the client and the log. */
+export class Refusal {
+  readonly code: string;
+  readonly condition: string;
+  readonly text: string;
+
+  constructor(code: string, condition: string, text: string) {
+    this.code = code;
+    this.condition = condition;
+    this.text = text;
+  }
+
+  toError(info?: AmqpFields): AmqpError {
+    return amqpError(this.condition, `${this.text} [${this.code}]`, info);
+  }
+}
+
+export function refusal<C extends keyof Texts>(code: C, condition: string, ...terms: Parameters<Texts[C]>): Refusal {
+  const text = amqpConnectionErrors[code] as (...given: Parameters<Texts[C]>) => string; // The text of this code.
+  return new Refusal(code, condition, text(...terms));
+}
+
+export const violationRefusal = ({ code, condition, message }: AmqpViolation): Refusal =>
+  new Refusal(code, condition, `the client ${message}`);
+
+export const notFound = (why: string): Refusal => refusal('LS_AMQP_DESTINATION', CONDITION.notFound, why);
+
+export const overLimit = (why: string): Refusal => refusal('LS_AMQP_FULL', CONDITION.resourceLimitExceeded, why);
+
+export const DISK_FULL = overLimit(
+  'a disk of the pair is nearly full. Consume messages or free some space, then send again',
+);
+
+export const DELETED = refusal('LS_AMQP_DESTINATION', CONDITION.resourceDeleted, 'its queue was deleted');
+
+const CONDITIONS: Readonly<Record<DestinationRefusal['refusal'], string>> = {
+  invalid: CONDITION.invalidField,
+  unknown: CONDITION.notFound,
+  limit: CONDITION.resourceLimitExceeded,
+  inUse: CONDITION.resourceLocked,
+  notOwner: CONDITION.unauthorizedAccess,
+};
+
+export const destinationRefusal = ({ refusal: why, text }: DestinationRefusal): Refusal =>
+  refusal('LS_AMQP_DESTINATION', CONDITIONS[why], text);
+
+export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: 'rejected' }>): Refusal {
+  switch (why) {
+    case 'full':
+      return overLimit(`a queue for ${quoted(address)} is full. Consume its messages, or raise its limits`);
+    case 'tooLarge':
+      return overLimit(`the message is larger than the sizeMax of a queue for ${quoted(address)}`);
+    case 'unknown':
+      return notFound(`the queue ${quoted(address)} does not exist`);
+    case 'gone':
+      return notFound('a message that it acknowledged has left its queue or its consumer');
+  }
+}

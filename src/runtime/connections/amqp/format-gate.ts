@@ -3,7 +3,7 @@
  * listener takes that format as soon as both servers know it. Source: PROTOCOL.md §2 Formats.
  */
 import type { Cancel, Clock, Log } from '../../../base/index.ts';
-import { amqpErrors } from './errors.ts';
+import { amqpConnectionErrors } from './errors.ts';
 
 const RETRY_MS = 100;
 /** Clients wait at most this long for the other server to record the format. */
@@ -78,7 +78,7 @@ export class FormatGate {
   #refuse(whyNot: string): void {
     if (this.#whyNot === whyNot) return;
     this.#whyNot = whyNot;
-    this.#deps.log.write({ level: 'warn', code: 'LS_AMQP_WAITS', text: amqpErrors.LS_AMQP_WAITS(whyNot) });
+    this.#deps.log.write({ level: 'warn', code: 'LS_AMQP_WAITS', text: amqpConnectionErrors.LS_AMQP_WAITS(whyNot) });
     this.#deps.onChange();
   }
 }

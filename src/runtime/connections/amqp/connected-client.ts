@@ -1,0 +1,186 @@
+/** A connected AMQP client, from its open to its end: its links and transactions, and what they share. */
+import {
+  CONDITION,
+  type AmqpError,
+  type AmqpLink,
+  type AmqpOpen,
+  type IncomingLink,
+  type OutgoingLink,
+  type TransferBudget,
+} from '../../../core/amqp/index.ts';
+import type { Sender } from '../../../core/broker/index.ts';
+import { describeClient, type ClientIdentity } from '../../access/index.ts';
+import type { Connection } from '../connection.ts';
+import type { DestinationOwner } from '../destinations.ts';
+import { Addressing } from './addressing.ts';
+import type { AmqpClient, AmqpLinkView } from './amqp-service.ts';
+import { attachConsumer } from './attach-consumer.ts';
+import type { Sent } from './consumer.ts';
+import type { AmqpContext } from './context.ts';
+import { Coordinator } from './coordinator.ts';
+import { refusal, type Refusal } from './errors.ts';
+import type { HostedLink, LinkHost } from './link-host.ts';
+import { attachProducer } from './producer.ts';
+import { Transactions } from './transactions.ts';
+
+export const SOLE_CONNECTION = 'sole-connection-for-container';
+
+const DISCARDED = refusal('LS_AMQP_TRANSACTION', CONDITION.illegalState, 'has lost a message that its link did not take');
+
+export type ConnectedClientDeps = Readonly<{
+  context: AmqpContext;
+  connection: Connection;
+  identity: ClientIdentity;
+  open: AmqpOpen;
+  budget: TransferBudget;
+  /** Returns the clients with the same container ID, including this one. */
+  siblings: () => readonly ConnectedClient[];
+}>;
+
+const keyOf = ({ attach }: AmqpLink): string => `${attach.isReceiver ? '<' : '>'}${attach.name}`;
+
+export class ConnectedClient implements AmqpClient, LinkHost {
+  readonly context: AmqpContext;
+  readonly connection: Connection;
+  readonly containerId: string;
+  readonly owner: DestinationOwner;
+  readonly addressing: Addressing;
+  readonly budget: TransferBudget;
+  /** No other connection may have its container ID. */
+  readonly isSole: boolean;
+  readonly hosted = new Set<HostedLink>();
+  sender: Sender;
+  consumers = 0;
+  uncommitted = 0;
+  /** When the client last sent anything, on this process's clock. */
+  heardAt: number;
+  readonly #deps: ConnectedClientDeps;
+  readonly #transactions = new Transactions(this);
+  readonly #byKey = new Map<string, HostedLink>();
+  readonly #scheduled = new Set<Readonly<{ deliver(): void }>>();
+  #afterRead: (() => void)[] = [];
+  #whenCommitted: (() => void)[] = [];
+  #isReading = false;
+
+  constructor(deps: ConnectedClientDeps) {
+    const { context, connection, identity, open, budget } = deps;
+    this.#deps = deps;
+    this.context = context;
+    this.connection = connection;
+    this.containerId = identity.clientId;
+    this.owner = { container: identity.clientId, user: identity.user };
+    this.addressing = new Addressing(context, identity, connection.listener.topicPrefix);
+    this.budget = budget;
+    this.isSole = open.desired.includes(SOLE_CONNECTION);
+    this.sender = { container: identity.clientId, connection: parseInt(context.random.id().slice(0, 12), 16), window: 0 };
+    this.heardAt = context.clock.now();
+  }
+
+  links(): readonly AmqpLinkView[] {
+    return Array.from(this.hosted, (link) => link.view());
+  }
+
+  incomingLink(link: IncomingLink): void {
+    const { target } = link.attach;
+    const deps = { host: this, transactions: this.#transactions };
+    if (target?.type === 'coordinator')
+      return Coordinator.attach(link, { ...deps, isQpidJms: this.#deps.open.properties.get('product') === 'QpidJMS' });
+    this.#steal(link);
+    attachProducer(link, target, deps);
+  }
+
+  outgoingLink(link: OutgoingLink): void {
+    // A link without a source must not disturb the subscription that it asks about.
+    if (link.attach.source !== null) this.#steal(link);
+    attachConsumer(link as OutgoingLink<Sent>, { host: this, transactions: this.#transactions }); // It has sent nothing yet.
+  }
+
+  /** A message of this transaction was discarded, so it must not be committed. */
+  discarded(transactionId: Buffer): void {
+    this.#transactions.find(transactionId)?.fail(DISCARDED);
+  }
+
+  /** Ends the links that the rules no longer allow. Call `deliverReady` afterwards. */
+  *reviewAccess(): Generator<number> {
+    for (const hosted of this.hosted) {
+      const refused = hosted.check();
+      if (refused?.code === 'LS_AMQP_DENIED') hosted.link.close(this.report(refused));
+      yield 1;
+    }
+  }
+
+  beginRead(): void {
+    this.#isReading = true;
+  }
+
+  /** Called after a series of frames, and when the connection has ended. */
+  endRead(): void {
+    this.#isReading = false;
+    for (const action of this.#afterRead.splice(0)) action();
+    if (this.#whenCommitted.length === 0) return;
+    const waiting = this.#whenCommitted.splice(0);
+    this.context.deliverReady();
+    this.context.propose({ type: 'barrier' }, () => waiting.forEach((done) => done()));
+  }
+
+  /** Serves the consumers that have messages, in turn, as far as the client reads. */
+  deliver(): void {
+    for (const consumer of this.#scheduled) {
+      if (this.connection.isBacklogged) return;
+      this.#scheduled.delete(consumer);
+      consumer.deliver();
+    }
+  }
+
+  add(hosted: HostedLink): void {
+    this.hosted.add(hosted);
+    this.#byKey.set(keyOf(hosted.link), hosted);
+    this.#count(hosted, 1);
+  }
+
+  remove(hosted: HostedLink): void {
+    const key = keyOf(hosted.link);
+    this.hosted.delete(hosted);
+    if (this.#byKey.get(key) === hosted) this.#byKey.delete(key);
+    this.#count(hosted, -1);
+  }
+
+  report(refused: Refusal): AmqpError {
+    const text = `(${describeClient(this.owner.user, this.containerId)}) was refused: ${refused.text}`;
+    this.context.warn(this.connection, { code: refused.code, text });
+    return refused.toError();
+  }
+
+  answered(): void {
+    if (!this.#isReading && this.connection.isOpen) this.connection.read();
+  }
+
+  afterRead(action: () => void): void {
+    this.#afterRead.push(action);
+    // The server can also end a link, when nothing is being read.
+    if (!this.#isReading) this.context.clock.soon(() => this.answered());
+  }
+
+  whenCommitted(done: () => void): void {
+    this.#whenCommitted.push(done);
+  }
+
+  schedule(consumer: Readonly<{ deliver(): void }>): void {
+    this.#scheduled.add(consumer);
+  }
+
+  #count({ link }: HostedLink, sign: 1 | -1): void {
+    if (link.attach.isReceiver) this.consumers += sign;
+    else this.sender = { ...this.sender, window: this.sender.window + sign * this.context.amqp.credit };
+  }
+
+  /** Container, name and direction identify a link, so a new one replaces the old. Source: AMQP 1.0 §2.6.1. */
+  #steal(link: AmqpLink): void {
+    const key = keyOf(link);
+    for (const client of this.#deps.siblings()) {
+      const previous = client.owner.user === this.owner.user ? client.#byKey.get(key)?.link : undefined;
+      if (previous?.isAttached === true)
+        previous.close(client.report(refusal('LS_AMQP_STOLEN', CONDITION.stolen, link.attach.name)));
+    }
+  }
+}

@@ -1,0 +1,242 @@
+/**
+ * A consumer: a link on which a client gets the messages of a queue, a subscription or a topic. It sends as far as the
+ * credit and the socket allow, and passes the client's outcomes to the broker. Source: AMQP 1.0 §2.6.7, §3.4, §4.4.2.
+ */
+import {
+  NO_FIELDS,
+  RELEASED,
+  type AmqpOutcome,
+  type AmqpSource,
+  type LinkEnd,
+  type OutgoingDelivery,
+  type OutgoingHandler,
+  type OutgoingLink,
+} from '../../../core/amqp/index.ts';
+import {
+  ANNOTATIONS_BYTES_MAX,
+  type ConsumedMessage,
+  type ConsumerEnd,
+  type ConsumerOptions,
+  type Message,
+  type QueueConsumer,
+  type UnackedDelivery,
+} from '../../../core/broker/index.ts';
+import { mergeAnnotations, toAmqp } from '../../../core/translation/index.ts';
+import type { Transaction } from '../destinations.ts';
+import type { AmqpLinkView } from './amqp-service.ts';
+import { quoted, type Refusal } from './errors.ts';
+import type { HostedLink, LinkHost } from './link-host.ts';
+import { detachNode, leaveNode, type LinkNode } from './link-node.ts';
+import { UNKNOWN_TRANSACTION, type Transactions } from './transactions.ts';
+
+/** A consumer with this many unsettled messages gets no more, whatever its credit. */
+const UNSETTLED_MAX = 100_000;
+/** Qpid JMS judges expiry by the sender's clock and its own, so a message can expire there first. */
+const EXPIRY_TOLERANCE_MS = 2_000;
+/** The largest header, for the size of a message that is not sent yet. */
+const DELIVERY_COUNT_MAX = 0xffff_ffff;
+
+const FAILED = 'its consumers could not process it';
+const REQUEUED: AmqpOutcome = { type: 'modified', isFailed: true, isUndeliverableHere: false, annotations: NO_FIELDS };
+
+/** Unless the client has ended the link itself, its program may have seen the messages. */
+const CONSUMER_ENDS: Readonly<Record<LinkEnd, ConsumerEnd>> = {
+  detach: 'clean',
+  close: 'clean',
+  end: 'clean',
+  server: 'interrupted',
+  violation: 'interrupted',
+  shutdown: 'interrupted',
+  lost: 'lost',
+};
+
+type Acquired = Readonly<{ unacked: UnackedDelivery; annotations: Uint8Array | null; expiresAt: number | null }>;
+/** Null for a message that the client only browses. */
+export type Sent = Acquired | null;
+
+export type ConsumerDeps = Readonly<{ host: LinkHost; transactions: Transactions }>;
+
+export class Consumer implements OutgoingHandler<Sent>, HostedLink {
+  readonly link: OutgoingLink<Sent>;
+  /** For the broker's consumer, which `accept` takes. */
+  readonly options: ConsumerOptions;
+  readonly #node: LinkNode;
+  readonly #host: LinkHost;
+  readonly #transactions: Transactions;
+  #consumer: QueueConsumer | null = null;
+  #shown: Pick<AmqpLinkView, 'address' | 'selector'> = { address: null, selector: null };
+  #isAtUnsettledMax = false;
+
+  constructor(link: OutgoingLink<Sent>, node: LinkNode, isBrowser: boolean, { host, transactions }: ConsumerDeps) {
+    this.link = link;
+    this.#node = node;
+    this.#host = host;
+    this.#transactions = transactions;
+    this.options = {
+      clientId: host.owner.container,
+      mode: isBrowser ? 'browse' : link.attach.senderSettleMode === 'settled' ? 'presettled' : 'acknowledge',
+      credit: () => this.#credit(),
+      fits: (message) => this.#fits(message),
+      onReady: () => {
+        host.schedule(this);
+        host.connection.deliver();
+      },
+    };
+  }
+
+  /** Answers the attach. If the link has ended, it closes `consumer` and returns false. */
+  accept(source: AmqpSource, consumer: QueueConsumer, selector: string | null): boolean {
+    if (!this.link.accept({ source }, this)) {
+      consumer.close('clean');
+      return false;
+    }
+    this.#consumer = consumer;
+    this.#shown = { address: source.address, selector };
+    this.#host.add(this);
+    return true;
+  }
+
+  view(): AmqpLinkView {
+    const { attach, credit, unsettled } = this.link;
+    const role = this.options.mode === 'browse' ? 'browser' : 'consumer';
+    return { name: attach.name, role, queue: this.#node.handle?.name ?? null, credit, unsettled, ...this.#shown };
+  }
+
+  check(): Refusal | null {
+    const { destination } = this.#node;
+    return destination === null ? null : this.#host.addressing.check(destination, 'receive');
+  }
+
+  flow(): void {
+    this.deliver();
+  }
+
+  /** Sends what the broker has assigned, and asks for more. Call `deliverReady` afterwards. */
+  deliver(): void {
+    const consumer = this.#consumer;
+    if (consumer === null) return;
+    const now = this.#host.context.pairClock.now();
+    while (this.#credit() > 0) {
+      const next = consumer.take();
+      if (next === null) break;
+      this.#send(next, now);
+    }
+    if (consumer.isDrained || this.#isAtUnsettledMax) this.link.drained();
+    consumer.offer(this.link.isDraining);
+  }
+
+  outcome(delivery: OutgoingDelivery<Sent>, chosen: AmqpOutcome | null, transactionId: Buffer | null): void {
+    const { context: acquired } = delivery;
+    const outcome = chosen ?? RELEASED;
+    if (this.#isAtUnsettledMax) this.#host.schedule(this);
+    if (acquired === null) return this.link.settle(delivery, outcome);
+    if (transactionId !== null) return this.#transact(delivery, acquired, outcome, transactionId);
+    this.#apply(acquired, outcome);
+    if (delivery.isSettled) return;
+    this.#host.whenCommitted(() => {
+      this.link.settle(delivery, outcome);
+      if (this.#isAtUnsettledMax) this.options.onReady();
+    });
+  }
+
+  detaching(isClosed: boolean): void {
+    this.#close('clean');
+    detachNode(this.#host, this.link, this.#node, isClosed);
+  }
+
+  detached(end: LinkEnd): void {
+    this.#close(CONSUMER_ENDS[end]);
+    this.#host.remove(this);
+    leaveNode(this.#host, this.#node, end);
+  }
+
+  #close(end: ConsumerEnd): void {
+    this.#consumer?.close(end);
+    this.#consumer = null;
+  }
+
+  #credit(): number {
+    const { link } = this;
+    if (!link.canSend) return 0;
+    const free = UNSETTLED_MAX - link.unsettled;
+    this.#isAtUnsettledMax = free <= 0;
+    if (!this.#host.connection.isBacklogged) return Math.min(link.credit, free);
+    this.#host.schedule(this);
+    return 0;
+  }
+
+  #fits(message: Message): boolean {
+    const max = this.link.messageSizeMax;
+    if (max === Infinity) return true;
+    const now = this.#host.context.pairClock.now();
+    return sizeOf(this.#encode({ message, deliveryCount: DELIVERY_COUNT_MAX, annotations: null }, now)) <= max;
+  }
+
+  #encode({ message, deliveryCount, annotations }: Omit<ConsumedMessage, 'unacked'>, now: number): readonly Buffer[] {
+    return toAmqp(message, { deliveryCount, now, annotations, naming: this.#host.addressing.naming });
+  }
+
+  #send(consumed: ConsumedMessage, now: number): void {
+    const { message, annotations, unacked } = consumed;
+    const { link } = this;
+    const { traffic } = this.#host.context;
+    traffic.messagesOut += 1;
+    traffic.payloadOut += message.payload.length;
+    let parts = this.#encode(consumed, now);
+    // `fits` does not know what other consumers have added.
+    if (annotations !== null && sizeOf(parts) > link.messageSizeMax)
+      parts = this.#encode({ ...consumed, annotations: null }, now);
+    if (unacked !== null) link.send(parts, { unacked, annotations, expiresAt: message.expiresAt });
+    else if (link.attach.senderSettleMode === 'unsettled') link.send(parts, null);
+    else link.sendSettled(parts);
+  }
+
+  #apply(acquired: Acquired, outcome: AmqpOutcome): void {
+    const consumer = this.#consumer;
+    const { unacked } = acquired;
+    if (consumer === null) return;
+    if (outcome.type === 'accepted') return consumer.acknowledge(unacked);
+    if (this.#hasExpired(acquired, outcome)) return consumer.expire(unacked);
+    const rejection = rejectionOf(outcome);
+    if (rejection !== null) return consumer.reject(unacked, rejection);
+    if (outcome.type !== 'modified') return consumer.release(unacked);
+    const merged = outcome.annotations.size === 0 ? null : mergeAnnotations(acquired.annotations, outcome.annotations);
+    const annotations = merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX ? merged : undefined;
+    if (outcome.isFailed || annotations !== undefined) consumer.fail(unacked, outcome.isFailed ? FAILED : null, annotations);
+    else consumer.release(unacked);
+  }
+
+  /** Qpid JMS reports an expired message in the same way as one that it can't read. */
+  #hasExpired({ expiresAt }: Acquired, outcome: AmqpOutcome): boolean {
+    if (outcome.type !== 'modified' || !outcome.isUndeliverableHere || expiresAt === null) return false;
+    return expiresAt <= this.#host.context.pairClock.now() + EXPIRY_TOLERANCE_MS;
+  }
+
+  #transact(delivery: OutgoingDelivery<Sent>, { unacked }: Acquired, outcome: AmqpOutcome, id: Buffer): void {
+    const { link } = this;
+    const transaction = this.#transactions.find(id);
+    if (transaction === null) return link.close(this.#host.report(UNKNOWN_TRANSACTION));
+    const addTo = (work: Transaction): void => {
+      const rejection = rejectionOf(outcome);
+      if (outcome.type === 'accepted') work.acknowledge(unacked);
+      else if (rejection !== null) work.reject(unacked, rejection);
+      else work.fail(unacked, outcome.type === 'modified' && outcome.isFailed ? FAILED : null);
+    };
+    if (delivery.isSettled) return transaction.addSettled(addTo);
+    transaction.addUnsettled({
+      addTo,
+      committed: (isAccepted) => link.settle(delivery, isAccepted ? outcome : REQUEUED),
+      reopen: () => link.reopen(delivery),
+    });
+  }
+}
+
+const sizeOf = (parts: readonly Buffer[]): number => parts.reduce((sum, { length }) => sum + length, 0);
+
+/** Returns why the outcome makes the message a dead letter; null if it does not. */
+function rejectionOf(outcome: AmqpOutcome): string | null {
+  if (outcome.type === 'modified') return outcome.isUndeliverableHere ? 'a client found it undeliverable' : null;
+  if (outcome.type !== 'rejected') return null;
+  const reason = outcome.error?.description ?? outcome.error?.condition;
+  return reason === undefined ? 'a client rejected it' : `a client rejected it: ${quoted(reason)}`;
+}

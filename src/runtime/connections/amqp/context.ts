@@ -1,0 +1,16 @@
+/** The context of an AMQP connection: what it needs from the server, in addition to what every connection needs. */
+import type { ConnectionContext } from '../connection-context.ts';
+import type { Destinations } from '../destinations.ts';
+import type { MqttOptions } from '../mqtt/options.ts';
+import type { AmqpOptions } from './options.ts';
+
+export interface AmqpContext extends ConnectionContext {
+  /** Their limits for topics, subscriptions and expiry apply to AMQP too. */
+  readonly options: MqttOptions;
+  readonly amqp: AmqpOptions;
+  readonly destinations: () => Destinations;
+  /** Size of the open transactions and unfinished messages of all connections. */
+  readonly unfinished: { bytes: number };
+  /** Producers that grant no credit. Each is called whenever the reason may have ended. */
+  readonly paused: Set<Readonly<{ updateCredit(): void }>>;
+}

@@ -1,0 +1,228 @@
+/**
+ * A producer: a link on which a client sends messages to one destination, or to the one that each message names. A
+ * message is accepted, and its credit renewed, only when it is committed. Source: PROTOCOL.md §2 Ack; AMQP 1.0 §3.4.
+ */
+import {
+  ACCEPTED,
+  amqpTarget,
+  AmqpViolation,
+  CONDITION,
+  type AmqpTarget,
+  type IncomingDelivery,
+  type IncomingHandler,
+  type IncomingLink,
+  type LinkEnd,
+} from '../../../core/amqp/index.ts';
+import type { DuplicateId, MessageContent, Submission } from '../../../core/broker/index.ts';
+import {
+  addressText,
+  contentAt,
+  DESTINATION_CAPABILITIES,
+  kindOfCapabilities,
+  readAmqpMessage,
+  type Destination,
+  type IncomingMessage,
+} from '../../../core/translation/index.ts';
+import { isQueue, temporaryQueueOf } from './addressing.ts';
+import type { AmqpLinkView } from './amqp-service.ts';
+import { destinationRefusal, DISK_FULL, Refusal, submitRefusal, violationRefusal } from './errors.ts';
+import type { HostedLink, LinkHost } from './link-host.ts';
+import { detachNode, leaveNode, openCallbacks, openDynamic, type LinkNode } from './link-node.ts';
+import { UNKNOWN_TRANSACTION, type Transactions } from './transactions.ts';
+
+const NO_ADDRESS = new Refusal(
+  'LS_AMQP_ADDRESS',
+  CONDITION.invalidField,
+  'neither the link nor the message has an address. Set the address of the target, or the field `to`',
+);
+
+export type ProducerDeps = Readonly<{ host: LinkHost; transactions: Transactions }>;
+
+/** Answers the attach of a client that wants to send. */
+export function attachProducer(link: IncomingLink, target: AmqpTarget | null, deps: ProducerDeps): void {
+  const { host } = deps;
+  const accept = (node: LinkNode): boolean => new Producer(link, node, deps).accept(target?.address ?? null);
+  if (target?.isDynamic === true) return openDynamic(host, link, target.capabilities, accept);
+  if (target === null || target.address === null || target.address === '')
+    return void accept({ destination: null, handle: null });
+  const destination = host.addressing.resolve(target.address, kindOfCapabilities(target.capabilities), 'send');
+  if (destination instanceof Refusal) return link.close(host.report(destination));
+  // A producer must not keep another client's temporary queue alive.
+  if (!isQueue(destination) || temporaryQueueOf(destination) !== null) return void accept({ destination, handle: null });
+  host.context.destinations().openQueue(
+    destination.name,
+    openCallbacks(host, link, (handle) => accept({ destination, handle })),
+  );
+}
+
+class Producer implements IncomingHandler, HostedLink {
+  readonly link: IncomingLink;
+  readonly #node: LinkNode;
+  readonly #host: LinkHost;
+  readonly #transactions: Transactions;
+  #address: string | null = null;
+  /** The address of the last message on an anonymous link. */
+  #last: (Pick<IncomingMessage, 'to' | 'toKind'> & Readonly<{ destination: Destination }>) | null = null;
+  #capacity = -1;
+  #uncommitted = 0;
+  /** Answers the client's detach when its messages have their outcomes. */
+  #onIdle: (() => void) | null = null;
+
+  constructor(link: IncomingLink, node: LinkNode, { host, transactions }: ProducerDeps) {
+    this.link = link;
+    this.#node = node;
+    this.#host = host;
+    this.#transactions = transactions;
+  }
+
+  get unfinishedTransactionId(): Buffer | null {
+    return this.link.unfinishedTransactionId;
+  }
+
+  /** Returns false if the link has ended. */
+  accept(written: string | null): boolean {
+    const { destination, isDynamic = false } = this.#node;
+    const address = isDynamic && destination !== null ? addressText(destination.address, this.#host.addressing.naming) : written;
+    const capabilities = destination === null ? [] : [DESTINATION_CAPABILITIES[destination.kind]];
+    const target = amqpTarget({ address, isDynamic, expiryPolicy: 'link-detach', capabilities });
+    if (!this.link.accept({ target }, this)) return false;
+    this.#address = address;
+    this.#host.add(this);
+    this.updateCredit();
+    return true;
+  }
+
+  view(): AmqpLinkView {
+    const { destination } = this.#node;
+    return {
+      name: this.link.attach.name,
+      role: 'producer',
+      address: this.#address,
+      queue: destination !== null && isQueue(destination) ? destination.name : null,
+      selector: null,
+      credit: this.link.credit,
+      unsettled: this.#uncommitted,
+    };
+  }
+
+  check(): Refusal | null {
+    const { destination } = this.#node;
+    return destination === null ? null : this.#host.addressing.check(destination, 'send');
+  }
+
+  /** Grants no credit under backpressure, or while the disk or the queue is full. A JMS producer then blocks. */
+  updateCredit(): void {
+    const { context } = this.#host;
+    const isPaused = context.isThrottling() || context.isDiskFull() || this.#node.handle?.isFull === true;
+    const capacity = isPaused ? 0 : context.amqp.credit;
+    if (capacity === this.#capacity || !this.link.isAttached) return;
+    this.#capacity = capacity;
+    if (isPaused) context.paused.add(this);
+    else context.paused.delete(this);
+    this.link.setCapacity(capacity);
+  }
+
+  message(delivery: IncomingDelivery): void {
+    const { traffic } = this.#host.context;
+    traffic.messagesIn += 1;
+    traffic.payloadIn += delivery.payload.length;
+    const submission = this.#submissionOf(delivery);
+    if (delivery.transactionId !== null) this.#transact(delivery, delivery.transactionId, submission);
+    else if (submission instanceof Refusal) this.#settle(delivery, submission);
+    else this.#submit(delivery, submission);
+  }
+
+  detaching(isClosed: boolean): void {
+    const answer = (): void => detachNode(this.#host, this.link, this.#node, isClosed);
+    if (this.#uncommitted === 0) answer();
+    else this.#onIdle = answer;
+  }
+
+  detached(end: LinkEnd): void {
+    this.#onIdle = null;
+    this.#host.context.paused.delete(this);
+    this.#host.remove(this);
+    leaveNode(this.#host, this.#node, end);
+  }
+
+  #submissionOf({ payload, isSettled, transactionId }: IncomingDelivery): Submission | Refusal {
+    const { context, addressing } = this.#host;
+    const now = context.pairClock.now();
+    const incoming = readAmqpMessage(payload, now, addressing.naming, this.#node.destination === null);
+    if (incoming instanceof AmqpViolation) return violationRefusal(incoming);
+    const destination = this.#destinationOf(incoming);
+    if (destination instanceof Refusal) return destination;
+    const { address } = destination;
+    const isTransacted = transactionId !== null;
+    const mayBeLost = isSettled && !isTransacted && !incoming.header.isDurable && !isQueue(destination);
+    let content = contentAt(incoming, address, mayBeLost ? 0 : 1);
+    const lifetimeMs = context.options.messageExpiryMax * 1000;
+    if (lifetimeMs > 0) content = { ...content, expiresAt: Math.min(content.expiresAt ?? Infinity, now + lifetimeMs) };
+    if (isQueue(destination) || context.broker.isRoutedToQueue(address)) content = { arrivedAt: now, ...content };
+    // Qpid JMS sends a message again only if it waits for the outcome, and never into another transaction.
+    return { content, duplicateId: duplicateIdOf(incoming, !isSettled && !isTransacted) };
+  }
+
+  #destinationOf({ to, toKind }: IncomingMessage): Destination | Refusal {
+    const { addressing, context } = this.#host;
+    const { destination: own } = this.#node;
+    if (own !== null) return addressing.check(own, 'send') ?? own;
+    if (to === null) return NO_ADDRESS;
+    const last = this.#last;
+    const destination =
+      last?.to === to && last.toKind === toKind
+        ? (addressing.check(last.destination, 'send') ?? last.destination)
+        : addressing.resolve(to, toKind, 'send');
+    if (destination instanceof Refusal) return destination;
+    if (destination !== last?.destination) this.#last = { to, toKind, destination };
+    const mayBeMissing = isQueue(destination) && temporaryQueueOf(destination) === null;
+    const refused = mayBeMissing ? context.destinations().ensureQueue(destination.name) : null;
+    return refused === null ? destination : destinationRefusal(refused);
+  }
+
+  /** The client does not wait for this outcome, so a refusal must also fail the commit. */
+  #transact(delivery: IncomingDelivery, transactionId: Buffer, submission: Submission | Refusal): void {
+    const transaction = this.#transactions.find(transactionId);
+    if (transaction === null) return this.#settle(delivery, UNKNOWN_TRANSACTION);
+    if (!(submission instanceof Refusal)) return this.#settle(delivery, transaction.send(submission));
+    transaction.fail(submission);
+    this.#settle(delivery, submission);
+  }
+
+  #submit(delivery: IncomingDelivery, submission: Submission): void {
+    const host = this.#host;
+    const { context } = host;
+    if (this.#mayPass(submission)) {
+      context.broker.publishTransient(submission.content, null, host.owner.container);
+      return this.#settle(delivery, null);
+    }
+    if (context.isDiskFull()) return this.#settle(delivery, DISK_FULL);
+    this.#uncommitted += 1;
+    host.uncommitted += 1;
+    context.destinations().submit(host.sender, submission, (outcome) => {
+      this.#uncommitted -= 1;
+      host.uncommitted -= 1;
+      this.#settle(delivery, outcome.type === 'accepted' ? null : submitRefusal(outcome));
+      if (this.#uncommitted === 0) this.#onIdle?.();
+    });
+  }
+
+  /** Returns true if the message needs no journal. It must not overtake the client's earlier ones. */
+  #mayPass({ content, duplicateId }: Submission): boolean {
+    return isTransient(content) && duplicateId === null && this.#host.uncommitted === 0;
+  }
+
+  #settle(delivery: IncomingDelivery, refused: Refusal | null): void {
+    this.updateCredit();
+    if (refused === null) this.link.settle(delivery, ACCEPTED);
+    else this.link.reject(delivery, this.#host.report(refused));
+  }
+}
+
+const isTransient = ({ qos, arrivedAt }: MessageContent): boolean => qos === 0 && arrivedAt === undefined;
+
+function duplicateIdOf({ duplicateId: text, isExplicitId }: IncomingMessage, mayBeResent: boolean): DuplicateId | null {
+  if (text === null) return null;
+  if (isExplicitId) return { kind: 'explicit', text };
+  return mayBeResent ? { kind: 'resend', text } : null;
+}

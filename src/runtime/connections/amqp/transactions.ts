@@ -1,0 +1,177 @@
+/**
+ * The open transactions of one connection, with their limits. A transaction that can't do all its work has failed: it
+ * is rolled back immediately, and its commit is refused. Source: AMQP 1.0 §4.3, §4.4.
+ */
+import type { Cancel } from '../../../base/index.ts';
+import { CONDITION } from '../../../core/amqp/index.ts';
+import type { Submission } from '../../../core/broker/index.ts';
+import type { Transaction } from '../destinations.ts';
+import { DISK_FULL, overLimit, refusal, submitRefusal, type Refusal } from './errors.ts';
+import type { LinkHost } from './link-host.ts';
+
+/** Memory for a message in addition to its bytes. */
+const MESSAGE_BYTES = 128;
+/** An ID has the number of its connection, so that one from before a failover is unknown, and then its own. */
+const NUMBER_BYTES = 6;
+
+export const UNKNOWN_TRANSACTION = refusal(
+  'LS_AMQP_TRANSACTION',
+  CONDITION.unknownTransaction,
+  'is not open on this connection. Declare a new one',
+);
+
+/** An outcome that the client has not settled. After a rollback, the client keeps the message. */
+export type UnsettledOutcome = Readonly<{
+  addTo: (work: Transaction) => void;
+  /** Settles the delivery when the commit has an outcome. */
+  committed: (isAccepted: boolean) => void;
+  /** Returns false if the client no longer has the message, so that it must be requeued. */
+  reopen: () => boolean;
+}>;
+
+export class ClientTransaction {
+  readonly id: Buffer;
+  readonly #host: LinkHost;
+  #work: Transaction;
+  #unsettled: UnsettledOutcome[] = [];
+  #bytes = 0;
+  #failure: Refusal | null = null;
+  #workedAt = 0;
+  #timer: Cancel | null = null;
+
+  constructor(host: LinkHost, id: Buffer) {
+    this.id = id;
+    this.#host = host;
+    this.#work = host.context.destinations().beginTransaction();
+  }
+
+  /** Returns null if the message is part of the transaction, otherwise why that has failed. */
+  send({ content, duplicateId }: Submission): Refusal | null {
+    if (!this.#admit()) return this.#failure;
+    const { budget, context } = this.#host;
+    const { payload, properties, address, header } = content;
+    const texts = address + (duplicateId?.text ?? '') + (header?.groupId ?? '');
+    const bytes = payload.length + properties.length + Buffer.byteLength(texts) + MESSAGE_BYTES;
+    const max = context.amqp.transactionSizeMax;
+    const limit = this.#bytes + bytes > max ? `amqp.transactionSizeMax is ${max}` : budget.take(bytes);
+    if (limit !== null) return this.fail(overLimit(`its messages have too many bytes: ${limit}. Commit more often`));
+    this.#bytes += bytes;
+    // A view would keep all bytes that arrived with it in memory.
+    const isView = payload.length * 2 < payload.buffer.byteLength;
+    this.#work.send({ content: isView ? { ...content, payload: Buffer.from(payload) } : content, duplicateId });
+    return null;
+  }
+
+  /** Adds an outcome that the client has settled. */
+  addSettled(addTo: UnsettledOutcome['addTo']): void {
+    this.#admit();
+    addTo(this.#work);
+  }
+
+  addUnsettled(outcome: UnsettledOutcome): void {
+    this.#admit();
+    this.#unsettled.push(outcome);
+  }
+
+  /** Undoes the work so far, and returns the first reason. Call `deliverReady` afterwards. */
+  fail(why: Refusal): Refusal {
+    if (this.#failure !== null) return this.#failure;
+    this.#failure = why;
+    this.rollback();
+    return why;
+  }
+
+  /** `done` gets null if the transaction was committed, otherwise why it was rolled back. */
+  commit(done: (failure: Refusal | null) => void): void {
+    const host = this.#host;
+    if (this.#bytes > 0 && host.context.isDiskFull()) this.fail(DISK_FULL);
+    if (this.#failure !== null) {
+      this.rollback();
+      return done(this.#failure);
+    }
+    const unsettled = this.#unsettled;
+    for (const outcome of unsettled) outcome.addTo(this.#work);
+    this.#release();
+    host.uncommitted += 1;
+    this.#work.commit(host.sender, (outcome) => {
+      host.uncommitted -= 1;
+      // After a refusal, the broker has requeued these messages too, so the client must not keep them.
+      for (const one of unsettled) one.committed(outcome.type === 'accepted');
+      done(outcome.type === 'accepted' ? null : submitRefusal(outcome));
+    });
+  }
+
+  /** Call `deliverReady` afterwards. Can be repeated. */
+  rollback(): void {
+    for (const outcome of this.#unsettled) if (!outcome.reopen()) outcome.addTo(this.#work);
+    this.#work.rollback();
+    this.#work = this.#host.context.destinations().beginTransaction();
+    this.#release();
+  }
+
+  /** Counts one send or outcome. Returns false if the transaction has failed. */
+  #admit(): boolean {
+    const { amqp, clock } = this.#host.context;
+    const max = amqp.transactionMessagesMax;
+    if (this.#work.size + this.#unsettled.length >= max)
+      this.fail(overLimit(`it has too many messages: amqp.transactionMessagesMax is ${max}. Commit more often`));
+    this.#workedAt = clock.now();
+    this.#timer ??= clock.after(amqp.transactionTimeout, () => this.#checkTimeout());
+    return this.#failure === null;
+  }
+
+  #checkTimeout(): void {
+    const { context } = this.#host;
+    const ms = context.amqp.transactionTimeout;
+    const left = this.#workedAt + ms - context.clock.now();
+    this.#timer = left > 0 ? context.clock.after(Math.ceil(left), () => this.#checkTimeout()) : null;
+    if (left > 0) return;
+    const why = `was idle for ${ms} ms (amqp.transactionTimeout). Commit sooner`;
+    this.#failure ??= refusal('LS_AMQP_TRANSACTION', CONDITION.transactionTimeout, why);
+    this.#host.report(this.#failure);
+    this.rollback();
+    context.deliverReady();
+  }
+
+  #release(): void {
+    this.#host.budget.giveBack(this.#bytes);
+    this.#bytes = 0;
+    this.#unsettled = [];
+    this.#timer?.();
+    this.#timer = null;
+  }
+}
+
+export class Transactions {
+  readonly #host: LinkHost;
+  readonly #open = new Map<number, ClientTransaction>();
+  #next = 0;
+
+  constructor(host: LinkHost) {
+    this.#host = host;
+  }
+
+  declare(): ClientTransaction | Refusal {
+    const max = this.#host.context.amqp.sessionsMax;
+    if (this.#open.size >= max)
+      return overLimit(`the connection has ${max} open transactions (amqp.sessionsMax). Discharge some`);
+    const id = Buffer.alloc(2 * NUMBER_BYTES);
+    id.writeUIntBE(this.#host.sender.connection, 0, NUMBER_BYTES);
+    id.writeUIntBE(this.#next, NUMBER_BYTES, NUMBER_BYTES);
+    const transaction = new ClientTransaction(this.#host, id);
+    this.#open.set(this.#next, transaction);
+    this.#next += 1;
+    return transaction;
+  }
+
+  /** Returns null if no open transaction has this ID. */
+  find(id: Buffer): ClientTransaction | null {
+    const isOwn = id.length === 2 * NUMBER_BYTES && id.readUIntBE(0, NUMBER_BYTES) === this.#host.sender.connection;
+    return (isOwn ? this.#open.get(id.readUIntBE(NUMBER_BYTES, NUMBER_BYTES)) : undefined) ?? null;
+  }
+
+  /** From now on, the transaction takes no more work. Returns false if it was closed before. */
+  close({ id }: ClientTransaction): boolean {
+    return this.#open.delete(id.readUIntBE(NUMBER_BYTES, NUMBER_BYTES));
+  }
+}
