@@ -143,7 +143,7 @@ export class AmqpHandler implements ProtocolHandler {
       open: (open) => this.#open(open),
       incomingLink: (link) => client().incomingLink(link),
       outgoingLink: (link) => client().outgoingLink(link),
-      discarded: (transactionId) => client().discarded(transactionId),
+      transactionBroken: (transactionId) => client().transactionBroken(transactionId),
       violated: ({ code, message }) => this.#deps.context.warn(connection, { code, text: message }),
       closed: (violation) =>
         connection.end({ finalBytes: NO_BYTES, error: violation && { code: violation.code, text: violation.message } }),
@@ -164,7 +164,8 @@ export class AmqpHandler implements ProtocolHandler {
     if (!this.#takeContainer(open, containerId, admitted)) return;
     const { identity } = admitted;
     const siblings = (): readonly ConnectedClient[] => containers.of(containerId);
-    this.#client = new ConnectedClient({ context, connection, identity, open, budget: this.#budget, siblings });
+    const [engine, budget] = [this.#engine, this.#budget];
+    this.#client = new ConnectedClient({ context, connection, engine, identity, open, budget, siblings });
     this.#client.beginRead();
     containers.add(this.#client);
     const { idleTimeout } = context.amqp;

@@ -1,6 +1,7 @@
 /** A connected AMQP client, from its open to its end: its links and transactions, and what they share. */
 import {
   CONDITION,
+  type AmqpConnection,
   type AmqpError,
   type AmqpLink,
   type AmqpOpen,
@@ -25,11 +26,12 @@ import { Transactions } from './transactions.ts';
 
 export const SOLE_CONNECTION = 'sole-connection-for-container';
 
-const DISCARDED = refusal('LS_AMQP_TRANSACTION', CONDITION.illegalState, 'has lost a message that its link did not take');
+const DISCARDED = refusal('LS_AMQP_TRANSACTION', CONDITION.illegalState, 'has work on a link that has ended');
 
 export type ConnectedClientDeps = Readonly<{
   context: AmqpContext;
   connection: Connection;
+  engine: Pick<AmqpConnection, 'hasUnfinished'>;
   identity: ClientIdentity;
   open: AmqpOpen;
   budget: TransferBudget;
@@ -48,7 +50,6 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   readonly budget: TransferBudget;
   /** No other connection may have its container ID. */
   readonly isSole: boolean;
-  readonly hosted = new Set<HostedLink>();
   sender: Sender;
   consumers = 0;
   uncommitted = 0;
@@ -56,6 +57,7 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   heardAt: number;
   readonly #deps: ConnectedClientDeps;
   readonly #transactions = new Transactions(this);
+  readonly #hosted = new Set<HostedLink>();
   readonly #byKey = new Map<string, HostedLink>();
   readonly #scheduled = new Set<Readonly<{ deliver(): void }>>();
   #afterRead: (() => void)[] = [];
@@ -77,14 +79,15 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   }
 
   links(): readonly AmqpLinkView[] {
-    return Array.from(this.hosted, (link) => link.view());
+    return Array.from(this.#hosted, (link) => link.view());
   }
 
   incomingLink(link: IncomingLink): void {
+    const { engine, open } = this.#deps;
     const { target } = link.attach;
     const deps = { host: this, transactions: this.#transactions };
     if (target?.type === 'coordinator')
-      return Coordinator.attach(link, { ...deps, isQpidJms: this.#deps.open.properties.get('product') === 'QpidJMS' });
+      return Coordinator.attach(link, { ...deps, engine, isQpidJms: open.properties.get('product') === 'QpidJMS' });
     this.#steal(link);
     attachProducer(link, target, deps);
   }
@@ -95,14 +98,14 @@ export class ConnectedClient implements AmqpClient, LinkHost {
     attachConsumer(link as OutgoingLink<Sent>, { host: this, transactions: this.#transactions }); // It has sent nothing yet.
   }
 
-  /** A message of this transaction was discarded, so it must not be committed. */
-  discarded(transactionId: Buffer): void {
+  /** The engine has discarded work of this transaction, so it must not be committed. */
+  transactionBroken(transactionId: Buffer): void {
     this.#transactions.find(transactionId)?.fail(DISCARDED);
   }
 
   /** Ends the links that the rules no longer allow. Call `deliverReady` afterwards. */
   *reviewAccess(): Generator<number> {
-    for (const hosted of this.hosted) {
+    for (const hosted of this.#hosted) {
       const refused = hosted.check();
       if (refused?.code === 'LS_AMQP_DENIED') hosted.link.close(this.report(refused));
       yield 1;
@@ -133,14 +136,14 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   }
 
   add(hosted: HostedLink): void {
-    this.hosted.add(hosted);
+    this.#hosted.add(hosted);
     this.#byKey.set(keyOf(hosted.link), hosted);
     this.#count(hosted, 1);
   }
 
   remove(hosted: HostedLink): void {
     const key = keyOf(hosted.link);
-    this.hosted.delete(hosted);
+    this.#hosted.delete(hosted);
     if (this.#byKey.get(key) === hosted) this.#byKey.delete(key);
     this.#count(hosted, -1);
   }

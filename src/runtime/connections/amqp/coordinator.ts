@@ -8,6 +8,7 @@ import {
   AmqpViolation,
   CONDITION,
   decodeTransactionRequest,
+  type AmqpConnection,
   type IncomingDelivery,
   type IncomingHandler,
   type IncomingLink,
@@ -24,6 +25,7 @@ const misuse = (condition: string, why: string): Refusal => refusal('LS_AMQP_TRA
 
 export type CoordinatorDeps = Readonly<{
   host: LinkHost;
+  engine: Pick<AmqpConnection, 'hasUnfinished'>;
   transactions: Transactions;
   /**
    * Qpid JMS reports a commit that is refused with `amqp:transaction:rollback` as being in doubt. With any other
@@ -67,11 +69,10 @@ export class Coordinator implements IncomingHandler {
     delivery: IncomingDelivery,
     { transactionId, isRollback }: Extract<TransactionRequest, { type: 'discharge' }>,
   ): void {
-    const { host, transactions, isQpidJms } = this.#deps;
+    const { host, engine, transactions, isQpidJms } = this.#deps;
     const transaction = transactions.find(transactionId);
     if (transaction === null || !this.#declared.has(transaction)) return this.#reject(delivery, UNKNOWN_TRANSACTION);
-    for (const { unfinishedTransactionId } of host.hosted)
-      if (unfinishedTransactionId?.equals(transactionId) === true) {
+    if (engine.hasUnfinished(transactionId)) {
         const why = 'was rolled back, because it was discharged before the last frame of one of its messages';
         return this.#link.close(host.report(misuse(CONDITION.transactionRollback, why)));
       }

@@ -14,8 +14,6 @@ export interface HostedLink {
   view(): AmqpLinkView;
   /** Returns null if the rules still allow it. */
   check(): Refusal | null;
-  /** The transaction of a message whose last frame has not arrived; null if there is none. */
-  readonly unfinishedTransactionId?: Buffer | null;
 }
 
 export interface LinkHost {
@@ -25,7 +23,6 @@ export interface LinkHost {
   readonly addressing: Addressing;
   readonly budget: TransferBudget;
   readonly sender: Sender;
-  readonly hosted: ReadonlySet<HostedLink>;
   /** Number of the links on which the client receives. */
   readonly consumers: number;
   /** Number of the client's messages and transactions that are proposed and not committed yet. */

@@ -75,10 +75,6 @@ class Producer implements IncomingHandler, HostedLink {
     this.#transactions = transactions;
   }
 
-  get unfinishedTransactionId(): Buffer | null {
-    return this.link.unfinishedTransactionId;
-  }
-
   /** Returns false if the link has ended. */
   accept(written: string | null): boolean {
     const { destination, isDynamic = false } = this.#node;

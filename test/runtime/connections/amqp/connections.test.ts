@@ -1,0 +1,106 @@
+/** AMQP connections through switchovers, silence and upgrades. The traps and faults are those of other brokers. */
+import { expect, test } from 'vitest';
+import { AMQP_FORMATS } from '../../../../src/core/pair/index.ts';
+import { amqpSource } from '../../../../src/core/amqp/index.ts';
+import { adviceFor } from '../../../../src/core/verdict/index.ts';
+import { CURRENT_RELEASE, thirdRelease } from '../../../../src/verify/simulator/pair/sim-release.ts';
+import { AmqpPair } from '../../../support/memory/amqp-pair.ts';
+import { LONG_MS, TestPair } from '../../../support/memory/test-pair.ts';
+
+test.each<[string, (pair: AmqpPair) => unknown]>([
+  ['a switchover', (pair) => pair.takeOver('switchover')],
+  ['a stop', (pair) => pair.primary.stop('a test')],
+  ['an operator', (pair) => pair.server.amqp.clientsOf('till')[0]?.connection.close({ type: 'disconnected' })],
+  ['silence', (pair) => pair.run(20_000)],
+])('trap 1: %s closes with the condition that makes every client reconnect', async (_, act) => {
+  const pair = await AmqpPair.start();
+  const client = await pair.connect({ containerId: 'till' });
+  client.isSilent = true;
+  await act(pair);
+  expect(await client.answers(2_000)).toEqual(['close amqp:connection:forced']);
+});
+
+test('a switchover answers the messages that were accepted before it closes', async () => {
+  const pair = await AmqpPair.start();
+  const client = await pair.connect();
+  client.send(await client.sender('queue://q'), '1');
+  await pair.until(() => pair.server.connections.stats().messagesIn === 1, LONG_MS);
+  await pair.takeOver('switchover');
+  expect(await client.answers()).toEqual(['disposition #0 accepted', 'close amqp:connection:forced']);
+});
+
+test("trap 4: the open does not replace the addresses in the client's URL", async () => {
+  const client = await (await AmqpPair.start()).connect();
+  expect([...client.last('open').properties.keys()]).toEqual(['product', 'version', 'queue-prefix', 'topic-prefix']);
+});
+
+test('trap 5: a message that a silent client may have seen returns with a delivery-count, but has not failed', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('queue://q', '1');
+  for (const marks of ['', ' delivery-count=1', ' delivery-count=1']) {
+    const client = await pair.connect();
+    expect(await client.consume('queue://q')).toEqual([`transfer h0 #0 "1"${marks}`]);
+    client.isSilent = true;
+    await pair.until(() => client.isEnded, LONG_MS);
+  }
+});
+
+test('fault 10: after a cut without FIN, the same client ID is accepted within the time-out', async () => {
+  const pair = await AmqpPair.start();
+  const lost = await pair.connect({ containerId: 'till' });
+  lost.isSilent = true;
+  await expect(pair.connect({ containerId: 'till' })).rejects.toThrow('close amqp:invalid-field');
+  await pair.run(10_000);
+  await pair.connect({ containerId: 'till' });
+  expect([lost.isEnded, pair.server.amqp.size]).toEqual([true, 1]);
+});
+
+test('connections may share a container ID, also with an MQTT client, and the same link moves to the newer one', async () => {
+  const pair = await AmqpPair.start();
+  await pair.client('till').connect();
+  const open = { containerId: 'till', desired: [] };
+  const [older, newer] = [await pair.connect(open), await pair.connect(open)];
+  await older.consume('queue://q', {}, { name: 'orders' });
+  await pair.fill('queue://q', '1');
+  newer.flow(newer.attach(true, { name: 'orders', source: amqpSource({ address: 'queue://q' }) }), 10);
+  expect(await newer.answers()).toEqual(['attach h0', 'transfer h0 #0 "1" delivery-count=1']);
+  expect(await older.answers()).toEqual(['transfer h0 #0 "1"', 'detach h0 closed amqp:link:stolen']);
+  expect(pair.server.connections.stats().clients).toBe(3);
+});
+
+test('a client that never opens, or has too long an ID, is refused with the reason', async () => {
+  const pair = await AmqpPair.start();
+  await expect(pair.connect({ containerId: 'x'.repeat(257) })).rejects.toThrow('close amqp:invalid-field');
+  const idle = pair.dial();
+  await pair.until(() => idle.isEnded, LONG_MS);
+  expect(pair.codes).toEqual(expect.arrayContaining(['primary: LS_AMQP_CONTAINER', 'primary: LS_AMQP_SILENT']));
+});
+
+test('with a server of 0.3.0, MQTT is served and AMQP waits until that server is upgraded (Formats)', async () => {
+  const pair = await AmqpPair.start({ releases: { primary: CURRENT_RELEASE, secondary: thirdRelease() } });
+  const mqtt = await pair.client().connect();
+  expect(await mqtt.hasAck(mqtt.publish('x'), LONG_MS)).toBe(true);
+  const early = pair.dial();
+  early.open();
+  expect([await early.answers(), early.isEnded, pair.states]).toEqual([[], true, 'ACTIVE/PASSIVE']);
+  const primary = { server: 'primary', state: 'ACTIVE', amqpWaits: pair.server.amqp.whyNot ?? undefined } as const;
+  const { problems } = adviceFor({ primary, secondary: null, verdict: { word: 'PROTECTED', todo: '' }, now: 0 });
+  expect(problems).toEqual([expect.stringMatching(/^AMQP clients are not served yet: the secondary has release .* Upgrade it\.$/)]);
+  pair.secondary.crash();
+  pair.secondary.install(CURRENT_RELEASE);
+  pair.secondary.start();
+  await pair.until(() => pair.server.amqp.whyNot === null, LONG_MS);
+  await pair.fill('queue://q', '1');
+  expect(pair.lengthOf('q')).toBe(1);
+});
+
+test('a new server with an AMQP listener serves it alone, and a pair without one keeps its format', async () => {
+  const alone = new AmqpPair();
+  alone.primary.start({ newPair: true });
+  await alone.until(() => alone.primary.port.isOpen, LONG_MS);
+  await alone.fill('queue://q', '1');
+  expect([alone.lengthOf('q'), alone.server.replication.formats.current]).toEqual([1, AMQP_FORMATS]);
+  const without = await TestPair.startProtected();
+  await without.run(1_000);
+  expect(without.primary.server?.replication.formats.current).toEqual({ journal: 1, store: 1 });
+});

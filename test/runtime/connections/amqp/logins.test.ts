@@ -1,0 +1,181 @@
+/** The logins of AMQP clients, and the effect of users and rules on their links and subscriptions. */
+import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { DEFAULT_SCRYPT_COST, scramRecord, type AccessOp, type Credential, type Rule } from '../../../../src/core/access/index.ts';
+import { amqpTarget, PROTOCOL_HEADER } from '../../../../src/core/amqp/index.ts';
+import type { Op } from '../../../../src/core/broker/index.ts';
+import type { PasswordHashing } from '../../../../src/ports/index.ts';
+import type { AccessOptions } from '../../../../src/runtime/access/index.ts';
+import type { AmqpOptions } from '../../../../src/runtime/connections/index.ts';
+import { AmqpPair, textMessage, type FrameClient } from '../../../support/memory/amqp-pair.ts';
+import { accessTo } from '../../../support/memory/connection-harness.ts';
+
+const SALT = Buffer.from('a salt of 16 byt');
+const sha256 = (bytes: Uint8Array | string): Buffer => createHash('sha256').update(bytes).digest();
+const hmac = (key: Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest();
+const salted = (password: string): Buffer => pbkdf2Sync(password, SALT, 4096, 32, 'sha256');
+const QUICK: PasswordHashing = { scrypt: async (password) => sha256(password), pbkdf2: async () => Buffer.alloc(64) };
+const DURABLE = { durable: 2, expiryPolicy: 'never' };
+
+const access = (change: AccessOp): Op => ({ type: 'access', change });
+
+/** The password is the name. */
+const user = (name: string, more: Partial<Credential> = {}): Op =>
+  access({
+    type: 'setUser',
+    name,
+    credential: {
+      password: { cost: DEFAULT_SCRYPT_COST, salt: SALT, hash: sha256(name) },
+      scram: scramRecord(salted(name), SALT, 4096),
+      ...more,
+    },
+  });
+
+const rule = (action: Rule['action'], filter: string, type: 'addRule' | 'removeRule' = 'addRule'): Op =>
+  access({ type, rule: { effect: 'allow', who: 'ann', action, filter, clientId: null } });
+
+async function guarded(amqp: Partial<AmqpOptions> = {}, options: Partial<AccessOptions> = {}): Promise<AmqpPair> {
+  const pair = await AmqpPair.start({ amqp, access: (broker) => accessTo(broker, { anonymous: 'deny', ...options }, QUICK) });
+  await pair.commit(user('ann'), user('bob'));
+  return pair;
+}
+
+async function loggedIn(pair: AmqpPair, name: string, containerId = name): Promise<FrameClient> {
+  const client = pair.dial();
+  client.login('PLAIN', `\0${name}\0${name}`);
+  client.open({ containerId });
+  client.begin();
+  expect((await client.answers()).slice(1)).toEqual(['outcome ok', 'open', 'begin']);
+  return client;
+}
+
+async function mechanismsOf(pair: AmqpPair): Promise<string[]> {
+  const client = pair.dial();
+  client.writeBytes(PROTOCOL_HEADER.sasl);
+  return client.answers();
+}
+
+test('SCRAM proves both sides, and the client has its user afterwards', async () => {
+  const pair = await guarded();
+  const client = pair.dial();
+  client.login('SCRAM-SHA-256', 'n,,n=ann,r=abc');
+  expect(await client.answers()).toEqual(['mechanisms SCRAM-SHA-256 PLAIN', 'saslChallenge']);
+  const challenge = client.last('saslChallenge').challenge.toString();
+  const final = `c=biws,${challenge.split(',')[0]}`;
+  const transcript = `n=ann,r=abc,${challenge},${final}`;
+  const key = hmac(salted('ann'), 'Client Key');
+  const proof = Buffer.from(hmac(sha256(key), transcript).map((byte, n) => byte ^ (key[n] ?? 0)));
+  client.write({ type: 'saslResponse', response: Buffer.from(`${final},p=${proof.toString('base64')}`) });
+  client.open({ containerId: 'till' });
+  expect(await client.answers()).toEqual(['outcome ok', 'open']);
+  expect(client.last('saslOutcome').data?.toString()).toBe(`v=${hmac(hmac(salted('ann'), 'Server Key'), transcript).toString('base64')}`);
+  expect(pair.server.amqp.clientsOf('till')[0]?.connection.identity).toMatchObject({ user: 'ann', clientId: 'till' });
+});
+
+test.each([
+  ['a wrong password', '\0ann\0bob', 'LS_ACCESS_PASSWORD'],
+  ["another user's identity", 'bob\0ann\0ann', 'LS_AMQP_SASL'],
+  ['no password', 'ann', 'LS_AMQP_SASL'],
+])('PLAIN with %s ends with auth', async (_, response, code) => {
+  const pair = await guarded();
+  const client = pair.dial();
+  client.login('PLAIN', response);
+  client.open();
+  expect([(await client.answers()).slice(1), client.isEnded]).toEqual([['outcome auth'], true]);
+  expect(pair.codes).toContain(`primary: ${code}`);
+});
+
+test('a client without SASL is anonymous, and is refused if that is denied', async () => {
+  const client = (await guarded()).dial();
+  client.open();
+  expect(await client.answers()).toEqual(['open failed', 'close amqp:unauthorized-access']);
+});
+
+test('trap 2: a login that finds the server busy gets sys-temp, so that Qpid tries again', async () => {
+  const busy = { type: 'refused', reason: 'busy', code: 'LS_ACCESS_BUSY', text: 'was told to retry later' } as const;
+  const pair = await AmqpPair.start({ access: (broker) => Object.assign(accessTo(broker), { authenticate: () => busy }) });
+  const client = pair.dial();
+  client.login('PLAIN', '\0ann\0ann');
+  expect((await client.answers()).at(-1)).toBe('outcome sys-temp');
+});
+
+test('trap 3: SCRAM is offered only while every user with a password can use it', async () => {
+  const pair = await guarded({}, { anonymous: 'allow' });
+  await pair.commit(user('imported', { scram: null }), user('device', { password: null, scram: null }));
+  expect(await mechanismsOf(pair)).toEqual(['mechanisms PLAIN ANONYMOUS']);
+  await pair.commit(user('imported'));
+  expect(await mechanismsOf(pair)).toEqual(['mechanisms SCRAM-SHA-256 PLAIN ANONYMOUS']);
+});
+
+test.each<[Partial<AmqpOptions>, string[]]>([
+  [{ saslMechanisms: 'PLAIN' }, ['mechanisms PLAIN']],
+  [{ plainWithoutTls: 'deny' }, ['mechanisms SCRAM-SHA-256']],
+  [{ saslMechanisms: 'PLAIN', plainWithoutTls: 'deny' }, []],
+])('the options %o limit the mechanisms', async (amqp, lines) => {
+  const pair = await guarded(amqp);
+  expect(await mechanismsOf(pair)).toEqual(lines);
+  expect(pair.codes.includes('primary: LS_AMQP_SASL')).toBe(lines.length === 0);
+});
+
+test('rules refuse links and single messages, and # does not cover queues', async () => {
+  const pair = await guarded();
+  await pair.commit(rule('both', '#'), rule('publish', '$queue/orders'));
+  const client = await loggedIn(pair, 'ann');
+  client.attach(false, { target: amqpTarget({ address: 'queue://secret' }) });
+  expect(await client.answers()).toEqual(['attach h0 refused', 'detach h0 closed amqp:unauthorized-access']);
+  await client.receiver('queue://orders', { distributionMode: 'copy' });
+  expect(client.last('detach').error?.description).toContain('no rule allows it to subscribe to "$queue/orders"');
+  const sent = ['queue://secret', 'queue://orders', 'topic://a'].map((to) => textMessage('x', { to }));
+  expect(await client.sendAll(await client.sender(null), sent)).toEqual(['disposition #0 rejected amqp:unauthorized-access', 'disposition #1-2 accepted']);
+  expect([pair.lengthOf('secret'), pair.lengthOf('orders')]).toEqual([null, 1]);
+});
+
+test('a temporary queue needs no rule, and no rule or spelling lets another user read it', async () => {
+  const pair = await guarded();
+  await pair.commit(rule('both', '$queue/#'));
+  const [bob, ann] = [await loggedIn(pair, 'bob'), await loggedIn(pair, 'ann')];
+  await bob.consume('', { address: null, isDynamic: true });
+  const address = bob.answerTo(0).source?.address ?? '';
+  await ann.receiver(address.replace('temp-queue://', 'queue://temp/'));
+  expect(ann.last('detach').error?.condition).toBe('amqp:unauthorized-access');
+  await bob.sendAll(await bob.sender(address), ['re']);
+  expect(bob.bodies).toEqual(['re']);
+});
+
+test('a removed rule ends the links and durable subscriptions that needed it', async () => {
+  const pair = await guarded();
+  await pair.commit(rule('both', 'a'), rule('both', 'b'));
+  const client = await loggedIn(pair, 'ann');
+  client.detach(await client.receiver('topic://a', DURABLE, { name: 'away' }), false);
+  await client.receiver('topic://b', DURABLE, { name: 'stays' });
+  await client.receiver('topic://a');
+  await client.sender('topic://a');
+  await pair.commit(rule('both', 'a', 'removeRule'));
+  expect(await client.answers()).toEqual([2, 3].map((link) => `detach h${link} closed amqp:unauthorized-access`));
+  expect(pair.server.broker.queues.all().map(({ settings }) => settings.filters)).toEqual([['b']]);
+});
+
+test('a removed user is disconnected for good, and loses its subscriptions', async () => {
+  const pair = await guarded();
+  const client = await loggedIn(pair, 'ann');
+  await client.receiver('topic://a', DURABLE, { name: 's' });
+  await pair.commit(access({ type: 'removeUser', name: 'ann' }));
+  expect(await client.answers()).toEqual(['close amqp:unauthorized-access']);
+  expect(pair.server.broker.queues.all()).toEqual([]);
+});
+
+test("another user with the same client ID gets neither a user's subscription nor its silent connection", async () => {
+  const pair = await guarded();
+  const ann = await loggedIn(pair, 'ann', 'till');
+  await ann.receiver('topic://a', DURABLE, { name: 's' });
+  ann.isSilent = true;
+  await pair.run(11_000);
+  const early = pair.dial();
+  early.login('PLAIN', '\0bob\0bob');
+  early.open({ containerId: 'till' });
+  expect((await early.answers()).at(-1)).toBe('close amqp:invalid-field');
+  ann.close();
+  const bob = await loggedIn(pair, 'bob', 'till');
+  await bob.receiver('topic://a', DURABLE, { name: 's' });
+  expect(bob.last('detach').error?.condition).toBe('amqp:unauthorized-access');
+});
