@@ -26,7 +26,7 @@ const user = (name: string, more: Partial<Credential> = {}): Op =>
     name,
     credential: {
       password: { cost: DEFAULT_SCRYPT_COST, salt: SALT, hash: sha256(name) },
-      scram: scramRecord(salted(name), SALT, 4096),
+      scram: scramRecord(salted(name), { iterations: 4096, salt: SALT }),
       ...more,
     },
   });
