@@ -1,5 +1,5 @@
 /**
- * Generates the tables of docs/reference/conformance.md, which show how each statement of the two
+ * Generates the tables of docs/reference/conformance.md, which show how each statement of the
  * specifications is covered. The rest of the page is written by hand.
  */
 import ts from 'typescript';
@@ -13,7 +13,7 @@ import { filesBelow } from './tidy/project.ts';
 /** Returns the page with new tables. It stays unchanged if it has no place for them. */
 export function conformancePage(root: string, page: string): string {
   const tests = testsByCitation(root);
-  return (['3.1.1', '5.0'] as const).reduce((text, version) => {
+  return (['3.1.1', '5.0', 'AMQP'] as const).reduce((text, version) => {
     const section = new RegExp(`(<!-- statements ${version} -->\n)[^]*?(<!-- end -->)`);
     const table = tableOf(version, tests);
     return text.replace(section, (_, begin: string, end: string) => `${begin}${table}${end}`);
@@ -23,7 +23,7 @@ export function conformancePage(root: string, page: string): string {
 function testsByCitation(root: string): ReadonlyMap<string, readonly Citation[]> {
   const sources = filesBelow(join(root, 'test'), '.ts')
     .map((file) => ({ path: relative(root, file), text: readFileSync(file, 'utf8') }))
-    .filter(({ text }) => text.includes('MQTT'))
+    .filter(({ text }) => /MQTT|AMQP-/.test(text))
     .map(({ path, text }) => {
       const tree = ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true);
       return { path, text, tree };
@@ -39,11 +39,13 @@ function testsByCitation(root: string): ReadonlyMap<string, readonly Citation[]>
 
 function tableOf(version: Version, tests: ReadonlyMap<string, readonly Citation[]>): string {
   const statements = specifications[version];
-  const counts = { tested: 0, apart: 0, open: 0 };
+  const counts = { tested: 0, apart: 0, open: 0, differing: 0 };
   const rows = statements.map((statement) => {
     const citation = citationOf(version, statement);
     const citing = tests.get(citation) ?? [];
     const apart = coverage.notApplicable[citation];
+    const { differs } = statement;
+    if (differs !== undefined) counts.differing += 1;
     if (citing.length > 0) counts.tested += 1;
     else if (apart !== undefined) counts.apart += 1;
     else counts.open += 1;
@@ -54,11 +56,12 @@ function tableOf(version: Version, tests: ReadonlyMap<string, readonly Citation[
           ? // Each table covers one specification, so statements have the names that they have there.
             `Not applicable: ${apart.replaceAll('MQTT5-', 'MQTT-')}`
           : '**Open**: no test cites it';
-    return `| ${statement.id} | ${statement.binds} | ${statement.says} | ${where} |`;
+    const says = differs === undefined ? statement.says : `${statement.says} **Lockstep differs**: ${differs}`;
+    return `| ${statement.id} | ${statement.binds} | ${says} | ${where} |`;
   });
-  const { tested, apart, open } = counts;
+  const { tested, apart, open, differing } = counts;
   return `
-${statements.length} statements: ${tested} tested, ${apart} not applicable, ${open} open.
+${statements.length} statements: ${tested} tested, ${apart} not applicable, ${open} open.${differing > 0 ? ` Lockstep differs from ${differing} of those tested.` : ''}
 
 | number | binds | says | tested by |
 |---|---|---|---|
@@ -83,7 +86,7 @@ const link = (file: string): string => `[${file.replace(/^test\/|\.test\.ts$/g, 
 /** Removes the citations, and escapes Markdown. */
 const plainTitle = (title: string): string =>
   title
-    .replace(/\s*[[(](?:[^\])]*\bMQTT5?-\d[^\])]*|…)[\])]/g, '')
+    .replace(/\s*[[(](?:[^\])]*\b(?:MQTT5?|AMQP)-\d[^\])]*|…)[\])]/g, '')
     .replace(CITATION, '')
     .replace(/[|<>*_`]/g, (mark) => `\\${mark}`)
     .trim();

@@ -1,6 +1,7 @@
 /**
- * Finds which tests cite which statements of the MQTT specifications. `MQTT-3.1.2-24` is from 3.1.1, and
- * `MQTT5-3.1.2-22` from 5.0. Only titles count, and only of tests that run and must pass. If a title is built
+ * Finds which tests cite which statements of the specifications. `MQTT-3.1.2-24` is from 3.1.1,
+ * `MQTT5-3.1.2-22` from 5.0, and `AMQP-2.6.7-1` from AMQP 1.0.
+ * Only titles count, and only of tests that run and must pass. If a title is built
  * from a table, strings in the table that contain only citations count too.
  */
 import ts from 'typescript';
@@ -10,15 +11,15 @@ import type { Source } from './project.ts';
 export type Citation = Readonly<{ citation: string; file: string; title: string }>;
 
 /** A complete number, or its beginning: `MQTT-4.3.2` is a clause, not a statement. */
-export const CITATION = /\bMQTT5?-\d+(?:\.\d+)*(?:-\d+)?\b/g;
-const ONLY_CITATIONS = /^MQTT5?-[\d.]+-\d+(?:, MQTT5?-[\d.]+-\d+)*$/;
+export const CITATION = /\b(?:MQTT5?|AMQP)-\d+(?:\.\d+)*(?:-\d+)?\b/g;
+const ONLY_CITATIONS = /^(?:(?:MQTT5?|AMQP)-[\d.]+-\d+(?:, |$))+$/;
 
 /** Sorted by file and line. */
 export const citationsIn = (sources: readonly Source[]): readonly Citation[] =>
   sources.filter(({ path }) => path.startsWith('test/')).flatMap(citationsOf);
 
 function citationsOf({ path, text, tree }: Source): Citation[] {
-  if (!/\bMQTT5?-\d/.test(text)) return [];
+  if (!/\b(?:MQTT5?|AMQP)-\d/.test(text)) return [];
   const found: Citation[] = [];
   const tables: { citation: string; at: number }[] = [];
   const made: { title: string; at: number }[] = [];

@@ -1,5 +1,5 @@
 /**
- * Checks that each statement of the MQTT specifications is either cited by a test, or listed with a reason in
+ * Checks that each statement of the specifications is either cited by a test, or listed with a reason in
  * test/conformance/not-applicable.ts.
  * Tests must cite only statements that exist.
  */
@@ -48,5 +48,5 @@ function remedyFor(citation: string, statements: StatementCoverage['statements']
     : citation.replace('MQTT-', 'MQTT5-');
   if (statements.has(other))
     return `is not a statement, but ${other} is; MQTT- means 3.1.1, MQTT5- means 5.0`;
-  return 'is not a statement; cite one that test/conformance/statements-311.ts or statements-5.ts has';
+  return 'is not a statement; cite one that test/conformance/statements-….ts has';
 }

@@ -1,20 +1,22 @@
 /**
- * A normative statement, and how tests cite it. The two specifications use the same numbers for different
+ * A normative statement, and how tests cite it. The two MQTT specifications use the same numbers for different
  * statements, so the citations differ: `MQTT-3.1.2-24` is from MQTT 3.1.1, and `MQTT5-3.1.2-22` from MQTT
  * 5.0. Tests cite statements in their titles, in brackets and separated by commas: `[MQTT-3.1.2-24,
  * MQTT5-3.1.2-22]`. If a title is built from a table, a string that contains only a citation counts.
  */
 
 export type Statement = Readonly<{
-  /** As printed in the specification: `MQTT-3.1.2-24`. */
+  /** As printed in the specification: `MQTT-3.1.2-24`. For AMQP, the section and our own number: `AMQP-2.6.7-1`. */
   id: string;
   /** In our own words. The wording of the specification is decisive. */
   says: string;
   /** Who must comply. */
   binds: 'server' | 'client' | 'both';
+  /** What Lockstep does instead, and why. The test that cites the statement shows that. */
+  differs?: string;
 }>;
 
-export type Version = '3.1.1' | '5.0';
+export type Version = '3.1.1' | '5.0' | 'AMQP';
 
 /** The name in tests and lists. */
 export const citationOf = (version: Version, { id }: Statement): string =>
