@@ -98,6 +98,7 @@ export class AmqpConnection {
       budget,
       writer: this.#writer,
       firstSerial: deps.firstSerial ?? 0,
+      allLinks: { bytes: 0 },
       attached: (link) => {
         this.#lastLink = link;
         if (link instanceof IncomingLink) handler.incomingLink(link);
@@ -105,7 +106,8 @@ export class AmqpConnection {
       },
       detaching: (link) => (this.#lastLink = link),
       report: (violation) => handler.violated(violation),
-      breakTransaction: (transactionId) => handler.transactionBroken(transactionId),
+      // A connection that has ended commits nothing more.
+      breakTransaction: (transactionId) => (this.isClosed ? undefined : handler.transactionBroken(transactionId)),
     };
   }
 
@@ -127,11 +129,6 @@ export class AmqpConnection {
   /** How often to call `heartbeat`: half of the client's idle time-out, or 0 for never. Known from the client's open on. */
   get heartbeatMs(): number {
     return this.#heartbeatMs;
-  }
-
-  /** Number of frames that were written so far. */
-  get framesSent(): number {
-    return this.#writer.frames;
   }
 
   /** Returns true if a message of this transaction has begun and not ended. Its commit must then fail (§4.4.1). */
@@ -231,10 +228,10 @@ export class AmqpConnection {
     if (body.type === 'saslResponse') this.#deps.handler.saslResponse(body.response ?? Buffer.alloc(0));
     else if (body.type === 'saslInit' && this.#mechanisms.includes(body.mechanism))
       this.#deps.handler.saslInit(body.mechanism, body.response);
-    else throw unsupportedAmqp('a SASL mechanism', `Use one of: ${this.#mechanisms.join(', ')}`);
+    else throw unsupportedAmqp('another SASL mechanism', `Use one of: ${this.#mechanisms.join(', ')}`);
   }
 
-  #onFrame({ channel, body, payload }: AmqpFrame): void {
+  #onFrame({ channel, body, payload, memory }: AmqpFrame): void {
     const max = this.#deps.limits.channelMax;
     if (channel > max) {
       const remedy = 'Use fewer sessions on one connection, or raise the limit';
@@ -248,15 +245,15 @@ export class AmqpConnection {
     if (body.type === 'open') throw unexpectedAmqp('2.4.1', 'a second open');
     if (body.type === 'begin') return this.#onBegin(channel, body);
     if (body.type === 'close') {
-      this.#close('end', null);
+      this.#close(body.error === null ? 'end' : 'error', null);
       return this.#deps.handler.closed(null, body.error);
     }
     const session = this.#sessions.get(channel);
     if (session === undefined) throw unexpectedAmqp('2.5.1', `${body.type} on the channel ${channel} before begin`);
-    if (body.type !== 'end') return session.onFrame(body, payload);
+    if (body.type !== 'end') return session.onFrame(body, payload, memory);
     this.#channels.delete(session.channel);
     this.#sessions.delete(channel);
-    session.end('end', null);
+    session.end(body.error === null ? 'end' : 'error', null);
   }
 
   #onOpen(open: AmqpOpen): void {

@@ -26,7 +26,7 @@ export const amqpError = (condition: string, description: string, info: AmqpFiel
 
 /** Returns the error that tells a peer of its violation. */
 export const violationError = ({ condition, message, code }: AmqpViolation): AmqpError =>
-  amqpError(condition, `The client ${message} [${code}]`);
+  amqpError(condition, `the client ${message} [${code}]`);
 
 const accepted = composite('accepted', {});
 const released = composite('released', {});

@@ -21,10 +21,12 @@ export const FRAME_SIZE_MIN = 512;
 
 /** Maximum number of values in the capabilities, properties and filters of one frame. */
 const VALUES_MAX = 1000;
+/** Memory for a decoded value. */
+const VALUE_BYTES = 64;
 const EMPTY = Buffer.alloc(0);
 
-/** `body`: null in an empty frame. `payload`: a view of the bytes after a transfer. */
-export type AmqpFrame = Readonly<{ channel: number; body: Performative | null; payload: Buffer }>;
+/** `body`: null in an empty frame. `payload`: a view of the bytes after a transfer. `memory`: an estimate for `body`. */
+export type AmqpFrame = Readonly<{ channel: number; body: Performative | null; payload: Buffer; memory: number }>;
 
 export class AmqpFrameDecoder {
   /** The longest accepted frame, in bytes. */
@@ -73,15 +75,16 @@ export class AmqpFrameDecoder {
     const { bytes, at } = input;
     input.consume(size);
     const channel = bytes.readUInt16BE(at + 6);
-    if (offset === size) return { channel, body: null, payload: EMPTY };
+    if (offset === size) return { channel, body: null, payload: EMPTY, memory: 0 };
     const reader = this.#reader.reset(bytes, at + offset, at + size);
     const body = PERFORMATIVE_FIELD.read(reader);
     if (body === null || isSaslType(body.type) !== (layer === 'sasl'))
       throw malformedAmqp('2.3.2', `a frame without a performative of the ${layer.toUpperCase()} layer`);
     const payload = body.type === 'transfer' ? bytes.subarray(reader.at, at + size) : EMPTY;
+    const memory = reader.at - at + reader.values * VALUE_BYTES;
     // An idle connection must not keep its last chunk in memory.
     reader.reset(EMPTY);
-    return { channel, body, payload };
+    return { channel, body, payload, memory };
   }
 }
 

@@ -40,8 +40,6 @@ export type OutgoingTransfer = {
 export class AmqpFrameWriter {
   /** The longest frame that the peer accepts. */
   frameSizeMax = FRAME_SIZE_MIN;
-  /** Number of frames so far. */
-  frames = 0;
   readonly #output: FrameOutput;
   readonly #writer = new AmqpWriter(2048);
   #isWaiting = false;
@@ -179,7 +177,6 @@ export class AmqpFrameWriter {
 
   #finish(start: number, payloadSize: number): void {
     this.#writer.setU32(start, this.#writer.length - start + payloadSize);
-    this.frames += 1;
   }
 
   #wake(): void {

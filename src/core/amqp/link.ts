@@ -50,10 +50,11 @@ export interface LinkSession {
  * - `detach`, `close`: the client's detach, without or with `closed`
  * - `server`: `close` of this link, or a violation on it
  * - `end`: the client's end of the session, or its close of the connection
+ * - `error`: the same with an error, such as the client's idle time-out
  * - `violation`: a violation that ended the session or connection
  * - `shutdown`, `lost`: `close` or `lose` of the connection
  */
-export type LinkEnd = 'detach' | 'close' | 'server' | 'end' | 'violation' | 'shutdown' | 'lost';
+export type LinkEnd = 'detach' | 'close' | 'server' | 'end' | 'error' | 'violation' | 'shutdown' | 'lost';
 
 export interface LinkHandler {
   /**

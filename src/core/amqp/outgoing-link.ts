@@ -95,7 +95,8 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
 
   /** The longest message that the client accepts. The caller must not send a longer one. */
   get messageSizeMax(): number {
-    return this.attach.messageSizeMax > 0 ? this.attach.messageSizeMax : Infinity;
+    const max = this.attach.messageSizeMax;
+    return max > 0 && max < 2 ** 31 - 1 ? max : Infinity;
   }
 
   /**

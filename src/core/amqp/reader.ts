@@ -52,6 +52,11 @@ export class AmqpReader {
     return this.#end - this.#at;
   }
 
+  /** Number of values that `value` and `field` have decoded. */
+  get values(): number {
+    return this.#values;
+  }
+
   /** Returns a view of the bytes between two positions. */
   between(from: number, to: number): Buffer {
     return this.#bytes.subarray(from, to);

@@ -15,11 +15,16 @@ import type { AmqpAttach, AmqpBegin, AmqpDisposition, AmqpFlow, AmqpTransfer, Pe
 const INCOMING_WINDOW = 65_536;
 const OUTGOING_WINDOW = 0x7fff_ffff;
 
+/** Memory for a link in addition to its attach, and for all links of a connection, including those that were refused. */
+const [LINK_BYTES, ALL_LINKS_BYTES_MAX] = [1024, 32 * 1024 * 1024] as const;
+
 export type AmqpSessionDeps = Readonly<{
   limits: AmqpLimits;
   budget: TransferBudget;
   writer: AmqpFrameWriter;
   firstSerial: number;
+  /** The memory of the links of all sessions. */
+  allLinks: { bytes: number };
   /** Gets each new link. */
   attached: (link: IncomingLink | OutgoingLink) => void;
   /** Gets each link before it handles the client's detach. */
@@ -50,6 +55,7 @@ export class AmqpSession implements SendingSession {
   /** The links by the client's handle, and by the server's. */
   readonly #links = new Map<number, AmqpLink>();
   readonly #linksByOwnHandle = new Map<number, AmqpLink>();
+  readonly #linkBytes = new Map<AmqpLink, number>();
   /** The outgoing links, in the order in which they get an open window. */
   readonly #turns = new Set<OutgoingLink>();
   #nextIncomingId: number;
@@ -84,12 +90,12 @@ export class AmqpSession implements SendingSession {
   }
 
   /** Handles a frame for a link. Throws a violation that ends the connection. After an end, it discards all frames. */
-  onFrame(body: Performative, payload: Buffer): void {
+  onFrame(body: Performative, payload: Buffer, memory: number): void {
     if (!this.isMapped) return this.breakTransaction('state' in body ? transactionOf(body.state) : null);
     if (body.type === 'transfer') this.#onTransfer(body, payload);
     else if (body.type === 'disposition') this.#onDisposition(body);
     else if (body.type === 'flow') this.#onFlow(body);
-    else if (body.type === 'attach') this.#onAttach(body);
+    else if (body.type === 'attach') this.#onAttach(body, memory + LINK_BYTES);
     else if (body.type === 'detach') {
       const link = this.#linkOf(body.handle);
       if (link === null) return;
@@ -150,6 +156,8 @@ export class AmqpSession implements SendingSession {
   }
 
   remove(link: AmqpLink): void {
+    this.#deps.allLinks.bytes -= this.#linkBytes.get(link) ?? 0;
+    this.#linkBytes.delete(link);
     this.#links.delete(link.attach.handle);
     this.#linksByOwnHandle.delete(link.handle);
     if (link instanceof OutgoingLink) this.#turns.delete(link);
@@ -169,7 +177,7 @@ export class AmqpSession implements SendingSession {
     return false;
   }
 
-  #onAttach(attach: AmqpAttach): void {
+  #onAttach(attach: AmqpAttach, bytes: number): void {
     this.#checkHandle(attach.handle);
     const previous = this.#links.get(attach.handle);
     if (previous?.isHalfDetached === true)
@@ -179,7 +187,15 @@ export class AmqpSession implements SendingSession {
     const handle = lowestFree(this.#linksByOwnHandle, this.#handleMax);
     if (handle === null)
       return this.#fail(unexpectedAmqp('2.7.2', 'more links than its handle-max', CONDITION.resourceLimitExceeded));
+    const { allLinks } = this.#deps;
+    if (allLinks.bytes + bytes > ALL_LINKS_BYTES_MAX) {
+      const limit = `the links of a connection have ${ALL_LINKS_BYTES_MAX} bytes of memory`;
+      const remedy = 'Close producers and consumers that are no longer used';
+      return this.#fail(overAmqpLimit(CONDITION.resourceLimitExceeded, 'attached another link', limit, remedy));
+    }
     const link = new (attach.isReceiver ? OutgoingLink : IncomingLink)(this, attach, handle);
+    allLinks.bytes += bytes;
+    this.#linkBytes.set(link, bytes);
     this.#links.set(attach.handle, link);
     this.#linksByOwnHandle.set(handle, link);
     if (link instanceof OutgoingLink) this.#turns.add(link);

@@ -138,6 +138,14 @@ test('the handler learns of each transaction that has lost a send or an acknowle
   expect(broken).toEqual(['broken long', 'broken late', 'broken part', 'broken returned']);
 });
 
+test('the links of a connection have limited memory, which a detach frees', () => {
+  const { client } = begun(undefined, { limits: { frameSizeMax: 12 * 2 ** 20 } });
+  const name = 'n'.repeat(11 * 2 ** 20);
+  client.receiver(0, 'q', { name }).receiver(1, 'refused', { name }).detach(0).receiver(2, 'q', { name });
+  expect(only('end', client.take())).toEqual([]);
+  expect(client.receiver(3, 'q', { name }).take()).toMatchObject([failed('end', CONDITION.resourceLimitExceeded)]);
+});
+
 test('after a rollback, an unsettled delivery can get another outcome', () => {
   const outcomes: string[] = [];
   const { client } = begun(({ client }) => client.receiver(0, 'q').flow({ handle: 0, credit: 1 }), {

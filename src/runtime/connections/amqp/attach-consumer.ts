@@ -21,7 +21,7 @@ import type { QueueHandle, SubscriptionName } from '../destinations.ts';
 import { isQueue, temporaryQueueOf } from './addressing.ts';
 import { Consumer, type ConsumerDeps, type Sent } from './consumer.ts';
 import { destinationRefusal, notFound, overLimit, quoted, Refusal } from './errors.ts';
-import { detachNode, openCallbacks, openDynamic, type LinkNode } from './link-node.ts';
+import { detachNode, nodePropertiesFor, openCallbacks, openDynamic, type LinkNode } from './link-node.ts';
 import { filtersOf, readFilters, type SourceFilters } from './source-filters.ts';
 
 const OUTCOMES = Object.values(OUTCOME_SYMBOLS);
@@ -172,6 +172,7 @@ const answerFor = (
   amqpSource({
     address,
     isDynamic,
+    nodeProperties: nodePropertiesFor(isDynamic),
     durable: subscription === undefined ? 0 : 1,
     expiryPolicy: subscription === undefined ? 'link-detach' : 'never',
     distributionMode: isQueue(destination) && !isBrowser ? 'move' : 'copy',

@@ -5,6 +5,7 @@
 import {
   NO_FIELDS,
   RELEASED,
+  type AmqpError,
   type AmqpOutcome,
   type AmqpSource,
   type LinkEnd,
@@ -39,11 +40,12 @@ const DELIVERY_COUNT_MAX = 0xffff_ffff;
 const FAILED = 'its consumers could not process it';
 const REQUEUED: AmqpOutcome = { type: 'modified', isFailed: true, isUndeliverableHere: false, annotations: NO_FIELDS };
 
-/** Unless the client has ended the link itself, its program may have seen the messages. */
+/** Unless the client has ended the link itself and without an error, its program may have seen the messages. */
 const CONSUMER_ENDS: Readonly<Record<LinkEnd, ConsumerEnd>> = {
   detach: 'clean',
   close: 'clean',
   end: 'clean',
+  error: 'interrupted',
   server: 'interrupted',
   violation: 'interrupted',
   shutdown: 'interrupted',
@@ -139,8 +141,8 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     });
   }
 
-  detaching(isClosed: boolean): void {
-    this.#close('clean');
+  detaching(isClosed: boolean, error: AmqpError | null): void {
+    this.#close(error === null ? 'clean' : 'interrupted');
     detachNode(this.#host, this.link, this.#node, isClosed);
   }
 

@@ -71,6 +71,7 @@ export class Coordinator implements IncomingHandler {
   ): void {
     const { host, engine, transactions, isQpidJms } = this.#deps;
     const transaction = transactions.find(transactionId);
+    if (transaction === null && isRollback) return this.#link.settle(delivery, ACCEPTED);
     if (transaction === null || !this.#declared.has(transaction)) return this.#reject(delivery, UNKNOWN_TRANSACTION);
     if (engine.hasUnfinished(transactionId)) {
         const why = 'was rolled back, because it was discharged before the last frame of one of its messages';

@@ -27,7 +27,7 @@ import { isQueue, temporaryQueueOf } from './addressing.ts';
 import type { AmqpLinkView } from './amqp-service.ts';
 import { destinationRefusal, DISK_FULL, Refusal, submitRefusal, violationRefusal } from './errors.ts';
 import type { HostedLink, LinkHost } from './link-host.ts';
-import { detachNode, leaveNode, openCallbacks, openDynamic, type LinkNode } from './link-node.ts';
+import { detachNode, leaveNode, nodePropertiesFor, openCallbacks, openDynamic, type LinkNode } from './link-node.ts';
 import { UNKNOWN_TRANSACTION, type Transactions } from './transactions.ts';
 
 const NO_ADDRESS = new Refusal(
@@ -80,7 +80,7 @@ class Producer implements IncomingHandler, HostedLink {
     const { destination, isDynamic = false } = this.#node;
     const address = isDynamic && destination !== null ? addressText(destination.address, this.#host.addressing.naming) : written;
     const capabilities = destination === null ? [] : [DESTINATION_CAPABILITIES[destination.kind]];
-    const target = amqpTarget({ address, isDynamic, expiryPolicy: 'link-detach', capabilities });
+    const target = amqpTarget({ address, isDynamic, nodeProperties: nodePropertiesFor(isDynamic), expiryPolicy: 'link-detach', capabilities });
     if (!this.link.accept({ target }, this)) return false;
     this.#address = address;
     this.#host.add(this);

@@ -55,7 +55,7 @@ test('fault 10: after a cut without FIN, the same client ID is accepted within t
   expect([lost.isEnded, pair.server.amqp.size]).toEqual([true, 1]);
 });
 
-test('connections may share a container ID, also with an MQTT client, and the same link moves to the newer one', async () => {
+test('connections may share a container ID, also with an MQTT client, and the same link moves to the newer one [AMQP-2.6.1-1]', async () => {
   const pair = await AmqpPair.start();
   await pair.client('till').connect();
   const open = { containerId: 'till', desired: [] };
@@ -68,7 +68,7 @@ test('connections may share a container ID, also with an MQTT client, and the sa
   expect(pair.server.connections.stats().clients).toBe(3);
 });
 
-test('a client that never opens, or has too long an ID, is refused with the reason', async () => {
+test('a client that never opens, or has too long an ID, is refused with the reason [AMQP-2.2-8]', async () => {
   const pair = await AmqpPair.start();
   await expect(pair.connect({ containerId: 'x'.repeat(257) })).rejects.toThrow('close amqp:invalid-field');
   const idle = pair.dial();

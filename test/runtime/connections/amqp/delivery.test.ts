@@ -111,7 +111,7 @@ test('fault 14: an acknowledgement that is repeated, late or from an earlier con
   expect([pair.lengthOf('q'), pair.lengthOf('DLQ.q') ?? 0]).toEqual([1, 0]);
 });
 
-test('trap 6: a message that a listener releases again and again becomes a dead letter', async () => {
+test('trap 6: a message that a listener releases again and again becomes a dead letter [AMQP-3.4.4-1]', async () => {
   const pair = await AmqpPair.start();
   await pair.fill('queue://q', 'poison');
   const client = await pair.connect();

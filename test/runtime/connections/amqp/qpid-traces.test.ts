@@ -245,7 +245,7 @@ describe('T6: temporary destinations, and unsubscribe', () => {
 });
 
 describe('T7: transactions', () => {
-  test('a rollback returns what was received, marked, and a commit moves it', async () => {
+  test('a rollback returns what was received, marked, and a commit moves it [AMQP-4.4.4-5]', async () => {
     const pair = await AmqpPair.start();
     await pair.fill('queue://from', '1', '2');
     const client = await pair.connect();

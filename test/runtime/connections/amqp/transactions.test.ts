@@ -69,7 +69,7 @@ test('a consumer that closes leaves its acknowledgements in the transaction', as
   expect([await commit(), lengths()]).toEqual(['accepted', [0, 1]]);
 });
 
-test('an unsettled outcome is settled by the commit', async () => {
+test('an unsettled outcome is settled by the commit [AMQP-4.4.4-4]', async () => {
   const { client, transactionId, lengths } = await moving({}, 'other', false);
   client.discharge(transactionId, 'commit');
   expect([await client.answers(), lengths()]).toEqual([['disposition #0 accepted', 'disposition #2 accepted'], [0, 1]]);
@@ -84,7 +84,7 @@ test('after a rollback, the client keeps a message whose outcome it has not sett
   expect(await other.answers()).toEqual(['transfer h0 #0 "1"']);
 });
 
-test('a discharge in the middle of a message ends the coordinator', async () => {
+test('a discharge in the middle of a message ends the coordinator [AMQP-4.4.1-2]', async () => {
   const { client, transactionId, commit, lengths } = await moving();
   const state = inTransaction(transactionId, null);
   client.write({ type: 'transfer', handle: 2, deliveryId: 9, tag: Buffer.of(9), hasMore: true, state }, Buffer.of(0));
