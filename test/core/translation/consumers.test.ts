@@ -51,7 +51,7 @@ test.each([
   ['binary with NUL', { body: data(BINARY) }, BINARY, false, null],
   ['nothing', { body: data(Buffer.alloc(0)) }, Buffer.alloc(0), false, null],
   ['a map', { body: { a: 1, b: 'é' } }, Buffer.from(JSON_TEXT), true, 'application/json'],
-])('a body of %s goes from each protocol to each protocol', async (_, sent, payload, isText, contentType) => {
+])('fault 13: a body of %s goes from each protocol to each protocol', async (_, sent, payload, isText, contentType) => {
   const properties = encodeMessageProperties({ isText, contentType, responseTopic: null, correlationData: null, user: [] });
   const { packets, stored } = await throughBroker([amqpContent(sent, 't'), { ...contentOf('t', ''), payload, properties }]);
   const inMqtt = { topic: 't', qos: 1, payload, ...{ isText, contentType } };

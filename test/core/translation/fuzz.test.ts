@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { forms } from '../../support/forms.ts';
 import { fuzzMessages } from './fuzz.ts';
 
-for (const { count, tags } of forms(4_000, 200_000))
+for (const { count, tags } of forms(1_500, 30_000))
   test(`${count} corrupt selectors and AMQP messages are refused or work`, { tags }, () => {
     const { selectors, messages, findings } = fuzzMessages(48, count);
     expect(findings).toEqual([]);

@@ -70,7 +70,7 @@ test('only the IDs of Qpid JMS and _AMQ_DUPL_ID detect duplicates', () => {
 });
 
 test('expiry and delay are in pair time, whatever the clock of a JMS client shows', () => {
-  const expiryOf = (at: number) => incomingOf({ absolute_expiry_time: types.wrap_timestamp(at) }).expiresAt;
+  const expiryOf = (at: number) => incomingOf({ absolute_expiry_time: new Date(at) }).expiresAt;
   expect([NOW + 5, 0, -5].map(expiryOf)).toEqual([NOW + 5, null, 0]);
   const delayOf = (annotations: object, more = {}) =>
     incomingOf({ message_annotations: annotations, ...more }).header.deliverAt;
@@ -83,7 +83,7 @@ test('expiry and delay are in pair time, whatever the clock of a JMS client show
 });
 
 test.each([
-  ['plain text', Buffer.from('hello'), 'in place of a described value'],
+  ['plain text', Buffer.from('hello'), 'not valid AMQP 1.0'],
   ['an unknown section', hex('005310 45'), 'unknown section'],
   ['properties after the body', hex('005377 40 005373 45'), 'out of order'],
   ['two kinds of body', hex('005375 a000 005377 40'), 'out of order'],

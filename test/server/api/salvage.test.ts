@@ -22,7 +22,7 @@ function salvager(knowsHeaders = true) {
   });
   if (queue !== undefined) proposals.propose({ type: 'declareQueue', ...queue }, null);
   const operator = new EndpointHarness({
-    ...{ broker, clock, profile: { mqtt: { packetSizeMax: 1_000 } } },
+    ...{ broker, clock, profile: { mqtt: { packetSizeMax: 1_000 }, amqp: { messageSizeMax: 1_024 } } },
     metadata: new ReplicatedMetadata({ broker, proposals, clock, now: () => 1 }),
     changes: { serialised: (_: string, act: () => unknown) => act() },
     replication: { pipeline: { isDiskFull: () => false, proposeTogether }, formats: { mayPropose: () => knowsHeaders } },

@@ -1,0 +1,42 @@
+/** What a message and a subscription's selector keep when another server takes over, and when both start again. */
+import { expect, test } from 'vitest';
+import { decoded, encoded, FULL } from '../../../core/translation/samples.ts';
+import { AmqpPair, selectorFilter, textMessage } from '../../../support/memory/amqp-pair.ts';
+import { LONG_MS } from '../../../support/memory/test-pair.ts';
+
+test('fault 12: every header and property survives a failover and a restart', async () => {
+  const pair = await AmqpPair.start();
+  const sent = { ...FULL, ttl: 3_600_000 };
+  await pair.fill('q', sent);
+  const { delivery_annotations: _, ttl: _ttl, ...kept } = decoded(encoded(sent));
+  const check = async (): Promise<void> => {
+    const client = await pair.connect();
+    await client.consume('q');
+    const changed = { first_acquirer: false, delivery_count: expect.any(Number), ttl: expect.any(Number) };
+    expect(client.received.map(({ message }) => message)).toEqual([{ ...kept, ...changed }]);
+    expect(client.received[0]?.message['ttl']).toBeLessThan(sent.ttl);
+  };
+  await pair.takeOver('crash');
+  await check();
+  pair.secondary.crash();
+  for (const machine of [pair.primary, pair.secondary]) machine.start();
+  expect(await pair.until(() => pair.serving.port.isOpen, LONG_MS)).toBe(true);
+  await check();
+});
+
+test('the standby selects the same messages of both protocols for a durable subscription', async () => {
+  const pair = await AmqpPair.start();
+  const filters = selectorFilter("colour LIKE 'r_d' OR JMSMessageID LIKE 'ID:lockstep:%'");
+  const subscribe = async () => {
+    const client = await pair.connect({ containerId: 'app' });
+    await client.consume('topic://t', { durable: 2, expiryPolicy: 'never', filters }, { name: 's' });
+    return client;
+  };
+  (await subscribe()).close();
+  const coloured = (colour: string) => textMessage(colour, { application_properties: { colour } });
+  await pair.fill('topic://t', coloured('blue'), coloured('red'), 'no colour');
+  const sensor = await pair.client().connect();
+  expect(await sensor.hasAck(sensor.publish('21.5', 't'), LONG_MS)).toBe(true);
+  await pair.takeOver('crash');
+  expect((await subscribe()).bodies).toMatchObject(['red', { content: Buffer.from('21.5') }]);
+});
