@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { DestinationRefusal, Destinations, OpenCallbacks } from '../../../src/runtime/connections/index.ts';
 import { contentOf, publish } from '../../support/memory/broker-harness.ts';
+import { subscribePacket } from '../../support/memory/connection-harness.ts';
 import { DestinationServer, limitsFor, numbered, Receiver, SENDER, submission } from './destination-harness.ts';
 
 const OWNER = { container: 'shop', user: 'anna' };
@@ -165,7 +166,12 @@ test('a temporary queue returns to its owner after a failover, and ends 60 s aft
   server.checkpoint();
   await server.failOver();
   server.handle(name);
+  const stranger = server.serving.connected('stranger');
+  stranger.send(subscribePacket(1, `$queue/${name}`));
+  server.commit();
+  stranger.received();
   server.send(name, ['reply']);
+  expect(stranger.packets()).toEqual([]);
   await server.run(55_000);
   const foreign = temporary(name, { ...OWNER, user: 'bob' });
   server.destinations.remove(foreign.name, () => undefined);

@@ -97,6 +97,8 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Adds a member that has connected. */
   attach(member: GroupMember, consumer: Consumer): void {
+    // An MQTT client may subscribe to the address of a temporary queue, but only the owner gets its messages.
+    if (this.#group.declared?.terms?.owner !== undefined && member.onReady === undefined) return;
     if (!this.#attached.has(member)) this.#selections.add(consumer);
     this.#attached.set(member, consumer);
     this.#group.durable?.source.begin();
