@@ -211,12 +211,3 @@ test('the commit fails if the queue of an accepted send was deleted [AMQP-4.4.4-
   client.discharge(transactionId, 'commit');
   expect(await client.answers()).toEqual(['disposition #2 rejected amqp:transaction:rollback']);
 });
-
-test('when the server closes, it still sends its last frames to a client that goes on sending [AMQP-5.1-1]', async () => {
-  const pair = await AmqpPair.start();
-  const client = pair.dial();
-  client.login('GSSAPI');
-  client.open();
-  client.begin();
-  expect([(await client.answers()).at(-1), client.isEnded]).toEqual(['outcome auth', true]);
-});

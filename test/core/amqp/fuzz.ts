@@ -115,12 +115,13 @@ function conversation(random: SimRandom): Buffer {
     const frame = encodeAmqpFrame(slips() ? random.below(5) : channel, body, payload);
     frames.push(slips() ? mutated(frame, random) : frame);
   };
+  const orNull = <T>(these: readonly T[]): T | null => (random.chance(0.35) ? null : random.oneOf(these));
   const transactionId = Buffer.from('t');
   const state = (): DeliveryState | null =>
-    random.oneOf<DeliveryState | null>([
-      ...[null, ACCEPTED, ACCEPTED, RELEASED],
+    orNull<DeliveryState>([
+      ...[ACCEPTED, ACCEPTED, RELEASED],
       { type: 'received', section: 0, offset: 0 },
-      { type: 'transactionalState', transactionId, outcome: random.oneOf([null, ACCEPTED]) },
+      { type: 'transactionalState', transactionId, outcome: orNull([ACCEPTED]) },
     ]);
   const windows = () => ({ nextOutgoingId: 0, incomingWindow: random.oneOf([0, 2, 9, 1000]), outgoingWindow: 9 });
   if (random.chance(0.5)) {
@@ -134,7 +135,7 @@ function conversation(random: SimRandom): Buffer {
   for (let left = random.below(120); left > 0; left -= 1) {
     const [channel, handle] = [random.below(2), slips() ? random.below(6) : random.below(3)];
     const links = sessions.get(channel);
-    const isReceiver = slips() ? random.oneOf([true, false, undefined]) : links?.get(handle);
+    const isReceiver = slips() ? (orNull([true, false]) ?? undefined) : links?.get(handle);
     if (links === undefined) {
       add(channel, { type: 'begin', ...windows() });
       sessions.set(channel, new Map());
@@ -144,7 +145,7 @@ function conversation(random: SimRandom): Buffer {
     } else if (isReceiver === undefined) {
       const role = random.chance(0.5);
       const source = amqpSource({ address: 'q'.repeat(slips() ? 600 : 1), outcomes: random.oneOf([[], OUTCOMES]) });
-      const target = random.oneOf([null, amqpTarget({ address: 'q' }), amqpCoordinator([])]);
+      const target = orNull([amqpTarget({ address: 'q' }), amqpCoordinator([])]);
       const receiverSettleMode = random.oneOf(['first', 'second'] as const);
       add(channel, { type: 'attach', name: 'l', handle, isReceiver: role, source, target, receiverSettleMode });
       links.set(handle, role);
@@ -152,11 +153,11 @@ function conversation(random: SimRandom): Buffer {
       add(channel, { type: 'detach', handle, isClosed: random.chance(0.5) });
       links.delete(handle);
     } else if (random.chance(isReceiver ? 0.5 : 0.1)) {
-      const link = { handle, credit: random.below(9), deliveryCount: random.oneOf([null, random.below(9), 2 ** 32 - 1]) };
+      const link = { handle, credit: random.below(9), deliveryCount: orNull([random.below(9), 2 ** 32 - 1]) };
       const flags = { drain: random.chance(0.3), echo: random.chance(0.1), nextIncomingId: random.below(20) };
       add(channel, { type: 'flow', ...windows(), ...flags, ...(random.chance(0.8) ? link : {}) });
     } else if (isReceiver) {
-      const [first, last] = [random.below(9), random.oneOf([null, null, random.below(9), 2 ** 31])];
+      const [first, last] = [random.below(9), orNull([random.below(9), 2 ** 31])];
       add(channel, { type: 'disposition', isReceiver, first, last, isSettled: random.chance(0.7), state: state() });
     } else {
       const flags = { hasMore: random.chance(0.4), isSettled: random.chance(0.2), isAborted: random.chance(0.05) };

@@ -103,7 +103,7 @@ describe.each(KINDS.map((kind) => [kindText(kind), kind] as const))('%s', (_, ki
     expect(Buffer.concat(one.data).equals(total)).toBe(true);
   });
 
-  test('end sends what is queued, then closes; `closed` comes once', async () => {
+  test('end sends what is queued, then closes; `closed` comes once [AMQP-5.1-1]', async () => {
     const port = await openPort(kind);
     const { client, one } = await port.met();
     // Unread data from the client must not replace the last packet with a reset.
