@@ -5,7 +5,6 @@
  * @module-tag integration
  */
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import rhea, { type ConnectionOptions, type EventContext } from 'rhea';
@@ -100,8 +99,8 @@ test('rhea and Proton lose nothing through kill -9 and a switchover, and every r
   const { active, passive } = await pair.startBoth();
   expect((await pair.run('user add', active, [LOGIN.username, '--password-stdin'], LOGIN.password)).code).toBe(0);
 
-  const [host, ca] = ['127.0.0.1', readFileSync(authority.certificateFile)];
-  const withCertificate = { transport: 'tls', ca, cert: device.cert, key: device.key };
+  const [host, ca] = ['127.0.0.1', authority.certificate];
+  const withCertificate = { ca, cert: device.cert, key: device.key };
   const webSockets = (scheme: string, kind: 'amqpws' | 'amqpwss'): object[] =>
     portsOf(kind).map((port) => rhea.websocket_connect(WebSocket)(`${scheme}://${host}:${port}`, ['amqp'], { ca })());
   const urlsOf = (kind: 'amqp' | 'amqps'): string[] => portsOf(kind).map((port) => `${kind}://${host}:${port}`);
@@ -109,8 +108,8 @@ test('rhea and Proton lose nothing through kill -9 and a switchover, and every r
     rheaStream('rhea-tcp', portsOf('amqp').map((port) => ({ host, port })), LOGIN),
     rheaStream(
       'rhea-tls',
-      portsOf('amqps').map((port) => ({ host, port, options: withCertificate, ...withCertificate })),
-      { enable_sasl_external: true },
+      portsOf('amqps').map((port) => ({ host, port, transport: 'tls', options: withCertificate })),
+      { enable_sasl_external: true, cert: device.cert },
     ),
     rheaStream('rhea-ws', webSockets('ws', 'amqpws'), LOGIN),
     rheaStream('rhea-wss', webSockets('wss', 'amqpwss'), LOGIN),
