@@ -77,7 +77,9 @@ export class AmqpPair extends TestPair {
     pair.primary.start();
     pair.secondary.start();
     await pair.waitForStates('ACTIVE/PASSIVE');
-    await pair.until(() => pair.primary.port.isOpen, LONG_MS);
+    // A new pair agrees on its format with the next heartbeats.
+    const isReady = (): boolean => pair.server.replication.formats.mayPropose('submit') || pair.server.amqp.whyNot !== null;
+    await pair.until(() => pair.primary.port.isOpen && isReady(), LONG_MS);
     return pair;
   }
 

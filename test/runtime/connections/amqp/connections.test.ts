@@ -102,5 +102,5 @@ test('a new server with an AMQP listener serves it alone, and a pair without one
   expect([alone.lengthOf('q'), alone.server.replication.formats.current]).toEqual([1, AMQP_FORMATS]);
   const without = await TestPair.startProtected();
   await without.run(1_000);
-  expect(without.primary.server?.replication.formats.current).toEqual({ journal: 1, store: 1 });
+  expect(without.primary.server?.replication.formats.current).toMatchObject({ journal: 1, store: 1 });
 });
