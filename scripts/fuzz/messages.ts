@@ -15,6 +15,8 @@ const { values } = parseArgs({
 });
 console.log(`seed ${values.seed}`);
 const { selectors, messages, findings } = fuzzMessages(Number(values.seed), Number(values.rounds));
-console.log(`${values.rounds} rounds: ${selectors} selectors and ${messages} messages accepted, ${findings.length} findings`);
+console.log(
+  `${values.rounds} rounds: ${selectors} selectors and ${messages} messages accepted, ${findings.length} findings`,
+);
 for (const finding of findings) console.error(finding);
 process.exitCode = findings.length === 0 ? 0 : 1;

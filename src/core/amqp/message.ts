@@ -95,7 +95,7 @@ export class AmqpMessage {
   applicationProperties(): ReadonlyMap<string, AmqpValue> {
     const found = new Map<string, AmqpValue>();
     this.#read(this.applicationPropertiesAt, (reader) => {
-      for (reader.openMap(); reader.left > 0; ) {
+      for (reader.openMap(); reader.left > 0;) {
         const [key, value] = [amqpText(this.#field(reader)), this.#field(reader)];
         if (key !== null && !found.has(key)) found.set(key, value);
       }
@@ -152,6 +152,7 @@ export function amqpIdText(id: AmqpValue | undefined): string | null {
   if (typeof id !== 'object' || id === null) return amqpText(id);
   if (id.type === 'ulong') return String(id.value);
   if (id.type === 'binary') return id.value.toString('hex').toUpperCase();
-  if (id.type === 'uuid') return id.value.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+  if (id.type === 'uuid')
+    return id.value.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
   return amqpText(id);
 }

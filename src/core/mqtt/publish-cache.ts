@@ -39,7 +39,8 @@ export class PublishCache {
   translate(message: Message): PublishContent {
     const known = this.#translated.get(message);
     if (known !== undefined) return known;
-    if (this.#translated.size >= SLOTS || this.#translatedBytes >= TRANSLATED_BYTES_MAX) this.#clearTranslated();
+    if (this.#translated.size >= SLOTS || this.#translatedBytes >= TRANSLATED_BYTES_MAX)
+      this.#clearTranslated();
     const content = toMqtt(message);
     this.#translated.set(message, content);
     this.#translatedBytes += content.payload.length + content.properties.length;

@@ -103,7 +103,11 @@ const ARITHMETIC = {
 >;
 
 /** Integers wrap around like Java's `long`, so they never grow. */
-export const arithmetic = (operator: keyof typeof ARITHMETIC, left: Expression, right: Expression): Expression => {
+export const arithmetic = (
+  operator: keyof typeof ARITHMETIC,
+  left: Expression,
+  right: Expression,
+): Expression => {
   const { exact, approximate } = ARITHMETIC[operator];
   return {
     type: 'number',

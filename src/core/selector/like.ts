@@ -38,7 +38,7 @@ function matcherOf(wanted: readonly (number | null)[], open: readonly number[]):
   const isComplete = (): boolean => ((reached[words - 1] ?? 0) & (1 << (wanted.length & 31))) !== 0;
   return (text) => {
     reached.fill(0)[0] = 1;
-    for (let at = 0; at < text.length && !(isOpenEnded && isComplete()); ) {
+    for (let at = 0; at < text.length && !(isOpenEnded && isComplete());) {
       const code = text.codePointAt(at) ?? 0;
       at += code > 0xffff ? 2 : 1;
       if (!advance(reached, forCode.get(code) ?? forAny, staying)) return false;

@@ -49,7 +49,7 @@ function matchAt(pattern: RegExp, text: string, at: number): string | undefined 
 /** Throws `SelectorSyntaxError`. */
 export function tokensOf(text: string): Token[] {
   const tokens: Token[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     at += matchAt(SPACE, text, at)?.length ?? 0;
     if (at === text.length) return tokens;
     const token = tokenAt(text, at);

@@ -10,7 +10,11 @@ export const TOPIC_STYLES = ['mqtt', 'activemq', 'fiorano'] as const;
 export type TopicStyle = (typeof TOPIC_STYLES)[number];
 
 /** How the clients of a listener name things: `amqp.topicNames`, `amqp.plainAddress` and the listener's prefix. */
-export type Naming = Readonly<{ topicNames: TopicStyle; plainAddress: 'queue' | 'topic'; topicPrefix: string }>;
+export type Naming = Readonly<{
+  topicNames: TopicStyle;
+  plainAddress: 'queue' | 'topic';
+  topicPrefix: string;
+}>;
 
 /** In the order of their numbers in `x-opt-jms-dest`. */
 export const DESTINATION_KINDS = ['queue', 'topic', 'temporaryQueue', 'temporaryTopic'] as const;
@@ -79,13 +83,18 @@ export function parseAddress(
   use: 'send' | 'receive',
   naming: Naming,
 ): Destination | AddressRefusal {
-  const [prefix, kind] = PREFIXES.find(([each]) => written.startsWith(each)) ?? ['', hint ?? naming.plainAddress];
+  const [prefix, kind] = PREFIXES.find(([each]) => written.startsWith(each)) ?? [
+    '',
+    hint ?? naming.plainAddress,
+  ];
   const name = written.slice(prefix.length);
   if (name === '') return refusal('the address has no name. Write queue://NAME or topic://NAME');
-  if (hasUnsafeCharacter(name)) return refusal('the address contains a control character, such as a line end. Remove it');
+  if (hasUnsafeCharacter(name))
+    return refusal('the address contains a control character, such as a line end. Remove it');
   if (!isMqttText(name)) return refusal('the address has more than 65,535 bytes. Use a shorter one');
   if (kind === 'topic') return topicOf(name, use, naming);
-  if (/[+#]/.test(name)) return refusal('only the address of a topic may contain + or #. Topics start with topic://');
+  if (/[+#]/.test(name))
+    return refusal('only the address of a topic may contain + or #. Topics start with topic://');
   if (name.length > QUEUE_NAME_MAX)
     return refusal(`the name has ${name.length} characters, but the limit is ${QUEUE_NAME_MAX}`);
   if (kind !== 'queue') return temporaryDestination(kind, name);
@@ -110,8 +119,10 @@ function topicOf(name: string, use: 'send' | 'receive', naming: Naming): Destina
 
 const WILDCARD_RULES = {
   mqtt: '+ stands for one whole level, and a final # for all further levels',
-  activemq: '* stands for one whole level, and a final > or # for all further levels. A name may not contain + or #',
-  fiorano: '# stands for one whole level, and a final * for all further levels. A name may not contain + or #',
+  activemq:
+    '* stands for one whole level, and a final > or # for all further levels. A name may not contain + or #',
+  fiorano:
+    '# stands for one whole level, and a final * for all further levels. A name may not contain + or #',
 } as const;
 
 const WILDCARDS: Readonly<Record<Exclude<TopicStyle, 'mqtt'>, ReadonlyMap<string, string>>> = {
@@ -119,7 +130,8 @@ const WILDCARDS: Readonly<Record<Exclude<TopicStyle, 'mqtt'>, ReadonlyMap<string
   fiorano: new Map(Object.entries({ '#': '+', '*': '#' })),
 };
 
-const swapSeparators = (name: string): string => name.replace(/[./]/g, (found) => (found === '.' ? '/' : '.'));
+const swapSeparators = (name: string): string =>
+  name.replace(/[./]/g, (found) => (found === '.' ? '/' : '.'));
 
 /** Returns null if a level would become a wildcard that the style doesn't have. */
 function mqttTopicOf(name: string, style: TopicStyle): string | null {

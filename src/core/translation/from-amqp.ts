@@ -105,10 +105,17 @@ function deliverAtOf({ isJms, creationTime, deliveryTime, delay }: SentFields, n
  * topic of MQTT, it gets no prefix of the listener.
  */
 function replyPropertiesOf({ replyTo, replyKind }: SentFields, naming: Naming): Uint8Array {
-  const reply = replyTo === null ? null : parseAddress(replyTo, replyKind, 'send', { ...naming, topicPrefix: '' });
+  const reply =
+    replyTo === null ? null : parseAddress(replyTo, replyKind, 'send', { ...naming, topicPrefix: '' });
   if (reply === null || 'why' in reply) return NO_PROPERTIES;
   const responseTopic = reply.address;
-  return encodeMessageProperties({ isText: false, contentType: null, responseTopic, correlationData: null, user: [] });
+  return encodeMessageProperties({
+    isText: false,
+    contentType: null,
+    responseTopic,
+    correlationData: null,
+    user: [],
+  });
 }
 
 /** The fields as the client has sent them. A time that is absent is 0. */
@@ -147,7 +154,7 @@ class SentFields {
   }
 
   #readAnnotations(reader: AmqpReader): void {
-    for (reader.openMap(); reader.left > 0; ) {
+    for (reader.openMap(); reader.left > 0;) {
       if (reader.skipIfText('x-opt-jms-msg-type')) {
         this.isJms = true;
         reader.skip();
@@ -176,7 +183,7 @@ class SentFields {
   }
 
   #readApplicationProperties(reader: AmqpReader): void {
-    for (reader.openMap(); reader.left > 0; ) {
+    for (reader.openMap(); reader.left > 0;) {
       if (!reader.skipIfText('_AMQ_DUPL_ID')) {
         skipEntry(reader);
         continue;

@@ -16,7 +16,8 @@ export function valueJson(value: AmqpValue): string {
         ? `[${value.value.map(([key, item]) => `[${valueJson(key)},${valueJson(item)}]`).join(',')}]`
         : `{${value.value.map(([key, item]) => `${JSON.stringify(valueText(key))}:${valueJson(item)}`).join(',')}}`;
     default: {
-      const isNumber = typeof value.value === 'bigint' || (value.type !== 'char' && Number.isFinite(value.value));
+      const isNumber =
+        typeof value.value === 'bigint' || (value.type !== 'char' && Number.isFinite(value.value));
       return isNumber ? valueText(value) : JSON.stringify(valueText(value));
     }
   }

@@ -53,7 +53,8 @@ export function toAmqp(message: Message, terms: OutgoingTerms): readonly [Buffer
   writeHeader(message, terms);
   const payload = bufferOf(message.payload);
   const isMqtt = message.header === undefined;
-  if (!isMqtt && message.properties.length === 0 && terms.annotations === null) return [writer.take(), payload];
+  if (!isMqtt && message.properties.length === 0 && terms.annotations === null)
+    return [writer.take(), payload];
   const properties = decodeMessageProperties(message.properties, ALL);
   const added = annotationsIn(terms.annotations);
   for (const { name, value } of properties.user)
@@ -80,7 +81,8 @@ export function mergeAnnotations(stored: Uint8Array | null, added: AmqpFields): 
 function annotationsIn(map: Uint8Array | null): Annotations {
   const found: Annotations = new Map();
   if (map !== null)
-    for (const { name, value } of entriesOf(new AmqpReader(bufferOf(map)))) if (name !== null) found.set(name, value);
+    for (const { name, value } of entriesOf(new AmqpReader(bufferOf(map))))
+      if (name !== null) found.set(name, value);
   return found;
 }
 
@@ -96,11 +98,15 @@ function entriesOf(reader: AmqpReader): readonly Entry[] {
     return reader.between(at, reader.at);
   };
   unlessMalformed(() => {
-    for (reader.openMap(); reader.left > 0; ) {
+    for (reader.openMap(); reader.left > 0;) {
       const isText = reader.peek() === 'symbol' || reader.peek() === 'string';
       const [key, value] = [next(), next()];
       // After the format code, the size has one byte or four.
-      entries.push({ name: isText ? key.toString('utf8', ((key[0] ?? 0) & 0x10) === 0 ? 2 : 5) : null, key, value });
+      entries.push({
+        name: isText ? key.toString('utf8', ((key[0] ?? 0) & 0x10) === 0 ? 2 : 5) : null,
+        key,
+        value,
+      });
     }
   });
   return entries;
@@ -121,7 +127,10 @@ function rewriteAnnotations(payload: Buffer, added: Annotations): number {
   const message = unlessMalformed(() => new AmqpMessage(payload));
   if (message === undefined) return 0;
   const { annotationsAt, bareStart } = message;
-  writeAnnotations(annotationsAt === NO_SECTION ? [] : entriesOf(message.reader(annotationsAt, bareStart)), added);
+  writeAnnotations(
+    annotationsAt === NO_SECTION ? [] : entriesOf(message.reader(annotationsAt, bareStart)),
+    added,
+  );
   return bareStart;
 }
 
@@ -134,10 +143,17 @@ function writeAnnotations(own: readonly Entry[], added: Annotations): void {
 }
 
 /** The values of `x-opt-jms-dest`. Qpid JMS discards a message if they have another type than `byte`. */
-const KIND_BYTES = new Map(DESTINATION_KINDS.map((kind, number) => [kind, encodeAmqpValue(amqp.byte(number))]));
+const KIND_BYTES = new Map(
+  DESTINATION_KINDS.map((kind, number) => [kind, encodeAmqpValue(amqp.byte(number))]),
+);
 
 /** Writes everything between the header and the bytes of the payload. */
-function writeMqttSections(message: Message, properties: NamedProperties, added: Annotations, naming: Naming): void {
+function writeMqttSections(
+  message: Message,
+  properties: NamedProperties,
+  added: Annotations,
+  naming: Naming,
+): void {
   const user = properties.user.filter(({ name }) => !DEAD_LETTER_PROPERTY.test(name));
   const first = new Map<string, string>();
   for (const { name, value } of user) if (!first.has(name)) first.set(name, value);
@@ -161,7 +177,11 @@ function writeMqttSections(message: Message, properties: NamedProperties, added:
 const pairsOf = (user: NamedProperties['user']): AmqpValue =>
   amqp.list(user.map(({ name, value }) => amqp.list([name, value])));
 
-function writeProperties({ opId, address, arrivedAt }: Message, properties: NamedProperties, naming: Naming): void {
+function writeProperties(
+  { opId, address, arrivedAt }: Message,
+  properties: NamedProperties,
+  naming: Naming,
+): void {
   const { isText, contentType, responseTopic, correlationData } = properties;
   const list = writer.descriptor(DESCRIPTOR.properties).open();
   writer.string(mqttMessageId(opId)).null().string(addressText(address, naming)).null();
@@ -169,5 +189,9 @@ function writeProperties({ opId, address, arrivedAt }: Message, properties: Name
   writer.value(correlationIdOf(correlationData));
   // A symbol has only ASCII.
   writer.symbol(contentType?.replace(/[^ -~]/g, '?') ?? (isText ? 'text/plain;charset=utf-8' : null));
-  writer.null().null().timestamp(arrivedAt ?? null).closeList(list, 10);
+  writer
+    .null()
+    .null()
+    .timestamp(arrivedAt ?? null)
+    .closeList(list, 10);
 }

@@ -78,7 +78,8 @@ function userPropertiesOf(
     JMSPriority: priority === DEFAULT_PRIORITY ? null : String(priority),
     JMSXGroupID: groupId,
   };
-  for (const [name, value] of Object.entries(standard)) if (value !== null && !all.has(name)) all.set(name, value);
+  for (const [name, value] of Object.entries(standard))
+    if (value !== null && !all.has(name)) all.set(name, value);
   for (const { name, value } of added) all.set(name, value);
   const user: NamedProperties['user'] = [];
   for (const [name, value] of all)

@@ -188,7 +188,10 @@ export class GroupCommit {
   #put(op: Op, done: CommitCallback): void {
     const { broker, mayPropose } = this.#deps;
     assert(mayPropose(op.type), 'an operation that the other server may not know');
-    assert(!('header' in op) || op.header === undefined || mayPropose('header'), 'a message that the other server may not know');
+    assert(
+      !('header' in op) || op.header === undefined || mayPropose('header'),
+      'a message that the other server may not know',
+    );
     if (this.#writer.length === 0) openEntry(this.#writer);
     encodeOp(this.#writer, op);
     this.#callbacks.push(done);

@@ -11,7 +11,6 @@ export const LISTED_BYTES_MAX = 4 * 1024;
 /** A message can have 200,000 properties. */
 const PROPERTIES_MAX = 100;
 
-
 export const messageSchema = z.object({
   topic: z.string(),
   at: timestamp.nullable().describe('When it arrived; null if that was not recorded.'),
@@ -19,7 +18,10 @@ export const messageSchema = z.object({
   qos: z.number(),
   isRetained: z.boolean().describe('True if it was published with the retain flag.'),
   expiresAt: timestamp.nullable(),
-  format: z.literal('amqp').optional().describe('Absent for MQTT. Payload and properties are shown as MQTT clients get them.'),
+  format: z
+    .literal('amqp')
+    .optional()
+    .describe('Absent for MQTT. Payload and properties are shown as MQTT clients get them.'),
   deliverAt: timestamp.optional().describe('End of its delivery delay, if it has one.'),
   properties: z
     .object({
@@ -56,7 +58,10 @@ export function messageViewOf(stored: MessageContent, bytesMax: number): Message
     expiresAt,
     ...(header === undefined ? {} : { format: header.format }),
     ...(header === undefined || header.deliverAt === null ? {} : { deliverAt: header.deliverAt }),
-    properties: { correlationData: correlationData === null ? null : base64Of(correlationData), ...properties },
+    properties: {
+      correlationData: correlationData === null ? null : base64Of(correlationData),
+      ...properties,
+    },
     payload: base64Of(payload.subarray(0, bytesMax)),
     isCut: payload.length > bytesMax,
   };

@@ -81,7 +81,8 @@ export const salvageEndpoint = endpoint({
   meaning: 'Publishes messages that were set aside.',
   requestSchema,
   expectedBody: 'messages to publish',
-  bodyBytesMax: ({ profile }) => bodyOfMessage(Math.max(profile.mqtt.packetSizeMax, profile.amqp.messageSizeMax)),
+  bodyBytesMax: ({ profile }) =>
+    bodyOfMessage(Math.max(profile.mqtt.packetSizeMax, profile.amqp.messageSizeMax)),
   responseSchema,
   needsActive: () => true,
   handle: (server, body, { principal }) =>

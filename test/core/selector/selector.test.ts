@@ -37,7 +37,13 @@ test.each([
       ...['big = 4611686018427387905', '-9223372036854775808 < 0', '9223372036854775807 + 1 < 0'],
       ...['1.0 / 0 > big', 'nan <> nan', 'weight BETWEEN 2500 AND 2500', 'weight NOT BETWEEN 1 AND 2'],
       ...["colour IN ('blue', 'red')", "colour NOT IN ('Red')", 'missing IS NULL', 'blob IS NOT NULL'],
-      ...["colour LIKE 'r_d'", "face LIKE 'a_b'", "lines LIKE 'a%'", "lines LIKE 'a_b'", "colour NOT LIKE 'r.d'"],
+      ...[
+        "colour LIKE 'r_d'",
+        "face LIKE 'a_b'",
+        "lines LIKE 'a%'",
+        "lines LIKE 'a_b'",
+        "colour NOT LIKE 'r.d'",
+      ],
       ...["'_a' LIKE '\\_%' ESCAPE '\\'", "'5%' LIKE '5%%' ESCAPE '%'", 'yes OR no AND no', 'NOT yes OR yes'],
       ...['missing OR yes', 'weight BETWEEN 1 AND 3000 AND yes', 'Colour IS NULL', 'constructor IS NULL'],
     ],
@@ -52,7 +58,13 @@ test.each([
   [
     null,
     [
-      ...["missing <> 'blue'", 'missing = missing', 'missing + 1 > 0', "missing IN ('a')", "missing NOT LIKE '%'"],
+      ...[
+        "missing <> 'blue'",
+        'missing = missing',
+        'missing + 1 > 0',
+        "missing IN ('a')",
+        "missing NOT LIKE '%'",
+      ],
       ...['digits = 7', 'digits > 3', "weight = '2500'", "weight LIKE '2%'", 'yes = 1', 'colour > colour'],
       ...['blob = blob', '1 / 0 = 1', 'weight', 'missing AND yes', 'missing OR no', 'colour AND colour'],
     ],
@@ -109,7 +121,9 @@ test('a selector at each limit works, and one past it is refused', () => {
     expect(whyOf(form(max))).toBeNull();
     expect(whyOf(form(max + 1))).toContain(`LS_SELECTOR_LIMIT: the selector has more than ${why}`);
   }
-  expect(matches(`a IN (${Array.from({ length: 500 }, (_, n) => `'${n}'`).join()})`, { a: '499' })).toBe(true);
+  expect(matches(`a IN (${Array.from({ length: 500 }, (_, n) => `'${n}'`).join()})`, { a: '499' })).toBe(
+    true,
+  );
 });
 
 test('LIKE ends for a pattern that makes backtracking explode, and is unknown beyond its steps', () => {
@@ -140,13 +154,18 @@ test('LIKE agrees with its definition, also for patterns of several words', () =
   const kept = fc.constantFrom('same', 'same', 'same', 'same', 'same', 'same', '_', '%');
   const results = new Set<boolean>();
   fc.assert(
-    fc.property(fc.array(fc.tuple(character, kept), { maxLength: 80, size: 'max' }), fc.nat(90), fc.array(character, { maxLength: 2 }), (parts, at, put) => {
-      const pattern = parts.map(([each, how]) => (how !== 'same' ? how : each === '%' ? '!%' : each));
-      const text = parts.map(([each]) => each).toSpliced(at, 1, ...put);
-      const expected = isLike(text, pattern);
-      results.add(expected);
-      expect(matches(`a LIKE '${pattern.join('')}' ESCAPE '!'`, { a: text.join('') })).toBe(expected);
-    }),
+    fc.property(
+      fc.array(fc.tuple(character, kept), { maxLength: 80, size: 'max' }),
+      fc.nat(90),
+      fc.array(character, { maxLength: 2 }),
+      (parts, at, put) => {
+        const pattern = parts.map(([each, how]) => (how !== 'same' ? how : each === '%' ? '!%' : each));
+        const text = parts.map(([each]) => each).toSpliced(at, 1, ...put);
+        const expected = isLike(text, pattern);
+        results.add(expected);
+        expect(matches(`a LIKE '${pattern.join('')}' ESCAPE '!'`, { a: text.join('') })).toBe(expected);
+      },
+    ),
     SEEDED,
   );
   expect(results.size).toBe(2);

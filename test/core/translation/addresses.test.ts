@@ -68,7 +68,15 @@ test('capabilities name a kind, and a temporary destination has an address for i
 });
 
 test('an accepted address is valid in MQTT, and the text that the client gets back means the same', () => {
-  const start = fc.constantFrom('', 'queue://', 'topic://', 'topic://', 'temp-topic://', '/topic/', '$queue/');
+  const start = fc.constantFrom(
+    '',
+    'queue://',
+    'topic://',
+    'topic://',
+    'temp-topic://',
+    '/topic/',
+    '$queue/',
+  );
   const part = fc.constantFrom('a', 'b', 'é', '.', '.', '/', '/', '+', '#', '*', '>', '$temp', 'office');
   const naming = fc.record({
     topicNames: fc.constantFrom(...TOPIC_STYLES),

@@ -13,9 +13,28 @@ import { connectPacket, PublishCache, ServerDecoder, subscribePacket } from '../
 import { toMqtt } from '../../../src/core/translation/index.ts';
 import { forwardHarness } from '../../features/forwards/runtime/forward-harness.ts';
 import { queueOperator, TERMS } from '../../server/api/queue-operator.ts';
-import { capacityFor, Committer, contentOf, pagedBroker, publish, TINY_PAGES } from '../../support/memory/broker-harness.ts';
+import {
+  capacityFor,
+  Committer,
+  contentOf,
+  pagedBroker,
+  publish,
+  TINY_PAGES,
+} from '../../support/memory/broker-harness.ts';
 import { ConnectionHarness } from '../../support/memory/connection-harness.ts';
-import { amqpContent, data, decoded, delivered, encoded, FULL, hex, messageOf, mqttView, NOW, types } from './samples.ts';
+import {
+  amqpContent,
+  data,
+  decoded,
+  delivered,
+  encoded,
+  FULL,
+  hex,
+  messageOf,
+  mqttView,
+  NOW,
+  types,
+} from './samples.ts';
 
 const publishOf = (content: MessageContent): Op => publish(content.address, '', content);
 const MALFORMED = hex('005377 c102 02ff');
@@ -25,7 +44,14 @@ async function throughBroker(contents: readonly MessageContent[], packetSizeMax 
   const server = new ConnectionHarness();
   await server.connections.open();
   const client = server.client();
-  const login = { user: null, password: null, will: null, isClean: false, isBridge: false, keepAliveSeconds: 0 };
+  const login = {
+    user: null,
+    password: null,
+    will: null,
+    isClean: false,
+    isBridge: false,
+    keepAliveSeconds: 0,
+  };
   client.send(connectPacket({ level: 5, clientId: 'c', packetSizeMax, receiveMax: 100, ...login }));
   server.proposals.commit();
   client.send(subscribePacket(5, 1, ['#'], 2, false));
@@ -47,20 +73,38 @@ const JSON_TEXT = '{"a":1,"b":"é"}';
 
 test.each([
   ['text', { body: '€ 5' }, Buffer.from('€ 5'), true, null],
-  ['JSON', { body: data(Buffer.from(JSON_TEXT)), content_type: 'application/json' }, Buffer.from(JSON_TEXT), false, 'application/json'],
+  [
+    'JSON',
+    { body: data(Buffer.from(JSON_TEXT)), content_type: 'application/json' },
+    Buffer.from(JSON_TEXT),
+    false,
+    'application/json',
+  ],
   ['binary with NUL', { body: data(BINARY) }, BINARY, false, null],
   ['nothing', { body: data(Buffer.alloc(0)) }, Buffer.alloc(0), false, null],
   ['a map', { body: { a: 1, b: 'é' } }, Buffer.from(JSON_TEXT), true, 'application/json'],
-])('fault 13: a body of %s goes from each protocol to each protocol', async (_, sent, payload, isText, contentType) => {
-  const properties = encodeMessageProperties({ isText, contentType, responseTopic: null, correlationData: null, user: [] });
-  const { packets, stored } = await throughBroker([amqpContent(sent, 't'), { ...contentOf('t', ''), payload, properties }]);
-  const inMqtt = { topic: 't', qos: 1, payload, ...{ isText, contentType } };
-  expect(packets.map((packet) => ({ ...mqttView(packet), ...packet }))).toMatchObject([inMqtt, inMqtt]);
-  const [fromAmqp, fromMqtt] = stored.map((message) => decoded(delivered(message)));
-  expect(fromAmqp?.['body']).toEqual(sent.body);
-  expect(fromMqtt?.['body']).toEqual(data(payload));
-  expect(fromMqtt?.['content_type']).toBe(contentType ?? (isText ? 'text/plain;charset=utf-8' : undefined));
-});
+])(
+  'fault 13: a body of %s goes from each protocol to each protocol',
+  async (_, sent, payload, isText, contentType) => {
+    const properties = encodeMessageProperties({
+      isText,
+      contentType,
+      responseTopic: null,
+      correlationData: null,
+      user: [],
+    });
+    const { packets, stored } = await throughBroker([
+      amqpContent(sent, 't'),
+      { ...contentOf('t', ''), payload, properties },
+    ]);
+    const inMqtt = { topic: 't', qos: 1, payload, ...{ isText, contentType } };
+    expect(packets.map((packet) => ({ ...mqttView(packet), ...packet }))).toMatchObject([inMqtt, inMqtt]);
+    const [fromAmqp, fromMqtt] = stored.map((message) => decoded(delivered(message)));
+    expect(fromAmqp?.['body']).toEqual(sent.body);
+    expect(fromMqtt?.['body']).toEqual(data(payload));
+    expect(fromMqtt?.['content_type']).toBe(contentType ?? (isText ? 'text/plain;charset=utf-8' : undefined));
+  },
+);
 
 test('a subscriber gets past a malformed body, and past one that is too long only as JSON', async () => {
   const growing = amqpContent({ body: ['\u0001'.repeat(100)] }, 't');
@@ -78,19 +122,36 @@ test('a message is translated once for all subscribers of a round', () => {
 });
 
 test('every header and property survives a failover, a restart and the dead-letter queue', () => {
-  const annotations = { ...(FULL['message_annotations'] as object), 'x-opt-delivery-delay': types.wrap_long(5) };
+  const annotations = {
+    ...(FULL['message_annotations'] as object),
+    'x-opt-delivery-delay': types.wrap_long(5),
+  };
   const content = amqpContent(encoded({ ...FULL, message_annotations: annotations }));
-  expect(content.header).toEqual({ format: 'amqp', isDurable: true, priority: 7, deliverAt: NOW + 5, groupId: 'a' });
+  expect(content.header).toEqual({
+    format: 'amqp',
+    isDurable: true,
+    priority: 7,
+    deliverAt: NOW + 5,
+    groupId: 'a',
+  });
   const { broker, store } = pagedBroker();
   const standby = new Committer(broker);
-  const settings = { readers: 'clients', filters: [], qos: 1, bounds: capacityFor(99), failuresMax: 1 } as const;
+  const settings = {
+    readers: 'clients',
+    filters: [],
+    qos: 1,
+    bounds: capacityFor(99),
+    failuresMax: 1,
+  } as const;
   standby.commit({ type: 'declareQueue', name: 'q', settings });
   standby.commit(...Array.from({ length: 9 }, () => publishOf(content)));
   standby.commit({ type: 'fail', name: 'q', numbers: [4], why: 'bad', isFinal: true, at: NOW });
   const check = (server: Broker): void => {
-    const messagesIn = (name: string) => Array.from(server.queues.get(name)?.queue.since(0) ?? [], ({ message }) => message);
+    const messagesIn = (name: string) =>
+      Array.from(server.queues.get(name)?.queue.since(0) ?? [], ({ message }) => message);
     const returned = messagesIn('DLQ.q').map(
-      (letter) => new Message(letter.opId, { ...fromDeadLetter(letter.content).content, expiresAt: content.expiresAt }),
+      (letter) =>
+        new Message(letter.opId, { ...fromDeadLetter(letter.content).content, expiresAt: content.expiresAt }),
     );
     const all = [...messagesIn('q'), ...returned];
     expect(all).toHaveLength(9);

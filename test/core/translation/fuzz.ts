@@ -11,7 +11,18 @@ import { parseSelector, type Selector } from '../../../src/core/selector/index.t
 import { contentAt, mergeAnnotations, readAmqpMessage, toMqtt } from '../../../src/core/translation/index.ts';
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import { bodyOf, publish } from '../../support/memory/broker-harness.ts';
-import { dataSections, delivered, encoded, FULL, messageOf, mqttView, NAMING, NOW, sequences, types } from './samples.ts';
+import {
+  dataSections,
+  delivered,
+  encoded,
+  FULL,
+  messageOf,
+  mqttView,
+  NAMING,
+  NOW,
+  sequences,
+  types,
+} from './samples.ts';
 
 export type MessageFuzzTally = { selectors: number; messages: number; findings: string[] };
 
@@ -20,16 +31,38 @@ const SELECTORS = [
   "JMSMessageID LIKE 'ID:%!_' ESCAPE '!' OR JMSCorrelationID NOT IN ( 'a' , 'it''s' )",
   '"blob" IS NOT NULL AND aFloat BETWEEN 0x1F AND 017L OR JMSXUserID = JMSType OR JMSTimestamp < JMSXGroupSeq',
 ];
-const WORDS = [...SELECTORS.join(' ').split(' '), '', "'", '"', '0', '1e', '0x', '.', '9'.repeat(30), '\0', '\ud800', '😀'];
+const WORDS = [
+  ...SELECTORS.join(' ').split(' '),
+  '',
+  "'",
+  '"',
+  '0',
+  '1e',
+  '0x',
+  '.',
+  '9'.repeat(30),
+  '\0',
+  '\ud800',
+  '😀',
+];
 
 const MESSAGES = [
   FULL,
-  { ...FULL, body: { a: [1, 2.5, new Date(5), Buffer.of(1)], b: { c: types.wrap_array([1, 2], 0x71, undefined) } } },
+  {
+    ...FULL,
+    body: { a: [1, 2.5, new Date(5), Buffer.of(1)], b: { c: types.wrap_array([1, 2], 0x71, undefined) } },
+  },
   { message_id: 5, body: sequences([[1, 'x'], [null]]), application_properties: { _AMQ_DUPL_ID: 'd' } },
-  { message_annotations: { 'x-opt-delivery-time': types.wrap_long(NOW + 1) }, body: dataSections([Buffer.of(1), Buffer.of(2)]) },
+  {
+    message_annotations: { 'x-opt-delivery-time': types.wrap_long(NOW + 1) },
+    body: dataSections([Buffer.of(1), Buffer.of(2)]),
+  },
 ].map(encoded);
 /** Format codes, descriptors and extreme sizes. */
-const BYTES = [0, 1, 0x40, 0x45, 0x53, 0x70, 0x73, 0x75, 0x77, 0x78, 0x82, 0x83, 0xa0, 0xa1, 0xb1, 0xc0, 0xc1, 0xe0, 0xf0, 0xff];
+const BYTES = [
+  0, 1, 0x40, 0x45, 0x53, 0x70, 0x73, 0x75, 0x77, 0x78, 0x82, 0x83, 0xa0, 0xa1, 0xb1, 0xc0, 0xc1, 0xe0, 0xf0,
+  0xff,
+];
 
 const ADDED = mergeAnnotations(null, new Map([['x-opt-jms-dest', 'changed']]));
 
@@ -64,14 +97,23 @@ export function fuzzMessages(seed: number, rounds: number): MessageFuzzTally {
         check(contentAt(incoming, 't', 1), 'why' in selector ? null : selector);
       }
     } catch (error) {
-      tally.findings.push(`seed ${seed}, round ${round}: ${String(error)}\n${JSON.stringify(text)}\n${bytes.toString('hex')}`);
+      tally.findings.push(
+        `seed ${seed}, round ${round}: ${String(error)}\n${JSON.stringify(text)}\n${bytes.toString('hex')}`,
+      );
     }
   }
   return tally;
 }
 
 const UNCHECKED: MessageContent = {
-  ...{ address: 't', payload: Buffer.alloc(0), qos: 1, isRetained: false, properties: Buffer.alloc(0), expiresAt: null },
+  ...{
+    address: 't',
+    payload: Buffer.alloc(0),
+    qos: 1,
+    isRetained: false,
+    properties: Buffer.alloc(0),
+    expiresAt: null,
+  },
   header: { format: 'amqp', isDurable: true, priority: 4, deliverAt: null, groupId: null },
 };
 
@@ -84,12 +126,24 @@ function check(content: MessageContent, selector: Selector | null): void {
   checkMqtt(standby);
   const bare = ({ bytes, bareStart }: AmqpMessage): Buffer => bytes.subarray(bareStart);
   for (const annotations of [null, ADDED])
-    assert(bare(new AmqpMessage(delivered(standby, { annotations }))).equals(bare(new AmqpMessage(content.payload))));
+    assert(
+      bare(new AmqpMessage(delivered(standby, { annotations }))).equals(
+        bare(new AmqpMessage(content.payload)),
+      ),
+    );
 }
 
 function checkMqtt(message: Message): void {
   const content = toMqtt(message);
-  const header = { qos: 1, packetId: 1, isRetained: false, isDup: false, ids: [], alias: null, expirySeconds: null } as const;
+  const header = {
+    qos: 1,
+    packetId: 1,
+    isRetained: false,
+    isDup: false,
+    ids: [],
+    alias: null,
+    expirySeconds: null,
+  } as const;
   const decoder = new ServerDecoder(1 << 20, 5);
   decoder.push(encodePublish(5, content, header, true));
   assert.equal(decoder.next()?.type, 'publish');
@@ -97,5 +151,8 @@ function checkMqtt(message: Message): void {
   assert(!isText || isUtf8(content.payload), 'a payload that is marked as text is UTF-8');
   assert(!/\p{Cc}/u.test(user.join()), 'user properties have no control characters');
   if (contentType === 'application/json') JSON.parse(payload);
-  assert(content.payload.length < 20 * message.payload.length + 100, 'a translation is not much longer than its message');
+  assert(
+    content.payload.length < 20 * message.payload.length + 100,
+    'a translation is not much longer than its message',
+  );
 }

@@ -1,7 +1,13 @@
 /** Reading, selecting and translating single messages. Source: docs/clients/amqp.md. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { amqp, AmqpViolation, DESCRIPTOR, encodeAmqpValue, type AmqpValue } from '../../../src/core/amqp/index.ts';
+import {
+  amqp,
+  AmqpViolation,
+  DESCRIPTOR,
+  encodeAmqpValue,
+  type AmqpValue,
+} from '../../../src/core/amqp/index.ts';
 import {
   encodeMessageProperties,
   isSelected,
@@ -38,7 +44,10 @@ const ENCODED = 'application/vnd.lockstep.amqp';
 const valueBody = (value: AmqpValue): Buffer => encodeAmqpValue(amqp.described(DESCRIPTOR.amqpValue, value));
 const asMqtt = (sent: Parameters<typeof amqpContent>[0]) => mqttView(toMqtt(amqpContent(sent)));
 
-const mqttContent = (named: Partial<NamedProperties>, more: Partial<MessageContent> = {}): MessageContent => ({
+const mqttContent = (
+  named: Partial<NamedProperties>,
+  more: Partial<MessageContent> = {},
+): MessageContent => ({
   ...contentOf('plant/7', 'x'),
   properties: encodeMessageProperties({
     ...{ isText: false, contentType: null, responseTopic: null, correlationData: null, user: [] },
@@ -61,12 +70,17 @@ test('the broker reads destination, duplicate ID, expiry, priority and group', (
 
 test('only the IDs of Qpid JMS and _AMQ_DUPL_ID detect duplicates', () => {
   const idOf = (sent: Parameters<typeof incomingOf>[0]) => incomingOf(sent).duplicateId;
-  expect([idOf({ message_id: 'ID:1' }), idOf({ message_id: '1', message_annotations: JMS })]).toEqual([null, null]);
+  expect([idOf({ message_id: 'ID:1' }), idOf({ message_id: '1', message_annotations: JMS })]).toEqual([
+    null,
+    null,
+  ]);
   expect(incomingOf({ ...FULL, application_properties: { a: 1, _AMQ_DUPL_ID: 'order-1' } })).toMatchObject({
     duplicateId: 'order-1',
     isExplicitId: true,
   });
-  expect([17, Buffer.of(1), null].map((id) => idOf({ application_properties: { _AMQ_DUPL_ID: id } }))).toEqual(['17', 'AQ==', null]);
+  expect(
+    [17, Buffer.of(1), null].map((id) => idOf({ application_properties: { _AMQ_DUPL_ID: id } })),
+  ).toEqual(['17', 'AQ==', null]);
 });
 
 test('expiry and delay are in pair time, whatever the clock of a JMS client shows', () => {
@@ -90,7 +104,11 @@ test.each([
   ['a cut body', hex('005375 a005 00'), 'ends beyond'],
   ['a header that is no list', hex('005370 a100'), 'in place of a list'],
   ['10,001 sections', hex('005375a000'.repeat(10_001)), 'the limit is 10000'],
-  ['large properties', encoded({ application_properties: { a: 'x'.repeat(262_144) } }), 'the limit is 262144'],
+  [
+    'large properties',
+    encoded({ application_properties: { a: 'x'.repeat(262_144) } }),
+    'the limit is 262144',
+  ],
   ['a long group', encoded({ group_id: 'g'.repeat(257) }), 'group-id has 257 characters'],
   ['a long ID', encoded({ application_properties: { _AMQ_DUPL_ID: 'g'.repeat(257) } }), 'the limit is 256'],
 ])('a message with %s is refused', (_, bytes, why) => {
@@ -111,7 +129,13 @@ test('an AMQP consumer gets a new header, and the other sections as they were se
 test('annotations of consumers and dead letters are merged, and the others keep their types', () => {
   const content = amqpContent({ ...FULL, message_annotations: { ...JMS, 'x-opt-try': 'sender' } });
   const properties = withUserProperties(content.properties, { 'dead-letter-reason': 'too often' });
-  const first = mergeAnnotations(null, new Map([['x-opt-try', 'first'], ['x-opt-by', 'a']]));
+  const first = mergeAnnotations(
+    null,
+    new Map([
+      ['x-opt-try', 'first'],
+      ['x-opt-by', 'a'],
+    ]),
+  );
   const annotations = mergeAnnotations(first, new Map([['x-opt-try', 'second']]));
   expect(mergeAnnotations(annotations, new Map([['x-opt-log', 'x'.repeat(16_384)]]))).toBe(annotations);
   const bytes = delivered(messageOf({ ...content, properties }), { annotations });
@@ -134,7 +158,12 @@ test('an MQTT message has its properties in AMQP, with the annotations that Qpid
   expect(decoded(bytes)).toMatchObject({
     ...{ durable: true, priority: 4, ttl: 5_000, message_id: 'ID:lockstep:12:3', to: 'topic://plant.7' },
     ...{ reply_to: 'topic://answers.7', correlation_id: 'c', content_type: 'text/plain;charset=utf-8' },
-    message_annotations: { 'x-opt-mqtt-user-properties': [['n', '1'], ['n', '2']] },
+    message_annotations: {
+      'x-opt-mqtt-user-properties': [
+        ['n', '1'],
+        ['n', '2'],
+      ],
+    },
     application_properties: { n: '1' },
   });
   for (const key of ['x-opt-jms-dest', 'x-opt-jms-reply-to'])
@@ -149,7 +178,13 @@ test('an AMQP message has its properties in MQTT', () => {
     ...{ responseTopic: '$queue/answers', correlation: 'order-17' },
     user: [
       ...['aByte=-1', 'aLong=1099511627776', 'aFloat=1.1', 'aFlag=true', 'colour=red', 'blob=AAE='],
-      ...['message-id=ID:a:1:1:1-1', 'content-encoding=identity', 'JMSType=order', 'JMSPriority=7', 'JMSXGroupID=a'],
+      ...[
+        'message-id=ID:a:1:1:1-1',
+        'content-encoding=identity',
+        'JMSType=order',
+        'JMSPriority=7',
+        'JMSXGroupID=a',
+      ],
     ],
   });
   const request = { message_id: 'ID:1', reply_to: 'temp-queue://7' };
@@ -177,14 +212,23 @@ test('bodies become bytes or JSON', () => {
   expect(asMqtt(valueBody(map)).payload).toBe(
     '{"long":4611686018427387905,"1":[null,"NaN","/w==",5],"pairs":[[[],"A"]],"id":"abababab-abab-abab-abab-abababababab"}',
   );
-  const bodies = [dataSections([Buffer.from('a'), Buffer.from('b')]), sequences([[1], ['x']]), 'é'.repeat(200), 7, null];
+  const bodies = [
+    dataSections([Buffer.from('a'), Buffer.from('b')]),
+    sequences([[1], ['x']]),
+    'é'.repeat(200),
+    7,
+    null,
+  ];
   expect(bodies.map((body) => asMqtt({ body }).payload)).toEqual(['ab', '[1,"x"]', 'é'.repeat(200), '7', '']);
   expect(asMqtt(hex('005377 a101ff'))).toMatchObject({ isText: false, contentType: null });
 });
 
 test.each([
   ['is malformed', hex('005377 c102 02ff')],
-  ['is nested too deeply', valueBody(Array.from({ length: 40 }).reduce<AmqpValue>((inner) => amqp.list([inner]), null))],
+  [
+    'is nested too deeply',
+    valueBody(Array.from({ length: 40 }).reduce<AmqpValue>((inner) => amqp.list([inner]), null)),
+  ],
   ['has 99,999 values in ten bytes', hex('005377 f000000005 0001869f 40')],
   ['has more than 4 MiB', valueBody(amqp.list(['x'.repeat(4 * 1024 ** 2)]))],
 ])('a body that %s reaches MQTT in the encoding of AMQP', (_, bytes) => {
@@ -234,9 +278,20 @@ const unmatched = (content: MessageContent, texts: readonly string[]): readonly 
 test('selectors see the header fields and properties of an AMQP message as JMS names them', () => {
   expect(
     unmatched(amqpContent(FULL), [
-      ...["JMSCorrelationID = 'order-17' AND JMSPriority = 7", "JMSMessageID = 'ID:a:1:1:1-1'", "JMSType = 'order'"],
-      ...["JMSDeliveryMode = 'PERSISTENT'", `JMSTimestamp = ${NOW - 9_000}`, `JMSExpiration = ${NOW + 60_000}`],
-      ...["JMSXGroupID = 'a' AND JMSXGroupSeq = 3 AND JMSXUserID = 'ann'", 'aByte = -1 AND aLong / 3 = 366503875925'],
+      ...[
+        "JMSCorrelationID = 'order-17' AND JMSPriority = 7",
+        "JMSMessageID = 'ID:a:1:1:1-1'",
+        "JMSType = 'order'",
+      ],
+      ...[
+        "JMSDeliveryMode = 'PERSISTENT'",
+        `JMSTimestamp = ${NOW - 9_000}`,
+        `JMSExpiration = ${NOW + 60_000}`,
+      ],
+      ...[
+        "JMSXGroupID = 'a' AND JMSXGroupSeq = 3 AND JMSXUserID = 'ann'",
+        'aByte = -1 AND aLong / 3 = 366503875925',
+      ],
       ...['aFloat = 1.1f AND aFlag', 'blob IS NOT NULL AND nothing IS NULL', "colour = 'blue'"],
     ]),
   ).toEqual(["colour = 'blue'"]);

@@ -33,7 +33,11 @@ export const FULL: Fields = {
   },
   ...{ message_id: 'ID:a:1:1:1-1', user_id: Buffer.from('ann'), to: 'queue://q', subject: 'order' },
   ...{ reply_to: 'queue://answers', correlation_id: 'order-17', content_type: 'text/plain' },
-  ...{ content_encoding: 'identity', absolute_expiry_time: new Date(5), creation_time: new Date(NOW - 9_000) },
+  ...{
+    content_encoding: 'identity',
+    absolute_expiry_time: new Date(5),
+    creation_time: new Date(NOW - 9_000),
+  },
   ...{ group_id: 'a', group_sequence: 3, reply_to_group_id: 'b' },
   application_properties: {
     aByte: types.wrap_byte(-1),
@@ -65,7 +69,12 @@ export const delivered = (message: Message, terms: Partial<OutgoingTerms> = {}):
 
 /** Returns the payload and properties of MQTT, with each user property as `name=value`. */
 export function mqttView({ payload, properties }: Pick<MessageContent, 'payload' | 'properties'>) {
-  const { user, correlationData, isCut: _, ...rest } = decodeMessageProperties(properties, { count: Infinity, bytes: Infinity });
+  const {
+    user,
+    correlationData,
+    isCut: _,
+    ...rest
+  } = decodeMessageProperties(properties, { count: Infinity, bytes: Infinity });
   return {
     ...rest,
     payload: Buffer.from(payload).toString(),

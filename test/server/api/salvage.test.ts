@@ -25,7 +25,10 @@ function salvager(knowsHeaders = true) {
     ...{ broker, clock, profile: { mqtt: { packetSizeMax: 1_000 }, amqp: { messageSizeMax: 1_024 } } },
     metadata: new ReplicatedMetadata({ broker, proposals, clock, now: () => 1 }),
     changes: { serialised: (_: string, act: () => unknown) => act() },
-    replication: { pipeline: { isDiskFull: () => false, proposeTogether }, formats: { mayPropose: () => knowsHeaders } },
+    replication: {
+      pipeline: { isDiskFull: () => false, proposeTogether },
+      formats: { mayPropose: () => knowsHeaders },
+    },
   });
   const sent = (topic: string, more = {}) =>
     operator.request('POST /salvage', {

@@ -62,7 +62,8 @@ const [DURABLE, DELAYED, GROUPED] = [1, 2, 4] as const;
 
 /** Writes u8 format, flags (1: durable, 2: delayed, 4: in a group), u8 priority, u64 deliverAt if any, group if any. */
 function encodeHeader(writer: ByteWriter, { isDurable, priority, deliverAt, groupId }: MessageHeader): void {
-  const bits = (isDurable ? DURABLE : 0) + (deliverAt === null ? 0 : DELAYED) + (groupId === null ? 0 : GROUPED);
+  const bits =
+    (isDurable ? DURABLE : 0) + (deliverAt === null ? 0 : DELAYED) + (groupId === null ? 0 : GROUPED);
   writer.u8(AMQP_FORMAT).u8(bits).u8(priority);
   if (deliverAt !== null) writer.u64(deliverAt);
   if (groupId !== null) writer.text(groupId);

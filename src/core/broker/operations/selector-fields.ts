@@ -3,7 +3,14 @@
  * same result, so this is part of journal format 4. Source: Jakarta Messaging 3.1 §3.8.1.1; docs/clients/amqp.md.
  */
 import { isUtf8 } from '../../../base/index.ts';
-import { amqp, amqpIdText, AmqpMessage, unlessMalformed, type AmqpProperties, type AmqpValue } from '../../amqp/index.ts';
+import {
+  amqp,
+  amqpIdText,
+  AmqpMessage,
+  unlessMalformed,
+  type AmqpProperties,
+  type AmqpValue,
+} from '../../amqp/index.ts';
 import { OPAQUE, type Selector, type SelectorFields, type SelectorValue } from '../../selector/index.ts';
 import { decodeMessageProperties } from './message-properties.ts';
 import { NO_OP_ID, type Message, type OpId } from './message.ts';

@@ -23,7 +23,10 @@ export class DeliveryEncoder {
   readonly #aliases: OutboundAliases;
   readonly #cache: MqttSessionDeps['publishCache'];
 
-  constructor(client: SessionClient, { limits, publishCache }: Pick<MqttSessionDeps, 'limits' | 'publishCache'>) {
+  constructor(
+    client: SessionClient,
+    { limits, publishCache }: Pick<MqttSessionDeps, 'limits' | 'publishCache'>,
+  ) {
     this.#cache = publishCache;
     this.#client = client;
     this.#aliases = new OutboundAliases(Math.min(client.connect.aliasMax, limits.aliasMax));
@@ -63,7 +66,8 @@ export class DeliveryEncoder {
   /** Returns the message in MQTT's form, with its topic as the client knows it. Usually this is the message itself. */
   #clientView(message: Message): PublishContent {
     const { topicPrefix } = this.#client;
-    const content = message.header === undefined ? message : (this.#cache?.translate(message) ?? toMqtt(message));
+    const content =
+      message.header === undefined ? message : (this.#cache?.translate(message) ?? toMqtt(message));
     if (topicPrefix === '') return content;
     const { address, payload, properties } = content;
     return { address: withoutPrefix(address, topicPrefix), payload, properties };

@@ -451,7 +451,8 @@ test('a database that was restored from a backup is reported once, and gets the 
 
 test('an AMQP message is sent as MQTT clients get it', async () => {
   const harness = pair();
-  for (const body of [{ a: 1 }, 'text']) harness.commit(publish('plant/a', '', amqpContent({ body }, 'plant/a')));
+  for (const body of [{ a: 1 }, 'text'])
+    harness.commit(publish('plant/a', '', amqpContent({ body }, 'plant/a')));
   harness.server();
   await harness.clock.run(1_000);
   expect(harness.far.rows).toEqual(['{"a":1}', 'text']);

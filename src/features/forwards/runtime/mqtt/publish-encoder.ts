@@ -1,5 +1,10 @@
 /** Encodes forwarded messages as PUBLISH packets, and knows which ones the other broker would not take. */
-import { NO_PROPERTIES, type Message, type MessageContent, type QueuedMessage } from '../../../../core/broker/index.ts';
+import {
+  NO_PROPERTIES,
+  type Message,
+  type MessageContent,
+  type QueuedMessage,
+} from '../../../../core/broker/index.ts';
 import { toMqtt } from '../../../../core/translation/index.ts';
 import { positionText, remoteTopicFor, whyOverCloudLimits, type CloudLimits } from '../../core/index.ts';
 import {
