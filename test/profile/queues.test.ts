@@ -3,7 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadProfile, pairIssues, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
-import { queuesFrom } from '../../src/runtime/queues/index.ts';
+import { AUTO_QUEUE_DEFAULTS, queuesFrom } from '../../src/runtime/queues/index.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 type Server = 'primary' | 'secondary';
@@ -79,4 +79,10 @@ test('both servers have the same queues', async () => {
   expect(await misfits('{ q: { messagesMax: 5 } }', '{ q: {} }')).toEqual([
     expect.stringContaining('queues'),
   ]);
+});
+
+test('autoQueues has defaults, and limits by patterns with dots and stars', async () => {
+  expect((await load('{}')).autoQueues).toEqual(AUTO_QUEUE_DEFAULTS);
+  const { autoQueues } = await load('{}\nautoQueues: { deleteAfter: 2d, limits: { "orders.*": { sizeMax: 5 GiB } } }');
+  expect(autoQueues).toMatchObject({ deleteAfter: 172_800, limits: { 'orders.*': { sizeMax: 5 * 1024 ** 3, failuresMax: 20 } } });
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
 import { FIRST, FOURTH, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from '../support/processes/releases.ts';
+import { addAmqpListeners, AMQP_GETS, readAmqp } from './stores/amqp-contents.ts';
 import {
   ABSENT,
   ADOPTED,
@@ -24,6 +25,7 @@ import { freshPair } from '../support/processes/traffic.ts';
 describe.each([FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH])('the stores of %s', (release) => {
   test('open whole: sessions with their queues, a group, a retained message, a will, users and rules', async () => {
     const pair = await pairOfStores(release);
+    const amqp = journalOf(release) >= 4 ? await addAmqpListeners(pair) : null;
     const { active } = await pair.startBoth();
     for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
       const client = newClient(pair, active, clientId);
@@ -61,6 +63,7 @@ describe.each([FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH])('the sto
       expect(await readFrom(labeller, MANAGED.address, others.length)).toEqual(others);
       await labeller.endAsync();
     }
+    if (amqp !== null) expect(await readAmqp(amqp[active])).toEqual(AMQP_GETS);
   });
 });
 

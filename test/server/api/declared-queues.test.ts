@@ -2,7 +2,9 @@
 import { expect, test } from 'vitest';
 import { MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
-import { publish } from '../../support/memory/broker-harness.ts';
+import { automaticQueue, subscriptionQueue, temporaryQueue } from '../../../src/runtime/queues/client-queues.ts';
+import { AUTO_QUEUE_DEFAULTS } from '../../../src/runtime/queues/index.ts';
+import { capacityFor, publish } from '../../support/memory/broker-harness.ts';
 import { pubackPacket, publishPacket, subscribePacket } from '../../support/memory/connection-harness.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 
@@ -233,4 +235,24 @@ test("single messages that a forward has set aside are queued again or removed",
   expect([waitingIn('forward/cloud'), waitingIn('DLQ.forward/cloud')]).toEqual([['c'], ['b']]);
   expect(drops.of('DLQ.forward/cloud').purged).toBe(1);
   expect(api.events.at(-1)?.fields).toMatchObject({ why: 'remove cloud, dead letters 0 2' });
+});
+
+test('queues that clients have created are listed, except temporary ones, and an operator can keep or delete them', async () => {
+  const { commit, command, list } = await queueOperator();
+  const owner = { container: 'shop', user: null };
+  const subscription = { owner, name: 'news', isGlobal: false, filter: 't', selector: null, isNoLocal: false };
+  const bounds = capacityFor(9);
+  const queues = [
+    automaticQueue('q', AUTO_QUEUE_DEFAULTS),
+    subscriptionQueue(subscription, bounds),
+    temporaryQueue('temp/1', owner, bounds),
+  ];
+  commit(...queues.map((queue) => ({ type: 'defineQueue', ...queue }) as const), publish('$queue/q', 'm'));
+  expect((await list()).queues).toMatchObject([
+    { name: 'q', state: 'ready', origin: 'automatic' },
+    { name: 'subscription#shop#news', state: 'ready', origin: 'subscription' },
+  ]);
+  await command({ type: 'set', name: 'q', settings: { failuresMax: 1 }, raiseFormat: true });
+  await command({ type: 'delete', name: 'subscription#shop#news' });
+  expect((await list()).queues).toMatchObject([{ name: 'q', origin: 'operator', messages: 1 }]);
 });

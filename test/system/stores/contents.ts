@@ -119,7 +119,7 @@ export const ABSENT = [
 export async function fill(pair: PairUnderTest, name: ServerName, journal: 1 | 2 | 3 | 4): Promise<void> {
   // The active server declares the queue once both stores use this format.
   await pair.until('format 3', async () =>
-    journal < 3 || (await formatsOf(pair, name)).journal === 3 ? true : null,
+    journal < 3 || (await formatsOf(pair, name)).journal >= 3 ? true : null,
   );
   const order = async (command: string, words: readonly string[], typed = ''): Promise<void> => {
     const { code, output } = await pair.run(command, name, words, typed);

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { freePort } from '../../support/free-ports.ts';
 import { PairUnderTest } from '../../support/processes/pair.ts';
 import { FOURTH, hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
+import { addAmqpListeners, fillAmqp } from './amqp-contents.ts';
 import { fill, FORWARD, QUEUE, SETTINGS } from './contents.ts';
 
 const [commit = ''] = process.argv.slice(2);
@@ -22,8 +23,10 @@ const pair = await PairUnderTest.create([
 try {
   if (main !== undefined)
     for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };
+  const amqp = journal >= 4 ? await addAmqpListeners(pair) : null;
   const { active, passive } = await pair.startBoth();
   await fill(pair, active, journal);
+  if (amqp !== null) await fillAmqp(amqp[active]);
   pair.server(active).kill('SIGKILL');
   await pair.server(active).ended;
   await pair.waitForState(passive, 'STANDALONE');
