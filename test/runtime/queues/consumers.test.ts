@@ -174,6 +174,7 @@ describe('selectors and browsers', () => {
     b.flow(10);
     a.consumer.fail(a.next().unacked, 'it threw');
     server.send('q', ['b2'], { set: { kind: 'B' } });
+    await server.run(0);
     expect(b.texts()).toEqual(['b2']);
     expect(server.store.takeReads(KINDS.page)).toBeLessThan(20);
   });
