@@ -3,6 +3,7 @@ import { assert, isTopicFilter } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isDeadLetterQueue,
+  isInternalAddress,
   isSameQueue,
   isSameSelection,
   MESSAGE_GONE,
@@ -132,7 +133,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const owner = isDeadLetterQueue(name) ? name.slice(deadLetterQueueOf('').length) : name;
     if (owner.startsWith(TEMPORARY_PREFIX)) return refusals.deleted();
     // A program may wait for the first dead letter of any queue.
-    if (owner === name || !this.#changes.willExist(owner)) {
+    if (isDeadLetterQueue(owner) || owner === name || !this.#changes.willExist(owner)) {
       if (!QUEUE_NAME.test(name)) return refusals.queueName();
       if (!this.#deps.autoQueues.enabled) return refusals.notCreated();
       const refusal = this.#whyNoMore('automatic');
@@ -172,6 +173,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   ): void {
     const { owner, name, filter, isShared } = subscription;
     if (!isSubscribable(filter)) return callbacks.done(refusals.topic());
+    if (isInternalAddress(filter)) return callbacks.done(refusals.notStored());
     if (owner.container.length + name.length > SUBSCRIPTION_NAME_MAX)
       return callbacks.done(refusals.subscriptionName(SUBSCRIPTION_NAME_MAX));
     const wanted = subscriptionQueue(subscription, boundsOf(this.#deps.mqtt));

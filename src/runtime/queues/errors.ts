@@ -10,6 +10,7 @@ export const destinationRefusals = {
   subscriptionName: (lengthMax: number) =>
     refusal('invalid', `the client ID and the name of the subscription have more than ${lengthMax} characters together. Shorten them`),
   topic: () => refusal('invalid', 'a subscription needs a topic that does not start with $queue or $share'),
+  notStored: () => refusal('invalid', 'messages below $SYS are not stored. Use a subscription that is not durable'),
   notCreated: () =>
     refusal('unknown', 'the queue does not exist, and autoQueues.enabled is false. Create it with `lockstep queue create`'),
   deleted: () => refusal('unknown', 'the queue has been deleted'),

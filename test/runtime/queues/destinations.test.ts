@@ -46,7 +46,7 @@ describe('automatic queues', () => {
     expect(['temp/gone', 'a', 'b', 'a', 'c'].map(ensure)).toEqual(['unknown', null, null, null, 'limit']);
     server.commit();
     Object.assign(server.autoQueues, { enabled: false });
-    expect(['a', 'c', 'DLQ.a', 'DLQ.c'].map(ensure)).toEqual([null, 'unknown', null, 'unknown']);
+    expect(['a', 'c', 'DLQ.a', 'DLQ.c', 'DLQ.DLQ.a'].map(ensure)).toEqual([null, 'unknown', null, 'unknown', 'unknown']);
     expect([server.submit([submission('$queue/c', 'm')]), server.names]).toEqual([['unknown'], ['DLQ.a', 'a', 'b']]);
   });
 
@@ -127,7 +127,7 @@ describe('durable subscriptions', () => {
       return result;
     };
     const handle = server.handle(subscribing(server));
-    expect([{}, { isShared: true }, { owner: { ...OWNER, user: 'bob' } }, { filter: '$queue/#' }].map(open)).toEqual(['inUse', 'inUse', 'notOwner', 'invalid']);
+    expect([{}, { isShared: true }, { owner: { ...OWNER, user: 'bob' } }, { filter: '$queue/#' }, { filter: '$SYS/#' }].map(open)).toEqual(['inUse', 'inUse', 'notOwner', 'invalid', 'invalid']);
     const shared = { isGlobal: true, isShared: true };
     expect([shared, { ...shared, owner: { container: 'x', user: null } }, { ...shared, filter: 'u' }, { name: 'third' }].map(open)).toEqual([null, null, 'inUse', 'limit']);
     expect([refusalOf(server.destinations.ensureQueue(QUEUE)), server.submit([submission(`$queue/${QUEUE}`, 'm')])]).toEqual(['invalid', ['unknown']]);
