@@ -341,7 +341,7 @@ export class FrameClient {
     this.frames.push(frame);
     if (frame.type === 'saslOutcome') this.#layer = null;
     if (frame.type === 'attach') {
-      const handle = this.#links.findLastIndex((link) => link.name === frame.name && link.isReceiver !== frame.isReceiver);
+      const handle = this.#links.findIndex(({ name, answer }) => name === frame.name && answer === null);
       this.#handles.set(frame.handle, handle);
       this.#link(handle).answer = frame;
     }
@@ -352,7 +352,10 @@ export class FrameClient {
       if (link.isReceiver) link.count = frame.deliveryCount ?? 0;
       else link.credit = (frame.deliveryCount ?? 0) + (frame.credit ?? 0) - link.count;
     }
-    this.#lines.push(lineOf(frame, handle));
+    if (frame.type !== 'disposition') return void this.#lines.push(lineOf(frame, handle));
+    // One line for each delivery, because their ranges depend on the batches of the journal.
+    for (let id = frame.first; id <= (frame.last ?? frame.first); id += 1)
+      this.#lines.push(`disposition #${id} ${stateText(frame.state)}`);
   }
 
   #onTransfer({ deliveryId, hasMore, isSettled }: PerformativeOf<'transfer'>, handle: number, payload: Buffer): void {
@@ -390,10 +393,6 @@ function lineOf(frame: Performative, handle: number): string {
       return `attach h${handle}${(frame.isReceiver ? frame.target : frame.source) === null ? ' refused' : ''}`;
     case 'flow':
       return handle < 0 ? 'flow' : `flow h${handle} count=${frame.deliveryCount} credit=${frame.credit}${frame.drain ? ' drain' : ''}`;
-    case 'disposition': {
-      const { first, last, state } = frame;
-      return `disposition #${first}${last === null || last === first ? '' : `-${last}`} ${stateText(state)}`;
-    }
     case 'detach':
       return `detach h${handle}${frame.isClosed ? ' closed' : ''}${conditionOf(frame.error)}`;
     case 'end':

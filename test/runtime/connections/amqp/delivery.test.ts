@@ -153,7 +153,7 @@ test('a full queue rejects the sends in flight, and grants credit again when it 
   const pair = await AmqpPair.start({ queues: [SMALL], amqp: { credit: 3 } });
   const client = await pair.connect();
   const lines = await client.sendAll(await client.sender('queue://small'), ['1', '2', '3']);
-  expect(lines).toEqual(['disposition #0-1 accepted', 'disposition #2 rejected amqp:resource-limit-exceeded']);
+  expect(lines).toEqual(['disposition #0 accepted', 'disposition #1 accepted', 'disposition #2 rejected amqp:resource-limit-exceeded']);
   await client.consume('queue://small');
   client.dispose(0);
   expect(await client.answers()).toEqual(['flow h0 count=3 credit=3']);

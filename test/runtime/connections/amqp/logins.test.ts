@@ -126,7 +126,7 @@ test('rules refuse links and single messages, and # does not cover queues', asyn
   await client.receiver('queue://orders', { distributionMode: 'copy' });
   expect(client.last('detach').error?.description).toContain('no rule allows it to subscribe to "$queue/orders"');
   const sent = ['queue://secret', 'queue://orders', 'topic://a'].map((to) => textMessage('x', { to }));
-  expect(await client.sendAll(await client.sender(null), sent)).toEqual(['disposition #0 rejected amqp:unauthorized-access', 'disposition #1-2 accepted']);
+  expect(await client.sendAll(await client.sender(null), sent)).toEqual(['disposition #0 rejected amqp:unauthorized-access', 'disposition #1 accepted', 'disposition #2 accepted']);
   expect([pair.lengthOf('secret'), pair.lengthOf('orders')]).toEqual([null, 1]);
 });
 

@@ -69,7 +69,7 @@ describe('T2: send', () => {
     const link = await client.sender(null);
     const toTopic = { to: 'plain', message_annotations: { 'x-opt-jms-dest': rhea.types.wrap_byte(1) }, body: 'x' };
     const sent = [{ to: 'queue://a', body: '1' }, { to: 'b', body: '2' }, toTopic, { body: 'nowhere' }];
-    expect((await client.sendAll(link, sent)).sort()).toEqual(['disposition #0-2 accepted', 'disposition #3 rejected amqp:invalid-field']);
+    expect((await client.sendAll(link, sent)).sort()).toEqual([...[0, 1, 2].map((id) => `disposition #${id} accepted`), 'disposition #3 rejected amqp:invalid-field']);
     await pair.takeOver('crash');
     expect(['a', 'b', 'plain'].map((name) => pair.lengthOf(name))).toEqual([1, 1, null]);
   });
