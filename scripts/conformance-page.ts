@@ -56,7 +56,8 @@ function tableOf(version: Version, tests: ReadonlyMap<string, readonly Citation[
           ? // Each table covers one specification, so statements have the names that they have there.
             `Not applicable: ${apart.replaceAll('MQTT5-', 'MQTT-')}`
           : '**Open**: no test cites it';
-    const says = differs === undefined ? statement.says : `${statement.says} **Lockstep differs**: ${differs}`;
+    const says =
+      differs === undefined ? statement.says : `${statement.says} **Lockstep differs**: ${differs}`;
     return `| ${statement.id} | ${statement.binds} | ${says} | ${where} |`;
   });
   const { tested, apart, open, differing } = counts;

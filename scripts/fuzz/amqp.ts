@@ -15,7 +15,10 @@ const { values } = parseArgs({
 });
 
 console.log(`seed ${values.seed}`);
-const { rounds, accepted, messages, violations, findings } = fuzzAmqp(Number(values.seed), Number(values.rounds));
+const { rounds, accepted, messages, violations, findings } = fuzzAmqp(
+  Number(values.seed),
+  Number(values.rounds),
+);
 console.log(`${rounds} rounds, ${accepted} values accepted, ${messages} messages`);
 for (const [kind, count] of [...violations].sort(([, a], [, b]) => b - a))
   console.log(`${String(count).padStart(9)}  ${kind}`);

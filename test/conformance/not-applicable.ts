@@ -37,19 +37,24 @@ export const notApplicable: Reasons = {
   'MQTT5-4.6.0-4': 'binds clients only; PUBRELs are taken in any order.',
 
   'AMQP-2.1-1': 'TCP, TLS and WebSocket guarantee it.',
-  'AMQP-2.5.6-2': 'the server’s own window does not depend on the client’s outgoing window, so it keeps no count of that.',
-  'AMQP-2.6.3-4': 'the server needs nothing of a client’s terminus; it reads only the outcomes that a source lists (AMQP-4.3-1).',
+  'AMQP-2.5.6-2':
+    'the server’s own window does not depend on the client’s outgoing window, so it keeps no count of that.',
+  'AMQP-2.6.3-4':
+    'the server needs nothing of a client’s terminus; it reads only the outcomes that a source lists (AMQP-4.3-1).',
   'AMQP-2.6.5-3': 'the client resumes; the server treats every attach as a new link (AMQP-2.6.3-2).',
   'AMQP-2.6.6-1': 'a detach that the server starts always closes.',
   'AMQP-2.6.7-4': 'the server grants credit whatever is available, so it keeps no such count.',
-  'AMQP-2.6.13-3': 'the server keeps no unsettled deliveries beyond a link, so there are none that both have (AMQP-2.6.3-2).',
+  'AMQP-2.6.13-3':
+    'the server keeps no unsettled deliveries beyond a link, so there are none that both have (AMQP-2.6.3-2).',
   'AMQP-2.7.1-8': 'the server needs no capability of a client.',
   'AMQP-2.7.3-2': 'the server sends no unsettled map, and does not read the client’s.',
   'AMQP-3.2.1-3': 'every queue keeps its messages on disk (AMQP-3.2.1-2).',
   'AMQP-3.2.1-4': 'there are ten priorities (AMQP-3.2.1-5).',
   'AMQP-3.2.4-1': 'the sender sets it; the server passes it on (AMQP-3.2-1), and sets none itself.',
-  'AMQP-3.4.6-1': 'the server resumes no deliveries; it sends unsettled messages again as new ones (AMQP-2.6.3-2).',
-  'AMQP-4.4.2-1': 'without transactional acquisition, no delivery to a client belongs to a transaction (AMQP-4.4.3-1).',
+  'AMQP-3.4.6-1':
+    'the server resumes no deliveries; it sends unsettled messages again as new ones (AMQP-2.6.3-2).',
+  'AMQP-4.4.2-1':
+    'without transactional acquisition, no delivery to a client belongs to a transaction (AMQP-4.4.3-1).',
   'AMQP-4.4.3-2': 'there is no transactional acquisition (AMQP-4.4.3-1).',
   'AMQP-4.4.4-6': 'there is no transactional acquisition (AMQP-4.4.3-1).',
   'AMQP-5.2-2': 'binds clients only; a server can’t see what they check.',

@@ -116,19 +116,32 @@ export class AmqpClient {
   }
 
   /** Attaches a sender to an address, or an anonymous one. `fields` replace those of the attach. */
-  sender(address: string | null, events: ClientLinkEvents = {}, fields: Partial<AmqpAttach> = {}): AmqpClientLink {
+  sender(
+    address: string | null,
+    events: ClientLinkEvents = {},
+    fields: Partial<AmqpAttach> = {},
+  ): AmqpClientLink {
     const [source, target] = [amqpSource({ outcomes: OUTCOMES }), amqpTarget({ address })];
     return this.#attach(false, events, { source, target, initialDeliveryCount: 0, ...fields });
   }
 
   /** Attaches a receiver. It gets nothing before `flow`. */
-  receiver(address: string | null, events: ClientLinkEvents, fields: Partial<AmqpAttach> = {}): AmqpClientLink {
+  receiver(
+    address: string | null,
+    events: ClientLinkEvents,
+    fields: Partial<AmqpAttach> = {},
+  ): AmqpClientLink {
     const [source, target] = [amqpSource({ address, outcomes: OUTCOMES }), amqpTarget()];
     return this.#attach(true, events, { source, target, senderSettleMode: 'unsettled', ...fields });
   }
 
   /** Sends the sections of a message, as soon as there is credit. Without `onOutcome`, it is sent settled. */
-  send(link: AmqpClientLink, payload: Uint8Array, onOutcome: OnOutcome | null, transactionId: Buffer | null = null): void {
+  send(
+    link: AmqpClientLink,
+    payload: Uint8Array,
+    onOutcome: OnOutcome | null,
+    transactionId: Buffer | null = null,
+  ): void {
     link.unsent.push({ payload, onOutcome, transactionId });
     this.#sendUnsent(link);
   }
@@ -151,7 +164,8 @@ export class AmqpClient {
 
   /** Settles a message that was received. */
   settle(id: number, outcome: AmqpOutcome = ACCEPTED, transactionId: Buffer | null = null): void {
-    const state = transactionId === null ? outcome : ({ type: 'transactionalState', transactionId, outcome } as const);
+    const state =
+      transactionId === null ? outcome : ({ type: 'transactionalState', transactionId, outcome } as const);
     this.#writer.disposition(0, true, id, true, state);
   }
 
@@ -182,7 +196,16 @@ export class AmqpClient {
     this.#nextHandle += 1;
     const name = fields.name ?? `link-${handle}`;
     const deliveryCount = isReceiver ? null : 0;
-    const link = { handle, isReceiver, events, credit: 0, deliveryCount, isDetached: false, unsent: [], unfinished: null };
+    const link = {
+      handle,
+      isReceiver,
+      events,
+      credit: 0,
+      deliveryCount,
+      isDetached: false,
+      unsent: [],
+      unfinished: null,
+    };
     this.#attaching.set(`${isReceiver} ${name}`, link);
     this.#writer.frame(0, { ...fields, type: 'attach', name, handle, isReceiver });
     return link;
@@ -203,9 +226,20 @@ export class AmqpClient {
       this.#nextDeliveryId = (id + 1) >>> 0;
       advance(link, 1);
       if (onOutcome !== null) this.#onOutcomes.set(id, onOutcome);
-      const state = transactionId === null ? null : ({ type: 'transactionalState', transactionId, outcome: null } as const);
+      const state =
+        transactionId === null
+          ? null
+          : ({ type: 'transactionalState', transactionId, outcome: null } as const);
       const isSettled = onOutcome === null;
-      this.#transfers.push({ handle: link.handle, id, isSettled, state, parts: [payload], size: payload.length, sent: 0 });
+      this.#transfers.push({
+        handle: link.handle,
+        id,
+        isSettled,
+        state,
+        parts: [payload],
+        size: payload.length,
+        sent: 0,
+      });
     }
     this.#writeTransfers();
   }

@@ -29,7 +29,8 @@ export type Composite<N extends Name, V> = Readonly<{
   create(fields?: Partial<V>): V;
 }>;
 
-export type CompositeValue<C> = C extends Readonly<{ read(reader: AmqpReader): infer V }> ? NonNullable<V> : never;
+export type CompositeValue<C> =
+  C extends Readonly<{ read(reader: AmqpReader): infer V }> ? NonNullable<V> : never;
 
 export const mandatory = <T>(codec: FieldCodec<T>): Field<T> => ({ absent: undefined, ...codec });
 export const optional = <T>(codec: FieldCodec<T>): Field<T | null> => ({ absent: null, ...codec });
@@ -54,7 +55,8 @@ export function composite<N extends Name, T extends Table>(
       const outerEnd = reader.openList();
       const value: Record<string, unknown> = { type: name, ...defaults };
       for (const [key, field] of fields)
-        value[key] = field.read(reader) ?? (field.absent === undefined ? present(null, name, key) : field.absent);
+        value[key] =
+          field.read(reader) ?? (field.absent === undefined ? present(null, name, key) : field.absent);
       reader.close(outerEnd);
       return value as Value;
     },
@@ -93,7 +95,8 @@ export function oneOf<const C extends readonly AnyComposite[]>(
       if (found === undefined) throw malformedAmqp('1.3', `another described value in place of ${what}`);
       return found.read(reader) as CompositeValue<C[number]>;
     },
-    write: (writer, value: Readonly<{ type: Name }>) => byCode.get(DESCRIPTOR[value.type])?.write(writer, value),
+    write: (writer, value: Readonly<{ type: Name }>) =>
+      byCode.get(DESCRIPTOR[value.type])?.write(writer, value),
   };
 }
 
@@ -103,13 +106,17 @@ export const enumerated = <const T extends string>(what: string, names: readonly
     const index = reader.uint();
     if (index === null) return null;
     const name = names[index];
-    if (name === undefined) throw malformedAmqp('1.3.3', `the unknown ${what} ${index}`, CONDITION.invalidField);
+    if (name === undefined)
+      throw malformedAmqp('1.3.3', `the unknown ${what} ${index}`, CONDITION.invalidField);
     return name;
   },
   write: (writer, name) => writer.ubyte(names.indexOf(name)),
 });
 
-const codec = <T>(read: FieldCodec<T>['read'], write: FieldCodec<T>['write']): FieldCodec<T> => ({ read, write });
+const codec = <T>(read: FieldCodec<T>['read'], write: FieldCodec<T>['write']): FieldCodec<T> => ({
+  read,
+  write,
+});
 const readUint = (reader: AmqpReader): number | null => reader.uint();
 const readText = (reader: AmqpReader): string | null => reader.text();
 
@@ -129,7 +136,8 @@ function readSymbols(reader: AmqpReader): readonly string[] | null {
 function readFields(reader: AmqpReader): AmqpFields | null {
   const map = reader.field();
   if (map === null) return null;
-  if (typeof map !== 'object' || map.type !== 'map') throw malformedAmqp('1.3', 'another value in place of a map');
+  if (typeof map !== 'object' || map.type !== 'map')
+    throw malformedAmqp('1.3', 'another value in place of a map');
   const fields = new Map<string, AmqpValue>();
   for (const [key, value] of map.value) {
     const name = amqpText(key);

@@ -107,7 +107,8 @@ export class AmqpConnection {
       detaching: (link) => (this.#lastLink = link),
       report: (violation) => handler.violated(violation),
       // A connection that has ended commits nothing more.
-      breakTransaction: (transactionId) => (this.isClosed ? undefined : handler.transactionBroken(transactionId)),
+      breakTransaction: (transactionId) =>
+        this.isClosed ? undefined : handler.transactionBroken(transactionId),
     };
   }
 
@@ -118,7 +119,9 @@ export class AmqpConnection {
 
   /** True while the handler owes an answer. */
   get isWaiting(): boolean {
-    return this.#phase === 'saslAnswer' || this.#phase === 'openAnswer' || this.#lastLink?.owesAnswer === true;
+    return (
+      this.#phase === 'saslAnswer' || this.#phase === 'openAnswer' || this.#lastLink?.owesAnswer === true
+    );
   }
 
   /** True once nothing more is read or written. */
@@ -213,7 +216,8 @@ export class AmqpConnection {
   #readHeader(): boolean {
     const layer = this.#decoder.header();
     if (layer === null) return false;
-    if (layer === 'sasl' && this.#phase === 'secondHeader') throw unexpectedAmqp('5.3', 'a second SASL header');
+    if (layer === 'sasl' && this.#phase === 'secondHeader')
+      throw unexpectedAmqp('5.3', 'a second SASL header');
     this.#writer.header(layer);
     this.#phase = layer === 'sasl' ? 'saslInit' : 'open';
     if (layer === 'amqp') return true;
@@ -223,7 +227,8 @@ export class AmqpConnection {
   }
 
   #onSasl(body: Performative | null): void {
-    if (body?.type !== this.#phase) throw unexpectedAmqp('5.3.2', `${body?.type ?? 'an empty frame'} during SASL`);
+    if (body?.type !== this.#phase)
+      throw unexpectedAmqp('5.3.2', `${body?.type ?? 'an empty frame'} during SASL`);
     this.#phase = 'saslAnswer';
     if (body.type === 'saslResponse') this.#deps.handler.saslResponse(body.response ?? Buffer.alloc(0));
     else if (body.type === 'saslInit' && this.#mechanisms.includes(body.mechanism))
@@ -235,7 +240,12 @@ export class AmqpConnection {
     const max = this.#deps.limits.channelMax;
     if (channel > max) {
       const remedy = 'Use fewer sessions on one connection, or raise the limit';
-      throw overAmqpLimit(CONDITION.framingError, `used the channel ${channel}`, `amqp.sessionsMax is ${max + 1}`, remedy);
+      throw overAmqpLimit(
+        CONDITION.framingError,
+        `used the channel ${channel}`,
+        `amqp.sessionsMax is ${max + 1}`,
+        remedy,
+      );
     }
     if (body === null) return;
     if (this.#phase === 'open') {
@@ -249,7 +259,8 @@ export class AmqpConnection {
       return this.#deps.handler.closed(null, body.error);
     }
     const session = this.#sessions.get(channel);
-    if (session === undefined) throw unexpectedAmqp('2.5.1', `${body.type} on the channel ${channel} before begin`);
+    if (session === undefined)
+      throw unexpectedAmqp('2.5.1', `${body.type} on the channel ${channel} before begin`);
     if (body.type !== 'end') return session.onFrame(body, payload, memory);
     this.#channels.delete(session.channel);
     this.#sessions.delete(channel);
@@ -261,7 +272,10 @@ export class AmqpConnection {
     if (frameSizeMax < FRAME_SIZE_MIN)
       throw unexpectedAmqp('2.7.1', `a max-frame-size of ${frameSizeMax}`, CONDITION.invalidField);
     if (idleTimeout > 0 && idleTimeout < IDLE_TIMEOUT_MIN_MS)
-      throw unsupportedAmqp(`an idle time-out of ${idleTimeout} ms`, `Use at least ${IDLE_TIMEOUT_MIN_MS} ms`);
+      throw unsupportedAmqp(
+        `an idle time-out of ${idleTimeout} ms`,
+        `Use at least ${IDLE_TIMEOUT_MIN_MS} ms`,
+      );
     this.#phase = 'openAnswer';
     this.#writer.frameSizeMax = Math.min(frameSizeMax, this.#deps.limits.frameSizeMax);
     this.#clientChannelMax = open.channelMax;
@@ -270,7 +284,8 @@ export class AmqpConnection {
   }
 
   #onBegin(remoteChannel: number, begin: AmqpBegin): void {
-    if (begin.remoteChannel !== null) throw unexpectedAmqp('2.5.1', 'an answer to a begin that was never sent');
+    if (begin.remoteChannel !== null)
+      throw unexpectedAmqp('2.5.1', 'an answer to a begin that was never sent');
     if (this.#sessions.has(remoteChannel))
       throw unexpectedAmqp('2.5.1', `a second begin on the channel ${remoteChannel}`);
     const channel = lowestFree(this.#channels, this.#clientChannelMax);
@@ -283,7 +298,14 @@ export class AmqpConnection {
   #sendOpen(fields: Partial<AmqpOpen>): boolean {
     const { containerId, limits } = this.#deps;
     const { frameSizeMax, channelMax, idleTimeout } = limits;
-    return this.#writer.frame(0, { containerId, frameSizeMax, channelMax, idleTimeout, ...fields, type: 'open' });
+    return this.#writer.frame(0, {
+      containerId,
+      frameSizeMax,
+      channelMax,
+      idleTimeout,
+      ...fields,
+      type: 'open',
+    });
   }
 
   #fail(violation: AmqpViolation): void {

@@ -58,7 +58,10 @@ export const OUTCOME_FIELD: FieldCodec<AmqpOutcome> = oneOf('an outcome', OUTCOM
 const STATES = [
   ...OUTCOMES,
   composite('received', { section: mandatory(FIELD.uint), offset: mandatory(FIELD.ulong) }),
-  composite('transactionalState', { transactionId: mandatory(FIELD.binary), outcome: optional(OUTCOME_FIELD) }),
+  composite('transactionalState', {
+    transactionId: mandatory(FIELD.binary),
+    outcome: optional(OUTCOME_FIELD),
+  }),
 ] as const;
 
 export type DeliveryState = CompositeValue<(typeof STATES)[number]>;

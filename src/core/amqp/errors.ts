@@ -65,7 +65,8 @@ export const malformedAmqp = (
   clause: string,
   what: string,
   condition: string = CONDITION.decodeError,
-): AmqpViolation => new AmqpViolation('LS_AMQP_MALFORMED', condition, amqpErrors.LS_AMQP_MALFORMED(clause, what));
+): AmqpViolation =>
+  new AmqpViolation('LS_AMQP_MALFORMED', condition, amqpErrors.LS_AMQP_MALFORMED(clause, what));
 
 /** The frame is readable, but the peer may not send it, at least not at this point. */
 export const unexpectedAmqp = (
@@ -81,4 +82,8 @@ export const overAmqpLimit = (
 ): AmqpViolation => new AmqpViolation('LS_AMQP_LIMIT', condition, amqpErrors.LS_AMQP_LIMIT(...text));
 
 export const unsupportedAmqp = (what: string, remedy: string): AmqpViolation =>
-  new AmqpViolation('LS_AMQP_UNSUPPORTED', CONDITION.notImplemented, amqpErrors.LS_AMQP_UNSUPPORTED(what, remedy));
+  new AmqpViolation(
+    'LS_AMQP_UNSUPPORTED',
+    CONDITION.notImplemented,
+    amqpErrors.LS_AMQP_UNSUPPORTED(what, remedy),
+  );

@@ -26,7 +26,12 @@ const VALUE_BYTES = 64;
 const EMPTY = Buffer.alloc(0);
 
 /** `body`: null in an empty frame. `payload`: a view of the bytes after a transfer. `memory`: an estimate for `body`. */
-export type AmqpFrame = Readonly<{ channel: number; body: Performative | null; payload: Buffer; memory: number }>;
+export type AmqpFrame = Readonly<{
+  channel: number;
+  body: Performative | null;
+  payload: Buffer;
+  memory: number;
+}>;
 
 export class AmqpFrameDecoder {
   /** The longest accepted frame, in bytes. */
@@ -54,7 +59,9 @@ export class AmqpFrameDecoder {
     const size = Math.min(input.length, HEADER_BYTES);
     input.has(size);
     const start = input.bytes.subarray(input.at, input.at + size);
-    const layer = (['amqp', 'sasl'] as const).find((name) => start.equals(PROTOCOL_HEADER[name].subarray(0, size)));
+    const layer = (['amqp', 'sasl'] as const).find((name) =>
+      start.equals(PROTOCOL_HEADER[name].subarray(0, size)),
+    );
     if (layer === undefined) throw otherProtocol(start);
     if (size < HEADER_BYTES) return null;
     input.consume(size);

@@ -4,8 +4,19 @@
  */
 import { isSameState, STATE_FIELD, type DeliveryState } from './delivery-state.ts';
 import { DESCRIPTOR } from './descriptors.ts';
-import { FRAME_SIZE_MIN, FRAME_TYPE, HEADER_BYTES, PROTOCOL_HEADER, type ProtocolLayer } from './frame-decoder.ts';
-import { isSaslType, PERFORMATIVE_FIELD, type Performative, type PerformativeDraft } from './performatives.ts';
+import {
+  FRAME_SIZE_MIN,
+  FRAME_TYPE,
+  HEADER_BYTES,
+  PROTOCOL_HEADER,
+  type ProtocolLayer,
+} from './frame-decoder.ts';
+import {
+  isSaslType,
+  PERFORMATIVE_FIELD,
+  type Performative,
+  type PerformativeDraft,
+} from './performatives.ts';
 import { NO_FIELDS } from './value.ts';
 import { AmqpWriter } from './writer.ts';
 
@@ -87,7 +98,13 @@ export class AmqpFrameWriter {
   }
 
   /** Gives one delivery a state. The frame precedes all later ones, except for transfers. */
-  disposition(channel: number, isReceiver: boolean, id: number, isSettled: boolean, state: DeliveryState): void {
+  disposition(
+    channel: number,
+    isReceiver: boolean,
+    id: number,
+    isSettled: boolean,
+    state: DeliveryState,
+  ): void {
     const range = this.#range;
     const isNeighbour =
       this.#state !== null &&

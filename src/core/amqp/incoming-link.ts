@@ -3,7 +3,13 @@
  * settled. Source: AMQP 1.0 §2.6.7, §2.6.12 to §2.6.14, §2.7.5.
  */
 import { ByteWriter } from '../../base/index.ts';
-import { OUTCOME_SYMBOLS, transactionOf, violationError, type AmqpError, type AmqpOutcome } from './delivery-state.ts';
+import {
+  OUTCOME_SYMBOLS,
+  transactionOf,
+  violationError,
+  type AmqpError,
+  type AmqpOutcome,
+} from './delivery-state.ts';
 import { CONDITION, overAmqpLimit, unexpectedAmqp, unsupportedAmqp } from './errors.ts';
 import { AmqpLink, type LinkAnswer, type LinkEnd, type LinkHandler } from './link.ts';
 import type { AmqpAttach, AmqpFlow, AmqpTransfer } from './performatives.ts';
@@ -82,7 +88,8 @@ export class IncomingLink extends AmqpLink {
   settle(delivery: IncomingDelivery, outcome: AmqpOutcome): void {
     const { id, isSettled, isSettledSecond, transactionId } = delivery;
     if (!isSettled && this.maySettle) {
-      const state = transactionId === null ? outcome : ({ type: 'transactionalState', transactionId, outcome } as const);
+      const state =
+        transactionId === null ? outcome : ({ type: 'transactionalState', transactionId, outcome } as const);
       this.session.writer.disposition(this.session.channel, true, id, !isSettledSecond, state);
     }
     this.#finish();
@@ -117,13 +124,16 @@ export class IncomingLink extends AmqpLink {
     if (id === null || tag === null)
       throw unexpectedAmqp('2.7.5', 'a message without delivery-id or delivery-tag', CONDITION.invalidField);
     if (tag.length > TAG_BYTES_MAX)
-      return this.fail(unexpectedAmqp('2.8.7', `a delivery-tag of ${tag.length} bytes`, CONDITION.invalidField));
+      return this.fail(
+        unexpectedAmqp('2.8.7', `a delivery-tag of ${tag.length} bytes`, CONDITION.invalidField),
+      );
     if (this.#credit === 0)
       return this.fail(unexpectedAmqp('2.6.7', 'a message without credit', CONDITION.transferLimitExceeded));
     this.#credit -= 1;
     this.#deliveryCount = (this.#deliveryCount + 1) >>> 0;
     this.#inProgress += 1;
-    const isSettledSecond = this.attach.receiverSettleMode === 'second' && transfer.receiverSettleMode !== 'first';
+    const isSettledSecond =
+      this.attach.receiverSettleMode === 'second' && transfer.receiverSettleMode !== 'first';
     const transactionId = transactionOf(state);
     const delivery = { id, tag, payload, isSettled, isSettledSecond, transactionId };
     if (transfer.isAborted) return this.#finish();
@@ -170,7 +180,9 @@ export class IncomingLink extends AmqpLink {
     const limit = this.session.budget.take(payload.length);
     if (limit !== null) {
       const remedy = 'Send fewer large messages at a time, or raise the limit';
-      return this.fail(overAmqpLimit(CONDITION.resourceLimitExceeded, 'sent a part of a message', limit, remedy));
+      return this.fail(
+        overAmqpLimit(CONDITION.resourceLimitExceeded, 'sent a part of a message', limit, remedy),
+      );
     }
     unfinished.bytes.raw(payload);
     unfinished.isSettled ||= transfer.isSettled;
@@ -184,7 +196,10 @@ export class IncomingLink extends AmqpLink {
     // The server keeps no unsettled deliveries from earlier links.
     if (isResumed) return this.#finish();
     if (format === null || format === 0) return this.#handler?.message(delivery);
-    const violation = unsupportedAmqp(`the message-format ${format}`, 'Send single messages in the standard format');
+    const violation = unsupportedAmqp(
+      `the message-format ${format}`,
+      'Send single messages in the standard format',
+    );
     this.session.report(violation);
     this.session.breakTransaction(delivery.transactionId);
     this.reject(delivery, violationError(violation));
@@ -195,7 +210,9 @@ export class IncomingLink extends AmqpLink {
     const max = this.session.limits.messageSizeMax;
     if (size <= max) return true;
     const [what, limit] = [`sent a message of at least ${size} bytes`, `amqp.messageSizeMax is ${max}`];
-    this.fail(overAmqpLimit(CONDITION.messageSizeExceeded, what, limit, 'Send smaller messages, or raise the limit'));
+    this.fail(
+      overAmqpLimit(CONDITION.messageSizeExceeded, what, limit, 'Send smaller messages, or raise the limit'),
+    );
     return false;
   }
 

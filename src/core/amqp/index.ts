@@ -17,7 +17,13 @@ export {
 export { AmqpFrameDecoder, PROTOCOL_HEADER, type AmqpFrame, type ProtocolLayer } from './frame-decoder.ts';
 export { encodeAmqpFrame } from './frame-writer.ts';
 export { IncomingLink, type IncomingDelivery, type IncomingHandler } from './incoming-link.ts';
-export { type AmqpLimits, type AmqpLink, type LinkAnswer, type LinkEnd, type TransferBudget } from './link.ts';
+export {
+  type AmqpLimits,
+  type AmqpLink,
+  type LinkAnswer,
+  type LinkEnd,
+  type TransferBudget,
+} from './link.ts';
 export { OutgoingLink, type OutgoingDelivery, type OutgoingHandler } from './outgoing-link.ts';
 export {
   type AmqpAttach,
@@ -28,7 +34,11 @@ export {
   type SaslCode,
 } from './performatives.ts';
 export { amqpCoordinator, amqpSource, amqpTarget, type AmqpSource, type AmqpTarget } from './terminus.ts';
-export { decodeTransactionRequest, encodeTransactionRequest, type TransactionRequest } from './transaction-request.ts';
+export {
+  decodeTransactionRequest,
+  encodeTransactionRequest,
+  type TransactionRequest,
+} from './transaction-request.ts';
 export { DESCRIPTOR, descriptorCode, UNKNOWN_DESCRIPTOR } from './descriptors.ts';
 export { AmqpViolation, CONDITION, malformedAmqp, overAmqpLimit } from './errors.ts';
 export { AmqpReader, decodeAmqpValue } from './reader.ts';

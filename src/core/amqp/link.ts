@@ -105,7 +105,8 @@ export abstract class AmqpLink {
    * detaches an attached link. The handler's `detached` runs during this call. Does nothing if the link has ended.
    */
   close(error: AmqpError | null): void {
-    if (this.#state === 'attaching') this.#sendAttach(this.attach.isReceiver ? { source: null } : { target: null });
+    if (this.#state === 'attaching')
+      this.#sendAttach(this.attach.isReceiver ? { source: null } : { target: null });
     const state = this.#state;
     if (state === 'detachSent' || state === 'ended' || !this.session.isMapped) return;
     const isAnswer = state === 'detaching';

@@ -80,7 +80,9 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
 
   /** True if `send` or `sendSettled` may be called. If it becomes true, the handler's `flow` is called. */
   get canSend(): boolean {
-    return this.#credit > 0 && this.session.canTransfer && this.isAttached && this.#drainState !== 'finishing';
+    return (
+      this.#credit > 0 && this.session.canTransfer && this.isAttached && this.#drainState !== 'finishing'
+    );
   }
 
   /** The client waits until its credit is used up, by messages or by `drained`. */
@@ -156,7 +158,9 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
 
   override onFlow({ deliveryCount, credit, drain, properties }: AmqpFlow): void {
     if ((properties.get('txn-id') ?? null) !== null)
-      return this.fail(unsupportedAmqp('transactional acquisition', 'Acknowledge within the transaction instead'));
+      return this.fail(
+        unsupportedAmqp('transactional acquisition', 'Acknowledge within the transaction instead'),
+      );
     const unseen = (this.#deliveryCount - (deliveryCount ?? this.session.firstSerial)) >>> 0;
     // A count that this link has never had is taken as the current one.
     if (credit !== null) this.#credit = Math.max(credit - (unseen > this.#advanced ? 0 : unseen), 0);
@@ -189,7 +193,8 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
 
   /** For the session: a disposition for one of this link's deliveries has arrived. */
   onDisposition(delivery: SentDelivery, state: DeliveryState | null, isSettled: boolean): void {
-    const outcome = state?.type === 'transactionalState' ? state.outcome : state?.type === 'received' ? null : state;
+    const outcome =
+      state?.type === 'transactionalState' ? state.outcome : state?.type === 'received' ? null : state;
     if (isSettled) this.#forget(delivery);
     if (delivery.hasOutcome || (outcome === null && !isSettled)) return;
     delivery.hasOutcome = true;

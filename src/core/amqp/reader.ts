@@ -76,7 +76,7 @@ export class AmqpReader {
 
   /** Passes over the next value by its length, in constant time. The content of a list, map or text is not checked. */
   skip(): void {
-    for (let values = 1, depth = 0; values > 0; ) {
+    for (let values = 1, depth = 0; values > 0;) {
       const code = this.#u8();
       if (code === CODE.described) {
         values += 1;

@@ -9,7 +9,14 @@ import type { AmqpFrameWriter, OutgoingTransfer } from './frame-writer.ts';
 import { IncomingLink } from './incoming-link.ts';
 import type { AmqpLimits, AmqpLink, LinkEnd, TransferBudget } from './link.ts';
 import { OutgoingLink, type SendingSession, type SentDelivery } from './outgoing-link.ts';
-import type { AmqpAttach, AmqpBegin, AmqpDisposition, AmqpFlow, AmqpTransfer, Performative } from './performatives.ts';
+import type {
+  AmqpAttach,
+  AmqpBegin,
+  AmqpDisposition,
+  AmqpFlow,
+  AmqpTransfer,
+  Performative,
+} from './performatives.ts';
 
 /** In frames. Credit and the socket limit what a client sends, so the window doesn't have to. */
 const INCOMING_WINDOW = 65_536;
@@ -123,7 +130,9 @@ export class AmqpSession implements SendingSession {
     if (this.writer.frame(this.channel, { ...attach, type: 'attach' })) return;
     const what = `accepts frames of ${this.writer.frameSizeMax} bytes`;
     const remedy = "Raise the client's max-frame-size";
-    this.#fail(overAmqpLimit(CONDITION.frameSizeTooSmall, what, 'the answer to its attach is longer', remedy));
+    this.#fail(
+      overAmqpLimit(CONDITION.frameSizeTooSmall, what, 'the answer to its attach is longer', remedy),
+    );
   }
 
   sendFlow(handle: number | null, deliveryCount: number | null, credit: number | null, drain: boolean): void {
@@ -173,7 +182,8 @@ export class AmqpSession implements SendingSession {
 
   hasUnfinished(transactionId: Buffer): boolean {
     for (const link of this.#links.values())
-      if (link instanceof IncomingLink && link.unfinishedTransaction?.equals(transactionId) === true) return true;
+      if (link instanceof IncomingLink && link.unfinishedTransaction?.equals(transactionId) === true)
+        return true;
     return false;
   }
 
@@ -186,12 +196,16 @@ export class AmqpSession implements SendingSession {
       throw unexpectedAmqp('2.7.3', `a second link with the handle ${attach.handle}`, CONDITION.handleInUse);
     const handle = lowestFree(this.#linksByOwnHandle, this.#handleMax);
     if (handle === null)
-      return this.#fail(unexpectedAmqp('2.7.2', 'more links than its handle-max', CONDITION.resourceLimitExceeded));
+      return this.#fail(
+        unexpectedAmqp('2.7.2', 'more links than its handle-max', CONDITION.resourceLimitExceeded),
+      );
     const { allLinks } = this.#deps;
     if (allLinks.bytes + bytes > ALL_LINKS_BYTES_MAX) {
       const limit = `the links of a connection have ${ALL_LINKS_BYTES_MAX} bytes of memory`;
       const remedy = 'Close producers and consumers that are no longer used';
-      return this.#fail(overAmqpLimit(CONDITION.resourceLimitExceeded, 'attached another link', limit, remedy));
+      return this.#fail(
+        overAmqpLimit(CONDITION.resourceLimitExceeded, 'attached another link', limit, remedy),
+      );
     }
     const link = new (attach.isReceiver ? OutgoingLink : IncomingLink)(this, attach, handle);
     allLinks.bytes += bytes;
@@ -290,7 +304,9 @@ export class AmqpSession implements SendingSession {
     const link = this.#links.get(handle);
     if (link !== undefined) return link;
     this.#checkHandle(handle);
-    this.#fail(unexpectedAmqp('2.7.4', `the handle ${handle}, which no link has`, CONDITION.unattachedHandle));
+    this.#fail(
+      unexpectedAmqp('2.7.4', `the handle ${handle}, which no link has`, CONDITION.unattachedHandle),
+    );
     return null;
   }
 
@@ -298,7 +314,12 @@ export class AmqpSession implements SendingSession {
     const max = this.limits.handleMax;
     if (handle <= max) return;
     const remedy = 'Use fewer producers and consumers in one session, or raise the limit';
-    throw overAmqpLimit(CONDITION.framingError, `used the handle ${handle}`, `amqp.linksMax is ${max + 1}`, remedy);
+    throw overAmqpLimit(
+      CONDITION.framingError,
+      `used the handle ${handle}`,
+      `amqp.linksMax is ${max + 1}`,
+      remedy,
+    );
   }
 
   #fail(violation: AmqpViolation): void {

@@ -85,7 +85,8 @@ export const amqp = {
   /** `descriptor`: a code, or a symbol. */
   described: (descriptor: number | string, value: AmqpValue): AmqpDescribed => ({
     type: 'described',
-    descriptor: typeof descriptor === 'string' ? symbol(descriptor) : { type: 'ulong', value: BigInt(descriptor) },
+    descriptor:
+      typeof descriptor === 'string' ? symbol(descriptor) : { type: 'ulong', value: BigInt(descriptor) },
     value,
   }),
 } as const;

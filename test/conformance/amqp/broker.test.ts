@@ -12,17 +12,34 @@ import {
   encodeTransactionRequest,
   RELEASED,
 } from '../../../src/core/amqp/index.ts';
-import { AmqpPair, inTransaction, modified, selectorFilter, textMessage } from '../../support/memory/amqp-pair.ts';
+import {
+  AmqpPair,
+  inTransaction,
+  modified,
+  selectorFilter,
+  textMessage,
+} from '../../support/memory/amqp-pair.ts';
 import { only, OUTCOMES, RawAmqpClient } from '../../core/amqp/raw-client.ts';
 
 const DECLARE = encodeTransactionRequest({ type: 'declare', globalId: null });
 const DECLARE_XA = encodeTransactionRequest({ type: 'declare', globalId: amqp.binary(Buffer.of(1)) });
-const COMMIT_UNKNOWN = encodeTransactionRequest({ type: 'discharge', transactionId: Buffer.of(1), isRollback: false });
-const ROLL_BACK_UNKNOWN = encodeTransactionRequest({ type: 'discharge', transactionId: Buffer.of(1), isRollback: true });
+const COMMIT_UNKNOWN = encodeTransactionRequest({
+  type: 'discharge',
+  transactionId: Buffer.of(1),
+  isRollback: false,
+});
+const ROLL_BACK_UNKNOWN = encodeTransactionRequest({
+  type: 'discharge',
+  transactionId: Buffer.of(1),
+  isRollback: true,
+});
 
 function rawClient(pair: AmqpPair): RawAmqpClient {
   const client: RawAmqpClient = new RawAmqpClient((bytes) => socket.send(bytes));
-  const socket = pair.serving.port.connect({ data: (bytes) => client.receive(bytes), closed: () => undefined }, 'amqp');
+  const socket = pair.serving.port.connect(
+    { data: (bytes) => client.receive(bytes), closed: () => undefined },
+    'amqp',
+  );
   return client.open().begin();
 }
 
@@ -43,7 +60,9 @@ test('annotations, bare message and footer arrive byte for byte, even after a fa
   await pair.takeOver('crash');
   const client = rawClient(pair).receiver(0, 'q').flow({ handle: 0, credit: 1 });
   await pair.run(1000);
-  expect(only('transfer', client.take()).map(({ payload }) => payload.subarray(-sections.length))).toEqual([sections]);
+  expect(only('transfer', client.take()).map(({ payload }) => payload.subarray(-sections.length))).toEqual([
+    sections,
+  ]);
 });
 
 test('there are ten priorities, higher ones count as 9, and a message without a header has 4 [AMQP-3.2.1-1, AMQP-3.2.1-5]', async () => {
@@ -79,10 +98,16 @@ test('only delivery-failed raises the delivery-count, and undeliverable-here end
 
 test('a selector judges a message in the same way each time, and the answer lists only the filters in place [AMQP-2.6.3-3, AMQP-3.5.1-1, AMQP-3.5.3-3]', async () => {
   const pair = await AmqpPair.start();
-  await pair.fill('q', ...['red', 'blue'].map((colour) => textMessage(colour, { application_properties: { colour } })));
+  await pair.fill(
+    'q',
+    ...['red', 'blue'].map((colour) => textMessage(colour, { application_properties: { colour } })),
+  );
   const client = await pair.connect();
   const known = selectorFilter("colour = 'blue'");
-  await client.consume('q', { filters: new Map([...known, ['other', amqp.described('example:filter', 'red')]]), timeoutSeconds: 60 });
+  await client.consume('q', {
+    filters: new Map([...known, ['other', amqp.described('example:filter', 'red')]]),
+    timeoutSeconds: 60,
+  });
   expect(client.answerTo(0).source).toMatchObject({ filters: known, timeoutSeconds: 0 });
   client.dispose(0, RELEASED);
   await client.answers();
@@ -96,7 +121,11 @@ test.each(['move', 'copy'])(
     await pair.fill('q', 'a');
     const client = await pair.connect();
     await client.consume('q', { distributionMode: mode === 'copy' ? mode : null, outcomes: ['nonsense'] });
-    expect(client.answerTo(0).source).toMatchObject({ distributionMode: mode, defaultOutcome: RELEASED, outcomes: OUTCOMES });
+    expect(client.answerTo(0).source).toMatchObject({
+      distributionMode: mode,
+      defaultOutcome: RELEASED,
+      outcomes: OUTCOMES,
+    });
     client.dispose(0);
     await pair.fill('q', 'b');
     expect([client.bodies, pair.lengthOf('q')]).toEqual([['a', 'b'], mode === 'copy' ? 2 : 1]);
@@ -115,7 +144,9 @@ test.each(['settled', 'unsettled'] as const)(
     await client.consume('topic://t', {}, { senderSettleMode });
     await pair.fill('topic://t', 'a');
     const isSettled = senderSettleMode === 'settled';
-    expect(client.frames.filter(({ type }) => type === 'transfer')).toMatchObject([0, 1, 2].map((handle) => ({ handle, isSettled })));
+    expect(client.frames.filter(({ type }) => type === 'transfer')).toMatchObject(
+      [0, 1, 2].map((handle) => ({ handle, isSettled })),
+    );
     expect(client.answerTo(0).senderSettleMode).toBe(senderSettleMode);
   },
 );
@@ -126,7 +157,9 @@ test('a dynamic source or target gets an address of its own, and is deleted with
   client.attach(true, { source: amqpSource({ isDynamic: true }) });
   client.attach(false, { target: amqpTarget({ isDynamic: true }) });
   await client.answers();
-  const nodeProperties = new Map([['lifetime-policy', amqp.described(DESCRIPTOR.deleteOnClose, amqp.list([]))]]);
+  const nodeProperties = new Map([
+    ['lifetime-policy', amqp.described(DESCRIPTOR.deleteOnClose, amqp.list([]))],
+  ]);
   const dynamic = { isDynamic: true, address: expect.stringMatching(/^temp-queue:\/\/./), nodeProperties };
   expect([client.answerTo(0).source, client.answerTo(1).target]).toMatchObject([dynamic, dynamic]);
   const address = client.answerTo(0).source?.address ?? null;
@@ -143,7 +176,10 @@ test('a client that closes with an error is treated as if it had lost the connec
   await client.consume('q');
   const temporary = await client.sender(null, { target: amqpTarget({ isDynamic: true }) });
   const { target } = client.answerTo(temporary);
-  client.write({ type: 'close', error: amqpError(CONDITION.resourceLimitExceeded, 'local-idle-timeout expired') });
+  client.write({
+    type: 'close',
+    error: amqpError(CONDITION.resourceLimitExceeded, 'local-idle-timeout expired'),
+  });
   const other = await pair.connect();
   expect(await other.consume('q')).toEqual(['transfer h0 #0 "a" delivery-count=1']);
   other.send(await other.sender(target?.type === 'target' ? target.address : null), 'reply');
@@ -154,8 +190,20 @@ test.each([
   ['a settled declare', DECLARE, true, OUTCOMES, 'detach h0 closed amqp:illegal-state'],
   ['a declare with a global-id', DECLARE_XA, false, OUTCOMES, 'disposition #0 rejected amqp:not-implemented'],
   ['the same without the outcome rejected', DECLARE_XA, false, [], 'detach h0 closed amqp:not-implemented'],
-  ['the commit of an unknown transaction', COMMIT_UNKNOWN, false, OUTCOMES, 'disposition #0 rejected amqp:transaction:unknown-id'],
-  ['the same without the outcome rejected', COMMIT_UNKNOWN, false, [], 'detach h0 closed amqp:transaction:unknown-id'],
+  [
+    'the commit of an unknown transaction',
+    COMMIT_UNKNOWN,
+    false,
+    OUTCOMES,
+    'disposition #0 rejected amqp:transaction:unknown-id',
+  ],
+  [
+    'the same without the outcome rejected',
+    COMMIT_UNKNOWN,
+    false,
+    [],
+    'detach h0 closed amqp:transaction:unknown-id',
+  ],
   ['the rollback of an unknown transaction', ROLL_BACK_UNKNOWN, false, [], 'disposition #0 accepted'],
 ])(
   'the coordinator answers %s [AMQP-4.2-1, AMQP-4.2-2, AMQP-4.3-1, AMQP-4.3-2, AMQP-4.5.2-1]',
@@ -192,7 +240,8 @@ test('a settled send that is refused prevents the commit, but not the rollback [
   for (const how of ['commit', 'rollback'] as const) {
     const transactionId = await client.declare();
     const link = await client.sender(null, { senderSettleMode: 'settled' });
-    for (const to of ['q', 'queue://a/#']) client.send(link, textMessage('a', { to }), { transactionId, isSettled: true });
+    for (const to of ['q', 'queue://a/#'])
+      client.send(link, textMessage('a', { to }), { transactionId, isSettled: true });
     client.discharge(transactionId, how);
     outcomes.push((await client.answers()).at(-1));
   }

@@ -27,9 +27,13 @@ test.each([
   '%s is answered with a supported header, and the connection ends [AMQP-2.2-3, AMQP-2.2-5, AMQP-2.2-6, AMQP-2.2-7, AMQP-5.2-1]',
   (_, bytes, hint) => {
     const { server, client } = connect();
-    expect(client.sendBytes(Buffer.from(bytes, 'latin1')).take()).toMatchObject([{ type: 'header', layer: 'amqp' }]);
+    expect(client.sendBytes(Buffer.from(bytes, 'latin1')).take()).toMatchObject([
+      { type: 'header', layer: 'amqp' },
+    ]);
     expect(server.events).toEqual(['closed']);
-    expect(server.violations).toMatchObject([{ code: 'LS_AMQP_HEADER', message: expect.stringContaining(hint) }]);
+    expect(server.violations).toMatchObject([
+      { code: 'LS_AMQP_HEADER', message: expect.stringContaining(hint) },
+    ]);
   },
 );
 
@@ -42,13 +46,19 @@ test.each([
   ['a body that is no performative', '0000000c 02 00 0000 005324 45', CONDITION.decodeError],
   ['a body that is not described', '00000009 02 00 0000 45', CONDITION.decodeError],
   ['a performative without a mandatory field', '0000000c 02 00 0000 005316 45', CONDITION.invalidField],
-])('a frame with %s closes the connection [AMQP-2.2-2, AMQP-2.3.1-1, AMQP-2.3.2-1]', (_, bytes, condition) => {
-  expect(begun().client.sendBytes(hex(bytes)).take()).toMatchObject([failed('close', condition)]);
-});
+])(
+  'a frame with %s closes the connection [AMQP-2.2-2, AMQP-2.3.1-1, AMQP-2.3.2-1]',
+  (_, bytes, condition) => {
+    expect(begun().client.sendBytes(hex(bytes)).take()).toMatchObject([failed('close', condition)]);
+  },
+);
 
 test('an extended header is skipped, and a descriptor may be a symbol or a long code', () => {
   const symbol = Buffer.from('amqp:end:list').toString('hex');
-  for (const frame of [`0000001d 03 00 0000 ffffffff 00a30d${symbol} 45`, '00000013 02 00 0000 00800000000000000017 45'])
+  for (const frame of [
+    `0000001d 03 00 0000 ffffffff 00a30d${symbol} 45`,
+    '00000013 02 00 0000 00800000000000000017 45',
+  ])
     expect(begun().client.sendBytes(hex(frame)).take()).toMatchObject([{ type: 'end', error: null }]);
 });
 
@@ -65,7 +75,9 @@ test('close is answered with close on any channel, and ends all links [AMQP-2.4.
 });
 
 test('after its close, the server sends nothing and discards all frames [AMQP-2.4.3-2, AMQP-2.4.6-1]', () => {
-  const { server, client } = begun(({ client }) => client.sender(0, 'q').receiver(1, 'q').flow({ handle: 1, credit: 5 }));
+  const { server, client } = begun(({ client }) =>
+    client.sender(0, 'q').receiver(1, 'q').flow({ handle: 1, credit: 5 }),
+  );
   server.connection.close(amqpError(CONDITION.connectionForced, 'switchover'));
   expect(client.take()).toMatchObject([failed('close', CONDITION.connectionForced)]);
   server.fill('q', 'waits');
@@ -101,7 +113,9 @@ test("no frame is longer than the client's max-frame-size, and errors are shorte
   server.outgoing[0]?.close(amqpError(CONDITION.resourceDeleted, '€'.repeat(900)));
   server.run();
   expect(client.take()).toMatchObject([failed('detach', CONDITION.resourceDeleted)]);
-  expect(client.sender(1, 'q'.repeat(600)).take()).toMatchObject([failed('end', CONDITION.frameSizeTooSmall)]);
+  expect(client.sender(1, 'q'.repeat(600)).take()).toMatchObject([
+    failed('end', CONDITION.frameSizeTooSmall),
+  ]);
 });
 
 test('a frame of the announced size is read, and a longer one is refused at its header [AMQP-2.7.1-3, AMQP-2.7.1-4]', () => {
@@ -110,13 +124,17 @@ test('a frame of the announced size is read, and a longer one is refused at its 
   const size = 512 - encodeAmqpFrame(0, transfer).length;
   expect(client.send(transfer, Buffer.alloc(size)).take()).toEqual([]);
   expect(server.queue('q')).toEqual([Buffer.alloc(size)]);
-  expect(client.sendBytes(hex('00000201 02 00 0000')).take()).toMatchObject([failed('close', CONDITION.framingError)]);
+  expect(client.sendBytes(hex('00000201 02 00 0000')).take()).toMatchObject([
+    failed('close', CONDITION.framingError),
+  ]);
 });
 
 test("begin is answered on the lowest free channel within the client's range, and names the client's [AMQP-2.5.1-1, AMQP-2.7.1-5]", () => {
   const { client } = connect();
   client.open({ channelMax: 1 }).take();
-  expect(client.begin({}, 7).begin({}, 5).send({ type: 'end' }, undefined, 7).begin({}, 6).take()).toMatchObject([
+  expect(
+    client.begin({}, 7).begin({}, 5).send({ type: 'end' }, undefined, 7).begin({}, 6).take(),
+  ).toMatchObject([
     { type: 'begin', channel: 0, remoteChannel: 7 },
     { type: 'begin', channel: 1, remoteChannel: 5 },
     { type: 'end', channel: 0 },
@@ -137,14 +155,21 @@ test('a channel above the channel-max closes the connection [AMQP-2.7.1-6]', () 
 });
 
 test('errors are in English, whatever locales the client prefers [AMQP-2.7.1-7]', () => {
-  const frames = connect().client.open({ incomingLocales: ['de-DE'] }).begin({}, 8).take();
+  const frames = connect()
+    .client.open({ incomingLocales: ['de-DE'] })
+    .begin({}, 8)
+    .take();
   expect(only('open', frames)).toMatchObject([{ outgoingLocales: [] }]);
-  expect(only('close', frames)[0]?.error?.description).toContain('used the channel 8, but amqp.sessionsMax is 8');
+  expect(only('close', frames)[0]?.error?.description).toContain(
+    'used the channel 8, but amqp.sessionsMax is 8',
+  );
 });
 
 test("an error ends only its session, which discards all frames until the client's end [AMQP-2.5.4-1, AMQP-2.5.4-2, AMQP-2.7.4-1]", () => {
   const { server, client } = begun(({ client }) => client.sender(0, 'q').begin({}, 1));
-  expect(client.flow({ handle: 3, credit: 1 }).take()).toMatchObject([failed('end', CONDITION.unattachedHandle)]);
+  expect(client.flow({ handle: 3, credit: 1 }).take()).toMatchObject([
+    failed('end', CONDITION.unattachedHandle),
+  ]);
   expect(client.transfer(0, 'late').sender(1, 'q').detach(5).send({ type: 'end' }).take()).toEqual([]);
   expect(server.texts('q')).toEqual([]);
   expect(client.begin().send({ type: 'end' }, undefined, 1).take()).toMatchObject([
@@ -187,9 +212,16 @@ test('the server renews its window at half, even within one message', () => {
 });
 
 test('after the SASL header, the server offers its mechanisms, and may challenge the client [AMQP-5.3-1, AMQP-5.3.2-1]', () => {
-  const { server, client } = connect({ handler: { saslInit: () => server.connection.saslChallenge(hex('01')) } });
+  const { server, client } = connect({
+    handler: { saslInit: () => server.connection.saslChallenge(hex('01')) },
+  });
   client.sendBytes(PROTOCOL_HEADER.sasl).send({ type: 'saslInit', mechanism: 'PLAIN' }, undefined, 9);
-  expect(client.send({ type: 'saslResponse', response: hex('02') }).open().take()).toMatchObject([
+  expect(
+    client
+      .send({ type: 'saslResponse', response: hex('02') })
+      .open()
+      .take(),
+  ).toMatchObject([
     { type: 'header', layer: 'sasl' },
     { type: 'saslMechanisms', mechanisms: ['PLAIN', 'ANONYMOUS'] },
     { type: 'saslChallenge', challenge: hex('01') },

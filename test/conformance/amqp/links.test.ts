@@ -5,8 +5,10 @@ import type { ServerFrame } from '../../core/amqp/frame-checker.ts';
 import { failed, only } from '../../core/amqp/raw-client.ts';
 import { begun, connect, type Connected, type TestEngineOptions } from '../../core/amqp/test-engine.ts';
 
-const texts = (frames: readonly ServerFrame[]): string[] => only('transfer', frames).map(({ payload }) => String(payload));
-const sending = (options?: TestEngineOptions): Connected => begun(({ client }) => client.sender(0, 'q'), options);
+const texts = (frames: readonly ServerFrame[]): string[] =>
+  only('transfer', frames).map(({ payload }) => String(payload));
+const sending = (options?: TestEngineOptions): Connected =>
+  begun(({ client }) => client.sender(0, 'q'), options);
 /** The client has received these messages. */
 const received = (...messages: string[]): Connected =>
   begun(({ server, client }) => {
@@ -37,7 +39,10 @@ test('a receiver with an incomplete unsettled map gets no messages [AMQP-2.7.3-4
   const { server, client } = begun();
   server.fill('q', 'a');
   client.receiver(0, 'q', { hasUnsettled: true, isUnsettledIncomplete: true }).flow({ handle: 0, credit: 1 });
-  expect(client.take()).toMatchObject([{ type: 'attach', source: null }, failed('detach', CONDITION.notImplemented)]);
+  expect(client.take()).toMatchObject([
+    { type: 'attach', source: null },
+    failed('detach', CONDITION.notImplemented),
+  ]);
 });
 
 test("a detach is answered in kind, and frees the link's handles [AMQP-2.6.4-1]", () => {
@@ -86,7 +91,11 @@ test.each([0, 2 ** 32 - 2])(
     const count = (sent: number): number => (firstSerial + sent) >>> 0;
     server.fill('q', 'a', 'b', 'c', 'd', 'e');
     expect(client.receiver(0, 'q').take()).toMatchObject([{ initialDeliveryCount: firstSerial }]);
-    expect(texts(client.flow({ handle: 0, credit: 2 }).flow({ handle: 0, credit: 3 }).take())).toEqual(['a', 'b', 'c']);
+    expect(texts(client.flow({ handle: 0, credit: 2 }).flow({ handle: 0, credit: 3 }).take())).toEqual([
+      'a',
+      'b',
+      'c',
+    ]);
     expect(client.flow({ handle: 0, deliveryCount: count(1), credit: 1, echo: true }).take()).toMatchObject([
       { type: 'flow', deliveryCount: count(3), credit: 0 },
     ]);
@@ -112,10 +121,15 @@ test('a drain gets what is there, and then a flow that uses up the credit [AMQP-
 test("the server's flows as a receiver have the sender's last delivery-count [AMQP-2.7.4-4]", () => {
   const { client } = begun();
   const first = 2 ** 32 - 3;
-  expect(client.sender(0, 'q', { initialDeliveryCount: first }).take()[1]).toMatchObject({ deliveryCount: first, credit: 10 });
+  expect(client.sender(0, 'q', { initialDeliveryCount: first }).take()[1]).toMatchObject({
+    deliveryCount: first,
+    credit: 10,
+  });
   for (const text of 'abcde') client.transfer(0, text, { isSettled: true });
   expect(client.take()).toMatchObject([{ type: 'flow', deliveryCount: 2, credit: 10 }]);
-  expect(client.flow({ handle: 0, deliveryCount: 12, credit: 0 }).take()).toMatchObject([{ deliveryCount: 12, credit: 10 }]);
+  expect(client.flow({ handle: 0, deliveryCount: 12, credit: 0 }).take()).toMatchObject([
+    { deliveryCount: 12, credit: 10 },
+  ]);
 });
 
 test('a message without credit ends its link', () => {
@@ -132,19 +146,28 @@ test('each message has an ID, a format and a tag of its own [AMQP-2.6.12-1, AMQP
   const transfers = only('transfer', client.flow({ handle: 0, credit: 300 }).take());
   expect(new Set(transfers.map(({ tag }) => tag?.toString('hex'))).size).toBe(300);
   for (const missing of [{ tag: null }, { deliveryId: null }])
-    expect(sending().client.transfer(0, 'a', missing).take()).toMatchObject([failed('close', CONDITION.invalidField)]);
+    expect(sending().client.transfer(0, 'a', missing).take()).toMatchObject([
+      failed('close', CONDITION.invalidField),
+    ]);
 });
 
 test('a resumed delivery is ignored, even if only its first frame says so [AMQP-2.6.13-1, AMQP-2.7.5-8]', () => {
   const { server, client } = sending();
-  client.transfer(0, 'a', { isResumed: true }).transfer(0, 'b', { isResumed: true, hasMore: true }).more(0, 'c');
+  client
+    .transfer(0, 'a', { isResumed: true })
+    .transfer(0, 'b', { isResumed: true, hasMore: true })
+    .more(0, 'c');
   expect(client.transfer(0, 'd').take()).toMatchObject([{ type: 'disposition', first: 2 }]);
   expect(server.texts('q')).toEqual(['d']);
 });
 
 test('the frames of different links may be interleaved, but not those of one link [AMQP-2.6.14-1]', () => {
   const { server, client } = begun(({ client }) => client.sender(0, 'q').sender(1, 'q'));
-  client.transfer(0, 'a', { hasMore: true }).transfer(1, 'x', { hasMore: true }).more(1, 'y').more(0, 'b', { deliveryId: 0 });
+  client
+    .transfer(0, 'a', { hasMore: true })
+    .transfer(1, 'x', { hasMore: true })
+    .more(1, 'y')
+    .more(0, 'b', { deliveryId: 0 });
   client.take();
   client.transfer(0, 'c', { hasMore: true }).transfer(0, 'd');
   expect(client.take()).toMatchObject([failed('detach', CONDITION.invalidField)]);
@@ -181,7 +204,11 @@ test('a disposition applies only to the deliveries of its role, across links and
   const { server, client } = received('a', 'b', 'c');
   server.fill('q', 'd');
   client.receiver(1, 'q').flow({ handle: 1, credit: 1 }).take();
-  client.settle(0, RELEASED, { isReceiver: false, last: 3 }).settle(1, RELEASED).settle(1, ACCEPTED).settle(99, ACCEPTED);
+  client
+    .settle(0, RELEASED, { isReceiver: false, last: 3 })
+    .settle(1, RELEASED)
+    .settle(1, ACCEPTED)
+    .settle(99, ACCEPTED);
   client.settle(2 ** 32 - 5, ACCEPTED, { last: 2 ** 30 });
   expect(server.events).toEqual(['released b', 'accepted a', 'accepted c', 'accepted d']);
   expect(client.take()).toEqual([]);
@@ -191,13 +218,17 @@ test("a receiver's unsettled outcome counts once, and the server settles it", ()
   const { server, client } = received('a', 'b');
   client.settle(0, { type: 'received', section: 0, offset: 0 }, { isSettled: false });
   client.settle(0, ACCEPTED, { isSettled: false }).settle(0, RELEASED).settle(1, null);
-  expect(client.take()).toMatchObject([{ type: 'disposition', isReceiver: false, first: 0, isSettled: true }]);
+  expect(client.take()).toMatchObject([
+    { type: 'disposition', isReceiver: false, first: 0, isSettled: true },
+  ]);
   expect(server.events).toEqual(['accepted a', 'settled b']);
 });
 
 test('a detach returns the unsettled messages, and later dispositions for them are ignored [AMQP-2.7.6-2]', () => {
   const { server, client } = received('a', 'b', 'c');
-  expect(client.settle(1, ACCEPTED).detach(0, false).settle(0, ACCEPTED).take()).toMatchObject([{ type: 'detach' }]);
+  expect(client.settle(1, ACCEPTED).detach(0, false).settle(0, ACCEPTED).take()).toMatchObject([
+    { type: 'detach' },
+  ]);
   expect(server.texts('q')).toEqual(['a', 'c']);
 });
 
@@ -225,7 +256,8 @@ test('a message in another format is rejected, and one that is too long ends its
 
 test('the frames of a message must name one transaction [AMQP-4.4.1-1]', () => {
   const { server, client } = sending();
-  const within = (id: string) => ({ type: 'transactionalState', transactionId: Buffer.from(id), outcome: null }) as const;
+  const within = (id: string) =>
+    ({ type: 'transactionalState', transactionId: Buffer.from(id), outcome: null }) as const;
   client.transfer(0, 'a', { hasMore: true, state: within('t1') }).more(0, 'b', { state: within('t2') });
   expect(client.take()).toMatchObject([failed('detach', CONDITION.invalidField)]);
   expect(server.events).toEqual(['broken t1', 'detached server', 'broken t2']);

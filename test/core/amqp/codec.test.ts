@@ -63,7 +63,10 @@ test.each<[AmqpValue, string[]]>([
   ['€', ['a103e282ac', 'b100000003e282ac']],
   [amqp.list([]), ['45', 'c00100', 'd00000000400000000']],
   [amqp.fields([['a', null]]), ['c10502a3016140', 'd10000000800000002a3016140']],
-  [amqp.array('symbol', [amqp.symbol('a')]), ['e00701b30000000161', 'e00401a30161', 'f00000000700000001a30161']],
+  [
+    amqp.array('symbol', [amqp.symbol('a')]),
+    ['e00701b30000000161', 'e00401a30161', 'f00000000700000001a30161'],
+  ],
   [amqp.described(0x24, amqp.list([])), ['00532445']],
 ])('%o has the encodings %s', (value, forms) => {
   expect(encodeAmqpValue(value).toString('hex')).toBe(forms[0]);
@@ -71,9 +74,18 @@ test.each<[AmqpValue, string[]]>([
 });
 
 test('the readers for fields take every width, and give null after the end of their list', () => {
-  const numbers = [amqp.byte(-1), amqp.short(-2), amqp.int(-3), amqp.int(-300), amqp.long(-(2 ** 40)), amqp.ulong(0)];
+  const numbers = [
+    amqp.byte(-1),
+    amqp.short(-2),
+    amqp.int(-3),
+    amqp.int(-300),
+    amqp.long(-(2 ** 40)),
+    amqp.ulong(0),
+  ];
   const more = [amqp.ulong(7), amqp.ulong(2 ** 50), amqp.ushort(9), amqp.timestamp(-5)];
-  const reader = new AmqpReader(encodeAmqpValue(amqp.list([amqp.list([...numbers, ...more]), amqp.symbol('key')])));
+  const reader = new AmqpReader(
+    encodeAmqpValue(amqp.list([amqp.list([...numbers, ...more]), amqp.symbol('key')])),
+  );
   reader.openList();
   const outer = reader.openList();
   const read = Array.from({ length: 11 }, () => reader.number());

@@ -45,8 +45,11 @@ test('frames that were sent ahead wait for late answers to SASL, open, attach an
       saslInit: () => answers.push(() => server.connection.saslOutcome('ok')),
       open: () => answers.push(() => server.connection.open({ offered: [], properties: new Map() })),
       incomingLink: (link) => {
-        const detaching = (): unknown => answers.push(() => link.close(amqpError(CONDITION.resourceLocked, 'in use')));
-        answers.push(() => link.accept({}, { message: () => undefined, detached: () => undefined, detaching }));
+        const detaching = (): unknown =>
+          answers.push(() => link.close(amqpError(CONDITION.resourceLocked, 'in use')));
+        answers.push(() =>
+          link.accept({}, { message: () => undefined, detached: () => undefined, detaching }),
+        );
       },
     },
   });
@@ -101,7 +104,11 @@ test('credit is renewed when half of the messages are settled, not when they arr
 test('small messages share one write, and a large payload is written without a copy', () => {
   const writes: Uint8Array[] = [];
   const server = new TestEngine((bytes) => writes.push(bytes), { limits: { frameSizeMax: 65_536 } });
-  new RawAmqpClient((bytes) => server.run(bytes)).open().begin().receiver(0, 'q').flow({ handle: 0, credit: 200 });
+  new RawAmqpClient((bytes) => server.run(bytes))
+    .open()
+    .begin()
+    .receiver(0, 'q')
+    .flow({ handle: 0, credit: 200 });
   writes.length = 0;
   server.fill('q', ...Array.from({ length: 100 }, () => 'small'));
   server.run();
@@ -130,10 +137,15 @@ test('the handler learns of each transaction that has lost a send or an acknowle
   );
   client.transfer(0, 'too long', { state: within('long') }).transfer(0, 'a', { state: within('late') });
   client.transfer(1, 'a', { state: within('part'), hasMore: true });
-  expect(['part', 'late'].map((id) => server.connection.hasUnfinished(Buffer.from(id)))).toEqual([true, false]);
+  expect(['part', 'late'].map((id) => server.connection.hasUnfinished(Buffer.from(id)))).toEqual([
+    true,
+    false,
+  ]);
   client.detach(1).settle(7, within('harmless', ACCEPTED));
   server.outgoing[0]?.close(amqpError(CONDITION.stolen, 'stolen'));
-  expect(client.settle(0, within('returned', ACCEPTED)).take().at(-1)).toMatchObject(failed('detach', CONDITION.stolen));
+  expect(client.settle(0, within('returned', ACCEPTED)).take().at(-1)).toMatchObject(
+    failed('detach', CONDITION.stolen),
+  );
   const broken = server.events.filter((event) => event.startsWith('broken'));
   expect(broken).toEqual(['broken long', 'broken late', 'broken part', 'broken returned']);
 });
@@ -143,7 +155,9 @@ test('the links of a connection have limited memory, which a detach frees', () =
   const name = 'n'.repeat(11 * 2 ** 20);
   client.receiver(0, 'q', { name }).receiver(1, 'refused', { name }).detach(0).receiver(2, 'q', { name });
   expect(only('end', client.take())).toEqual([]);
-  expect(client.receiver(3, 'q', { name }).take()).toMatchObject([failed('end', CONDITION.resourceLimitExceeded)]);
+  expect(client.receiver(3, 'q', { name }).take()).toMatchObject([
+    failed('end', CONDITION.resourceLimitExceeded),
+  ]);
 });
 
 test('after a rollback, an unsettled delivery can get another outcome', () => {
@@ -165,7 +179,9 @@ test('requests to the coordinator are found after other sections', () => {
   const discharge = { type: 'discharge', transactionId: Buffer.from('t'), isRollback: true } as const;
   const header = Buffer.from('00537045', 'hex');
   expect(encodeTransactionRequest(discharge).toString('hex')).toBe('005377005332c00502a0017441');
-  expect(decodeTransactionRequest(Buffer.concat([header, encodeTransactionRequest(discharge)]))).toEqual(discharge);
+  expect(decodeTransactionRequest(Buffer.concat([header, encodeTransactionRequest(discharge)]))).toEqual(
+    discharge,
+  );
   expect(() => decodeTransactionRequest(header)).toThrow('neither declare nor discharge');
 });
 
@@ -203,11 +219,14 @@ test('rhea logs in, sends, receives, drains and closes', async () => {
     return socket;
   };
   const login = { username: 'user', password: 'secret', max_frame_size: 1000, reconnect: false };
-  const connection = rhea.create_container().connect({ ...login, connection_details: () => ({ connect }) } as never);
+  const connection = rhea
+    .create_container()
+    .connect({ ...login, connection_details: () => ({ connect }) } as never);
   const sender = connection.open_sender('q');
   await once(sender, 'sendable');
   for (const body of MESSAGES) sender.send({ body });
-  for (let accepted = 0; accepted < MESSAGES.length; accepted = server.queue('q').length) await once(sender, 'accepted');
+  for (let accepted = 0; accepted < MESSAGES.length; accepted = server.queue('q').length)
+    await once(sender, 'accepted');
   const receiver = connection.open_receiver({ source: 'q', credit_window: 0 });
   const bodies: unknown[] = [];
   receiver.on('message', ({ message }) => bodies.push(message?.body));

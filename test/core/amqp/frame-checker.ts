@@ -64,7 +64,12 @@ export class FrameChecker {
     if (body.type === 'begin') {
       demand(body.remoteChannel !== null, "begin names the client's channel");
       const nextTransferId = body.nextOutgoingId;
-      this.#sessions.set(channel, { links: new Map(), nextTransferId, nextDeliveryId: null, unfinished: new Map() });
+      this.#sessions.set(channel, {
+        links: new Map(),
+        nextTransferId,
+        nextDeliveryId: null,
+        unfinished: new Map(),
+      });
     } else if (body.type === 'end') this.#sessions.delete(channel);
     else if (session !== undefined) checkLinkFrame(session, body);
   }
@@ -85,9 +90,15 @@ function checkLinkFrame(session: SessionView, body: Performative): void {
     const isOfLink = body.handle !== null;
     demand(body.handle === null || links.has(body.handle), 'flow names an attached link');
     demand((body.deliveryCount !== null) === isOfLink, 'only the flow of a link has a delivery-count');
-    demand((body.credit !== null) === isOfLink && (isOfLink || !body.drain), 'only the flow of a link has credit');
+    demand(
+      (body.credit !== null) === isOfLink && (isOfLink || !body.drain),
+      'only the flow of a link has credit',
+    );
   } else if (body.type === 'disposition') {
-    demand(body.state?.type !== 'received' && (body.last ?? body.first) >= body.first, 'a range gets an outcome');
+    demand(
+      body.state?.type !== 'received' && (body.last ?? body.first) >= body.first,
+      'a range gets an outcome',
+    );
   } else if (body.type === 'transfer') {
     demand(links.get(body.handle) === false, 'transfer names a link on which the server sends');
     demand(!body.isResumed && body.state === null, 'a transfer has no earlier state');
@@ -95,7 +106,10 @@ function checkLinkFrame(session: SessionView, body: Performative): void {
     if (unfinished.has(body.handle))
       demand(body.deliveryId === unfinished.get(body.handle), 'the messages of a link are not interleaved');
     else {
-      demand(body.deliveryId !== null && body.tag !== null && body.format === 0, 'a message has ID, tag and format');
+      demand(
+        body.deliveryId !== null && body.tag !== null && body.format === 0,
+        'a message has ID, tag and format',
+      );
       demand(body.deliveryId === (session.nextDeliveryId ?? body.deliveryId), 'delivery-ids have no gaps');
       session.nextDeliveryId = ((body.deliveryId ?? 0) + 1) >>> 0;
     }

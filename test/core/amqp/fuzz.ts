@@ -123,7 +123,11 @@ function conversation(random: SimRandom): Buffer {
       { type: 'received', section: 0, offset: 0 },
       { type: 'transactionalState', transactionId, outcome: orNull([ACCEPTED]) },
     ]);
-  const windows = () => ({ nextOutgoingId: 0, incomingWindow: random.oneOf([0, 2, 9, 1000]), outgoingWindow: 9 });
+  const windows = () => ({
+    nextOutgoingId: 0,
+    incomingWindow: random.oneOf([0, 2, 9, 1000]),
+    outgoingWindow: 9,
+  });
   if (random.chance(0.5)) {
     frames.push(PROTOCOL_HEADER.sasl);
     add(0, { type: 'saslInit', mechanism: 'PLAIN', response: Buffer.from('\0a\0b') });
@@ -144,10 +148,21 @@ function conversation(random: SimRandom): Buffer {
       sessions.delete(channel);
     } else if (isReceiver === undefined) {
       const role = random.chance(0.5);
-      const source = amqpSource({ address: 'q'.repeat(slips() ? 600 : 1), outcomes: random.oneOf([[], OUTCOMES]) });
+      const source = amqpSource({
+        address: 'q'.repeat(slips() ? 600 : 1),
+        outcomes: random.oneOf([[], OUTCOMES]),
+      });
       const target = orNull([amqpTarget({ address: 'q' }), amqpCoordinator([])]);
       const receiverSettleMode = random.oneOf(['first', 'second'] as const);
-      add(channel, { type: 'attach', name: 'l', handle, isReceiver: role, source, target, receiverSettleMode });
+      add(channel, {
+        type: 'attach',
+        name: 'l',
+        handle,
+        isReceiver: role,
+        source,
+        target,
+        receiverSettleMode,
+      });
       links.set(handle, role);
     } else if (random.chance(0.08)) {
       add(channel, { type: 'detach', handle, isClosed: random.chance(0.5) });
@@ -158,11 +173,30 @@ function conversation(random: SimRandom): Buffer {
       add(channel, { type: 'flow', ...windows(), ...flags, ...(random.chance(0.8) ? link : {}) });
     } else if (isReceiver) {
       const [first, last] = [random.below(9), orNull([random.below(9), 2 ** 31])];
-      add(channel, { type: 'disposition', isReceiver, first, last, isSettled: random.chance(0.7), state: state() });
+      add(channel, {
+        type: 'disposition',
+        isReceiver,
+        first,
+        last,
+        isSettled: random.chance(0.7),
+        state: state(),
+      });
     } else {
-      const flags = { hasMore: random.chance(0.4), isSettled: random.chance(0.2), isAborted: random.chance(0.05) };
-      const ids = { deliveryId: random.chance(0.9) ? handle : 9, tag: transactionId, format: slips() ? 1 : 0 };
-      add(channel, { type: 'transfer', handle, ...ids, ...flags, state: state() }, Buffer.alloc(random.oneOf([0, 9, 700])));
+      const flags = {
+        hasMore: random.chance(0.4),
+        isSettled: random.chance(0.2),
+        isAborted: random.chance(0.05),
+      };
+      const ids = {
+        deliveryId: random.chance(0.9) ? handle : 9,
+        tag: transactionId,
+        format: slips() ? 1 : 0,
+      };
+      add(
+        channel,
+        { type: 'transfer', handle, ...ids, ...flags, state: state() },
+        Buffer.alloc(random.oneOf([0, 9, 700])),
+      );
     }
   }
   return Buffer.concat(frames);
@@ -236,7 +270,10 @@ class FuzzServer {
     const writes = this.#output.length;
     while (this.#later.length > 0) this.#later.shift()?.();
     connection.flush();
-    assert.deepEqual([this.#links.size, this.#open.size, this.#heldBytes, this.#output.length], [0, 0, 0, writes]);
+    assert.deepEqual(
+      [this.#links.size, this.#open.size, this.#heldBytes, this.#output.length],
+      [0, 0, 0, writes],
+    );
     return Buffer.concat(this.#output);
   }
 
@@ -265,7 +302,9 @@ class FuzzServer {
         message: (delivery) => {
           assert.ok(this.#links.has(link) && delivery.payload.length <= 2000);
           this.#tally.messages += 1;
-          this.#soon(() => (this.#random.chance(0.9) ? link.settle(delivery, ACCEPTED) : link.reject(delivery, ERROR)));
+          this.#soon(() =>
+            this.#random.chance(0.9) ? link.settle(delivery, ACCEPTED) : link.reject(delivery, ERROR),
+          );
         },
         detached: () => assert.ok(this.#links.delete(link), 'a link ends once'),
       },
@@ -299,7 +338,8 @@ class FuzzServer {
         },
         detached: (_, open) => {
           assert.ok(this.#links.delete(link), 'a link ends once');
-          for (const context of open) assert.ok(this.#open.delete(context), 'a returned message has no outcome');
+          for (const context of open)
+            assert.ok(this.#open.delete(context), 'a returned message has no outcome');
           this.#mayDisturb();
         },
       },

@@ -69,18 +69,39 @@ export class RawAmqpClient {
   sender(handle: number, address: string | null, fields: Partial<AmqpAttach> = {}): this {
     const termini = { source: amqpSource({ outcomes: OUTCOMES }), target: amqpTarget({ address }) };
     const name = `sender-${handle}`;
-    return this.send({ name, handle, isReceiver: false, initialDeliveryCount: 0, ...termini, ...fields, type: 'attach' });
+    return this.send({
+      name,
+      handle,
+      isReceiver: false,
+      initialDeliveryCount: 0,
+      ...termini,
+      ...fields,
+      type: 'attach',
+    });
   }
 
   receiver(handle: number, address: string | null, fields: Partial<AmqpAttach> = {}): this {
     const termini = { source: amqpSource({ address, outcomes: OUTCOMES }), target: amqpTarget() };
-    return this.send({ name: `receiver-${handle}`, handle, isReceiver: true, ...termini, ...fields, type: 'attach' });
+    return this.send({
+      name: `receiver-${handle}`,
+      handle,
+      isReceiver: true,
+      ...termini,
+      ...fields,
+      type: 'attach',
+    });
   }
 
   /** Without a `deliveryCount`, credit counts from the start of the link. */
   flow(fields: Partial<PerformativeOf<'flow'>> = {}): this {
     const ids = { nextIncomingId: this.#nextIncomingId, nextOutgoingId: this.#nextOutgoingId };
-    return this.send({ ...ids, incomingWindow: this.window, outgoingWindow: 100_000, ...fields, type: 'flow' });
+    return this.send({
+      ...ids,
+      incomingWindow: this.window,
+      outgoingWindow: 100_000,
+      ...fields,
+      type: 'flow',
+    });
   }
 
   /** Sends the first frame of a message. Deliveries are numbered from 0. */
@@ -88,7 +109,10 @@ export class RawAmqpClient {
     const deliveryId = this.#nextDeliveryId;
     this.#nextDeliveryId += 1;
     const tag = Buffer.from(String(deliveryId));
-    return this.send({ handle, deliveryId, tag, format: 0, ...fields, type: 'transfer' }, Buffer.from(payload));
+    return this.send(
+      { handle, deliveryId, tag, format: 0, ...fields, type: 'transfer' },
+      Buffer.from(payload),
+    );
   }
 
   /** Sends a further frame of a message. */
@@ -97,7 +121,11 @@ export class RawAmqpClient {
   }
 
   /** Settles messages that were received. */
-  settle(first: number, state: DeliveryState | null, fields: Partial<PerformativeOf<'disposition'>> = {}): this {
+  settle(
+    first: number,
+    state: DeliveryState | null,
+    fields: Partial<PerformativeOf<'disposition'>> = {},
+  ): this {
     return this.send({ isReceiver: true, first, isSettled: true, state, ...fields, type: 'disposition' });
   }
 
@@ -114,4 +142,7 @@ export const only = <T extends ServerFrame['type']>(
   frames.filter((frame): frame is Extract<ServerFrame, { type: T }> => frame.type === type);
 
 /** Matches a detach, end or close with this condition. */
-export const failed = (type: 'detach' | 'end' | 'close', condition: string): object => ({ type, error: { condition } });
+export const failed = (type: 'detach' | 'end' | 'close', condition: string): object => ({
+  type,
+  error: { condition },
+});

@@ -103,7 +103,8 @@ export class TestEngine {
       {},
       {
         message: (delivery) => {
-          if (delivery.payload.toString() === 'bad') return link.reject(delivery, amqpError(CONDITION.notAllowed, 'bad'));
+          if (delivery.payload.toString() === 'bad')
+            return link.reject(delivery, amqpError(CONDITION.notAllowed, 'bad'));
           link.settle(delivery, ACCEPTED);
           this.fill(address, delivery.payload);
         },
