@@ -24,6 +24,8 @@ export type SimulationRequest = Readonly<{
   lock?: LockKind;
   /** If absent, the seed selects them. */
   forwards?: ForwardChoice;
+  /** If absent, the seed selects whether there are JMS programs. */
+  jms?: true;
 }>;
 
 /** Small enough that all processes end at about the same time, and large enough that their start does not matter. */
@@ -31,7 +33,7 @@ const SLICE_SEEDS = { min: 10, max: 250 };
 
 export async function runSeed(
   seed: number,
-  { seconds, faults, lock, forwards }: SimulationRequest,
+  { seconds, faults, lock, forwards, jms }: SimulationRequest,
   isVerbose: boolean,
 ): Promise<Readonly<{ run: RunSummary; trace: readonly string[]; story: readonly string[] }>> {
   const before = process.cpuUsage();
@@ -40,6 +42,7 @@ export async function runSeed(
     faults: faults ?? null,
     lock: lock ?? null,
     forwards: forwards ?? null,
+    hasJms: jms ?? null,
     isVerbose,
   });
   const { user, system } = process.cpuUsage(before);
@@ -93,10 +96,11 @@ export function slicesOf(request: SimulationRequest, jobs: number): SimulationRe
 }
 
 /** Returns the arguments for what the seed does not select. */
-export const choiceArguments = ({ faults, lock, forwards }: SimulationRequest): string[] => [
+export const choiceArguments = ({ faults, lock, forwards, jms }: SimulationRequest): string[] => [
   ...(faults === undefined ? [] : ['--faults', faults.join(',')]),
   ...(lock === undefined ? [] : ['--lock', lock]),
   ...(forwards === undefined ? [] : ['--forwards', forwards]),
+  ...(jms === undefined ? [] : ['--jms']),
 ];
 
 function sliceInProcess(request: SimulationRequest, onRun: (run: RunSummary) => void): Promise<void> {

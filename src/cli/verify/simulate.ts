@@ -48,6 +48,7 @@ export function addSimulateCommand(program: Command): void {
         'give each run this kind of forward; otherwise one run in four has forwards',
       ).choices(FORWARD_CHOICES),
     )
+    .option('--jms', 'give each run JMS programs; otherwise one run in five has them')
     .option('--jobs <number>', 'number of processes', parseInteger, 1)
     .option('--json <file>', 'write the result, the range of seeds and all counts to a file')
     .addOption(new Option('--lines', 'print a line of JSON for each run instead of a report').hideHelp())

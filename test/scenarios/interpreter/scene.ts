@@ -89,6 +89,7 @@ export class Scene {
       willClients: [],
       queues: [],
       forwards: [],
+      jms: null,
       wasDiskFull: () => false,
     });
     this.publisher = new ScenarioPublisher(

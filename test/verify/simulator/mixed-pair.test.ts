@@ -18,7 +18,9 @@ import {
   type SimRelease,
 } from '../../../src/verify/simulator/pair/sim-release.ts';
 import type { ServerCore } from '../../../src/runtime/server/index.ts';
+import { BY_SEED, drawRunPlan } from '../../../src/verify/simulator/runs/run-plan.ts';
 import { simulate } from '../../../src/verify/simulator/runs/simulate.ts';
+import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import { forms } from '../../support/forms.ts';
 import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
@@ -34,6 +36,22 @@ for (const { count, tags } of forms(4, 10))
             ? null
             : [`seed ${seed}: ${broken.promise}: ${broken.what}`, ...trace.slice(-30)].join('\n'),
         ).toBe(null);
+      }
+    },
+  );
+
+for (const { count, tags } of forms(1, 10))
+  test.each(['primary', 'secondary'] as const)(
+    `beside a %s of 0.3.0, MQTT is served, and JMS programs wait for its upgrade, in ${count} seeds (Formats)`,
+    { tags },
+    async (older) => {
+      const isThird = (seed: number): boolean => drawRunPlan(seed, new SimRandom(seed), { ...BY_SEED, older }).older?.journal === 3;
+      const seeds = Array.from({ length: 100 }, (_, n) => n + 1).filter(isThird);
+      for (const seed of seeds.slice(0, count)) {
+        const { broken, story, jms } = await simulate(seed, { safetyMs: 40_000, older, hasJms: true });
+        expect(broken, `seed ${seed}`).toBe(null);
+        expect(story.join('\n')).toContain(`an operator upgrades the ${older}`);
+        expect(jms['runs']).toBe(1);
       }
     },
   );

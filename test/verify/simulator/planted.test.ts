@@ -31,10 +31,19 @@ const FROM: Readonly<Partial<Record<PlantName, number>>> = {
   refillUnasked: 7,
 };
 
+/** The guarantee that a bug must break, if it was planted to test one checker. */
+const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
+  acceptedBeforeCommit: 'no accepted AMQP message is lost',
+  resendStoredAgain: 'an AMQP message that is sent again is stored once',
+  redeliveryUnmarked: 'every redelivery to an AMQP client is marked',
+  sentBeforeCommit: 'a transaction is all or nothing',
+  temporaryQueueForgotten: 'replies to a temporary queue arrive',
+};
+
 for (const [index, name] of PLANT_NAMES.entries())
   // Every fourth bug is the short form.
   test(`${name}: ${PLANTED[name].description}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
     const { caught, unclean } = await searchForBug(name, { from: FROM[name] ?? 1, seeds: SEEDS, safetyMs });
     expect(unclean).toEqual([]);
-    expect(caught).not.toBeNull();
+    expect(caught).toMatchObject({ promise: BREAKS[name] ?? expect.any(String) });
   });

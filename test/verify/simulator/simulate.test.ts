@@ -74,6 +74,19 @@ for (const { count, tags } of forms(2, 10))
     },
   );
 
+for (const { count, tags } of forms(2, 20))
+  test(
+    `JMS programs lose nothing, store once, see redeliveries marked, commit all or nothing and get replies, whatever breaks, in ${count} seeds`,
+    { tags },
+    async () => {
+      const results: RunResult[] = [];
+      for (const seed of SEEDS.slice(0, count)) results.push(await simulate(seed, { safetyMs, hasJms: true }));
+      expect(results.map(failureOf)).toEqual(results.map(() => null));
+      for (const what of ['messages sent again', 'replies', 'commits', 'rollbacks'])
+        expect(results.some(({ jms }) => (jms[what] ?? 0) > 0), what).toBe(true);
+    },
+  );
+
 for (const forwards of SIM_FORWARD_KINDS)
   for (const { count, tags } of forms(1, 10))
     test(

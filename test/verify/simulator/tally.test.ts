@@ -16,6 +16,7 @@ const run = (seed: number, more: Partial<RunSummary> = {}): RunSummary => ({
   faults: { crash: seed },
   states: { WAITING: 2 },
   forwards: {},
+  jms: {},
   cpuMs: 500,
   ...more,
 });

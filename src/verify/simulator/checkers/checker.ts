@@ -9,6 +9,7 @@ import type { QueueLog, QueueReadEvent } from '../clients/queue-log.ts';
 import type { QueueCommandEvent } from '../clients/queue-operator.ts';
 import type { ReceivedMessage, SentMessage, SimTraffic } from '../clients/traffic.ts';
 import type { SimForward } from '../forwards/sim-forward.ts';
+import type { JmsDeliveryEvent, JmsLog, JmsQueued } from '../jms/jms-log.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 
@@ -21,6 +22,8 @@ export type CheckerView = Readonly<{
   /** The queue that an operator manages; null if there is none in this run. */
   managedQueue: QueueLog | null;
   forwards: readonly SimForward[];
+  /** Null if the run has no JMS programs. */
+  jms: JmsLog | null;
   /** Returns true if a disk has been full or nearly full in this run. */
   wasDiskFull: () => boolean;
 }>;
@@ -39,6 +42,10 @@ export interface Checker {
   onRead?(reading: QueueReadEvent): InvariantViolation;
   /** An operator's command for a queue has reached its next stage. */
   onQueueCommand?(event: QueueCommandEvent): InvariantViolation;
+  /** A JMS program has seen a message. */
+  onJmsDelivery?(event: JmsDeliveryEvent): InvariantViolation;
+  /** The faults have stopped, and the JMS programs have finished their work. `queued`: what the queues still have. */
+  onJmsEnd?(queued: JmsQueued): InvariantViolation;
   /** A server has logged a line. */
   onLog?(line: LogLine): InvariantViolation;
   /** This message with QoS 1 was published while all other clients were silent, and there was time to deliver it. */

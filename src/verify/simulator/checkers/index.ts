@@ -8,6 +8,11 @@ import { forwardDeadLetters } from './forward-dead-letters.ts';
 import { forwardInFlight } from './forward-in-flight.ts';
 import { forwardOnce } from './forward-once.ts';
 import { forwardProgress } from './forward-progress.ts';
+import { jmsNothingLost } from './jms-nothing-lost.ts';
+import { jmsRedeliveriesMarked } from './jms-redeliveries-marked.ts';
+import { jmsRepliesArrive } from './jms-replies-arrive.ts';
+import { jmsStoredOnce } from './jms-stored-once.ts';
+import { jmsTransactions } from './jms-transactions.ts';
 import { leavesAtOnce } from './prompt-delivery.ts';
 import { namedHoldAll } from './in-sync-stores-complete.ts';
 import { noDivergence } from './no-divergence.ts';
@@ -50,5 +55,10 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   forwardDeadLetters(view),
   forwardInFlight(view),
   forwardProgress(view),
+  jmsNothingLost(view),
+  jmsStoredOnce(view),
+  jmsRedeliveriesMarked(),
+  jmsTransactions(view),
+  jmsRepliesArrive(view),
   equalStores(view),
 ];

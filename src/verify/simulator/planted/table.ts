@@ -36,6 +36,7 @@ import {
   unclearConfirms,
 } from './forwards.ts';
 import { appliedBeforeCommitted, grownBeforeLevel, levelByCommitIndex, offerKept, tailKept } from './grow.ts';
+import { acceptedBeforeCommit, redeliveryUnmarked, resendStoredAgain, sentBeforeCommit, temporaryQueueForgotten } from './jms.ts';
 import { allReadersLose, lostReaderAcknowledges, lostReaderKeeps, purgeForgetsFilters, purgeUncounted } from './queues.ts';
 import type { FaultScenario } from './scenario.ts';
 import {
@@ -72,6 +73,8 @@ export type PlantedBug = Readonly<{
   hasQueues?: boolean;
   /** True if the bug needs an operator who manages a queue. The other bugs are planted without one. */
   hasOperator?: boolean;
+  /** True if the bug needs JMS programs. The other bugs are planted without them. */
+  hasJms?: boolean;
   /** The forwards that the bug needs; none if absent. */
   forwards?: ForwardChoice;
   /** The kind of lock that the bug needs; the share if absent. */
@@ -286,6 +289,31 @@ export const PLANTED = {
     description: 'a purge does not count the messages that it removes (core/broker/declared-queues.ts)',
     plant: purgeUncounted,
     hasOperator: true,
+  },
+  acceptedBeforeCommit: {
+    description: 'an AMQP message is accepted on arrival, before it is committed (docs/clients/amqp.md)',
+    plant: acceptedBeforeCommit,
+    hasJms: true,
+  },
+  resendStoredAgain: {
+    description: 'the message ID of Qpid JMS is not used for duplicate detection (docs/clients/amqp.md)',
+    plant: resendStoredAgain,
+    hasJms: true,
+  },
+  redeliveryUnmarked: {
+    description: 'the messages of a lost AMQP consumer return unmarked (docs/clients/amqp.md)',
+    plant: redeliveryUnmarked,
+    hasJms: true,
+  },
+  sentBeforeCommit: {
+    description: 'the messages of a transaction are stored before its commit (docs/clients/amqp.md)',
+    plant: sentBeforeCommit,
+    hasJms: true,
+  },
+  temporaryQueueForgotten: {
+    description: 'a client that reconnects gets a new temporary queue (docs/clients/amqp.md)',
+    plant: temporaryQueueForgotten,
+    hasJms: true,
   },
 } as const satisfies Record<string, PlantedBug>;
 

@@ -32,10 +32,11 @@ function optionsFor(name: PlantName): Partial<SimulateOptions> {
     hasMqtt5,
     hasQueues = false,
     hasOperator = false,
+    hasJms = false,
     forwards = 'none',
     lock = 'share',
   }: PlantedBug = PLANTED[name];
-  return { scenario, hasMqtt5: hasMqtt5 ?? null, hasQueues, hasOperator, forwards, lock };
+  return { scenario, hasMqtt5: hasMqtt5 ?? null, hasQueues, hasOperator, hasJms, forwards, lock };
 }
 
 export async function searchForBug(

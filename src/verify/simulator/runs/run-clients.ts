@@ -1,4 +1,4 @@
-/** Draws the clients of a run: publishers, consumers, readers of queues, and the destinations of forwards. */
+/** Draws the clients of a run: publishers, consumers, readers of queues, JMS programs, and the destinations of forwards. */
 import { LATE, LATECOMER } from '../checkers/index.ts';
 import { SimConsumer } from '../clients/consumer.ts';
 import { WillClient } from '../clients/will-client.ts';
@@ -12,6 +12,9 @@ import type { SimClientDeps } from '../clients/sim-client.ts';
 import { SimTraffic, type ReceivedMessage } from '../clients/traffic.ts';
 import { SimForward } from '../forwards/sim-forward.ts';
 import type { ForwardsPlan } from '../forwards/sim-forwards.ts';
+import type { FailoverConnection } from '../jms/failover-connection.ts';
+import { JmsClients, type JmsPlan } from '../jms/jms-clients.ts';
+import type { JmsDeliveryEvent } from '../jms/jms-log.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import { SimRandom } from '../time/sim-random.ts';
 import { knowsQueuesAndWitness, type RunPlan } from './run-plan.ts';
@@ -52,6 +55,7 @@ type RunClientsDeps = Readonly<{
   onReceived: (received: ReceivedMessage) => void;
   onRead: (reading: QueueReadEvent) => void;
   onQueueCommand: (event: QueueCommandEvent) => void;
+  onJmsDelivery: (event: JmsDeliveryEvent) => void;
   onViolation: (promise: string, what: string) => void;
 }>;
 
@@ -67,6 +71,8 @@ export class RunClients {
   readonly sensor: Sensor | null;
   /** Null if nobody manages a queue in this run. */
   readonly operator: QueueOperator | null;
+  /** Null if the run has no JMS programs. */
+  readonly jms: JmsClients | null;
   /** Consumers that subscribe during the run. */
   readonly latecomers: { consumer: SimConsumer; afterMs: number }[] = [];
   /** While true, no client sends pings. */
@@ -75,7 +81,7 @@ export class RunClients {
   readonly #random: SimRandom;
 
   constructor(deps: RunClientsDeps) {
-    const { queueRandom, operatorRandom, forwards } = deps.plan;
+    const { queueRandom, operatorRandom, forwards, jms } = deps.plan;
     this.#deps = deps;
     this.#random = deps.random;
     this.traffic = new SimTraffic({
@@ -87,11 +93,12 @@ export class RunClients {
     if (queueRandom !== null) this.#addQueues(queueRandom);
     this.sensor = forwards === null ? null : this.#addForwards(forwards);
     this.operator = operatorRandom === null ? null : this.#addOperator(operatorRandom);
+    this.jms = jms === null ? null : this.#createJms(jms);
   }
 
   /** The clients that start with the pair. */
-  get initial(): readonly (SimPublisher | SimConsumer | WillClient | QueueReader)[] {
-    return [...this.publishers, ...this.consumers, ...this.willClients, ...this.readers];
+  get initial(): readonly (SimPublisher | SimConsumer | WillClient | QueueReader | FailoverConnection)[] {
+    return [...this.publishers, ...this.consumers, ...this.willClients, ...this.readers, ...(this.jms?.connections ?? [])];
   }
 
   /** Creates the consumer that subscribes at the end of the run. */
@@ -215,6 +222,23 @@ export class RunClients {
         );
     }
     return sensor;
+  }
+
+  #createJms({ random }: JmsPlan): JmsClients {
+    const { pair, plan, trace, options, onJmsDelivery, onViolation } = this.#deps;
+    return new JmsClients({
+      ...{ pair, random, older: plan.older?.server ?? null },
+      client: (clientId) => this.#client(clientId, false, random),
+      report: (text) => trace.addToStory(text),
+      events: {
+        note: (text) => {
+          trace.addToHash(text);
+          if (options.isVerbose) trace.addUnhashed(text);
+        },
+        onDelivery: onJmsDelivery,
+        reportViolation: (what) => onViolation('clients see what AMQP promises', what),
+      },
+    });
   }
 
   /** Returns a record for messages that the usual consumers don't get. */

@@ -1,7 +1,8 @@
-/** Draws the plan of a run from its seed: the settings, the kind of lock, the releases, the queues and the forwards. */
+/** Draws the plan of a run from its seed: the settings, the kind of lock, the releases, the queues, the forwards and AMQP. */
 import { SERVERS, type ServerName } from '../../../base/index.ts';
 import { lockNeededBy, type FaultName } from '../faults/index.ts';
 import { drawForwards, type ForwardChoice, type ForwardsPlan } from '../forwards/sim-forwards.ts';
+import { drawJmsPlan, type JmsPlan } from '../jms/jms-clients.ts';
 import type { LockKind } from '../pair/sim-pair.ts';
 import {
   firstRelease,
@@ -19,6 +20,9 @@ const QUEUES_PART = 0.2;
 /** Fraction of runs in which an operator creates, changes, purges and deletes a queue. */
 const OPERATOR_PART = 0.15;
 
+/** Fraction of runs with JMS programs. */
+const JMS_PART = 0.2;
+
 /** Fraction of runs in which one server has an earlier release. */
 const MIXED_PART = 0.1;
 
@@ -33,6 +37,8 @@ export type RunChoices = Readonly<{
   hasQueues: boolean | null;
   /** True to add an operator who manages a queue; null to let the seed decide. Beside an older release, there is none. */
   hasOperator: boolean | null;
+  /** True to add JMS programs; null to let the seed decide. Beside a release before 0.3.0, there are none. */
+  hasJms: boolean | null;
   /** Null to let the seed decide. Beside a release before 0.3.0, there are none. */
   forwards: ForwardChoice | null;
   /** The server with an earlier release; null to let the seed decide. The seed also decides which release. */
@@ -40,6 +46,16 @@ export type RunChoices = Readonly<{
   /** Where the lock is; null to let the faults or the seed decide. Releases before 0.3.0 know only the share. */
   lock: LockKind | null;
 }>;
+
+export const BY_SEED: RunChoices = {
+  faults: null,
+  hasQueues: null,
+  hasOperator: null,
+  hasJms: null,
+  forwards: null,
+  older: null,
+  lock: null,
+};
 
 /** The server with an earlier release, and the journal format that this release knows. */
 type OlderServer = Readonly<{ server: ServerName; journal: 1 | 2 | 3 }>;
@@ -56,6 +72,8 @@ export type RunPlan = Readonly<{
   operatorRandom: SimRandom | null;
   /** Null if the run has no forwards. */
   forwards: ForwardsPlan | null;
+  /** Null if the run has no JMS programs. */
+  jms: JmsPlan | null;
 }>;
 
 /** `random`: the run's main random numbers. Only the settings use them. */
@@ -67,7 +85,9 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
   const queueRandom = drawPart(seed + 0x90e0e, QUEUES_PART, choices.hasQueues);
   const operatorRandom = older === null ? drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator) : null;
   const forwards = knowsQueuesAndWitness(older) ? drawForwards(seed, choices.forwards) : null;
-  return { settings, lock, older, releases: releasesWith(older), queueRandom, operatorRandom, forwards };
+  const jmsRandom = knowsQueuesAndWitness(older) ? drawPart(seed + 0xa3c9, JMS_PART, choices.hasJms) : null;
+  const jms = jmsRandom === null ? null : drawJmsPlan(jmsRandom);
+  return { settings, lock, older, releases: releasesWith(older), queueRandom, operatorRandom, forwards, jms };
 }
 
 const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease } as const;

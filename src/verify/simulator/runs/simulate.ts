@@ -12,12 +12,13 @@ import { DISK_FAILURES } from '../disk/failures.ts';
 import { FaultInjector, type FaultName } from '../faults/index.ts';
 import { startForwardChanges } from '../forwards/forward-changes.ts';
 import { forwardCounts, forwardingTo } from '../forwards/sim-forwards.ts';
+import type { JmsClients } from '../jms/jms-clients.ts';
 import { nothingPlanted, type Plant } from '../pair/plant.ts';
 import { SimPair, type LockKind } from '../pair/sim-pair.ts';
 import { noScenario, type FaultScenario } from '../planted/index.ts';
 import { SimRandom } from '../time/sim-random.ts';
 import { RunClients, type RunClientOptions } from './run-clients.ts';
-import { drawRunPlan, knowsQueuesAndWitness, type RunChoices, type RunPlan } from './run-plan.ts';
+import { BY_SEED, drawRunPlan, knowsQueuesAndWitness, type RunChoices, type RunPlan } from './run-plan.ts';
 import { Trace } from './trace.ts';
 
 /**
@@ -83,22 +84,19 @@ export type RunResult = Readonly<{
   states: Readonly<Record<string, number>>;
   /** The number of forwards of each kind, and what became of their messages. */
   forwards: Readonly<Record<string, number>>;
+  /** What the JMS programs have done. */
+  jms: Readonly<Record<string, number>>;
 }>;
 
 export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<RunResult> {
   return new Simulation(seed, {
     safetyMs: 120_000,
     plant: nothingPlanted,
-    faults: null,
     scenario: noScenario,
     hasGroups: null,
     hasMqtt5: null,
-    hasQueues: null,
-    hasOperator: null,
-    forwards: null,
-    older: null,
-    lock: null,
     isVerbose: false,
+    ...BY_SEED,
     ...options,
   }).run();
 }
@@ -122,12 +120,13 @@ class Simulation {
     this.#options = options;
     this.#random = new SimRandom(seed);
     this.#plan = drawRunPlan(seed, this.#random, options);
-    const { settings, lock, older, releases, queueRandom, forwards } = this.#plan;
+    const { settings, lock, older, releases, queueRandom, forwards, jms } = this.#plan;
     this.#trace = new Trace(() => this.#pair.clock.now());
     this.#pair = new SimPair({
       seed: this.#random.below(2 ** 32),
       ...settings,
       lock,
+      amqp: jms?.amqp ?? null,
       queues: [...(queueRandom === null ? [] : SIM_QUEUES), ...(forwards?.queues ?? [])],
       forwards: forwards?.settings ?? {},
       forwarding: (process) => forwardingTo(this.#clients.forwards, process),
@@ -158,6 +157,7 @@ class Simulation {
       onReceived: (received) => this.#check((checker) => checker.onReceived?.(received)),
       onRead: (reading) => this.#check((checker) => checker.onRead?.(reading)),
       onQueueCommand: (event) => this.#check((checker) => checker.onQueueCommand?.(event)),
+      onJmsDelivery: (event) => this.#check((checker) => checker.onJmsDelivery?.(event)),
       onViolation: (promise, what) => this.#reportViolation(promise, what),
     });
     this.#checkers = allCheckers({
@@ -168,6 +168,7 @@ class Simulation {
       queues: knowsQueuesAndWitness(older) ? this.#clients.queues : [],
       managedQueue: this.#clients.operator?.log ?? null,
       forwards: this.#clients.forwards,
+      jms: this.#clients.jms?.log ?? null,
       wasDiskFull: () => FULL_DISKS.some((name) => this.#faultInjector.counts.has(name)),
     });
     this.#faultInjector = new FaultInjector(
@@ -208,6 +209,7 @@ class Simulation {
     if (lock === 'witness') this.#trace.addToStory('the pair has a witness');
     this.#faultInjector.start();
     this.#clients.operator?.start(this.#options.safetyMs / 2);
+    this.#clients.jms?.scheduleUpgrade(this.#options.safetyMs / 2);
     this.#clients.sensor?.startBursts();
     for (const forward of this.#clients.forwards) forward.startFaults();
     const endChanges =
@@ -222,6 +224,7 @@ class Simulation {
     for (const forward of this.#clients.forwards) forward.stopFaults();
     endChanges?.();
     for (const publisher of this.#clients.publishers) publisher.finish();
+    this.#clients.jms?.finish();
     const since = pair.clock.now();
     const isHealed = await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS);
     const healedMs = pair.clock.now() - since;
@@ -245,6 +248,7 @@ class Simulation {
       faults: Object.fromEntries(this.#faultInjector.counts),
       states: this.#states,
       forwards: forwardCounts(this.#clients.forwards, pair.active),
+      jms: this.#clients.jms?.log.counts() ?? {},
     };
   }
 
@@ -252,11 +256,12 @@ class Simulation {
    * A new client gets the retained messages. Then all clients leave, and the checkers examine what remains.
    */
   async #finish(faultsEndedAt: number): Promise<void> {
-    const { publishers, consumers, readers, latecomers, willClients, sensor } = this.#clients;
+    const { publishers, consumers, readers, latecomers, willClients, sensor, jms } = this.#clients;
     const late = this.#clients.createLateConsumer();
     late.start();
     await this.#runUntil(() => false, REST_MS);
     await this.#publishQuietly();
+    if (jms !== null) await this.#finishJms(jms);
     for (const willClient of willClients) willClient.disconnect();
     await this.#runUntil(() => false, REST_MS);
     const clients = [
@@ -269,9 +274,17 @@ class Simulation {
     for (const client of clients) if (client !== sensor?.publisher) client.stop();
     if (sensor !== null) await this.#finishForwards(sensor, faultsEndedAt);
     await this.#runUntil(() => false, REST_MS);
-    // A forward keeps retrying the messages that are left, which takes entries.
-    if (sensor !== null) await this.#runUntil(() => this.#haveAppliedAll(), REST_MS);
+    // Entries are still written when a forward retries its last messages, and when a temporary queue expires.
+    if (sensor !== null || jms !== null) await this.#runUntil(() => this.#haveAppliedAll(), REST_MS);
     this.#check((checker) => checker.onEnd?.());
+  }
+
+  async #finishJms(jms: JmsClients): Promise<void> {
+    await this.#recoverAgain();
+    const broker = this.#pair.active?.broker;
+    const queued = broker === undefined ? null : jms.log.findQueued(broker);
+    if (queued !== null) this.#check((checker) => checker.onJmsEnd?.(queued));
+    jms.stop();
   }
 
   /** The forwards deliver their backlogs. Then they get a run of bad messages, with no fault to explain a delay. */
@@ -283,8 +296,7 @@ class Simulation {
     };
     const deliver = async (): Promise<void> => {
       do {
-        if (!(await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS)))
-          this.#reportViolation('the pair heals', `after it had recovered: ${this.#describeState()}`);
+        await this.#recoverAgain();
         await this.#runUntil(() => false, POLL_MS);
         this.#check((checker) => checker.onForwardPoll?.(faultsEndedAt));
       } while (this.#broken === null && isWaiting());
@@ -295,6 +307,11 @@ class Simulation {
     sensor.publishBadRun();
     await deliver();
     sensor.publisher.stop();
+  }
+
+  async #recoverAgain(): Promise<void> {
+    if (!(await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS)))
+      this.#reportViolation('the pair heals', `after it had recovered: ${this.#describeState()}`);
   }
 
   #haveAppliedAll(): boolean {
@@ -340,7 +357,12 @@ class Simulation {
     const { states } = this.#pair;
     if (states !== 'ACTIVE/PASSIVE' && states !== 'PASSIVE/ACTIVE') return false;
     if (this.#pair.witness?.hasForgotten === true) return false;
-    return this.#clients.publishers.every(({ isDrained }) => isDrained) && this.#queued() === 0;
+    return this.#clients.publishers.every(({ isDrained }) => isDrained) && this.#queued() === 0 && this.#jmsWorkLeft() === null;
+  }
+
+  #jmsWorkLeft(): string | null {
+    const broker = this.#pair.active?.broker;
+    return broker === undefined ? null : (this.#clients.jms?.workLeft(broker) ?? null);
   }
 
   /** Returns the number of messages that wait for durable consumers at the active server, without declared queues. */
@@ -355,7 +377,8 @@ class Simulation {
     const waiting = this.#clients.publishers.filter(({ isDrained }) => !isDrained).length;
     const steps = SERVERS.map((name) => this.#pair.machines[name].server?.pair.step ?? '-').join(' and ');
     const record = this.#pair.witness?.hasForgotten === true ? 'the witness lacks the record; ' : '';
-    return `${steps}; ${record}${waiting} publishers wait, ${this.#queued()} messages are queued`;
+    const jms = this.#jmsWorkLeft();
+    return `${steps}; ${record}${waiting} publishers wait, ${this.#queued()} messages are queued${jms === null ? '' : `; ${jms}`}`;
   }
 
   #onLog(line: LogLine): void {

@@ -35,6 +35,7 @@ export type RunTotals = Readonly<{
   faults: Readonly<Partial<Record<FaultName, number>>>;
   states: Readonly<Partial<Record<string, number>>>;
   forwards: Readonly<Partial<Record<string, number>>>;
+  jms: Readonly<Partial<Record<string, number>>>;
 }>;
 
 export function runTotalsOf(unordered: readonly RunSummary[]): RunTotals {
@@ -56,6 +57,7 @@ export function runTotalsOf(unordered: readonly RunSummary[]): RunTotals {
     faults: counted(runs.map(({ faults }) => faults)),
     states: counted(runs.map(({ states }) => states)),
     forwards: counted(runs.map(({ forwards }) => forwards)),
+    jms: counted(runs.map(({ jms }) => jms)),
   };
 }
 

@@ -1,0 +1,150 @@
+/**
+ * A connection with failover, as Qpid JMS has it. It detects silence, tries the two servers in turn with the same client
+ * ID, and gives its owner a new session each time.
+ */
+import { otherServer, type Cancel, type ServerName } from '../../../base/index.ts';
+import { AmqpClient, CONDITION, type AmqpError, type ClientLinkEvents } from '../../../core/amqp/index.ts';
+import type { SimClientDeps } from '../clients/sim-client.ts';
+import type { ClientSocket } from '../network/sim-listener.ts';
+import type { JmsLog } from './jms-log.ts';
+
+/** Both sides announce this. */
+export const IDLE_TIMEOUT_MS = 2_000;
+const HEARTBEAT_MS = 1_000;
+const RESPONSE_TIMEOUT_MS = 2_500;
+const RECONNECT_MS = { min: 20, max: 300 };
+/** Valid reasons for a server to close: it stops, it has received nothing, or it still has the previous connection. */
+const CLOSE_CONDITIONS: readonly string[] = [CONDITION.connectionForced, CONDITION.invalidField];
+
+export type JmsDeps = Pick<SimClientDeps, 'clientId' | 'clock' | 'random' | 'ports' | 'isSilent'> &
+  Readonly<{
+    log: JmsLog;
+    /** Returns false while a server has a release without AMQP. */
+    mayBeServed: () => boolean;
+  }>;
+
+/** One connection. */
+export type JmsSession = JmsDeps &
+  Readonly<{
+    client: AmqpClient;
+    /** The events that every link needs. */
+    linkEvents: ClientLinkEvents;
+    /** Returns when the client last received anything on this connection. */
+    heardAt: () => number;
+    /** Runs `action` after a random time below `msMax`, unless the connection has ended by then. */
+    later: (msMax: number, action: () => void) => void;
+  }>;
+
+export class FailoverConnection {
+  readonly #deps: JmsDeps;
+  readonly #onOpen: (session: JmsSession) => void;
+  #server: ServerName;
+  #current: Readonly<{ socket: ClientSocket; client: AmqpClient }> | null = null;
+  #isOpen = false;
+  #shouldConnect = false;
+  #timer: Cancel | null = null;
+
+  constructor(deps: JmsDeps, onOpen: (session: JmsSession) => void) {
+    this.#deps = deps;
+    this.#onOpen = onOpen;
+    this.#server = deps.random.chance(0.5) ? 'primary' : 'secondary';
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** Connects, and reconnects from now on. */
+  start(): void {
+    this.#shouldConnect = true;
+    this.#dial();
+  }
+
+  /** Closes cleanly. */
+  stop(): void {
+    this.#shouldConnect = false;
+    this.#current?.client.close();
+    this.#close();
+  }
+
+  /** Closes cleanly, and returns later. */
+  leave(): void {
+    this.#current?.client.close();
+    this.drop();
+  }
+
+  /** Closes only the socket, and returns later. */
+  drop(): void {
+    if (this.#current === null) return;
+    const { clock, random } = this.#deps;
+    this.#close();
+    this.#server = otherServer(this.#server);
+    clock.after(RECONNECT_MS.min + random.unit() * (RECONNECT_MS.max - RECONNECT_MS.min), () => {
+      if (this.#shouldConnect) this.#dial();
+    });
+  }
+
+  #dial(): void {
+    const { clientId, clock, ports, random } = this.#deps;
+    let heardAt = clock.now();
+    const isCurrent = (): boolean => this.#current?.socket === socket;
+    const data = (bytes: Buffer): void => {
+      heardAt = clock.now();
+      client.receive(bytes);
+    };
+    const socket: ClientSocket = ports[this.#server].connect({ data, closed: () => this.drop() }, 'amqp');
+    const client: AmqpClient = new AmqpClient({
+      containerId: clientId,
+      open: { desired: ['sole-connection-for-container'], idleTimeout: IDLE_TIMEOUT_MS },
+      write: (bytes) => socket.send(Buffer.from(bytes)),
+      onOpen: () => this.#opened(session),
+      onClose: (error) => {
+        if (!CLOSE_CONDITIONS.includes(error?.condition ?? '')) this.#report('its connection', error);
+        this.drop();
+      },
+    });
+    const session: JmsSession = {
+      ...this.#deps,
+      client,
+      linkEvents: { onDetach: (error) => this.#report('a link', error) },
+      heardAt: () => heardAt,
+      later: (msMax, action) =>
+        void clock.after(random.unit() * msMax, () => {
+          if (!isCurrent()) return;
+          action();
+          client.flush();
+        }),
+    };
+    this.#current = { socket, client };
+    client.flush();
+    this.#scheduleHeartbeat(session);
+  }
+
+  #opened(session: JmsSession): void {
+    const { clientId, log, mayBeServed } = this.#deps;
+    if (!mayBeServed()) log.events.reportViolation(`${clientId} is served beside a release without AMQP`);
+    this.#isOpen = true;
+    this.#onOpen(session);
+  }
+
+  #report(what: string, error: AmqpError | null): void {
+    const { clientId, log } = this.#deps;
+    log.events.reportViolation(`${clientId} loses ${what}: ${error?.description ?? 'no reason is given'}`);
+  }
+
+  #scheduleHeartbeat(session: JmsSession): void {
+    const { clock, isSilent } = this.#deps;
+    this.#timer = clock.after(HEARTBEAT_MS, () => {
+      if (clock.now() - session.heardAt() > RESPONSE_TIMEOUT_MS) return this.drop();
+      if (this.#isOpen && isSilent?.() !== true) session.client.heartbeat();
+      this.#scheduleHeartbeat(session);
+    });
+  }
+
+  #close(): void {
+    this.#timer?.();
+    this.#current?.socket.close();
+    this.#current = null;
+    this.#isOpen = false;
+  }
+}

@@ -1,0 +1,96 @@
+/** The JMS clients of a run, and the upgrade that they wait for if one server has release 0.3.0. */
+import type { ServerName } from '../../../base/index.ts';
+import { isDeadLetterQueue, type Broker } from '../../../core/broker/index.ts';
+import type { AmqpOptions } from '../../../runtime/connections/index.ts';
+import type { SimClientDeps } from '../clients/sim-client.ts';
+import { defaultAmqp, type SimPair } from '../pair/sim-pair.ts';
+import { CURRENT_RELEASE } from '../pair/sim-release.ts';
+import type { SimRandom } from '../time/sim-random.ts';
+import { IDLE_TIMEOUT_MS, type FailoverConnection } from './failover-connection.ts';
+import { JmsLog, type JmsLogEvents } from './jms-log.ts';
+import { jmsPrograms, type JmsProgram } from './programs.ts';
+
+export type JmsPlan = Readonly<{ random: SimRandom; amqp: AmqpOptions }>;
+
+/** With little credit, the servers keep few IDs for duplicate detection. */
+export const drawJmsPlan = (random: SimRandom): JmsPlan => ({
+  random,
+  amqp: {
+    ...defaultAmqp,
+    idleTimeout: IDLE_TIMEOUT_MS,
+    credit: random.oneOf([2, 20, defaultAmqp.credit]),
+    frameSizeMax: random.oneOf([512, defaultAmqp.frameSizeMax]),
+  },
+});
+
+export type JmsClientsDeps = Readonly<{
+  pair: SimPair;
+  random: SimRandom;
+  /** The server with release 0.3.0; null if there is none. */
+  older: ServerName | null;
+  client: (clientId: string) => SimClientDeps;
+  events: JmsLogEvents;
+  report: (text: string) => void;
+}>;
+
+export class JmsClients {
+  readonly log: JmsLog;
+  readonly #deps: JmsClientsDeps;
+  readonly #programs: readonly JmsProgram[];
+  #isUpgraded: boolean;
+  #phase: 'sending' | 'finishing' | 'stopped' = 'sending';
+
+  constructor(deps: JmsClientsDeps) {
+    this.#deps = deps;
+    this.#isUpgraded = deps.older === null;
+    this.log = new JmsLog(deps.events);
+    this.#programs = jmsPrograms((clientId) => ({
+      ...deps.client(clientId),
+      log: this.log,
+      mayBeServed: () => this.#isUpgraded,
+      isFinishing: () => this.#phase !== 'sending',
+    }));
+  }
+
+  get connections(): readonly FailoverConnection[] {
+    return this.#programs.map(({ connection }) => connection);
+  }
+
+  /** Upgrades the older server at a random time below `msMax`. */
+  scheduleUpgrade(msMax: number): void {
+    const { pair, random, older, report } = this.#deps;
+    if (older === null) return;
+    pair.clock.after(random.unit() * msMax, () => {
+      const machine = pair.machines[older];
+      report(`an operator upgrades the ${older}`);
+      this.#isUpgraded = true;
+      machine.install(CURRENT_RELEASE);
+      if (!machine.isRunning) return;
+      machine.crash();
+      machine.start();
+    });
+  }
+
+  /** Stops creating messages. Those without an outcome are still sent. */
+  finish(): void {
+    this.#phase = 'finishing';
+  }
+
+  stop(): void {
+    this.#phase = 'stopped';
+    for (const connection of this.connections) connection.stop();
+  }
+
+  /** Returns what the programs still have to do; null if they are connected and have consumed everything. */
+  workLeft({ queues }: Pick<Broker, 'queues'>): string | null {
+    if (this.#phase === 'stopped') return null;
+    const busy = this.#programs.filter(({ connection, isIdle }) => !connection.isOpen || !isIdle()).length;
+    if (busy > 0) return `${busy} JMS programs wait`;
+    const replies = this.log.replyAddress?.replace('temp-queue://', 'temp/');
+    const waiting = queues
+      .all()
+      .filter(({ name, origin }) => origin === 'automatic' || origin === 'subscription' || name === replies)
+      .find(({ name, queue }) => queue.length > 0 && !isDeadLetterQueue(name));
+    return waiting === undefined ? null : `${waiting.queue.length} messages wait in ${waiting.name}`;
+  }
+}

@@ -1,0 +1,50 @@
+/** Bugs in the sends, deliveries, transactions and temporary queues of AMQP clients. Source: docs/clients/amqp.md. */
+import type { Destinations } from '../../../runtime/connections/index.ts';
+import type { Plant } from '../pair/plant.ts';
+
+/** Replaces one method of a server's destinations. */
+const withMethod = <K extends keyof Destinations>(
+  name: K,
+  replace: (real: Destinations[K], destinations: Destinations) => Destinations[K],
+): Plant => ({
+  opened: ({ destinations }) => {
+    destinations[name] = replace(destinations[name].bind(destinations) as Destinations[K], destinations); // The same method.
+  },
+});
+
+export const acceptedBeforeCommit = (): Plant =>
+  withMethod('submit', (submit) => (sender, submission, done) => {
+    submit(sender, submission, () => undefined);
+    done({ type: 'accepted', duplicates: 0 });
+  });
+
+export const resendStoredAgain = (): Plant =>
+  withMethod('submit', (submit) => (sender, { content }, done) => submit(sender, { content, duplicateId: null }, done));
+
+export const redeliveryUnmarked = (): Plant =>
+  withMethod('openQueue', (openQueue) => (name, callbacks) =>
+      openQueue(name, {
+        ...callbacks,
+        done: (result) => {
+          if ('refusal' in result) return callbacks.done(result);
+          const consume = result.consume.bind(result);
+          result.consume = (options, selector) => {
+            const consumer = consume(options, selector);
+            const close = consumer.close.bind(consumer);
+            consumer.close = () => close('clean');
+            return consumer;
+          };
+          callbacks.done(result);
+        },
+      }));
+
+export const sentBeforeCommit = (): Plant =>
+  withMethod('beginTransaction', (begin, destinations) => () => {
+    const transaction = begin();
+    transaction.send = (submission) =>
+      destinations.submit({ container: 'planted', connection: 0, window: 1 }, submission, () => undefined);
+    return transaction;
+  });
+
+export const temporaryQueueForgotten = (): Plant =>
+  withMethod('openTemporary', (open) => (owner, _previous, callbacks) => open(owner, null, callbacks));
