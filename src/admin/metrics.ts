@@ -23,6 +23,9 @@ type BrokerCounts = Readonly<{
   bytesOut: number;
   connects: number;
   droppedMessages: number;
+  amqpClients: number;
+  amqpSubscriptions: number;
+  temporaryQueues: number;
 }>;
 
 /** Resource usage of the process. `files` is null if the system does not report it. */
@@ -256,7 +259,13 @@ export const METRICS: readonly Metric[] = [
   gauge('sync_progress_ratio', 'Progress of the synchronisation, from 0 to 1.', ({ status }) =>
     status.sync === null ? null : status.sync.percent / 100,
   ),
-  gauge('connections', 'Connected clients.', ({ status }) => status.clients),
+  gauge('connections', 'Connected clients, of all protocols.', ({ status }) => status.clients),
+  gauge('amqp_connections', 'Connected AMQP clients.', ({ counts }) => counts.amqpClients),
+  gauge('amqp_durable_subscriptions', 'Durable subscriptions of AMQP clients.', ({ counts }) => counts.amqpSubscriptions),
+  gauge('amqp_temporary_destinations', 'Temporary queues and topics.', ({ counts }) => counts.temporaryQueues),
+  gauge('amqp_waiting', '1: AMQP clients are not served yet; the status shows why.', ({ status }) =>
+    Number(status.amqpWaits !== undefined),
+  ),
   gauge('sessions', 'Durable sessions, by whether their client is connected.', ({ counts }) => [
     [{ client: 'connected' }, counts.durableSessions - counts.detachedSessions],
     [{ client: 'away' }, counts.detachedSessions],

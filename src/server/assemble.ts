@@ -204,6 +204,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     ...{ running, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },
     ...{ dropMonitor, takeovers, trends, batches, certificates, clock, log },
     amqp: opened.amqp,
+    destinations: opened.destinations,
     publisher: opened.publisher,
     watches: opened.watches,
     get profile() {

@@ -24,6 +24,8 @@ export const salvageErrors = {
 export const clientApiErrors = {
   LS_CLIENT_UNKNOWN: (clientId: string) =>
     `client ${clientId} has no session that outlives its connection; \`lockstep clients list\` shows all such sessions`,
+  LS_CLIENT_NO_SUBSCRIPTION: (clientId: string, name: string) =>
+    `client ${clientId} has no durable subscription ${name}; \`lockstep clients show --amqp\` lists those that it has`,
   LS_CLIENT_AWAY: (clientId: string) => `client ${clientId} is not connected`,
 } as const;
 

@@ -1,4 +1,4 @@
-/** The MQTT addresses to give to a device, for the pages Now and Clients. */
+/** The addresses to give to a device, for the pages Now and Clients. */
 import type { JSX } from 'preact';
 import { otherServer, SERVERS } from '../base/index.ts';
 import { Card, FactList } from './components/index.ts';

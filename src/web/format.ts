@@ -39,8 +39,10 @@ export const localDateText = (at: number): string =>
 export function awayText({
   unusedSince,
   hasLeftEarlier,
-}: Readonly<{ unusedSince: number | null; hasLeftEarlier?: boolean | undefined }>): string {
-  if (unusedSince === null) return 'not connected';
+  protocol,
+}: Readonly<{ unusedSince: number | null; hasLeftEarlier?: boolean | undefined; protocol?: string | undefined }>): string {
+  // A global subscription of AMQP has no connection of its own.
+  if (unusedSince === null) return protocol === 'amqp' ? 'in use' : 'not connected';
   return hasLeftEarlier === true ? 'away since an outage' : `away since ${localDateText(unusedSince)}`;
 }
 

@@ -21,7 +21,7 @@ type Row = ClientsPage['clients'][number];
 type Query = Readonly<
   Partial<
     Record<
-      'after' | 'unusedForMs' | 'clientId' | 'search' | 'sort' | 'all' | 'slowFailover',
+      'after' | 'unusedForMs' | 'clientId' | 'protocol' | 'search' | 'sort' | 'all' | 'slowFailover',
       string | number | null
     >
   >
@@ -38,7 +38,14 @@ type ListOptions = ShowOptions &
     all: boolean;
     slowFailover: boolean;
   }>;
+type NamedOptions = TargetOptions & Readonly<{ amqp: boolean }>;
 type PurgeOptions = TargetOptions & Readonly<{ unusedFor: number; yes: boolean }>;
+
+const AMQP_FLAG = ['--amqp', 'the AMQP client, if an MQTT client has the same ID', false] as const;
+
+/** An older release refuses the field `protocol`. */
+const named = (clientId: string, { amqp }: NamedOptions): Readonly<{ clientId: string; protocol?: 'amqp' }> =>
+  amqp ? { clientId, protocol: 'amqp' } : { clientId };
 
 /** `otherLines`: returns lines for the end of the list, about queued messages that belong to no client. */
 export function addClientsCommand(
@@ -93,11 +100,12 @@ export function addClientsCommand(
       else if (search === null && unusedFor === 0 && !slowFailover)
         for (const line of await otherLines(await profileOf(server, options, 'look'))) console.log(line);
     });
-  serverCommand(clients, 'show', 'show a client, its topic filters and why it last disconnected')
+  serverCommand(clients, 'show', 'show a client, its topic filters or links, and why it last disconnected')
     .argument('<client-id>', 'client ID')
+    .option(...AMQP_FLAG)
     .option('--json', 'print JSON', false)
-    .action(async (server: ServerName, clientId: string, { json, ...options }: ShowOptions) => {
-      const { clients: found, details } = await fetchClients(server, options, { clientId, all: 'yes' });
+    .action(async (server: ServerName, clientId: string, { json, ...options }: ShowOptions & NamedOptions) => {
+      const { clients: found, details } = await fetchClients(server, options, { ...named(clientId, options), all: 'yes' });
       const [row] = found;
       if (json) console.log(jsonText(row === undefined ? null : { ...row, ...details }));
       else if (row !== undefined)
@@ -111,15 +119,24 @@ export function addClientsCommand(
     });
   serverCommand(clients, 'end', 'end a session, delete its queued messages and disconnect its client')
     .argument('<client-id>', 'client ID')
-    .action(async (server: ServerName, clientId: string, options: TargetOptions) => {
-      const report = await sendCommand(server, options, { type: 'end', clientId });
+    .option(...AMQP_FLAG)
+    .action(async (server: ServerName, clientId: string, options: NamedOptions) => {
+      const report = await sendCommand(server, options, { type: 'end', ...named(clientId, options) });
       if (report !== null)
         console.log(`ended the session of ${quoteClientId(clientId)}; ${deletedText(report.messages)}`);
     });
+  serverCommand(clients, 'unsubscribe', "delete an AMQP client's durable subscription with its queued messages")
+    .argument('<client-id>', 'client ID')
+    .argument('<name>', 'name of the subscription')
+    .action(async (server: ServerName, clientId: string, name: string, options: TargetOptions) => {
+      const report = await sendCommand(server, options, { type: 'unsubscribe', clientId, name });
+      if (report !== null) console.log(`deleted the subscription ${quoteClientId(name)}; ${deletedText(report.messages)}`);
+    });
   serverCommand(clients, 'disconnect', 'disconnect a client but keep its session; most clients reconnect')
     .argument('<client-id>', 'client ID')
-    .action(async (server: ServerName, clientId: string, options: TargetOptions) => {
-      const report = await sendCommand(server, options, { type: 'disconnect', clientId });
+    .option(...AMQP_FLAG)
+    .action(async (server: ServerName, clientId: string, options: NamedOptions) => {
+      const report = await sendCommand(server, options, { type: 'disconnect', ...named(clientId, options) });
       if (report !== null) console.log(`disconnected ${quoteClientId(clientId)}`);
     });
   serverCommand(clients, 'purge', 'end all sessions that were not used for a long time')
@@ -168,7 +185,7 @@ async function sendCommand(
 }
 
 const lineOf = (row: Row): string =>
-  `${quoteClientId(row.clientId)}  ${usageText(row)}, ${pluralText(row.subscriptions, 'subscription')}, ${pluralText(row.queuedMessages, 'queued message')}${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
+  `${quoteClientId(row.clientId)}  ${row.protocol === 'amqp' ? 'AMQP, ' : ''}${usageText(row)}, ${pluralText(row.subscriptions, 'subscription')}, ${pluralText(row.queuedMessages, 'queued message')}${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
 
 const linesOf = (row: Row): string[] => [
   `client         ${quoteClientId(row.clientId)}`,
@@ -180,13 +197,31 @@ const linesOf = (row: Row): string[] => [
   ...(row.powerCut === undefined ? [] : [`power cut      ${row.powerCut.text}`]),
 ];
 
-function detailLines({ connection, left, filters }: Details): string[] {
+function detailLines({ connection, left, filters, amqp }: Details): string[] {
   const lines = filters.map(({ filter, qos }) => `filter         ${quoteClientId(filter)}, QoS ${qos}`);
+  if (amqp !== undefined) lines.push(...amqpLines(amqp));
   if (left !== null) lines.unshift(`disconnected   ${disconnectText(left)}`);
   if (connection === null) return lines;
   const { since, protocol, keepAliveSeconds } = connection;
   const keepAlive = keepAliveSeconds === 0 ? 'no keep-alive' : `keep-alive ${keepAliveSeconds} s`;
   return [`since          ${minuteText(since)}, ${protocol}, ${keepAlive}`, ...lines];
+}
+
+function amqpLines({ connections, links, linkCount, durables, durableCount }: NonNullable<Details['amqp']>): string[] {
+  const where = (selector: string | null): string => (selector === null ? '' : ` where ${stripUnprintable(selector)}`);
+  const more = linkCount + durableCount - links.length - durables.length;
+  return [
+    ...(connections > 1 ? [`connections    ${connections}`] : []),
+    ...links.map(({ role, address, selector, credit, unsettled }) => {
+      const place = address === null ? 'any address' : quoteClientId(address);
+      return `${role.padEnd(15)}${place}${where(selector)}, credit ${credit}, ${unsettled} unsettled`;
+    }),
+    ...durables.map(({ name, queue, filter, selector, messages, unusedSince }) => {
+      const use = unusedSince === null ? 'in use' : `unused since ${minuteText(unusedSince)}`;
+      return `durable        ${quoteClientId(name)}: ${quoteClientId(filter)}${where(selector)}, ${use}, ${pluralText(messages, 'message')} in queue ${quoteClientId(queue)}`;
+    }),
+    ...(more > 0 ? [`and ${more} more`] : []),
+  ];
 }
 
 const disconnectText = ({ at, why }: NonNullable<Details['left']>): string =>

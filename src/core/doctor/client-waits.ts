@@ -6,8 +6,10 @@ import { countText, roundedTimeText } from '../../base/index.ts';
 import { okFinding, warningFinding, type Finding } from './finding.ts';
 
 export type WaitingClient = Readonly<{
-  /** As agreed, so `mqtt.keepAliveMax` is applied. 0: none. */
+  /** As agreed, so `mqtt.keepAliveMax` is applied. For AMQP, the client's own idle time-out. 0: none. */
   keepAliveSeconds: number;
+  /** Maximum time for which the client sends nothing, if that is not its keep-alive. */
+  pingSeconds?: number;
   /** The address of this server to which the client or its load balancer connected. */
   localAddress: string;
   /** The connection started with a PROXY header. */
@@ -49,7 +51,8 @@ export function clientWait(client: WaitingClient, pair: WaitingPair): ClientWait
   const cause = causeOf(client, pair);
   if (cause === 'local') return { cause, minMs: 0, maxMs: null, isSlow: false };
   if (cause === 'reset') return { cause, minMs: takeoverMs, maxMs: takeoverMs + pair.resetMs, isSlow: false };
-  const keepAliveMs = client.keepAliveSeconds * 1_000;
+  const { keepAliveSeconds, pingSeconds = keepAliveSeconds } = client;
+  const keepAliveMs = (cause === 'notReset' ? pingSeconds : keepAliveSeconds) * 1_000;
   // At a floating address, the new server resets the connection when the next ping arrives. Elsewhere, the client
   // also waits for the answer to that ping: Paho and Mosquitto for another keep-alive, MQTT.js for half of one.
   const maxMs = keepAliveMs === 0 ? null : Math.max(takeoverMs, keepAliveMs * (cause === 'notReset' ? 1 : 2));
@@ -75,7 +78,7 @@ export function waitText({ cause, minMs, maxMs }: ClientWait): string {
   return min === max ? max : `${min.replace(/ s$/, '')} to ${max}`;
 }
 
-type Group = { -readonly [K in keyof ClientWait]: ClientWait[K] } & { clients: number; mqtt5: number };
+type Group = { -readonly [K in keyof ClientWait]: ClientWait[K] } & { clients: number; mqtt5: number; amqp: number };
 
 export type WaitSummary = Readonly<{ clients: number; slow: number; findings: readonly Finding[] }>;
 
@@ -87,15 +90,16 @@ const SEE_ALSO =
 export class WaitCounts {
   readonly #groups: Group[] = [];
 
-  add(wait: ClientWait, isMqtt5: boolean): void {
+  add(wait: ClientWait, isMqtt5: boolean, isAmqp = false): void {
     const { cause, minMs, maxMs, isSlow } = wait;
     // All clients that return soon are one group.
     const isSame = (one: Group): boolean =>
       one.isSlow === isSlow && (one.maxMs === null) === (maxMs === null) && (!isSlow || one.cause === cause);
     let group = this.#groups.find(isSame);
-    if (group === undefined) this.#groups.push((group = { ...wait, clients: 0, mqtt5: 0 }));
+    if (group === undefined) this.#groups.push((group = { ...wait, clients: 0, mqtt5: 0, amqp: 0 }));
     group.clients += 1;
     if (isMqtt5) group.mqtt5 += 1;
+    if (isAmqp) group.amqp += 1;
     group.minMs = Math.min(group.minMs, minMs);
     if (group.maxMs !== null && maxMs !== null) group.maxMs = Math.max(group.maxMs, maxMs);
   }
@@ -111,6 +115,7 @@ export class WaitCounts {
       const remedy = [
         remedyFor(group, pair),
         ...limitHint(group),
+        ...amqpHint(group),
         ...(n === slow.length - 1 ? [SEE_ALSO] : []),
       ];
       return warningFinding('clients', `${clientsText(group)} ${slowText(group)}`, remedy.join(' '));
@@ -181,3 +186,9 @@ const limitHint = ({ cause, mqtt5 }: Group): string[] =>
   mqtt5 === 0 || cause === 'notReset'
     ? []
     : [`For those with MQTT 5 (${countText(mqtt5)}), mqtt.keepAliveMax can limit the keep-alive.`];
+
+/** Qpid JMS announces half of its setting. */
+const amqpHint = ({ cause, amqp }: Group): string[] =>
+  amqp === 0 || cause === 'notReset'
+    ? []
+    : [`For those with AMQP (${countText(amqp)}), set the client's idle time-out: in Qpid JMS, amqp.idleTimeout=${SLOW_MS}.`];

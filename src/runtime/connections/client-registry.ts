@@ -7,7 +7,6 @@ export class ClientRegistry {
   readonly #connections = new Map<string, Connection>();
   readonly #conflicts: ClientIdConflicts;
   readonly #onConflict: (clientId: string, previous: Connection, next: Connection) => void;
-  #maximum = 0;
 
   /** `onConflict`: called if clients disconnect each other repeatedly because they use the same name. */
   constructor(clock: Clock, onConflict: (clientId: string, previous: Connection, next: Connection) => void) {
@@ -17,11 +16,6 @@ export class ClientRegistry {
 
   get size(): number {
     return this.#connections.size;
-  }
-
-  /** Maximum number of simultaneous clients since this process started. */
-  get maximum(): number {
-    return this.#maximum;
   }
 
   get(clientId: string): Connection | null {
@@ -36,7 +30,6 @@ export class ClientRegistry {
       previous.close({ type: 'takenOver' });
     }
     this.#connections.set(clientId, connection);
-    this.#maximum = Math.max(this.#maximum, this.size);
   }
 
   /** Removes a connection that has ended, unless its name already belongs to another one. */

@@ -51,6 +51,8 @@ export interface ConnectionContext {
   attached(session: Session, connection: Connection): void;
   /** The client is connected, and has no session. */
   identified(connection: Connection): void;
+  /** Counts the clients of all protocols. `maximum`: the most at the same time, since this process started. */
+  countClients(): Readonly<{ connected: number; maximum: number }>;
   /** From now on, this server reads a declared queue. `deliver` is called when there may be new messages. */
   addReader(reader: Session, deliver: () => void): void;
   /** Messages may be ready for other connections. */

@@ -101,7 +101,8 @@ export class Connections {
   readonly #bySession = new Map<Session, Connection>();
   /** The connected clients that have no session. */
   readonly #identified = new Set<Connection>();
-  readonly #disconnectHistory = new DisconnectHistory();
+  readonly #disconnectHistory = { mqtt: new DisconnectHistory(), amqp: new DisconnectHistory() };
+  #clientsMax = 0;
   #isServing = false;
   /** Changes when the server starts or stops accepting clients. */
   #term = 0;
@@ -240,7 +241,7 @@ export class Connections {
     this.#deps.broker.groupDispatch.reset();
     for (const { context } of this.#protocols.values()) context.clients.clear();
     this.#bySession.clear();
-    this.#disconnectHistory.clear();
+    for (const history of Object.values(this.#disconnectHistory)) history.clear();
     this.#forEachPlugin((plugin) => plugin.end?.());
     for (const reader of this.#readers.keys()) reader.isAttached = false;
     this.#readers.clear();
@@ -274,8 +275,8 @@ export class Connections {
   }
 
   /** Returns when and why the client last disconnected; null if it is not known. */
-  lastDisconnectOf(clientId: string): LastDisconnect | null {
-    return this.#disconnectHistory.of(clientId);
+  lastDisconnectOf(clientId: string, protocol: 'mqtt' | 'amqp' = 'mqtt'): LastDisconnect | null {
+    return this.#disconnectHistory[protocol].of(clientId);
   }
 
   /**
@@ -358,12 +359,13 @@ export class Connections {
     for (const session of this.#bySession.keys()) if (!session.isDurable) yield session;
   }
 
-  /** Returns the connections that have a session. They can open and close during the iteration. */
-  connected(): Iterable<Connection> {
-    return this.#bySession.values();
+  /** Returns the connections of accepted clients. They can open and close during the iteration. */
+  *connected(): Iterable<Connection> {
+    yield* this.#bySession.values();
+    yield* this.#identified;
   }
 
-  /** Returns their sessions. */
+  /** Returns the sessions of those that have one. */
   connectedSessions(): Iterable<Session> {
     return this.#bySession.keys();
   }
@@ -374,7 +376,7 @@ export class Connections {
     return {
       ...broker.stats(),
       droppedMessages: broker.droppedMessages,
-      clients: [...this.#protocols.values()].reduce((sum, { context }) => sum + context.clients.size, this.#identified.size),
+      clients: this.#countClients().connected,
       connections: this.#connections.size,
       messagesIn,
       messagesOut,
@@ -382,6 +384,13 @@ export class Connections {
       bytesOut,
       connects,
     };
+  }
+
+  #countClients(): ReturnType<ConnectionContext['countClients']> {
+    let connected = this.#identified.size;
+    for (const { context } of this.#protocols.values()) connected += context.clients.size;
+    this.#clientsMax = Math.max(this.#clientsMax, connected);
+    return { connected, maximum: this.#clientsMax };
   }
 
   /** Creates the context of one protocol, which has its own client names. */
@@ -419,9 +428,14 @@ export class Connections {
       isDiskFull: () => this.#backpressure.isDiskFull(),
       attached: (session, connection) => {
         this.#bySession.set(session, connection);
+        this.#countClients();
         this.#review.checkSession(session);
       },
-      identified: (connection) => void this.#identified.add(connection),
+      identified: (connection) => {
+        this.#identified.add(connection);
+        this.#countClients();
+      },
+      countClients: () => this.#countClients(),
       addReader: (reader, deliver) => void this.#readers.set(reader, deliver),
       deliverReady: () => this.#deliverReady(),
       warn: (connection, error) => this.#warn(connection, error),
@@ -460,11 +474,11 @@ export class Connections {
   ): void {
     const { clientId, session } = connection;
     this.#connections.delete(connection);
-    const hasOwnId = !this.#identified.delete(connection);
-    if (clientId !== null && hasOwnId && this.#isServing)
-      this.#disconnectHistory.add(clientId, {
+    const protocol = this.#identified.delete(connection) ? 'amqp' : 'mqtt';
+    if (clientId !== null && this.#isServing)
+      this.#disconnectHistory[protocol].add(clientId, {
         at: this.#pairClock.now(),
-        why: describeDisconnect(reason, error),
+        why: describeDisconnect(reason, error, protocol),
       });
     if (session !== null) {
       this.#bySession.delete(session);

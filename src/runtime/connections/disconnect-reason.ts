@@ -37,11 +37,12 @@ export type DisconnectReason = Readonly<
 export function describeDisconnect(
   reason: DisconnectReason['type'] | null,
   error: ConnectionError | null,
+  protocol: 'mqtt' | 'amqp',
 ): string {
   if (error !== null) return `the client ${error.text}`;
   switch (reason) {
     case 'lost':
-      return 'the network failed, or the client closed its connection without a DISCONNECT';
+      return `the network failed, or the client closed its connection without a ${protocol === 'mqtt' ? 'DISCONNECT' : 'close frame'}`;
     case 'takenOver':
       return 'another client connected with the same client ID';
     case 'sessionEnded':

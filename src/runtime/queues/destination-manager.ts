@@ -210,6 +210,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     });
   }
 
+  lastUseOf(queue: DeclaredQueueView): number {
+    return this.#unused.usedAt(queue);
+  }
+
   remove(name: string, done: () => void): void {
     this.#changes.whenSettled(name, () => {
       const origin = this.#queueOf(name)?.origin;

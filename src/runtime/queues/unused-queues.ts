@@ -70,6 +70,11 @@ export class UnusedQueues {
     if (terms?.unusedSince !== undefined && !isDraining()) propose({ type: 'markUnused', queue: opId, since: null }, null);
   }
 
+  usedAt({ name, terms }: DeclaredQueueView): number {
+    const { pairClock, clock } = this.#deps.context;
+    return this.#uses.get(name)?.at ?? terms?.unusedSince ?? pairClock.known() ?? clock.wall();
+  }
+
   /** Call this when the queue is deleted. */
   forget(name: string): void {
     this.#uses.delete(name);
@@ -103,7 +108,9 @@ export class UnusedQueues {
       else this.#abandon(queue);
       return true;
     }
-    const since = now - usedAt >= MARK_AFTER_MS && keptMs < Infinity ? usedAt : undefined;
+    // Operators purge subscriptions by this time, even if they never expire.
+    const isTimed = keptMs < Infinity || origin === 'subscription';
+    const since = now - usedAt >= MARK_AFTER_MS && isTimed ? usedAt : undefined;
     if (since !== terms?.unusedSince) {
       context.propose({ type: 'markUnused', queue: opId, since: since ?? null }, null);
       return true;

@@ -12,14 +12,25 @@ import {
   resultSchema,
   timestamp,
 } from '../../admin/index.ts';
-import type { Session } from '../../core/broker/index.ts';
+import type { DeclaredQueueView, Session } from '../../core/broker/index.ts';
 import { waitText, type ClientWait } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { describeClient } from '../../runtime/access/index.ts';
 import { searchClients, CLIENT_SORTS } from '../clients/client-search.ts';
+import {
+  connectionOf,
+  countAwayAmqpClients,
+  durableClients,
+  findAmqpClient,
+  withAmqpClients,
+  type ListedAmqpClient,
+  type ListedClient,
+  type ListingDeps,
+} from '../clients/listed-clients.ts';
 import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
 import { clientApiErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
+import { amqpDetails, amqpDetailsOf } from './amqp-details.ts';
 import { powerCutWait, waitSummary } from './client-waits.ts';
 import { endpoint, refusedResult } from './admin-endpoint.ts';
 
@@ -33,10 +44,14 @@ const CLIENT_SHOWN_MAX = 200;
 /** Cuts a long name, which would push other events out of the log. */
 const truncateId = (clientId: string): string => clientId.slice(0, CLIENT_SHOWN_MAX);
 
-type Server = Pick<ServerContext, 'broker' | 'connections' | 'clock' | 'log'>;
+type Server = ListingDeps & Pick<ServerContext, 'clock' | 'log'>;
 
 export const clientRow = z.object({
   clientId: z.string(),
+  protocol: z
+    .literal('amqp')
+    .optional()
+    .describe('Absent for MQTT. The session of an AMQP client consists of its durable subscriptions.'),
   user: z.string().nullable(),
   address: z.string().nullable(),
   unusedSince: timestamp.nullable(),
@@ -71,7 +86,7 @@ const details = z.object({
     .object({
       since: timestamp,
       protocol: z.string(),
-      keepAliveSeconds: z.number().describe('0: no keep-alive.'),
+      keepAliveSeconds: z.number().describe('0: no keep-alive. For AMQP, the idle time-out that the client has announced.'),
     })
     .nullable(),
   left: z
@@ -80,6 +95,7 @@ const details = z.object({
     .describe(
       'When and why the client last disconnected. The active server remembers this for the last 10,000 clients.',
     ),
+  amqp: amqpDetails.optional().describe('Only for an AMQP client, whose `filters` are empty.'),
 });
 
 export const clientsEndpoint = endpoint({
@@ -90,6 +106,7 @@ export const clientsEndpoint = endpoint({
     after: '`next` of the previous page',
     unusedForMs: 'only sessions that were not used for this long',
     clientId: 'only this client, with `details`',
+    protocol: '`amqp`: with `clientId`, the AMQP client even if an MQTT client has the same ID',
     search: 'only clients with this text in their client ID, user or address; ignores case',
     sort: '`longest`: most queued messages first. `away`: longest disconnected first. `name`: by client ID; default with `search` or `all`. Otherwise, the oldest session comes first',
     all: '`yes`: include clients whose sessions end with their connections',
@@ -125,16 +142,17 @@ export const clientsEndpoint = endpoint({
     const sortName = query.get('sort') ?? (search === '' && !all && !isSlowOnly ? null : 'name');
     const sort = CLIENT_SORTS.find((each) => each === sortName) ?? null;
     const cursor = sort === null ? /^\d+\.\d+$/ : /^-?\d+\./;
-    const isFlag = slowFailover === null || isSlowOnly;
+    const protocol = query.get('protocol');
+    const isFlag = (slowFailover === null || isSlowOnly) && (protocol === null || protocol === 'amqp');
     if (!(unusedForMs >= 0) || sort !== sortName || !isFlag || (after !== null && !cursor.test(after)))
       throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('a valid query for clients'));
-    const { clients: connected, detachedSessions: away } = connections.stats();
+    const { clients: connected, detachedSessions } = connections.stats();
+    const away = detachedSessions + countAwayAmqpClients(server);
     const common = { isServing: serves(server.pair.state), counts: { connected, away } };
     const waitOfEach = await server.clientWaits.ofEach();
-    const waitOf = ({ clientId }: Session): ClientWait | null =>
-      waitOfEach(connections.connectionOf(clientId));
+    const waitOf = (client: ListedClient): ClientWait | null => waitOfEach(connectionOf(server, client));
     const caveat = server.pair.peerState === 'PASSIVE' ? '' : ' (no standby is ready now)';
-    const row = (session: Session): Row => {
+    const row = (session: ListedClient): Row => {
       const wait = waitOf(session);
       return {
         ...clientRowOf(server, session),
@@ -143,10 +161,9 @@ export const clientsEndpoint = endpoint({
     };
     const clientId = query.get('clientId');
     if (clientId !== null) {
-      const local = all ? (connections.connectionOf(clientId)?.session ?? null) : null;
-      const session = broker.sessionOf(clientId) ?? local;
-      const clients = session === null ? [] : [row(session)];
-      return { ...common, clients, next: null, details: detailsOf(server, clientId, session) };
+      const found = findClient(server, { clientId, protocol: protocol === null ? undefined : 'amqp' }, !all);
+      const clients = found === null ? [] : [row(found)];
+      return { ...common, clients, next: null, details: detailsOf(server, clientId, found) };
     }
     if (sort === null)
       return { ...common, ...(await pageOf(row, unusedSessions(server, unusedForMs, after))) };
@@ -154,10 +171,10 @@ export const clientsEndpoint = endpoint({
     const waits = isSlowOnly ? { waits: await server.clientWaits.summary() } : {};
     const { found, ...more } = await searchClients(server, {
       sessions: isSlowOnly
-        ? connections.connectedSessions()
+        ? withAmqpClients(server, connections.connectedSessions(), 'connected')
         : all
-          ? connections.sessions()
-          : broker.sessions(),
+          ? withAmqpClients(server, connections.sessions(), 'either')
+          : withAmqpClients(server, broker.sessions(), 'durable'),
       isWanted: (session) =>
         isUnused(server, session, unusedForMs) && (!isSlowOnly || waitOf(session)?.isSlow === true),
       ...{ search, sort, after },
@@ -168,11 +185,22 @@ export const clientsEndpoint = endpoint({
   },
 });
 
+/** Without `protocol`, an MQTT client comes before an AMQP client with the same ID. */
+function findClient(
+  server: Server,
+  { clientId, protocol }: NamedClient,
+  isDurableOnly: boolean,
+): Session | ListedAmqpClient | null {
+  const mqtt = server.broker.sessionOf(clientId) ?? server.connections.connectionOf(clientId)?.session ?? null;
+  const found = (protocol === undefined ? mqtt : null) ?? findAmqpClient(server, clientId);
+  return isDurableOnly && found?.isDurable === false ? null : found;
+}
+
 /** `cursor`: identifies the page that starts after this session. */
-type PagedSession = Readonly<{ session: Session; cursor: string }>;
+type PagedSession = Readonly<{ session: ListedClient; cursor: string }>;
 
 async function pageOf(
-  row: (session: Session) => Row,
+  row: (session: ListedClient) => Row,
   found: AsyncIterable<PagedSession> | Iterable<PagedSession>,
 ): Promise<{ clients: Row[]; next: string | null }> {
   const clients: Row[] = [];
@@ -187,10 +215,15 @@ async function pageOf(
 }
 
 function detailsOf(
-  { connections }: Server,
+  server: Server,
   clientId: string,
-  session: Session | null,
+  session: Session | ListedAmqpClient | null,
 ): z.infer<typeof details> {
+  const { connections } = server;
+  const connection = (session && connectionOf(server, session))?.info ?? null;
+  const amqpLeft = connections.lastDisconnectOf(clientId, 'amqp');
+  if (session !== null && 'amqp' in session)
+    return { filters: [], connection, left: amqpLeft, amqp: amqpDetailsOf(server, session.amqp) };
   const filters: { filter: string; qos: number }[] = [];
   let bytes = 0;
   for (const [filter, { qos }] of session?.subscriptions ?? []) {
@@ -198,13 +231,20 @@ function detailsOf(
     filters.push({ filter, qos });
     bytes += filter.length;
   }
-  const connection = connections.connectionOf(clientId)?.info ?? null;
-  return { filters, connection, left: connections.lastDisconnectOf(clientId) };
+  const left = connections.lastDisconnectOf(clientId) ?? (session === null ? amqpLeft : null);
+  return { filters, connection, left };
 }
 
+const namedClient = z.object({
+  clientId: z.string(),
+  protocol: z.literal('amqp').optional().describe('The AMQP client, even if an MQTT client has the same ID.'),
+});
+type NamedClient = z.infer<typeof namedClient>;
+
 const requestSchema = z.discriminatedUnion('type', [
-  z.strictObject({ type: z.literal('end'), clientId: z.string() }),
-  z.strictObject({ type: z.literal('disconnect'), clientId: z.string() }),
+  z.strictObject({ type: z.literal('end'), ...namedClient.shape }),
+  z.strictObject({ type: z.literal('unsubscribe'), clientId: z.string(), name: z.string() }),
+  z.strictObject({ type: z.literal('disconnect'), ...namedClient.shape }),
   z.strictObject({ type: z.literal('purge'), unusedForMs: z.number().min(1), isTrial: z.boolean() }),
 ]);
 const ended = resultSchema({ sessions: z.number(), messages: z.number() });
@@ -212,7 +252,7 @@ type Ended = Promise<z.infer<typeof ended>>;
 
 export const clientCommandEndpoint = endpoint({
   role: 'decide',
-  meaning: 'Ends sessions and deletes their queued messages, or disconnects a client and keeps its session.',
+  meaning: 'Ends sessions and deletes their queued messages, deletes one durable subscription of an AMQP client, or disconnects a client and keeps its session.',
   requestSchema,
   expectedBody: 'a command for clients',
   bodyBytesMax: () => CLIENT_BYTES_MAX,
@@ -222,36 +262,40 @@ export const clientCommandEndpoint = endpoint({
     // A trial changes nothing.
     if (body.type === 'purge')
       return body.isTrial ? null : { order: 'clients', why: `purge unused for ${body.unusedForMs} ms` };
-    return { order: 'clients', why: `${body.type} ${truncateId(body.clientId)}` };
+    const name = body.type === 'unsubscribe' ? ` from ${truncateId(body.name)}` : '';
+    return { order: 'clients', why: `${body.type} ${truncateId(body.clientId)}${name}` };
   },
   handle: (server, body) => {
     if (body.type === 'purge') return purge(server, body);
-    return body.type === 'end' ? end(server, body.clientId) : disconnect(server, body.clientId);
+    if (body.type === 'unsubscribe') return unsubscribe(server, body);
+    return body.type === 'end' ? end(server, body) : disconnect(server, body);
   },
 });
 
-function disconnect({ connections, log }: Server, clientId: string): Awaited<Ended> {
-  const connection = connections.connectionOf(clientId);
-  if (connection === null)
+function disconnect({ connections, amqp, log }: Server, { clientId, protocol }: NamedClient): Awaited<Ended> {
+  const mqtt = protocol === undefined ? connections.connectionOf(clientId) : null;
+  const all = mqtt === null ? amqp.clientsOf(clientId).map(({ connection }) => connection) : [mqtt];
+  if (all.length === 0)
     return refusedResult(
       'LS_CLIENT_AWAY',
       clientApiErrors.LS_CLIENT_AWAY(JSON.stringify(truncateId(clientId))),
     );
-  const who = describeClient(connection.identity?.user ?? null, clientId);
-  connection.close({ type: 'disconnected' });
+  const who = describeClient(all[0]?.identity?.user ?? null, clientId);
+  for (const connection of all) connection.close({ type: 'disconnected' });
   log.write({ level: 'info', text: `An operator has disconnected ${who}` });
   return { kind: 'done', sessions: 0, messages: 0 };
 }
 
-async function end(server: Server, clientId: string): Ended {
-  const session = server.broker.sessionOf(clientId);
+async function end(server: Server, named: NamedClient): Ended {
+  const { clientId } = named;
+  const session = findClient(server, named, true);
   if (session === null)
     return refusedResult(
       'LS_CLIENT_UNKNOWN',
       clientApiErrors.LS_CLIENT_UNKNOWN(JSON.stringify(truncateId(clientId))),
     );
   const messages = session.queue.length;
-  if (!(await endAndCommit(server, [clientId]))) return unconfirmedResult();
+  if (!(await endAndCommit(server, [session]))) return unconfirmedResult();
   server.log.write({
     level: 'info',
     text: `An operator has ended the session of ${describeClient(session.user, clientId)}`,
@@ -259,21 +303,43 @@ async function end(server: Server, clientId: string): Ended {
   return { kind: 'done', sessions: 1, messages };
 }
 
+async function unsubscribe(server: Server, { clientId, name }: Readonly<{ clientId: string; name: string }>): Ended {
+  const client = findAmqpClient(server, clientId);
+  const durable = client?.amqp.durables.find(({ terms }) => terms?.subscription?.name === name);
+  const quotedName = JSON.stringify(truncateId(name));
+  if (client === null || durable === undefined)
+    return refusedResult(
+      'LS_CLIENT_NO_SUBSCRIPTION',
+      clientApiErrors.LS_CLIENT_NO_SUBSCRIPTION(JSON.stringify(truncateId(clientId)), quotedName),
+    );
+  const messages = durable.queue.length;
+  if ((await withCommitTimeout(server.clock, removeDurable(server, durable))) === 'unconfirmed') return unconfirmedResult();
+  const who = describeClient(client.user, clientId);
+  server.log.write({ level: 'info', text: `An operator has deleted the durable subscription ${quotedName} of ${who}` });
+  return { kind: 'done', sessions: 0, messages };
+}
+
+const removeDurable = ({ destinations }: Server, { name }: DeclaredQueueView): Promise<void> =>
+  new Promise((done) => destinations.remove(name, done));
+
 async function purge(
   server: Server,
   { unusedForMs, isTrial }: Extract<z.infer<typeof requestSchema>, { type: 'purge' }>,
 ): Ended {
   const { connections, log } = server;
   let [sessions, messages] = [0, 0];
-  let found: Session[] = [];
+  let found: ListedClient[] = [];
   const endFound = async (): Promise<boolean> => {
     // A client may have reconnected in the meantime.
-    const away = found.filter(({ clientId }) => connections.connectionOf(clientId) === null);
+    const away = found.filter(({ clientId, amqp }) =>
+      amqp === undefined
+        ? connections.connectionOf(clientId) === null
+        : (findAmqpClient(server, clientId)?.detachedAt ?? null) !== null,
+    );
     found = [];
     sessions += away.length;
     messages += away.reduce((sum, { queue }) => sum + queue.length, 0);
-    const clientIds = away.map(({ clientId }) => clientId);
-    return isTrial || away.length === 0 || endAndCommit(server, clientIds);
+    return isTrial || away.length === 0 || endAndCommit(server, away);
   };
   for await (const { session } of unusedSessions(server, unusedForMs, null)) {
     found.push(session);
@@ -297,31 +363,38 @@ async function* unusedSessions(
   ms: number,
   after: string | null,
 ): AsyncGenerator<PagedSession> {
-  const { broker, clock } = server;
+  const { clock } = server;
   let scanned = 0;
   const [seq = 0, index = 0] = (after ?? '').split('.').map(Number);
-  for (const session of after === null ? broker.sessions() : broker.sessionsAfter({ seq, index })) {
+  for (const session of durableClients(server, after === null ? null : { seq, index })) {
     scanned += 1;
     if (scanned % SCAN_SLICE === 0) await new Promise<void>((resolve) => clock.after(0, resolve));
     if (isUnused(server, session, ms)) yield { session, cursor: cursorOf(session) };
   }
 }
 
-const isUnused = ({ connections }: Server, { detachedAt }: Session, ms: number): boolean =>
+const isUnused = ({ connections }: Server, { detachedAt }: ListedClient, ms: number): boolean =>
   ms === 0 || (detachedAt !== null && connections.now() - detachedAt >= ms);
 
-async function endAndCommit({ clock, connections }: Server, clientIds: readonly string[]): Promise<boolean> {
-  const work = new Promise<void>((done) => connections.endSessions(clientIds, done));
-  return (await withCommitTimeout(clock, work)) !== 'unconfirmed';
+async function endAndCommit(server: Server, clients: readonly ListedClient[]): Promise<boolean> {
+  const clientIds = clients.filter(({ amqp }) => amqp === undefined).map(({ clientId }) => clientId);
+  const work = [new Promise<void>((done) => server.connections.endSessions(clientIds, done))];
+  for (const { amqp } of clients) {
+    for (const { connection } of amqp?.clients ?? []) connection.close({ type: 'sessionEnded' });
+    for (const durable of amqp?.durables ?? []) work.push(removeDurable(server, durable));
+  }
+  return (await withCommitTimeout(server.clock, Promise.all(work))) !== 'unconfirmed';
 }
 
 export function clientRowOf(
   { connections, awayTimes }: Pick<ServerContext, 'connections' | 'awayTimes'>,
-  { clientId, user, detachedAt, expiresAt, subscriptions, queue, isDurable }: Session,
+  client: ListedClient,
 ): Row {
-  const connection = connections.connectionOf(clientId);
+  const { clientId, user, detachedAt, expiresAt, subscriptions, queue, isDurable, amqp } = client;
+  const connection = connectionOf({ connections }, client);
   return {
     clientId,
+    ...(amqp === undefined ? {} : { protocol: 'amqp' }),
     user: user ?? connection?.identity?.user ?? null,
     address: connection?.remote ?? null,
     unusedSince: detachedAt,
@@ -335,4 +408,4 @@ export function clientRowOf(
 }
 
 /** Identifies the operation that started the session. Sessions are in the order of these operations. */
-const cursorOf = ({ opId }: Session): string => `${opId?.seq ?? 0}.${opId?.index ?? 0}`;
+const cursorOf = ({ opId }: ListedClient): string => `${opId?.seq ?? 0}.${opId?.index ?? 0}`;

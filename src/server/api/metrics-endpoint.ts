@@ -12,7 +12,13 @@ export const metricsEndpoint = endpoint({
     const counts = server.connections.stats();
     return metricsText({
       status: serverStatusOf(server),
-      counts: { ...counts, droppedMessages: counts.droppedMessages + server.dropMonitor.dropped },
+      counts: {
+        ...counts,
+        droppedMessages: counts.droppedMessages + server.dropMonitor.dropped,
+        amqpClients: server.amqp.size,
+        amqpSubscriptions: server.broker.queues.countOf('subscription'),
+        temporaryQueues: server.broker.queues.countOf('temporary'),
+      },
       takeovers: server.takeovers.counts,
       process: await readProcessMetrics(),
       now: server.clock.wall(),

@@ -3,9 +3,9 @@
  * few milliseconds in each turn of the event loop, and stops early if it takes too long.
  */
 import type { Clock } from '../../base/index.ts';
-import type { Session } from '../../core/broker/index.ts';
 import type { Connections } from '../../runtime/connections/index.ts';
 import { addToTopN } from '../top-n.ts';
+import { connectionOf, type ListedClient } from './listed-clients.ts';
 
 /**
  * Maximum work in one turn, and number of turns for one search: 100 ms together. Counting turns, not their time,
@@ -17,8 +17,8 @@ const TIMED_EACH = 32;
 
 /** Sessions with a lower rank come first. Those of the same rank are sorted by name. */
 const RANKS = {
-  longest: ({ queue }: Session) => -queue.length,
-  away: ({ detachedAt }: Session) => detachedAt ?? Number.MAX_SAFE_INTEGER,
+  longest: ({ queue }: ListedClient) => -queue.length,
+  away: ({ detachedAt }: ListedClient) => detachedAt ?? Number.MAX_SAFE_INTEGER,
   name: () => 0,
 } as const;
 
@@ -28,8 +28,8 @@ export const CLIENT_SORTS = Object.keys(RANKS) as readonly ClientSort[]; // Thes
 type SortKey = Readonly<{ rank: number; clientId: string }>;
 
 export type ClientSearch = Readonly<{
-  sessions: Iterable<Session>;
-  isWanted: (session: Session) => boolean;
+  sessions: Iterable<ListedClient>;
+  isWanted: (session: ListedClient) => boolean;
   /** Empty to find all clients. */
   search: string;
   sort: ClientSort;
@@ -40,7 +40,7 @@ export type ClientSearch = Readonly<{
 
 export type FoundClients = Readonly<{
   /** The first `countMax`, each with its cursor. */
-  found: readonly Readonly<{ session: Session; cursor: string }>[];
+  found: readonly Readonly<{ session: ListedClient; cursor: string }>[];
   /** Number of clients that match, on all pages. */
   matches: number;
   /** The search stopped early. */
@@ -48,19 +48,19 @@ export type FoundClients = Readonly<{
 }>;
 
 export async function searchClients(
-  { connections, clock }: Readonly<{ connections: Pick<Connections, 'connectionOf'>; clock: Clock }>,
+  { connections, clock }: Readonly<{ connections: Connections; clock: Clock }>,
   { sessions, isWanted, search, sort, after, countMax }: ClientSearch,
 ): Promise<FoundClients> {
   const needle = search.toLowerCase();
   const last = after === null ? null : parseCursor(after);
-  const isMatch = (session: Session): boolean => {
+  const isMatch = (session: ListedClient): boolean => {
     if (needle === '') return true;
     const { clientId, user } = session;
-    const connection = connections.connectionOf(clientId);
+    const connection = connectionOf({ connections }, session);
     const texts = [clientId, user ?? connection?.identity?.user, connection?.remote];
     return texts.some((text) => text?.toLowerCase().includes(needle) === true);
   };
-  const first: (SortKey & Readonly<{ session: Session }>)[] = [];
+  const first: (SortKey & Readonly<{ session: ListedClient }>)[] = [];
   let [scanned, matches, slices, startedAt] = [0, 0, 1, clock.now()];
   let isPartial = false;
   for (const session of sessions) {
@@ -74,7 +74,9 @@ export async function searchClients(
     }
     if (!isWanted(session) || !isMatch(session)) continue;
     matches += 1;
-    const sortKey = { rank: RANKS[sort](session), clientId: session.clientId, session };
+    // An MQTT client may have the same ID.
+    const clientId = session.amqp === undefined ? session.clientId : `${session.clientId} (AMQP)`;
+    const sortKey = { rank: RANKS[sort](session), clientId, session };
     if (last === null || isBefore(last, sortKey)) addToTopN(first, sortKey, isBefore, countMax);
   }
   const found = first.map(({ session, rank, clientId }) => ({ session, cursor: `${rank}.${clientId}` }));

@@ -28,7 +28,7 @@ const RESETS_PER_MS = 10;
 const SLICE_MAX = 500;
 
 export type ClientWaitsDeps = Readonly<{
-  profile: Pick<Profile, 'server' | 'timing' | 'addresses' | 'lock' | 'peer'>;
+  profile: Pick<Profile, 'server' | 'timing' | 'addresses' | 'lock' | 'peer' | 'amqp'>;
   pair: Pick<ServerCore['pair'], 'peerHello' | 'peerState'>;
   connections: Pick<Connections, 'connected' | 'stats'>;
   rpc: Pick<PeerRpc, 'handle' | 'request'>;
@@ -52,7 +52,7 @@ export class ClientWaits {
   /** Returns a function that gives the wait of a client, or null if it is not connected. */
   async ofEach(): Promise<(connection: Connection | null) => ClientWait | null> {
     const pair = await this.#pair();
-    return (connection) => waitOf(connection, pair);
+    return (connection) => this.#waitOf(connection, pair);
   }
 
   /** Callers at the same time share the work. */
@@ -68,11 +68,19 @@ export class ClientWaits {
     let scanned = 0;
     for (const connection of connections.connected()) {
       if ((scanned += 1) > limit) break;
-      const wait = waitOf(connection, pair);
-      if (wait !== null) counts.add(wait, connection.info?.protocol === 'MQTT 5');
+      const wait = this.#waitOf(connection, pair);
+      if (wait !== null) counts.add(wait, connection.info?.protocol === 'MQTT 5', isAmqp(connection));
       if (scanned % SLICE_MAX === 0) await new Promise<void>((resolve) => clock.soon(resolve));
     }
     return counts.summary(pair);
+  }
+
+  #waitOf(connection: Connection | null, pair: WaitingPair): ClientWait | null {
+    if (connection?.info == null) return null;
+    const { localAddress = '', isProxied = false, isLocal = false } = connection.route ?? {};
+    const { keepAliveSeconds } = connection.info;
+    const pingSeconds = isAmqp(connection) ? this.#deps.profile.amqp.idleTimeout / 1000 : keepAliveSeconds;
+    return clientWait({ keepAliveSeconds, pingSeconds, localAddress, isProxied, isLocal }, pair);
   }
 
   async #pair(): Promise<WaitingPair> {
@@ -113,9 +121,4 @@ export class ClientWaits {
   }
 }
 
-function waitOf(connection: Connection | null, pair: WaitingPair): ClientWait | null {
-  if (connection?.info == null) return null;
-  const { localAddress = '', isProxied = false, isLocal = false } = connection.route ?? {};
-  const { keepAliveSeconds } = connection.info;
-  return clientWait({ keepAliveSeconds, localAddress, isProxied, isLocal }, pair);
-}
+const isAmqp = ({ info }: Connection): boolean => info?.protocol === 'AMQP 1.0';

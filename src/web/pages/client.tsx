@@ -16,6 +16,7 @@ import {
 import { whyForbidden } from '../session.ts';
 import { usePolling } from '../use-polling.ts';
 import { awayText, countText, localDateText, asSentence, shortText, sizeText } from '../format.ts';
+import { DurablesCard, LinksCard, shownOf } from './amqp-client.tsx';
 import { MessagesCard, useBrowsing } from './messages/index.ts';
 
 type ClientsResponse = ResponseTo<'GET /clients'>;
@@ -24,15 +25,16 @@ type Details = NonNullable<ClientsResponse['details']>;
 type Filter = Details['filters'][number];
 type Fact = readonly [string, string | null];
 
-export function ClientPage({ clientId }: Readonly<{ clientId: string }>): JSX.Element {
+export function ClientPage({ clientId, protocol }: Pick<Row, 'clientId' | 'protocol'>): JSX.Element {
   const { data, isStale, refresh } = usePolling(clientId, () =>
-    get('/clients', { clientId, all: 'yes', on: 'active' }),
+    get('/clients', { clientId, protocol: protocol ?? null, all: 'yes', on: 'active' }),
   );
   // Fixed when the dialog opens, because the client may connect or disconnect while it is open.
   const dialog = useSignal<Readonly<{ command: 'disconnect' | 'end'; row: Row }> | null>(null);
   const messages = useBrowsing({ source: 'session', name: clientId });
   const [row = null] = data?.clients ?? [];
   const details = data?.details ?? null;
+  const amqp = details?.amqp;
   const openDialog = (command: 'disconnect' | 'end') => (): void => {
     if (row !== null) dialog.value = { command, row };
   };
@@ -58,15 +60,20 @@ export function ClientPage({ clientId }: Readonly<{ clientId: string }>): JSX.El
         <Card title="Client" aside={<a href="#clients">all clients</a>} isStale={isStale}>
           <FactList rows={[...connectionFacts(details), ...sessionFacts(row)]} />
         </Card>
-        <Card title="Subscriptions" aside={shownOf(row, details)} isStale={isStale}>
-          {details?.filters.length === 0 ? (
-            <p>None</p>
-          ) : (
-            <DataTable columns={FILTERS} rows={details?.filters ?? []} keyOf={({ filter }) => filter} />
-          )}
-        </Card>
+        {amqp === undefined ? (
+          <Card title="Subscriptions" aside={shownOf(details?.filters.length ?? 0, row?.subscriptions ?? 0)} isStale={isStale}>
+            {details?.filters.length === 0 ? (
+              <p>None</p>
+            ) : (
+              <DataTable columns={FILTERS} rows={details?.filters ?? []} keyOf={({ filter }) => filter} />
+            )}
+          </Card>
+        ) : (
+          <LinksCard amqp={amqp} isStale={isStale} />
+        )}
       </TwoColumns>
-      {row === null ? null : <MessagesCard title="Messages" browsing={messages} count={row.queuedMessages} />}
+      {amqp === undefined ? null : <DurablesCard amqp={amqp} isStale={isStale} />}
+      {row === null || amqp !== undefined ? null : <MessagesCard title="Messages" browsing={messages} count={row.queuedMessages} />}
       {dialog.value?.command === 'disconnect' ? (
         <DisconnectDialog row={dialog.value.row} close={close} />
       ) : null}
@@ -78,13 +85,13 @@ export function ClientPage({ clientId }: Readonly<{ clientId: string }>): JSX.El
 type CommandDialogProps = Readonly<{ row: Row; close: () => void }>;
 
 const DisconnectDialog = ({
-  row: { clientId, queuedMessages, isDurable },
+  row: { clientId, protocol, queuedMessages, isDurable },
   close,
 }: CommandDialogProps): JSX.Element => (
   <Dialog
     title={`Disconnect ${shortText(clientId)}?`}
     act="Disconnect"
-    run={() => sendCommand({ type: 'disconnect', clientId })}
+    run={() => sendCommand({ type: 'disconnect', clientId, protocol })}
     close={close}
   >
     <p>
@@ -95,26 +102,26 @@ const DisconnectDialog = ({
 );
 
 export const EndSessionDialog = ({
-  row: { clientId, queuedMessages, subscriptions },
+  row: { clientId, protocol, queuedMessages, subscriptions },
   close,
 }: CommandDialogProps): JSX.Element => (
   <Dialog
     title={`End the session of ${shortText(clientId)}?`}
     act="End the session"
-    run={() => sendCommand({ type: 'end', clientId })}
+    run={() => sendCommand({ type: 'end', clientId, protocol })}
     close={close}
     name={shortText(clientId)}
   >
     <p>
       This deletes {messagesText(queuedMessages)} and{' '}
-      {subscriptions === 1 ? '1 subscription' : `${countText(subscriptions)} subscriptions`}.
+      {protocol === 'amqp' ? 'all its durable subscriptions' : subscriptions === 1 ? '1 subscription' : `${countText(subscriptions)} subscriptions`}.
     </p>
   </Dialog>
 );
 
 /** Returns the reason if it was refused. */
 async function sendCommand(
-  command: Readonly<{ type: 'disconnect' | 'end'; clientId: string }>,
+  command: Readonly<{ type: 'disconnect' | 'end' }> & Pick<Row, 'clientId' | 'protocol'>,
 ): Promise<string | null> {
   const report = await post('/clients', command);
   return report.kind === 'done' ? null : asSentence(report.why);
@@ -142,7 +149,8 @@ function connectionFacts(details: Details | null): readonly Fact[] {
   const { since = null, protocol = null, keepAliveSeconds = 0 } = connection ?? {};
   return [
     ['connected', since === null ? null : `since ${localDateText(since)}`],
-    ['protocol', protocol],
+    ['protocol', protocol ?? (details.amqp === undefined ? null : 'AMQP 1.0')],
+    ['connections', (details.amqp?.connections ?? 0) > 1 ? countText(details.amqp?.connections ?? 0) : null],
     [
       'keep-alive',
       connection === null ? null : keepAliveSeconds === 0 ? 'none' : `${keepAliveSeconds}\u00a0s`,
@@ -178,12 +186,6 @@ function endText({ isDurable, endsAt, unusedSince }: Row): string {
 
 const messagesText = (count: number): string =>
   count === 1 ? '1 queued message' : `${countText(count)} queued messages`;
-
-/** Null if all are shown. */
-function shownOf(row: Row | null, details: Details | null): string | null {
-  const [shown, all] = [details?.filters.length ?? 0, row?.subscriptions ?? 0];
-  return shown < all ? `the first ${shown} of ${countText(all)}` : null;
-}
 
 const FILTERS: readonly TableColumn<Filter>[] = [
   { name: 'filter', cell: ({ filter }) => <code>{filter}</code> },

@@ -26,6 +26,9 @@ import { changesBetween, keptOf } from '../sorted-list.ts';
 type ClientsResponse = ResponseTo<'GET /clients'> & Readonly<{ from: number; isSlowOnly: boolean }>;
 type Row = ClientsResponse['clients'][number];
 
+/** Comes before the ID in the address of an AMQP client, because an MQTT client may have the same one. */
+const AMQP = '/amqp/';
+
 const SORT_ORDERS = { longest: 'longest queue first', away: 'longest away first', name: 'by name' } as const;
 /** By their routes. */
 const FILTERS = { clients: 'all clients', [SLOW_CLIENTS]: 'slow after a power cut' } as const;
@@ -39,6 +42,8 @@ const page = signal<Readonly<{ after: string | null; from: number }>>(FIRST);
 
 export function ClientsPage(): JSX.Element {
   const clientId = openItem();
+  if (clientId !== null && route.value.startsWith(`clients/${AMQP}`))
+    return <ClientPage key={clientId} clientId={clientId.slice(AMQP.length)} protocol="amqp" />;
   if (clientId !== null && route.value !== SLOW_CLIENTS)
     return <ClientPage key={clientId} clientId={clientId} />;
   if (isSlowOnly.peek() !== (route.value === SLOW_CLIENTS)) {
@@ -117,7 +122,7 @@ export function ClientTable({
   useEffect(() => void (shownRows.value = keptOf(shownRows.peek(), clients)), [clients]);
   const changes = changesBetween(shownRows.value.map(nameOf), clients.map(nameOf));
   const rows = shownRows.value.map(
-    (row) => clients.find(({ clientId }) => clientId === row.clientId) ?? { ...row, isGone: true },
+    (row) => clients.find((other) => nameOf(other) === nameOf(row)) ?? { ...row, isGone: true },
   );
   // An older release ignores the filter.
   if (data.isSlowOnly && data.waits === undefined)
@@ -172,11 +177,13 @@ function showPage(next: typeof page.value): void {
   scrollTo(0, 0);
 }
 
-const nameOf = ({ clientId }: Row): string => clientId;
+/** Returns the address of the client's page, which is unique. */
+const nameOf = ({ clientId, protocol }: Row): string =>
+  protocol === 'amqp' ? `#clients/${AMQP}${encodeURIComponent(clientId)}` : itemAddress('clients', clientId);
 
 type Shown = Row & Readonly<{ isGone?: boolean }>;
 const COLUMNS: readonly TableColumn<Shown>[] = [
-  { name: 'client', cell: ({ clientId }) => <ClientLink clientId={clientId} /> },
+  { name: 'client', cell: (row) => <ClientLink row={row} /> },
   {
     name: 'user',
     cell: ({ user }) => (user === null ? <span class="soft">anonymous</span> : <Highlighted text={user} />),
@@ -187,10 +194,13 @@ const COLUMNS: readonly TableColumn<Shown>[] = [
   { name: 'queued', kind: 'n', cell: ({ queuedMessages }) => countText(queuedMessages) },
 ];
 
-const ClientLink = ({ clientId }: Readonly<{ clientId: string }>): JSX.Element => (
-  <a href={itemAddress('clients', clientId)}>
-    <Highlighted text={shortText(clientId)} />
-  </a>
+const ClientLink = ({ row }: Readonly<{ row: Row }>): JSX.Element => (
+  <>
+    <a href={nameOf(row)}>
+      <Highlighted text={shortText(row.clientId)} />
+    </a>
+    {row.protocol === 'amqp' ? <span class="soft"> AMQP</span> : null}
+  </>
 );
 
 function Connected({ row }: Readonly<{ row: Shown }>): JSX.Element {

@@ -23,6 +23,7 @@ export class EndpointHarness {
       dropMonitor: { flush: () => undefined },
       clientWaits: { ofEach: async () => () => null },
       settings: { refuseIfBusy: () => undefined, activateSaved: async () => undefined },
+      amqp: { size: 0, clients: () => [], clientsOf: () => [] },
       awayTimes: { isUnknown: () => false },
       log: { write: () => undefined },
       ...context,

@@ -169,7 +169,7 @@ export class AmqpHandler implements ProtocolHandler {
     this.#client.beginRead();
     containers.add(this.#client);
     const { idleTimeout } = context.amqp;
-    connection.identify(containerId, { protocol: 'AMQP 1.0', keepAliveSeconds: idleTimeout / 1000 });
+    connection.identify(containerId, { protocol: 'AMQP 1.0', keepAliveSeconds: open.idleTimeout / 1000 });
     connection.setKeepAliveTimeout(2 * idleTimeout);
     context.traffic.connects += 1;
     this.#engine.open({ offered: OFFERED, properties: this.#properties() });

@@ -146,7 +146,7 @@ class MqttProtocol implements Protocol {
   }
 
   #snapshot(): SysSnapshot {
-    const { broker, clients, clock, traffic } = this.#context;
+    const { broker, clock, traffic } = this.#context;
     const { self } = this.#deps;
     const stats = broker.stats();
     const heap = self.heapBytes();
@@ -154,11 +154,7 @@ class MqttProtocol implements Protocol {
     return {
       version: self.version,
       uptimeMs: clock.now() - this.#began,
-      clients: {
-        connected: clients.size,
-        disconnected: stats.detachedSessions,
-        maximum: clients.maximum,
-      },
+      clients: { disconnected: stats.detachedSessions, ...this.#context.countClients() },
       traffic,
       droppedMessages: broker.droppedMessages,
       subscriptions: stats.subscriptions,
