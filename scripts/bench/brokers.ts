@@ -12,6 +12,8 @@ export type Subject = Readonly<{
   name: string;
   /** The addresses for clients, the active server first. */
   endpoints: readonly string[];
+  /** The port for AMQP 1.0 on this machine, if it has one. */
+  amqpPort?: number;
   roles: () => Promise<Roles>;
 }>;
 

@@ -23,6 +23,8 @@ export const PEERS = [
 ] as const;
 /** Number of ports that a broker uses, from its first one. */
 const PORTS = 24;
+/** The distance of RabbitMQ's AMQP port from its first one, as in the script. */
+const AMQP_OFFSET = 3;
 const SCRIPT = join(projectDirectory, 'scripts/bench/peers/run-peer.sh');
 
 /** Returns null if packages are missing, and adds a note for each point. */
@@ -49,5 +51,6 @@ export async function startedPeer(session: Session, name: string): Promise<Subje
   });
   const endpoints = (await run('endpoints')).split(',');
   const pids = (await run('pids')).split('\n').map(Number);
-  return { name, endpoints, roles: () => Promise.resolve({ broker: pids }) };
+  const amqp = name === 'rabbitmq' ? { amqpPort: Number(environment.PEER_PORT) + AMQP_OFFSET } : {};
+  return { name, endpoints, ...amqp, roles: () => Promise.resolve({ broker: pids }) };
 }

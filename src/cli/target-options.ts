@@ -13,6 +13,7 @@ import {
   type ProfileRequest,
 } from '../profile/index.ts';
 import type { Endpoints, ServerClient } from '../server/index.ts';
+import { demoSets } from './demo-amqp.ts';
 import { cliErrors } from './errors.ts';
 import { unreadableServerEnv, listInstances } from './server-env.ts';
 
@@ -135,7 +136,7 @@ export const requestFor = (
   file: profileFile(server, options),
   server,
   home: homeDirectory(process.env),
-  sets: options.set,
+  sets: [...demoSets({ ...options, home: homeDirectory(process.env) }), ...options.set],
   purpose,
 });
 

@@ -117,6 +117,8 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
   const of = (server: ServerName): Tree => {
     // A container's address changes, and is often not the one that the other server connects to.
     const host = isIP(hosts[server]) === 6 ? '::' : '0.0.0.0';
+    const settings = merged(shared, own[server] ?? {});
+    const amqp = Object.keys(isRecord(settings['listeners']) ? settings['listeners'] : {}).filter((name) => /^amqp(s|wss?)?$/.test(name));
     const defaults = {
       server,
       pair,
@@ -124,7 +126,7 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
       backchannel: { host, tls: 'required' },
       ...(at === null ? {} : { lock: { kind: 'witness', at } }),
       store: { path: `${server}/store` },
-      listeners: { mqtt: { host } },
+      listeners: Object.fromEntries(['mqtt', ...amqp].map((name) => [name, { host }])),
       access: { anonymous: 'deny' },
       admin: { host, tls: 'required' },
       web: { host },

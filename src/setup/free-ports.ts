@@ -11,7 +11,7 @@ const STEP = 10;
 /** Keeps all ports below those that Linux gives to outgoing connections. */
 export const PORT_OFFSET_MAX = 20_000;
 
-type Use = 'mqtt' | 'mqtts' | 'ws' | 'wss' | 'backchannel' | 'admin' | 'web';
+type Use = 'mqtt' | 'mqtts' | 'ws' | 'wss' | 'amqp' | 'amqps' | 'amqpws' | 'amqpwss' | 'backchannel' | 'admin' | 'web';
 
 export function portsAt(offset: number): Readonly<Record<Use, number>> {
   const { listeners, backchannel, admin, web } = profileOptions;
@@ -20,6 +20,10 @@ export function portsAt(offset: number): Readonly<Record<Use, number>> {
     mqtts: listeners.mqtts.port.default + offset,
     ws: listeners.ws.port.default + offset,
     wss: listeners.wss.port.default + offset,
+    amqp: listeners.amqp.port.default + offset,
+    amqps: listeners.amqps.port.default + offset,
+    amqpws: listeners.amqpws.port.default + offset,
+    amqpwss: listeners.amqpwss.port.default + offset,
     backchannel: backchannel.port.default + offset,
     admin: admin.port.default + offset,
     web: web.port.default + offset,
@@ -48,12 +52,13 @@ export async function freeOffset(neighbours: Neighbours): Promise<number> {
  * machine's only pair always gets the default ports, because it may be about to replace another broker.
  */
 export async function checkPorts(
-  { offset, hasTls, isFromSeed }: Readonly<{ offset: number; hasTls: boolean; isFromSeed: boolean }>,
+  { offset, hasTls, hasAmqp = false, isFromSeed }: Readonly<{ offset: number; hasTls: boolean; hasAmqp?: boolean; isFromSeed: boolean }>,
   neighbours: Neighbours,
 ): Promise<void> {
   if (offset === 0 && neighbours.pairs.length === 0) return;
-  const { mqtt, mqtts, backchannel, admin, web } = portsAt(offset);
-  const found = await takenPortLines([hasTls ? mqtts : mqtt, backchannel, admin, web], neighbours);
+  const { mqtt, mqtts, amqp, amqps, backchannel, admin, web } = portsAt(offset);
+  const clients = [hasTls ? mqtts : mqtt, ...(hasAmqp ? [hasTls ? amqps : amqp] : [])];
+  const found = await takenPortLines([...clients, backchannel, admin, web], neighbours);
   if (found.length === 0) return;
   const flag = `--port-offset ${await freeOffset(neighbours)}`;
   const remedy = isFromSeed

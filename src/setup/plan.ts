@@ -28,6 +28,7 @@ const pairSeedSchema = z.strictObject({
       .string()
       .regex(/^short$/)
       .optional(),
+    amqp: z.string().regex(/^yes$/).optional(),
   }),
   secret: z.string(),
   /** Added to each default port. Absent if it is 0, so that earlier releases can read the file too. */
@@ -172,8 +173,10 @@ function profileOf(
     ...(answers.timeouts === 'short' ? { timing: SHORT_TIMEOUTS } : {}),
     ...(addresses.length === 0 ? {} : { addresses: Object.fromEntries(addresses) }),
     store: { path: `${server}/store` },
-    listeners:
-      tls === null ? { mqtt: { host } } : { mqtt: { enabled: false }, mqtts: { enabled: true, host } },
+    listeners: {
+      ...(tls === null ? { mqtt: { host } } : { mqtt: { enabled: false }, mqtts: { enabled: true, host } }),
+      ...(answers.amqp === 'yes' ? { [tls === null ? 'amqp' : 'amqps']: { enabled: true, host } } : {}),
+    },
     ...(tls === null ? {} : { tls: certificatePaths(server, directory) }),
     access: { anonymous: 'deny' },
     admin: { host: answers[server], tls: 'required' },
@@ -185,7 +188,8 @@ function profileOf(
 /** Includes the listeners that are off, so that they have free ports when they are turned on. */
 function portValues(offset: number): Values {
   if (offset === 0) return {};
-  const { mqtt, mqtts, ws, wss, backchannel, admin, web } = portsAt(offset);
+  const { backchannel, admin, web, ...listeners } = portsAt(offset);
+  const { mqtt, mqtts, ws, wss } = listeners;
   return {
     peer: {
       port: backchannel,
@@ -197,7 +201,7 @@ function portValues(offset: number): Values {
       webPort: web,
     },
     backchannel: { port: backchannel },
-    listeners: { mqtt: { port: mqtt }, mqtts: { port: mqtts }, ws: { port: ws }, wss: { port: wss } },
+    listeners: Object.fromEntries(Object.entries(listeners).map(([kind, port]) => [kind, { port }])),
     admin: { port: admin },
     web: { port: web },
   };

@@ -28,11 +28,12 @@ export const FLAGS = [
   'tls',
   'floating',
   'timeouts',
+  'amqp',
 ] as const;
 export type Flag = (typeof FLAGS)[number];
 
 /** Their answers are absent unless they are used, so that earlier releases can read the file for the other machine. */
-export const OPTIONAL_FLAGS = ['witness', 'floating', 'timeouts'] as const satisfies readonly Flag[];
+export const OPTIONAL_FLAGS = ['witness', 'floating', 'timeouts', 'amqp'] as const satisfies readonly Flag[];
 type OptionalFlag = (typeof OPTIONAL_FLAGS)[number];
 
 /** Such a name is safe as that of a file and of a systemd unit. */
@@ -196,10 +197,7 @@ export const questions: readonly InitQuestion[] = [
     text: 'TLS for clients: yes or no. Without it, anyone on the network path can read messages and passwords. With it, each client needs the file ca.crt to verify the servers.',
     defaultAnswer: () => 'yes',
     isAlwaysAsked: true,
-    read: (typed) => {
-      const isYes = parseYesNo(typed);
-      return isYes === null ? parseChoice(typed, ['yes', 'no']) : isYes ? 'yes' : 'no';
-    },
+    read: yesOrNo,
   },
   {
     flag: 'floating',
@@ -216,6 +214,14 @@ export const questions: readonly InitQuestion[] = [
     isAlwaysAsked: true,
     isExtra: true,
     read: (typed) => parseChoice(typed, ['default', 'short']),
+  },
+  {
+    flag: 'amqp',
+    text: 'Port for AMQP 1.0 clients, such as JMS programs: yes or no. It has TLS if the one for MQTT has. Both machines need release 0.4.0 or later. You can turn it on later.',
+    defaultAnswer: () => 'no',
+    isAlwaysAsked: true,
+    isExtra: true,
+    read: yesOrNo,
   },
 ];
 
@@ -255,6 +261,11 @@ function checkAllOrNoneLoopback(hosts: readonly string[]): void {
   const near = hosts.find((host) => isLoopbackHost(host));
   if (near !== undefined && !hosts.every((host) => isLoopbackHost(host)))
     throw new Error(`${near} can be reached only from its own machine. Use an address in the network`);
+}
+
+function yesOrNo(typed: string): string {
+  const isYes = parseYesNo(typed);
+  return isYes === null ? parseChoice(typed, ['yes', 'no']) : isYes ? 'yes' : 'no';
 }
 
 function parseChoice(typed: string, choices: readonly string[]): string {

@@ -46,6 +46,7 @@ export function suggestDefaults(own: Profile, other: Profile): SuggestedDefaults
       case 'witness':
       case 'floating':
       case 'timeouts':
+      case 'amqp':
         return undefined;
     }
   };

@@ -139,6 +139,7 @@ test('at a terminal a wrong answer is asked for again, and Enter takes what is u
     'tls',
     'floating',
     'timeouts',
+    'amqp',
   ]);
   expect(answers).toMatchObject({
     secondary: 'srv-c',

@@ -147,6 +147,14 @@ listeners:
     # make sure that only the load balancer can reach this port. One of off, required. Default: off.
     # Must be the same on both servers.
     proxyProtocol: off
+  amqp:
+    port: 5773
+  amqps:
+    port: 5774
+  amqpws:
+    port: 5777
+  amqpwss:
+    port: 5778
   mqtts:
     # Listener for connections over TLS. Section tls sets the certificates. True or false. Default:
     # false. Must be the same on both servers.

@@ -147,6 +147,14 @@ listeners:
     # make sure that only the load balancer can reach this port. One of off, required. Default: off.
     # Must be the same on both servers.
     proxyProtocol: off
+  amqp:
+    port: 6673
+  amqps:
+    port: 6674
+  amqpws:
+    port: 6677
+  amqpwss:
+    port: 6678
   mqtts:
     # Listener for connections over TLS. Section tls sets the certificates. True or false. Default:
     # false. Must be the same on both servers.

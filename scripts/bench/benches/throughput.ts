@@ -5,6 +5,7 @@ import { barePair } from '../baseline/bare.ts';
 import { costOf, isLossless, load, type Traffic } from '../load.ts';
 import { startedPeer } from '../peers.ts';
 import { watch } from '../processes.ts';
+import { measureQueues, QUEUE_AIMS } from '../queue-throughput.ts';
 import type { Point, Session } from '../session.ts';
 
 type Shape = Readonly<{ payload: number; publishers: number; window: number; to: Readers }>;
@@ -91,7 +92,7 @@ export const throughput: Bench = {
   name: 'throughput',
   question: 'How many messages per second are acknowledged and delivered, and at what cost?',
   setup:
-    'MQTT 3.1.1, QoS 1, durable subscribers. A name such as 16×64 means 16 publishers with up to 64 unacknowledged messages each. In a pair, both servers fsync before the acknowledgement; a single server does so alone. All brokers of a run start first and are warmed up. Then they are measured in turn, while the others are idle. The load generator and the brokers share the machine. `bare Node, twice` does only what a pair must do at 1×1: two processes write each message to a file each, and then one of them acknowledges and delivers it.',
+    'MQTT 3.1.1, QoS 1, durable subscribers. A name such as 16×64 means 16 publishers with up to 64 unacknowledged messages each. In a pair, both servers fsync before the acknowledgement; a single server does so alone. All brokers of a run start first and are warmed up. Then they are measured in turn, while the others are idle. The load generator and the brokers share the machine. `bare Node, twice` does only what a pair must do at 1×1: two processes write each message to a file each, and then one of them acknowledges and delivers it. The points `queues` give each publisher a queue with one reader, on a pair with an AMQP listener, and on RabbitMQ 3.10 with `--against rabbitmq`. Their AMQP messages are durable and have the IDs of Qpid JMS, so the pair checks them for duplicates. With transactions, each publisher commits ten messages and waits for the outcome. The load generator for AMQP is written in TypeScript, and needs more CPU time than the one for MQTT.',
   unit: 'messages per second; CPU seconds per 100,000 acknowledged messages; MiB',
   columns: {
     acknowledged: '1/s',
@@ -99,6 +100,7 @@ export const throughput: Bench = {
     'ack p50': 'ms',
     'ack p99': 'ms',
     lost: '',
+    'active CPU': 'µs per message',
   },
   needsBuild: true,
   takesOthers: true,
@@ -110,6 +112,7 @@ export const throughput: Bench = {
       max: 1.4,
       times: 'activemq: 256 B 1×1 one reader each',
     },
+    ...QUEUE_AIMS,
   ],
   options: { seconds: { default: '8', text: 'measured seconds of each run, after a warm-up of one second' } },
   async run(session) {
@@ -125,6 +128,7 @@ export const throughput: Bench = {
       const measured = shape === SINGLE ? [...found, bare] : found;
       await session.alternate(measured.map((subject) => point(session, subject, shape, seconds)));
     }
+    await measureQueues(session, found, seconds);
   },
 };
 

@@ -9,7 +9,7 @@ import { writeImage } from './layout.ts';
 
 /** Engines count nanoseconds. */
 const SECOND = 1e9;
-const PORTS = [1883, 8883, 8300, 8301, 8303, 8380];
+const PORTS = [1883, 8883, 5671, 5672, 8300, 8301, 8303, 8380];
 
 const configOf = (version: string): Record<string, unknown> => ({
   User: `${USER_ID}:${USER_ID}`,

@@ -1,5 +1,5 @@
 /** Lists things to try once `lockstep pair` has started both servers, with the addresses of this pair. */
-import { installPaths, type Profile } from '../../profile/index.ts';
+import { hostAndPortText, installPaths, type Profile } from '../../profile/index.ts';
 import { commandText } from './command-prefix.ts';
 
 export type PairFacts = Readonly<{
@@ -8,14 +8,17 @@ export type PairFacts = Readonly<{
   page: string | null;
   /** The process ID of the active server. */
   pid: number;
+  /** Those of both servers. */
+  profiles: readonly Profile[];
 }>;
 
-export function pairHints(active: Profile, { name, pid, page }: PairFacts): string[] {
+export function pairHints(active: Profile, { name, pid, page, profiles }: PairFacts): string[] {
   const { server, kind, listeners, peer } = active;
   const typed = (command: string): string => commandText(command, { profile: name, kind });
   const ports = listeners.mqtt.enabled
     ? ` and accepts MQTT clients on port ${listeners.mqtt.port}. The standby will use port ${peer.clientPort}`
     : ', and the other server is the standby';
+  const amqpUrls = profiles.map((profile) => `amqp://${hostAndPortText(profile.listeners.amqp)}`);
   return [
     '',
     `The pair is running. ${server} is active${ports}.`,
@@ -27,6 +30,12 @@ export function pairHints(active: Profile, { name, pid, page }: PairFacts): stri
     `  status         ${typed('status')}`,
     `  make a queue   ${typed('queue create orders')}`,
     `  switch over    ${typed('switchover')}`,
+    ...(listeners.amqp.enabled
+      ? [
+          `  JMS and AMQP   failover:(${amqpUrls.join(',')})`,
+          '                 This is the URL for Qpid JMS. docs/clients/jms.md has a program to try.',
+        ]
+      : []),
     ...(page === null
       ? []
       : [

@@ -176,6 +176,7 @@ export class AmqpClient {
 
   /** Ends a transaction. It does not wait for the transaction's messages that have no credit yet. */
   discharge(transactionId: Buffer, isRollback: boolean, onOutcome: OnOutcome): void {
+    this.#writer.endDispositions();
     this.#request({ type: 'discharge', transactionId, isRollback }, onOutcome);
   }
 

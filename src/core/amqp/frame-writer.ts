@@ -125,6 +125,11 @@ export class AmqpFrameWriter {
     range.last = id;
   }
 
+  /** Makes the dispositions so far precede later transfers too. */
+  endDispositions(): void {
+    this.#writeRange();
+  }
+
   flush(): void {
     if (!this.#isWaiting) return;
     this.#writeRange();

@@ -167,8 +167,8 @@ export const listenerOptions = {
   wss: wssListenerOptions,
   amqp: amqpListenerOptions('TCP, without encryption', 5672),
   amqps: amqpListenerOptions('TLS', 5671),
-  amqpws: amqpListenerOptions('WebSocket, without encryption and with any path', 5680),
-  amqpwss: amqpListenerOptions('secure WebSocket, with any path', 5681),
+  amqpws: amqpListenerOptions('WebSocket, without encryption and with any path', 5675),
+  amqpwss: amqpListenerOptions('secure WebSocket, with any path', 5676),
   more: named(
     additionalListenerOptions,
     'Additional listeners, for example one for the plant and one for the office. Give each a name, with its settings below it.',

@@ -26,5 +26,5 @@ function checkMove(message: JmsMessage, queued: JmsQueued): InvariantViolation {
   const { kind, source } = message;
   if (kind !== 'moved' || source === null) return null;
   const places = storedCopiesOf(message).length + (queued.has(source) ? 1 : 0);
-  return places === 1 ? null : `${source.id} was to be moved, and is now in ${places} places`;
+  return places === 1 ? null : `${source.id} is in ${places} places after its move`;
 }

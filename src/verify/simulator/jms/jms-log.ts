@@ -30,7 +30,7 @@ export type JmsCopy = {
 export type JmsTransaction = {
   readonly name: string;
   readonly copies: JmsCopy[];
-  /** `inDoubt`: it was to be committed, and there is no answer. Without a commit, it must be rolled back. */
+  /** `inDoubt`: its commit got no answer. Without a commit, it must be rolled back. */
   outcome: 'rolledBack' | 'inDoubt' | 'committed';
 };
 

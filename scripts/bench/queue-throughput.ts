@@ -1,0 +1,133 @@
+/** Measures the throughput of queues: with AMQP beside MQTT and RabbitMQ, and with transactions beside none. */
+import { randomUUID } from 'node:crypto';
+import { connect, type Socket } from 'node:net';
+import { SERVERS } from '../../src/base/index.ts';
+import { freePorts } from '../../test/support/free-ports.ts';
+import type { Aim } from './aims.ts';
+import { AmqpLoad, type AmqpShape } from './amqp-load.ts';
+import { startedPair, type Subject } from './brokers.ts';
+import { costOf, isLossless, watchedLoad } from './load.ts';
+import { watch } from './processes.ts';
+import type { Sample } from './report.ts';
+import { sleep, type Point, type Session } from './session.ts';
+import { quantile } from './statistics.ts';
+
+const WARM_UP_MS = 1_000;
+const HEARTBEAT_MS = 2_000;
+const DRAIN_MS_MAX = 60_000;
+
+const PLAIN: AmqpShape = { payload: 256, producers: 16, window: 64, batch: null };
+const NAMES = {
+  mqtt: 'pair: queues 256 B 16×64 MQTT',
+  amqp: 'pair: queues 256 B 16×64 AMQP',
+  rabbitMq: 'rabbitmq: queues 256 B 16×64 AMQP',
+  ten: 'pair: queues 256 B 16×10 AMQP',
+  transacted: 'pair: queues 256 B 16×10 AMQP in transactions',
+} as const;
+
+export const QUEUE_AIMS: readonly Aim[] = [
+  { point: NAMES.amqp, figure: 'active CPU', max: 1.5, times: NAMES.mqtt },
+  { point: NAMES.rabbitMq, figure: 'acknowledged', max: 0.2, times: NAMES.amqp },
+];
+
+/** Uses a pair of its own, because an AMQP listener raises the formats. `others`: the brokers that are running. */
+export async function measureQueues(session: Session, others: readonly Subject[], seconds: number): Promise<void> {
+  // An earlier build may have no AMQP.
+  if (session.program !== null || !Object.values(NAMES).some((name) => session.isWanted(name))) return;
+  const first = await freePorts(SERVERS.length);
+  const started = await startedPair(session, ['listeners.amqp.enabled=true'], ({ serverSettings }) => {
+    for (const [n, name] of SERVERS.entries()) serverSettings[name].push(`listeners.amqp.port=${first + n}`);
+  });
+  const pair = { ...started, amqpPort: first + SERVERS.indexOf(started.active) };
+  const amqpPoint = (name: string, subject: Subject, shape: AmqpShape): Point => ({
+    name,
+    measure: () => measureAmqp(subject, shape, seconds, (n) => `/queue/amqp-${n}`),
+  });
+  // MQTT clients create no queues.
+  await measureAmqp(pair, PLAIN, 0, (n) => `/queue/mqtt/p${n}`);
+  await session.warmedUp([
+    { name: NAMES.mqtt, measure: () => measureMqtt(session, pair, seconds) },
+    amqpPoint(NAMES.amqp, pair, PLAIN),
+    ...others.filter(({ name }) => name === 'rabbitmq').map((subject) => amqpPoint(NAMES.rabbitMq, subject, PLAIN)),
+    amqpPoint(NAMES.ten, pair, { ...PLAIN, window: 10 }),
+    amqpPoint(NAMES.transacted, pair, { ...PLAIN, batch: 10 }),
+  ]);
+  await started.end();
+}
+
+async function measureMqtt(session: Session, { endpoints, roles }: Subject, seconds: number): Promise<Sample> {
+  const { producers, window, payload } = PLAIN;
+  const traffic = { endpoints, seconds, window, payload, publishers: producers, subscribers: producers };
+  const { found, costs } = await watchedLoad(session, { ...traffic, more: ['--prefix', '$queue/mqtt'] }, await roles());
+  if (!isLossless(found)) process.exitCode = 1;
+  return withActiveCpu({
+    figures: {
+      acknowledged: found.acksPerSec,
+      delivered: found.delivPerSec,
+      'ack p50': found.ackMs.p50,
+      'ack p99': found.ackMs.p99,
+      lost: found.drainTimedOut === 1 ? NaN : found.lost,
+    },
+    processes: { ...costs, load: costOf(found) },
+    messages: found.acksPerSec * found.seconds,
+  });
+}
+
+async function measureAmqp(subject: Subject, shape: AmqpShape, seconds: number, addressOf: (n: number) => string): Promise<Sample> {
+  const sockets: Socket[] = [];
+  const errors: Error[] = [];
+  const onError = (error: Error): void => void errors.push(error);
+  const dial = (onData: (bytes: Buffer) => void): ((bytes: Uint8Array) => void) => {
+    const socket = connect({ host: '127.0.0.1', port: subject.amqpPort ?? 0, noDelay: true }).on('error', onError);
+    sockets.push(socket.on('data', onData));
+    return (bytes) => void socket.write(bytes);
+  };
+  const roles = { ...(await subject.roles()), load: [process.pid] };
+  const load = new AmqpLoad({ dial, addressOf, onError, name: randomUUID(), now: () => performance.now() }, shape);
+  const heartbeats = setInterval(() => load.heartbeat(), HEARTBEAT_MS);
+  /** Returns false after a timeout. */
+  const waitUntil = async (isSo: () => boolean): Promise<boolean> => {
+    for (const end = performance.now() + DRAIN_MS_MAX; errors[0] === undefined; await sleep(10))
+      if (isSo() || performance.now() >= end) return isSo();
+    throw errors[0];
+  };
+  try {
+    if (!(await waitUntil(() => load.counts.received > 0))) throw new Error('no message arrives');
+    await sleep(WARM_UP_MS);
+    load.latenciesMs.length = 0;
+    const [before, startedAt, cost] = [{ ...load.counts }, performance.now(), watch(roles)];
+    await sleep(seconds * 1000);
+    const [after, took, processes] = [{ ...load.counts }, (performance.now() - startedAt) / 1000, cost()];
+    const latencies = [...load.latenciesMs];
+    load.stopSending();
+    const isDrained = await waitUntil(() => load.isDrained);
+    const { accepted, received, outOfOrder } = load.counts;
+    if ((outOfOrder > 0 || !isDrained) && subject.name === 'pair') process.exitCode = 1;
+    const messages = after.accepted - before.accepted;
+    const figures = {
+      acknowledged: messages / took,
+      delivered: (after.received - before.received) / took,
+      'ack p50': quantile(latencies, 0.5),
+      'ack p99': quantile(latencies, 0.99),
+      lost: Math.max(0, accepted - received),
+    };
+    return withActiveCpu({ figures, processes, messages });
+  } finally {
+    clearInterval(heartbeats);
+    load.close();
+    // The broker must read the last acknowledgements, or the next run gets these messages.
+    await Promise.all(sockets.map((socket) => closeSocket(socket)));
+  }
+}
+
+const closeSocket = (socket: Socket): Promise<void> =>
+  new Promise((resolve) => {
+    if (socket.closed) return resolve();
+    socket.once('close', () => resolve()).setTimeout(HEARTBEAT_MS, () => socket.destroy());
+  });
+
+function withActiveCpu(sample: Sample & Readonly<{ messages: number }>): Sample {
+  const active = sample.processes?.['active'];
+  if (active === undefined) return sample;
+  return { ...sample, figures: { ...sample.figures, 'active CPU': (active.cpuSeconds / sample.messages) * 1e6 } };
+}
