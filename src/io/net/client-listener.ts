@@ -214,8 +214,8 @@ export class ClientListener implements Listener {
   #keepWaiting(socket: Socket): void {
     socket.on('error', () => undefined);
     const waiting = this.#waiting;
-    const { connectionsMax, filesForClients } = this.#deps.limits;
-    if (waiting === null || waiting.size >= Math.min(connectionsMax, filesForClients))
+    const { bounds, filesForClients } = this.#deps.limits;
+    if (waiting === null || waiting.size >= Math.min(bounds.connectionsMax, filesForClients))
       return void socket.resetAndDestroy();
     waiting.add(socket);
     socket.once('close', () => waiting.delete(socket));
