@@ -9,11 +9,10 @@ type Done = Readonly<{ kind: 'done' }>;
 export type Outcome = Readonly<{
   line: JSX.Element;
   /** Returns the same report, and shows the text if the command was done. */
-  of: <T extends Done>(
-    command: Promise<T | ApiRefusal>,
-    textOf: (done: T) => string,
-  ) => Promise<T | ApiRefusal>;
+  of: <T extends Done | ApiRefusal>(command: Promise<T>, textOf: (done: T & Done) => string) => Promise<T>;
 }>;
+
+const isDone = <T extends Done | ApiRefusal>(report: T): report is T & Done => report.kind === 'done';
 
 export function useOutcome(): Outcome {
   const text = useSignal('');
@@ -26,7 +25,7 @@ export function useOutcome(): Outcome {
     of: async (command, textOf) => {
       text.value = '';
       const report = await command;
-      if (report.kind === 'done') text.value = textOf(report);
+      if (isDone(report)) text.value = textOf(report);
       return report;
     },
   };
