@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { encodeTextLike, decodeText } from '../base/index.ts';
+import { isBelowNames } from './key-tree.ts';
 import { valueAt } from './parse-yaml.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';
@@ -73,12 +74,17 @@ function valueIn(found: ValidatedSource, key: string): string {
   return optionValueText(leaf.option, valueAt(found.source.values, leaf.path) ?? leaf.option.default);
 }
 
+const whyMissing = (key: string): string =>
+  isBelowNames(key.split('.'))
+    ? `is not in this profile. Add it to the file and run lockstep apply${key.startsWith('queues.') ? ', or use lockstep queue create' : ''}`
+    : 'is not in this profile. lockstep options lists all keys';
+
 function readOnlyIssues(key: string, before: ValidatedSource): ProfileIssue[] {
   const leaf = leafIn(before, key);
   const { relation } = leaf?.option ?? {};
   // A key that mirrors a setting of the other server is changeable if that setting is.
   const decisive = typeof relation === 'object' ? leafIn(before, relation.crosses) : leaf;
-  const why = decisive === undefined ? 'is not in this profile' : whyFixed(decisive, before.source);
+  const why = decisive === undefined ? whyMissing(key) : whyFixed(decisive, before.source);
   if (why === null) return [];
   const where = before.source.where(key.split('.'), 'value');
   return [{ where, code: 'LS_PROFILE_FIXED', text: profileErrors.LS_PROFILE_FIXED(key, why), key }];

@@ -87,8 +87,8 @@ function pairText(
   { end, isFlow }: Readonly<{ end: number; isFlow: boolean }>,
 ): string {
   const [start, keyEnd] = rangeOf(pair.key);
-  if (change === undefined) return text.slice(start, end);
   const { value } = pair;
+  if (change === undefined || (isScalar(value) && value.anchor !== undefined)) return text.slice(start, end);
   const colon = text.indexOf(':', keyEnd) + 1;
   const headEnd = lineEnd(text, colon);
   const [from, to] = isEmpty(pair) ? [colon, colon] : rangeOf(value);

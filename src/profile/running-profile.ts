@@ -21,10 +21,20 @@ export class RunningProfile {
     this.#listeners.push(listener);
   }
 
-  /** `next` may differ from the current profile only in keys that need no restart. */
+  /**
+   * `next` may differ from the current profile only in keys that need no restart. If a listener fails, the others still
+   * get the change, because it is never passed on again.
+   */
   async replace(next: Profile): Promise<void> {
     const previous = this.#current;
     this.#current = next;
-    for (const listener of this.#listeners) await listener(next, previous);
+    const errors: unknown[] = [];
+    for (const listener of this.#listeners)
+      try {
+        await listener(next, previous);
+      } catch (error) {
+        errors.push(error);
+      }
+    if (errors.length > 0) throw errors[0];
   }
 }

@@ -1,5 +1,4 @@
 /** Keeps a checked profile together with its values as written, in a form that threads can exchange. */
-import { isDeepStrictEqual } from 'node:util';
 import { checkSource } from './check.ts';
 import { isFatalIssue, profileIn, restoreProfile, writtenValuesOf } from './load.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
@@ -28,7 +27,9 @@ export function withKeys(
   for (const path of keys.map((key) => key.split('.')))
     for (const part of ['profile', 'written'] as const) {
       const [values, value] = [mixed[part], valueAt(from[part], path)];
-      if (isRecord(values) && !isDeepStrictEqual(valueAt(values, path), value)) put(values, path, value);
+      // Unlike the values, their texts also differ in the order of names.
+      const isSame = JSON.stringify(valueAt(values, path)) === JSON.stringify(value);
+      if (isRecord(values) && !isSame) put(values, path, value);
     }
   return mixed;
 }

@@ -1,6 +1,6 @@
 /** Changes settings in the profiles of both servers, through a running server or in the files on this machine. */
 import type { Command } from 'commander';
-import { AdminError } from '../../admin/index.ts';
+import { AdminError, LIST_MS_MAX } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { homeDirectory } from '../../profile/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -47,7 +47,7 @@ export function addProfilesSetCommand(profiles: Command): void {
     console.log(
       found.isApplied === true
         ? 'Saved and applied.'
-        : 'Saved. To apply the changes that need a restart, run `lockstep restart` for each server, the standby first.',
+        : 'Saved. For the changes that need a restart, run `lockstep restart` for each server, the standby first.',
     );
     process.exit(exitCode('done'));
   });
@@ -67,7 +67,7 @@ async function saveThroughServer(
   peer: ServerClient,
   changes: Changes,
 ): Promise<Saved | null> {
-  const [mine, theirs] = [await hashOf(own), await hashOf(peer)];
+  const [mine, theirs] = await Promise.all([hashOf(own), hashOf(peer)]);
   if (mine === undefined && theirs === undefined) return null;
   const hashes = { [on]: mine, [otherServer(on)]: theirs };
   return (mine === undefined ? peer : own).post('/profile', { changes, hashes });
@@ -75,7 +75,8 @@ async function saveThroughServer(
 
 async function hashOf(client: ServerClient): Promise<string | undefined> {
   try {
-    return (await client.get('/profile')).hash;
+    // A busy server takes seconds to start the thread that reads its profile.
+    return (await client.get('/profile', {}, { timeoutMs: LIST_MS_MAX })).hash;
   } catch (error) {
     if (error instanceof AdminError && error.code === 'LS_ADMIN_SILENT') return undefined;
     throw error;

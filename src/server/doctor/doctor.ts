@@ -262,7 +262,7 @@ export class Doctor {
         isLong
           ? `${leaf.key} differs between the two profiles.`
           : `${leaf.key} of the ${of} is ${JSON.stringify(here)}, but ${there.key} of the ${name} is ${JSON.stringify(other)}.`,
-        'Correct one of them and restart that server. If both files are on one machine, lockstep profiles check shows the lines.',
+        'Correct one of them, and run lockstep apply on that server. If both files are on one machine, lockstep profiles check shows the lines.',
       );
     });
   }

@@ -272,6 +272,16 @@ test.each(SERVERS)('while the %s applies, the other server refuses to, and the s
   expect(steps).toEqual([`${otherServer(server)} written`, 'secondary activate', 'primary activate']);
 });
 
+test('a part that fails does not keep the change from the others', async () => {
+  const pair = await ApplyHarness.start();
+  const seen: string[][] = [];
+  pair.server('primary').running.onChange(() => Promise.reject(new Error('no warden')));
+  pair.server('primary').running.onChange(({ queues }) => void seen.push(Object.keys(queues)));
+  await pair.edit('primary', QUEUE);
+  expect(await pair.apply('primary')).toMatchObject({ kind: 'failed', why: expect.stringContaining('no warden') });
+  expect(seen).toEqual([['orders']]);
+});
+
 test('a save through the API takes only its own keys into effect', async () => {
   const pair = await ApplyHarness.start();
   await pair.edit('primary', 'services: { x: { command: /bin/true } }\nmail: { host: 127.0.0.1, from: a@example.org }\n');
@@ -283,9 +293,10 @@ test('a save through the API takes only its own keys into effect', async () => {
   expect(pair.report('primary')?.edited).toEqual(['services.x', 'mail.host', 'mail.from']);
 });
 
-test.each(SERVERS.flatMap((editor) => SERVERS.map((victim) => ({ editor, victim }))))(
-  'the $victim is killed at each step of an apply on the $editor: the status shows any difference, and apply repairs it',
-  async ({ editor, victim }) => {
+for (const editor of SERVERS) for (const victim of SERVERS) test(
+  `the ${victim} is killed at each step of an apply on the ${editor}: the status shows any difference, and apply repairs it`,
+  { tags: editor === 'primary' ? [] : ['long'] },
+  async () => {
     const outcomes = new Set<string>();
     for (let fatal = 1; ; fatal += 1) {
       const pair = await ApplyHarness.start();

@@ -244,6 +244,9 @@ test('a trial names the key of each fault, and writes nothing', async () => {
   for (const key of ['pair.secret', 'tls.keyFile', 'tls.keyPassphrase', 'store.path', 'peer.host', 'no.such'])
     expect(faultsIn(await trial(change(key, 'x')))).toContain(`primary ${key}`);
   expect(await pair.save([change('log.file', '/etc/cron.d/x')])).toMatchObject({ code: 'LS_PROFILE_FIXED' });
+  expect(await pair.save([change('queues.orders', '{}')])).toMatchObject({
+    why: expect.stringContaining('run lockstep apply, or use lockstep queue create') as unknown,
+  });
   expect(await pair.text('primary')).toBe(before);
 });
 
