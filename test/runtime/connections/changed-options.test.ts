@@ -60,7 +60,9 @@ test('limits that no client is told apply to connections from before any number 
   const client = v5.connected(server, 'c');
   server.change({ topicLevelsMax: 2 });
   server.change({ subscriptionsMax: 1, retainedMessagesMax: 0 });
-  client.send(v5.subscribe(1, 'x'), v5.subscribe(2, 'y'));
+  client.send(v5.subscribe(1, 'x'));
+  await settled(server);
+  client.send(v5.subscribe(2, 'y'));
   client.send(v5.publish('a/b/c', 'm', { messageId: 3 }), v5.publish('a', 'm', { messageId: 4, retain: true }));
   await settled(server);
   expect(receivedBy(client)).toEqual(['suback #1 0x01', 'suback #2 0x97', 'puback #3 0x90', 'puback #4 0x97']);

@@ -100,6 +100,7 @@ test('a queue that is added while the server runs gets the next message, and sta
 test('a standby remembers new queues for its takeover', async () => {
   const pair = await TestPair.startProtected({ queues: SIM_QUEUES.slice(0, 1) });
   await setQueues(pair, 'secondary', SIM_QUEUES);
+  await pair.run(LONG_MS);
   expect(declaredAt(pair)).toEqual(['shared']);
   pair.primary.crash();
   const client = await pair.client().connect();

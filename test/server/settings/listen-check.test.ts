@@ -30,9 +30,9 @@ async function issuesOf(change: string, ...more: string[]): Promise<string[]> {
 
 test.each([
   ['127.0.0.1:1883', 'The port has a key of its own'],
-  ['"[::1]:1883"', 'The port has a key of its own'],
+  ['[::1]:1883', 'The port has a key of its own'],
   ['mqtt://127.0.0.1', 'not a URL'],
-  ['"[::1]"', 'without brackets'],
+  ['[::1]', 'without brackets'],
   ['10.0.0.1/24', 'without the length of its network'],
   ['127,0,0,1', 'one host name or address'],
   ['127.0.0.256', 'one host name or address'],
@@ -46,7 +46,7 @@ test('such a host still starts if its listener is disabled, but is not saved', a
   expect(await issuesOf('listeners.ws.host=127.0.0.1:8083')).toEqual([expect.stringMatching(/^error .* port/)]);
 });
 
-test.each(['0.0.0.0', '"::"', 'localhost', '127.0.0.2'])('%s is accepted', async (host) => {
+test.each(['0.0.0.0', '::', 'localhost', '127.0.0.2'])('%s is accepted', async (host) => {
   expect(await issuesOf(`${HOST}=${host}`)).toEqual([]);
 });
 
@@ -54,7 +54,7 @@ test.each([
   ['192.0.2.7', 'does not have this address'],
   ['srv-x.example', "can't resolve this name"],
   ['224.0.0.1', 'multicast'],
-  ['"*"', '0.0.0.0 for all addresses'],
+  ['*', '0.0.0.0 for all addresses'],
 ])('%s is refused', async (host, why) => {
   expect(await issuesOf(`${HOST}=${host}`)).toEqual([expect.stringMatching(`^error ${HOST}: .*${why}`)]);
 });
