@@ -42,14 +42,15 @@ async function client(clientId: string, options: IClientOptions = {}): Promise<M
 }
 
 /** Refuses this many messages, and keeps the next one without an answer. */
-async function reader(clientId: string, queue: string, refusals: number): Promise<MqttClient> {
+async function reader(clientId: string, queue: string, refusals: number): Promise<void> {
   let left = refusals;
   const one = await client(clientId, {
+    keepalive: 0,
     properties: { receiveMaximum: 1 },
     customHandleAcks: (_topic, _payload, _packet, done) => void (left-- > 0 && done(0x99)),
   });
-  await one.subscribeAsync(`$queue/${queue}`, { qos: 1 });
-  return one;
+  // MQTT.js reads nothing after a message that it has not answered, and the SUBACK may follow that message.
+  one.subscribe(`$queue/${queue}`, { qos: 1 });
 }
 
 const publish = (topic: string, payload: string | Buffer): Promise<unknown> =>
@@ -142,9 +143,9 @@ test('an operator creates a queue, pages through its messages without consuming 
     );
   for (const line of [1, 2, 2, 3]) await publish(`plant/${line}/alarm`, 'oven door open');
   await reader('packer-1', 'orders', 2);
-  await reader('packer-2', 'orders', 0);
   const [messages, letters] = [card(page, 'Messages'), card(page, 'Dead letters')];
   await hasCount(letters, '2 messages');
+  await reader('packer-2', 'orders', 0);
   await link(page, 'packer-2').waitFor();
   expect(await browseEvents()).toBe(0);
 
@@ -225,9 +226,10 @@ test('a forward is tried, paused and resumed, and its messages are skipped, retu
   await single('n/a 7', 'Delete');
   await single('n/a 57', 'Return');
   await backlog.getByText('n/a 57').waitFor();
+  await hasCount(aside, '2 messages');
+  await hasCount(backlog, '3 messages');
   await picture(page, 'forward');
   expect(await axeViolations(page)).toEqual([]);
-  await hasCount(aside, '2 messages');
   await command(aside, 'Return all …', 'Return 2 messages');
   Object.assign(historian, { isStrict: false, taken: [] });
   await command(main, 'Resume …', 'Resume historian');
@@ -262,7 +264,6 @@ test('hostile names and payloads stay text, have an address, and fit a phone', a
   await rowsIn(messages).nth(3).waitFor();
   expect(await isTooWide(page)).toBe(false);
   expect(await shown(0)).toBe(MARKUP);
-  await picture(page, 'queue-phone');
   expect(await shown(1)).toBe('\\u001b[2J\\u202eevil');
   expect(await shown(2)).toContain('00 ff 3c 62 3e');
   expect(await shown(3)).not.toContain('END');
@@ -309,7 +310,7 @@ test('the role look gets the lists, and a sentence instead of payloads and butto
   ] as const) {
     await link(page, list).click();
     await link(page, name).click();
-    await page.getByText('The messages are not shown. Your role is look.').waitFor();
+    await page.getByText('The messages are not shown. Your role is look.').first().waitFor();
     await page.getByText('The commands are not shown.').waitFor();
     expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
   }

@@ -28,6 +28,12 @@ test('the word can be read before anybody signs in, and without scripts', async 
   expect(await page.locator(WORD).textContent()).toBe('PROTECTED');
   expect(await page.locator('.verdict p').textContent()).toContain('Either server can fail now');
   expect(await page.title()).toContain('PROTECTED');
+
+  // Behind a proxy, the page of another release may ask for its script. The browser must not keep this one for it.
+  const cacheOf = async (path = ''): Promise<string | null> =>
+    (await fetch(new URL(path, pageAddress(pair, passive)))).headers.get('cache-control');
+  expect(await cacheOf(/\/app\.js\?\w+/.exec(await page.content())?.[0])).toContain('immutable');
+  expect(await cacheOf('/app.js?0123456789ab')).toBe('no-store');
 });
 
 test('after a busy day, the first page takes 40 kB at most, and all files of the console take 90 kB', async () => {

@@ -53,7 +53,8 @@ async function scriptsIn(directory: string): Promise<ReadonlyMap<string, Script>
 export async function loadStaticFiles(directory = join(projectDirectory, 'dist/web')): Promise<StaticFiles> {
   const plain = await readFile(join(directory, APP));
   const scripts = await scriptsIn(directory);
-  const script = loaderOf(`${APP}?${hashOf(plain, 'hex').slice(0, 12)}`);
+  const appAddress = `${APP}?${hashOf(plain, 'hex').slice(0, 12)}`;
+  const script = loaderOf(appAddress);
   // A browser shows nothing until it has the styles, so they are part of the page.
   const styles = (await readFile(join(directory, 'app.css'))).toString();
   // Bundled from src/web/initial-html.tsx.
@@ -67,10 +68,12 @@ export async function loadStaticFiles(directory = join(projectDirectory, 'dist/w
       const file = scripts.get(path);
       if (file === undefined) return false;
       const isCompressed = acceptsGzip(request);
+      // During an upgrade, a proxy may have fetched the page from the server with the other release.
+      const isOwnVersion = path !== APP || request.url?.endsWith(appAddress) === true;
       response.writeHead(200, {
         'content-type': 'text/javascript; charset=utf-8',
         // Each version has an address of its own, so a browser never needs to ask again.
-        'cache-control': 'public, max-age=31536000, immutable',
+        'cache-control': isOwnVersion ? 'public, max-age=31536000, immutable' : 'no-store',
         vary: 'accept-encoding',
         'x-content-type-options': 'nosniff',
         ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
