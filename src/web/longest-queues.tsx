@@ -22,12 +22,12 @@ export function LongestQueuesCard(): JSX.Element {
   const rows = (last.current = data?.queues ?? last.current);
   return (
     <Card
-      title="Longest queues"
+      title="Longest queues of clients"
       aside={<a href="#clients">all clients</a>}
       isStale={isStale || data?.queues === null}
     >
       {rows === null ? <p class="soft">Not known yet.</p> : null}
-      {rows?.length === 0 ? <p>No messages are queued.</p> : null}
+      {rows?.length === 0 ? <p>No client has queued messages.</p> : null}
       {rows === null || rows.length === 0 ? null : (
         <DataTable columns={COLUMNS} rows={rows} keyOf={({ clientId }) => clientId} />
       )}

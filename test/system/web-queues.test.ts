@@ -205,6 +205,7 @@ test('a forward is tried, paused and resumed, and its messages are skipped, retu
   await link(page, 'historian').click();
   await button(page, 'Try').click();
   await card(page, 'Connection test').getByText('works').nth(1).waitFor();
+  await card(page, 'Forward').getByText('plant/+/temperature').waitFor();
   expect(await main.textContent()).not.toContain('s3cret');
   await command(main, 'Pause …', 'Pause historian');
   for (const value of ['201', '202', '203']) await publish('plant/1/temperature', value);

@@ -74,3 +74,13 @@ export const MessagePreview = ({ message }: Readonly<{ message: MessageView }>):
 export const TopicText = ({ topic }: Readonly<{ topic: string }>): JSX.Element => (
   <bdi>{visibleText(shortText(topic))}</bdi>
 );
+
+/** Topic filters, one on each line, for a `FactList`. Null if there are none. */
+export const filterList = (filters: readonly string[] = []): ComponentChildren =>
+  filters.length === 0
+    ? null
+    : filters.map((filter) => (
+        <p key={filter}>
+          <code>{visibleText(filter)}</code>
+        </p>
+      ));

@@ -89,17 +89,22 @@ export const forwardsEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists the forwards with their states, and the messages that were set aside.',
   query: {
+    name: 'name of a forward: adds `from`',
     aside: `name of a forward: adds the oldest ${DEAD_LETTERS_SHOWN_MAX} of its messages that were set aside`,
   },
   responseSchema: z.object({
     isServing: z.boolean(),
     forwards: listOf(forwardSchema),
+    from: listOf(z.string())
+      .optional()
+      .describe('Filters of the topics that the forward sends. Absent if it is not in the profile.'),
     aside: listOf(deadLetterSchema).optional(),
   }),
   handle: (server, _, { query }) => {
     const name = query.get('aside');
     const forwards = forwardReportsOf(server);
-    const common = { isServing: serves(server.pair.state), forwards };
+    const from = server.profile.forwards[query.get('name') ?? '']?.from;
+    const common = { isServing: serves(server.pair.state), forwards, ...(from && { from }) };
     if (name === null) return common;
     if (!forwards.some((one) => one.name === name))
       throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('the name of a forward'));

@@ -1,14 +1,15 @@
 /** One forward: its state, its backlog, the messages that it has set aside, and its commands. */
 import type { JSX } from 'preact';
 import { countWithNoun } from '../../../base/index.ts';
-import { post } from '../../api.ts';
-import { Card, CommandButton, FactList, NumberTiles, PageTitle, TwoColumns } from '../../components/index.ts';
+import { get, post } from '../../api.ts';
+import { Card, CommandButton, FactList, filterList, NumberTiles, PageTitle, TwoColumns } from '../../components/index.ts';
 import { countText, localDateText, shortSpanText, sizeText } from '../../format.ts';
 import { forwardsIn, ForwardState, type ForwardRow } from '../../forwards.tsx';
 import { withInstanceHint } from '../../instance-hint.ts';
 import { nameText } from '../../item-link.tsx';
 import { whyForbidden } from '../../session.ts';
-import { isStale, type PairResponse } from '../../state.ts';
+import { activeServer, isStale, type PairResponse } from '../../state.ts';
+import { SLOW_POLL_MS, usePolling } from '../../use-polling.ts';
 import {
   DeadLettersCard,
   FailoverNote,
@@ -66,13 +67,15 @@ const numbersOf = ({ rate, waiting, waitingBytes, aside }: ForwardRow) => [
 ];
 
 function ForwardFacts({ forward }: Readonly<{ forward: ForwardRow }>): JSX.Element {
-  const { state, to, todo, sent, oldestAt, roomMs } = forward;
+  const { name, state, to, todo, sent, oldestAt, roomMs } = forward;
+  const { data } = usePolling(activeServer.value ?? '', () => get('/forwards', { name, on: 'active' }), SLOW_POLL_MS);
   const apply = <code>{withInstanceHint('lockstep apply')}</code>;
   return (
     <FactList
       rows={[
         ['state', <ForwardState key="state" forward={forward} />],
         ['do now', todo === '' ? null : withInstanceHint(todo)],
+        ['topics', filterList(data?.from)],
         ['destination', to === null ? null : <code>{to}</code>],
         ['sent', state === 'stands by' ? null : `${countWithNoun(sent, 'message')} since this server became active`],
         ['oldest', oldestAt === null ? null : `queued since ${localDateText(oldestAt)}`],

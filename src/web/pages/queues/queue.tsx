@@ -8,6 +8,7 @@ import {
   CommandButton,
   DataTable,
   FactList,
+  filterList,
   NumberTiles,
   PageTitle,
   StateLabel,
@@ -120,23 +121,13 @@ const numbersOf = ({ messages, bytes, readers, deadLetters }: QueueRow) => [
 function QueueFacts({ queue, details }: QueueProps): JSX.Element {
   const warnings = creationWarnings.value?.name === queue.name ? creationWarnings.value.texts : [];
   const notes = [...warnings, ...queueNotes(queue, queue.state !== 'waits')];
-  const filters = details?.from ?? [];
   return (
     <FactList
       rows={[
         ['state', <QueueState key="state" queue={queue} />],
         ['notes', notes.length === 0 ? null : notes.map((note) => <p key={note}>{asSentence(note)}</p>)],
         ['topic', <code key="topic">{visibleText(`$queue/${queue.name}`)}</code>],
-        [
-          'collects',
-          filters.length === 0
-            ? null
-            : filters.map((filter) => (
-                <p key={filter}>
-                  <code>{visibleText(filter)}</code>
-                </p>
-              )),
-        ],
+        ['collects', filterList(details?.from)],
         ['limits', details && `${countWithNoun(details.messagesMax, 'message')}, ${sizeText(details.sizeMax)}`],
         ['when full', details && (WHEN_FULL[details.whenFull] ?? details.whenFull)],
         ['failures', details && failuresText(details.failuresMax)],
