@@ -89,7 +89,14 @@ test('the bytes of the operations and keys never change', () => {
     .filter(({ key }) => key[0] === KINDS.terms || key[0] === KINDS.failures)
     .map(({ key, value }) => `${key.toString('hex')} ${value.toString('hex')}`);
   expect(hex(define())).toBe(`1c${hex(declare()).slice(2)}000100`);
-  expect([hex({ type: 'purgeQueue', queue }), hex(requeue(queue, [3])), ...stored]).toMatchInlineSnapshot();
+  expect([hex({ type: 'purgeQueue', queue }), hex(requeue(queue, [3])), ...stored]).toMatchInlineSnapshot(`
+    [
+      "1d010000000000000002000000",
+      "22010000000000000002000000010000000300000000000000090000006974206661696c656401010000000000000000",
+      "0d000000000000000100000000 0100",
+      "0e0000000000000001000000000000000000000000 0100000000",
+    ]
+  `);
 });
 
 test('an origin or an optional field of a later release is not misread', () => {
