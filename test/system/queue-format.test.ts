@@ -30,9 +30,13 @@ test.skipIf(released === null)(
 
     pair.hosts.secondary = older;
     expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
-    const refusal = await create();
-    expect(refusal.code).not.toBe(0);
-    expect(refusal.output).toMatch(/release 0\.3\.0.*Upgrade it/);
+    expect(await create()).toEqual({
+      code: 5,
+      output: expect.stringMatching(/release 0\.3\.0.* Upgrade it \[LS_QUEUE_RELEASES\]$/),
+    });
+    expect(await pair.run('switchover', 'primary')).toMatchObject({ code: 0 });
+    expect(await pair.waitUntilProtected()).toMatchObject({ active: 'secondary' });
+    expect((await create()).output).toMatch(/older release .* upgrade that server \[LS_ADMIN_OLD\]$/);
 
     await stopSecondary();
     pair.hosts.secondary = today;

@@ -54,7 +54,7 @@ test('the commands publish, list, show and delete without an MQTT login', async 
   expect(shown).toMatch(/expires .*unit = \\u001b\[2J\\u202e.*"n": 12345678901234567890,/s);
   expect(list + shown).not.toMatch(/[^\P{C}\n]/u);
   expect(asked).toMatch(/^5 .*This deletes 2 retained messages/s);
-  expect(JSON.parse((await run('retained delete', '#', '--yes', '--json')).slice(2))).toEqual({ deleted: 2, refused: 0 });
+  expect(JSON.parse((await run('retained delete', '#', '--yes', '--json')).slice(2))).toEqual({ deleted: 2 });
   const events = (await pair.client(active).events()) ?? [];
   expect(events.map(({ fields }) => fields)).toContainEqual(expect.objectContaining({ why: 'delete "#"', outcome: 'done: 2 messages' }));
 });

@@ -164,42 +164,6 @@ describe.skipIf(released === null)('beside an older release', () => {
     expect(await readFrom(client, QUEUE.address, 1)).toEqual(['a print']);
   });
 
-  test('beside release 0.3.0 no queue is created and the pair stays protected; after the first one, 0.3.0 refuses the store', async () => {
-    const pair = await freshPair();
-    const today = pair.hosts.secondary;
-    older(pair, 'secondary', latest ?? '');
-    expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
-    const create = () => pair.run('queue create orders --yes --on', 'primary');
-    expect(await create()).toEqual({
-      code: 5,
-      output: expect.stringMatching(/release 0\.3\.0.* Upgrade it \[LS_QUEUE_RELEASES\]$/),
-    });
-    expect(await pair.run('switchover', 'primary')).toMatchObject({ code: 0 });
-    expect(await pair.waitUntilProtected()).toMatchObject({ active: 'secondary' });
-    expect((await create()).output).toMatch(/older release .* upgrade that server \[LS_ADMIN_OLD\]$/);
-    expect(await formatsOf(pair, 'primary')).toEqual({ journal: 1, store: 1 });
-
-    const stopSecondary = async (): Promise<void> => {
-      pair.server('secondary').kill('SIGTERM');
-      await pair.server('secondary').ended;
-      await pair.waitForState('primary', 'STANDALONE');
-    };
-    await stopSecondary();
-    pair.hosts.secondary = today;
-    pair.start('secondary');
-    await pair.waitUntilProtected();
-    expect(await create()).toMatchObject({ code: 0 });
-    expect(await formatsOf(pair, 'secondary')).toEqual({ journal: 4, store: 4 });
-
-    await stopSecondary();
-    older(pair, 'secondary', latest ?? '');
-    const before = await everythingIn(pair.storePath('secondary'));
-    const refused = pair.start('secondary');
-    expect(await refused.ended).not.toBe(0);
-    expect(refused.lines.join('\n')).toMatch(/LS_STORE_NEWER/);
-    expect(await everythingIn(pair.storePath('secondary'))).toEqual(before);
-  });
-
   test('a store that uses what the first release does not know is refused by it, untouched', async () => {
     const pair = await pairOfStores(FIRST);
     const store = pair.storePath('secondary');

@@ -4,7 +4,6 @@ import {
   countText,
   countWithNoun,
   dateText,
-  PAYLOAD_FORMATS,
   payloadText,
   visibleText,
   type PayloadFormat,
@@ -20,7 +19,7 @@ import {
   type TargetOptions,
 } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { messageLines } from '../terminal/message-lines.ts';
+import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { parseMessageNumber } from '../terminal/message-numbers.ts';
 
 type Where = Pick<BodyOf<'POST /browse'>, 'source' | 'name'>;
@@ -39,7 +38,7 @@ export const withBrowseFlags = (command: Command): Command =>
     .alias('peek')
     .option('--from <number>', 'start at the message with this number; default: the oldest', parseMessageNumber)
     .option('--count <number>', 'show this many messages', parseCount, COUNT_USUAL)
-    .addOption(new Option('--as, --format <format>', 'how to show payloads').choices(PAYLOAD_FORMATS).default('auto'))
+    .addOption(payloadFormatOption())
     .addOption(
       new Option('--payload <number>', 'print the whole payload of this message; to a file or a pipe, byte for byte')
         .argParser(parseMessageNumber)

@@ -84,7 +84,7 @@ const rowText = ({ message, subtopics }: Row): string =>
     ...(message === null ? [] : [bytesText(message.bytes).padStart(9), messagePreview(message, PREVIEW_LENGTH)]),
   ].join('  ');
 
-async function show(topic: string, flags: Flags & Readonly<{ as: PayloadFormat }>): Promise<void> {
+async function show(topic: string, flags: Flags & Readonly<{ format: PayloadFormat }>): Promise<void> {
   const level = await fetchLevel(flags, { topic, count: 0 });
   if (level === null) return;
   const { message, subscribers, total } = level;
@@ -95,7 +95,7 @@ async function show(topic: string, flags: Flags & Readonly<{ as: PayloadFormat }
   }
   const lines = flags.json
     ? [jsonText({ ...message, subscribers })]
-    : messageLines(message, flags.as, [['subscribers', subscribersText(subscribers)]]);
+    : messageLines(message, flags.format, [['subscribers', subscribersText(subscribers)]]);
   // `console.log` would adapt a command in the payload to this pair.
   process.stdout.write(`${lines.join('\n')}\n`);
 }
@@ -112,35 +112,29 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
   if (!flags.yes) {
     const found = await request({ isDryRun: true });
     if (found.kind !== 'done') return printRefusal(found);
-    if (found.deleted === 0 && found.next === null) return printDeleted(filter, found, flags.json);
+    if (found.deleted === 0 && found.next === null) return printDeleted(filter, 0, flags.json);
     await requireConfirmation(
       `This deletes ${found.next === null ? '' : 'at least '}${countWithNoun(found.deleted, 'retained message')} of ${quoteClientId(filter)}. Connected subscribers, queues and forwards get an empty message for each.`,
       'the deletion',
       { flag: '--yes', isConfirmed: false },
     );
   }
-  const sum = { deleted: 0, refused: 0 };
+  let deleted = 0;
   for (let part = await request({}); ; part = await request({ after: part.next })) {
     if (part.kind !== 'done') return printRefusal(part);
-    sum.deleted += part.deleted;
-    sum.refused += part.refused;
-    if (part.next === null) return printDeleted(filter, sum, flags.json);
-    console.error(`${countText(sum.deleted)} deleted so far …`);
+    deleted += part.deleted;
+    if (part.next === null) return printDeleted(filter, deleted, flags.json);
+    console.error(`${countText(deleted)} deleted so far …`);
   }
 }
 
 function printDeleted(
   filter: string,
-  { deleted, refused }: Readonly<{ deleted: number; refused: number }>,
+  deleted: number,
   isJson: boolean,
 ): void {
   const hint = /[+#]/.test(filter) ? '' : `. For the topics below it, use ${quoteClientId(`${filter}/#`)}`;
-  if (isJson) console.log(jsonText({ deleted, refused }));
-  else if (deleted + refused === 0) console.log(`no retained message matches ${quoteClientId(filter)}${hint}`);
+  if (isJson) console.log(jsonText({ deleted }));
+  else if (deleted === 0) console.log(`no retained message matches ${quoteClientId(filter)}${hint}`);
   else console.log(`deleted ${countWithNoun(deleted, 'retained message')}`);
-  if (refused === 0) return;
-  console.error(
-    `${countWithNoun(refused, 'message')} could not be deleted, because a queue that gets their topics is full. Run this command again when it has space.`,
-  );
-  process.exitCode = exitCode('refused');
 }

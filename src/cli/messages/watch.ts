@@ -19,7 +19,7 @@ import { outputEnd } from '../terminal/output-end.ts';
 import { parseCount, waitForInterrupt } from './client-options.ts';
 
 type WatchFlags = TargetOptions &
-  Readonly<{ on: ServerName; count?: number; full: boolean; as: PayloadFormat; json: boolean }>;
+  Readonly<{ on: ServerName; count?: number; full: boolean; format: PayloadFormat; json: boolean }>;
 type Watch = Readonly<{ kind: 'done'; id: string; client: ServerClient }>;
 
 /** The server answers within two seconds, unless it is frozen. */
@@ -124,9 +124,9 @@ class Watcher {
   }
 }
 
-function linesOf(message: MessageView, { json, full, as }: WatchFlags): string[] {
+function linesOf(message: MessageView, { json, full, format }: WatchFlags): string[] {
   if (json) return [jsonText(message, 0)];
-  if (full) return [...messageLines(message, as), ''];
+  if (full) return [...messageLines(message, format), ''];
   const time = dateText(message.at ?? 0).slice(-8);
   return [`${time}  ${visibleText(message.topic)}  ${messagePreview(message, PREVIEW_LENGTH)}`];
 }

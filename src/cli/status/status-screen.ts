@@ -38,7 +38,7 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
   ['lag', (s) => (s.lag === null ? '-' : `${pluralText(s.lag.entries, 'entry', 'entries')}, ${bytesText(s.lag.bytes)}`)],
   ['sync', ({ sync }) => (sync === null ? '-' : syncText(sync))],
   ['clients', (s) => String(s.clients)],
-  ['queued', (s) => `${pluralText(s.queuedMessages, 'message')}`],
+  ['queued', (s) => pluralText(s.queuedMessages, 'message')],
   [lockLabels(site).name, (s) => `${shareText(s)}${agoText(s, 'share')}`],
   ...(site?.kind === 'witness' ? [] : [['gateway', gatewayCheckText] as const]),
   ['ports', (s) => checkText(s, 'ports')],

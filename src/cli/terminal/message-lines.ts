@@ -14,7 +14,7 @@ const NAME_WIDTH = 14;
 
 /** The flag that chooses the `format` of `messageLines`. */
 export const payloadFormatOption = (): Option =>
-  new Option('--as <format>', 'how to show payloads').choices(PAYLOAD_FORMATS).default('auto');
+  new Option('--format <format>', 'how to show payloads').choices(PAYLOAD_FORMATS).default('auto');
 
 /**
  * Returns one line for each fact, and then the payload. `more`: the caller's own facts, which come first. They must

@@ -1,5 +1,6 @@
 /** Checks every run of the pair within bounds. Prints the shortest run that breaks an invariant. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
+import { bytesText } from '../../base/index.ts';
 import {
   CLAUSES,
   Explorer,
@@ -133,7 +134,7 @@ function progressOf(title: string): (progress: Progress) => void {
     const perSecond = Math.round(((states - lastStates) * 1000) / (now - last));
     const { rss } = process.memoryUsage();
     console.error(
-      `${title}: ${depth} moves deep, ${states} states, ${states - expanded} still open, ${perSecond} a second, ${Math.round(rss / 1e6)} MB`,
+      `${title}: ${depth} moves deep, ${states} states, ${states - expanded} still open, ${perSecond} a second, ${bytesText(rss)}`,
     );
     last = now;
     lastStates = states;

@@ -13,8 +13,11 @@ const PREFIX = queueAddress('');
 const isQueue = ({ name, settings }: DeclaredQueue): boolean =>
   settings.readers === 'clients' && !isDeadLetterQueue(name);
 
-/** In a pair without queues, `$queue/…` is an ordinary topic. */
-export function queueRefusals(broker: Pick<Broker, 'queues' | 'hasRecipients'>, hasProfileQueues: () => boolean) {
+/**
+ * In a pair without queues, `$queue/…` is an ordinary topic. `usesQueues`: true if the pair counts as one with queues even
+ * while none is declared.
+ */
+export function queueRefusals(broker: Pick<Broker, 'queues' | 'hasRecipients'>, usesQueues: () => boolean) {
   /** The queue that was found last, so that a refusal need not list all queues. */
   let known: string | undefined;
   const hasQueues = (): boolean => {
@@ -25,6 +28,6 @@ export function queueRefusals(broker: Pick<Broker, 'queues' | 'hasRecipients'>, 
     if (broker.queues.isTooLarge(address, payload.length + properties.length)) return 'tooLarge';
     // An empty retained message only deletes one.
     if (!address.startsWith(PREFIX) || (isRetained && payload.length === 0)) return null;
-    return !broker.hasRecipients(address) && (hasProfileQueues() || hasQueues()) ? 'unknown' : null;
+    return !broker.hasRecipients(address) && (usesQueues() || hasQueues()) ? 'unknown' : null;
   };
 }

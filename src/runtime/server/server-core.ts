@@ -5,7 +5,7 @@
  */
 import { required, type Clock, type Log, type Random, type ServerName } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
-import { covers, QUEUE_FORMATS, type PairFact, type Stamp } from '../../core/pair/index.ts';
+import { covers, MANAGED_QUEUE_FORMATS, QUEUE_FORMATS, type PairFact, type Stamp } from '../../core/pair/index.ts';
 import {
   withTimeout,
   type Arbiter,
@@ -186,7 +186,11 @@ export class ServerCore {
       onDeclared: () => attached.forEach((plugin) => plugin.declared()),
     });
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
-    const queueRefusal = queueRefusals(broker, () => this.#queues.length > 0);
+    // Publishers must still be refused after an operator has deleted the last queue.
+    const queueRefusal = queueRefusals(
+      broker,
+      () => this.#queues.length > 0 || covers(replication.formats.current, MANAGED_QUEUE_FORMATS),
+    );
     // The connections create these, because they work only while they are open.
     const late: { drops?: DropTotals; publisher?: OperatorPublisher; watches?: Watches } = {};
     const attached: AttachedPlugin[] = [];

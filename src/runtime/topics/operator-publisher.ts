@@ -86,19 +86,16 @@ export class OperatorPublisher implements BrokerPlugin {
 
   /**
    * Deletes retained messages as a client does: with an empty retained message for each. They have QoS 0, so they
-   * don't fill the sessions of clients. `refused`: a declared queue that would get it is full, so the message stays.
-   * `find` is called when the server accepts messages.
+   * don't fill the sessions of clients, and no full queue refuses them. `find` is called when the server accepts messages.
    */
   async deleteRetained(
     find: () => readonly string[],
-  ): Promise<Readonly<{ kind: 'done'; deleted: number; refused: number }> | TopicRefusal | 'inactive' | 'unconfirmed'> {
+  ): Promise<Readonly<{ kind: 'done'; deleted: number }> | TopicRefusal | 'inactive' | 'unconfirmed'> {
     const obstacle = await this.#whenAccepting();
     if (obstacle !== null) return obstacle;
     const empty = { payload: new Uint8Array(), qos: 0, isRetained: true, properties: NO_PROPERTIES, expiresAt: null } as const;
     const outcomes = await this.#commit(find().map((address) => ({ address, ...empty })));
-    if (outcomes === 'unconfirmed') return outcomes;
-    const refused = outcomes.filter(({ type }) => type === 'refused').length;
-    return { kind: 'done', deleted: outcomes.length - refused, refused };
+    return outcomes === 'unconfirmed' ? outcomes : { kind: 'done', deleted: outcomes.length };
   }
 
   /** Returns null as soon as the server accepts messages. */

@@ -5,6 +5,7 @@ import {
   deadLetterQueueOf,
   fromDeadLetter,
   isDeadLetterQueue,
+  isInternalAddress,
   type MessageQueue,
   type QueuedMessage,
 } from '../../core/broker/index.ts';
@@ -64,10 +65,11 @@ export const browseEndpoint = endpoint({
     if ('kind' in found) return found;
     const messages: BrowsedMessage[] = [];
     const total = found.queue?.length ?? 0;
-    let bytes = 0;
+    let [read, bytes] = [0, 0];
     for (const queued of found.queue?.since(from) ?? []) {
-      if (messages.length === count || bytes >= PAGE_BYTES) return doneResult({ messages, next: queued.number, total });
-      messages.push(viewOf(queued, found.hasDeadLetters));
+      if (read === count || bytes >= PAGE_BYTES) return doneResult({ messages, next: queued.number, total });
+      if (isVisible(queued)) messages.push(viewOf(queued, found.hasDeadLetters));
+      read += 1;
       bytes += queued.message.bytes + queued.message.address.length;
     }
     return doneResult({ messages, next: null, total });
@@ -93,8 +95,9 @@ export const payloadEndpoint = endpoint({
   handle: (server, { number, offset = 0, ...where }) => {
     const found = find(server, where);
     if ('kind' in found) return found;
-    const payload = found.queue?.get(number)?.message.payload;
-    if (payload === undefined) return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
+    const queued = found.queue?.get(number) ?? null;
+    if (queued === null || !isVisible(queued)) return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
+    const { payload } = queued.message;
     const end = offset + PART_BYTES;
     return doneResult({
       payload: Buffer.from(payload.subarray(offset, end)).toString('base64'),
@@ -102,6 +105,9 @@ export const payloadEndpoint = endpoint({
     });
   },
 });
+
+/** A session that has subscribed to `$SYS` can have internal messages. */
+const isVisible = ({ message }: QueuedMessage): boolean => !isInternalAddress(message.address);
 
 /** A client ID can have 64 KiB. */
 const quoted = (name: string): string => JSON.stringify(name.slice(0, 400));

@@ -53,8 +53,8 @@ export const retainedEndpoint = endpoint({
   }),
   needsActive: () => true,
   event: ({ topic, from = '' }) => ({
-    order: 'retained',
-    why: `browse ${topic === null ? 'the root' : quotedTopic(topic)}${from === '' ? '' : ` from ${quotedTopic(from)}`}`,
+    order: 'browse',
+    why: `retained messages${topic === null ? '' : ` at ${quotedTopic(topic)}`}${from === '' ? '' : ` from ${quotedTopic(from)}`}`,
   }),
   handle: ({ broker }, { topic, from = '', count = TOPICS_MAX }) => {
     const refusal = topic === null ? null : branchRefusal(topic);
@@ -100,7 +100,6 @@ function subscribersOf(broker: Broker, topic: string): z.infer<typeof subscriber
 
 const deletionSchema = resultSchema({
   deleted: z.number().describe('Number of messages that this request has deleted, or would delete.'),
-  refused: z.number().describe('Number of messages that stay, because a queue that gets their topic is full.'),
   next: z.string().nullable().describe('`after` for the next request; null if all topics were checked.'),
 });
 type Deletion = z.infer<typeof deletionSchema>;
@@ -120,7 +119,9 @@ export const retainedDeletionEndpoint = endpoint({
   handle: async (server, { filter, after = null, isDryRun = false }, { principal }) => {
     const result: Deletion =
       filterRefusal(filter) ?? (isDryRun ? dryRun(server, filter, after) : await deleteMatching(server, filter, after));
-    const entry = { order: 'retained', why: `${isDryRun ? 'count' : 'delete'} ${quotedTopic(filter)}` };
+    const entry = isDryRun
+      ? { order: 'browse', why: `retained messages that match ${quotedTopic(filter)}` }
+      : { order: 'retained', why: `delete ${quotedTopic(filter)}` };
     const outcome = result.kind === 'done' ? { kind: 'done', why: countWithNoun(result.deleted, 'message') } : result;
     recordCommand(server, entry, principal.name, outcome);
     return result;
@@ -147,7 +148,7 @@ function findSlice(
 
 function dryRun({ broker }: ServerContext, filter: string, after: string | null): Deletion {
   const { addresses, next } = findSlice(broker, filter, after, DRY_RUN_TOPICS);
-  return doneResult({ deleted: addresses.length, refused: 0, next });
+  return doneResult({ deleted: addresses.length, next });
 }
 
 async function deleteMatching(
@@ -155,7 +156,7 @@ async function deleteMatching(
   filter: string,
   after: string | null,
 ): Promise<Deletion> {
-  const progress = { deleted: 0, refused: 0, next: after };
+  const progress = { deleted: 0, next: after };
   const find = (): readonly string[] => {
     const { addresses, next } = findSlice(broker, filter, progress.next, SLICE_TOPICS);
     progress.next = next;
@@ -169,7 +170,6 @@ async function deleteMatching(
       return failedResult('LS_TOPIC_UNCONFIRMED', topicErrors.LS_TOPIC_UNCONFIRMED(what));
     }
     progress.deleted += slice.deleted;
-    progress.refused += slice.refused;
   } while (progress.next !== null && clock.now() < end);
   return doneResult(progress);
 }

@@ -1,6 +1,7 @@
 /** One client: how it is connected, why it last disconnected, its session, subscriptions and messages. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { countWithNoun } from '../../base/index.ts';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
 import {
@@ -107,7 +108,7 @@ export const EndSessionDialog = ({
   >
     <p>
       This deletes {messagesText(queuedMessages)} and{' '}
-      {subscriptions === 1 ? '1 subscription' : `${countText(subscriptions)} subscriptions`}.
+      {countWithNoun(subscriptions, 'subscription')}.
     </p>
   </Dialog>
 );
@@ -164,7 +165,7 @@ function sessionFacts(row: Row | null): readonly Fact[] {
     ['user', user ?? 'none: an anonymous client'],
     [
       'queued',
-      queuedMessages === 0 ? 'nothing' : `${countText(queuedMessages)} messages, ${sizeText(queuedBytes)}`,
+      queuedMessages === 0 ? 'nothing' : `${countWithNoun(queuedMessages, 'message')}, ${sizeText(queuedBytes)}`,
     ],
     ['session', endText(row)],
   ];

@@ -131,3 +131,16 @@ test("the profile takes over an operator's queue, even one whose creation is not
   await pair.run(1_000);
   expect(broker.queues.all().map(({ origin }) => origin)).toEqual(SIM_QUEUES.map(() => 'profile'));
 });
+
+test('after an operator has deleted the last queue, a message to it is not acknowledged', async () => {
+  const pair = await TestPair.startProtected();
+  const { formats, pipeline } = required(pair.primary.server ?? null, 'the active server').replication;
+  const client = await pair.client().connect();
+  expect(await client.hasAck(client.publish('to a topic', '$queue/shared'), LONG_MS)).toBe(true);
+  void formats.raise(MANAGED_QUEUE_FORMATS);
+  await pair.until(() => formats.mayPropose('defineQueue'), LONG_MS);
+  pipeline.propose({ type: 'defineQueue', origin: 'operator', ...required(SIM_QUEUES[0], 'a queue') }, null);
+  pipeline.propose({ type: 'endQueue', name: 'shared' }, null);
+  await pair.run(1_000);
+  expect(await client.hasAck(client.publish('to no queue', '$queue/shared'), 5_000)).toBe(false);
+});

@@ -36,7 +36,8 @@ test('pages follow the numbers across gaps, and a reader gets each message once,
   await nextTurn();
   expect(await browse(api, where)).toMatchObject({ messages: ['2:c', '3:d'] });
   await nextTurn();
-  expect(reader.packets().slice(1)).toEqual(['a', 'c', 'd'].map((text) => `$queue/q=${text} q1`));
+  const published = reader.packets().filter((packet) => packet.startsWith('$queue'));
+  expect(published).toEqual(['a', 'c', 'd'].map((text, n) => `$queue/q=${text} q1 #${n + 1}`));
 });
 
 test('a dead letter has its own properties, its time of arrival and the reason, and no expiry', async () => {

@@ -162,7 +162,7 @@ test('a purge deletes the messages or the dead letters, counts them without an a
   send('q', ['3']);
   reader.send(pubackPacket(1), pubackPacket(2));
   await nextTurn();
-  expect([reader.packets(), waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['$queue/q=3 q1'], ['3'], []]);
+  expect([reader.packets(), waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['$queue/q=3 q1 #3'], ['3'], []]);
   const [row] = (await list()).queues;
   expect(row).toMatchObject({ drops: { purged: 2, at: null }, deadLetterDrops: { purged: 1, at: null } });
   expect(row && queueText(row)).toMatch(/; 2 messages purged; 1 dead letter purged$/);

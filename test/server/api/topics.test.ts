@@ -74,7 +74,7 @@ describe('retained messages', () => {
     });
     expect(await ask('POST /retained', { topic: '' })).toMatchObject({ subtopics: [{ topic: '/slash' }] });
     expect(api.events).toHaveLength(3);
-    expect(api.events[0]?.fields).toEqual({ order: 'retained', why: 'browse "plant"', by: 'ann', outcome: 'done' });
+    expect(api.events[0]?.fields).toEqual({ order: 'browse', why: 'retained messages at "plant"', by: 'ann', outcome: 'done' });
   });
 
   test('a branch is deleted in slices; connected subscribers see that, and absent ones get nothing queued', async () => {
@@ -85,7 +85,7 @@ describe('retained messages', () => {
     client.received();
     expect(await ask('POST /retained-deletion', { filter: 'plant/#', isDryRun: true })).toMatchObject({ deleted: 1_201 });
     const entries = server.proposals.bodies.length;
-    expect(await ask('POST /retained-deletion', { filter: 'plant/#' })).toEqual({ kind: 'done', deleted: 1_201, refused: 0, next: null });
+    expect(await ask('POST /retained-deletion', { filter: 'plant/#' })).toEqual({ kind: 'done', deleted: 1_201, next: null });
     expect(server.proposals.bodies.length - entries).toBe(3);
     expect(broker.retainedMatching('#', 9)).toEqual(['planter']);
     expect(broker.stats().retainedBytes).toBe('planter'.length * 2);
@@ -94,14 +94,15 @@ describe('retained messages', () => {
     expect(api.events.at(-1)?.fields).toMatchObject({ why: 'delete "plant/#"', outcome: 'done: 1,201 messages' });
   });
 
-  test('a filter deletes only its matches, and a message stays if a full queue refuses its deletion', async () => {
+  test('a filter deletes only its matches, even if a queue that gets their topics is full', async () => {
     const { broker, ask, declare, retain } = await activeServer();
     retain('a', 'a/1/x', 'a/1/y', 'a/2/x', 'a/3/x');
     declare('q', ['a/2/#', 'a/3/#']);
-    expect(await ask('POST /retained-deletion', { filter: 'a/+/x' })).toMatchObject({ deleted: 2, refused: 1 });
+    expect(await ask('POST /retained-deletion', { filter: 'a/+/x' })).toMatchObject({ deleted: 3 });
+    expect([broker.queues.get('q')?.queue.length, broker.drops.take().get('q')?.full]).toEqual([1, 1]);
     expect(await ask('POST /retained-deletion', { filter: 'a' })).toMatchObject({ deleted: 1 });
     expect(await ask('POST /retained-deletion', { filter: 'a' })).toMatchObject({ deleted: 0 });
-    expect(broker.retainedMatching('#', 9)).toEqual(['a/1/y', 'a/3/x']);
+    expect(broker.retainedMatching('#', 9)).toEqual(['a/1/y']);
   });
 
   test('a slow deletion answers with the place to continue, and an interrupted one with its count', async () => {
@@ -239,7 +240,7 @@ test.each([1, 20])('no route reaches a note or $SYS, beside %i other topics', as
   const filters = ['#', '+', '+/#', '+/+', '/#', '$/#', '$#', `${branch}/#`, `${branch}/+`, '$SYS/#', '$share/g/#', `$share/g/${note}`];
   const names = [...filters, '', '/', '$', '$\u0000', '\u0000', branch, `${branch}/`, note, '$SYS', bridge, `\u0000${note}`];
   declare('q', ['#']);
-  commit(open('all'), subscribe('all', '#'), subscribe('all', '+/#'));
+  commit(open('all'), subscribe('all', '#'), subscribe('all', '+/#'), subscribe('all', '$SYS/#'));
   write();
   retain(bridge, ...numbered(others, (n) => `$app${n}`));
   const answers: unknown[] = [await ask('POST /retained', { topic: null })];
@@ -262,6 +263,8 @@ test.each([1, 20])('no route reaches a note or $SYS, beside %i other topics', as
         answers.push(await ask('POST /browse', { source, name: where }).then((page) => (page.kind === 'done' ? page : null)));
     expect([notes.read('key'), notes.read('more/key')]).toEqual(['SECRET', 'SECRET']);
   }
+  expect(broker.sessionOf('all')?.queue.get(0)?.message.address).toBe(bridge);
+  expect(await ask('POST /payload', { source: 'session', name: 'all', number: 0 })).toMatchObject({ code: 'LS_QUEUE_NO_MESSAGE' });
   for (const topic of [note, branch, bridge, '$SYS'])
     for (const text of ['', 'forged'])
       expect(await ask('POST /publish', { topic, text, isRetained: true })).toMatchObject({ code: 'LS_TOPIC_INTERNAL' });

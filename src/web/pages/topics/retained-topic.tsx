@@ -115,19 +115,15 @@ function DeleteDialog({
     );
   }, []);
   const run = async (): Promise<string | null> => {
-    let [deleted, refused] = [0, 0];
+    let deleted = 0;
     for (let more: Readonly<{ after?: string }> = {}; ; ) {
       const part = await post('/retained-deletion', { filter, ...more });
       if (part.kind !== 'done') return asSentence(part.why);
       deleted += part.deleted;
-      refused += part.refused;
       report(`Deleted ${countWithNoun(deleted, 'retained message')}${part.next === null ? '.' : ' so far …'}`);
-      if (part.next === null) break;
+      if (part.next === null) return null;
       more = { after: part.next };
     }
-    return refused === 0
-      ? null
-      : `${countWithNoun(refused, 'message')} could not be deleted, because a queue that gets their topics is full.`;
   };
   return (
     <Dialog
