@@ -1,7 +1,7 @@
 /** Defines the errors of a server's endpoints and resources. */
 import { CodedError, type ServerName } from '../base/index.ts';
 import type { StateName } from '../core/pair/index.ts';
-import { FORMAT_WARNING } from '../core/verdict/index.ts';
+import { FORMAT_WARNING, unknownQueueText } from '../core/verdict/index.ts';
 
 export const resourceErrors = {
   LS_OPEN_FILES_LIMIT: (clients: number, wanted: number) =>
@@ -47,8 +47,7 @@ export const serviceApiErrors = {
 } as const;
 
 export const queueApiErrors = {
-  LS_QUEUE_UNKNOWN: (name: string) =>
-    `there is no queue ${name}; \`lockstep queue list\` shows all queues that clients share`,
+  LS_QUEUE_UNKNOWN: (name: string) => unknownQueueText(name, JSON.stringify(name.slice(0, 400))),
   LS_QUEUE_IN_PROFILE: (name: string, command: 'set' | 'delete') =>
     `the queue ${name} is in the profile. ${
       command === 'delete'

@@ -81,6 +81,8 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   expect(await lockstep('queue delete jobs --yes')).toMatch(/^5 .*LS_QUEUE_IN_PROFILE/);
   expect(await lockstep('queue delete orders --yes')).toMatch(/^0 .*\ndeleted orders with 1 message$/);
   expect(await lockstep('queue list')).toMatch(/^0 jobs {2}1 message[^\n]*$/);
-  expect(await lockstep('log --orders')).toMatch(/browse.*dead letters of queue "orders", the payload of 0/);
+  const log = await lockstep('log --orders');
+  expect(log).toMatch(/browse.*dead letters of queue "orders", the payload of 0/);
+  expect(log).not.toContain('raiseFormat');
   expect(client.connected).toBe(true);
 });

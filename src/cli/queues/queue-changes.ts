@@ -49,7 +49,11 @@ const settingsIn = ({ from, messagesMax, sizeMax, whenFull, failuresMax }: Setti
 });
 
 async function define(type: 'create' | 'set', name: string, flags: SettingsFlags): Promise<void> {
-  const report = await sendCommand(flags, { type, name, settings: settingsIn(flags), raiseFormat: false });
+  const page = await fetchQueues(flags);
+  if (type === 'set' && rowIn(page, name) === null) return;
+  const raiseFormat = page.isFormatRaised === false;
+  if (raiseFormat) await confirm(flags, FORMAT_WARNING, 'the new format');
+  const report = await sendCommand(flags, { type, name, settings: settingsIn(flags), raiseFormat });
   if (report === null) return;
   const kept = report.messages === 0 ? '' : `, which keeps its ${countWithNoun(report.messages, 'message')}`;
   console.log(

@@ -1,7 +1,7 @@
 /** Sends the requests of `lockstep queue` to the active server. */
 import { AdminError, adminErrors } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
-import { FORMAT_WARNING } from '../../core/verdict/index.ts';
+import { unknownQueueText } from '../../core/verdict/index.ts';
 import { printRefusal, readFromActive, sendToActive } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { profileOf, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
@@ -26,15 +26,12 @@ export const fetchQueues = async (flags: QueueFlags, name: string | null = null)
 export function rowIn({ queues }: QueuesPage, name: string): QueueRow | null {
   const row = queues.find((one) => one.name === name);
   if (row !== undefined) return row;
-  console.error(`there is no queue ${quoteClientId(name)}; \`lockstep queue list\` shows all queues`);
+  console.error(unknownQueueText(name, quoteClientId(name)));
   process.exitCode = exitCode('refused');
   return null;
 }
 
-/**
- * Asks first if the command would change the format of the stores. Returns null if the command failed, after printing
- * the reason.
- */
+/** Returns null if the command failed, after printing the reason. */
 export async function sendCommand(flags: QueueFlags, body: Body): Promise<Done | null> {
   const isInOlderReleases = body.type === 'end' || (body.type === 'return' && body.numbers === undefined);
   const report = await sendToActive(await profileOf(flags.on, flags, 'look'), async (client) => {
@@ -44,10 +41,6 @@ export async function sendCommand(flags: QueueFlags, body: Body): Promise<Done |
     return client.post('/declared-queues', body);
   });
   if (report.kind === 'done') return report;
-  if (report.code === 'LS_QUEUE_FORMAT' && 'raiseFormat' in body) {
-    await confirm(flags, FORMAT_WARNING, 'the new format');
-    return sendCommand(flags, { ...body, raiseFormat: true });
-  }
   printRefusal(report);
   return null;
 }

@@ -22,6 +22,7 @@ export {
   notCollectedText,
   queueNotes,
   queueText,
+  unknownQueueText,
   type DropReport,
   type QueueReport,
 } from './queue-report.ts';

@@ -8,6 +8,16 @@ export const FULL_FROM = 0.95;
 export const FORMAT_WARNING =
   'This changes the format of both stores permanently: the pair can no longer go back to release 0.3.0.';
 
+/** `quoted`: the name as it is safe to print. */
+export function unknownQueueText(name: string, quoted: string): string {
+  const remedy = name.startsWith('$queue/')
+    ? 'name it without $queue/, which only its topic has'
+    : name.startsWith('DLQ.')
+      ? 'for dead letters, name the queue that they came from. `queue browse` and `queue purge` have --dead-letters'
+      : '`lockstep queue list` shows all queues that clients share';
+  return `there is no queue ${quoted}; ${remedy}`;
+}
+
 const DROP_TEXTS = {
   full: 'the queue was full',
   tooLarge: 'too large for the queue',

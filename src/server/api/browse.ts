@@ -146,7 +146,7 @@ function find({ broker, connections }: ServerContext, { source, name }: Where): 
             `there is no forward ${quoted(name)} with a queue; \`lockstep forward list\` shows all forwards`,
           ),
         )
-      : refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(quoted(name)));
+      : refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(name));
   if (source === 'queue' || source === 'forward')
     return { queue: owner.queue, hasDeadLetters: isDeadLetterQueue(owner.name) };
   return { queue: broker.queues.get(deadLetterQueueOf(owner.name))?.queue ?? null, hasDeadLetters: true };

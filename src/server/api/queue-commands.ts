@@ -164,4 +164,4 @@ const inProfile = (name: string, command: 'set' | 'delete'): ApiRefusal =>
   refusedResult('LS_QUEUE_IN_PROFILE', queueApiErrors.LS_QUEUE_IN_PROFILE(JSON.stringify(name), command));
 
 const unknown = (name: string): ApiRefusal =>
-  refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(JSON.stringify(name)));
+  refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(name));

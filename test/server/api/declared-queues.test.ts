@@ -177,6 +177,8 @@ test.each(['end', 'delete'] as const)('`%s` removes a queue with its dead letter
   for (const name of ['none', 'forward/cloud', 'DLQ.old'])
     for (const one of [type, 'set', 'purge', 'return'] as const)
       expect(await command({ type: one, name })).toMatchObject(refused('LS_QUEUE_UNKNOWN'));
+  for (const [name, remedy] of [['$queue/old', 'without $queue/'], ['DLQ.old', '--dead-letters']] as const)
+    expect(await command({ type, name })).toMatchObject({ why: expect.stringContaining(remedy) });
   expect(await command({ type, name: 'old' })).toEqual({ kind: 'done', messages: 2, isFull: false });
   expect([drops.of('old').full, formats.current]).toEqual([0, QUEUE_FORMATS]);
   await command(create('made'));
