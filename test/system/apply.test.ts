@@ -4,7 +4,7 @@
  * @module-tag integration
  */
 import { watch } from 'node:fs';
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
@@ -12,6 +12,7 @@ import { projectDirectory } from '../../src/profile/index.ts';
 import { checkDelivery, connect, connected, Publisher, Subscriber } from '../support/clients/mqtt-js.ts';
 import { forms } from '../support/forms.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
+import { RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { HttpReceiver } from './forwarding/http-receiver.ts';
 
@@ -36,7 +37,7 @@ class Site {
   }
 
   #directory = (name: ServerName): string => join(this.pair.home, `machine-${name}`);
-  file = (name: ServerName): string => join(this.#directory(name), name, 'peer.yaml');
+  file = (name: ServerName, machine = name): string => join(this.#directory(machine), name, 'peer.yaml');
   run = (command: string, name: ServerName, ...flags: string[]) =>
     this.pair.run(command, name, ['--profile', this.#directory(name), ...flags]);
 
@@ -68,6 +69,16 @@ class Site {
       });
   }
 }
+
+/**
+ * The moments of a kill, as files on the secondary's machine show them: before it writes its profile, after that, and
+ * when both servers use the change. test/server/settings/apply.test.ts has all steps.
+ */
+const MOMENTS = [
+  { of: 'secondary', name: 'peer.yaml.lock' },
+  { of: 'secondary', name: 'peer.yaml' },
+  { of: 'primary', name: 'peer.yaml.lock' },
+] as const;
 
 for (const { count, tags } of forms(50, 1_000))
   test(
@@ -140,21 +151,32 @@ for (const { count, tags } of forms(50, 1_000))
       await site.agree();
       expect(disconnects).toBe(0);
 
-      // The secondary writes the change, and one of the servers is killed when it takes the lock for that.
-      for (const victim of SERVERS) {
-        await site.edit('primary', { queues: { [victim]: {} } });
-        const watcher = watch(dirname(site.file('secondary')), () => pair.server(victim).kill('SIGKILL'));
-        const { code, output } = await site.run('apply', 'primary', '--yes');
-        watcher.close();
-        expect(code, output).not.toBe(0);
-        await pair.server(victim).ended;
-        await pair.waitForState(otherServer(victim), 'STANDALONE');
-        pair.start(victim);
-        await pair.waitUntilProtected();
-        await site.until('a repair', async () => (await site.run('apply', 'primary', '--yes')).code === 0);
-        await site.agree();
-        expect(await readFile(site.file('secondary'), 'utf8')).toContain(`\n  ${victim}: {}`);
-      }
+      for (const [n, { of, name }] of MOMENTS.slice(0, tags.length === 0 ? 1 : undefined).entries())
+        for (const victim of SERVERS) {
+          const queue = `${victim}-${n}`;
+          await site.edit('primary', { queues: { [queue]: {} } });
+          const file = site.file(of, 'secondary');
+          const watcher = watch(dirname(file), (_, changed) => {
+            if (changed === name) pair.server(victim).kill('SIGKILL');
+          });
+          const { code, output } = await site.run('apply', 'primary', '--yes');
+          if (n === 0) expect(code, output).not.toBe(0);
+          await pair.server(victim).ended;
+          watcher.close();
+          await pair.waitForState(otherServer(victim), 'STANDALONE');
+          // It would expire after 10 s.
+          await rm(`${file}.lock`, { recursive: true, force: true });
+          pair.start(victim);
+          await pair.waitUntilProtected();
+          await site.until('servers that agree, or a status that says otherwise', async () => {
+            if ((await pair.status('primary'))?.profile !== undefined) return true;
+            const plan = await pair.client('primary').post('/apply', {});
+            return plan.kind === 'done' && plan.changes.length === 0;
+          });
+          await site.apply('primary');
+          await site.agree();
+          expect(await readFile(site.file('secondary'), 'utf8')).toContain(`\n  ${queue}: {}`);
+        }
 
       const roles = await pair.waitUntilProtected();
       await site.edit('primary', { queues: { secondary: {} }, filesMax: 7 });
@@ -171,3 +193,20 @@ for (const { count, tags } of forms(50, 1_000))
       expect(checkDelivery(publishers, subscriber)).toMatchObject({ lost: 0, unexpected: 0 });
     },
   );
+
+const older = await releasedProgram(RELEASE_0_3);
+
+test.skipIf(older === null)('beside release 0.3.0, apply changes only keys that may differ, and says what to do', async () => {
+  const site = await Site.create();
+  const { pair } = site;
+  pair.hosts.secondary = { ...pair.hosts.secondary, main: older ?? '', environment: {} };
+  await pair.startBoth();
+  await site.edit('primary', { level: 'warn', queues: { work: {} } });
+  expect(await site.run('apply', 'primary', '--yes')).toMatchObject({
+    code: 5,
+    output: expect.stringMatching(/must get queues too.*Upgrade it.*LS_APPLY_OLD/) as unknown,
+  });
+  await site.edit('primary', { level: 'warn' });
+  expect(await site.apply('primary')).toMatch(/log.level: info → warn[^]*takes no part[^]*Applied/);
+  await site.agree();
+});
