@@ -1,6 +1,6 @@
 /**
- * `npm run pictures`: takes the manual's pictures of the web console that show a pair with traffic. The tests in
- * test/system/web.test.ts take the others.
+ * `npm run pictures`: takes the manual's pictures of the web console that show a pair with traffic. The browser tests
+ * take the others: see docs/internals/testing.md.
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,8 +12,8 @@ import { PairUnderTest } from '../test/support/processes/pair.ts';
 
 const DIRECTORY = join(import.meta.dirname, '../docs/pictures');
 const MACHINES = ['press-1', 'press-2', 'oven-1', 'oven-2', 'scale-1'];
-/** The charts cover ten minutes. A third of that is enough to show a line. */
-const TRAFFIC_MS = 200_000;
+/** The charts cover ten minutes. A quarter of that is enough to show a line. */
+const TRAFFIC_MS = 150_000;
 
 const cleanUps: (() => unknown)[] = [];
 const pair = await PairUnderTest.create();

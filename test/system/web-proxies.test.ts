@@ -15,7 +15,7 @@ import { SERVERS, type ServerName } from '../../src/base/index.ts';
 import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
 import { listeningPorts } from '../../src/io/net/port-table.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { closeBrowser, emptyPage, picture, signedIn } from '../support/browser/pages.ts';
+import { closeBrowser, emptyPage, signedIn } from '../support/browser/pages.ts';
 import { freePort } from '../support/free-ports.ts';
 import { needPrograms } from '../support/machines/tools.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
@@ -80,7 +80,6 @@ async function changeSettings(page: Page, files: string): Promise<void> {
   await writeFile(file, text.replace('level: info', 'level: debug'));
   await page.getByText(/edited and not applied: log\.level.* lockstep apply/).waitFor();
   await page.getByText('Until the file is applied, the primary runs with info').waitFor();
-  await picture(page, 'settings-warning');
   await writeFile(file, text);
 
   await host.fill('127.0.0.2');
@@ -158,7 +157,6 @@ test('the console works behind both proxies and at IPv6 addresses, through failo
   await open(third, 'Alerts');
   await third.getByRole('button', { name: 'Run the doctor' }).click();
   await third.getByText(/repair.*, as of/).waitFor();
-  await picture(third, 'alerts');
   await open(third, 'Now');
   await kill('primary');
   await verdict(third, 'ALONE');

@@ -213,6 +213,8 @@ test(
     await field(bob).fill('8');
     await save(ann, '7');
     await ann.getByText('1 saved setting waits for a restart of both servers').waitFor();
+    await ann.getByRole('searchbox').fill('');
+    await ann.getByLabel('Which settings').selectOption('everyday');
     await picture(ann, 'settings');
     await save(bob, '8');
     const question = bob.getByRole('dialog', { name: /somebody else has changed 1/ });

@@ -22,9 +22,9 @@ const LATE_MS = 1_000;
 /** `events`: sorted by time, if possible from before the period. */
 export function timelineOf(events: readonly PairEvent[], period: TimeRange): TimelineSegment[] {
   const { periods, unknown } = activePeriodsIn(events, period.to);
-  const verdicts = events.flatMap(({ type, at, fields }) =>
+  const verdicts = events.flatMap(({ type, at, server, fields }) =>
     // The table of events lists the same words.
-    type === 'verdict' && 'word' in fields ? [{ at, word: fields.word as Condition }] : [],
+    type === 'verdict' && 'word' in fields ? [{ at, server, word: fields.word as Condition }] : [],
   );
   const segments: TimelineSegment[] = [];
   const add = (segment: TimelineSegment): void => {
@@ -45,11 +45,12 @@ export function timelineOf(events: readonly PairEvent[], period: TimeRange): Tim
   let end: number | null = null;
   for (const { server: active, from, to } of periods) {
     if (end !== null) addGap(end, from);
-    let now = {
-      at: from,
-      word: verdicts.findLast(({ at }) => at <= from + LATE_MS)?.word ?? ('NO ANSWER' as const),
-    };
-    for (const next of verdicts.filter(({ at }) => at > from + LATE_MS && at < to)) {
+    // The other server reports DOWN while it can't find the active one, and does not report that it has found it.
+    const isOutdated = ({ server, word }: (typeof verdicts)[number]): boolean => server !== active && word === 'DOWN';
+    const known = verdicts.filter((one) => one.at < from || !isOutdated(one));
+    const first = known.findLast(({ at }) => at <= from + LATE_MS);
+    let now = { at: from, word: first === undefined || isOutdated(first) ? ('NO ANSWER' as const) : first.word };
+    for (const next of known.filter(({ at }) => at > from + LATE_MS && at < to)) {
       add({ from: now.at, to: next.at, word: now.word, active });
       now = next;
     }

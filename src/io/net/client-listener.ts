@@ -132,6 +132,8 @@ export class ClientListener implements Listener {
     if (this.#address === null || port === 0) return checkPassed('free');
     const own = { address: this.#address, port };
     const others = await listeningPorts();
+    // If this server has become active meanwhile, the table has its own port.
+    if (this.port !== null) return checkPassed('open');
     if (others === null) return { ...checkPassed('not known'), isMet: null };
     if (!others.some((other) => portsConflict(own, other))) return checkPassed('free');
     return { isMet: false, value: 'taken', ...portInUseText(this.#hostPort, this.#key) };

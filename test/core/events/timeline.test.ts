@@ -50,3 +50,11 @@ test('a time that nobody can know is shown as such', () => {
     'PROTECTED',
   ]);
 });
+
+test("while a server is active, the other one's search for it is no outage", () => {
+  const wordsOf = (...events: PairEvent[]): string[] =>
+    timelineOf(events, { from: 0, to: HOUR }).map(({ word }) => word);
+  // The events of a failed primary are missing.
+  expect(wordsOf(verdict(-2_000, 'secondary', 'DOWN'), state(0, 'primary', 'ACTIVE'))).toEqual(['NO ANSWER']);
+  expect(wordsOf(...began, verdict(60_000, 'secondary', 'DOWN'))).toEqual(['PROTECTED']);
+});

@@ -79,5 +79,9 @@ test.runIf(process.platform === 'linux')(
       await once(other, 'close');
     }
     expect(await own.listener.checkPort()).toMatchObject({ isMet: true, value: 'free' });
+
+    // The server becomes active while the check reads the table.
+    const [during] = await Promise.all([own.listener.checkPort(), own.listener.bind()]);
+    expect(during).toMatchObject({ isMet: true, value: 'open' });
   },
 );

@@ -35,7 +35,7 @@ export function OptionRow({ setting }: Readonly<{ setting: WebSetting }>): JSX.E
     <div class={`option ${isShared ? 'one' : ''} ${className}`}>
       <div>
         <code>{key}</code> <span class="effect">{needsRestart(key) ? 'needs a restart' : 'no restart'}</span>
-        <p class="meaning">{meaning}</p>
+        <p class="meaning">{meaning.split('`').map((part, n) => (n % 2 === 0 ? part : <code key={n}>{part}</code>))}</p>
       </div>
       <div class="values">
         {scopes.map((scope) => (
