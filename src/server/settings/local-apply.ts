@@ -167,7 +167,7 @@ export class LocalApply {
     await settings.compare();
     const note = "the copy of the other server's profile on this machine";
     return file.copyLeaves(part.copy).then(
-      (keys) => (keys.length === 0 ? [] : [`${note} has other values for ${keys.join(', ')}, which stay`]),
+      (keys) => (keys.length === 0 ? [] : [`${note} has other values for ${keys.join(', ')}. No server reads it; copy the file here to update it`]),
       (error: unknown) => [`${note} was not updated: ${errorText(error)}`],
     );
   }
