@@ -130,4 +130,4 @@ test('behind HAProxy and nginx clients are served on when the active dies, and n
   const pauses = Object.entries(devices).map(([name, { pauseMs }]) => [name, Math.round(pauseMs)] as const);
   console.log(`longest pause, ms: ${pauses.map((each) => each.join(' ')).join(', ')}`);
   for (const [name, ms] of pauses) expect(ms, name).toBeLessThan(PAUSE_MS_MAX);
-}, 90_000);
+});

@@ -45,4 +45,4 @@ test('another program has the port of the passive: at risk, a switchover changes
     code: 0,
     output: expect.stringContaining(`${passive} is now active`) as string,
   });
-}, 90_000);
+});

@@ -130,7 +130,7 @@ test('all at once through kill -9 of the active: MQTT.js by TCP, TLS and WebSock
     }
   for (const { sessions } of [...receivers, ...senders])
     if (sessions !== null) expect(isKept(sessions), sessions.join()).toBe(true);
-}, 240_000);
+});
 
 test('mosquitto_rr is answered before and after kill -9 of the active, and mosquitto_sub -c finds what came before and since, with MQTT 3.1.1 and 5.0', async () => {
   const { pair, active, passive, servers, certificate } = await running();

@@ -10,4 +10,4 @@ test('spoilt packets: only packets and violations come out, the same however the
   // Otherwise the mutations would be useless, because all packets are refused or all are accepted.
   expect(accepted).toBeGreaterThan(250);
   expect(violations.size).toBeGreaterThan(40);
-}, 15000);
+});

@@ -338,7 +338,7 @@ test('one connection results from dialling at once, and it stays: 100 rounds ove
   }
   expect(crossed).toBeGreaterThan(20);
   expect([...codes(primary), ...codes(secondary)]).toEqual([]);
-}, 60_000);
+});
 
 for (const server of ['primary', 'secondary'] as const) {
   test(`where only the ${server} can dial, the other's being refused, the pair finds itself`, async () => {

@@ -266,7 +266,7 @@ test('each message arrives exactly once and in order, whatever is lost on the wa
     ),
     { numRuns: 200 },
   );
-}, 60_000);
+});
 
 /** A QoS 2 subscriber and a publisher, both durable, on one server. */
 async function readerAndPublisher(

@@ -112,7 +112,7 @@ test('a backlog is stored long before the interval is over', async () => {
   fixture.come(1);
   fixture.come(20);
   await expect.poll(() => fixture.stored, { timeout: 8_000 }).toBe(fixture.applied);
-}, 10_000);
+});
 
 test('while the disk is not done with a checkpoint as much may come again, and no more: then the server is behind', async () => {
   const fixture = await CheckpointFixture.begin();

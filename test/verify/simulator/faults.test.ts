@@ -25,7 +25,7 @@ for (const fault of FAULT_NAMES)
     const { strikes, broken } = await alone(fault);
     expect(broken).toBe(null);
     expect(strikes).toBeGreaterThan(0);
-  }, 60_000);
+  });
 
 test('a seed decides which faults a run has: the same ones again, and others than another seed', async () => {
   const namesOf = async (seed: number): Promise<string | undefined> =>

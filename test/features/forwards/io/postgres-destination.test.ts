@@ -97,7 +97,7 @@ describe('with a database', () => {
   // It ends with the test.
   beforeEach(async () => {
     database = await startDatabase();
-  }, 120_000);
+  });
 
   test('every kind of value is converted to the type of its column, and large numbers stay exact', async () => {
     await database.run(`create table "All" (at timestamptz, id text, topic varchar(20), machine text, none int,
