@@ -27,12 +27,12 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   };
   /** Returns the exit code and the output. */
   const type = async (line: string): Promise<string> => {
-    const command = start(line);
+    const command = start(`exec 2>&1; ${line}`);
     return `${await command.ended} ${command.lines.join('\n')}`;
   };
   const lockstep = (words: string): Promise<string> => type(`bin/lockstep ${words}`);
 
-  const first = start('bin/lockstep pair');
+  const first = start(`bin/lockstep pair --profile ${folder.profile}`);
   const pid = /kill -9 (\d+)/.exec(await first.line(/kill -9/))?.[1] ?? '';
   expect(await lockstep('queue add orders')).toMatch(/^5 .*back to release 0\.3\.0.*add --yes/s);
   const outputs = [];
@@ -48,7 +48,7 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
 
   first.kill('SIGTERM');
   await first.ended;
-  const second = start('bin/lockstep pair');
+  const second = start(`bin/lockstep pair --profile ${folder.profile}`);
   await waitUntilUp(second);
   expect(await lockstep('queue show orders')).toMatch(
     /^0 orders {2}0 messages; 0 readers; 1 message purged\norigin +created by an operator\ntopics +'plant\/#'/,

@@ -88,6 +88,7 @@ export class Scene {
       traffic: this.traffic,
       willClients: [],
       queues: [],
+      managedQueue: null,
       forwards: [],
       wasDiskFull: () => false,
     });
