@@ -6,7 +6,7 @@
 import type * as z from 'zod/mini';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { isOption, profileKeys, profileOptions } from './profile-keys.ts';
+import { isOption, profileKeys, profileOptions } from './sections.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
 import { nearestKey, expectedText } from './describe-option.ts';

@@ -17,7 +17,7 @@ import {
   type PairMismatch,
   type EffectiveValues,
 } from './pair-rules.ts';
-import { profileKeys, type Profile } from './profile-keys.ts';
+import { profileKeys, type Profile } from './sections.ts';
 
 type Side = ValidatedSource & Readonly<{ home: string }>;
 type NamedSide = Side & Readonly<{ server: ServerName }>;

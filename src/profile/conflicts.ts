@@ -1,7 +1,7 @@
 /** Finds conflicts: the ports and files that the servers of two pairs on one machine both use. */
 import { enabledListeners } from '../io/net/options.ts';
 import { hostsMayOverlap } from './cross-key-rules.ts';
-import type { Profile } from './profile-keys.ts';
+import type { Profile } from './sections.ts';
 
 /** `key`: the option in the first profile. */
 export type ResourceConflict = Readonly<{ key: string; kind: 'port' | 'path'; value: string }>;

@@ -4,7 +4,7 @@ import { checkPairOptions, type PairOptions } from '../core/pair/options.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { isLoopbackHost, listenHostIssue, parseNetwork, parseWebAddress } from './host.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { isOption, profileKeysOf, profileOptions, type ProfileKey } from './profile-keys.ts';
+import { isOption, profileKeysOf, profileOptions, type ProfileKey } from './sections.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
 import { foundText, profileIssue } from './issue.ts';

@@ -8,7 +8,7 @@ import { profileErrors, type ProfileIssue } from './errors.ts';
 import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';
 import { effectiveValuesIn } from './compare-pair.ts';
 import { isSecret, type EffectiveValues } from './pair-rules.ts';
-import { profileKeys, profileKeysOf, type ProfileKey } from './profile-keys.ts';
+import { profileKeys, profileKeysOf, type ProfileKey } from './sections.ts';
 import { optionAt, whyFixed } from './settings.ts';
 import { optionValueText } from './value-text.ts';
 import { redactCredentials } from './redact.ts';

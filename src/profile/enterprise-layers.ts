@@ -7,7 +7,7 @@
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { profileErrors, type ProfileIssue } from './errors.ts';
-import { profileKeys, type Profile } from './profile-keys.ts';
+import { profileKeys, type Profile } from './sections.ts';
 import { readSource, type ProfileSource } from './source.ts';
 import { readTextFile } from './text-file.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';

@@ -42,7 +42,7 @@ export { parseQueue } from './parse-queue.ts';
 export { coerceValue } from './coerce.ts';
 export { redactCredentials } from './redact.ts';
 export { nearestKey } from './describe-option.ts';
-export { profileKeys, profileOptions, type Profile, type ProfileKey } from './profile-keys.ts';
+export { profileKeys, profileOptions, type Profile, type ProfileKey } from './sections.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';
 export { EDIT_LOCK_STALE_MS, withEditLock } from './edit-lock.ts';

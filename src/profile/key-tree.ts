@@ -1,6 +1,6 @@
 /** Finds a key or a section in the tree of all profile keys. */
 import type { OptionTree } from '../base/index.ts';
-import { isOption, profileOptions, type ProfileKey } from './profile-keys.ts';
+import { isOption, profileOptions, type ProfileKey } from './sections.ts';
 
 export const isBelowNames = (path: readonly string[]): boolean =>
   path.some((_, depth) => {

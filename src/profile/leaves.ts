@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyOption, OptionTree } from '../base/index.ts';
 import { valueAt } from './parse-yaml.ts';
-import { isOption, type ProfileKey } from './profile-keys.ts';
+import { isOption, type ProfileKey } from './sections.ts';
 import { optionAtPath } from './key-tree.ts';
 import type { ProfileSnapshot } from './snapshot.ts';
 

@@ -19,7 +19,7 @@ import {
 import { foreignKind, withLock } from './lock.ts';
 import { isMember, memberSource } from './member.ts';
 import { installPaths, type InstallPaths } from './install-paths.ts';
-import { profileKeysOf, type Profile } from './profile-keys.ts';
+import { profileKeysOf, type Profile } from './sections.ts';
 import { readTextFile } from './text-file.ts';
 import { readSource, type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';

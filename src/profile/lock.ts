@@ -5,7 +5,7 @@
 import { errorText } from '../base/index.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { parseHostAndPort, hostAndPortText, type HostAndPort } from './host.ts';
-import type { Profile } from './profile-keys.ts';
+import type { Profile } from './sections.ts';
 import { gatewayOptions, lockOptions, WITNESS_PORT } from './server-options.ts';
 import type { ProfileSource } from './source.ts';
 import { expectedText } from './describe-option.ts';

@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Profile } from './profile-keys.ts';
+import type { Profile } from './sections.ts';
 
 const fileOf = ({ store }: Profile): string => join(store.path, 'member.key');
 

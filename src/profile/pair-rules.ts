@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { AnyOption, OptionTree } from '../base/index.ts';
 import { isLoopbackHost } from './host.ts';
-import { isOption, profileKeys, type ProfileKey, type Profile } from './profile-keys.ts';
+import { isOption, profileKeys, type ProfileKey, type Profile } from './sections.ts';
 import { foreignKind } from './lock.ts';
 import { counterpart } from './describe-option.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';

@@ -10,7 +10,7 @@ import {
   profileOptions,
   sectionDescriptions,
   type ProfileKey,
-} from './profile-keys.ts';
+} from './sections.ts';
 import { defaultOf, expectedText } from './describe-option.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
 import { isLivePath, nodeAt } from './key-tree.ts';

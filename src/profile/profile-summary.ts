@@ -5,7 +5,7 @@
 import { valueAt } from './parse-yaml.ts';
 import { InvalidProfileError } from './errors.ts';
 import { parseHost } from './host.ts';
-import { profileKeysOf } from './profile-keys.ts';
+import { profileKeysOf } from './sections.ts';
 import { validateProfile, type ProfileRequest } from './load.ts';
 
 /** `ports`: those of both servers, including disabled listeners. */

@@ -1,5 +1,5 @@
 /** Holds the running profile of a server, and passes each change of it on to the parts that use it. */
-import type { Profile } from './profile-keys.ts';
+import type { Profile } from './sections.ts';
 
 /** Settles when the part works with the new profile. It must leave alone what has not changed. */
 export type ProfileListener = (next: Profile, previous: Profile) => void | Promise<void>;

@@ -5,7 +5,7 @@
 // Each command creates hundreds of these schemas, which takes several times as long with the full zod.
 import * as z from 'zod/mini';
 import { unreachable, type AnyOption, type OptionTree } from '../base/index.ts';
-import { isOption } from './profile-keys.ts';
+import { isOption } from './sections.ts';
 
 /**
  * Names that operators choose. They appear in messages, in paths of the state, and in variables of programs.

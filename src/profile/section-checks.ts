@@ -7,7 +7,7 @@ import { checkListeners } from '../io/net/options.ts';
 import { checkQueues, queueWarnings } from '../runtime/queues/options.ts';
 import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { profileOptions, type Profile } from './profile-keys.ts';
+import { profileOptions, type Profile } from './sections.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
 import { foundText, profileIssue } from './issue.ts';

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { SHIPPED_SECRET } from './cross-key-rules.ts';
 import { isLoopbackHost } from './host.ts';
 import { profileErrors, type ProfileErrorCode } from './errors.ts';
-import type { Profile } from './profile-keys.ts';
+import type { Profile } from './sections.ts';
 import { readTextFile } from './text-file.ts';
 
 export type SecurityWarning = Readonly<{ code: ProfileErrorCode; text: string }>;

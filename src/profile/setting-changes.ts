@@ -4,7 +4,7 @@ import { optionAtPath } from './key-tree.ts';
 import { leafChanges, leafId, leavesOf, namesIn, ORDERED_KEY, type Leaf } from './leaves.ts';
 import { isSecret } from './pair-rules.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
-import { profileKeys, type ProfileKey } from './profile-keys.ts';
+import { profileKeys, type ProfileKey } from './sections.ts';
 import { redactCredentials } from './redact.ts';
 import type { ProfileSnapshot } from './snapshot.ts';
 import { optionValueText } from './value-text.ts';

@@ -6,7 +6,7 @@ import { valueAt } from './parse-yaml.ts';
 import { isFatalIssue, profileIn, type ValidatedSource } from './load.ts';
 import { foreignKind } from './lock.ts';
 import { isSecret } from './pair-rules.ts';
-import { profileKeys, profileKeysOf, type ProfileKey, type Profile } from './profile-keys.ts';
+import { profileKeys, profileKeysOf, type ProfileKey, type Profile } from './sections.ts';
 import type { ProfileSource } from './source.ts';
 import { optionValueText } from './value-text.ts';
 import { redactCredentials } from './redact.ts';

@@ -2,7 +2,7 @@
 import { checkSource } from './check.ts';
 import { isFatalIssue, profileIn, restoreProfile, writtenValuesOf } from './load.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
-import { profileKeys, type Profile } from './profile-keys.ts';
+import { profileKeys, type Profile } from './sections.ts';
 import { put } from './source.ts';
 
 /** `written`: without defaults, and with paths as they were typed. */

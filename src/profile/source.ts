@@ -14,7 +14,7 @@ import {
   type RawValue,
   type CoercionIssue,
 } from './coerce.ts';
-import { profileKeys, profileKeysOf, type ProfileKey } from './profile-keys.ts';
+import { profileKeys, profileKeysOf, type ProfileKey } from './sections.ts';
 import {
   isRecord,
   otherKeysAt,

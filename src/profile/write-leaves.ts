@@ -3,7 +3,7 @@ import { optionAtPath } from './key-tree.ts';
 import { leafChanges, leavesOf, namesIn, ORDERED_KEY, withOwnValues, type Leaf } from './leaves.ts';
 import { isRecord } from './parse-yaml.ts';
 import { patchText, quoted, type Patch } from './patch-text.ts';
-import { profileKeys } from './profile-keys.ts';
+import { profileKeys } from './sections.ts';
 import type { ProfileSnapshot } from './snapshot.ts';
 import { optionValueText } from './value-text.ts';
 

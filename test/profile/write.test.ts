@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { encodeTextLike, decodeText } from '../../src/base/index.ts';
 import { shortProfileText } from '../../src/profile/index.ts';
-import { profileKeysOf } from '../../src/profile/profile-keys.ts';
+import { profileKeysOf } from '../../src/profile/sections.ts';
 import { applyChanges, type ProfileChange } from '../../src/profile/write.ts';
 
 const MADE = shortProfileText('The profile of the primary.', {
