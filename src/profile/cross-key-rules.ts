@@ -20,7 +20,9 @@ export const SHIPPED_SECRET = 'shipped-with-lockstep-change-me';
 const SECRET_LENGTH_MIN = 6;
 
 export const crossKeyIssues = (source: ProfileSource): ProfileIssue[] =>
-  [timingIssues, secretIssues, hostIssues, portIssues, webAddressIssues, proxyIssues].flatMap((check) => check(source));
+  [timingIssues, secretIssues, hostIssues, portIssues, webAddressIssues, proxyIssues].flatMap((check) =>
+    check(source),
+  );
 
 function timingIssues(source: ProfileSource): ProfileIssue[] {
   const given = source.values['timing'];
@@ -72,7 +74,8 @@ function webAddressIssues(source: ProfileSource): ProfileIssue[] {
       if (typeof address === 'string' && address !== '') parseWebAddress(address, 1);
       return [];
     } catch {
-      const wanted = 'a host and its port, for example localhost:8380, or an https:// address, which may have a path';
+      const wanted =
+        'a host and its port, for example localhost:8380, or an https:// address, which may have a path';
       const text = profileErrors.LS_PROFILE_VALUE(key, JSON.stringify(address), wanted);
       return [profileIssue(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, key)];
     }

@@ -82,12 +82,14 @@ export const isLoopbackHost = (host: unknown): boolean =>
 export function listenHostIssue(host: string): string | null {
   if (isIP(host) !== 0) return null;
   if (host.includes('://')) return 'only a host name or an address, not a URL';
-  if (/^(\[.+\]|[^:]*):\d+$/.test(host)) return 'only a host name or an address. The port has a key of its own';
+  if (/^(\[.+\]|[^:]*):\d+$/.test(host))
+    return 'only a host name or an address. The port has a key of its own';
   if (/^\[.+\]$/.test(host)) return `the address without brackets: "${host.slice(1, -1)}"`;
   if (/\/\d+$/.test(host)) return 'a single address, without the length of its network';
   const numbers = /^[\d.]+$/.test(host) ? host.split('.') : [];
   // The system also reads short forms such as 127.1, in which the last number stands for several.
-  const isWrongAddress = numbers.length > 4 || (numbers.length === 4 && numbers.some((one) => Number(one) > 255));
+  const isWrongAddress =
+    numbers.length > 4 || (numbers.length === 4 && numbers.some((one) => Number(one) > 255));
   return isWrongAddress || /[\s,;:/\\@<>[\]{}()"'$%=?#]|\.\./.test(host)
     ? 'one host name or address, for example 10.0.0.1, or 0.0.0.0 for all addresses'
     : null;

@@ -33,7 +33,13 @@ export { optionsManual, optionsText, profileText, shortProfileText } from './pri
 export { storePermissionWarnings, securityWarnings } from './security-warnings.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';
-export { isCollection, isSecret, pairMismatches, effectiveValuesOf, type EffectiveValues } from './pair-rules.ts';
+export {
+  isCollection,
+  isSecret,
+  pairMismatches,
+  effectiveValuesOf,
+  type EffectiveValues,
+} from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
 export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
 export { type ProfileChange } from './write.ts';

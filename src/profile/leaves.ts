@@ -86,7 +86,9 @@ export function leafChanges(before: readonly Leaf[], after: readonly Leaf[]): Le
   const old = new Map(before.map((leaf) => [leafId(leaf), leaf]));
   const kept = new Set(after.map(leafId));
   return [
-    ...before.filter((leaf) => !kept.has(leafId(leaf))).map((leaf) => ({ before: leaf, after: undefined, ...leaf })),
+    ...before
+      .filter((leaf) => !kept.has(leafId(leaf)))
+      .map((leaf) => ({ before: leaf, after: undefined, ...leaf })),
     ...after
       .map((leaf) => ({ before: old.get(leafId(leaf)), after: leaf, ...leaf }))
       .filter((change) => !isDeepStrictEqual(change.before, change.after)),

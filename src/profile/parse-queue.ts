@@ -43,7 +43,8 @@ export function parseQueue(name: string, typed: TypedQueue, previous?: QueueOpti
     textOf(path[2] ?? 'name', { found: foundText(found), wanted });
   errors.push(...checkQueues(queues).map(issueText));
   // A profile may have such a name only because earlier releases accepted it.
-  if (name.startsWith('DLQ.')) errors.push(...queueWarnings({ [name]: { ...options, from: [] } }).map(issueText));
+  if (name.startsWith('DLQ.'))
+    errors.push(...queueWarnings({ [name]: { ...options, from: [] } }).map(issueText));
   if (errors.length > 0) return { errors };
   for (const filter of options.from) {
     const issue = listItemIssue({ value: filter, typed: filter });

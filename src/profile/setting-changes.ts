@@ -47,7 +47,10 @@ export function settingChanges(key: ProfileKey, from: ProfileSnapshot, to: Profi
 }
 
 function orderChanges({ path }: ProfileKey, old: readonly string[], now: readonly string[]): SettingChange[] {
-  const [before, after] = [old.filter((name) => now.includes(name)), now.filter((name) => old.includes(name))];
+  const [before, after] = [
+    old.filter((name) => now.includes(name)),
+    now.filter((name) => old.includes(name)),
+  ];
   if (isDeepStrictEqual(before, after)) return [];
   return [{ path, kind: 'changed', before: before.join(', '), after: after.join(', ') }];
 }

@@ -38,7 +38,11 @@ export function withKeys(
  * Returns the next running profile: the live keys from `applied`, and the others as they run. A live key also waits for
  * the restart if it needs one that does, as a service needs its new repository.
  */
-export function nextRunning(running: ProfileSnapshot, applied: ProfileSnapshot, home: string): ProfileSnapshot {
+export function nextRunning(
+  running: ProfileSnapshot,
+  applied: ProfileSnapshot,
+  home: string,
+): ProfileSnapshot {
   let keys = profileKeys().flatMap(({ key, option }) => (option.isLive === true ? [key] : []));
   while (keys.length > 0) {
     const { written } = withKeys(running, applied, keys);

@@ -4,7 +4,13 @@ import { countWithNoun, type ServerName } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, profileOf, serverCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
+import {
+  clientsOf,
+  profileOf,
+  serverCommand,
+  type ResponseOf,
+  type TargetOptions,
+} from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { readLine } from '../terminal/read-line.ts';
 import { RESTART_MS_MAX, restartServer } from './restart.ts';
@@ -21,8 +27,14 @@ export function addApplyCommand(program: Command): void {
     .option('--dry-run', 'only check and show the changes', false)
     .option('--restart', 'restart the servers if a setting needs it, the standby first', false)
     .option('--alone', 'change only this server if the other one is away or has an older release', false)
-    .option('--overwrite', "replace shared values in the other server's profile even if they may be newer", false)
-    .addOption(new Option('--json', 'like --dry-run, but print JSON').default(false).conflicts(['yes', 'restart']))
+    .option(
+      '--overwrite',
+      "replace shared values in the other server's profile even if they may be newer",
+      false,
+    )
+    .addOption(
+      new Option('--json', 'like --dry-run, but print JSON').default(false).conflicts(['yes', 'restart']),
+    )
     .action(async (server: ServerName, options: ApplyOptions) => {
       const profile = await profileOf(server, options, 'look');
       const request = async (hash?: string): Promise<Report | null> => {
@@ -64,13 +76,21 @@ function planLines({ file, changes }: Report, { enterprise }: Profile): string[]
     ...changes.map(changeLine),
     ...(enterprise.primaryUrl === ''
       ? []
-      : ['Changes on the enterprise server are loaded at a start: run lockstep restart for each server, the standby first.']),
+      : [
+          'Changes on the enterprise server are loaded at a start: run lockstep restart for each server, the standby first.',
+        ]),
   ];
 }
 
 function changeLine({ key, kind, before, after, needsRestart, on }: Report['changes'][number]): string {
-  const notes = [...(on.length === 1 ? [`only on the ${on.join()}`] : []), ...(needsRestart ? ['needs a restart'] : [])];
-  const values = before === after ? 'changed in a part that is not shown' : `${before || '(empty)'} → ${after || '(empty)'}`;
+  const notes = [
+    ...(on.length === 1 ? [`only on the ${on.join()}`] : []),
+    ...(needsRestart ? ['needs a restart'] : []),
+  ];
+  const values =
+    before === after
+      ? 'changed in a part that is not shown'
+      : `${before || '(empty)'} → ${after || '(empty)'}`;
   const text = {
     added: `+ ${key}${after === '' ? '' : `  { ${after} }`}`,
     removed: `- ${key}`,
@@ -86,7 +106,9 @@ async function confirm({ changes, restart }: Report, options: ApplyOptions): Pro
   if (options.yes || changes.length + restart.length === 0) return options.restart;
   if (changes.length === 0 && options.restart) return true;
   const answers = [
-    ...(changes.length > 0 ? [`yes to apply${options.restart && restart.length > 0 ? ' and restart' : ''}`] : []),
+    ...(changes.length > 0
+      ? [`yes to apply${options.restart && restart.length > 0 ? ' and restart' : ''}`]
+      : []),
     ...(restart.length > 0 && !options.restart
       ? [`restart to ${changes.length > 0 ? 'apply and ' : ''}restart ${namesOf(restart)}`]
       : []),
@@ -101,13 +123,19 @@ async function confirm({ changes, restart }: Report, options: ApplyOptions): Pro
   throw new CliError('LS_CLI_ASK', cliErrors.LS_CLI_ASK('the change', '--yes'), exitCode('refused'));
 }
 
-const namesOf = (servers: readonly ServerName[]): string => servers.map((server) => `the ${server}`).join(', then ');
+const namesOf = (servers: readonly ServerName[]): string =>
+  servers.map((server) => `the ${server}`).join(', then ');
 
 /** Prints the steps instead if `options.restart` is false, or if this command can't restart the servers. */
-async function restartAll(profile: Profile, servers: readonly ServerName[], options: ApplyOptions): Promise<void> {
+async function restartAll(
+  profile: Profile,
+  servers: readonly ServerName[],
+  options: ApplyOptions,
+): Promise<void> {
   const names = namesOf(servers);
   const { own, peer } = clientsOf(profile);
-  const clientsFor = (server: ServerName) => (server === profile.server ? { own, peer } : { own: peer, peer: own });
+  const clientsFor = (server: ServerName) =>
+    server === profile.server ? { own, peer } : { own: peer, peer: own };
   const statuses = await Promise.all(servers.map((server) => clientsFor(server).own.status()));
   if (!statuses.every((status) => status?.isStartedAgain === true)) {
     console.log(
@@ -116,8 +144,7 @@ async function restartAll(profile: Profile, servers: readonly ServerName[], opti
     if (options.restart) process.exitCode = exitCode('refused');
     return;
   }
-  if (!options.restart)
-    return console.log(`To restart ${names}, run lockstep apply --restart.`);
+  if (!options.restart) return console.log(`To restart ${names}, run lockstep apply --restart.`);
   for (const server of servers) {
     const restart = { ...options, why: 'to apply new settings', for: RESTART_MS_MAX, anyway: false };
     process.exitCode = await restartServer(server, clientsFor(server), restart);

@@ -5,7 +5,11 @@ import { exitCode } from '../exit-codes.ts';
 import { clientsOf, serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 export function addReloadCommand(program: Command): void {
-  serverCommand(program, 'reload', 'reload the certificates; run it for both servers. For settings, use apply')
+  serverCommand(
+    program,
+    'reload',
+    'reload the certificates; run it for both servers. For settings, use apply',
+  )
     .option('--why <text>', 'reason to log', 'requested by an operator')
     .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
       const { own } = clientsOf(await profileOf(server, options, 'look'));

@@ -70,9 +70,7 @@ export async function restartServer(
 
   const now = await waitForRestart(own, pid, isInTime);
   if (now === null) throw restartTimeoutError(server, options.for);
-  console.log(
-    `${server} is running again after ${took()}: ${versionText(before, now)}, process ${now.pid}`,
-  );
+  console.log(`${server} is running again after ${took()}: ${versionText(before, now)}, process ${now.pid}`);
 
   const pair = await waitUntilProtected(server, own, peer, isInTime);
   const isProtected = exitReasonOf(pair) === 'done';

@@ -13,7 +13,11 @@ export type ProfileReport = Readonly<{
 }>;
 
 /** `todo`: follows "Do now". */
-export type ProfileProblem = Readonly<{ kind: 'error' | 'edited' | 'different' | 'restart'; text: string; todo: string }>;
+export type ProfileProblem = Readonly<{
+  kind: 'error' | 'edited' | 'different' | 'restart';
+  text: string;
+  todo: string;
+}>;
 
 const SHOWN_MAX = 3;
 
@@ -32,13 +36,13 @@ export function profileProblems(
     if (error !== undefined)
       problems.push({
         kind: 'error',
-text: `The ${server} would not start with its profile: ${error}.`,
+        text: `The ${server} would not start with its profile: ${error}.`,
         todo: `correct the profile of the ${server}, then run lockstep apply there`,
       });
     else if (edited.length > 0)
       problems.push({
         kind: 'edited',
-text: `The profile of the ${server} was edited and not applied: ${keysText(edited)}.`,
+        text: `The profile of the ${server} was edited and not applied: ${keysText(edited)}.`,
         todo: `run lockstep apply on the ${server}`,
       });
   }
@@ -51,13 +55,13 @@ text: `The profile of the ${server} was edited and not applied: ${keysText(edite
   if (different.length > 0)
     problems.push({
       kind: 'different',
-text: `The two servers run with different settings: ${keysText(different)}.`,
+      text: `The two servers run with different settings: ${keysText(different)}.`,
       todo: 'run lockstep apply on either server',
     });
   if (waiting.length > 0)
     problems.push({
       kind: 'restart',
-text: `The ${waiting.map(({ server }) => server).join(' and the ')} must be restarted for ${keysText(restartKeys)}.`,
+      text: `The ${waiting.map(({ server }) => server).join(' and the ')} must be restarted for ${keysText(restartKeys)}.`,
       todo: 'run lockstep apply --restart',
     });
   return problems;

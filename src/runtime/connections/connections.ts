@@ -3,7 +3,14 @@
  * belongs to which client. It is only open while this server is active. After that, it sends nothing more, and
  * discards the answers that were waiting for a commit. Source: PROTOCOL.md §2 Ack, §3.
  */
-import { pluralText, required, ThrottledWarnings, type Clock, type Log, type Random } from '../../base/index.ts';
+import {
+  pluralText,
+  required,
+  ThrottledWarnings,
+  type Clock,
+  type Log,
+  type Random,
+} from '../../base/index.ts';
 import type { Broker, BrokerStats, MayPropose, Session, GroupMember } from '../../core/broker/index.ts';
 import type { CheckResult, ClockReport } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
@@ -246,7 +253,10 @@ export class Connections {
     this.#review.clear();
     this.#drain.end();
     if (clients > 0)
-      this.#deps.log.write({ level: 'info', text: `${pluralText(clients, 'client was', 'clients were')} disconnected: ${why}` });
+      this.#deps.log.write({
+        level: 'info',
+        text: `${pluralText(clients, 'client was', 'clients were')} disconnected: ${why}`,
+      });
     return this.#listeners.close();
   }
 

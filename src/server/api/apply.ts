@@ -22,7 +22,9 @@ export const applyEndpoint = endpoint({
     hash: z
       .string()
       .optional()
-      .describe('From an earlier response: applies the changes that it has shown. Without it, nothing is changed.'),
+      .describe(
+        'From an earlier response: applies the changes that it has shown. Without it, nothing is changed.',
+      ),
     isAlone: z
       .boolean()
       .optional()
@@ -38,7 +40,9 @@ export const applyEndpoint = endpoint({
     file: z.string().describe('The profile on the machine of this server.'),
     changes: listOf(change),
     warnings: listOf(z.string()),
-    restart: listOf(serverNameSchema).describe('The servers that need a restart afterwards, the standby first.'),
+    restart: listOf(serverNameSchema).describe(
+      'The servers that need a restart afterwards, the standby first.',
+    ),
   }),
   handle: ({ settings }, body, { principal }) => settings.apply({ ...body, by: principal.name }),
 });

@@ -36,16 +36,16 @@ const setting = z.object({
   usual: z.string().nullable().describe('The default; null: the profile must have a value.'),
   isUsual: z.boolean(),
   isShared: z.boolean().describe('Both profiles must have the same value.'),
-  isLive: z.boolean().optional().describe('A new value takes effect without a restart. Absent in older releases.'),
+  isLive: z
+    .boolean()
+    .optional()
+    .describe('A new value takes effect without a restart. Absent in older releases.'),
   writtenAs: z
     .string()
     .nullable()
     .describe("The key of the other server's profile that gets the same value."),
   value: z.string().describe('The value in the file. For a secret: `set`, or empty.'),
-  running: z
-    .string()
-    .nullable()
-    .describe('The value in use; null if it is the one in the file.'),
+  running: z.string().nullable().describe('The value in use; null if it is the one in the file.'),
   whyFixed: z.string().nullable().describe("Why this setting can't be changed here; null if it can."),
 });
 
@@ -111,8 +111,7 @@ const change = z.object({
 
 export const profileChangeEndpoint = endpoint({
   role: 'decide',
-  meaning:
-    'Changes settings in the profiles of both servers. Those that need no restart apply at once.',
+  meaning: 'Changes settings in the profiles of both servers. Those that need no restart apply at once.',
   requestSchema: z.object({
     changes: listOf(change),
     hashes: z
@@ -169,11 +168,7 @@ function peerProfile({ profile, pair }: ServerContext, { principal }: RequestCon
     profile,
     principal.name,
   );
-  const request = async (
-    step: keyof ProfileEditor,
-    read: string,
-    changes: readonly ProfileChange[],
-  ) => {
+  const request = async (step: keyof ProfileEditor, read: string, changes: readonly ProfileChange[]) => {
     const found = await client.post(
       '/profile-part',
       { step, hash: read, changes },

@@ -102,14 +102,18 @@ export async function draftApply(
     .flatMap((key): PlannedChange[] => {
       const needsRestart = settingChanges(key, running, applied).length > 0;
       // The running value stays if the change only undoes an edit, or one that waits for a restart.
-      const found = [now.running, now.applied, before.snapshot].map((one) => settingChanges(key, one, applied));
+      const found = [now.running, now.applied, before.snapshot].map((one) =>
+        settingChanges(key, one, applied),
+      );
       return (found.find(({ length }) => length > 0) ?? []).map((one) => ({ ...one, needsRestart }));
     });
   const fromEnvironment = environmentPaths(text);
   const lost = changes.find(({ path }) => fromEnvironment.some((one) => startsWith(one, path)));
   if (lost !== undefined) throw applyError('LS_APPLY_ENVIRONMENT', lost.path.join('.'));
   // A listener that was added is listed by its name.
-  const changedKeys = changes.map(({ path, kind }) => [...path, ...(kind === 'added' ? ['enabled'] : [])].join('.'));
+  const changedKeys = changes.map(({ path, kind }) =>
+    [...path, ...(kind === 'added' ? ['enabled'] : [])].join('.'),
+  );
   const listening = await listenIssues(applied.profile, changedKeys);
   const error = saveErrorFor(listening);
   if (error !== null) throw error;

@@ -161,7 +161,10 @@ export class ForwardAdmin {
   }
 
   /** Connects as an additional client, checks login and permissions, and sends nothing. */
-  async testConnection(name: string, forwards = this.#forwards.deps.forwards()): Promise<ConnectionTestResult> {
+  async testConnection(
+    name: string,
+    forwards = this.#forwards.deps.forwards(),
+  ): Promise<ConnectionTestResult> {
     const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
     const unknown = { kind: 'setUp', why: `the profile has no forward ${name}`, todo: '' } as const;
     if (forward === undefined) return unknown;

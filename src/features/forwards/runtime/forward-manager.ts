@@ -203,7 +203,8 @@ export class ForwardManager implements BrokerPlugin {
     if (!this.#isDeclared || this.#isDraining) return;
     for (const [name, forward] of Object.entries(forwards)) {
       const previous = this.running.get(name);
-      const reader = previous?.isStopped === false ? null : this.deps.broker.attachReader(forwardQueueName(name));
+      const reader =
+        previous?.isStopped === false ? null : this.deps.broker.attachReader(forwardQueueName(name));
       if (reader === null) continue;
       this.running.set(name, new Forwarder(this.#forwarderDeps(name, forward), reader, previous));
       this.context.addReader(reader, () => {

@@ -142,7 +142,9 @@ export class Forwarder {
    * from now on, because its limits may be out of date.
    */
   finish(): Promise<void> {
-    this.#finished ??= withTimeout(this.#deps.clock, FINISH_MS_MAX, this.#drainAndSettle()).then(() => this.stop());
+    this.#finished ??= withTimeout(this.#deps.clock, FINISH_MS_MAX, this.#drainAndSettle()).then(() =>
+      this.stop(),
+    );
     return this.#finished;
   }
 
@@ -214,7 +216,8 @@ export class Forwarder {
     const target = { ...this.#deps.target, address: this.address };
     const session = sessionNameOf(target, pair);
     const { epoch } = metadata.content;
-    const startsClean = epoch === 0 || epoch < epochs().forced || isStaleSession(metadata.content, session, target);
+    const startsClean =
+      epoch === 0 || epoch < epochs().forced || isStaleSession(metadata.content, session, target);
     let hasLeftSession = false;
     return {
       ...{ pair, now, published, positionOf, isHoldingBack, random, metadata, startsClean, onError },

@@ -9,11 +9,16 @@ import { withCommitTimeout } from '../../../server/commit-timeout.ts';
 import { ForwardMonitor, type ForwardMonitorDeps } from './forward-monitor.ts';
 import { pollStandbyForwards, type StandbyPollDeps } from './standby-poll.ts';
 
-export function forwardsPluginOf(running: RunningProfile, clock: Clock, pairId: () => string): ForwardsPlugin {
+export function forwardsPluginOf(
+  running: RunningProfile,
+  clock: Clock,
+  pairId: () => string,
+): ForwardsPlugin {
   const plugin = new ForwardsPlugin(forwardsOf(running.current), openForwarding({ pairId }));
   running.onChange(async (next, previous) => {
     const forwards = forwardsOf(next);
-    if (!isDeepStrictEqual(forwards, forwardsOf(previous))) await withCommitTimeout(clock, plugin.change(forwards));
+    if (!isDeepStrictEqual(forwards, forwardsOf(previous)))
+      await withCommitTimeout(clock, plugin.change(forwards));
   });
   return plugin;
 }

@@ -22,7 +22,12 @@ export function tryForward(
 
 /** Tries a forward as this server's own file has it, or else as it runs. `isApplied`: it runs with these settings. */
 export async function tryForwardOfFile(
-  { forwards, profile, profileFile, clock }: Pick<ServerContext, 'forwards' | 'profile' | 'profileFile' | 'clock'>,
+  {
+    forwards,
+    profile,
+    profileFile,
+    clock,
+  }: Pick<ServerContext, 'forwards' | 'profile' | 'profileFile' | 'clock'>,
   name: string,
 ): Promise<Readonly<{ result: ConnectionTestResult; isApplied: boolean }>> {
   const file = await withTimeout(clock, READ_MS_MAX, profileFile.read()).catch(() => undefined);

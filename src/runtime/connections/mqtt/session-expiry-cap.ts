@@ -61,7 +61,11 @@ export class SessionExpiryCap {
       // Keeps the time at which the client left, from which the expiry counts.
       const { clientId, detachedAt } = session;
       const expirySeconds = Math.floor((pairClock.now() - detachedAt) / 1000) + this.#secondsMax;
-      disconnected(clientId, { isDurable: true, expirySeconds: Math.min(expirySeconds, NEVER_EXPIRES - 1), will: 'none' }, detachedAt);
+      disconnected(
+        clientId,
+        { isDurable: true, expirySeconds: Math.min(expirySeconds, NEVER_EXPIRES - 1), will: 'none' },
+        detachedAt,
+      );
       shortened += 1;
     }
     const pauseMs = isThrottling() ? THROTTLED_RETRY_MS : 1;
@@ -73,7 +77,8 @@ export class SessionExpiryCap {
     const { broker, pairClock, isConnected } = this.#deps;
     for (const session of broker.sessions()) {
       const { clientId, detachedAt, expiresAt } = session;
-      const isOver = detachedAt !== null && (expiresAt ?? Infinity) > pairClock.now() + this.#secondsMax * 1000;
+      const isOver =
+        detachedAt !== null && (expiresAt ?? Infinity) > pairClock.now() + this.#secondsMax * 1000;
       yield isOver && !isConnected(clientId) ? session : null;
     }
   }

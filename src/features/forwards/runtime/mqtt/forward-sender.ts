@@ -5,7 +5,13 @@
  */
 import type { QueuedMessage } from '../../../../core/broker/index.ts';
 import type { CloudLimits, ForwardFailure } from '../../core/index.ts';
-import { packetIdOf, REASON, InflightWindow, type PacketWriter, type ServerAck } from '../../../../core/mqtt/index.ts';
+import {
+  packetIdOf,
+  REASON,
+  InflightWindow,
+  type PacketWriter,
+  type ServerAck,
+} from '../../../../core/mqtt/index.ts';
 import { BacklogThrottle } from '../backlog-throttle.ts';
 import type { ForwardLinkDeps } from '../forward-link.ts';
 import { RateLimiter } from '../rate-limiter.ts';

@@ -20,8 +20,11 @@ export function sessionNameOf(target: ForwardTarget, pair: string): string {
 }
 
 /** True if the broker must forget the session of this name first. */
-export const isStaleSession = ({ leftSessions }: Sessions, name: string, { forward }: ForwardTarget): boolean =>
-  leftSessions.includes(name) && (forward.mqtt.qos === '2' || forward.back.qos === '2');
+export const isStaleSession = (
+  { leftSessions }: Sessions,
+  name: string,
+  { forward }: ForwardTarget,
+): boolean => leftSessions.includes(name) && (forward.mqtt.qos === '2' || forward.back.qos === '2');
 
 /**
  * Returns the sessions after a connection to the one of this name. `isPresent`: the broker has continued a session.
