@@ -64,7 +64,7 @@ peer:
   # Port of the other server's web console. 0: it has none. A port from 0 to 65535. Default: 8380.
   # Must match the other server's web.port.
   webPort: 8382
-  # Address at which browsers reach the other server's web console, as host:port. Empty:
+  # Address at which browsers reach the other server's web console: its web.address. Empty:
   # peer.clientHost and peer.webPort. Text. Default: empty. Must match the other server's
   # web.address.
   webAddress: ""
@@ -78,7 +78,7 @@ backchannel:
   # Port on which this server listens for the other server. A port from 1 to 65535. Default: 8300.
   port: 7301
   # Interval between attempts to connect to the other server. A shorter interval detects a restarted
-  # server sooner. A number of milliseconds from 20 to 60000. Default: 250.
+  # server sooner. A time from 20 ms to 1 min (without a unit: milliseconds). Default: 250.
   dialInterval: 250
   # Encryption between the two servers. They authenticate each other with pair.secret and need no
   # certificates. offered: the connection is encrypted if both servers support it (release 0.1.0
@@ -98,8 +98,8 @@ lock:
   file: share/lock.lck
   # Only for a share: time after which the file server releases the lock of a server that has lost
   # power. Only `lockstep doctor` uses it, and only for SMB; with NFSv4, it measures the time
-  # itself. With the settings in docs/setup/share.md ("SMB 3"), it is 12 s. 0: unknown. A number of
-  # milliseconds from 0 to 86400000. Default: 0. Must be the same on both servers.
+  # itself. With the settings in docs/setup/share.md ("SMB 3"), it is 12 s. 0: unknown. A time from
+  # 0 to 1 d (without a unit: milliseconds). Default: 0. Must be the same on both servers.
   freeAfter: 0
 
 # Machine that hosts the lock.
@@ -253,8 +253,8 @@ mqtt:
   # from 0 to 1000000. Default: 500. Must be the same on both servers.
   connectionRateMax: 500
   # Time after a server becomes active during which mqtt.connectionRateMax does not apply. After a
-  # failover, all clients reconnect at the same time, and many may share an address. A number of
-  # milliseconds from 0 to 600000. Default: 10000. Must be the same on both servers.
+  # failover, all clients reconnect at the same time, and many may share an address. A time from 0
+  # to 10 min (without a unit: milliseconds). Default: 10000. Must be the same on both servers.
   connectionRushTime: 10000
   # Maximum size of a packet from a client, including topic and payload. A client that announces a
   # larger packet is disconnected before the server allocates memory for it. A size from 64 to 32
@@ -327,30 +327,31 @@ mqtt:
   # much memory as its topic. A number from 0 to 65535. Default: 32.
   topicAliasMax: 32
   # Maximum time for which a session is kept after its client has disconnected, even if the client
-  # requests more. MQTT 5 clients are informed of it. 4294967295: permanently, which is what durable
-  # sessions of MQTT 3.1.1 request. A number of seconds from 0 to 4294967295. Default: 4294967295.
-  # Must be the same on both servers.
+  # requests more. MQTT 5 clients are informed of it. The highest value, which is the default, means
+  # no limit. That is what durable sessions of MQTT 3.1.1 request. A time such as 30 d, from 0 to
+  # about 136 years (without a unit: seconds). Default: 4294967295. Must be the same on both
+  # servers.
   sessionExpiryMax: 4294967295
   # Maximum lifetime of a message, retained or not, even if its publisher requests more. 0: the
-  # publisher decides; MQTT 3.1.1 messages never expire. A number of seconds from 0 to 4294967295.
-  # Default: 0. Must be the same on both servers.
+  # publisher decides; MQTT 3.1.1 messages never expire. A time such as 30 d, from 0 to about 136
+  # years (without a unit: seconds). Default: 0. Must be the same on both servers.
   messageExpiryMax: 0
   # Maximum keep-alive. An MQTT 5 client that requests a longer one, or none, is told to use this
   # value. A client that sends nothing for one and a half times its keep-alive is disconnected. 0:
-  # the client decides. A number of seconds from 0 to 65535. Default: 0.
+  # the client decides. A time from 0 to 65535 s (without a unit: seconds). Default: 0.
   keepAliveMax: 0
   # Time after which a client is disconnected if its backlog is full (mqtt.backlogSizeMax) and it
-  # reads nothing. A number of milliseconds from 1000 to 3600000. Default: 60000.
+  # reads nothing. A time from 1 s to 1 h (without a unit: milliseconds). Default: 60000.
   stallTimeout: 60000
-  # Timeout for the CONNECT packet after a client opens its connection. A number of milliseconds
-  # from 100 to 600000. Default: 10000.
+  # Timeout for the CONNECT packet after a client opens its connection. A time from 100 ms to 10 min
+  # (without a unit: milliseconds). Default: 10000.
   connectTimeout: 10000
   # Maximum size of the backlog: bytes not yet sent to one client. At this limit, the server stops
   # sending to the client and reading from it until it catches up. A size from 64 KiB to 256 MiB.
   # Default: 1 MiB.
   backlogSizeMax: 1 MiB
   # Interval between updates of the $SYS/ topics. Only values that have changed are sent. 0: no
-  # $SYS/ topics. A number of milliseconds from 0 to 3600000. Default: 10000.
+  # $SYS/ topics. A time from 0 to 1 h (without a unit: milliseconds). Default: 10000.
   sysInterval: 10000
   # Maximum size of all data that is waiting to be stored on both disks. At this limit, the server
   # slows down publishers. A size from 64 KiB to 1 GiB. Default: 16 MiB.
@@ -400,10 +401,14 @@ web:
   host: 127.0.0.1
   # Port of the web console. 0: no web console. A port from 0 to 65535. Default: 8380.
   port: 8381
-  # Address at which browsers reach the web console over HTTPS, as host:port. You need it only if it
-  # differs from web.host and web.port, for example in a container with published ports. Text.
-  # Default: empty.
+  # Address at which browsers reach the web console over HTTPS: host:port, or a URL such as
+  # https://example.org/broker. You need it only if it differs from web.host and web.port, for
+  # example behind a reverse proxy or in a container with published ports. Text. Default: empty.
   address: ""
+  # Reverse proxies that end TLS in front of the web console. They may connect without TLS, and must
+  # add each browser's address to X-Forwarded-For. A proxy on this machine works without being
+  # listed. An IP address or a network, or a list of them. Default: empty.
+  proxies: []
 
 # The log and its file.
 log:
@@ -422,61 +427,62 @@ log:
 # Times on which the pair bases its decisions.
 timing:
   # Interval between heartbeats to the other server. Each heartbeat responds to the last one
-  # received. A number of milliseconds from 20 to 60000. Default: 500. Must be the same on both
-  # servers.
+  # received. A time from 20 ms to 1 min (without a unit: milliseconds). Default: 500. Must be the
+  # same on both servers.
   pingInterval: 500
   # Time without a heartbeat from the other server, or without a response to this server's
   # heartbeats, after which the other server is considered DEAD. A frozen active server is replaced
-  # after this time. A number of milliseconds from 100 to 600000. Default: 3000. Must be the same on
-  # both servers.
+  # after this time. A time from 100 ms to 10 min (without a unit: milliseconds). Default: 3000.
+  # Must be the same on both servers.
   peerTimeout: 3000
   # Timeout for the standby to store an entry. After that, the active server considers the standby
-  # lost, even if its heartbeats continue: its disk may be hanging. A number of milliseconds from
-  # 100 to 600000. Default: 5000. Must be the same on both servers.
+  # lost, even if its heartbeats continue: its disk may be hanging. A time from 100 ms to 10 min
+  # (without a unit: milliseconds). Default: 5000. Must be the same on both servers.
   ackTimeout: 5000
   # Timeout for the server's own fdatasync. After that, the server stops accepting clients and
-  # releases the lock. A number of milliseconds from 100 to 600000. Default: 10000. Must be the same
-  # on both servers.
+  # releases the lock. A time from 100 ms to 10 min (without a unit: milliseconds). Default: 10000.
+  # Must be the same on both servers.
   diskTimeout: 10000
   # Interval at which an active server without the lock tries to acquire it again, and at which the
-  # lock keeper checks that it still holds the lock. It must be a multiple of pingInterval/2. A
-  # number of milliseconds from 10 to 600000. Default: 1000. Must be the same on both servers.
+  # lock keeper checks that it still holds the lock. It must be a multiple of pingInterval/2. A time
+  # from 10 ms to 10 min (without a unit: milliseconds). Default: 1000. Must be the same on both
+  # servers.
   activeLockReacquisitionInterval: 1000
   # Interval at which the standby tries to acquire the lock while the backchannel is down and the
   # active server may still hold it. It must be more than twice activeLockReacquisitionInterval;
-  # otherwise the server does not start. A number of milliseconds from 21 to 1800000. Default: 2500.
-  # Must be the same on both servers.
+  # otherwise the server does not start. A time from 21 ms to 30 min (without a unit: milliseconds).
+  # Default: 2500. Must be the same on both servers.
   passiveLockAcquisitionInterval: 2500
   # Time for which a newly started server looks for the other server before it tries to become
-  # active alone. A number of milliseconds from 0 to 3600000. Default: 5000. Must be the same on
-  # both servers.
+  # active alone. A time from 0 to 1 h (without a unit: milliseconds). Default: 5000. Must be the
+  # same on both servers.
   startupWait: 5000
   # Timeout for a server to become active when it is its turn. After that, it is the other server's
-  # turn. A number of milliseconds from 100 to 600000. Default: 3000. Must be the same on both
-  # servers.
+  # turn. A time from 100 ms to 10 min (without a unit: milliseconds). Default: 3000. Must be the
+  # same on both servers.
   claimTimeout: 3000
   # Timeout for an active server that has lost the other one to remove it from the record. Until
-  # then, it sends no acknowledgements. After this time, it stops accepting clients. A number of
-  # milliseconds from 100 to 600000. Default: 10000. Must be the same on both servers.
+  # then, it sends no acknowledgements. After this time, it stops accepting clients. A time from 100
+  # ms to 10 min (without a unit: milliseconds). Default: 10000. Must be the same on both servers.
   shrinkTimeout: 10000
   # Timeout for the other server to become active during a switchover. After that, the pair decides
-  # again which server becomes active. A number of milliseconds from 100 to 600000. Default: 5000.
-  # Must be the same on both servers.
+  # again which server becomes active. A time from 100 ms to 10 min (without a unit: milliseconds).
+  # Default: 5000. Must be the same on both servers.
   handoverTimeout: 5000
   # Timeout for a response from the lock keeper. After that, the server considers the lock lost. The
-  # keeper also holds the lock for this long for a server that sends no heartbeats. A number of
-  # milliseconds from 100 to 600000. Default: 2000. Must be the same on both servers.
+  # keeper also holds the lock for this long for a server that sends no heartbeats. A time from 100
+  # ms to 10 min (without a unit: milliseconds). Default: 2000. Must be the same on both servers.
   keeperTimeout: 2000
-  # Timeout for all probes of the gateway together. A number of milliseconds from 20 to 60000.
-  # Default: 1000. Must be the same on both servers.
+  # Timeout for all probes of the gateway together. A time from 20 ms to 1 min (without a unit:
+  # milliseconds). Default: 1000. Must be the same on both servers.
   gatewayTimeout: 1000
   # Number of times the server probes the gateway within gatewayTimeout. One response is enough. A
   # number from 1 to 20. Default: 3. Must be the same on both servers.
   gatewayProbes: 3
   # Time for which services keep running on a server that can reach neither the other server nor the
   # share or witness, for example because it is frozen. The other server starts them 2 s later. 0:
-  # calculated from the other times. A number of milliseconds from 0 to 3600000. Default: 0. Must be
-  # the same on both servers.
+  # calculated from the other times. A time from 0 to 1 h (without a unit: milliseconds). Default:
+  # 0. Must be the same on both servers.
   serviceLease: 0
 
 # Programs that run on only one server, usually the active one. They start in this order.
@@ -510,12 +516,12 @@ registry:
   # Name of this server in the registry. Empty: the names of the pair and the server, for example
   # plant-a/primary; for a member, the name of its machine. Text. Default: empty.
   name: ""
-  # Interval at which a server renews its services in the registry. A number of milliseconds from
-  # 100 to 60000. Default: 3000. Must be the same on both servers.
+  # Interval at which a server renews its services in the registry. A time from 100 ms to 1 min
+  # (without a unit: milliseconds). Default: 3000. Must be the same on both servers.
   heartbeat: 3000
   # Time for which a server keeps a service that it can't renew. Another server takes the service
-  # over 2 s later. A number of milliseconds from 500 to 3600000. Default: 15000. Must be the same
-  # on both servers.
+  # over 2 s later. A time from 500 ms to 1 h (without a unit: milliseconds). Default: 15000. Must
+  # be the same on both servers.
   lease: 15000
 
 # Mail server for the e-mails of triggers.
@@ -572,14 +578,14 @@ swaps: {}
 
 # Synchronisation of repositories.
 synchronisation:
-  # Time for which a file must stay unchanged before it is copied to the other server. A number of
-  # milliseconds from 100 to 60000. Default: 1000.
+  # Time for which a file must stay unchanged before it is copied to the other server. A time from
+  # 100 ms to 1 min (without a unit: milliseconds). Default: 1000.
   settleTime: 1000
   # Interval between full scans of each directory. They find changes that the operating system did
-  # not report. A number of milliseconds from 1000 to 86400000. Default: 600000.
+  # not report. A time from 1 s to 1 d (without a unit: milliseconds). Default: 600000.
   scanInterval: 600000
   # Time for which replaced and removed files are kept. `lockstep repository aside` lists them. A
-  # number of milliseconds from 0 to 31536000000. Default: 604800000.
+  # time from 0 to 365 d (without a unit: milliseconds). Default: 604800000.
   asideTime: 604800000
   # Maximum size of these files per directory. Files that someone changed on the standby are always
   # kept for asideTime. A size from 0 to 1024 GiB. Default: 1 GiB.
