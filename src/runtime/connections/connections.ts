@@ -11,7 +11,7 @@ import {
   type Log,
   type Random,
 } from '../../base/index.ts';
-import type { Broker, BrokerStats, MayPropose, Session, GroupMember } from '../../core/broker/index.ts';
+import type { Broker, MayPropose, Session, GroupMember } from '../../core/broker/index.ts';
 import type { CheckResult, ClockReport } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
 import { describeClient, type Access } from '../access/index.ts';
@@ -37,6 +37,7 @@ import { ClientListeners } from './client-listeners.ts';
 import { RetainedSweep } from './retained-sweep.ts';
 import { StreamConnection } from './stream-connection.ts';
 import type { ConnectionContext } from './connection-context.ts';
+import type { ConnectionsStats } from './connections-stats.ts';
 
 export type ConnectionsDeps = Readonly<{
   broker: Broker;
@@ -55,24 +56,6 @@ export type ConnectionsDeps = Readonly<{
 }>;
 
 type ProtocolEntry = Readonly<{ protocol: Protocol; context: ConnectionContext }>;
-
-export type ConnectionsStats = BrokerStats &
-  Readonly<{
-    /** Connected clients. */
-    clients: number;
-    /** Open connections, including those that have not sent CONNECT. */
-    connections: number;
-    droppedMessages: number;
-    /**
-     * Messages from and to clients since this process started, the bytes of their packets, and the number of
-     * accepted clients.
-     */
-    messagesIn: number;
-    messagesOut: number;
-    bytesIn: number;
-    bytesOut: number;
-    connects: number;
-  }>;
 
 /** Maximum number of sessions that an operator ends at the same time. The others follow. */
 const END_BATCH_MAX = 200;
@@ -503,8 +486,7 @@ export class Connections {
 
   #isSettled(): boolean {
     if (!this.#pending.isEmpty || !this.#readQueue.isEmpty || !this.#deliveryQueue.isEmpty) return false;
-    // Messages that a group gave to a client that has left are in no replicated queue until they are
-    // returned.
+    // Messages that a group gave to a client that has left are in no replicated queue until they are returned.
     this.#proposeDispatchOps();
     return this.#pending.isEmpty;
   }

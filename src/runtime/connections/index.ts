@@ -3,7 +3,8 @@
  * listeners, the identity of clients, time limits and proposals. Each protocol has a subdirectory, such as
  * `mqtt/`. All sockets and timers come from the ports. The pair opens, drains and closes `Connections`.
  */
-export { Connections, type ConnectionsDeps, type ConnectionsStats } from './connections.ts';
+export { Connections, type ConnectionsDeps } from './connections.ts';
+export { type ConnectionsStats } from './connections-stats.ts';
 export { type Connection } from './connection.ts';
 export { type BrokerPlugin } from './broker-plugin.ts';
 export { type ConnectionContext } from './connection-context.ts';
