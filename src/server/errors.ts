@@ -59,8 +59,7 @@ export const queueApiErrors = {
   LS_QUEUE_SETTINGS: (issues: readonly string[]) => issues.join('; '),
   LS_QUEUE_LIMIT: (count: number) =>
     `the pair already has ${count} queues, which is the limit. Delete one with \`lockstep queue delete\``,
-  LS_QUEUE_FORMAT: () =>
-    `${FORMAT_WARNING} To agree, send the request again with raiseFormat: true`,
+  LS_QUEUE_FORMAT: () => `${FORMAT_WARNING} To agree, send the request again with raiseFormat: true`,
   LS_QUEUE_RELEASES: (why: string) =>
     `the first command that creates, sets or purges a queue needs both servers, with release 0.4.0 or later, but ${why}`,
   LS_QUEUE_NO_MESSAGE: (number: number) =>

@@ -18,7 +18,10 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   const folder = await NpmProject.create();
   const env = { ...folder.environment, LOCKSTEP_HOME: folder.path, LOCKSTEP_PROFILE: folder.profile };
   const start = (line: string): ServerUnderTest => {
-    const started = new ServerUnderTest('primary', spawn('bash', ['-c', line], { cwd: projectDirectory, env }));
+    const started = new ServerUnderTest(
+      'primary',
+      spawn('bash', ['-c', line], { cwd: projectDirectory, env }),
+    );
     onTestFinished(async () => {
       started.kill('SIGTERM');
       await started.ended;
@@ -40,7 +43,9 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
     outputs.push(await type(line.replace('PID', pid)));
   const message = /^0 number +0\ntopic +\$queue\/orders\ntime .*\npayload +three pumps\n\n1 message$/s;
   expect(outputs).toEqual(
-    [/^0 .*created orders/s, /^0 /, message, /^0 /, /^0 /, message].map((pattern) => expect.stringMatching(pattern)),
+    [/^0 .*created orders/s, /^0 /, message, /^0 /, /^0 /, message].map((pattern) =>
+      expect.stringMatching(pattern),
+    ),
   );
   expect(await lockstep('queue purge orders')).toMatch(/^5 .*It has 1 now.*add --yes/s);
   expect(await lockstep('queue purge orders --yes')).toMatch(/^0 .*\npurged 1 message from orders$/);
@@ -70,12 +75,17 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   );
   expect(await lockstep(`queue browse orders --dead-letters --payload 0 > ${file}`)).toBe('0 ');
   expect((await readFile(file)).equals(payload)).toBe(true);
-  expect(await lockstep('queue return orders 1 7')).toMatch(/^5 1 dead letter returned to orders\nnot found: 7/);
+  expect(await lockstep('queue return orders 1 7')).toMatch(
+    /^5 1 dead letter returned to orders\nnot found: 7/,
+  );
   expect(await lockstep('queue discard orders 0 --yes')).toMatch(/^0 .*\ndeleted 1 dead letter of orders$/);
   expect(await lockstep('clients browse worker')).toBe('0 0 messages');
 
   const profile = join(folder.profile, 'primary', 'peer.yaml');
-  await writeFile(profile, (await readFile(profile, 'utf8')).replace(/^queues: \{\}/m, 'queues: { jobs: {} }'));
+  await writeFile(
+    profile,
+    (await readFile(profile, 'utf8')).replace(/^queues: \{\}/m, 'queues: { jobs: {} }'),
+  );
   expect(await lockstep('apply --yes --on primary')).toMatch(/^0 /);
   await client.publishAsync('$queue/jobs', 'weld', { qos: 1 });
   expect(await lockstep('queue delete jobs --yes')).toMatch(/^5 .*LS_QUEUE_IN_PROFILE/);

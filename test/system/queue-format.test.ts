@@ -20,7 +20,9 @@ test.skipIf(released === null)(
     const today = pair.hosts.secondary;
     const older = { ...today, main: released ?? '' };
     const formats = (): Promise<number[]> =>
-      Promise.all((['primary', 'secondary'] as const).map(async (name) => (await formatsOf(pair, name)).store));
+      Promise.all(
+        (['primary', 'secondary'] as const).map(async (name) => (await formatsOf(pair, name)).store),
+      );
     const stopSecondary = async (): Promise<void> => {
       pair.server('secondary').kill('SIGTERM');
       await pair.server('secondary').ended;

@@ -28,7 +28,9 @@ afterAll(async () => {
 });
 
 async function send(topic: string, text: string, more = {}): Promise<void> {
-  expect(await pair.client(active).post('/publish', { topic, text, isRetained: true, ...more })).toMatchObject({ kind: 'done' });
+  expect(
+    await pair.client(active).post('/publish', { topic, text, isRetained: true, ...more }),
+  ).toMatchObject({ kind: 'done' });
 }
 
 /** Asks the standby, so that the command has to find the active server. */
@@ -43,7 +45,19 @@ const card = (page: Page, title: string): Locator =>
 test('the commands publish, list, show and delete without an MQTT login', async () => {
   expect(await run('pub', 'a', 'x')).toMatch(/^5 .*add --operator/s);
   const payload = `{"n":12345678901234567890,"s":"\u202e"}`;
-  expect(await run('pub', `try/a${CODES}`, payload, '--operator', '-r', '--property', `unit=${CODES}`, '--expiry', '1h')).toBe('0 ');
+  expect(
+    await run(
+      'pub',
+      `try/a${CODES}`,
+      payload,
+      '--operator',
+      '-r',
+      '--property',
+      `unit=${CODES}`,
+      '--expiry',
+      '1h',
+    ),
+  ).toBe('0 ');
   await send('try/b/c', 'x');
   const [list, shown, asked] = await Promise.all([
     run('retained list', 'try/#'),
@@ -56,19 +70,32 @@ test('the commands publish, list, show and delete without an MQTT login', async 
   expect(asked).toMatch(/^5 .*This deletes 2 retained messages/s);
   expect(JSON.parse((await run('retained delete', '#', '--yes', '--json')).slice(2))).toEqual({ deleted: 2 });
   const events = (await pair.client(active).events()) ?? [];
-  expect(events.map(({ fields }) => fields)).toContainEqual(expect.objectContaining({ why: 'delete "#"', outcome: 'done: 2 messages' }));
+  expect(events.map(({ fields }) => fields)).toContainEqual(
+    expect.objectContaining({ why: 'delete "#"', outcome: 'done: 2 messages' }),
+  );
 });
 
 test('the page browses, watches, publishes and deletes, shows hostile messages as text, and follows a failover', async () => {
-  const watch = spawn(process.execPath, pair.arguments('watch --on', passive, ['hostile/#']), { env: pair.environment });
+  const watch = spawn(process.execPath, pair.arguments('watch --on', passive, ['hostile/#']), {
+    env: pair.environment,
+  });
   onTestFinished(() => void watch.kill('SIGKILL'));
   const terminal = new ServerUnderTest(passive, watch);
-  const state = { properties: { contentType: 'application/json', user: [{ name: 'firmware', value: '2.4.1' }] } };
+  const state = {
+    properties: { contentType: 'application/json', user: [{ name: 'firmware', value: '2.4.1' }] },
+  };
   await send('plant/line-2', '{"state":"running","order":20261228000417,"speed":1.25}', state);
-  for (const [name, text] of Object.entries({ 'oven/temperature': '212.5', 'oven/door': 'closed', recipe: 'rye-500g', shift: 'late' }))
+  for (const [name, text] of Object.entries({
+    'oven/temperature': '212.5',
+    'oven/door': 'closed',
+    recipe: 'rye-500g',
+    shift: 'late',
+  }))
     await send(`plant/line-2/${name}`, text);
   const page = await signedIn(pair, active);
-  const [tree, topic, watching, form] = ['Retained messages', 'Topic', 'Watch', 'Publish a test message'].map((title) => card(page, title)) as [Locator, Locator, Locator, Locator];
+  const [tree, topic, watching, form] = ['Retained messages', 'Topic', 'Watch', 'Publish a test message'].map(
+    (title) => card(page, title),
+  ) as [Locator, Locator, Locator, Locator];
   await page.getByRole('link', { name: 'Topics', exact: true }).click();
   await tree.getByRole('link', { name: 'plant' }).press('Enter');
   await tree.getByRole('link', { name: 'line-2' }).press('Enter');
@@ -91,14 +118,22 @@ test('the page browses, watches, publishes and deletes, shows hostile messages a
   await send(`hostile/${name}`, MARKUP + CODES, { properties: { user: [{ name: MARKUP, value: CODES }] } });
   await send('hostile/deep', '['.repeat(100_000) + ']'.repeat(100_000));
   await send('hostile/binary', '', { text: undefined, payload: '/wAB' });
-  await Promise.all(Array.from({ length: 10 }, async (_, first) => {
-    for (let n = 0; n < 11; n += 1) await send(`many/${first}${n}`, 'x');
-  }));
+  await Promise.all(
+    Array.from({ length: 10 }, async (_, first) => {
+      for (let n = 0; n < 11; n += 1) await send(`many/${first}${n}`, 'x');
+    }),
+  );
   await page.setViewportSize({ width: 390, height: 800 });
-  for (const [link, shown] of [['<img', `${MARKUP}\\u001b[2J\\u202e`], ['deep', '[[[[[[[['], ['binary', '000000  ff 00 01']] as const) {
+  for (const [link, shown] of [
+    ['<img', `${MARKUP}\\u001b[2J\\u202e`],
+    ['deep', '[[[[[[[['],
+    ['binary', '000000  ff 00 01'],
+  ] as const) {
     await page.evaluate(() => (location.hash = 'topics/hostile'));
     await tree.getByRole('link', { name: link }).click();
-    await expect.poll(async () => (await topic.getByRole('group', { name: 'Payload' }).textContent())?.includes(shown)).toBe(true);
+    await expect
+      .poll(async () => (await topic.getByRole('group', { name: 'Payload' }).textContent())?.includes(shown))
+      .toBe(true);
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(390);
   }
   await page.evaluate(() => (location.hash = 'topics/many'));
@@ -117,7 +152,12 @@ test('the page browses, watches, publishes and deletes, shows hostile messages a
   expect(await watching.getByRole('group', { name: 'Payload' }).textContent()).toBe(MARKUP);
   await terminal.line(/hostile\/after\\u001b/);
   expect(terminal.lines.join('')).not.toMatch(/\p{C}/u);
-  expect(await page.evaluate(() => [Reflect.get(window, 'hacked'), document.querySelector('main img, main script')])).toEqual([undefined, null]);
+  expect(
+    await page.evaluate(() => [
+      Reflect.get(window, 'hacked'),
+      document.querySelector('main img, main script'),
+    ]),
+  ).toEqual([undefined, null]);
   expect(await page.locator('main').textContent()).not.toMatch(/[^\P{C}\n]/u);
   await topic.getByRole('button', { name: 'Delete the branch' }).click();
   const question = page.getByRole('dialog');
@@ -138,9 +178,14 @@ test('the role look gets a sentence, and no route', async () => {
   await page.keyboard.press('Enter');
   await page.getByText('Your role is look. This requires the role decide.').waitFor();
   const statuses = await page.evaluate(() => {
-    const headers = { authorization: `Bearer ${sessionStorage.getItem('lockstep pass') ?? ''}`, 'content-type': 'application/json' };
+    const headers = {
+      authorization: `Bearer ${sessionStorage.getItem('lockstep pass') ?? ''}`,
+      'content-type': 'application/json',
+    };
     const paths = ['retained', 'retained-deletion', 'watches', 'publish'];
-    return Promise.all(paths.map(async (path) => (await fetch(path, { method: 'POST', headers, body: '{}' })).status));
+    return Promise.all(
+      paths.map(async (path) => (await fetch(path, { method: 'POST', headers, body: '{}' })).status),
+    );
   });
   expect(statuses).toEqual([403, 403, 403, 403]);
 });

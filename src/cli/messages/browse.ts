@@ -36,11 +36,18 @@ const PAGE_MAX = 500;
 export const withBrowseFlags = (command: Command): Command =>
   command
     .alias('peek')
-    .option('--from <number>', 'start at the message with this number; default: the oldest', parseMessageNumber)
+    .option(
+      '--from <number>',
+      'start at the message with this number; default: the oldest',
+      parseMessageNumber,
+    )
     .option('--count <number>', 'show this many messages', parseCount, COUNT_USUAL)
     .addOption(payloadFormatOption())
     .addOption(
-      new Option('--payload <number>', 'print the whole payload of this message; to a file or a pipe, byte for byte')
+      new Option(
+        '--payload <number>',
+        'print the whole payload of this message; to a file or a pipe, byte for byte',
+      )
         .argParser(parseMessageNumber)
         .conflicts(['from', 'count', 'json']),
     )
@@ -52,9 +59,14 @@ function parseCount(typed: string): number {
 }
 
 export function addClientsBrowseCommand(clients: Command): void {
-  const command = serverCommand(clients, 'browse', "show the queued messages of a client's session, and leave them there");
+  const command = serverCommand(
+    clients,
+    'browse',
+    "show the queued messages of a client's session, and leave them there",
+  );
   withBrowseFlags(command.argument('<client-id>', 'client ID')).action(
-    (server: ServerName, name: string, flags: BrowseFlags) => browse(server, { source: 'session', name }, flags),
+    (server: ServerName, name: string, flags: BrowseFlags) =>
+      browse(server, { source: 'session', name }, flags),
   );
 }
 
@@ -67,13 +79,17 @@ export async function browse(on: ServerName, where: Where, flags: BrowseFlags): 
   for (const { number, deadLetter, ...message } of page.messages) {
     const facts: [string, string][] = [['number', String(number)]];
     if (deadLetter !== undefined)
-      facts.push([where.source === 'forwardDeadLetters' ? 'set aside' : 'dead letter', `${dateText(deadLetter.at)}: ${visibleText(deadLetter.why)}`]);
+      facts.push([
+        where.source === 'forwardDeadLetters' ? 'set aside' : 'dead letter',
+        `${dateText(deadLetter.at)}: ${visibleText(deadLetter.why)}`,
+      ]);
     const whole = message.isCut ? [`For the whole payload, use --payload ${number}`] : [];
     print([...messageLines(message, flags.format, facts), ...whole, ''].join('\n'));
   }
   const isDead = where.source === 'deadLetters';
   const total = countWithNoun(page.total, isDead ? 'dead letter' : 'message');
-  const shown = page.messages.length === page.total ? total : `${countText(page.messages.length)} of ${total}`;
+  const shown =
+    page.messages.length === page.total ? total : `${countText(page.messages.length)} of ${total}`;
   console.log(page.next === null ? shown : `${shown}. For more, add --from ${page.next}`);
 }
 
@@ -81,7 +97,11 @@ export async function browse(on: ServerName, where: Where, flags: BrowseFlags): 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Joins as many pages as `count` needs. Returns null if the server refused, after printing the reason. */
-async function fetchMessages(servers: Servers, where: Where, { from = 0, count }: BrowseFlags): Promise<Page | null> {
+async function fetchMessages(
+  servers: Servers,
+  where: Where,
+  { from = 0, count }: BrowseFlags,
+): Promise<Page | null> {
   let all: Page = { messages: [], next: from, total: 0 };
   while (all.next !== null && all.messages.length < count) {
     const body = { ...where, from: all.next, count: Math.min(PAGE_MAX, count - all.messages.length) };
@@ -95,9 +115,14 @@ async function fetchMessages(servers: Servers, where: Where, { from = 0, count }
   return all;
 }
 
-async function printPayload(servers: Servers, where: Where, number: number, format: PayloadFormat): Promise<void> {
+async function printPayload(
+  servers: Servers,
+  where: Where,
+  number: number,
+  format: PayloadFormat,
+): Promise<void> {
   const parts: Buffer[] = [];
-  for (let next: number | null = 0; next !== null; ) {
+  for (let next: number | null = 0; next !== null;) {
     const body: BodyOf<'POST /payload'> = { ...where, number, offset: next };
     const part = await sendToActive(servers, (client) => client.post('/payload', body));
     if (part.kind !== 'done') return printRefusal(part);

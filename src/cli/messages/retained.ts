@@ -12,7 +12,13 @@ import {
 import { printRefusal, sendToActive } from '../access/active-server.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { ownServerCommand, profileOf, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
+import {
+  ownServerCommand,
+  profileOf,
+  type BodyOf,
+  type ResponseOf,
+  type TargetOptions,
+} from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
@@ -46,7 +52,9 @@ export function addRetainedCommand(program: Command): void {
 
 /** Returns null if the server has refused, after printing the reason. */
 async function fetchLevel(flags: Flags, body: BodyOf<'POST /retained'>): Promise<Level | null> {
-  const level = await sendToActive(await profileOf(flags.on, flags, 'look'), (client) => client.post('/retained', body));
+  const level = await sendToActive(await profileOf(flags.on, flags, 'look'), (client) =>
+    client.post('/retained', body),
+  );
   if (level.kind === 'done') return level;
   printRefusal(level);
   return null;
@@ -74,14 +82,17 @@ async function list(typed: string | undefined, flags: Flags & Readonly<{ from?: 
 
 function emptyText(topic: string | null, from: string): string {
   const where = topic === null ? '' : ` at or below ${quoteClientId(topic)}`;
-  const hint = topic?.endsWith('/') === true ? '. A slash at the end starts another level, so try it without' : '';
+  const hint =
+    topic?.endsWith('/') === true ? '. A slash at the end starts another level, so try it without' : '';
   return `there are no retained messages${where}${from === '' ? '' : ` from ${quoteClientId(from)} on`}${hint}`;
 }
 
 const rowText = ({ message, subtopics }: Row): string =>
   [
     ...(subtopics === 0 ? [] : [countWithNoun(subtopics, 'subtopic')]),
-    ...(message === null ? [] : [bytesText(message.bytes).padStart(9), messagePreview(message, PREVIEW_LENGTH)]),
+    ...(message === null
+      ? []
+      : [bytesText(message.bytes).padStart(9), messagePreview(message, PREVIEW_LENGTH)]),
   ].join('  ');
 
 async function show(topic: string, flags: Flags & Readonly<{ format: PayloadFormat }>): Promise<void> {
@@ -102,7 +113,9 @@ async function show(topic: string, flags: Flags & Readonly<{ format: PayloadForm
 
 function subscribersText({ count, first }: Level['subscribers']): string {
   const names = first.map(({ kind, name }) => `${kind} ${visibleText(name)}`).join(', ');
-  return count === 0 ? 'none' : `${names}${count > first.length ? `, and ${countText(count - first.length)} more` : ''}`;
+  return count === 0
+    ? 'none'
+    : `${names}${count > first.length ? `, and ${countText(count - first.length)} more` : ''}`;
 }
 
 async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boolean }>): Promise<void> {
@@ -128,11 +141,7 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
   }
 }
 
-function printDeleted(
-  filter: string,
-  deleted: number,
-  isJson: boolean,
-): void {
+function printDeleted(filter: string, deleted: number, isJson: boolean): void {
   const hint = /[+#]/.test(filter) ? '' : `. For the topics below it, use ${quoteClientId(`${filter}/#`)}`;
   if (isJson) console.log(jsonText({ deleted }));
   else if (deleted === 0) console.log(`no retained message matches ${quoteClientId(filter)}${hint}`);

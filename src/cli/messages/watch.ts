@@ -12,7 +12,13 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import { nullIfUnavailable, printRefusal, sendToActive } from '../access/active-server.ts';
-import { clientsOf, ownServerCommand, profileOf, type ServerClient, type TargetOptions } from '../target-options.ts';
+import {
+  clientsOf,
+  ownServerCommand,
+  profileOf,
+  type ServerClient,
+  type TargetOptions,
+} from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { outputEnd } from '../terminal/output-end.ts';
@@ -28,7 +34,11 @@ const RETRY_MS = 200;
 const PREVIEW_LENGTH = 200;
 
 export function addWatchCommand(program: Command): void {
-  ownServerCommand(program, 'watch', 'show messages as they are published; needs no MQTT login and consumes nothing')
+  ownServerCommand(
+    program,
+    'watch',
+    'show messages as they are published; needs no MQTT login and consumes nothing',
+  )
     .argument('<filter>', "for example 'plant/#' or '$queue/orders'")
     .option('-C, --count <number>', 'exit after this many messages', parseCount)
     .option('--full', 'show each message with its properties and up to 64 KiB of its payload', false)
@@ -63,14 +73,21 @@ class Watcher {
 
   /** Fails if the first watch can't start. After that, it waits for an active server as long as necessary. */
   async run(): Promise<void> {
-    for (let started: Watch | ApiRefusal | null = await this.#start(); started !== null; started = await this.#restart()) {
+    for (
+      let started: Watch | ApiRefusal | null = await this.#start();
+      started !== null;
+      started = await this.#restart()
+    ) {
       if (started.kind !== 'done') return printRefusal(started);
       this.#watch = started;
       console.error(`Watching ${visibleText(this.#filter)} at ${started.client.address}.`);
       await this.#follow(started);
       if (this.#isOver()) return;
       this.#watch = null;
-      await this.#printGap(null, 'The watch was interrupted, so messages may be missing. Waiting for an active server.');
+      await this.#printGap(
+        null,
+        'The watch was interrupted, so messages may be missing. Waiting for an active server.',
+      );
     }
   }
 
@@ -96,7 +113,8 @@ class Watcher {
   async #restart(): Promise<Watch | ApiRefusal | null> {
     for (; !this.#isOver(); await sleep(RETRY_MS)) {
       const started = await nullIfUnavailable(() => this.#start());
-      if (started !== null && (started.kind === 'done' || started.code !== 'LS_ACCESS_ELSEWHERE')) return started;
+      if (started !== null && (started.kind === 'done' || started.code !== 'LS_ACCESS_ELSEWHERE'))
+        return started;
     }
     return null;
   }

@@ -20,7 +20,9 @@ export const confirm = ({ yes = false }: QueueFlags, question: string, what: str
   requireConfirmation(question, what, { flag: '--yes', isConfirmed: yes });
 
 export const fetchQueues = async (flags: QueueFlags, name: string | null = null): Promise<QueuesPage> =>
-  readFromActive(await profileOf(flags.on, flags, 'look'), (client) => client.get('/declared-queues', { name }));
+  readFromActive(await profileOf(flags.on, flags, 'look'), (client) =>
+    client.get('/declared-queues', { name }),
+  );
 
 /** Returns null if there is no such queue, after printing that. */
 export function rowIn({ queues }: QueuesPage, name: string): QueueRow | null {

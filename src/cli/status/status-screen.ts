@@ -1,6 +1,13 @@
 /** Formats the details of both servers as a table with a column for each server. */
 import type { ServerStatus } from '../../admin/index.ts';
-import { bytesText, durationText, pluralText, SERVERS, timeOfDay, type ServerName } from '../../base/index.ts';
+import {
+  bytesText,
+  durationText,
+  pluralText,
+  SERVERS,
+  timeOfDay,
+  type ServerName,
+} from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
 import { forwardText, queueText, verdict } from '../../core/verdict/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
@@ -35,7 +42,11 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
   ['epoch', (s) => String(s.epoch)],
   ['in sync', (s) => (s.inSync.length === 0 ? 'none yet' : s.inSync.join(', '))],
   ['stamp', (s) => `${s.stamp.epoch}/${s.stamp.seq} (epoch/journal entry)`],
-  ['lag', (s) => (s.lag === null ? '-' : `${pluralText(s.lag.entries, 'entry', 'entries')}, ${bytesText(s.lag.bytes)}`)],
+  [
+    'lag',
+    (s) =>
+      s.lag === null ? '-' : `${pluralText(s.lag.entries, 'entry', 'entries')}, ${bytesText(s.lag.bytes)}`,
+  ],
   ['sync', ({ sync }) => (sync === null ? '-' : syncText(sync))],
   ['clients', (s) => String(s.clients)],
   ['queued', (s) => pluralText(s.queuedMessages, 'message')],
@@ -52,7 +63,10 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
 /** Rows that are shown only if a server has a value. */
 const OPTIONAL_ROWS: readonly Row[] = [
   // A witness is its own gateway, unless the profile names another one.
-  ['gateway', (s) => (s.lock.kind === 'witness' && s.gateway.lastAnswered === false ? gatewayCheckText(s) : '')],
+  [
+    'gateway',
+    (s) => (s.lock.kind === 'witness' && s.gateway.lastAnswered === false ? gatewayCheckText(s) : ''),
+  ],
   ['cable', (s) => optionalCheckText(s, 'cable')],
   ['networks', (s) => optionalCheckText(s, 'networks')],
   ['clients at', (s) => optionalCheckText(s, 'clients')],

@@ -428,7 +428,8 @@ export const eventTypes = {
       const what = present === 'runs' && why !== '' ? 'needs attention' : (FORWARD_TEXTS[present] ?? present);
       const lost = dropped === 0 ? '' : `; ${pluralText(dropped, 'message was', 'messages were')} dropped`;
       const space = hours === FORWARD_HOURS_MAX ? '' : `, with space for another ${hours} h`;
-      const queued = waiting === 0 ? '' : `; ${pluralText(waiting, 'message is', 'messages are')} queued${space}`;
+      const queued =
+        waiting === 0 ? '' : `; ${pluralText(waiting, 'message is', 'messages are')} queued${space}`;
       return `reports that forward ${forward} ${what}${because(why)}${lost}${queued}`;
     },
   ),

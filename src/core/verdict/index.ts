@@ -17,7 +17,8 @@ export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdic
 export { profileProblems, type ProfileReport } from './profile-report.ts';
 export {
   dropReasonsText,
-  FORMAT_WARNING, FULL_FROM,
+  FORMAT_WARNING,
+  FULL_FROM,
   isQueueReportFull,
   notCollectedText,
   queueNotes,

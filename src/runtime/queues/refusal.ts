@@ -21,7 +21,8 @@ export function queueRefusals(broker: Pick<Broker, 'queues' | 'hasRecipients'>, 
   /** The queue that was found last, so that a refusal need not list all queues. */
   let known: string | undefined;
   const hasQueues = (): boolean => {
-    if (known === undefined || broker.queues.get(known) === null) known = broker.queues.all().find(isQueue)?.name;
+    if (known === undefined || broker.queues.get(known) === null)
+      known = broker.queues.all().find(isQueue)?.name;
     return known !== undefined;
   };
   return ({ address, payload, properties, isRetained }: MessageContent): QueueRefusal | null => {

@@ -5,7 +5,13 @@
  */
 import { required, type Clock, type Log, type Random, type ServerName } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
-import { covers, MANAGED_QUEUE_FORMATS, QUEUE_FORMATS, type PairFact, type Stamp } from '../../core/pair/index.ts';
+import {
+  covers,
+  MANAGED_QUEUE_FORMATS,
+  QUEUE_FORMATS,
+  type PairFact,
+  type Stamp,
+} from '../../core/pair/index.ts';
 import {
   withTimeout,
   type Arbiter,

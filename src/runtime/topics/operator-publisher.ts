@@ -3,7 +3,13 @@
  * through the journal, even with QoS 0, so a result means that both servers have it. Source: PROTOCOL.md §2 Ack.
  */
 import { bytesText } from '../../base/index.ts';
-import { NO_PROPERTIES, type MessageContent, type OpOutcome, type Qos, type QueueRefusal } from '../../core/broker/index.ts';
+import {
+  NO_PROPERTIES,
+  type MessageContent,
+  type OpOutcome,
+  type Qos,
+  type QueueRefusal,
+} from '../../core/broker/index.ts';
 import {
   cappedExpiry,
   encodeMessageProperties,
@@ -30,7 +36,8 @@ export type OperatorMessage = Readonly<{
 const [WAIT_MS_MAX, CHECK_MS] = [10_000, 5] as const;
 
 const QUEUE_REFUSALS: Readonly<Record<QueueRefusal, string>> = {
-  unknown: 'no queue has this name, and no client has subscribed to it. `lockstep queue list` shows all queues',
+  unknown:
+    'no queue has this name, and no client has subscribed to it. `lockstep queue list` shows all queues',
   tooLarge: 'it is larger than the sizeMax of a queue that would get it',
 };
 const RETAINED_LIMITS = {
@@ -39,7 +46,8 @@ const RETAINED_LIMITS = {
   perClient: 'mqtt.retainedPerClientMax',
 } as const;
 
-const notPublished = (why: string): TopicRefusal => refusal('LS_TOPIC_PUBLISH', topicErrors.LS_TOPIC_PUBLISH(why));
+const notPublished = (why: string): TopicRefusal =>
+  refusal('LS_TOPIC_PUBLISH', topicErrors.LS_TOPIC_PUBLISH(why));
 
 export class OperatorPublisher implements BrokerPlugin {
   readonly #context: ConnectionContext;
@@ -73,7 +81,14 @@ export class OperatorPublisher implements BrokerPlugin {
     const { topic: address, payload, qos, isRetained } = message;
     const seconds = cappedExpiry(message.expirySeconds, limits.messageExpirySecondsMax);
     const expiresAt = seconds === null ? null : this.#context.pairClock.now() + seconds * 1000;
-    const content = { address, payload, qos, isRetained, properties: encodeMessageProperties(message.properties), expiresAt };
+    const content = {
+      address,
+      payload,
+      qos,
+      isRetained,
+      properties: encodeMessageProperties(message.properties),
+      expiresAt,
+    };
     const why = whyNotAllowed(content, message.expirySeconds, limits) ?? this.#whyNoSpace(content, limits);
     if (why !== null) return notPublished(why);
     const outcomes = await this.#commit([content]);
@@ -93,7 +108,13 @@ export class OperatorPublisher implements BrokerPlugin {
   ): Promise<Readonly<{ kind: 'done'; deleted: number }> | TopicRefusal | 'inactive' | 'unconfirmed'> {
     const obstacle = await this.#whenAccepting();
     if (obstacle !== null) return obstacle;
-    const empty = { payload: new Uint8Array(), qos: 0, isRetained: true, properties: NO_PROPERTIES, expiresAt: null } as const;
+    const empty = {
+      payload: new Uint8Array(),
+      qos: 0,
+      isRetained: true,
+      properties: NO_PROPERTIES,
+      expiresAt: null,
+    } as const;
     const outcomes = await this.#commit(find().map((address) => ({ address, ...empty })));
     return outcomes === 'unconfirmed' ? outcomes : { kind: 'done', deleted: outcomes.length };
   }
@@ -135,7 +156,9 @@ export class OperatorPublisher implements BrokerPlugin {
       for (const content of contents) {
         // Older releases can't read the time, and no pair with one of them has queues.
         const time = context.broker.isRoutedToQueue(content.address) ? { arrivedAt } : {};
-        context.propose({ type: 'publish', from: null, ...time, ...content }, (outcome) => outcomes.push(outcome));
+        context.propose({ type: 'publish', from: null, ...time, ...content }, (outcome) =>
+          outcomes.push(outcome),
+        );
       }
       context.propose({ type: 'barrier' }, () => {
         this.#pending.delete(giveUp);
@@ -154,18 +177,34 @@ function formRefusal({ topic, payload, properties }: OperatorMessage): TopicRefu
     (responseTopic === null ? null : nameRefusal('the response topic', responseTopic)) ??
     texts.map((text) => textRefusal('a property', text)).find((one) => one !== null);
   if (found !== undefined) return found;
-  if ((correlationData?.length ?? 0) > 0xffff) return notPublished('its correlation data has more than 65,535 bytes');
-  return isText && !isUtf8(payload) ? notPublished('its payload is marked as UTF-8 but is not valid UTF-8') : null;
+  if ((correlationData?.length ?? 0) > 0xffff)
+    return notPublished('its correlation data has more than 65,535 bytes');
+  return isText && !isUtf8(payload)
+    ? notPublished('its payload is marked as UTF-8 but is not valid UTF-8')
+    : null;
 }
 
-function whyNotAllowed(content: MessageContent, expirySeconds: number | null, limits: SessionLimits): string | null {
+function whyNotAllowed(
+  content: MessageContent,
+  expirySeconds: number | null,
+  limits: SessionLimits,
+): string | null {
   const { address, qos, isRetained } = content;
   const { capabilities, topic, packetSizeMax } = limits;
   if (qos > capabilities.qosMax) return `mqtt.qosMax is ${capabilities.qosMax}. Use a lower QoS`;
-  if (isRetained && !capabilities.isRetainAvailable) return "mqtt.retainAvailable is false, so it can't be retained";
+  if (isRetained && !capabilities.isRetainAvailable)
+    return "mqtt.retainAvailable is false, so it can't be retained";
   if (excessOf(address, topic) !== null)
     return `its topic has more than ${topic.bytesMax} bytes (mqtt.topicSizeMax) or ${topic.levelsMax} levels (mqtt.topicLevelsMax)`;
-  const size = publishSize(5, content, { qos, isRetained, expirySeconds, packetId: 1, isDup: false, ids: [], alias: null });
+  const size = publishSize(5, content, {
+    qos,
+    isRetained,
+    expirySeconds,
+    packetId: 1,
+    isDup: false,
+    ids: [],
+    alias: null,
+  });
   return size > packetSizeMax
     ? `its packet would have ${size} bytes, and mqtt.packetSizeMax is ${bytesText(packetSizeMax)}`
     : null;

@@ -78,7 +78,8 @@ export const browseEndpoint = endpoint({
 
 export const payloadEndpoint = endpoint({
   role: 'decide',
-  meaning: 'Returns the whole payload of a queued message, in parts of up to 2 MiB. The message stays queued.',
+  meaning:
+    'Returns the whole payload of a queued message, in parts of up to 2 MiB. The message stays queued.',
   requestSchema: z.strictObject({
     ...whereShape,
     number: z.int().min(0).describe('As in `POST /browse`.'),
@@ -96,7 +97,8 @@ export const payloadEndpoint = endpoint({
     const found = find(server, where);
     if ('kind' in found) return found;
     const queued = found.queue?.get(number) ?? null;
-    if (queued === null || !isVisible(queued)) return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
+    if (queued === null || !isVisible(queued))
+      return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
     const { payload } = queued.message;
     const end = offset + PART_BYTES;
     return doneResult({

@@ -80,7 +80,12 @@ async function define(server: ServerContext, body: Definition): Promise<QueueRes
   // The profile may have changed meanwhile.
   const plan = refusal ?? planOf(server, body);
   if ('kind' in plan) return plan;
-  const outcome = await commit(server, { type: 'defineQueue', origin: 'operator', ...plan.queue, isAdopting: plan.isAdopting });
+  const outcome = await commit(server, {
+    type: 'defineQueue',
+    origin: 'operator',
+    ...plan.queue,
+    isAdopting: plan.isAdopting,
+  });
   if (outcome === 'unconfirmed') return unconfirmedResult();
   if (outcome.type === 'refused') return inProfile(body.name, 'set');
   const messages = server.broker.queues.get(plan.queue.name)?.queue.length ?? 0;
@@ -93,8 +98,13 @@ function planOf(server: ServerContext, { type, name, settings = {} }: Definition
   if (isInProfile(server, name)) return inProfile(name, 'set');
   const found = sharedQueue(server, name);
   if (type === 'set' && found === null) return unknown(name);
-  const parsed = parseQueue(name, settings, type === 'set' && found !== null ? queueOptionsOf(found.settings) : undefined);
-  if ('errors' in parsed) return refusedResult('LS_QUEUE_SETTINGS', queueApiErrors.LS_QUEUE_SETTINGS(parsed.errors));
+  const parsed = parseQueue(
+    name,
+    settings,
+    type === 'set' && found !== null ? queueOptionsOf(found.settings) : undefined,
+  );
+  if ('errors' in parsed)
+    return refusedResult('LS_QUEUE_SETTINGS', queueApiErrors.LS_QUEUE_SETTINGS(parsed.errors));
   const queue = required(queuesFrom({ [name]: parsed.options })[0], 'the queue of these options');
   if (found === null)
     return sharedQueueNames(server).size >= QUEUES_MAX
@@ -104,7 +114,9 @@ function planOf(server: ServerContext, { type, name, settings = {} }: Definition
   const isRepeated = type === 'create' && !isAdopting;
   if (isRepeated && !isSameQueue(found, queue))
     return refusedResult('LS_QUEUE_EXISTS', queueApiErrors.LS_QUEUE_EXISTS(JSON.stringify(name)));
-  const more = isRepeated ? ['the queue already existed, with the same settings'] : excessWarnings(found, queue);
+  const more = isRepeated
+    ? ['the queue already existed, with the same settings']
+    : excessWarnings(found, queue);
   return { queue, isAdopting, warnings: [...parsed.warnings, ...more] };
 }
 
@@ -133,7 +145,10 @@ async function deleteQueue(server: ServerContext, { name, queue }: DeclaredQueue
   const { broker, replication, drops, dropMonitor } = server;
   // A profile may name the dead-letter queue too.
   const letters = [deadLetterQueueOf(name)].filter((one) => !isInProfile(server, one));
-  const messages = letters.reduce((sum, one) => sum + (broker.queues.get(one)?.queue.length ?? 0), queue.length);
+  const messages = letters.reduce(
+    (sum, one) => sum + (broker.queues.get(one)?.queue.length ?? 0),
+    queue.length,
+  );
   dropMonitor.flush(name);
   for (const one of letters) replication.pipeline.propose({ type: 'endQueue', name: one }, null);
   if ((await commit(server, { type: 'endQueue', name })) === 'unconfirmed') return unconfirmedResult();
@@ -158,7 +173,8 @@ async function raiseFormat(server: ServerContext, body: Definition | Purge): Pro
   return refuseUnlessActive(server);
 }
 
-const isInProfile = ({ profile }: ServerContext, name: string): boolean => Object.hasOwn(profile.queues, name);
+const isInProfile = ({ profile }: ServerContext, name: string): boolean =>
+  Object.hasOwn(profile.queues, name);
 
 const inProfile = (name: string, command: 'set' | 'delete'): ApiRefusal =>
   refusedResult('LS_QUEUE_IN_PROFILE', queueApiErrors.LS_QUEUE_IN_PROFILE(JSON.stringify(name), command));

@@ -30,9 +30,13 @@ const subscribersSchema = z.object({
 
 export const retainedEndpoint = endpoint({
   role: 'decide',
-  meaning: 'Returns the retained message of a topic, its subscribers, and a page of the topics directly below it.',
+  meaning:
+    'Returns the retained message of a topic, its subscribers, and a page of the topics directly below it.',
   requestSchema: z.strictObject({
-    topic: z.string().nullable().describe('Null: the root of the tree. Empty: the topics that start with a slash.'),
+    topic: z
+      .string()
+      .nullable()
+      .describe('Null: the root of the tree. Empty: the topics that start with a slash.'),
     from: z.string().optional().describe('The page starts at this name of the next level, or after it.'),
     count: z.int().min(0).max(TOPICS_MAX).optional().describe(`Number of subtopics; default: ${TOPICS_MAX}.`),
   }),
@@ -84,16 +88,20 @@ function firstOf<T>(items: Iterable<T>, count: number): T[] {
 function subscribersOf(broker: Broker, topic: string): z.infer<typeof subscribersSchema> {
   const { sessions, groups } = broker.recipientsOf(topic);
   const first = [
-    ...groups.slice(0, SUBSCRIBERS_MAX).map(({ declared, names }) =>
-      declared === null
-        ? ({ kind: 'group', name: names.group ?? '' } as const)
-        : ({ kind: 'queue', name: declared.name } as const),
-    ),
-    ...sessions.slice(0, SUBSCRIBERS_MAX).map(({ session: { declared, clientId } }) =>
-      declared === null
-        ? ({ kind: 'client', name: clientId } as const)
-        : ({ kind: 'forward', name: declared.name.slice(declared.name.indexOf('/') + 1) } as const),
-    ),
+    ...groups
+      .slice(0, SUBSCRIBERS_MAX)
+      .map(({ declared, names }) =>
+        declared === null
+          ? ({ kind: 'group', name: names.group ?? '' } as const)
+          : ({ kind: 'queue', name: declared.name } as const),
+      ),
+    ...sessions
+      .slice(0, SUBSCRIBERS_MAX)
+      .map(({ session: { declared, clientId } }) =>
+        declared === null
+          ? ({ kind: 'client', name: clientId } as const)
+          : ({ kind: 'forward', name: declared.name.slice(declared.name.indexOf('/') + 1) } as const),
+      ),
   ];
   return { count: sessions.length + groups.length, first: first.slice(0, SUBSCRIBERS_MAX) };
 }
@@ -110,7 +118,10 @@ export const retainedDeletionEndpoint = endpoint({
   requestSchema: z.strictObject({
     filter: z.string().describe('A topic, or a filter such as plant/7/#.'),
     after: z.string().optional().describe('Continues after this topic.'),
-    isDryRun: z.boolean().optional().describe(`Only counts, among the first ${countText(DRY_RUN_TOPICS)} topics.`),
+    isDryRun: z
+      .boolean()
+      .optional()
+      .describe(`Only counts, among the first ${countText(DRY_RUN_TOPICS)} topics.`),
   }),
   expectedBody: 'filter, and optionally after and isDryRun',
   bodyBytesMax: () => CLIENT_BYTES_MAX,
@@ -118,11 +129,13 @@ export const retainedDeletionEndpoint = endpoint({
   needsActive: () => true,
   handle: async (server, { filter, after = null, isDryRun = false }, { principal }) => {
     const result: Deletion =
-      filterRefusal(filter) ?? (isDryRun ? dryRun(server, filter, after) : await deleteMatching(server, filter, after));
+      filterRefusal(filter) ??
+      (isDryRun ? dryRun(server, filter, after) : await deleteMatching(server, filter, after));
     const entry = isDryRun
       ? { order: 'browse', why: `retained messages that match ${quotedTopic(filter)}` }
       : { order: 'retained', why: `delete ${quotedTopic(filter)}` };
-    const outcome = result.kind === 'done' ? { kind: 'done', why: countWithNoun(result.deleted, 'message') } : result;
+    const outcome =
+      result.kind === 'done' ? { kind: 'done', why: countWithNoun(result.deleted, 'message') } : result;
     recordCommand(server, entry, principal.name, outcome);
     return result;
   },

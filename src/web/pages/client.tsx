@@ -107,8 +107,7 @@ export const EndSessionDialog = ({
     name={shortText(clientId)}
   >
     <p>
-      This deletes {messagesText(queuedMessages)} and{' '}
-      {countWithNoun(subscriptions, 'subscription')}.
+      This deletes {messagesText(queuedMessages)} and {countWithNoun(subscriptions, 'subscription')}.
     </p>
   </Dialog>
 );
@@ -165,7 +164,9 @@ function sessionFacts(row: Row | null): readonly Fact[] {
     ['user', user ?? 'none: an anonymous client'],
     [
       'queued',
-      queuedMessages === 0 ? 'nothing' : `${countWithNoun(queuedMessages, 'message')}, ${sizeText(queuedBytes)}`,
+      queuedMessages === 0
+        ? 'nothing'
+        : `${countWithNoun(queuedMessages, 'message')}, ${sizeText(queuedBytes)}`,
     ],
     ['session', endText(row)],
   ];

@@ -109,9 +109,14 @@ test('a standby remembers new queues for its takeover', async () => {
 });
 
 test('a new queue that must wait for the other server has its reason until it is removed, and clients are served', async () => {
-  const pair = await TestPair.startProtected({ releases: { primary: CURRENT_RELEASE, secondary: secondRelease() } });
+  const pair = await TestPair.startProtected({
+    releases: { primary: CURRENT_RELEASE, secondary: secondRelease() },
+  });
   const client = await pair.client().connect();
-  for (const [queues, whyNot] of [[SIM_QUEUES, expect.stringContaining('Upgrade it')], [[], null]] as const) {
+  for (const [queues, whyNot] of [
+    [SIM_QUEUES, expect.stringContaining('Upgrade it')],
+    [[], null],
+  ] as const) {
     await setQueues(pair, 'primary', queues);
     expect(pair.primary.server?.declarations.whyNot).toEqual(whyNot);
     expect(await client.hasAck(client.publish('x', 'plain/a'), LONG_MS)).toBe(true);
@@ -126,7 +131,10 @@ test("the profile takes over an operator's queue, even one whose creation is not
   await setQueues(pair, 'primary', SIM_QUEUES);
   await setQueues(pair, 'primary', []);
   for (const queue of SIM_QUEUES)
-    replication.pipeline.propose({ type: 'defineQueue', origin: 'operator', isAdopting: true, ...queue }, null);
+    replication.pipeline.propose(
+      { type: 'defineQueue', origin: 'operator', isAdopting: true, ...queue },
+      null,
+    );
   await setQueues(pair, 'primary', SIM_QUEUES);
   await pair.run(1_000);
   expect(broker.queues.all().map(({ origin }) => origin)).toEqual(SIM_QUEUES.map(() => 'profile'));

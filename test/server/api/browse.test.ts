@@ -15,7 +15,9 @@ const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(reso
 async function browse(api: EndpointHarness, body: BodyOf<'POST /browse'>) {
   const page = await api.request('POST /browse', body);
   if (page.kind !== 'done') return page.code;
-  const messages = page.messages.map(({ number, payload }) => `${number}:${Buffer.from(payload, 'base64').toString()}`);
+  const messages = page.messages.map(
+    ({ number, payload }) => `${number}:${Buffer.from(payload, 'base64').toString()}`,
+  );
   return { messages, next: page.next, total: page.total };
 }
 
@@ -26,7 +28,11 @@ test('pages follow the numbers across gaps, and a reader gets each message once,
   const digest = broker.digest();
   const where = { source: 'queue', name: 'q' } as const;
   expect(await browse(api, { ...where, count: 1 })).toEqual({ messages: ['0:a'], next: 2, total: 3 });
-  expect(await browse(api, { ...where, from: 1, count: 2 })).toEqual({ messages: ['2:c', '3:d'], next: null, total: 3 });
+  expect(await browse(api, { ...where, from: 1, count: 2 })).toEqual({
+    messages: ['2:c', '3:d'],
+    next: null,
+    total: 3,
+  });
   expect(await browse(api, { ...where, from: 99 })).toEqual({ messages: [], next: null, total: 3 });
   expect(broker.digest()).toBe(digest);
   const reader = server.connected('reader');
@@ -67,22 +73,39 @@ test('a forward, what it has set aside, and the sessions of offline and connecte
   commit(publish('plant/1', 'a'), publish('plant/2', 'b'));
   fail('forward/cloud', 0);
   expect(await browse(api, { source: 'forward', name: 'cloud' })).toMatchObject({ messages: ['1:b'] });
-  expect(await browse(api, { source: 'forwardDeadLetters', name: 'cloud' })).toMatchObject({ messages: ['0:a'] });
-  expect(await browse(api, { source: 'session', name: 'offline' })).toMatchObject({ messages: ['0:a', '1:b'] });
+  expect(await browse(api, { source: 'forwardDeadLetters', name: 'cloud' })).toMatchObject({
+    messages: ['0:a'],
+  });
+  expect(await browse(api, { source: 'session', name: 'offline' })).toMatchObject({
+    messages: ['0:a', '1:b'],
+  });
   expect(await browse(api, { source: 'session', name: 'clean' })).toMatchObject({ messages: ['0:b'] });
 });
 
 test('notes and the sessions of forwards are out of reach, even through filters that match everything', async () => {
-  const { api, addForward, commit, metadata } = await queueOperator({ queues: { all: { ...TERMS, from: ['#', '+/#'] } } });
+  const { api, addForward, commit, metadata } = await queueOperator({
+    queues: { all: { ...TERMS, from: ['#', '+/#'] } },
+  });
   addForward();
-  commit(open('all'), subscribe('all', '#'), subscribe('all', '+/#'), metadata.operation('key', 'secret', null));
-  for (const [source, name] of [['queue', 'all'], ['forward', 'cloud'], ['session', 'all']] as const)
+  commit(
+    open('all'),
+    subscribe('all', '#'),
+    subscribe('all', '+/#'),
+    metadata.operation('key', 'secret', null),
+  );
+  for (const [source, name] of [
+    ['queue', 'all'],
+    ['forward', 'cloud'],
+    ['session', 'all'],
+  ] as const)
     expect(await browse(api, { source, name })).toMatchObject({ total: 0 });
   commit(publish('plant/1', 'a'));
   for (const name of ['\u0000forward/cloud', 'forward/cloud', '$\u0000lockstep/key', ''])
     for (const source of ['session', 'queue', 'deadLetters', 'forward', 'forwardDeadLetters'] as const) {
       expect(await api.request('POST /browse', { source, name })).toMatchObject({ kind: 'refused' });
-      expect(await api.request('POST /payload', { source, name, number: 0 })).toMatchObject({ kind: 'refused' });
+      expect(await api.request('POST /payload', { source, name, number: 0 })).toMatchObject({
+        kind: 'refused',
+      });
     }
 });
 
@@ -91,7 +114,10 @@ test('a page reads as little from the store in a long queue as in a short one, w
     const { broker, store } = pagedBroker({ ...PAGING, pageMessages: 10, memoryBytes: 0 });
     const { api, send } = await queueOperator({ queues: { q: LARGE }, broker });
     for (let sent = 0; sent < messages; sent += 200) {
-      send('q', Array.from({ length: 200 }, () => 'x'));
+      send(
+        'q',
+        Array.from({ length: 200 }, () => 'x'),
+      );
       store.checkpoint(broker);
     }
     const reads = [];
@@ -116,14 +142,16 @@ test('a page of huge messages is small, and the whole payload comes in parts', a
   expect(page).toMatchObject({ messages: [{ bytes: payload.length, isCut: true }], next: 1 });
   expect(JSON.stringify(page).length).toBeLessThan(8_000);
   const parts: Buffer[] = [];
-  for (let offset: number | null = 0; offset !== null; ) {
+  for (let offset: number | null = 0; offset !== null;) {
     const part = await api.request('POST /payload', { ...where, number: 1, offset });
     if (part.kind !== 'done') throw new Error(part.why);
     parts.push(Buffer.from(part.payload, 'base64'));
     offset = part.next;
   }
   expect([parts.length, Buffer.concat(parts).equals(payload)]).toEqual([3, true]);
-  expect(await api.request('POST /payload', { ...where, number: 2 })).toMatchObject({ code: 'LS_QUEUE_NO_MESSAGE' });
+  expect(await api.request('POST /payload', { ...where, number: 2 })).toMatchObject({
+    code: 'LS_QUEUE_NO_MESSAGE',
+  });
 });
 
 test('browsing needs the role decide, and each use is an event without the payload', async () => {

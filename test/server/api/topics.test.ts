@@ -19,14 +19,24 @@ async function activeServer(mqtt: Partial<MqttOptions> = {}) {
   const parts: { publisher?: OperatorPublisher; watches?: Watches } = {};
   const server = new ConnectionHarness(mqtt, broker, {
     plugins: [
-      (context) => (parts.publisher = new OperatorPublisher(context, queueRefusals(broker, () => false))),
+      (context) =>
+        (parts.publisher = new OperatorPublisher(
+          context,
+          queueRefusals(broker, () => false),
+        )),
       (context) => (parts.watches = new Watches(context)),
     ],
   });
   const { clock, proposals, connections } = server;
   await connections.open();
   proposals.commit();
-  const api = new EndpointHarness({ broker, clock, connections, ...parts, profile: { server: 'primary', mqtt: { ...defaultOptions, ...mqtt } } });
+  const api = new EndpointHarness({
+    broker,
+    clock,
+    connections,
+    ...parts,
+    profile: { server: 'primary', mqtt: { ...defaultOptions, ...mqtt } },
+  });
   const commit = (...ops: readonly Op[]): void => {
     for (const op of ops) proposals.propose(op, null);
     proposals.commit();
@@ -47,14 +57,20 @@ async function activeServer(mqtt: Partial<MqttOptions> = {}) {
   };
   return {
     ...{ server, broker, api, commit, ask, watch },
-    retain: (...topics: readonly string[]) => commit(...topics.map((topic) => publish(topic, topic, { isRetained: true }))),
+    retain: (...topics: readonly string[]) =>
+      commit(...topics.map((topic) => publish(topic, topic, { isRetained: true }))),
     declare: (name: string, from: readonly string[] = []) =>
-      commit(...queuesFrom({ [name]: { ...TERMS, from } }).map((queue) => ({ type: 'declareQueue', ...queue }) as const)),
+      commit(
+        ...queuesFrom({ [name]: { ...TERMS, from } }).map(
+          (queue) => ({ type: 'declareQueue', ...queue }) as const,
+        ),
+      ),
   };
 }
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const numbered = (count: number, topic: (n: number) => string): string[] => Array.from({ length: count }, (_, n) => topic(n));
+const numbered = (count: number, topic: (n: number) => string): string[] =>
+  Array.from({ length: count }, (_, n) => topic(n));
 
 describe('retained messages', () => {
   test('a level has its message, its subscribers and pages of subtopics, and each request is an event', async () => {
@@ -64,8 +80,17 @@ describe('retained messages', () => {
     commit(open('hmi'), subscribe('hmi', '#'));
     expect(await ask('POST /retained', { topic: 'plant', count: 2 })).toMatchObject({
       message: { topic: 'plant', payload: btoa('plant') },
-      subscribers: { count: 2, first: [{ kind: 'queue', name: 'q' }, { kind: 'client', name: 'hmi' }] },
-      subtopics: [{ topic: 'plant/a', message: null, subtopics: 1 }, { topic: 'plant/b', subtopics: 2 }],
+      subscribers: {
+        count: 2,
+        first: [
+          { kind: 'queue', name: 'q' },
+          { kind: 'client', name: 'hmi' },
+        ],
+      },
+      subtopics: [
+        { topic: 'plant/a', message: null, subtopics: 1 },
+        { topic: 'plant/b', subtopics: 2 },
+      ],
       ...{ next: 'c', total: 3 },
     });
     expect(await ask('POST /retained', { topic: 'plant', from: 'c' })).toMatchObject({
@@ -74,7 +99,12 @@ describe('retained messages', () => {
     });
     expect(await ask('POST /retained', { topic: '' })).toMatchObject({ subtopics: [{ topic: '/slash' }] });
     expect(api.events).toHaveLength(3);
-    expect(api.events[0]?.fields).toEqual({ order: 'browse', why: 'retained messages at "plant"', by: 'ann', outcome: 'done' });
+    expect(api.events[0]?.fields).toEqual({
+      order: 'browse',
+      why: 'retained messages at "plant"',
+      by: 'ann',
+      outcome: 'done',
+    });
   });
 
   test('a branch is deleted in slices; connected subscribers see that, and absent ones get nothing queued', async () => {
@@ -83,15 +113,24 @@ describe('retained messages', () => {
     retain('plant', 'planter', ...numbered(1_200, (n) => `plant/${n}/state`));
     commit(open('away'), subscribe('away', '#'));
     client.received();
-    expect(await ask('POST /retained-deletion', { filter: 'plant/#', isDryRun: true })).toMatchObject({ deleted: 1_201 });
+    expect(await ask('POST /retained-deletion', { filter: 'plant/#', isDryRun: true })).toMatchObject({
+      deleted: 1_201,
+    });
     const entries = server.proposals.bodies.length;
-    expect(await ask('POST /retained-deletion', { filter: 'plant/#' })).toEqual({ kind: 'done', deleted: 1_201, next: null });
+    expect(await ask('POST /retained-deletion', { filter: 'plant/#' })).toEqual({
+      kind: 'done',
+      deleted: 1_201,
+      next: null,
+    });
     expect(server.proposals.bodies.length - entries).toBe(3);
     expect(broker.retainedMatching('#', 9)).toEqual(['planter']);
     expect(broker.stats().retainedBytes).toBe('planter'.length * 2);
     expect(v5.receivedBy(client)).toEqual(['plant/7/state=']);
     expect(broker.sessionOf('away')?.queue.length).toBe(0);
-    expect(api.events.at(-1)?.fields).toMatchObject({ why: 'delete "plant/#"', outcome: 'done: 1,201 messages' });
+    expect(api.events.at(-1)?.fields).toMatchObject({
+      why: 'delete "plant/#"',
+      outcome: 'done: 1,201 messages',
+    });
   });
 
   test('a filter deletes only its matches, even if a queue that gets their topics is full', async () => {
@@ -118,7 +157,10 @@ describe('retained messages', () => {
     server.proposals.commit();
     await turn();
     await server.connections.close('a test');
-    expect(await interrupted).toMatchObject({ kind: 'failed', why: expect.stringContaining('at least 500 messages') });
+    expect(await interrupted).toMatchObject({
+      kind: 'failed',
+      why: expect.stringContaining('at least 500 messages'),
+    });
   });
 });
 
@@ -128,23 +170,44 @@ describe('watches', () => {
     declare('q');
     const [plant, queues] = [await watch('plant/#'), await watch('$queue/#')];
     const client = v5.connected(server, 'pump');
-    client.send(v5.publish('plant/1', 'zero'), v5.publish('other', 'no'), v5.publish('plant/2', 'one', { messageId: 1 }));
-    client.send(v5.publish('$queue/q', 'kept', { messageId: 2 }), v5.publish('$queue/q', 'full', { messageId: 3 }));
+    client.send(
+      v5.publish('plant/1', 'zero'),
+      v5.publish('other', 'no'),
+      v5.publish('plant/2', 'one', { messageId: 1 }),
+    );
+    client.send(
+      v5.publish('$queue/q', 'kept', { messageId: 2 }),
+      v5.publish('$queue/q', 'full', { messageId: 3 }),
+    );
     client.send(v5.publish('$queue/typo', 'x', { messageId: 4 }));
     server.proposals.commit();
-    expect(v5.receivedBy(client)).toEqual(['puback #1 0x10', 'puback #2 0x00', 'puback #3 0x97', 'puback #4 0x90']);
-    expect(await plant.read()).toMatchObject({ messages: [{ topic: 'plant/1', qos: 0 }, { payload: btoa('one') }], dropped: 0 });
+    expect(v5.receivedBy(client)).toEqual([
+      'puback #1 0x10',
+      'puback #2 0x00',
+      'puback #3 0x97',
+      'puback #4 0x90',
+    ]);
+    expect(await plant.read()).toMatchObject({
+      messages: [{ topic: 'plant/1', qos: 0 }, { payload: btoa('one') }],
+      dropped: 0,
+    });
     expect(await queues.read()).toMatchObject({ messages: [{ payload: btoa('kept') }] });
     expect(await plant.read()).toMatchObject({ kind: 'done', messages: [] });
     await ask('POST /watches', { type: 'stop', id: plant.id });
     expect([broker.queues.get('q')?.queue.length, broker.stats().subscriptions]).toEqual([1, 0]);
-    expect(api.events.map(({ fields }) => fields)).toMatchObject([{ order: 'watch', why: '"plant/#"' }, { order: 'watch' }]);
+    expect(api.events.map(({ fields }) => fields)).toMatchObject([
+      { order: 'watch', why: '"plant/#"' },
+      { order: 'watch' },
+    ]);
   });
 
   test('a full buffer drops messages and counts them', async () => {
     const { broker, watch } = await activeServer();
     const { read } = await watch('#');
-    for (const [payload, sent, kept] of [['x', 2_000, WATCH_LIMITS.messages], ['x'.repeat(200_000), 50, 12]] as const) {
+    for (const [payload, sent, kept] of [
+      ['x', 2_000, WATCH_LIMITS.messages],
+      ['x'.repeat(200_000), 50, 12],
+    ] as const) {
       for (let n = 0; n < sent; n += 1) broker.publishTransient({ ...contentOf('t', payload), qos: 0 }, null);
       expect(await read()).toMatchObject({ messages: { length: kept }, dropped: sent - kept });
     }
@@ -157,7 +220,9 @@ describe('watches', () => {
     broker.observe = (observer) => (observers.push(observer), observe(observer));
     const first = await watch('#');
     for (let n = 1; n < WATCH_LIMITS.watches; n += 1) await watch('#');
-    expect(await ask('POST /watches', { type: 'start', filter: '#' })).toMatchObject({ code: 'LS_WATCH_LIMIT' });
+    expect(await ask('POST /watches', { type: 'start', filter: '#' })).toMatchObject({
+      code: 'LS_WATCH_LIMIT',
+    });
     await server.clock.run(WATCH_LIMITS.idleMs + 1);
     expect(observers.at(-1)).toBeNull();
     expect(await first.read()).toMatchObject({ code: 'LS_WATCH_ENDED' });
@@ -175,13 +240,26 @@ describe('publishing', () => {
   test('a message reaches subscribers with its properties, and is answered only after its commit', async () => {
     const { server, api } = await activeServer();
     const client = v5.subscribed(server, 'hmi', 't');
-    const properties = { contentType: 'text/plain', responseTopic: 'r', user: [{ name: 'unit', value: 'bar' }] };
-    const answer = api.request('POST /publish', { topic: 't', text: 'ü', qos: 0, expirySeconds: 60, properties });
+    const properties = {
+      contentType: 'text/plain',
+      responseTopic: 'r',
+      user: [{ name: 'unit', value: 'bar' }],
+    };
+    const answer = api.request('POST /publish', {
+      topic: 't',
+      text: 'ü',
+      qos: 0,
+      expirySeconds: 60,
+      properties,
+    });
     expect(await Promise.race([answer, turn()])).toBeUndefined();
     server.proposals.commit();
     expect(await answer).toEqual({ kind: 'done', isMatched: true });
     expect(v5.packetsOf(client)).toMatchObject([
-      { payload: Buffer.from('ü'), properties: { messageExpiryInterval: 60, responseTopic: 'r', userProperties: { unit: 'bar' } } },
+      {
+        payload: Buffer.from('ü'),
+        properties: { messageExpiryInterval: 60, responseTopic: 'r', userProperties: { unit: 'bar' } },
+      },
     ]);
     expect(api.events).toMatchObject([{ fields: { order: 'publish', why: 'to "t"', outcome: 'done' } }]);
     const lost = api.request('POST /publish', { topic: 't', text: '' });
@@ -209,16 +287,25 @@ describe('publishing', () => {
     const { broker, ask, declare } = await activeServer(mqtt);
     declare('q');
     await ask('POST /publish', { topic: '$queue/q', text: 'first' });
-    expect(await ask('POST /publish', { topic: 't', text: 'x', ...body })).toMatchObject({ kind: 'refused', why: expect.stringContaining(why) });
+    expect(await ask('POST /publish', { topic: 't', text: 'x', ...body })).toMatchObject({
+      kind: 'refused',
+      why: expect.stringContaining(why),
+    });
     const { queue } = broker.queues.get('q') ?? {};
-    expect([queue?.length, queue?.from(0)?.message.arrivedAt, broker.stats().retainedMessages]).toEqual([1, expect.any(Number), 0]);
+    expect([queue?.length, queue?.from(0)?.message.arrivedAt, broker.stats().retainedMessages]).toEqual([
+      1,
+      expect.any(Number),
+      0,
+    ]);
   });
 
   test('a full disk refuses a message but allows a deletion, and nothing is proposed while clients have to wait', async () => {
     const { server, ask, retain } = await activeServer();
     retain('t');
     server.proposals.hasNoSpace = true;
-    expect(await ask('POST /publish', { topic: 't', text: 'x' })).toMatchObject({ why: expect.stringContaining('disk') });
+    expect(await ask('POST /publish', { topic: 't', text: 'x' })).toMatchObject({
+      why: expect.stringContaining('disk'),
+    });
     expect(await ask('POST /retained-deletion', { filter: 't' })).toMatchObject({ deleted: 1 });
     server.proposals.isDiskBehind = true;
     expect(await ask('POST /publish', { topic: 't', text: 'x' })).toMatchObject({ code: 'LS_TOPIC_BUSY' });
@@ -232,13 +319,45 @@ test('the routes for messages need the role decide', () => {
 
 test.each([1, 20])('no route reaches a note or $SYS, beside %i other topics', async (others) => {
   const { server, broker, ask, commit, declare, retain, watch } = await activeServer();
-  const notes = new ReplicatedMetadata({ broker, proposals: server.proposals, clock: server.clock, now: () => 0 });
-  const write = (): void => commit(notes.operation('key', 'SECRET', null), notes.operation('more/key', 'SECRET', null));
+  const notes = new ReplicatedMetadata({
+    broker,
+    proposals: server.proposals,
+    clock: server.clock,
+    now: () => 0,
+  });
+  const write = (): void =>
+    commit(notes.operation('key', 'SECRET', null), notes.operation('more/key', 'SECRET', null));
   const bridge = '$SYS/broker/connection/b/state';
   const note = (notes.operation('key', '', null) as { address: string }).address;
   const branch = note.slice(0, note.indexOf('/'));
-  const filters = ['#', '+', '+/#', '+/+', '/#', '$/#', '$#', `${branch}/#`, `${branch}/+`, '$SYS/#', '$share/g/#', `$share/g/${note}`];
-  const names = [...filters, '', '/', '$', '$\u0000', '\u0000', branch, `${branch}/`, note, '$SYS', bridge, `\u0000${note}`];
+  const filters = [
+    '#',
+    '+',
+    '+/#',
+    '+/+',
+    '/#',
+    '$/#',
+    '$#',
+    `${branch}/#`,
+    `${branch}/+`,
+    '$SYS/#',
+    '$share/g/#',
+    `$share/g/${note}`,
+  ];
+  const names = [
+    ...filters,
+    '',
+    '/',
+    '$',
+    '$\u0000',
+    '\u0000',
+    branch,
+    `${branch}/`,
+    note,
+    '$SYS',
+    bridge,
+    `\u0000${note}`,
+  ];
   declare('q', ['#']);
   commit(open('all'), subscribe('all', '#'), subscribe('all', '+/#'), subscribe('all', '$SYS/#'));
   write();
@@ -260,14 +379,22 @@ test.each([1, 20])('no route reaches a note or $SYS, beside %i other topics', as
       }
     for (const source of ['session', 'queue'] as const)
       for (const where of [name, source === 'queue' ? 'q' : 'all'])
-        answers.push(await ask('POST /browse', { source, name: where }).then((page) => (page.kind === 'done' ? page : null)));
+        answers.push(
+          await ask('POST /browse', { source, name: where }).then((page) =>
+            page.kind === 'done' ? page : null,
+          ),
+        );
     expect([notes.read('key'), notes.read('more/key')]).toEqual(['SECRET', 'SECRET']);
   }
   expect(broker.sessionOf('all')?.queue.get(0)?.message.address).toBe(bridge);
-  expect(await ask('POST /payload', { source: 'session', name: 'all', number: 0 })).toMatchObject({ code: 'LS_QUEUE_NO_MESSAGE' });
+  expect(await ask('POST /payload', { source: 'session', name: 'all', number: 0 })).toMatchObject({
+    code: 'LS_QUEUE_NO_MESSAGE',
+  });
   for (const topic of [note, branch, bridge, '$SYS'])
     for (const text of ['', 'forged'])
-      expect(await ask('POST /publish', { topic, text, isRetained: true })).toMatchObject({ code: 'LS_TOPIC_INTERNAL' });
+      expect(await ask('POST /publish', { topic, text, isRetained: true })).toMatchObject({
+        code: 'LS_TOPIC_INTERNAL',
+      });
   expect([notes.read('key'), broker.stats().retainedMessages]).toEqual(['SECRET', others + 3]);
   expect(JSON.stringify(answers)).not.toMatch(new RegExp(`${btoa('SECRET')}|\\\\u0000lockstep|"\\$SYS`));
 });

@@ -21,7 +21,8 @@ import type { SimClientDeps } from './sim-client.ts';
 import type { SimTraffic } from './traffic.ts';
 
 const NAME = 'managed';
-const TOPIC = 'managed/orders';
+/** Starts with `$`, so that the consumers of `#` don't get it. */
+const TOPIC = '$managed/orders';
 const ACTIVE_STATES: readonly string[] = ['ACTIVE', 'ACTIVE_SYNC', 'STANDALONE'];
 
 /** The time between two commands. */
@@ -127,7 +128,7 @@ export class QueueOperator {
 /** The queue always gets the publisher's messages, and is never full. */
 const drawSettings = (random: SimRandom): QueueSettings => ({
   readers: 'clients',
-  filters: random.oneOf([[TOPIC], ['managed/#'], ['managed/+', TOPIC]]),
+  filters: random.oneOf([[TOPIC], ['$managed/#'], ['$managed/+', TOPIC]]),
   qos: 1,
   bounds: {
     messages: 100_000 + random.below(1_000),

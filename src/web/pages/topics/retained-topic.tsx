@@ -4,7 +4,15 @@ import { Fragment, type JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { countWithNoun } from '../../../base/index.ts';
 import { ApiError, NoResponseError, post } from '../../api.ts';
-import { Button, Card, Dialog, FactList, MessageDetails, TextField, TopicText } from '../../components/index.ts';
+import {
+  Button,
+  Card,
+  Dialog,
+  FactList,
+  MessageDetails,
+  TextField,
+  TopicText,
+} from '../../components/index.ts';
 import { asSentence, countText } from '../../format.ts';
 import { ItemLink, nameText } from '../../item-link.tsx';
 import { topicLink, type Level, type RetainedLevel } from './retained-level.ts';
@@ -28,7 +36,11 @@ export function RetainedTopicCard({ tree }: Readonly<{ tree: RetainedLevel }>): 
         <p role="status">{result.value.topic === topic ? result.value.text : ''}</p>
       </div>
       {asked.value === null ? null : (
-        <DeleteDialog filter={asked.value} report={(text) => (result.value = { topic, text })} close={close} />
+        <DeleteDialog
+          filter={asked.value}
+          report={(text) => (result.value = { topic, text })}
+          close={close}
+        />
       )}
     </Card>
   );
@@ -58,7 +70,8 @@ function Topic({
   ask,
 }: Readonly<{ topic: string; level: Level; ask: (filter: string) => void }>): JSX.Element {
   const subscribersFact = ['subscribers', <Subscribers key="subscribers" {...subscribers} />] as const;
-  const branchButton = total === 0 ? null : <Button press={() => ask(`${topic}/#`)}>Delete the branch …</Button>;
+  const branchButton =
+    total === 0 ? null : <Button press={() => ask(`${topic}/#`)}>Delete the branch …</Button>;
   if (message !== null)
     return (
       <MessageDetails key={topic} message={message} more={[subscribersFact]}>
@@ -68,7 +81,13 @@ function Topic({
     );
   return (
     <>
-      <FactList rows={[['topic', <TopicText key="topic" topic={topic} />], subscribersFact, ['message', 'none is retained']]} />
+      <FactList
+        rows={[
+          ['topic', <TopicText key="topic" topic={topic} />],
+          subscribersFact,
+          ['message', 'none is retained'],
+        ]}
+      />
       <div class="bar">{branchButton}</div>
     </>
   );
@@ -116,11 +135,13 @@ function DeleteDialog({
   }, []);
   const run = async (): Promise<string | null> => {
     let deleted = 0;
-    for (let more: Readonly<{ after?: string }> = {}; ; ) {
+    for (let more: Readonly<{ after?: string }> = {}; ;) {
       const part = await post('/retained-deletion', { filter, ...more });
       if (part.kind !== 'done') return asSentence(part.why);
       deleted += part.deleted;
-      report(`Deleted ${countWithNoun(deleted, 'retained message')}${part.next === null ? '.' : ' so far …'}`);
+      report(
+        `Deleted ${countWithNoun(deleted, 'retained message')}${part.next === null ? '.' : ' so far …'}`,
+      );
       if (part.next === null) return null;
       more = { after: part.next };
     }
