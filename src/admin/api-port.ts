@@ -117,7 +117,10 @@ async function handleRequest(
       principal,
       query: new URLSearchParams(query),
       batch: parseBatchHeader(request),
-      isPrivate: isSecure(request.socket) || LOOPBACK.test(request.socket.remoteAddress ?? '') || context.isFromProxy?.(request) === true,
+      isPrivate:
+        isSecure(request.socket) ||
+        LOOPBACK.test(request.socket.remoteAddress ?? '') ||
+        context.isFromProxy?.(request) === true,
       afterResponse: (act) =>
         response.once('finish', () => {
           act().catch((error: unknown) => {
@@ -143,7 +146,10 @@ async function handleRequest(
   }
 }
 
-function splitUrl({ url = '/' }: IncomingMessage, { resolvePath }: ApiPortOptions): [path: string, query: string] {
+function splitUrl(
+  { url = '/' }: IncomingMessage,
+  { resolvePath }: ApiPortOptions,
+): [path: string, query: string] {
   // Some programs send the server's name too. Source: RFC 9112 §3.2.2.
   const [path = '/', query = ''] = url.replace(/^https?:\/\/[^/?]*/i, '').split('?');
   return [resolvePath?.(path) ?? path, query];

@@ -25,7 +25,15 @@ export type MessageView = Readonly<{
 type Fact = readonly [name: string, value: string];
 
 /** Leaves out the payload, and facts that the message doesn't have. Each value is one line of visible text. */
-export function messageFacts({ topic, at, bytes, qos, isRetained, expiresAt, properties }: MessageView): Fact[] {
+export function messageFacts({
+  topic,
+  at,
+  bytes,
+  qos,
+  isRetained,
+  expiresAt,
+  properties,
+}: MessageView): Fact[] {
   const { isText, contentType, responseTopic, correlationData, user, isCut } = properties;
   const facts: (readonly [string, string | null])[] = [
     ['topic', topic],

@@ -83,7 +83,10 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
 /** Words that users of other brokers try, and that no similar spelling would lead to. */
 const HINTS = new Map([
   ['start', 'To run a server, use lockstep serve, or systemctl start lockstep.'],
-  ['config', 'The configuration is in the profile. Edit it, then run lockstep apply. See also lockstep profiles.'],
+  [
+    'config',
+    'The configuration is in the profile. Edit it, then run lockstep apply. See also lockstep profiles.',
+  ],
   ['version', 'Use lockstep --version.'],
 ]);
 

@@ -53,7 +53,10 @@ const PAIR_COMMANDS = [
 ];
 
 /** Adds `--on` to a command about the pair that names no server. `program`: must be new. */
-export async function withEitherServer(program: Command, args: readonly string[]): Promise<readonly string[]> {
+export async function withEitherServer(
+  program: Command,
+  args: readonly string[],
+): Promise<readonly string[]> {
   const { command, at } = commandIn(program, args);
   const hasOn = command.options.some(({ long }) => long === '--on');
   if (!PAIR_COMMANDS.includes(args[0] ?? '') || !hasOn || hasHelpFlag(args)) return args;

@@ -2,7 +2,14 @@
  * Reads the messages that journal entries published, as far as the entries alone show what the broker would do. It
  * misses wills that were registered before the first entry.
  */
-import { decodeOps, isInternalAddress, type MessageContent, type Op, type OpId, type Will } from '../core/broker/index.ts';
+import {
+  decodeOps,
+  isInternalAddress,
+  type MessageContent,
+  type Op,
+  type OpId,
+  type Will,
+} from '../core/broker/index.ts';
 import type { Entry } from '../core/replication/index.ts';
 
 export type JournalMessage = Readonly<{

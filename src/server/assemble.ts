@@ -45,12 +45,12 @@ import { Trends } from './monitoring/trends.ts';
 import { serverStatusOf } from './api/status.ts';
 import { PairStatusFeed } from './web/pair-status-feed.ts';
 import { WebSessions } from './web/web-sessions.ts';
-import { otherPageOf } from './web/addresses.ts';
+import { otherPageOf } from './web-addresses.ts';
 import { ServerServices } from '../features/services/server/index.ts';
 import { openRepositories, updateRepositoryRole } from '../features/repositories/server/index.ts';
 import { openTriggers, reportingRole } from '../features/alerts/server/index.ts';
 import type { PeerRpc } from '../ports/index.ts';
-import { openForwards, tryForward } from '../features/forwards/server/index.ts';
+import { openForwards } from '../features/forwards/server/index.ts';
 
 export type AssemblyDeps = Readonly<{
   /** The profile at the start. Only for keys that need a restart. */
@@ -194,7 +194,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     ...common,
     file: profileFile,
     hasFileChanged: fileWatcher(deps.source.file),
-    tryForward: (next, name) => tryForward(forwards, next, name),
+    tryForward: (next, name) => forwards.testConnection(name, next.forwards),
     record: (why, by) => emit({ type: 'order', fields: { order: 'profile', why, by, outcome: 'done' } }),
   });
   closeLater(settings.close);

@@ -22,7 +22,9 @@ export async function selfSignedCertificate({
   server,
   store,
 }: Profile): Promise<SecureContextOptions> {
-  const hosts = [...new Set([admin.host, web.host, hostname(), 'localhost', '127.0.0.1', ...webAddressHosts(web.address)])];
+  const hosts = [
+    ...new Set([admin.host, web.host, hostname(), 'localhost', '127.0.0.1', ...webAddressHosts(web.address)]),
+  ];
   const file = join(store.path, 'certificate.json');
   const stored = await readStored(file, hosts);
   if (stored !== null) return { cert: stored.certificate, key: stored.key };

@@ -36,7 +36,11 @@ export async function renewedCertificateFiles(
   );
   const hosts = certificateHosts(
     peers.map(({ clientHost, host }) => clientHost || host),
-    [...peers.map(({ host }) => host), ...moving, ...peers.flatMap(({ webAddress }) => webAddressHosts(webAddress))],
+    [
+      ...peers.map(({ host }) => host),
+      ...moving,
+      ...peers.flatMap(({ webAddress }) => webAddressHosts(webAddress)),
+    ],
   );
   return named.flatMap(({ server, pair, tls }) =>
     certificateFiles(tls, serverCertificate({ certificate, key }, `${pair.name} ${server}`, hosts)),

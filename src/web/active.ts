@@ -30,4 +30,5 @@ export const activeStatusIn = (pair: Pair): Pair['primary'] =>
 
 /** True if the verdict is still PROTECTED although a server is missing. A new verdict must last a second. */
 export const isVerdictInDoubt = (pair: Pick<Pair, 'primary' | 'secondary' | 'verdict'>): boolean =>
-  pair.verdict.word === 'PROTECTED' && SERVERS.some((server) => [null, 'STANDALONE', 'STOPPED'].includes(stateIn(pair, server)));
+  pair.verdict.word === 'PROTECTED' &&
+  SERVERS.some((server) => [null, 'STANDALONE', 'STOPPED'].includes(stateIn(pair, server)));

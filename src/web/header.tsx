@@ -35,7 +35,10 @@ export function Header(): JSX.Element {
         )}
         {pair === null || page === 'now' || currentUser.value === null ? null : (
           <a class="bare" href="#now" title="Now">
-            <VerdictBadge word={isStale.value ? 'NO ANSWER' : isVerdictInDoubt(pair) ? 'CHECKING' : pair.verdict.word} active={activeIn(pair)} />
+            <VerdictBadge
+              word={isStale.value ? 'NO ANSWER' : isVerdictInDoubt(pair) ? 'CHECKING' : pair.verdict.word}
+              active={activeIn(pair)}
+            />
           </a>
         )}
         {currentUser.value === null ? null : <UserMenu />}

@@ -62,6 +62,8 @@ export function QueueState({ queue }: Readonly<{ queue: QueueRow }>): JSX.Elemen
   const percent = fill < 0.01 ? 'under 1' : Math.floor(fill * 100);
   const oldest = oldestAt === null ? '' : `, the oldest since ${localDateText(oldestAt)}`;
   return (
-    <StateLabel shape={isQueueReportFull(queue) ? 'wrong' : 'on'}>{`${percent}\u00a0% full${oldest}`}</StateLabel>
+    <StateLabel
+      shape={isQueueReportFull(queue) ? 'wrong' : 'on'}
+    >{`${percent}\u00a0% full${oldest}`}</StateLabel>
   );
 }

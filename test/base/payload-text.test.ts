@@ -19,7 +19,11 @@ test.each(PAYLOAD_FORMATS)('as %s, no payload leaves a control or an invisible c
 
 test('text shows what it has escaped, and each byte that is not UTF-8', () => {
   expect(visibleText('a\u001b[31m\n\u202eü')).toBe('a\\u001b[31m\\n\\u202eü');
-  const bytes = Buffer.concat([Buffer.from('€😀'), Buffer.from([0xff, 0xed, 0xa0, 0x80, 0xc3]), Buffer.from('x\n')]);
+  const bytes = Buffer.concat([
+    Buffer.from('€😀'),
+    Buffer.from([0xff, 0xed, 0xa0, 0x80, 0xc3]),
+    Buffer.from('x\n'),
+  ]);
   expect(payloadText(bytes, 'text')).toBe('€😀\\xff\\xed\\xa0\\x80\\xc3x\n');
 });
 
@@ -63,8 +67,15 @@ test('a view has the properties, and states where it has cut them or the payload
 test('in a terminal, no part of a message can start a line of its own', () => {
   const text = `${HOSTILE}\ntopic         forged`;
   const user = [{ name: text, value: text }];
-  const properties = encodeMessageProperties({ ...NONE, contentType: text, correlationData: Buffer.from(text), user });
-  const output = messageLines(messageViewOf({ ...contentOf(text, text), properties }, 999), 'text').join('\n');
+  const properties = encodeMessageProperties({
+    ...NONE,
+    contentType: text,
+    correlationData: Buffer.from(text),
+    user,
+  });
+  const output = messageLines(messageViewOf({ ...contentOf(text, text), properties }, 999), 'text').join(
+    '\n',
+  );
   expect(output).not.toMatch(UNSAFE);
   expect(output.match(/^topic/gm)).toHaveLength(1);
 });

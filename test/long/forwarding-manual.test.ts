@@ -57,7 +57,9 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     const step = (number: number): string[] => PAGE.code('To another MQTT broker', number);
     await type(office, step(1), 2);
     await both.each((machine) => type(machine, step(2), 1));
-    await edit((profile) => `${profile.replace(/^forwards: \{\}.*\n/m, '')}${step(3).slice(0, -1).join('\n')}\n`);
+    await edit(
+      (profile) => `${profile.replace(/^forwards: \{\}.*\n/m, '')}${step(3).slice(0, -1).join('\n')}\n`,
+    );
     await apply(step(3).at(-1));
 
     const isCommand = (line: string): boolean => line.startsWith('$ ');

@@ -7,23 +7,41 @@ type Changes = { readonly [name: string]: Changes | string | null };
 
 const patchOf = (changes: Changes): Patch => ({
   keys: new Map(
-    Object.entries(changes).map(([name, one]) => [name, typeof one === 'object' && one !== null ? patchOf(one) : one]),
+    Object.entries(changes).map(([name, one]) => [
+      name,
+      typeof one === 'object' && one !== null ? patchOf(one) : one,
+    ]),
   ),
 });
 
 test.each<readonly [string, string, Changes, string]>([
   ['a value', '# a\na:   1   # why\nb: 2\n', { a: '3' }, '# a\na: 3   # why\nb: 2\n'],
-  ['a new section', 'a: 1\n# end', { q: { x: { n: '1' }, y: {} } }, 'a: 1\nq:\n  x:\n    n: 1\n  y: {}\n# end'],
+  [
+    'a new section',
+    'a: 1\n# end',
+    { q: { x: { n: '1' }, y: {} } },
+    'a: 1\nq:\n  x:\n    n: 1\n  y: {}\n# end',
+  ],
   ['empty braces', 'q: {} # none\nb: 2\n', { q: { x: { n: '1' } } }, 'q: # none\n  x:\n    n: 1\nb: 2\n'],
   ['an empty section', 'q:\n  # x: {}\nb: 2\n', { q: { y: {} } }, 'q:\n  y: {}\n  # x: {}\nb: 2\n'],
   ['null', 'q: ~\n', { q: { y: {} } }, 'q:\n  y: {}\n'],
   ['wide steps', 'q:\n    x: {}\n', { q: { y: { n: '1' } } }, 'q:\n    x: {}\n    y:\n        n: 1\n'],
-  ['a removal', 'q:\n  # x\n  x:\n    n: 1\n  y: {}\nb: 2\n', { q: { x: null } }, 'q:\n  # x\n  y: {}\nb: 2\n'],
+  [
+    'a removal',
+    'q:\n  # x\n  x:\n    n: 1\n  y: {}\nb: 2\n',
+    { q: { x: null } },
+    'q:\n  # x\n  y: {}\nb: 2\n',
+  ],
   ['the last name', 'q:\n  x: {}\nb: 2\n', { q: { x: null } }, 'q:\nb: 2\n'],
   ['a list in lines', 'f: # all\n- a\n- b\nc: 1\n', { f: '[c]' }, 'f: [c] # all\nc: 1\n'],
   ['a block of text', 't: |\n  a\n  b\nc: 1\n', { t: '"x"' }, 't: "x"\nc: 1\n'],
   ['a key after a block of text', 't: |\n  a\n', { c: '1' }, 't: |\n  a\nc: 1\n'],
-  ['braces', 'q: { x: { n: 1 }, y: {} }\n', { q: { x: null, y: { n: '2' }, z: {} } }, 'q: { y: { n: 2 }, z: {} }\n'],
+  [
+    'braces',
+    'q: { x: { n: 1 }, y: {} }\n',
+    { q: { x: null, y: { n: '2' }, z: {} } },
+    'q: { y: { n: 2 }, z: {} }\n',
+  ],
   ['JSON', '{"a":1,"q":{}}\n', { a: '2', q: { x: {} } }, '{"a": 2,"q":{ x: {} }}\n'],
   ['Windows line ends', 'a: 1\r\nq:\r\n', { q: { x: {} } }, 'a: 1\r\nq:\r\n  x: {}\r\n'],
   ['a name that needs quotes', 'q:\n', { q: { '0815': {} } }, 'q:\n  "0815": {}\n'],
@@ -33,12 +51,27 @@ test.each<readonly [string, string, Changes, string]>([
 
 test('names move with their comments', () => {
   const services = { ...patchOf({ c: {} }), order: ['c', 'b', 'a'] };
-  expect(patchText('s:\n  # A\n  a: {}\n  # B\n  b: {} # b\nx: 1\n', { keys: new Map([['s', services]]) })).toBe(
-    's:\n  c: {}\n  # B\n  b: {} # b\n  # A\n  a: {}\nx: 1\n',
-  );
+  expect(
+    patchText('s:\n  # A\n  a: {}\n  # B\n  b: {} # b\nx: 1\n', { keys: new Map([['s', services]]) }),
+  ).toBe('s:\n  c: {}\n  # B\n  b: {} # b\n  # A\n  a: {}\nx: 1\n');
 });
 
 test('every text is read back as it was', () => {
-  const texts = ['plant/#', '#', '+49', '007', 'true', 'Null', '', 'a: b', 'a, b', '{{x}}\n', '*', 'a\\n"', 'ü', 'a-'];
+  const texts = [
+    'plant/#',
+    '#',
+    '+49',
+    '007',
+    'true',
+    'Null',
+    '',
+    'a: b',
+    'a, b',
+    '{{x}}\n',
+    '*',
+    'a\\n"',
+    'ü',
+    'a-',
+  ];
   expect(parse(`[${texts.map(quoted).join(', ')}]`)).toEqual(texts);
 });

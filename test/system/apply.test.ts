@@ -110,7 +110,9 @@ for (const { count, tags } of forms(50, 1_000))
       const values = (to: HttpReceiver, topic: string, messagesMax: number) => ({
         queues: { work: { from: 'orders/#', messagesMax } },
         forwards: { office: { from: 'orders/#', to: to.address } },
-        triggers: { commands: { on: 'order', when: { order: 'reload' }, atMostEvery: 0, message: { topic } } },
+        triggers: {
+          commands: { on: 'order', when: { order: 'reload' }, atMostEvery: 0, message: { topic } },
+        },
       });
       const alertArrives = async (topic: string): Promise<void> => {
         await pair.client(active).post('/reload', { why: 'a test' });
@@ -120,8 +122,14 @@ for (const { count, tags } of forms(50, 1_000))
       await site.edit(passive, values(first, 'alerts/a', 500_000));
       await site.until('the edit', async () => (await pair.status(passive))?.profile?.edited.length === 3);
       const summary = await site.run('status', active, '--short');
-      expect([summary.code, summary.output]).toEqual([0, expect.stringMatching(/edited and not applied[^]*run lockstep apply/)]);
-      expect(await site.run('apply', passive)).toMatchObject({ code: 5, output: expect.stringContaining('add --yes') });
+      expect([summary.code, summary.output]).toEqual([
+        0,
+        expect.stringMatching(/edited and not applied[^]*run lockstep apply/),
+      ]);
+      expect(await site.run('apply', passive)).toMatchObject({
+        code: 5,
+        output: expect.stringContaining('add --yes'),
+      });
       expect(await site.apply(passive)).toMatch(/\+ queues.work[^]*\+ forwards.office[^]*Applied/);
       const from = publishers.map(({ sent }) => sent);
       await reader.subscribeAsync('$queue/work', { qos: 1 });
@@ -142,12 +150,16 @@ for (const { count, tags } of forms(50, 1_000))
       });
 
       await site.edit(passive, {});
-      expect(await site.apply(passive)).toContain('- queues.work  (its messages stay until lockstep queue end)');
+      expect(await site.apply(passive)).toContain(
+        '- queues.work  (its messages stay until lockstep queue end)',
+      );
       expect((await pair.status(active))?.queues).toMatchObject([{ name: 'work', state: 'leftOver' }]);
       const { hash } = await pair.client(active).get('/profile');
       const hashes = { [active]: hash, [passive]: (await pair.client(passive).get('/profile')).hash };
       const changes = [{ on: active, key: 'mqtt.topicLevelsMax', value: '77' }];
-      expect(await pair.client(active).post('/profile', { changes, hashes })).toMatchObject({ isApplied: true });
+      expect(await pair.client(active).post('/profile', { changes, hashes })).toMatchObject({
+        isApplied: true,
+      });
       await site.agree();
       expect(disconnects).toBe(0);
 
@@ -181,8 +193,13 @@ for (const { count, tags } of forms(50, 1_000))
       const roles = await pair.waitUntilProtected();
       await site.edit('primary', { queues: { secondary: {} }, filesMax: 7 });
       const pids = SERVERS.map((name) => pair.server(name).pid);
-      expect(await site.apply('primary')).toMatch(/log.filesMax.*needs a restart[^]*run lockstep apply --restart/);
-      expect([await pair.waitUntilProtected(), (await pair.status('primary'))?.pid]).toEqual([roles, pids[0]]);
+      expect(await site.apply('primary')).toMatch(
+        /log.filesMax.*needs a restart[^]*run lockstep apply --restart/,
+      );
+      expect([await pair.waitUntilProtected(), (await pair.status('primary'))?.pid]).toEqual([
+        roles,
+        pids[0],
+      ]);
       void pair.server('primary').ended.then((code) => code === 142 && pair.start('primary'));
       expect(await site.apply('primary', '--restart')).toMatch(/primary is running again[^]*protected/);
       await site.agree();
@@ -196,17 +213,20 @@ for (const { count, tags } of forms(50, 1_000))
 
 const older = await releasedProgram(RELEASE_0_3);
 
-test.skipIf(older === null)('beside release 0.3.0, apply changes only keys that may differ, and says what to do', async () => {
-  const site = await Site.create();
-  const { pair } = site;
-  pair.hosts.secondary = { ...pair.hosts.secondary, main: older ?? '', environment: {} };
-  await pair.startBoth();
-  await site.edit('primary', { level: 'warn', queues: { work: {} } });
-  expect(await site.run('apply', 'primary', '--yes')).toMatchObject({
-    code: 5,
-    output: expect.stringMatching(/must get queues too.*Upgrade it.*LS_APPLY_OLD/) as unknown,
-  });
-  await site.edit('primary', { level: 'warn' });
-  expect(await site.apply('primary')).toMatch(/log.level: info → warn[^]*takes no part[^]*Applied/);
-  await site.agree();
-});
+test.skipIf(older === null)(
+  'beside release 0.3.0, apply changes only keys that may differ, and says what to do',
+  async () => {
+    const site = await Site.create();
+    const { pair } = site;
+    pair.hosts.secondary = { ...pair.hosts.secondary, main: older ?? '', environment: {} };
+    await pair.startBoth();
+    await site.edit('primary', { level: 'warn', queues: { work: {} } });
+    expect(await site.run('apply', 'primary', '--yes')).toMatchObject({
+      code: 5,
+      output: expect.stringMatching(/must get queues too.*Upgrade it.*LS_APPLY_OLD/) as unknown,
+    });
+    await site.edit('primary', { level: 'warn' });
+    expect(await site.apply('primary')).toMatch(/log.level: info → warn[^]*takes no part[^]*Applied/);
+    await site.agree();
+  },
+);

@@ -16,9 +16,15 @@ import { RemoteMosquitto, RemoteSubscriber } from '../support/servers/remote-mos
 import { HttpReceiver } from './forwarding/http-receiver.ts';
 
 test('forwards and limits change while a client publishes, and the standby takes over with them', async () => {
-  const [pair, far, service] = [await freshPair(), await RemoteMosquitto.create(), await HttpReceiver.start()];
+  const [pair, far, service] = [
+    await freshPair(),
+    await RemoteMosquitto.create(),
+    await HttpReceiver.start(),
+  ];
   const profiles = join(pair.home, 'profiles');
-  await cp(fileURLToPath(new URL('../../profiles/haprofile1', import.meta.url)), profiles, { recursive: true });
+  await cp(fileURLToPath(new URL('../../profiles/haprofile1', import.meta.url)), profiles, {
+    recursive: true,
+  });
   const edit = async (server: ServerName, values: Record<string, unknown>): Promise<void> => {
     const file = join(profiles, server, 'peer.yaml');
     const profile = parseDocument(await readFile(file, 'utf8'));
@@ -86,12 +92,16 @@ test('forwards and limits change while a client publishes, and the standby takes
   await grows('messages from the other server', there.received);
   await traffic.expectNothingLost();
   const last = Math.max(...(traffic.publishers[0]?.acked.keys() ?? []));
-  await pair.until('the last message', async () => (there.received.at(-1)?.endsWith(`:${last}`) ? true : null));
+  await pair.until('the last message', async () =>
+    there.received.at(-1)?.endsWith(`:${last}`) ? true : null,
+  );
   // The publisher repeats messages after the failover, but each came once before it.
   const numbers = [...service.taken, ...there.received].map((text) => Number(text.split(':').at(-1)));
   const early = numbers.slice(0, service.taken.length + 20);
   expect(early).toEqual(early.map((_, n) => (early[0] ?? 0) + n));
-  const acked = [...(traffic.publishers[0]?.acked.keys() ?? [])].filter((number) => number >= (early[0] ?? 0));
+  const acked = [...(traffic.publishers[0]?.acked.keys() ?? [])].filter(
+    (number) => number >= (early[0] ?? 0),
+  );
   expect(acked.filter((number) => !numbers.includes(number))).toEqual([]);
 
   pair.start(active, ['--profile', profiles]);

@@ -208,14 +208,8 @@ describe('a start is refused', () => {
         place('gatewayProbes', 'gatewayProbe: 3'),
         /timing\.gatewayProbe: unknown key; did you mean timing\.gatewayProbes\?/,
       ],
-      [
-        valueAt('connectTimeout', 'soon'),
-        /mqtt\.connectTimeout: found "soon", expected a time from/,
-      ],
-      [
-        valueAt('diskTimeout', '7'),
-        /timing\.diskTimeout: found 7, expected a time from 100 ms/,
-      ],
+      [valueAt('connectTimeout', 'soon'), /mqtt\.connectTimeout: found "soon", expected a time from/],
+      [valueAt('diskTimeout', '7'), /timing\.diskTimeout: found 7, expected a time from 100 ms/],
       [valueAt('segmentSize', '12 bananas'), /journal\.segmentSize: found "12 bananas", expected a size/],
     ] as const;
     await writeFile(file, lines.join('\n'));

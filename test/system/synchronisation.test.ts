@@ -130,7 +130,9 @@ test('entries that never were acknowledged are cut from the journal of a former 
   // applied.
   pair.start(active);
   const told = await pair.server(active).line(/\[LS_TAIL_CUT\]/);
-  expect(told).toMatch(/\d+ entr(y that was|ies that were) never acknowledged (was|were) cut from the journal and kept in /);
+  expect(told).toMatch(
+    /\d+ entr(y that was|ies that were) never acknowledged (was|were) cut from the journal and kept in /,
+  );
   expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
   await traffic.expectNothingLost();
   const { code, output } = await pair.run('tails', active);

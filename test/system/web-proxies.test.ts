@@ -26,10 +26,15 @@ afterAll(closeBrowser);
 const MANUAL = await readFile(join(projectDirectory, 'docs/operate/web-console.md'), 'utf8');
 const verdict = (page: Page, word: string): Promise<void> =>
   page.locator('.verdict:not(.old) h1', { hasText: word }).waitFor();
-const open = (page: Page, name: string): Promise<void> => page.getByRole('link', { name, exact: true }).click();
+const open = (page: Page, name: string): Promise<void> =>
+  page.getByRole('link', { name, exact: true }).click();
 
 /** Starts a proxy with the manual's lines for it. Returns a function that stops it. */
-async function startProxy(pair: PairUnderTest, name: 'nginx' | 'HAProxy', port: number): Promise<() => Promise<unknown>> {
+async function startProxy(
+  pair: PairUnderTest,
+  name: 'nginx' | 'HAProxy',
+  port: number,
+): Promise<() => Promise<unknown>> {
   const { certificate, key } = serverCertificate(newAuthority('proxy'), 'proxy', ['localhost']);
   const [pem, file] = [join(pair.home, 'proxy.pem'), join(pair.home, `${name}.conf`)];
   const lines = (new RegExp(`^For ${name}.*\\n((?: {4}.*\\n|\\n)+)`, 'm').exec(MANUAL)?.[1] ?? '')
@@ -37,16 +42,22 @@ async function startProxy(pair: PairUnderTest, name: 'nginx' | 'HAProxy', port: 
     .replace('10.0.0.1:8380', `[::1]:${pair.ports.primary.web}`)
     .replace('10.0.0.2:8380', `[::1]:${pair.ports.secondary.web}`)
     .replace(/:?443/, `127.0.0.1:${port}`);
-  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${join(pair.home, kind)};`);
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (kind) => `${kind}_temp_path ${join(pair.home, kind)};`,
+  );
   const nginx = `daemon off; master_process off; pid ${file}.pid; error_log stderr; events {}
     http { access_log off; ${paths.join(' ')} ${lines} }`;
   await writeFile(pem, `${certificate}\n${key}`);
   await writeFile(file, name === 'nginx' ? nginx : lines);
-  const program = spawn(name.toLowerCase(), name === 'nginx' ? ['-c', file] : ['-db', '-f', file], { stdio: 'ignore' });
+  const program = spawn(name.toLowerCase(), name === 'nginx' ? ['-c', file] : ['-db', '-f', file], {
+    stdio: 'ignore',
+  });
   const ended = once(program, 'close');
   const stop = (): Promise<unknown> => (program.kill('SIGKILL'), ended);
   onTestFinished(async () => void (await stop()));
-  await pair.until(name, async () => ((await listeningPorts())?.some((one) => one.port === port) === true ? true : null));
+  await pair.until(name, async () =>
+    (await listeningPorts())?.some((one) => one.port === port) === true ? true : null,
+  );
   return stop;
 }
 
@@ -54,7 +65,10 @@ async function changeSettings(page: Page, files: string): Promise<void> {
   await open(page, 'Settings');
   const host = page.getByLabel('listeners.mqtt.host, secondary');
   await host.waitFor();
-  expect((await page.getByRole('heading', { level: 2 }).allTextContents()).slice(0, 2)).toEqual(['Who may connect', 'Where clients connect']);
+  expect((await page.getByRole('heading', { level: 2 }).allTextContents()).slice(0, 2)).toEqual([
+    'Who may connect',
+    'Where clients connect',
+  ]);
   const expiry = page.getByLabel('mqtt.sessionExpiryMax, both servers');
   expect(await expiry.inputValue()).toBe('unlimited');
 
@@ -103,7 +117,10 @@ test('the console works behind both proxies and at IPv6 addresses, through failo
   const settings = pair.settings.bind(pair);
   pair.settings = (name) => settings(name).filter((set) => !set.startsWith('listeners.mqtt.host'));
   const start = (name: ServerName): unknown => pair.start(name, ['--profile', files]);
-  const kill = (name: ServerName): Promise<unknown> => (pair.server(name).kill('SIGKILL'), pair.server(name).ended);
+  const kill = (name: ServerName): Promise<unknown> => (
+    pair.server(name).kill('SIGKILL'),
+    pair.server(name).ended
+  );
   for (const name of SERVERS) {
     pair.serverSettings[name].push(`web.address=${address}`, `peer.webAddress=${address}`);
     start(name);
@@ -121,7 +138,11 @@ test('the console works behind both proxies and at IPv6 addresses, through failo
   await page.getByText('Anybody who reaches a listener may connect').waitFor();
   await open(page, 'Now');
 
-  const client = await connectAsync(`mqtt://127.0.0.1:${pair.ports[active].mqtt}`, { clientId: 'scanner', clean: false, reconnectPeriod: 0 });
+  const client = await connectAsync(`mqtt://127.0.0.1:${pair.ports[active].mqtt}`, {
+    clientId: 'scanner',
+    clean: false,
+    reconnectPeriod: 0,
+  });
   onTestFinished(() => client.endAsync(true));
   client.on('error', () => undefined);
   await kill('primary');
@@ -133,7 +154,9 @@ test('the console works behind both proxies and at IPv6 addresses, through failo
   const stopHaproxy = await startProxy(pair, 'HAProxy', port);
   start('primary');
   await pair.waitUntilProtected();
-  await pair.client('secondary').changeOperators({ type: 'person', name: 'ben', role: 'run', password: 'correct horse' });
+  await pair
+    .client('secondary')
+    .changeOperators({ type: 'person', name: 'ben', role: 'run', password: 'correct horse' });
   const second = await emptyPage();
   await second.goto(address);
   await second.getByLabel('Operator').fill('ben');

@@ -29,7 +29,9 @@ const historian = { isStrict: true, taken: [] as unknown[] };
 const service = createServer((request, response) => {
   void text(request).then((body) => {
     if (historian.isStrict && body.includes('n/a')) return response.writeHead(422).end('not a number');
-    historian.taken.push(...(JSON.parse(body || '[]') as { payload: unknown }[]).map(({ payload }) => payload));
+    historian.taken.push(
+      ...(JSON.parse(body || '[]') as { payload: unknown }[]).map(({ payload }) => payload),
+    );
     return response.end();
   });
 });
@@ -59,7 +61,10 @@ const publish = (topic: string, payload: string | Buffer): Promise<unknown> =>
 beforeAll(async () => {
   await once(service.listen(0, '127.0.0.1'), 'listening');
   const forwards = {
-    historian: { from: 'plant/+/temperature', to: `http://127.0.0.1:${(service.address() as AddressInfo).port}/in?key=s3cret` },
+    historian: {
+      from: 'plant/+/temperature',
+      to: `http://127.0.0.1:${(service.address() as AddressInfo).port}/in?key=s3cret`,
+    },
     office: { from: 'plant/#', to: `mqtt://127.0.0.1:${await freePort()}` },
   };
   pair = await PairUnderTest.create([
@@ -83,7 +88,8 @@ afterAll(async () => {
 });
 
 const link = (page: Page, name: string): Locator => page.getByRole('link', { name, exact: true });
-const button = (place: Page | Locator, name: string): Locator => place.getByRole('button', { name, exact: true });
+const button = (place: Page | Locator, name: string): Locator =>
+  place.getByRole('button', { name, exact: true });
 const card = (page: Page, name: string): Locator =>
   page.locator('.sheet', { has: page.getByRole('heading', { name, exact: true }) });
 const rowsIn = (place: Locator): Locator => place.locator('tbody tr');
@@ -177,7 +183,11 @@ test('an operator creates a queue, pages through its messages without consuming 
   await page.goForward();
   await button(letters, 'Show the messages').click();
   await first.click();
-  await command(letters, 'Return …', (await first.getAttribute('aria-label'))?.replace('M', 'Return m') ?? '');
+  await command(
+    letters,
+    'Return …',
+    (await first.getAttribute('aria-label'))?.replace('M', 'Return m') ?? '',
+  );
   await letters.getByText('1 message was returned.').waitFor();
   await hasCount(messages, '24 messages');
   await command(letters, 'Delete all …', 'Delete 1 dead letter', 'orders');
@@ -297,9 +307,7 @@ test('hostile names and payloads stay text, have an address, and fit a phone', a
 
 test('the role look gets the lists, and a sentence instead of payloads and buttons', async () => {
   const password = 'correct horse battery';
-  await pair
-    .client('primary')
-    .post('/operators', { type: 'person', name: 'hall', role: 'look', password });
+  await pair.client('primary').post('/operators', { type: 'person', name: 'hall', role: 'look', password });
   const page = await emptyPage();
   await page.goto(`${pageAddress(pair, 'primary')}#queues/orders`);
   await page.getByLabel('Operator').fill('hall');

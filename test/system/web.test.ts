@@ -233,10 +233,7 @@ test(
 
     // As if a server had failed between the two files.
     const file = fileOf(active);
-    await writeFile(
-      file,
-      (await readFile(file, 'utf8')).replace('gatewayProbes: 8', 'gatewayProbes: 9'),
-    );
+    await writeFile(file, (await readFile(file, 'utf8')).replace('gatewayProbes: 8', 'gatewayProbes: 9'));
     await bob.reload();
     await bob.getByText('differ where they must match').waitFor();
     await bob.getByRole('button', { name: `9, as on the ${active}` }).click();

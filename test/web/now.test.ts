@@ -37,7 +37,11 @@ test('the banner does not say PROTECTED above a server that is not responding', 
     const pair = { verdict, primary: { ...active, peer: { ...active.peer, ...peer } }, secondary: null };
     return /<h1>(.*)<\/h1>/.exec(renderToString(h(PairVerdictCard, { pair: pair as never })))?.[1]; // As above.
   };
-  expect([{}, { missedHeartbeats: 2 }, { state: 'DEAD' }].map(wordWith)).toEqual(['PROTECTED', 'CHECKING', 'CHECKING']);
+  expect([{}, { missedHeartbeats: 2 }, { state: 'DEAD' }].map(wordWith)).toEqual([
+    'PROTECTED',
+    'CHECKING',
+    'CHECKING',
+  ]);
 });
 
 test('devices get the addresses of both servers, or the floating one', () => {
@@ -45,12 +49,22 @@ test('devices get the addresses of both servers, or the floating one', () => {
     const off = { enabled: false };
     const statusOf = (other: string) => ({
       listeners: listenerAddressesOf({
-        listeners: { mqtt: off, mqtts: off, ws: off, wss: { enabled: true, host: '::', port: 8084, path: '/mqtt' }, more: {} },
+        listeners: {
+          mqtt: off,
+          mqtts: off,
+          ws: off,
+          wss: { enabled: true, host: '::', port: 8084, path: '/mqtt' },
+          more: {},
+        },
         peer: { clientHost: other, clientWssPort: 8084 },
         addresses,
       } as unknown as Profile), // No other key is used.
     });
-    latestPair.value = { from: 'primary', primary: statusOf('srv-b'), secondary: statusOf('fd00::1') } as never; // As above.
+    latestPair.value = {
+      from: 'primary',
+      primary: statusOf('srv-b'),
+      secondary: statusOf('fd00::1'),
+    } as never; // As above.
     return renderToString(h(DeviceAddressesCard, {})).match(/wss:[^<]+/g) ?? [];
   };
   expect(urlsWith({})).toEqual(['wss://[fd00::1]:8084/mqtt', 'wss://srv-b:8084/mqtt']);

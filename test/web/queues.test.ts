@@ -15,7 +15,12 @@ const { QueuesPage } = await import('../../src/web/pages/queues.tsx');
 const { skipAmount } = await import('../../src/web/pages/forwards/forward-commands.tsx');
 const { changesIn, DEFAULTS, fieldsOf } = await import('../../src/web/pages/queues/queue-form.tsx');
 
-function shown(page: typeof QueuesPage, address: string, primary: object | null, secondary: object = {}): string {
+function shown(
+  page: typeof QueuesPage,
+  address: string,
+  primary: object | null,
+  secondary: object = {},
+): string {
   route.value = address;
   receivedAt.value = Date.now();
   latestPair.value = {
@@ -50,10 +55,13 @@ test('while no server is active, the pages say so and show what the standby has'
   expect(shown(ForwardsPage, 'forwards', null, standby)).toMatch(/No server is active\..*cloud/);
 });
 
-test.each(['a/b', '100%', '%41', 'two words', '🚚', 'a#b?c', 'a\nb'])('the address keeps the name %j', (name) => {
-  route.value = new URL(itemAddress('queues', name), 'https://srv-a').hash.slice(1);
-  expect(openItem()).toBe(name);
-});
+test.each(['a/b', '100%', '%41', 'two words', '🚚', 'a#b?c', 'a\nb'])(
+  'the address keeps the name %j',
+  (name) => {
+    route.value = new URL(itemAddress('queues', name), 'https://srv-a').hash.slice(1);
+    expect(openItem()).toBe(name);
+  },
+);
 
 test('the form starts with the defaults of the profile, and sends only what was changed', () => {
   expect(DEFAULTS).toEqual(

@@ -61,7 +61,8 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
     }
     return true;
   };
-  const summary = (): string => `Added: ${pluralText(done.users, 'user')} and ${pluralText(done.rules, 'rule')}.`;
+  const summary = (): string =>
+    `Added: ${pluralText(done.users, 'user')} and ${pluralText(done.rules, 'rule')}.`;
   let isComplete = true;
   let [count, reportedAt] = [0, performance.now()];
   // The side process hashes one password per CPU, and this process only four at the same time.
@@ -82,7 +83,10 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
   } finally {
     side.end();
   }
-  const kept = done.there === 0 ? '' : ` ${pluralText(done.there, 'user already existed and keeps the password', 'users already existed and keep their passwords')}.`;
+  const kept =
+    done.there === 0
+      ? ''
+      : ` ${pluralText(done.there, 'user already existed and keeps the password', 'users already existed and keep their passwords')}.`;
   const rest = isComplete
     ? ''
     : ' The rest of the file was skipped; fix the error and run the command again.';

@@ -146,7 +146,8 @@ const noSlowClientsText = ({ isServing }: ClientsPage): string =>
     ? 'no slow clients found'
     : 'no clients found: no server is active, or the active one is unreachable';
 
-const deletedText = (messages: number): string => `${pluralText(messages, 'queued message was', 'queued messages were')} deleted`;
+const deletedText = (messages: number): string =>
+  `${pluralText(messages, 'queued message was', 'queued messages were')} deleted`;
 
 const fetchClients = async (server: ServerName, options: TargetOptions, query: Query): Promise<ClientsPage> =>
   readFromActive(await profileOf(server, options, 'look'), (client) =>

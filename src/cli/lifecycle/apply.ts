@@ -101,7 +101,7 @@ function changeLine({ key, kind, before, after, needsRestart, on }: Report['chan
   return `  ${text}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
 }
 
-/** Returns true if the servers are to be restarted. Rejects if there are changes, and they are not confirmed. */
+/** Returns true if the operator wants the servers restarted. Rejects if there are changes, and they are not confirmed. */
 async function confirm({ changes, restart }: Report, options: ApplyOptions): Promise<boolean> {
   if (options.yes || changes.length + restart.length === 0) return options.restart;
   if (changes.length === 0 && options.restart) return true;

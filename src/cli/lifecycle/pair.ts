@@ -14,7 +14,7 @@ import { exitCode } from '../exit-codes.ts';
 import { commandText } from './command-prefix.ts';
 import { pairHints } from './pair-hints.ts';
 import { startChildServer, type ChildServer } from './child-server.ts';
-import { STOP_SIGNALS, onSignals } from './signals.ts';
+import { STOP_SIGNALS, onSignals } from '../terminal/signals.ts';
 import { clientsOf, profileOf } from '../target-options.ts';
 
 const POLL_MS = 250;

@@ -11,7 +11,7 @@ import { runMember } from '../../features/services/server/member/index.ts';
 import { runServer, type RunningServer } from '../../server/index.ts';
 import { cliErrors, lockstepCodeOf, exitCodeOf } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { stopSignals, onReloadSignal, onSignals } from './signals.ts';
+import { stopSignals, onReloadSignal, onSignals } from '../terminal/signals.ts';
 
 type ServeRequest = Readonly<{
   profile: Profile;

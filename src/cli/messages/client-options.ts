@@ -15,7 +15,7 @@ import {
 import { authoritiesIn, readPasswordFile } from '../../io/credentials/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { STOP_SIGNALS, onSignals } from '../lifecycle/signals.ts';
+import { STOP_SIGNALS, onSignals } from '../terminal/signals.ts';
 import { eitherServerCommand, profileFile, profileOf, type TargetOptions } from '../target-options.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { promptPassword } from '../terminal/password.ts';

@@ -19,9 +19,18 @@ export const addPropertyOptions = (command: Command): Command =>
     .option('--content-type <type>', 'content type, for example application/json', mqttText)
     .option('--response-topic <topic>', 'topic for the response to this message', parseResponseTopic)
     .option('--correlation <text>', 'correlation data', mqttText)
-    .option('--expiry <time>', 'time after which the message is no longer delivered, for example 60s', parseExpiry);
+    .option(
+      '--expiry <time>',
+      'time after which the message is no longer delivered, for example 60s',
+      parseExpiry,
+    );
 
-export const propertiesOf = ({ property, contentType, responseTopic, correlation }: PropertyFlags): NamedProperties => ({
+export const propertiesOf = ({
+  property,
+  contentType,
+  responseTopic,
+  correlation,
+}: PropertyFlags): NamedProperties => ({
   isText: false,
   contentType: contentType ?? null,
   responseTopic: responseTopic ?? null,
@@ -36,7 +45,8 @@ function addUserProperty(typed: string, before: NamedProperties['user']): NamedP
 }
 
 function parseResponseTopic(typed: string): string {
-  if (typed === '' || /[+#]/.test(typed)) throw new InvalidArgumentError('Use a topic without the wildcards + and #.');
+  if (typed === '' || /[+#]/.test(typed))
+    throw new InvalidArgumentError('Use a topic without the wildcards + and #.');
   return mqttText(typed);
 }
 

@@ -61,7 +61,17 @@ export function addPubCommand(program: Command): void {
     .addOption(
       new Option('--operator', 'send one message through the admin API, which needs no MQTT login')
         .default(false)
-        .conflicts(['servers', 'user', 'passwordFile', 'caFile', 'certFile', 'keyFile', 'clientId', 'count', 'every']),
+        .conflicts([
+          'servers',
+          'user',
+          'passwordFile',
+          'caFile',
+          'certFile',
+          'keyFile',
+          'clientId',
+          'count',
+          'every',
+        ]),
     );
   addPropertyOptions(command)
     .allowExcessArguments()
@@ -79,12 +89,19 @@ export function addPubCommand(program: Command): void {
       const client = await startClient('pub', flags, { receiveMax: 1 });
       try {
         const properties = encodeMessageProperties(propertiesOf(flags));
-        const template = { topic, qos: flags.qos, isRetained: flags.retain, properties, expirySeconds: flags.expiry };
+        const template = {
+          topic,
+          qos: flags.qos,
+          isRetained: flags.retain,
+          properties,
+          expirySeconds: flags.expiry,
+        };
         const isEndless =
           flags.every !== undefined && flags.count === undefined && !(Symbol.asyncIterator in payloads);
         await publishAll(client, payloads, template, { pauseMs: flags.every ?? 0, isEndless });
       } catch (error) {
-        const isLoginMissing = client.hadSession === null && (flags.user ?? flags.servers ?? flags.certFile) === undefined;
+        const isLoginMissing =
+          client.hadSession === null && (flags.user ?? flags.servers ?? flags.certFile) === undefined;
         if (isLoginMissing && error instanceof Error && lockstepCodeOf(error) === 'LS_CLI_MQTT_REFUSED')
           error.message += '. To publish without an MQTT login, add --operator';
         throw error;
@@ -105,7 +122,10 @@ function checkedTopic(topic: string | undefined): string {
 
 type Payloads = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-async function payloadsFor({ file, count, every, operator }: PubFlags, text: string | undefined): Promise<Payloads> {
+async function payloadsFor(
+  { file, count, every, operator }: PubFlags,
+  text: string | undefined,
+): Promise<Payloads> {
   if (file !== undefined && text !== undefined) throw usageError('--file', 'there is already a message');
   const times = count ?? (every === undefined ? 1 : Infinity);
   if (file !== undefined) {
@@ -130,12 +150,27 @@ function* repeated(times: number, payload: (n: number) => Uint8Array): Generator
 
 /** `payloads`: has exactly one. */
 async function publishAsOperator(topic: string, payloads: Payloads, flags: PubFlags): Promise<void> {
-  const { qos, retain: isRetained, expiry: expirySeconds, contentType, responseTopic, correlation, property: user } = flags;
+  const {
+    qos,
+    retain: isRetained,
+    expiry: expirySeconds,
+    contentType,
+    responseTopic,
+    correlation,
+    property: user,
+  } = flags;
   const correlationData = correlation === undefined ? undefined : Buffer.from(correlation).toString('base64');
   const properties = { contentType, responseTopic, correlationData, user };
   const profile = await profileOf(flags.on, flags, 'look');
   for await (const bytes of payloads) {
-    const body = { topic, payload: Buffer.from(bytes).toString('base64'), qos, isRetained, expirySeconds, properties };
+    const body = {
+      topic,
+      payload: Buffer.from(bytes).toString('base64'),
+      qos,
+      isRetained,
+      expirySeconds,
+      properties,
+    };
     const report = await sendToActive(profile, (client) => client.post('/publish', body));
     if (report.kind !== 'done') printRefusal(report);
     else if (!report.isMatched && !isRetained) console.error('No subscriber or queue got the message.');
@@ -182,7 +217,9 @@ async function publishAll(
     stop.abort();
     const verb = template.qos === 0 ? 'sent' : 'acknowledged';
     if (count.sent !== 1 || process.exitCode !== undefined)
-      console.error(`${count.acknowledged} of ${pluralText(count.sent, 'message was', 'messages were')} ${verb}.`);
+      console.error(
+        `${count.acknowledged} of ${pluralText(count.sent, 'message was', 'messages were')} ${verb}.`,
+      );
     if (count.unmatched > 0 && !template.isRetained)
       console.error(
         `No subscriber or queue got ${count.sent === 1 ? 'the message' : `${count.unmatched} of them`}.`,

@@ -50,8 +50,10 @@ export async function republishSalvaged(
       count.bytes += content.payload.length;
     }
   });
-  if (count.before > 0) console.log(`${pluralText(count.before, 'message was', 'messages were')} already published again.`);
-  if (count.expired > 0) console.log(`${pluralText(count.expired, 'message has', 'messages have')} expired and will be skipped.`);
+  if (count.before > 0)
+    console.log(`${pluralText(count.before, 'message was', 'messages were')} already published again.`);
+  if (count.expired > 0)
+    console.log(`${pluralText(count.expired, 'message has', 'messages have')} expired and will be skipped.`);
   if (count.messages === 0) return console.log('There is nothing left to publish.');
   const where = below === null ? 'to their own topics' : `below ${below}`;
   await requireConfirmation(

@@ -45,7 +45,9 @@ export function addSalvageCommand(program: Command): void {
           messages += batch.length;
           return Promise.resolve();
         });
-        console.log(`${n + 1}  ${pluralText(messages, 'message')}  ${summaryText(item, summary)}\n   ${item.path}`);
+        console.log(
+          `${n + 1}  ${pluralText(messages, 'message')}  ${summaryText(item, summary)}\n   ${item.path}`,
+        );
       }
     },
   );
@@ -156,5 +158,7 @@ function payloadText(payload: Uint8Array): string {
   const text = Buffer.from(start).toString('utf8');
   // The last character may be cut.
   const isValidUtf8 = !text.slice(0, -1).includes('\ufffd');
-  return isValidUtf8 ? `${quoteClientId(text)}${more}` : `${pluralText(payload.length, 'byte')} of binary data`;
+  return isValidUtf8
+    ? `${quoteClientId(text)}${more}`
+    : `${pluralText(payload.length, 'byte')} of binary data`;
 }

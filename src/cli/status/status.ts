@@ -7,7 +7,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
-import { adviceFor, outageOf, pairVerdict, profileProblems, wrongSecretAdvice, verdict } from '../../core/verdict/index.ts';
+import {
+  adviceFor,
+  outageOf,
+  pairVerdict,
+  profileProblems,
+  wrongSecretAdvice,
+  verdict,
+} from '../../core/verdict/index.ts';
 import { withOwnInstanceHints } from '../../io/system/index.ts';
 import { lockLocation, installPaths, witnessAddress, type Profile } from '../../profile/index.ts';
 import { remoteClients, type RemoteOptions } from './remote.ts';

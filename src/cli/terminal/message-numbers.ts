@@ -14,7 +14,10 @@ export function parseMessageNumber(typed: string): number {
 /** Adds one argument, such as `7`, `7,9` or `7-12`, to the numbers of the arguments before it. */
 export function collectMessageNumbers(typed: string, before: readonly number[] = []): number[] {
   const numbers = [...before];
-  for (const part of typed.trim().replace(/,$/, '').split(/\s*,\s*|\s+/)) {
+  for (const part of typed
+    .trim()
+    .replace(/,$/, '')
+    .split(/\s*,\s*|\s+/)) {
     const [, first = '', last = first] = /^(\d{1,15})(?:-(\d{1,15}))?$/.exec(part) ?? [];
     const count = Number(last) - Number(first) + 1;
     if (first === '' || count < 1)

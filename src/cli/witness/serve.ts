@@ -5,7 +5,7 @@ import { startWitness, type WitnessSettings } from '../../io/witness/index.ts';
 import { version } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { lockstepCodeOf, exitCodeOf } from '../errors.ts';
-import { stopSignals, onReloadSignal, onSignals } from '../lifecycle/signals.ts';
+import { stopSignals, onReloadSignal, onSignals } from '../terminal/signals.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 
 /** Returns the exit code. */

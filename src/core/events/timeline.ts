@@ -46,10 +46,14 @@ export function timelineOf(events: readonly PairEvent[], period: TimeRange): Tim
   for (const { server: active, from, to } of periods) {
     if (end !== null) addGap(end, from);
     // The other server reports DOWN while it can't find the active one, and does not report that it has found it.
-    const isOutdated = ({ server, word }: (typeof verdicts)[number]): boolean => server !== active && word === 'DOWN';
+    const isOutdated = ({ server, word }: (typeof verdicts)[number]): boolean =>
+      server !== active && word === 'DOWN';
     const known = verdicts.filter((one) => one.at < from || !isOutdated(one));
     const first = known.findLast(({ at }) => at <= from + LATE_MS);
-    let now = { at: from, word: first === undefined || isOutdated(first) ? ('NO ANSWER' as const) : first.word };
+    let now = {
+      at: from,
+      word: first === undefined || isOutdated(first) ? ('NO ANSWER' as const) : first.word,
+    };
     for (const next of known.filter(({ at }) => at > from + LATE_MS && at < to)) {
       add({ from: now.at, to: next.at, word: now.word, active });
       now = next;

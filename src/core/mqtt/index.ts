@@ -24,7 +24,11 @@ export {
   type Publish,
 } from './packet.ts';
 export { pairsPassed, withPair } from './loop-detection.ts';
-export { decodeMessageProperties, encodeMessageProperties, type NamedProperties } from './message-properties.ts';
+export {
+  decodeMessageProperties,
+  encodeMessageProperties,
+  type NamedProperties,
+} from './message-properties.ts';
 export { type Connack, type ServerAck, type ServerPacket } from './parse-server.ts';
 export { type TopicPermissions } from './permissions.ts';
 export { isMarkedUtf8 } from './property-reader.ts';

@@ -106,7 +106,8 @@ function todoOf(
   const lists = [...new Set(problems.map(({ command }) => `lockstep ${command}`))].join(' and ');
   if (verdict.word !== 'PROTECTED') {
     const missing = [primary, secondary].map((status) => missingClientsAdvice(status, now)).join('');
-    const todo = isWarning || missing !== '' ? missing + verdict.todo.replace('This is not urgent. ', '') : verdict.todo;
+    const todo =
+      isWarning || missing !== '' ? missing + verdict.todo.replace('This is not urgent. ', '') : verdict.todo;
     return lists === '' ? todo : `${todo} Also check ${lists}.`;
   }
   if (forced !== undefined)

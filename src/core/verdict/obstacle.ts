@@ -48,7 +48,9 @@ export function obstacleOf(own: ReportedStatus): Obstacle {
 }
 
 export const syncProgressText = ({ sync }: ReportedStatus): string =>
-  sync === null ? '' : ` (${Math.floor(sync.percent)} %, ${pluralText(sync.entriesToGo, 'entry', 'entries')} left)`;
+  sync === null
+    ? ''
+    : ` (${Math.floor(sync.percent)} %, ${pluralText(sync.entriesToGo, 'entry', 'entries')} left)`;
 
 /** Turns `fix it` into `Fix it.` */
 export const verdictSentence = (text: string): string =>

@@ -78,7 +78,9 @@ export class SyncProgressLogger {
     if (this.#isStopped || now - this.#lastLine < LINE_EVERY_MS) return;
     this.#lastLine = now;
     const { percent, megabytesPerSecond, entriesLeft } = this.view();
-    this.#writeLine(`${percent ?? 0} %, ${bytesText(megabytesPerSecond * 1e6)}/s, ${pluralText(entriesLeft, 'entry', 'entries')} to go`);
+    this.#writeLine(
+      `${percent ?? 0} %, ${bytesText(megabytesPerSecond * 1e6)}/s, ${pluralText(entriesLeft, 'entry', 'entries')} to go`,
+    );
   }
 
   #writeLine(text: string): void {

@@ -17,4 +17,8 @@ export const topicErrors = {
 
 export type TopicRefusal = Readonly<{ kind: 'refused'; code: keyof typeof topicErrors; why: string }>;
 
-export const refusal = (code: TopicRefusal['code'], why: string): TopicRefusal => ({ kind: 'refused', code, why });
+export const refusal = (code: TopicRefusal['code'], why: string): TopicRefusal => ({
+  kind: 'refused',
+  code,
+  why,
+});

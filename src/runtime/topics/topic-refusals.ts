@@ -26,7 +26,8 @@ export const topicRefusal = (topic: string): TopicRefusal | null =>
   internalRefusal(topic) ?? nameRefusal('the topic', topic);
 
 /** The empty branch has the topics that start with a slash. */
-export const branchRefusal = (branch: string): TopicRefusal | null => (branch === '' ? null : topicRefusal(branch));
+export const branchRefusal = (branch: string): TopicRefusal | null =>
+  branch === '' ? null : topicRefusal(branch);
 
 export const filterRefusal = (filter: string): TopicRefusal | null =>
   internalRefusal(filter) ??

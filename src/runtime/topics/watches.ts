@@ -39,7 +39,8 @@ type Watch = {
   cancelTimer: Cancel;
 };
 
-const ended = (): TopicRefusal => refusal('LS_WATCH_ENDED', topicErrors.LS_WATCH_ENDED(WATCH_LIMITS.idleMs / 1000));
+const ended = (): TopicRefusal =>
+  refusal('LS_WATCH_ENDED', topicErrors.LS_WATCH_ENDED(WATCH_LIMITS.idleMs / 1000));
 
 export class Watches implements BrokerPlugin {
   readonly #context: Pick<ConnectionContext, 'broker' | 'clock' | 'pairClock' | 'random'>;
@@ -55,11 +56,21 @@ export class Watches implements BrokerPlugin {
     const refused = filterRefusal(filter);
     if (refused !== null) return refused;
     const { watches, idleMs } = WATCH_LIMITS;
-    if (this.#byId.size >= watches) return refusal('LS_WATCH_LIMIT', topicErrors.LS_WATCH_LIMIT(watches, idleMs / 1000));
+    if (this.#byId.size >= watches)
+      return refusal('LS_WATCH_LIMIT', topicErrors.LS_WATCH_LIMIT(watches, idleMs / 1000));
     const { broker, clock, random } = this.#context;
     const id = random.id();
     const cancelTimer = clock.after(idleMs, () => this.stop(id));
-    const watch = { filter, viewOf, messages: [], bytes: 0, dropped: 0, answeredAt: -Infinity, reader: null, cancelTimer };
+    const watch = {
+      filter,
+      viewOf,
+      messages: [],
+      bytes: 0,
+      dropped: 0,
+      answeredAt: -Infinity,
+      reader: null,
+      cancelTimer,
+    };
     this.#byId.set(id, watch);
     this.#filters.set(filter, watch, null);
     broker.observe((message) => this.#onMessage(message));
@@ -75,7 +86,8 @@ export class Watches implements BrokerPlugin {
       watch.reader = (batch) => {
         watch.reader = null;
         watch.cancelTimer();
-        if (batch.kind === 'done') watch.cancelTimer = this.#context.clock.after(WATCH_LIMITS.idleMs, () => this.stop(id));
+        if (batch.kind === 'done')
+          watch.cancelTimer = this.#context.clock.after(WATCH_LIMITS.idleMs, () => this.stop(id));
         resolve(batch);
       };
       this.#scheduleAnswer(watch);
@@ -115,7 +127,8 @@ export class Watches implements BrokerPlugin {
     const { clock } = this.#context;
     const { intervalMs, waitMs } = WATCH_LIMITS;
     watch.cancelTimer();
-    const ms = watch.messages.length === 0 ? waitMs : Math.max(0, watch.answeredAt + intervalMs - clock.now());
+    const ms =
+      watch.messages.length === 0 ? waitMs : Math.max(0, watch.answeredAt + intervalMs - clock.now());
     watch.cancelTimer = clock.after(ms, () => {
       const { messages, dropped } = watch;
       Object.assign(watch, { messages: [], bytes: 0, dropped: 0, answeredAt: clock.now() });

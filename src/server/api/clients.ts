@@ -43,7 +43,9 @@ export const clientRow = z.object({
   hasLeftEarlier: z
     .boolean()
     .optional()
-    .describe('The client was connected when service stopped. `unusedSince` is the time at which it began again.'),
+    .describe(
+      'The client was connected when service stopped. `unusedSince` is the time at which it began again.',
+    ),
   endsAt: timestamp.nullable(),
   subscriptions: z.number(),
   queuedMessages: z.number(),

@@ -26,12 +26,16 @@ export async function returnDeadLetters(
   // Messages that fail again in the meantime remain dead letters.
   const which = chosen?.found ?? broker.queues.get(deadLetterQueueOf(queue))?.queue.next ?? 0;
   const deps = { broker, propose: replication.pipeline.propose.bind(replication.pipeline) };
-  for (let messages = 0; ; ) {
+  for (let messages = 0; ;) {
     const batch = await withCommitTimeout(clock, requeueDeadLetters(deps, queue, which));
     if (batch === 'unconfirmed') return unconfirmedResult();
     messages += batch.count;
     if (batch.next !== 'more')
-      return doneResult({ messages, isFull: batch.next === 'full', ...(chosen && { missing: chosen.missing }) });
+      return doneResult({
+        messages,
+        isFull: batch.next === 'full',
+        ...(chosen && { missing: chosen.missing }),
+      });
   }
 }
 

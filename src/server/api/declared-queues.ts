@@ -57,7 +57,9 @@ export const declaredQueuesEndpoint = endpoint({
     isFormatRaised: z
       .boolean()
       .optional()
-      .describe('False: `create`, `set` and `purge` need `raiseFormat`. Absent in older releases, which have none of them.'),
+      .describe(
+        'False: `create`, `set` and `purge` need `raiseFormat`. Absent in older releases, which have none of them.',
+      ),
     queues: listOf(declaredQueueSchema),
     details: details.nullable().optional(),
   }),

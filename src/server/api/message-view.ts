@@ -11,7 +11,6 @@ export const LISTED_BYTES_MAX = 4 * 1024;
 /** A message can have 200,000 properties. */
 const PROPERTIES_MAX = 100;
 
-
 export const messageSchema = z.object({
   topic: z.string(),
   at: timestamp.nullable().describe('When it arrived; null if that was not recorded.'),
@@ -50,7 +49,10 @@ export function messageViewOf(content: MessageContent, bytesMax: number): Messag
     qos,
     isRetained,
     expiresAt,
-    properties: { correlationData: correlationData === null ? null : base64Of(correlationData), ...properties },
+    properties: {
+      correlationData: correlationData === null ? null : base64Of(correlationData),
+      ...properties,
+    },
     payload: base64Of(payload.subarray(0, bytesMax)),
     isCut: payload.length > bytesMax,
   };

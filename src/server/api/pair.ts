@@ -1,7 +1,7 @@
 /** Returns the status of both servers, for the web console and for monitors. */
 import * as z from 'zod';
 import { AdminError, adminErrors, ROLES, serverNameSchema, timestamp } from '../../admin/index.ts';
-import { ownPageOf } from '../web/addresses.ts';
+import { ownPageOf } from '../web-addresses.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { statusEndpoint } from './status.ts';
 

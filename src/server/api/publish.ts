@@ -27,7 +27,10 @@ const requestSchema = z
         contentType: z.string().optional(),
         responseTopic: z.string().optional(),
         correlationData: z.base64().optional(),
-        user: z.array(z.strictObject({ name: z.string(), value: z.string() })).max(USER_PROPERTIES_MAX).optional(),
+        user: z
+          .array(z.strictObject({ name: z.string(), value: z.string() }))
+          .max(USER_PROPERTIES_MAX)
+          .optional(),
       })
       .optional()
       .describe('The properties of MQTT 5.'),
@@ -36,28 +39,48 @@ const requestSchema = z
 
 export const publishEndpoint = endpoint({
   role: 'decide',
-  meaning: 'Publishes a message with the limits of a client, but without its rules, and answers when it is committed.',
+  meaning:
+    'Publishes a message with the limits of a client, but without its rules, and answers when it is committed.',
   requestSchema,
   expectedBody: `topic, either text or payload (in base64), and optionally qos, isRetained, expirySeconds and properties (with up to ${USER_PROPERTIES_MAX} user properties)`,
   bodyBytesMax: () => BODY_BYTES_MAX,
-  responseSchema: resultSchema({ isMatched: z.boolean().describe('True if a subscriber or a queue got it.') }),
+  responseSchema: resultSchema({
+    isMatched: z.boolean().describe('True if a subscriber or a queue got it.'),
+  }),
   needsActive: () => true,
   event: ({ topic, isRetained = false }) => ({
     order: 'publish',
     why: `to ${quotedTopic(topic)}${isRetained ? ', retained' : ''}`,
   }),
   handle: async ({ publisher, profile, pair, clock }, body) => {
-    const result = await withCommitTimeout(clock, publisher.publish(messageOf(body), sessionLimitsOf(profile.mqtt)));
+    const result = await withCommitTimeout(
+      clock,
+      publisher.publish(messageOf(body), sessionLimitsOf(profile.mqtt)),
+    );
     if (result === 'unconfirmed')
-      return failedResult('LS_TOPIC_UNCONFIRMED', topicErrors.LS_TOPIC_UNCONFIRMED('the message may or may not have been published'));
+      return failedResult(
+        'LS_TOPIC_UNCONFIRMED',
+        topicErrors.LS_TOPIC_UNCONFIRMED('the message may or may not have been published'),
+      );
     if (result !== 'inactive') return result;
     const me = profile.server;
-    return refusedResult('LS_ACCESS_ELSEWHERE', accessApiErrors.LS_ACCESS_ELSEWHERE(me, pair.state, otherServer(me)));
+    return refusedResult(
+      'LS_ACCESS_ELSEWHERE',
+      accessApiErrors.LS_ACCESS_ELSEWHERE(me, pair.state, otherServer(me)),
+    );
   },
 });
 
 function messageOf(body: z.infer<typeof requestSchema>): OperatorMessage {
-  const { topic, text = '', payload, qos = 1, isRetained = false, expirySeconds = null, properties = {} } = body;
+  const {
+    topic,
+    text = '',
+    payload,
+    qos = 1,
+    isRetained = false,
+    expirySeconds = null,
+    properties = {},
+  } = body;
   const { isText = false, contentType = null, responseTopic = null, correlationData, user = [] } = properties;
   return {
     ...{ topic, qos, isRetained, expirySeconds },

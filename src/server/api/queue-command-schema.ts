@@ -13,7 +13,9 @@ export const messageNumbersSchema = z
 
 /** Names the dead letters of a command in its event. */
 export const numbersText = (numbers: readonly number[] | undefined): string =>
-  numbers === undefined ? '' : `, ${numbers.length === 1 ? 'dead letter' : 'dead letters'} ${numbers.join(' ')}`;
+  numbers === undefined
+    ? ''
+    : `, ${numbers.length === 1 ? 'dead letter' : 'dead letters'} ${numbers.join(' ')}`;
 
 export const missingNumbersSchema = listOf(z.number())
   .optional()
@@ -49,7 +51,10 @@ export const queueCommandSchema = z.discriminatedUnion('type', [
   z.strictObject({
     type: z.literal('purge'),
     name: z.string(),
-    deadLetters: z.boolean().optional().describe('True: deletes the dead letters, and keeps the queued messages.'),
+    deadLetters: z
+      .boolean()
+      .optional()
+      .describe('True: deletes the dead letters, and keeps the queued messages.'),
     raiseFormat,
   }),
   z.strictObject({ type: z.enum(['delete', 'end']), name: z.string() }),
@@ -61,7 +66,9 @@ export type QueueCommand = z.infer<typeof queueCommandSchema>;
 export const queueResultSchema = resultSchema({
   messages: z
     .number()
-    .describe('Number of messages that were returned or deleted. For `create` and `set`: that the queue has.'),
+    .describe(
+      'Number of messages that were returned or deleted. For `create` and `set`: that the queue has.',
+    ),
   isFull: z.boolean().describe('True if some dead letters were not returned, because the queue is full.'),
   missing: missingNumbersSchema,
   warnings: listOf(z.string())

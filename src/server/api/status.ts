@@ -103,7 +103,10 @@ export const statusEndpoint = endpoint({
       z.object({
         name: z.string(),
         port: z.number(),
-        own: z.string().nullable().describe('Its URL; null if it accepts clients at every address of its machine.'),
+        own: z
+          .string()
+          .nullable()
+          .describe('Its URL; null if it accepts clients at every address of its machine.'),
         other: z.string().nullable().describe('Its URL on the other server, if the profile names it.'),
         floating: listOf(z.string()).describe('Its URLs at floating addresses.'),
       }),
@@ -128,8 +131,12 @@ export const statusEndpoint = endpoint({
     profile: z
       .object({
         edited: listOf(z.string()).describe('Settings that were edited in the file and not applied.'),
-        needRestart: listOf(z.string()).describe('Settings that were applied, and take effect at the next start.'),
-        different: listOf(z.string()).describe('Settings that must be the same, and differ on the other server.'),
+        needRestart: listOf(z.string()).describe(
+          'Settings that were applied, and take effect at the next start.',
+        ),
+        different: listOf(z.string()).describe(
+          'Settings that must be the same, and differ on the other server.',
+        ),
         error: z.string().optional().describe('Why the server would not start with its file.'),
       })
       .optional()

@@ -19,7 +19,9 @@ export const watchesEndpoint = endpoint({
   responseSchema: resultSchema({
     id: z.string(),
     messages: listOf(messageSchema).describe('Oldest first, each with up to 64 KiB of its payload.'),
-    dropped: z.number().describe('Number of messages after these that had no space in the buffer of the watch.'),
+    dropped: z
+      .number()
+      .describe('Number of messages after these that had no space in the buffer of the watch.'),
   }),
   needsActive: () => true,
   event: (body) => (body.type === 'start' ? { order: 'watch', why: quotedTopic(body.filter) } : null),

@@ -12,7 +12,8 @@ export function listenerAddressesOf(
   const floating = Object.values(profile.addresses).map(({ address }) => plainAddress(address));
   return enabledListeners(profile.listeners).map((listener) => {
     const { name, kind, host, port, path } = listener;
-    const urlOf = (hostAndPort: string): string => `${kind}://${hostAndPort}${isWebSocket(listener) ? path : ''}`;
+    const urlOf = (hostAndPort: string): string =>
+      `${kind}://${hostAndPort}${isWebSocket(listener) ? path : ''}`;
     const urlAt = (at: string): string => urlOf(hostAndPortText({ host: at, port }));
     const isAccepted = (address: string): boolean =>
       host === '::' || address === plainAddress(host) || (host === '0.0.0.0' && !address.includes(':'));

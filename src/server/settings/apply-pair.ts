@@ -93,7 +93,10 @@ export async function applyPair(pair: ApplyPair, request: ApplyRequest): Promise
       kind: 'done',
       ...plan,
       changes: mergedChanges(checked),
-      warnings: [...warnings, ...checked.flatMap((one) => one.warnings.map((text) => `${one.server}: ${text}`))],
+      warnings: [
+        ...warnings,
+        ...checked.flatMap((one) => one.warnings.map((text) => `${one.server}: ${text}`)),
+      ],
       restart: standbyFirst(pair, checked).flatMap((one) => (one.needsRestart ? [one.server] : [])),
     };
   } catch (error) {

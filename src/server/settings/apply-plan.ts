@@ -62,7 +62,11 @@ export function planApply(
     // A server may listen on all addresses, and the other one can't connect to that.
     const counterpart = key.endsWith('.host') ? null : counterpartOf(key);
     if (counterpart !== null && counterpart in theirs.keys)
-      give(other, counterpart, here?.leaves?.map(({ value }) => ({ path: counterpart.split('.'), value })));
+      give(
+        other,
+        counterpart,
+        here?.leaves?.map(({ value }) => ({ path: counterpart.split('.'), value })),
+      );
   }
   planMail(own, other);
   planMail(other, own);

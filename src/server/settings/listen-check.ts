@@ -31,7 +31,13 @@ export async function listenIssues(
   keys: readonly string[],
   probe = probePort,
 ): Promise<ProfileIssue[]> {
-  const { listeners: { more, ...usual }, backchannel, admin, web, server } = profile;
+  const {
+    listeners: { more, ...usual },
+    backchannel,
+    admin,
+    web,
+    server,
+  } = profile;
   const sockets: readonly (readonly [string, Socket])[] = [
     ...Object.entries(usual).map(([name, one]) => [`listeners.${name}`, one] as const),
     ...Object.entries(more).map(([name, one]) => [`listeners.more.${name}`, one] as const),
@@ -39,7 +45,10 @@ export async function listenIssues(
   ];
   const failureOf = (host: string, port: number): Promise<unknown> =>
     Promise.race([
-      probe(host, port).then(() => null, (error: unknown) => error),
+      probe(host, port).then(
+        () => null,
+        (error: unknown) => error,
+      ),
       sleep(PROBE_MS_MAX, new Error('the name service is not responding'), { ref: false }),
     ]);
   // While no server runs, `profiles set` changes the profiles of both on one machine.

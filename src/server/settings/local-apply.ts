@@ -1,6 +1,6 @@
 /** Runs this server's steps of an apply, for one apply at a time. */
 import { errorText, type Clock } from '../../base/index.ts';
-import type { tryForward } from '../../features/forwards/server/index.ts';
+import type { ConnectionTestResult } from '../../features/forwards/ports.ts';
 import { withTimeout } from '../../ports/index.ts';
 import {
   allChanges,
@@ -30,7 +30,7 @@ const EVENT_CHANGES_MAX = 20;
 export type LocalApplyDeps = Readonly<{
   file: Pick<ProfileFile, ProfileCall>;
   settings: AppliedSettings;
-  tryForward: (profile: Profile, name: string) => ReturnType<typeof tryForward>;
+  tryForward: (profile: Profile, name: string) => Promise<ConnectionTestResult>;
   /** Identifies the process of the other server; null while it is not connected. */
   peerId: () => string | null;
   record: (what: string, by: string) => void;
@@ -167,7 +167,12 @@ export class LocalApply {
     await settings.compare();
     const note = "the copy of the other server's profile on this machine";
     return file.copyLeaves(part.copy).then(
-      (keys) => (keys.length === 0 ? [] : [`${note} has other values for ${keys.join(', ')}. No server reads it; copy the file here to update it`]),
+      (keys) =>
+        keys.length === 0
+          ? []
+          : [
+              `${note} has other values for ${keys.join(', ')}. No server reads it; copy the file here to update it`,
+            ],
       (error: unknown) => [`${note} was not updated: ${errorText(error)}`],
     );
   }

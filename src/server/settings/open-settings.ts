@@ -56,7 +56,11 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
   const local = new LocalApply({ ...deps, settings, peerId });
   const confidential = { isConfidential: true };
   // Both requests are sent by the other server.
-  rpc.handle(DIGESTS_SUBJECT, (body) => Promise.resolve(settings.receive(body as SharedDigests)), confidential);
+  rpc.handle(
+    DIGESTS_SUBJECT,
+    (body) => Promise.resolve(settings.receive(body as SharedDigests)),
+    confidential,
+  );
   rpc.handle(APPLY_SUBJECT, (body) => runStep(local.steps('peer'), body as StepRequest), confidential);
   const steps = { [me]: local.steps('self'), [otherServer(me)]: peerSteps(deps) };
   const stops = [
@@ -67,7 +71,11 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
     apply: (request) =>
       applyPair(
         // Both server names are present.
-        { me, active: () => (serves(pair.state) ? me : otherServer(me)), steps: steps as Record<typeof me, ApplySteps> },
+        {
+          me,
+          active: () => (serves(pair.state) ? me : otherServer(me)),
+          steps: steps as Record<typeof me, ApplySteps>,
+        },
         { ...request, id: random.id() },
       ),
     report: () => settings.report(),
@@ -112,8 +120,7 @@ function peerSteps({ rpc, running }: SettingsDeps): ApplySteps {
   const call = async (step: keyof ApplySteps, args: readonly unknown[]): Promise<unknown> => {
     const timeoutMs = STEP_MS_MAX + (step === 'activate' ? serviceStopMsMax(running.current.services) : 0);
     const response = await rpc.request(APPLY_SUBJECT, { step, args } satisfies StepRequest, timeoutMs);
-    if (response.kind !== 'answered')
-      throw new PeerMissingError(response.why, response.kind === 'unknown');
+    if (response.kind !== 'answered') throw new PeerMissingError(response.why, response.kind === 'unknown');
     const result = response.value as StepResponse; // Sent by `runStep`.
     if (result.kind === 'refused') throw new SaveError(result.code, result.why);
     return result.value;

@@ -3,9 +3,27 @@
  * file has changed since, nothing is written.
  */
 import { constants } from 'node:fs';
-import { access, mkdir, open, readdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import {
+  access,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { CodedError, decodeText, errorCode, errorText, otherServer, whyUnreadable } from '../../base/index.ts';
+import {
+  CodedError,
+  decodeText,
+  errorCode,
+  errorText,
+  otherServer,
+  whyUnreadable,
+} from '../../base/index.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from '../../io/system/index.ts';
 import {
   digestOf,
@@ -26,7 +44,14 @@ import {
   type ProfileRequest,
   type ProfileSetting,
 } from '../../profile/index.ts';
-import { checkText, draftApply, withValues, type ApplyDraft, type CheckedText, type ServerSettings } from './apply-draft.ts';
+import {
+  checkText,
+  draftApply,
+  withValues,
+  type ApplyDraft,
+  type CheckedText,
+  type ServerSettings,
+} from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
 import type { ApplyPart, CopyChange } from './apply-plan.ts';
 import { concernsListening, listenIssues } from './listen-check.ts';
@@ -192,9 +217,13 @@ export class ProfileFile {
       const change = changes.find((one) => one.key === key.key);
       if (change === undefined) return [];
       const digest = digestOf(key, leavesOf(before.snapshot, key));
-      return digest === digestOf(key, change.leaves) ? [] : [{ ...change, isBehind: change.former.includes(digest) }];
+      return digest === digestOf(key, change.leaves)
+        ? []
+        : [{ ...change, isBehind: change.former.includes(digest) }];
     });
-    const values = differing.flatMap(({ key, leaves, isBehind }) => (isBehind ? [[key, leaves] as const] : []));
+    const values = differing.flatMap(({ key, leaves, isBehind }) =>
+      isBehind ? [[key, leaves] as const] : [],
+    );
     const { encoded } = await withValues(request, bytes, before, Object.fromEntries(values));
     if (encoded !== null) await written(request.file, () => replace(request.file, hashOf(bytes), encoded));
     return differing.flatMap(({ key, isBehind }) => (isBehind ? [] : [key]));

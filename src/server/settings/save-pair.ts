@@ -97,7 +97,8 @@ export async function savePair(
   // Otherwise one server would run with the new values, and the other one with the old.
   const canActivate = touched.every(({ found }) => found.canActivate === true);
   const failures = canActivate ? await activateAll(touched) : [];
-  const isApplied = canActivate && failures.length === 0 && changes.every(({ key }) => isLivePath(key.split('.')));
+  const isApplied =
+    canActivate && failures.length === 0 && changes.every(({ key }) => isLivePath(key.split('.')));
   const notes = [...failures, ...(await copyAll(touched, editors))];
   return { kind: 'done', faults, notes, ...(isApplied ? { isApplied } : {}) };
 }
@@ -107,7 +108,9 @@ async function activateAll(drafts: readonly ServerDraft[]): Promise<string[]> {
   const notes: string[] = [];
   for (const { on, editor } of drafts)
     await editor.activate?.().catch((error: unknown) => {
-      notes.push(`The ${on} has saved the values, but may not use them yet (${errorText(error)}). Run lockstep apply there.`);
+      notes.push(
+        `The ${on} has saved the values, but may not use them yet (${errorText(error)}). Run lockstep apply there.`,
+      );
     });
   return notes;
 }

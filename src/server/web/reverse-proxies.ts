@@ -70,4 +70,5 @@ export class ReverseProxies {
 
 /** What the sender claims. Source: RFC 7239 §5.4, and the older header that most proxies use. */
 export const hasProxyEndedTls = ({ headers }: Request): boolean =>
-  /^https\b/i.test(String(headers['x-forwarded-proto'])) || /\bproto="?https\b/i.test(headers.forwarded ?? '');
+  /^https\b/i.test(String(headers['x-forwarded-proto'])) ||
+  /\bproto="?https\b/i.test(headers.forwarded ?? '');

@@ -27,7 +27,7 @@ import { webErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
 import type { webSessionEndpoint } from '../api/pair.ts';
 import { peerAdminClient } from '../peer-client.ts';
-import { isSharedAddress, otherPageOf, policySourceOf } from './addresses.ts';
+import { isSharedAddress, otherPageOf, policySourceOf } from '../web-addresses.ts';
 import { hasProxyEndedTls, ReverseProxies } from './reverse-proxies.ts';
 import { loadStaticFiles, type StaticFiles } from './static-files.ts';
 import { proxyRoutes } from './proxy.ts';
@@ -167,10 +167,7 @@ export class WebServer {
     return true;
   }
 
-  async #createSession(
-    credentials: z.infer<typeof signIn>,
-    request: IncomingMessage,
-  ): Promise<WebSession> {
+  async #createSession(credentials: z.infer<typeof signIn>, request: IncomingMessage): Promise<WebSession> {
     const { webSessions, operators } = this.#server;
     if ('token' in credentials) {
       const principal = requireLogin(operators.byToken(credentials.token));
@@ -179,7 +176,9 @@ export class WebServer {
     }
     if ('link' in credentials) {
       const principal = webSessions.redeemLoginLink(credentials.link);
-      return principal === null ? this.#redeemOnOther(credentials.link) : requireSession(webSessions.issue(principal));
+      return principal === null
+        ? this.#redeemOnOther(credentials.link)
+        : requireSession(webSessions.issue(principal));
     }
     const principal = await operators.byPassword({
       ...credentials,

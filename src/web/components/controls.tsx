@@ -103,7 +103,8 @@ export function Dialog({
   };
   const isReady = stage.value === 'asks' && why === null && (name === undefined || typed.value === name);
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (!isForm || event.key !== 'Enter' || event.isComposing || !(event.target instanceof HTMLInputElement)) return;
+    if (!isForm || event.key !== 'Enter' || event.isComposing || !(event.target instanceof HTMLInputElement))
+      return;
     event.preventDefault();
     if (isReady) void go();
   };
@@ -153,7 +154,12 @@ export const TextField = ({ name, value, set, type = 'text' }: FieldProps): JSX.
 export const TextArea = ({ name, value, set }: Omit<FieldProps, 'type'>): JSX.Element => (
   <label class="field">
     <span>{name}</span>
-    <textarea rows={3} spellcheck={false} value={value} onInput={({ currentTarget }) => set(currentTarget.value)} />
+    <textarea
+      rows={3}
+      spellcheck={false}
+      value={value}
+      onInput={({ currentTarget }) => set(currentTarget.value)}
+    />
   </label>
 );
 

@@ -100,10 +100,7 @@ export function VerdictBanner({
 }
 
 /** The same on a single line. */
-export function VerdictBadge({
-  word,
-  active,
-}: Readonly<{ word: Word; active: ServerName }>): JSX.Element {
+export function VerdictBadge({ word, active }: Readonly<{ word: Word; active: ServerName }>): JSX.Element {
   return (
     <span class={`word ${STYLES[word][0]}`}>
       <PairIcon word={word} active={active} />

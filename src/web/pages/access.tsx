@@ -65,7 +65,8 @@ export function WhoMayConnect({ access }: Readonly<{ access: AccessPage }>): JSX
           {rules.length === 0
             ? ', and may publish and subscribe to every topic.'
             : ', and may do what the rules allow anonymous clients.'}{' '}
-          To prevent this, {users.length === 0 ? 'add users, and then ' : ''}set {settings('access.anonymous')} to deny.
+          To prevent this, {users.length === 0 ? 'add users, and then ' : ''}set{' '}
+          {settings('access.anonymous')} to deny.
         </p>
       </section>
     );
@@ -74,7 +75,11 @@ export function WhoMayConnect({ access }: Readonly<{ access: AccessPage }>): JSX
       Clients without a user name are refused.
       {rules.length === 0 ? ' Every user may publish and subscribe to every topic.' : ''}
       {passwordless === 'allow' ? (
-        <> Anybody who knows the name of a user without a password may connect ({settings('access.passwordless')}).</>
+        <>
+          {' '}
+          Anybody who knows the name of a user without a password may connect (
+          {settings('access.passwordless')}).
+        </>
       ) : null}
     </p>
   );

@@ -3,7 +3,15 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
-import { StateLabel, CommandButton, Select, Card, DataTable, PageTitle, type TableColumn } from '../components/index.ts';
+import {
+  StateLabel,
+  CommandButton,
+  Select,
+  Card,
+  DataTable,
+  PageTitle,
+  type TableColumn,
+} from '../components/index.ts';
 import { usePolling } from '../use-polling.ts';
 import { localDateText } from '../format.ts';
 import { DoctorCard } from './doctor.tsx';

@@ -196,12 +196,7 @@ const ClientLink = ({ clientId }: Readonly<{ clientId: string }>): JSX.Element =
 function Connected({ row }: Readonly<{ row: Shown }>): JSX.Element {
   const { address, isGone = false } = row;
   if (isGone) return <StateLabel shape="off">no longer in this list</StateLabel>;
-  if (address === null)
-    return (
-      <StateLabel shape="off">
-        {awayText(row)}
-      </StateLabel>
-    );
+  if (address === null) return <StateLabel shape="off">{awayText(row)}</StateLabel>;
   return (
     <StateLabel shape="on">
       from <Highlighted text={address.replace(/:\d+$/, '')} />

@@ -24,7 +24,8 @@ export async function runDoctor(): Promise<void> {
     report.value = { ...(await post('/doctor', { isQuick: false })), at: Date.now() };
   } catch (error) {
     if (!(error instanceof ApiError || error instanceof NoResponseError)) throw error;
-    failure.value = error instanceof ApiError ? asSentence(error.message) : 'The server did not answer. Try again.';
+    failure.value =
+      error instanceof ApiError ? asSentence(error.message) : 'The server did not answer. Try again.';
   } finally {
     isRunning.value = false;
   }
@@ -38,7 +39,12 @@ const GRAVITIES = {
 const PLACES = { primary: 'primary', secondary: 'secondary', each: 'both servers', pair: 'pair' } as const;
 
 const COLUMNS: readonly TableColumn<Finding>[] = [
-  { name: 'result', cell: ({ gravity }) => <StateLabel shape={GRAVITIES[gravity].shape}>{GRAVITIES[gravity].word}</StateLabel> },
+  {
+    name: 'result',
+    cell: ({ gravity }) => (
+      <StateLabel shape={GRAVITIES[gravity].shape}>{GRAVITIES[gravity].word}</StateLabel>
+    ),
+  },
   {
     name: 'finding',
     cell: ({ text, remedy }) => (
@@ -74,7 +80,9 @@ export function DoctorCard(): JSX.Element {
             ? 'The doctor checks both machines, the share or the witness, and the network between them.'
             : summaryOf(found, withGravity('repair').length))}
       </p>
-      {rows.length === 0 ? null : <DataTable isEven columns={COLUMNS} rows={rows} keyOf={({ on, text }) => `${on} ${text}`} />}
+      {rows.length === 0 ? null : (
+        <DataTable isEven columns={COLUMNS} rows={rows} keyOf={({ on, text }) => `${on} ${text}`} />
+      )}
       {fine.length === 0 || areAllShown.value ? null : (
         <div class="bar">
           <Button press={() => (areAllShown.value = true)}>Show what is in order</Button>
@@ -85,6 +93,7 @@ export function DoctorCard(): JSX.Element {
 }
 
 function summaryOf({ at, server, isWhole }: Report, repairs: number): string {
-  const result = repairs === 0 ? 'No repairs needed' : repairs === 1 ? '1 thing to repair' : `${repairs} things to repair`;
+  const result =
+    repairs === 0 ? 'No repairs needed' : repairs === 1 ? '1 thing to repair' : `${repairs} things to repair`;
   return `${result}, as of ${localDateText(at)}.${isWhole ? '' : ` Only the ${server} was checked.`}`;
 }

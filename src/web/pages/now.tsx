@@ -29,7 +29,10 @@ import { withInstanceHint } from '../instance-hint.ts';
 /** After this time, this browser has lost both servers, not only the one that it was talking to. */
 const LOST_MS = 8_000;
 
-const CHECKING = { word: 'CHECKING', means: 'The servers have just lost contact. The new state follows in a moment.' } as const;
+const CHECKING = {
+  word: 'CHECKING',
+  means: 'The servers have just lost contact. The new state follows in a moment.',
+} as const;
 
 export function NowPage(): JSX.Element {
   const pair = latestPair.value;

@@ -26,8 +26,8 @@ export function QueuesPage(): JSX.Element {
           <p>There are no queues. A queue keeps each message until one client has processed it.</p>
           <p>
             To get the first one, {role === null ? 'choose "Create a queue", or ' : ''}run{' '}
-            <code>{withInstanceHint('lockstep queue create orders')}</code> on either server. Clients then publish
-            and subscribe to <code>$queue/orders</code>.
+            <code>{withInstanceHint('lockstep queue create orders')}</code> on either server. Clients then
+            publish and subscribe to <code>$queue/orders</code>.
           </p>
         </>
       }

@@ -62,7 +62,10 @@ export function SettingsPage(): JSX.Element {
   };
   return (
     <>
-      <PageTitle title="Settings" aside={whyForbidden('decide') === null ? 'of both servers' : `Read only. ${whyForbidden('decide')}`}>
+      <PageTitle
+        title="Settings"
+        aside={whyForbidden('decide') === null ? 'of both servers' : `Read only. ${whyForbidden('decide')}`}
+      >
         <SearchField
           name={all.length === 0 ? 'Search settings' : `Search ${all.length} settings`}
           value={search.value}
@@ -71,15 +74,22 @@ export function SettingsPage(): JSX.Element {
         <Select<string>
           name="Which settings"
           value={chosen?.name ?? shown.value}
-          choices={{ ...SHOWN, ...Object.fromEntries(SETTING_GROUPS.map(({ name, title }) => [name, title])) }}
+          choices={{
+            ...SHOWN,
+            ...Object.fromEntries(SETTING_GROUPS.map(({ name, title }) => [name, title])),
+          }}
           set={(value) => (isShownChoice(value) ? show(value) : (location.hash = `settings/${value}`))}
         />
       </PageTitle>
       <MismatchNote />
       {edits.value.length > 0 ? <UnsavedNote /> : <RestartNote />}
       {isApplied.value ? (
-<section class="note dim"><p role="status"><b>Saved.</b> The servers use the new values now.</p></section>
-) : null}
+        <section class="note dim">
+          <p role="status">
+            <b>Saved.</b> The servers use the new values now.
+          </p>
+        </section>
+      ) : null}
       <ApplyNote />
       <LeftToDo />
       {SERVERS.map((server) => (
@@ -89,7 +99,9 @@ export function SettingsPage(): JSX.Element {
       {SETTING_GROUPS.map((group) => (
         <GroupCard key={group.name} group={group} all={all} found={found} canShowMore={hidden > 0} />
       ))}
-      {found.length > 0 ? null : <p class="soft">{all.length === 0 ? 'Waiting for the servers …' : 'No setting matches.'}</p>}
+      {found.length > 0 ? null : (
+        <p class="soft">{all.length === 0 ? 'Waiting for the servers …' : 'No setting matches.'}</p>
+      )}
       {all.length === 0 ? null : (
         <Card title="Files">
           <ProfileFiles servers={SERVERS} />
@@ -108,12 +120,19 @@ export function SettingsPage(): JSX.Element {
 const isShownChoice = (value: string): value is Shown => value in SHOWN;
 
 /** A search covers all settings. */
-function isShown({ key, meaning, whyFixed }: WebSetting, search: string, which: Shown | SettingGroup): boolean {
+function isShown(
+  { key, meaning, whyFixed }: WebSetting,
+  search: string,
+  which: Shown | SettingGroup,
+): boolean {
   // A setting that is being edited stays in place.
   if (editIssues.value.has(key) || edits.value.some((edit) => edit.key === key)) return true;
   if (search.trim() !== '') {
     const text = `${key} ${meaning} ${groupOf(key)?.title ?? ''}`.toLowerCase();
-    return search.toLowerCase().split(/\s+/).every((term) => text.includes(term));
+    return search
+      .toLowerCase()
+      .split(/\s+/)
+      .every((term) => text.includes(term));
   }
   if (typeof which !== 'string') return groupOf(key) === which;
   if (which === 'all' || isWaiting(key) || warningsAt(key).length > 0) return true;
@@ -224,5 +243,4 @@ function settings(): readonly WebSetting[] {
 const isUsual = (key: string): boolean =>
   SERVERS.every((server) => settingAt(profiles.value, server, key)?.isUsual !== false);
 
-const isWaiting = (key: string): boolean =>
-  SERVERS.some((server) => waitsFor(server, key) !== null);
+const isWaiting = (key: string): boolean => SERVERS.some((server) => waitsFor(server, key) !== null);

@@ -9,9 +9,12 @@ test('numbers can be separate, in a list, or a range', () => {
   ]);
 });
 
-test.each(['', 'all', '1.5', '9-7', '1e3', '7-'])('%j is refused, so that it never means all messages', (typed) => {
-  expect(() => collectMessageNumbers(typed)).toThrow('for example 7 9 or 7-12');
-});
+test.each(['', 'all', '1.5', '9-7', '1e3', '7-'])(
+  '%j is refused, so that it never means all messages',
+  (typed) => {
+    expect(() => collectMessageNumbers(typed)).toThrow('for example 7 9 or 7-12');
+  },
+);
 
 test('a huge range is refused at once', () => {
   expect(() => collectMessageNumbers('0-999999999999')).toThrow('at most 500');

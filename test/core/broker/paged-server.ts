@@ -13,7 +13,15 @@ export const sizes = fc.record({
 
 /** Events other than operations, which affect only the paged broker. */
 type Event = 'begin' | 'evaluate' | 'finish' | 'crash' | 'look';
-export const event = fc.constantFrom<Event>('begin', 'begin', 'evaluate', 'finish', 'finish', 'crash', 'look');
+export const event = fc.constantFrom<Event>(
+  'begin',
+  'begin',
+  'evaluate',
+  'finish',
+  'finish',
+  'crash',
+  'look',
+);
 
 /**
  * A paged broker with its store, a checkpoint that can be in progress, and the entries since the last durable

@@ -1,12 +1,7 @@
 /** Queues on disk behave like queues in memory. Source: PROTOCOL.md §1 (state). */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  Broker,
-  type Op,
-  type PagingSizes,
-  type Session,
-} from '../../../src/core/broker/index.ts';
+import { Broker, type Op, type PagingSizes, type Session } from '../../../src/core/broker/index.ts';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
 import {
   Committer,

@@ -107,10 +107,18 @@ test('a floating address that a server cannot take is a warning, also on the sta
 });
 
 test.each<readonly [Partial<NonNullable<ServerStatus['profile']>>, RegExp, string]>([
-  [{ edited: ['queues.a', 'b', 'c', 'd'] }, /primary was edited and not applied: queues.a, b, c and more/, 'run lockstep apply on the primary.'],
+  [
+    { edited: ['queues.a', 'b', 'c', 'd'] },
+    /primary was edited and not applied: queues.a, b, c and more/,
+    'run lockstep apply on the primary.',
+  ],
   [{ error: 'peer.yaml:3:1: x' }, /would not start with its profile: peer.yaml:3:1/, 'correct the profile'],
   [{ different: ['queues'] }, /different settings: queues/, 'run lockstep apply on either server.'],
-  [{ needRestart: ['timing.ackTimeout'], different: ['timing.ackTimeout'] }, /primary must be restarted/, 'apply --restart'],
+  [
+    { needRestart: ['timing.ackTimeout'], different: ['timing.ackTimeout'] },
+    /primary must be restarted/,
+    'apply --restart',
+  ],
 ])('a profile with %j is a problem, but no warning', (report, problem, todo) => {
   const primary = { ...active, profile: { edited: [], needRestart: [], different: [], ...report } };
   expect(adviceOf(primary, passive)).toEqual({

@@ -37,9 +37,12 @@ async function met(
       pairName: 'plant',
       secret: secrets[server],
       peer: { host: '127.0.0.1', port: (server === 'primary' ? through : undefined) ?? ports[other] },
-      peerInfo: () => ({ incarnation: OF[other], answers: ['sum', 'bytes', 'fails', 'large', 'never', 'secret'] }),
+      peerInfo: () => ({
+        incarnation: OF[other],
+        answers: ['sum', 'bytes', 'fails', 'large', 'never', 'secret'],
+      }),
     });
-    for (const [subject, answerer] of Object.entries(answers)) 
+    for (const [subject, answerer] of Object.entries(answers))
       rpc.handle(subject, answerer, { isConfidential: subject === 'secret' });
     const channel = new WsChannel({
       server,

@@ -1,7 +1,11 @@
 /** The options of `mqtt` change while clients are connected. Source: docs/reference/limits.md. */
 import { expect, test } from 'vitest';
 import type { MqttOptions } from '../../../src/runtime/connections/index.ts';
-import { ConnectionHarness, publishPacket, subscribePacket } from '../../support/memory/connection-harness.ts';
+import {
+  ConnectionHarness,
+  publishPacket,
+  subscribePacket,
+} from '../../support/memory/connection-harness.ts';
 import * as v5 from '../v5.ts';
 import { receivedBy } from '../v5.ts';
 
@@ -63,9 +67,17 @@ test('limits that no client is told apply to connections from before any number 
   client.send(v5.subscribe(1, 'x'));
   await settled(server);
   client.send(v5.subscribe(2, 'y'));
-  client.send(v5.publish('a/b/c', 'm', { messageId: 3 }), v5.publish('a', 'm', { messageId: 4, retain: true }));
+  client.send(
+    v5.publish('a/b/c', 'm', { messageId: 3 }),
+    v5.publish('a', 'm', { messageId: 4, retain: true }),
+  );
   await settled(server);
-  expect(receivedBy(client)).toEqual(['suback #1 0x01', 'suback #2 0x97', 'puback #3 0x90', 'puback #4 0x97']);
+  expect(receivedBy(client)).toEqual([
+    'suback #1 0x01',
+    'suback #2 0x97',
+    'puback #3 0x90',
+    'puback #4 0x97',
+  ]);
 });
 
 test('a higher limit ends the wait of subscribers and publishers at once', async () => {

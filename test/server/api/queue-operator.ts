@@ -69,10 +69,16 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
     addForward: (): void =>
       commit(
         ...queuesFrom({ 'forward/cloud': { ...TERMS, from: ['#'], messagesMax: 9 } }).map(
-          ({ name, settings }): Op => ({ type: 'declareQueue', name, settings: { ...settings, readers: 'server' } }),
+          ({ name, settings }): Op => ({
+            type: 'declareQueue',
+            name,
+            settings: { ...settings, readers: 'server' },
+          }),
         ),
       ),
     waitingIn: (name: string): string[] =>
-      Array.from(broker.queues.get(name)?.queue.since(0) ?? [], ({ message }) => Buffer.from(message.payload).toString()),
+      Array.from(broker.queues.get(name)?.queue.since(0) ?? [], ({ message }) =>
+        Buffer.from(message.payload).toString(),
+      ),
   };
 }

@@ -6,7 +6,10 @@ test('a start after an outage is no time at which a client left, also for the ne
   const notes = new Map<string, string>();
   const serverAfter = (outageMs: number | null, claimedAt: number): AwayTimes => {
     const times = new AwayTimes({
-      metadata: { read: (name) => notes.get(name) ?? null, write: (name, text) => void notes.set(name, text) },
+      metadata: {
+        read: (name) => notes.get(name) ?? null,
+        write: (name, text) => void notes.set(name, text),
+      },
       outageMs: () => outageMs,
       isAnyClientAway: () => true,
     });

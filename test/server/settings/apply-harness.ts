@@ -4,9 +4,18 @@ import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../../src/base/index.ts';
 import type { RpcHandler } from '../../../src/ports/index.ts';
-import { loadProfile, RunningProfile, type Profile, type ProfileRequest } from '../../../src/profile/index.ts';
+import {
+  loadProfile,
+  RunningProfile,
+  type Profile,
+  type ProfileRequest,
+} from '../../../src/profile/index.ts';
 import type { ApplyRequest } from '../../../src/server/settings/apply-pair.ts';
-import { openSettings, type OpenSettings, type SettingsDeps } from '../../../src/server/settings/open-settings.ts';
+import {
+  openSettings,
+  type OpenSettings,
+  type SettingsDeps,
+} from '../../../src/server/settings/open-settings.ts';
 import { ProfileFile } from '../../../src/server/settings/profile-file.ts';
 import { scratchDirectory } from '../../support/scratch-directory.ts';
 
@@ -45,7 +54,10 @@ export class ApplyHarness {
   }
 
   /** `more`: further lines of each profile. Each machine has both profiles, as after `lockstep init`. */
-  static async start(more: string | ((server: ServerName) => string) = '', isOneMachine = false): Promise<ApplyHarness> {
+  static async start(
+    more: string | ((server: ServerName) => string) = '',
+    isOneMachine = false,
+  ): Promise<ApplyHarness> {
     const pair = new ApplyHarness(await scratchDirectory('apply'), isOneMachine);
     for (const machine of SERVERS)
       for (const server of SERVERS) {
@@ -59,7 +71,8 @@ export class ApplyHarness {
 
   home = (machine: ServerName): string => join(this.#directory, this.#isOneMachine ? 'both' : machine);
   path = (server: ServerName, machine = server): string => join(this.home(machine), server, 'peer.yaml');
-  text = (server: ServerName, machine = server): Promise<string> => readFile(this.path(server, machine), 'utf8');
+  text = (server: ServerName, machine = server): Promise<string> =>
+    readFile(this.path(server, machine), 'utf8');
   profile = (server: ServerName): Profile => this.server(server).running.current;
   report = (server: ServerName) => this.server(server).settings.report();
   kill = (server: ServerName): void => void Reflect.deleteProperty(this.#servers, server);
@@ -77,7 +90,8 @@ export class ApplyHarness {
     await writeFile(this.path(server), old === undefined ? text + lines : text.replace(old, lines));
   }
 
-  plan = (server: ServerName, flags: Flags = {}) => this.server(server).settings.apply({ by: 'ann', ...flags });
+  plan = (server: ServerName, flags: Flags = {}) =>
+    this.server(server).settings.apply({ by: 'ann', ...flags });
 
   /** Does what `lockstep apply --yes` does. Returns the warnings of both requests. */
   async apply(server: ServerName, flags: Flags = {}) {
@@ -85,7 +99,9 @@ export class ApplyHarness {
     const plan = await this.plan(server, flags);
     if (plan.kind !== 'done') return plan;
     const result = await settings.apply({ by: 'ann', hash: plan.hash, ...flags });
-    return result.kind === 'done' ? { ...result, warnings: [...new Set([...plan.warnings, ...result.warnings])] } : result;
+    return result.kind === 'done'
+      ? { ...result, warnings: [...new Set([...plan.warnings, ...result.warnings])] }
+      : result;
   }
 
   /** Lets each server check its file and compare itself with the other one. */
@@ -108,7 +124,13 @@ export class ApplyHarness {
     };
     const running = new RunningProfile(await loadProfile(request));
     const file = new ProfileFile(request);
-    const server = { id: `run-${++this.#count}`, running, file, handlers: new Map(), timers: [] } as unknown as Server;
+    const server = {
+      id: `run-${++this.#count}`,
+      running,
+      file,
+      handlers: new Map(),
+      timers: [],
+    } as unknown as Server;
     const isAlive = (): boolean => this.#servers[name] === server;
     const peer = (): Server | undefined => (isAlive() ? this.#servers[otherServer(name)] : undefined);
     const step = async (what: string): Promise<void> => {
@@ -127,11 +149,13 @@ export class ApplyHarness {
       running,
       // A dead server touches no file, and a thread gets and returns copies.
       file: new Proxy(file, {
-        get: (_, call: keyof ProfileFile) => async (...args: unknown[]) => {
-          if (!isAlive()) await step(call);
-          const method = call === 'write' ? write : file[call].bind(file);
-          return structuredClone(await Reflect.apply(method, null, structuredClone(args)));
-        },
+        get:
+          (_, call: keyof ProfileFile) =>
+          async (...args: unknown[]) => {
+            if (!isAlive()) await step(call);
+            const method = call === 'write' ? write : file[call].bind(file);
+            return structuredClone(await Reflect.apply(method, null, structuredClone(args)));
+          },
       }),
       pair: {
         get state() {
@@ -160,7 +184,10 @@ export class ApplyHarness {
           ? { kind: 'setUp', why: 'wrong password', todo: '' }
           : { kind: 'works', warnings: [] },
       record: (what: string, by: string) => this.events.push(`${name} ${by} ${what}`),
-      clock: { now: () => 0, after: (ms: number, run: () => void) => ms === 1_000 && server.timers.push(run) },
+      clock: {
+        now: () => 0,
+        after: (ms: number, run: () => void) => ms === 1_000 && server.timers.push(run),
+      },
       random: { id: () => `apply-${++this.#count}` },
     } as unknown as SettingsDeps);
     return server;

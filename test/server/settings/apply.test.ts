@@ -9,14 +9,22 @@ import { ApplyHarness } from './apply-harness.ts';
 
 const QUEUE = 'queues:\n  orders: { from: plant/# }\n';
 const FORWARD = 'forwards:\n  office:\n    from: a/#\n    to: http://127.0.0.1:9/in\n';
-const queuesOf = (pair: ApplyHarness): string[][] => SERVERS.map((one) => Object.keys(pair.profile(one).queues));
+const queuesOf = (pair: ApplyHarness): string[][] =>
+  SERVERS.map((one) => Object.keys(pair.profile(one).queues));
 
 test('the other server gets the shared keys and keeps its comments, and the copies follow', async () => {
-  const pair = await ApplyHarness.start((server) => `mqtt:\n  # Of the ${server}.\n  qosMax: 2 # ${server}\n`);
+  const pair = await ApplyHarness.start(
+    (server) => `mqtt:\n  # Of the ${server}.\n  qosMax: 2 # ${server}\n`,
+  );
   await pair.edit('primary', 'qosMax: 1\n  sessionExpiryMax: 30 d', 'qosMax: 2');
   await pair.edit('primary', `${QUEUE}log: { level: debug }\n`);
   await pair.tick();
-  expect(pair.report('primary')?.edited).toEqual(['mqtt.qosMax', 'mqtt.sessionExpiryMax', 'log.level', 'queues.orders']);
+  expect(pair.report('primary')?.edited).toEqual([
+    'mqtt.qosMax',
+    'mqtt.sessionExpiryMax',
+    'log.level',
+    'queues.orders',
+  ]);
   const before = await pair.text('secondary');
   expect(await pair.plan('primary')).toMatchObject({
     changes: [
@@ -36,7 +44,10 @@ test('the other server gets the shared keys and keeps its comments, and the copi
   expect(await pair.text('secondary', 'primary')).toBe(text);
   expect(await pair.text('primary', 'secondary')).toMatch(/qosMax: 1 # primary[^]*level: debug[^]*orders/);
   expect(SERVERS.map((one) => pair.profile(one).log.level)).toEqual(['debug', 'info']);
-  expect([queuesOf(pair), SERVERS.map(pair.report)]).toEqual([[['orders'], ['orders']], [null, null]]);
+  expect([queuesOf(pair), SERVERS.map(pair.report)]).toEqual([
+    [['orders'], ['orders']],
+    [null, null],
+  ]);
   expect(Object.isFrozen(pair.profile('secondary').queues)).toBe(true);
   expect(pair.events[0]).toBe(
     'secondary ann apply: mqtt.qosMax: 2 → 1, mqtt.sessionExpiryMax: 4294967295 s → 30 d, queues.orders added',
@@ -58,8 +69,16 @@ test('each server keeps its own files and ports, and a relative path stays relat
     (server) =>
       `${FORWARD}    http: { headersFile: ${server}.txt }\nlisteners:\n  more:\n    yard: { port: ${server === 'primary' ? 1901 : 1902} }\n`,
   );
-  await pair.edit('primary', 'from: b/#\n    inFlightMax: 100\n    user: not-secondary\n    passwordFile: key.txt', 'from: a/#');
-  await pair.edit('primary', '{ port: 1903, topicPrefix: yard/ }\n    hall: { port: 1904 }\n  mqtt: { port: 1905 }', '{ port: 1901 }');
+  await pair.edit(
+    'primary',
+    'from: b/#\n    inFlightMax: 100\n    user: not-secondary\n    passwordFile: key.txt',
+    'from: a/#',
+  );
+  await pair.edit(
+    'primary',
+    '{ port: 1903, topicPrefix: yard/ }\n    hall: { port: 1904 }\n  mqtt: { port: 1905 }',
+    '{ port: 1901 }',
+  );
   const result = await pair.apply('primary');
   expect(result).toMatchObject({ kind: 'done', restart: ['secondary', 'primary'] });
   expect(JSON.stringify(result)).toMatch(/secondary: [^"]*forwards.office.passwordFile/);
@@ -119,23 +138,38 @@ test('services keep their order, and one that needs a new repository waits for t
     code: 'LS_PROFILE_REFUSED',
     why: expect.stringMatching(/^The secondary refuses.*services.c.needs/s),
   });
-  expect([queuesOf(pair), await pair.text('secondary')]).toEqual([[[], []], expect.not.stringContaining('orders')]);
+  expect([queuesOf(pair), await pair.text('secondary')]).toEqual([
+    [[], []],
+    expect.not.stringContaining('orders'),
+  ]);
   await pair.edit('secondary', 'repositories: { files: { path: files } }\n');
   expect(await pair.apply('primary')).toMatchObject({ restart: ['secondary', 'primary'] });
   expect(queuesOf(pair)).toEqual([['orders'], ['orders']]);
   expect(Object.keys(pair.profile('primary').services)).toEqual(['b', 'a']);
-  expect(pair.report('secondary')).toEqual({ edited: [], different: [], needRestart: ['services.c', 'repositories.files'] });
+  expect(pair.report('secondary')).toEqual({
+    edited: [],
+    different: [],
+    needRestart: ['services.c', 'repositories.files'],
+  });
 });
 
 test('a key that waits for a restart can be changed again, and changed back', async () => {
   const pair = await ApplyHarness.start('timing: { ackTimeout: 5000 }\n');
-  for (const [old, ms] of [[5000, 6000], [6000, 7000]]) {
+  for (const [old, ms] of [
+    [5000, 6000],
+    [6000, 7000],
+  ]) {
     await pair.edit('primary', `${ms}`, `${old}`);
-    expect(await pair.apply('primary')).toMatchObject({ changes: [{ before: '5 s', needsRestart: true, on: SERVERS }] });
+    expect(await pair.apply('primary')).toMatchObject({
+      changes: [{ before: '5 s', needsRestart: true, on: SERVERS }],
+    });
   }
   expect(pair.profile('primary').timing.ackTimeout).toBe(5000);
   await pair.edit('primary', '5000', '7000');
-  expect(await pair.apply('primary')).toMatchObject({ changes: [{ before: '7 s', after: '5 s' }], restart: [] });
+  expect(await pair.apply('primary')).toMatchObject({
+    changes: [{ before: '7 s', after: '5 s' }],
+    restart: [],
+  });
   expect(SERVERS.map(pair.report)).toEqual([null, null]);
 });
 
@@ -143,7 +177,9 @@ test("the other server's edits are neither applied nor overwritten unless the op
   const pair = await ApplyHarness.start();
   await pair.edit('secondary', 'queues: { theirs: {} }\n');
   await pair.edit('primary', 'mqtt: { qosMax: 1 }\n');
-  expect(await pair.apply('primary')).toMatchObject({ warnings: [expect.stringContaining('own edits of queues')] });
+  expect(await pair.apply('primary')).toMatchObject({
+    warnings: [expect.stringContaining('own edits of queues')],
+  });
   expect(queuesOf(pair)).toEqual([[], []]);
   await pair.edit('primary', QUEUE);
   expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_CONFLICT' });
@@ -152,7 +188,10 @@ test("the other server's edits are neither applied nor overwritten unless the op
   expect(pair.report('primary')?.different).toEqual(['queues']);
   for (const server of SERVERS) expect(await pair.apply(server)).toMatchObject({ code: 'LS_APPLY_CONFLICT' });
   expect(await pair.apply('primary', { overwrites: true })).toMatchObject({ kind: 'done' });
-  expect([queuesOf(pair), SERVERS.map(pair.report)]).toEqual([[['orders'], ['orders']], [null, null]]);
+  expect([queuesOf(pair), SERVERS.map(pair.report)]).toEqual([
+    [['orders'], ['orders']],
+    [null, null],
+  ]);
 });
 
 test('an edit after the plan, an invalid file and a new secret of the pair are refused', async () => {
@@ -161,7 +200,9 @@ test('an edit after the plan, an invalid file and a new secret of the pair are r
   const plan = await pair.plan('primary');
   await pair.edit('primary', 'services: { x: { command: /bin/true } }\n');
   const hash = plan.kind === 'done' ? plan.hash : '';
-  expect(await pair.server('primary').settings.apply({ by: 'ann', hash })).toMatchObject({ code: 'LS_APPLY_CHANGED' });
+  expect(await pair.server('primary').settings.apply({ by: 'ann', hash })).toMatchObject({
+    code: 'LS_APPLY_CHANGED',
+  });
   await pair.edit('primary', 'another-secret', 'a-secret');
   expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_STOP_BOTH' });
   await pair.edit('primary', 'mqtt: { qosMax: 7 }\n');
@@ -183,14 +224,19 @@ test('without the other server, only own keys are applied, unless the operator s
   expect(await pair.apply('primary', { isAlone: true })).toMatchObject({ kind: 'done' });
   await pair.restart('secondary');
   expect(pair.report('secondary')?.different).toEqual(['queues']);
-  expect(await pair.apply('secondary')).toMatchObject({ changes: [{ key: 'queues.orders', on: ['secondary'] }] });
+  expect(await pair.apply('secondary')).toMatchObject({
+    changes: [{ key: 'queues.orders', on: ['secondary'] }],
+  });
   expect(await pair.text('primary', 'secondary')).toContain('orders');
 });
 
 test('values from --set, the environment and an anchor are not overwritten', async () => {
   const pair = await ApplyHarness.start('mqtt: { qosMax: &n 2, topicLevelsMax: *n }\n');
   await pair.edit('primary', 'qosMax: 1, topicLevelsMax: 2', 'qosMax: &n 2, topicLevelsMax: *n');
-  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_READ_ONLY', why: expect.stringContaining('anchor') });
+  expect(await pair.apply('primary')).toMatchObject({
+    code: 'LS_APPLY_READ_ONLY',
+    why: expect.stringContaining('anchor'),
+  });
   await pair.edit('secondary', 'qosMax: 2, topicLevelsMax: 2', 'qosMax: &n 2, topicLevelsMax: *n');
   await pair.edit('secondary', environmentHeader([['mqtt', 'qosMax']]), '# The secondary.');
   expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_ENVIRONMENT' });
@@ -199,7 +245,9 @@ test('values from --set, the environment and an anchor are not overwritten', asy
   expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_OVERRIDDEN' });
   await pair.edit('primary', 'qosMax: 2', 'qosMax: 1');
   await pair.edit('primary', QUEUE);
-  expect(await pair.apply('primary')).toMatchObject({ warnings: [expect.stringMatching(/retainAvailable.*--set/)] });
+  expect(await pair.apply('primary')).toMatchObject({
+    warnings: [expect.stringMatching(/retainAvailable.*--set/)],
+  });
   expect([await pair.text('primary'), queuesOf(pair)]).toEqual([
     expect.not.stringContaining('retainAvailable'),
     [['orders'], ['orders']],
@@ -207,7 +255,9 @@ test('values from --set, the environment and an anchor are not overwritten', asy
 });
 
 test("values from an enterprise server never reach a server's own file", async () => {
-  const pair = await ApplyHarness.start('enterprise: { primaryUrl: "http://127.0.0.1:9", secret: a-long-secret-0123456789 }\n');
+  const pair = await ApplyHarness.start(
+    'enterprise: { primaryUrl: "http://127.0.0.1:9", secret: a-long-secret-0123456789 }\n',
+  );
   const directory = join(pair.home('primary'), 'store', 'configuration');
   await mkdir(directory, { recursive: true });
   await writeFile(join(directory, 'common.yaml'), QUEUE);
@@ -218,17 +268,20 @@ test("values from an enterprise server never reach a server's own file", async (
   });
 });
 
-test.skipIf(process.getuid?.() === 0)('a read-only profile needs the same edit, and is then not written', async () => {
-  const pair = await ApplyHarness.start();
-  const directory = dirname(pair.path('secondary'));
-  await chmod(directory, 0o500);
-  await pair.edit('primary', QUEUE);
-  onTestFinished(() => chmod(directory, 0o700));
-  expect(await pair.plan('primary')).toMatchObject({ code: 'LS_APPLY_READ_ONLY' });
-  await pair.edit('secondary', QUEUE);
-  await pair.apply('primary');
-  expect(queuesOf(pair)).toEqual([['orders'], ['orders']]);
-});
+test.skipIf(process.getuid?.() === 0)(
+  'a read-only profile needs the same edit, and is then not written',
+  async () => {
+    const pair = await ApplyHarness.start();
+    const directory = dirname(pair.path('secondary'));
+    await chmod(directory, 0o500);
+    await pair.edit('primary', QUEUE);
+    onTestFinished(() => chmod(directory, 0o700));
+    expect(await pair.plan('primary')).toMatchObject({ code: 'LS_APPLY_READ_ONLY' });
+    await pair.edit('secondary', QUEUE);
+    await pair.apply('primary');
+    expect(queuesOf(pair)).toEqual([['orders'], ['orders']]);
+  },
+);
 
 test("a script's lock keeps both servers unchanged, and the lock of a crash expires", async () => {
   const pair = await ApplyHarness.start();
@@ -240,7 +293,9 @@ test("a script's lock keeps both servers unchanged, and the lock of a crash expi
   await utimes(lock, 1, 1);
   expect(await pair.apply('primary')).toMatchObject({ kind: 'done' });
   await expect(rmdir(lock)).rejects.toMatchObject({ code: 'ENOENT' });
-  await withEditLock(pair.path('secondary'), () => expect(mkdir(lock)).rejects.toMatchObject({ code: 'EEXIST' }));
+  await withEditLock(pair.path('secondary'), () =>
+    expect(mkdir(lock)).rejects.toMatchObject({ code: 'EEXIST' }),
+  );
 });
 
 test('if the second file can not be written, the first has its former text again', async () => {
@@ -258,19 +313,22 @@ test('if the second file can not be written, the first has its former text again
   expect([await pair.text('secondary'), pair.profile('secondary').mqtt.qosMax]).toEqual([before, 2]);
 });
 
-test.each(SERVERS)('while the %s applies, the other server refuses to, and the standby changes first', async (server) => {
-  const pair = await ApplyHarness.start();
-  await pair.edit(server, QUEUE);
-  const steps: string[] = [];
-  let second: unknown;
-  pair.onStep = async (step) => {
-    if (/^\w+ (written|activate)$/.test(step)) steps.push(step);
-    if (step.endsWith(' write')) second = await pair.apply(otherServer(server));
-  };
-  expect(await pair.apply(server)).toMatchObject({ kind: 'done' });
-  expect(second).toMatchObject({ code: 'LS_APPLY_BUSY', why: expect.stringContaining('ann') });
-  expect(steps).toEqual([`${otherServer(server)} written`, 'secondary activate', 'primary activate']);
-});
+test.each(SERVERS)(
+  'while the %s applies, the other server refuses to, and the standby changes first',
+  async (server) => {
+    const pair = await ApplyHarness.start();
+    await pair.edit(server, QUEUE);
+    const steps: string[] = [];
+    let second: unknown;
+    pair.onStep = async (step) => {
+      if (/^\w+ (written|activate)$/.test(step)) steps.push(step);
+      if (step.endsWith(' write')) second = await pair.apply(otherServer(server));
+    };
+    expect(await pair.apply(server)).toMatchObject({ kind: 'done' });
+    expect(second).toMatchObject({ code: 'LS_APPLY_BUSY', why: expect.stringContaining('ann') });
+    expect(steps).toEqual([`${otherServer(server)} written`, 'secondary activate', 'primary activate']);
+  },
+);
 
 test('a part that fails does not keep the change from the others', async () => {
   const pair = await ApplyHarness.start();
@@ -278,13 +336,19 @@ test('a part that fails does not keep the change from the others', async () => {
   pair.server('primary').running.onChange(() => Promise.reject(new Error('no warden')));
   pair.server('primary').running.onChange(({ queues }) => void seen.push(Object.keys(queues)));
   await pair.edit('primary', QUEUE);
-  expect(await pair.apply('primary')).toMatchObject({ kind: 'failed', why: expect.stringContaining('no warden') });
+  expect(await pair.apply('primary')).toMatchObject({
+    kind: 'failed',
+    why: expect.stringContaining('no warden'),
+  });
   expect(seen).toEqual([['orders']]);
 });
 
 test('a save through the API takes only its own keys into effect', async () => {
   const pair = await ApplyHarness.start();
-  await pair.edit('primary', 'services: { x: { command: /bin/true } }\nmail: { host: 127.0.0.1, from: a@example.org }\n');
+  await pair.edit(
+    'primary',
+    'services: { x: { command: /bin/true } }\nmail: { host: 127.0.0.1, from: a@example.org }\n',
+  );
   const { file, settings } = pair.server('primary');
   await file.save((await file.read()).hash, [{ key: 'log.level', value: 'debug' }]);
   await settings.activateSaved('ann');
@@ -293,34 +357,40 @@ test('a save through the API takes only its own keys into effect', async () => {
   expect(pair.report('primary')?.edited).toEqual(['services.x', 'mail.host', 'mail.from']);
 });
 
-for (const editor of SERVERS) for (const victim of SERVERS) test(
-  `the ${victim} is killed at each step of an apply on the ${editor}: the status shows any difference, and apply repairs it`,
-  { tags: editor === 'primary' ? [] : ['long'] },
-  async () => {
-    const outcomes = new Set<string>();
-    for (let fatal = 1; ; fatal += 1) {
-      const pair = await ApplyHarness.start();
-      await pair.edit(editor, QUEUE);
-      let count = 0;
-      pair.onStep = () => (++count === fatal ? pair.kill(victim) : undefined);
-      const result = await pair.apply(editor);
-      if (count < fatal) break;
-      pair.onStep = () => undefined;
-      await pair.restart(victim);
-      const [first, second] = queuesOf(pair);
-      const isAlike = first?.length === second?.length;
-      outcomes.add(isAlike ? `both have ${first?.length}` : 'they differ');
-      for (const server of SERVERS) expect(pair.report(server)?.different ?? []).toEqual(isAlike ? [] : ['queues']);
-      if (result.kind === 'done') expect(queuesOf(pair)).toEqual([['orders'], ['orders']]);
-      // The server without the edit must not revert it. If neither runs with it yet, it points to the other one.
-      expect(await pair.apply(otherServer(editor))).toMatchObject({ kind: 'done' });
-      if (isAlike && first?.length === 0) {
-        expect(pair.report(editor)?.edited).toEqual(['queues.orders']);
-        await pair.apply(editor);
-      }
-      await pair.tick();
-      expect([queuesOf(pair), SERVERS.map(pair.report)], `step ${fatal}`).toEqual([[['orders'], ['orders']], [null, null]]);
-    }
-    expect([...outcomes]).toEqual(expect.arrayContaining(['they differ', 'both have 1']));
-  },
-);
+for (const editor of SERVERS)
+  for (const victim of SERVERS)
+    test(
+      `the ${victim} is killed at each step of an apply on the ${editor}: the status shows any difference, and apply repairs it`,
+      { tags: editor === 'primary' ? [] : ['long'] },
+      async () => {
+        const outcomes = new Set<string>();
+        for (let fatal = 1; ; fatal += 1) {
+          const pair = await ApplyHarness.start();
+          await pair.edit(editor, QUEUE);
+          let count = 0;
+          pair.onStep = () => (++count === fatal ? pair.kill(victim) : undefined);
+          const result = await pair.apply(editor);
+          if (count < fatal) break;
+          pair.onStep = () => undefined;
+          await pair.restart(victim);
+          const [first, second] = queuesOf(pair);
+          const isAlike = first?.length === second?.length;
+          outcomes.add(isAlike ? `both have ${first?.length}` : 'they differ');
+          for (const server of SERVERS)
+            expect(pair.report(server)?.different ?? []).toEqual(isAlike ? [] : ['queues']);
+          if (result.kind === 'done') expect(queuesOf(pair)).toEqual([['orders'], ['orders']]);
+          // The server without the edit must not revert it. If neither runs with it yet, it points to the other one.
+          expect(await pair.apply(otherServer(editor))).toMatchObject({ kind: 'done' });
+          if (isAlike && first?.length === 0) {
+            expect(pair.report(editor)?.edited).toEqual(['queues.orders']);
+            await pair.apply(editor);
+          }
+          await pair.tick();
+          expect([queuesOf(pair), SERVERS.map(pair.report)], `step ${fatal}`).toEqual([
+            [['orders'], ['orders']],
+            [null, null],
+          ]);
+        }
+        expect([...outcomes]).toEqual(expect.arrayContaining(['they differ', 'both have 1']));
+      },
+    );

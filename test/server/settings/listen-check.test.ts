@@ -1,7 +1,12 @@
 /** Hosts and ports that a server could not listen on are found before they are saved. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadProfile, projectDirectory, validateProfile, type ProfileRequest } from '../../../src/profile/index.ts';
+import {
+  loadProfile,
+  projectDirectory,
+  validateProfile,
+  type ProfileRequest,
+} from '../../../src/profile/index.ts';
 import { listenIssues } from '../../../src/server/settings/listen-check.ts';
 
 const HOST = 'listeners.mqtt.host';
@@ -39,11 +44,15 @@ test.each([
   ['127.0.0.1 10.0.0.1', 'one host name or address'],
 ])('%s is no host in any profile', async (host, why) => {
   const { issues } = await validateProfile(requestWith(`${HOST}=${host}`));
-  expect(issues).toMatchObject([{ key: HOST, isWarning: false, text: expect.stringContaining(why) as string }]);
+  expect(issues).toMatchObject([
+    { key: HOST, isWarning: false, text: expect.stringContaining(why) as string },
+  ]);
 });
 
 test('such a host still starts if its listener is disabled, but is not saved', async () => {
-  expect(await issuesOf('listeners.ws.host=127.0.0.1:8083')).toEqual([expect.stringMatching(/^error .* port/)]);
+  expect(await issuesOf('listeners.ws.host=127.0.0.1:8083')).toEqual([
+    expect.stringMatching(/^error .* port/),
+  ]);
 });
 
 test.each(['0.0.0.0', '::', 'localhost', '127.0.0.2'])('%s is accepted', async (host) => {
@@ -72,5 +81,7 @@ test.each(['192.0.2.10', 'plant.example'])('the floating address is allowed as %
 test("a port in use, and a host on the other server's machine, are only warnings", async () => {
   expect(await issuesOf('listeners.mqtt.port=1999')).toEqual([expect.stringMatching(/^warning .* in use/)]);
   const elsewhere = ['backchannel.host=192.0.2.1', 'pair.secret=a-secret-of-the-tests-0123456789'];
-  expect(await issuesOf(`${HOST}=192.0.2.1`, ...elsewhere)).toEqual([expect.stringMatching(/^warning .* can't be checked/)]);
+  expect(await issuesOf(`${HOST}=192.0.2.1`, ...elsewhere)).toEqual([
+    expect.stringMatching(/^warning .* can't be checked/),
+  ]);
 });

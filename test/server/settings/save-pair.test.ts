@@ -316,7 +316,12 @@ test('the active server saves for both, and each tells its own event with the na
   });
   const hashes = await pair.hashes();
   const asked = { changes: [change('mqtt.qosMax', '1')], hashes };
-  expect(await server.request('POST /profile', asked)).toEqual({ kind: 'done', faults: [], notes: [], isApplied: true });
+  expect(await server.request('POST /profile', asked)).toEqual({
+    kind: 'done',
+    faults: [],
+    notes: [],
+    isApplied: true,
+  });
   const event = { type: 'order', fields: { order: 'profile', by: 'ann', why: 'mqtt.qosMax: 2 → 1' } };
   expect([server.events, secondary.events]).toMatchObject([[event], [event]]);
   expect(await server.request('POST /profile', asked)).toMatchObject({ code: 'LS_PROFILE_CHANGED' });

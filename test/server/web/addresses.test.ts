@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { expect, test, vi } from 'vitest';
 import { newAuthority, serverCertificate } from '../../../src/io/certificates/index.ts';
 import { parseWebAddress, type Profile } from '../../../src/profile/index.ts';
-import { ownPageOf, policySourceOf } from '../../../src/server/web/addresses.ts';
+import { ownPageOf, policySourceOf } from '../../../src/server/web-addresses.ts';
 
 const NAMES: Readonly<Record<string, string>> = { 'a.example.org': '10.0.0.1', 'b.example.org': '10.0.0.2' };
 vi.mock('../../../src/io/side-process/index.ts', async (original) => ({

@@ -25,7 +25,11 @@ test.each([
 test('a console below the name of an endpoint still has that endpoint', () => {
   const below = new ReverseProxies({ ...web, address: 'example.org/pair' });
   const paths = ['/pair', '/pair/pair', '/pair/'];
-  expect(paths.map((path) => below.resolvePath(path, (one) => one === '/pair'))).toEqual(['/pair', '/pair', '/']);
+  expect(paths.map((path) => below.resolvePath(path, (one) => one === '/pair'))).toEqual([
+    '/pair',
+    '/pair',
+    '/',
+  ]);
 });
 
 test.each<readonly [string, IncomingMessage['headers'], boolean]>([
@@ -33,12 +37,20 @@ test.each<readonly [string, IncomingMessage['headers'], boolean]>([
   ['the own page', { origin: 'http://a:8380', host: 'a:8380' }, true],
   ['TLS that a proxy has ended', { origin: 'https://a', host: 'a' }, true],
   ['web.address with another Host', { origin: 'https://example.org', host: 'upstream' }, true],
-  ["the browser's word with another Host", { origin: 'https://a', host: 'b', 'sec-fetch-site': 'same-origin' }, true],
+  [
+    "the browser's word with another Host",
+    { origin: 'https://a', host: 'b', 'sec-fetch-site': 'same-origin' },
+    true,
+  ],
   ['another site', { origin: 'https://other.example', host: 'a' }, false],
   ['another port', { origin: 'https://a:8443', host: 'a' }, false],
   ['a sandboxed page', { origin: 'null', host: 'a' }, false],
   ['a neighbouring site', { origin: 'https://a', host: 'a', 'sec-fetch-site': 'same-site' }, false],
-  ['a page without TLS beside the proxy', { origin: 'http://a', host: 'a', 'x-forwarded-proto': 'https' }, false],
+  [
+    'a page without TLS beside the proxy',
+    { origin: 'http://a', host: 'a', 'x-forwarded-proto': 'https' },
+    false,
+  ],
   ['a claimed host', { origin: 'https://b', host: 'a', 'x-forwarded-host': 'b' }, false],
 ])('%s', (_, headers, isOwn) => {
   expect(proxies.isFromOwnPage(from('10.0.0.5', headers))).toBe(isOwn);

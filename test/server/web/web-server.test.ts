@@ -46,7 +46,10 @@ test('a page no longer watches the pair once its operator is removed', async () 
 
 test('a server without the data of the pair signs nobody out', () => {
   const webSessions = { isReady: false, verify: () => null };
-  const server = { profile: { peer: { webPort: 0 }, web: { address: '', proxies: [] } }, webSessions } as unknown as ServerContext; // No other part is used.
+  const server = {
+    profile: { peer: { webPort: 0 }, web: { address: '', proxies: [] } },
+    webSessions,
+  } as unknown as ServerContext; // No other part is used.
   const front = new WebServer(server, { initialHtml: () => '', policy: '', serve: () => false });
   const from = (authorization: string): Principal | null =>
     front.authenticate({ headers: { authorization } } as IncomingMessage);

@@ -37,7 +37,9 @@ export async function measureFirstLoad(page: Page, link: string): Promise<FirstL
     const all = ['navigation', 'resource'].flatMap(
       (type) => performance.getEntriesByType(type) as PerformanceResourceTiming[],
     );
-    const ends = parts.map((part) => all.find(({ name }) => new URL(name).pathname === part)?.responseEnd ?? NaN);
+    const ends = parts.map(
+      (part) => all.find(({ name }) => new URL(name).pathname === part)?.responseEnd ?? NaN,
+    );
     if (document.querySelector('.server') === null || ends.some(Number.isNaN)) return null;
     // The code of the other pages is requested after that.
     const answers = all.filter(({ startTime }) => startTime < Math.max(...ends));

@@ -263,7 +263,9 @@ test('formats that are raised during a full synchronisation are recorded in the 
   await raiseForOperators(pair);
   release();
   await pair.waitForStates('ACTIVE/PASSIVE');
-  expect(pair.lines.filter(({ text }) => text.includes('replaced by a full synchronisation'))).toHaveLength(1);
+  expect(pair.lines.filter(({ text }) => text.includes('replaced by a full synchronisation'))).toHaveLength(
+    1,
+  );
   expect(usesOf(pair, 'secondary')).toEqual(MANAGED_QUEUE_FORMATS);
 });
 

@@ -75,7 +75,7 @@ export class LevelTree<T> {
 
   /** Returns the highest node whose path starts with the levels of this one. */
   topOf(path: string): LevelNode<T> | undefined {
-    for (let node = this.root; ; ) {
+    for (let node = this.root; ;) {
       const from = this.startBelow(node);
       const child = childAt(node, path, from);
       const end = child === undefined ? NO : sharedEnd(child.path, path, from);

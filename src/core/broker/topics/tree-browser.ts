@@ -60,7 +60,9 @@ export class TreeBrowser<T> {
         sought = null;
       }
       if (sought === null && node.item !== undefined) yield node.path;
-      pending.push(this.#childrenFrom(node, sought === null ? '' : levelAt(sought, this.#tree.startBelow(node))));
+      pending.push(
+        this.#childrenFrom(node, sought === null ? '' : levelAt(sought, this.#tree.startBelow(node))),
+      );
     }
   }
 
@@ -75,7 +77,9 @@ export class TreeBrowser<T> {
     const sorted: Iterable<LevelNode<T>> =
       children instanceof SortedMap
         ? (children as SortedMap<LevelNode<T>>).valuesFrom(first) // `instanceof` loses the type of the values.
-        : [...children.values()].filter((child) => nameOf(child) >= first).sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+        : [...children.values()]
+            .filter((child) => nameOf(child) >= first)
+            .sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
     for (const child of sorted) {
       this.#visited += 1;
       if (!isInternalAddress(child.path)) yield child;

@@ -78,7 +78,9 @@ export function addForwardCommand(program: Command): void {
         if (report.kind === 'done') console.log(`${name} ${done}`);
         else printRefusal(report);
       });
-  withBrowseFlags(ownServerCommand(group, 'browse <name>', 'show the queued messages of a forward, and leave them there'))
+  withBrowseFlags(
+    ownServerCommand(group, 'browse <name>', 'show the queued messages of a forward, and leave them there'),
+  )
     .option('--dead-letters, --aside', 'show the messages that were set aside instead', false)
     .action((name: string, flags: On & BrowseFlags & Readonly<{ aside: boolean }>) =>
       browse(flags.on, { source: flags.aside ? 'forwardDeadLetters' : 'forward', name }, flags),
@@ -139,7 +141,11 @@ function addQueueCommands(group: Command): void {
       },
     );
   ownServerCommand(group, 'aside <name>', 'list messages that the other system has refused, with the reasons')
-    .argument('[numbers...]', 'for --again and --remove: only these, as browse --aside shows them', collectMessageNumbers)
+    .argument(
+      '[numbers...]',
+      'for --again and --remove: only these, as browse --aside shows them',
+      collectMessageNumbers,
+    )
     .option('--again', 'send them again', false)
     .option('--remove', 'remove them', false)
     .option('--json', 'print JSON', false)
@@ -158,7 +164,8 @@ function addQueueCommands(group: Command): void {
         }: Json & Confirmable & Readonly<{ again: boolean; remove: boolean }>,
         command: Command,
       ) => {
-        if (numbers.length > 0 && again === remove) command.error('error: with numbers, add either --again or --remove');
+        if (numbers.length > 0 && again === remove)
+          command.error('error: with numbers, add either --again or --remove');
         const { aside: all } = await rowOf(name, on, options);
         const [count, which] = numbers.length > 0 ? [new Set(numbers).size, { numbers }] : [all, {}];
         if (again) return sendQueueCommand(on, options, { type: 'retry', name, ...which }, count);
@@ -244,7 +251,8 @@ const messagesText = (count: number): string => countWithNoun(count, 'message');
 function tryLines(report: ResponseOf<'POST /forwards'> | null): string[] {
   if (report === null) return ['not responding'];
   if (report.kind !== 'done') return [report.why];
-  const notes = report.isApplied === false ? ['these settings are not applied yet; `lockstep apply` does that'] : [];
+  const notes =
+    report.isApplied === false ? ['these settings are not applied yet; `lockstep apply` does that'] : [];
   if (report.trouble === null)
     return ['works', ...(report.warnings ?? []).map((text) => `warning: ${text}`), ...notes];
   const { why, todo } = report.trouble;

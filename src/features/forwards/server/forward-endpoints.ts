@@ -15,7 +15,11 @@ import {
   listDeadLetters,
 } from '../../../server/api/dead-letters.ts';
 import { discardDeadLetters, inTurn, returnDeadLetters } from '../../../server/api/dead-letter-commands.ts';
-import { messageNumbersSchema, missingNumbersSchema, numbersText } from '../../../server/api/queue-command-schema.ts';
+import {
+  messageNumbersSchema,
+  missingNumbersSchema,
+  numbersText,
+} from '../../../server/api/queue-command-schema.ts';
 import { doneResult, endpoint, refusedResult } from '../../../server/api/admin-endpoint.ts';
 import {
   fillSchema,
@@ -114,7 +118,8 @@ export const forwardsEndpoint = endpoint({
 
 export const forwardCommandEndpoint = endpoint({
   role: 'run',
-  meaning: 'Pauses or resumes a forward, or tests its connection without sending anything. The test uses the forward in this server\'s profile, even if that is not applied yet.',
+  meaning:
+    "Pauses or resumes a forward, or tests its connection without sending anything. The test uses the forward in this server's profile, even if that is not applied yet.",
   requestSchema: z.discriminatedUnion('type', [
     z.object({ type: z.enum(['pause', 'resume']), name: z.string(), why: z.string() }),
     z.object({ type: z.literal('try'), name: z.string() }),
@@ -168,7 +173,11 @@ export const forwardQueueEndpoint = endpoint({
         .union([z.strictObject({ before: timestamp }), z.strictObject({ count: z.int().min(1) })])
         .describe('The oldest messages to set aside: those that arrived before a time, or a given number.'),
     }),
-    z.strictObject({ type: z.enum(['retry', 'remove']), name: z.string(), numbers: messageNumbersSchema.optional() }),
+    z.strictObject({
+      type: z.enum(['retry', 'remove']),
+      name: z.string(),
+      numbers: messageNumbersSchema.optional(),
+    }),
     z.strictObject({ type: z.literal('end'), name: z.string() }),
   ]),
   expectedBody: 'a command for the messages of a forward',
@@ -200,7 +209,10 @@ export const forwardQueueEndpoint = endpoint({
     }
     const queue = forwardQueueName(name);
     if (body.type !== 'skip' && body.numbers !== undefined) {
-      const [command, numbers] = [body.type === 'retry' ? returnDeadLetters : discardDeadLetters, body.numbers];
+      const [command, numbers] = [
+        body.type === 'retry' ? returnDeadLetters : discardDeadLetters,
+        body.numbers,
+      ];
       return inTurn(server, queue, () => command(server, queue, numbers));
     }
     const moved = await whileMoving(

@@ -1,24 +1,10 @@
-/** Tries a forward of any checked profile from this server. The forward need not be running. */
+/** Tries a forward from this server. It need not be running. */
 import { withTimeout } from '../../../ports/index.ts';
-import type { Profile } from '../../../profile/index.ts';
 import type { ServerContext } from '../../../server/context.ts';
 import type { ConnectionTestResult } from '../ports.ts';
-import type { ForwardAdmin } from '../runtime/index.ts';
 
 /** The running forward is tried if the file can't be read in this time. */
 const READ_MS_MAX = 5_000;
-
-/**
- * Connects as the forward would, checks login and permissions, and sends nothing. Never rejects, and takes about
- * `ackTimeout` at most for each address.
- */
-export function tryForward(
-  admin: Pick<ForwardAdmin, 'testConnection'>,
-  { forwards }: Pick<Profile, 'forwards'>,
-  name: string,
-): Promise<ConnectionTestResult> {
-  return admin.testConnection(name, forwards);
-}
 
 /** Tries a forward as this server's own file has it, or else as it runs. `isApplied`: it runs with these settings. */
 export async function tryForwardOfFile(
@@ -40,5 +26,5 @@ export async function tryForwardOfFile(
     return { result: { kind: 'setUp', why: `there is no forward ${name}`, todo }, isApplied: true };
   }
   const isApplied = JSON.stringify(found.forwards[name]) === JSON.stringify(profile.forwards[name]);
-  return { result: await tryForward(forwards, found, name), isApplied };
+  return { result: await forwards.testConnection(name, found.forwards), isApplied };
 }

@@ -22,7 +22,12 @@ export function startForwardChanges(pair: SimPair, seed: number, report: (text: 
   const changed = (machine: SimMachine, forwards: Forwards): Forwards => {
     const kept = Object.entries(forwards).flatMap(([name, forward]) => {
       const isDeclared = (machine.server?.broker.queues.get(forwardQueueName(name)) ?? null) !== null;
-      const change = random.oneOf(['original', 'rate', 'filters', isDeclared ? 'removed' : 'original'] as const);
+      const change = random.oneOf([
+        'original',
+        'rate',
+        'filters',
+        isDeclared ? 'removed' : 'original',
+      ] as const);
       report(`the forward ${name} of the ${machine.name} is set to: ${change}`);
       if (change === 'removed') return [];
       const catchUpRate = forward.catchUpRate + (change === 'rate' ? 1 + random.below(100) : 0);

@@ -218,7 +218,9 @@ export class SimMachine {
   changeForwards(change: (forwards: Forwards) => Forwards): void {
     const { request, plant } = this.#deps;
     const plugin = this.forwards;
-    this.#process?.whenAwake(() => void plugin?.change(change(plant.forwards?.(request.forwards) ?? request.forwards)));
+    this.#process?.whenAwake(
+      () => void plugin?.change(change(plant.forwards?.(request.forwards) ?? request.forwards)),
+    );
   }
 
   /** Stops the server cleanly, as an operator would. If it can't finish, it is cut short. */

@@ -36,7 +36,13 @@ import {
   unclearConfirms,
 } from './forwards.ts';
 import { appliedBeforeCommitted, grownBeforeLevel, levelByCommitIndex, offerKept, tailKept } from './grow.ts';
-import { allReadersLose, lostReaderAcknowledges, lostReaderKeeps, purgeForgetsFilters, purgeUncounted } from './queues.ts';
+import {
+  allReadersLose,
+  lostReaderAcknowledges,
+  lostReaderKeeps,
+  purgeForgetsFilters,
+  purgeUncounted,
+} from './queues.ts';
 import type { FaultScenario } from './scenario.ts';
 import {
   clocksApart,

@@ -211,7 +211,9 @@ class Simulation {
     this.#clients.sensor?.startBursts();
     for (const forward of this.#clients.forwards) forward.startFaults();
     const endChanges =
-      this.#plan.forwards === null ? null : startForwardChanges(pair, this.#seed, (text) => this.#trace.addToStory(text));
+      this.#plan.forwards === null
+        ? null
+        : startForwardChanges(pair, this.#seed, (text) => this.#trace.addToStory(text));
     await this.#runUntil(() => false, this.#options.safetyMs);
 
     this.#trace.addToStory('the faults end');

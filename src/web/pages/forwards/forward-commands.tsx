@@ -48,8 +48,8 @@ export const EndButton = ({ forward: { name, waiting, aside } }: Props): JSX.Ele
     }}
   >
     <p>
-      This deletes its queue with {countWithNoun(waiting, 'message')}, and {countWithNoun(aside, 'message')} set
-      aside.
+      This deletes its queue with {countWithNoun(waiting, 'message')}, and {countWithNoun(aside, 'message')}{' '}
+      set aside.
     </p>
   </CommandButton>
 );
@@ -96,8 +96,8 @@ export function SkipButton({
       run={skip}
     >
       <p>
-        {name} has {countWithNoun(waiting, 'message')} queued. This sets the oldest aside, so that newer ones are
-        sent first. You can return them later.
+        {name} has {countWithNoun(waiting, 'message')} queued. This sets the oldest aside, so that newer ones
+        are sent first. You can return them later.
       </p>
       <Select
         name="Which messages"

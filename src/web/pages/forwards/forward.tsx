@@ -2,7 +2,15 @@
 import type { JSX } from 'preact';
 import { countWithNoun } from '../../../base/index.ts';
 import { get, post } from '../../api.ts';
-import { Card, CommandButton, FactList, filterList, NumberTiles, PageTitle, TwoColumns } from '../../components/index.ts';
+import {
+  Card,
+  CommandButton,
+  FactList,
+  filterList,
+  NumberTiles,
+  PageTitle,
+  TwoColumns,
+} from '../../components/index.ts';
 import { countText, localDateText, shortSpanText, sizeText } from '../../format.ts';
 import { forwardsIn, ForwardState, type ForwardRow } from '../../forwards.tsx';
 import { withInstanceHint } from '../../instance-hint.ts';
@@ -68,7 +76,11 @@ const numbersOf = ({ rate, waiting, waitingBytes, aside }: ForwardRow) => [
 
 function ForwardFacts({ forward }: Readonly<{ forward: ForwardRow }>): JSX.Element {
   const { name, state, to, todo, sent, oldestAt, roomMs } = forward;
-  const { data } = usePolling(activeServer.value ?? '', () => get('/forwards', { name, on: 'active' }), SLOW_POLL_MS);
+  const { data } = usePolling(
+    activeServer.value ?? '',
+    () => get('/forwards', { name, on: 'active' }),
+    SLOW_POLL_MS,
+  );
   const apply = <code>{withInstanceHint('lockstep apply')}</code>;
   return (
     <FactList
@@ -77,16 +89,25 @@ function ForwardFacts({ forward }: Readonly<{ forward: ForwardRow }>): JSX.Eleme
         ['do now', todo === '' ? null : withInstanceHint(todo)],
         ['topics', filterList(data?.from)],
         ['destination', to === null ? null : <code>{to}</code>],
-        ['sent', state === 'stands by' ? null : `${countWithNoun(sent, 'message')} since this server became active`],
+        [
+          'sent',
+          state === 'stands by' ? null : `${countWithNoun(sent, 'message')} since this server became active`,
+        ],
         ['oldest', oldestAt === null ? null : `queued since ${localDateText(oldestAt)}`],
         ['space for', roomMs === null ? null : `${shortSpanText(roomMs)} without the destination`],
-        ['settings', state === 'leftOver' ? null : <>Edit the profile of either server, and run {apply} there.</>],
+        [
+          'settings',
+          state === 'leftOver' ? null : <>Edit the profile of either server, and run {apply} there.</>,
+        ],
       ]}
     />
   );
 }
 
-function ForwardMessages({ pair, forward }: Readonly<{ pair: PairResponse; forward: ForwardRow }>): JSX.Element {
+function ForwardMessages({
+  pair,
+  forward,
+}: Readonly<{ pair: PairResponse; forward: ForwardRow }>): JSX.Element {
   const { name, waiting, aside } = forward;
   const backlog = useBrowsing({ source: 'forward', name });
   const letters = useBrowsing({ source: 'forwardDeadLetters', name });

@@ -2,7 +2,14 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { countWithNoun } from '../../../base/index.ts';
-import { Button, Card, DataTable, MessagePreview, TopicText, type TableColumn } from '../../components/index.ts';
+import {
+  Button,
+  Card,
+  DataTable,
+  MessagePreview,
+  TopicText,
+  type TableColumn,
+} from '../../components/index.ts';
 import { countText, eventTimeText, localDateText, sizeText, timeText } from '../../format.ts';
 import { whyForbidden } from '../../session.ts';
 import { isStale } from '../../state.ts';
@@ -125,7 +132,10 @@ const TIME: TableColumn<BrowsedMessage> = {
     return Date.now() - time < DAY_MS ? eventTimeText(time) : localDateText(time);
   },
 };
-const TOPIC: TableColumn<BrowsedMessage> = { name: 'topic', cell: ({ topic }) => <TopicText topic={topic} /> };
+const TOPIC: TableColumn<BrowsedMessage> = {
+  name: 'topic',
+  cell: ({ topic }) => <TopicText topic={topic} />,
+};
 const PAYLOAD: TableColumn<BrowsedMessage> = {
   name: 'payload',
   cell: (message) => <MessagePreview message={message} />,

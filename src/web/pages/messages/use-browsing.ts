@@ -13,7 +13,10 @@ import { activeServer, serverAddress } from '../../state.ts';
 
 const RETRY_MS = 1_000;
 
-export type MessageSource = Pick<ApiRequestBody<Endpoints['POST /browse']['requestSchema']>, 'source' | 'name'>;
+export type MessageSource = Pick<
+  ApiRequestBody<Endpoints['POST /browse']['requestSchema']>,
+  'source' | 'name'
+>;
 type Answer = Extract<ResponseTo<'POST /browse'>, { kind: 'done' }>;
 export type BrowsedMessage = Answer['messages'][number];
 

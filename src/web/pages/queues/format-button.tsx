@@ -51,7 +51,8 @@ function FormatDialog({
   const hasAgreed = useSignal(false);
   const whyNot = (): string | null => {
     if (data === null) return 'Waiting for the active server …';
-    if (data.isFormatRaised === undefined) return 'The active server runs an older release. Upgrade it first.';
+    if (data.isFormatRaised === undefined)
+      return 'The active server runs an older release. Upgrade it first.';
     return why ?? (data.isFormatRaised || hasAgreed.value ? null : 'Agree to the new format first');
   };
   const send = async (): Promise<string | null> => {

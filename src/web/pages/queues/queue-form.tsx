@@ -94,17 +94,21 @@ export function ChangeButton({
       isForm
       opened={() => (fields.value = before.value = fieldsOf(details))}
       run={(raiseFormat) =>
-        outcome.of(post('/declared-queues', { type: 'set', name, settings, raiseFormat }), ({ warnings = [] }) => {
-          changed();
-          creationWarnings.value = null;
-          return ['The settings were changed.', ...warnings.map(asSentence)].join(' ');
-        })
+        outcome.of(
+          post('/declared-queues', { type: 'set', name, settings, raiseFormat }),
+          ({ warnings = [] }) => {
+            changed();
+            creationWarnings.value = null;
+            return ['The settings were changed.', ...warnings.map(asSentence)].join(' ');
+          },
+        )
       }
     >
       <SettingsFields fields={fields} />
       {messages === 0 || fields.value.whenFull !== 'dropOldest' ? null : (
         <p>
-          The queue has {countWithNoun(messages, 'message')}. If they exceed the limits, the oldest will be dropped.
+          The queue has {countWithNoun(messages, 'message')}. If they exceed the limits, the oldest will be
+          dropped.
         </p>
       )}
     </FormatButton>

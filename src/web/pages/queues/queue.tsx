@@ -128,7 +128,10 @@ function QueueFacts({ queue, details }: QueueProps): JSX.Element {
         ['notes', notes.length === 0 ? null : notes.map((note) => <p key={note}>{asSentence(note)}</p>)],
         ['topic', <code key="topic">{visibleText(`$queue/${queue.name}`)}</code>],
         ['collects', filterList(details?.from)],
-        ['limits', details && `${countWithNoun(details.messagesMax, 'message')}, ${sizeText(details.sizeMax)}`],
+        [
+          'limits',
+          details && `${countWithNoun(details.messagesMax, 'message')}, ${sizeText(details.sizeMax)}`,
+        ],
         ['when full', details && (WHEN_FULL[details.whenFull] ?? details.whenFull)],
         ['failures', details && failuresText(details.failuresMax)],
         ['origin', originText(queue)],
@@ -144,7 +147,8 @@ const failuresText = (failuresMax: number): string =>
 
 function originText({ origin, state }: QueueRow): JSX.Element {
   if (origin === 'operator') return <>created by an operator</>;
-  if (state === 'leftOver') return <>It was removed from the profile, and collects messages until it is deleted.</>;
+  if (state === 'leftOver')
+    return <>It was removed from the profile, and collects messages until it is deleted.</>;
   return (
     <>
       The profile. To change or remove the queue, edit the profile of either server, and run{' '}
@@ -206,7 +210,8 @@ function PurgeButton({
       }
     >
       <p>
-        This deletes {what} permanently. The queue and its {deadLetters ? 'queued messages' : 'dead letters'} stay.
+        This deletes {what} permanently. The queue and its {deadLetters ? 'queued messages' : 'dead letters'}{' '}
+        stay.
       </p>
     </FormatButton>
   );

@@ -43,7 +43,9 @@ export const savedWarnings = computed(() =>
 );
 /** Those that the typed values cause. */
 export const editWarnings = computed(() =>
-  trialWarnings.value.filter(({ key, text }) => isEdited(key) || !savedWarnings.value.some((saved) => saved.text === text)),
+  trialWarnings.value.filter(
+    ({ key, text }) => isEdited(key) || !savedWarnings.value.some((saved) => saved.text === text),
+  ),
 );
 const isEdited = (key: string): boolean => edits.value.some((edit) => edit.key === key);
 
@@ -75,7 +77,9 @@ export const needsRestart = (key: string): boolean =>
 /** Returns what a server waits for before it uses the value in its file; null if it uses that value. */
 export function waitsFor(server: ServerName, key: string): 'restart' | 'apply' | null {
   if ((settingAt(profiles.value, server, key)?.running ?? null) === null) return null;
-  const isEditedByHand = latestPair.value?.[server]?.profile?.edited.some((one) => `${one}.`.startsWith(`${key}.`));
+  const isEditedByHand = latestPair.value?.[server]?.profile?.edited.some((one) =>
+    `${one}.`.startsWith(`${key}.`),
+  );
   return hasOlderRelease.value || (needsRestart(key) && isEditedByHand !== true) ? 'restart' : 'apply';
 }
 
@@ -149,7 +153,8 @@ const profileOf = (on: ServerName): Promise<Profile | undefined> =>
   });
 
 function readable(profile: Profile): Profile {
-  const shown = <T extends string | null>(value: T): T | string => (value === UNLIMITED.listed ? UNLIMITED.shown : value);
+  const shown = <T extends string | null>(value: T): T | string =>
+    value === UNLIMITED.listed ? UNLIMITED.shown : value;
   const settings = profile.settings.map((one) => ({
     ...one,
     value: shown(one.value),
@@ -228,7 +233,12 @@ function issuesIn(found: ResponseTo<'POST /profile'>): ReadonlyMap<string, strin
 /** Saves all edits, or only checks them. */
 export function sendEdits(isTrial: boolean): Promise<ResponseTo<'POST /profile'>> {
   const changes = edits.value.map(
-    (edit) => ({ key: edit.key, value: valueToSave(edit), on: edit.place === 'both' ? 'primary' : edit.place }) as const,
+    (edit) =>
+      ({
+        key: edit.key,
+        value: valueToSave(edit),
+        on: edit.place === 'both' ? 'primary' : edit.place,
+      }) as const,
   );
   const { primary, secondary } = profiles.value;
   return post('/profile', {

@@ -4,12 +4,20 @@
 export const SETTING_GROUPS = [
   { name: 'access', title: 'Who may connect', keys: /^access\./ },
   { name: 'listeners', title: 'Where clients connect', keys: /^listeners\./ },
-  { name: 'messages', title: 'Sessions and their messages', keys: /^mqtt\.(session|message|queue|localQueues|retain)/ },
+  {
+    name: 'messages',
+    title: 'Sessions and their messages',
+    keys: /^mqtt\.(session|message|queue|localQueues|retain)/,
+  },
   { name: 'limits', title: 'Limits for clients', keys: /^mqtt\./ },
   { name: 'log', title: 'Log', keys: /^log\./ },
   { name: 'tls', title: 'TLS and certificates', keys: /^tls\./ },
   { name: 'queues', title: 'Queues, forwards and alerts', keys: /^(queues|forwards|triggers|mail)\b/ },
-  { name: 'services', title: 'Services, floating addresses and directories', keys: /^(services|addresses|registry|repositories|swaps|synchronisation)\b/ },
+  {
+    name: 'services',
+    title: 'Services, floating addresses and directories',
+    keys: /^(services|addresses|registry|repositories|swaps|synchronisation)\b/,
+  },
   { name: 'timing', title: 'Failover timing', keys: /^(timing|clientNetwork)\./ },
   { name: 'disk', title: 'Storage', keys: /^(store|journal)\./ },
   { name: 'operators', title: 'Web console and commands', keys: /^(web|admin)\./ },
@@ -18,7 +26,8 @@ export const SETTING_GROUPS = [
 
 export type SettingGroup = (typeof SETTING_GROUPS)[number];
 
-export const groupOf = (key: string): SettingGroup | undefined => SETTING_GROUPS.find(({ keys }) => keys.test(key));
+export const groupOf = (key: string): SettingGroup | undefined =>
+  SETTING_GROUPS.find(({ keys }) => keys.test(key));
 
 const EVERYDAY = [
   'access.anonymous',

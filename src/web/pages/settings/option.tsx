@@ -35,7 +35,9 @@ export function OptionRow({ setting }: Readonly<{ setting: WebSetting }>): JSX.E
     <div class={`option ${isShared ? 'one' : ''} ${className}`}>
       <div>
         <code>{key}</code> <span class="effect">{needsRestart(key) ? 'needs a restart' : 'no restart'}</span>
-        <p class="meaning">{meaning.split('`').map((part, n) => (n % 2 === 0 ? part : <code key={n}>{part}</code>))}</p>
+        <p class="meaning">
+          {meaning.split('`').map((part, n) => (n % 2 === 0 ? part : <code key={n}>{part}</code>))}
+        </p>
       </div>
       <div class="values">
         {scopes.map((scope) => (
@@ -147,7 +149,9 @@ function underText(
       : []),
     ...was,
     ...(changed.length > 0 && choices.length === 0 && wanted !== 'text' ? [`Expected: ${wanted}.`] : []),
-    ...(usual !== null && usual !== '' && values.some((value) => value !== undefined && value !== usual) ? [`Default: ${usual}.`] : []),
+    ...(usual !== null && usual !== '' && values.some((value) => value !== undefined && value !== usual)
+      ? [`Default: ${usual}.`]
+      : []),
     ...(changed.length > 0 ? [] : runningText(key)),
     ...(writtenAs === null || why !== null ? [] : [`Also written as ${writtenAs} of the other server.`]),
     ...(why === null || why === '' ? [] : [why]),
@@ -164,7 +168,9 @@ function runningText(key: string): string[] {
     waitsFor(server, key) === 'restart' ? `Until ${whose} restart` : 'Until the file is applied';
   if (first !== undefined && first.value === second?.value)
     return [`${until(first.server, 'their')}, both servers run with ${valueText(first.value)}.`];
-  return found.map(({ server, value }) => `${until(server, 'its')}, the ${server} runs with ${valueText(value)}.`);
+  return found.map(
+    ({ server, value }) => `${until(server, 'its')}, the ${server} runs with ${valueText(value)}.`,
+  );
 }
 
 const valueText = (value: string): string => (value === '' ? 'an empty value' : value);

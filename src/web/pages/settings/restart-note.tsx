@@ -20,7 +20,9 @@ export function RestartNote(): JSX.Element | null {
   const restartTarget = useSignal<ServerName | null>(null);
   const pair = latestPair.value;
   const keysOf = (server: ServerName): string[] =>
-    (profiles.value[server]?.settings ?? []).map(({ key }) => key).filter((key) => waitsFor(server, key) === 'restart');
+    (profiles.value[server]?.settings ?? [])
+      .map(({ key }) => key)
+      .filter((key) => waitsFor(server, key) === 'restart');
   const waiting = SERVERS.filter((server) => keysOf(server).length > 0);
   const keys = new Set(SERVERS.flatMap(keysOf));
   if (pair === null || (waiting.length === 0 && restartTarget.value === null)) return null;

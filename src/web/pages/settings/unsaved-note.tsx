@@ -82,7 +82,9 @@ export function UnsavedNote(): JSX.Element {
           </>
         ))}
         {general === undefined ? null : ` ${general}`}
-        {editWarnings.value.length === 0 ? null : ` Read the ${editWarnings.value.length === 1 ? 'warning' : 'warnings'} before you save.`}
+        {editWarnings.value.length === 0
+          ? null
+          : ` Read the ${editWarnings.value.length === 1 ? 'warning' : 'warnings'} before you save.`}
       </div>
       <div class="bar">
         <Button why={why} press={() => (isReviewing.value = true)}>
@@ -128,7 +130,9 @@ function ReviewDialog({ save, close }: SaveDialogProps): JSX.Element {
           <code>{edit.key}</code>
           <p>
             <b>{valueText(edit.value)}</b> for {scopeText(edit)}. It was {valueText(was)}.{' '}
-            {needsRestart(edit.key) ? 'It takes effect after a restart.' : 'It takes effect without a restart.'}
+            {needsRestart(edit.key)
+              ? 'It takes effect after a restart.'
+              : 'It takes effect without a restart.'}
           </p>
         </div>
       ))}

@@ -17,7 +17,11 @@ const TIMEOUT_MS = 5_000;
 const RETRY_MS = 300;
 
 /** Resolves with the reason if the server refuses the watch, and with null once `end` has fired. */
-export async function followWatch(filter: string, events: WatchEvents, end: AbortSignal): Promise<string | null> {
+export async function followWatch(
+  filter: string,
+  events: WatchEvents,
+  end: AbortSignal,
+): Promise<string | null> {
   const hasEnded = (): boolean => end.aborted;
   while (!hasEnded()) {
     const started = await request({ type: 'start', filter });

@@ -11,7 +11,17 @@ import { activeServer } from '../../state.ts';
 type Body = ApiRequestBody<Endpoints['POST /publish']['requestSchema']>;
 
 const QOS = { 0: 'QoS 0', 1: 'QoS 1', 2: 'QoS 2' } as const;
-const EMPTY = { topic: '', payload: '', qos: '1', encoding: 'text', contentType: '', responseTopic: '', correlation: '', expiry: '', user: '' };
+const EMPTY = {
+  topic: '',
+  payload: '',
+  qos: '1',
+  encoding: 'text',
+  contentType: '',
+  responseTopic: '',
+  correlation: '',
+  expiry: '',
+  user: '',
+};
 type Fields = typeof EMPTY;
 
 /** `onRetained`: the retained messages have changed. */
@@ -43,7 +53,11 @@ export function PublishCard({ onRetained }: Readonly<{ onRetained: () => void }>
         <TextField name="Topic" {...field('topic')} />
         <TextArea name="Payload" {...field('payload')} />
         <div class="bar">
-          <Select name="The payload is" choices={{ text: 'Text', hex: 'Hex' } as Record<string, string>} {...field('encoding')} />
+          <Select
+            name="The payload is"
+            choices={{ text: 'Text', hex: 'Hex' } as Record<string, string>}
+            {...field('encoding')}
+          />
           <Select name="Quality of service" choices={QOS as Record<string, string>} {...field('qos')} />
           <label class="choice">
             <input
@@ -75,7 +89,8 @@ export function PublishCard({ onRetained }: Readonly<{ onRetained: () => void }>
   );
 }
 
-const base64Of = (bytes: Iterable<number>): string => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+const base64Of = (bytes: Iterable<number>): string =>
+  btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
 
 /** Returns a sentence if a field is wrong. */
 function bodyOf(fields: Fields, isRetained: boolean): Body | string {
@@ -87,7 +102,10 @@ function bodyOf(fields: Fields, isRetained: boolean): Body | string {
   if (!/^\d{0,9}$/.test(expiry)) return 'Write the expiry as a whole number of seconds, for example 60.';
   const lines = fields.user.split('\n').filter((line) => line.trim() !== '');
   if (lines.some((line) => !line.includes('='))) return 'Write each user property as name=value.';
-  const user = lines.map((line) => ({ name: line.slice(0, line.indexOf('=')).trim(), value: line.slice(line.indexOf('=') + 1).trim() }));
+  const user = lines.map((line) => ({
+    name: line.slice(0, line.indexOf('=')).trim(),
+    value: line.slice(line.indexOf('=') + 1).trim(),
+  }));
   return {
     ...{ topic, isRetained, qos: qos === '0' ? 0 : qos === '1' ? 1 : 2 },
     ...(encoding === 'hex'

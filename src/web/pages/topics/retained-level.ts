@@ -53,7 +53,8 @@ export function useRetainedLevel(): RetainedLevel {
       },
       (error: unknown) => {
         if (!(error instanceof ApiError || error instanceof NoResponseError)) throw error;
-        if (error instanceof ApiError && error.code !== 'LS_ADMIN_SILENT') fail(asSentence(error.message), false);
+        if (error instanceof ApiError && error.code !== 'LS_ADMIN_SILENT')
+          fail(asSentence(error.message), false);
         else fail('Waiting for an active server …', true);
       },
     );

@@ -3,7 +3,15 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { countWithNoun } from '../../../base/index.ts';
-import { Button, Card, DataTable, MessagePreview, SearchField, TopicText, type TableColumn } from '../../components/index.ts';
+import {
+  Button,
+  Card,
+  DataTable,
+  MessagePreview,
+  SearchField,
+  TopicText,
+  type TableColumn,
+} from '../../components/index.ts';
 import { countText, sizeText } from '../../format.ts';
 import { topicLink, type Level, type RetainedLevel } from './retained-level.ts';
 
@@ -35,7 +43,9 @@ export function RetainedTreeCard({ tree }: Props): JSX.Element {
         )}
         {next === null && pages.length === 1 ? null : (
           <div class="bar">
-            {pages.length === 1 ? null : <Button press={() => showPages(pages.slice(0, -1))}>Previous page</Button>}
+            {pages.length === 1 ? null : (
+              <Button press={() => showPages(pages.slice(0, -1))}>Previous page</Button>
+            )}
             {next === null ? null : <Button press={() => showPages([...pages, next])}>Next page</Button>}
           </div>
         )}
@@ -46,7 +56,9 @@ export function RetainedTreeCard({ tree }: Props): JSX.Element {
 
 function emptyText({ topic, pages }: RetainedLevel): string {
   if (pages.length > 1) return 'There are no topics from this name on.';
-  return topic === null ? 'There are no retained messages.' : 'There are no retained messages below this topic.';
+  return topic === null
+    ? 'There are no retained messages.'
+    : 'There are no retained messages below this topic.';
 }
 
 /** The link that the user has followed disappears with its level, so the focus moves here. */
@@ -107,7 +119,10 @@ const COLUMNS: readonly TableColumn<Level['subtopics'][number]>[] = [
       </a>
     ),
   },
-  { name: 'payload', cell: ({ message }) => (message === null ? null : <MessagePreview message={message} />) },
+  {
+    name: 'payload',
+    cell: ({ message }) => (message === null ? null : <MessagePreview message={message} />),
+  },
   { name: 'size', kind: 'n', cell: ({ message }) => (message === null ? null : sizeText(message.bytes)) },
   { name: 'subtopics', kind: 'n', cell: ({ subtopics }) => (subtopics === 0 ? null : countText(subtopics)) },
 ];

@@ -60,7 +60,11 @@ export function WatchCard(): JSX.Element {
     filter.value = filter.value === null ? typed.value : null;
   };
   const { rows, count } = seen.value;
-  const state = <StateLabel shape={isLive.value ? 'on' : 'off'}>{isLive.value ? 'watching' : 'waiting for an active server'}</StateLabel>;
+  const state = (
+    <StateLabel shape={isLive.value ? 'on' : 'off'}>
+      {isLive.value ? 'watching' : 'waiting for an active server'}
+    </StateLabel>
+  );
   return (
     <Card title="Watch" aside={filter.value === null ? null : state}>
       <div class="stack">
@@ -76,7 +80,11 @@ export function WatchCard(): JSX.Element {
         )}
         {rows.length === 0 ? null : (
           <div class="rows">
-            <DataTable columns={columnsOf((row) => (open.value = row))} rows={rows} keyOf={({ number }) => String(number)} />
+            <DataTable
+              columns={columnsOf((row) => (open.value = row))}
+              rows={rows}
+              keyOf={({ number }) => String(number)}
+            />
           </div>
         )}
         <p class="soft">{summaryText(count, filter.value !== null)}</p>
@@ -93,14 +101,20 @@ function withMessages(seen: Seen, messages: readonly MessageView[], dropped: num
 
 const missingText = ({ dropped, hasGap }: Seen): string =>
   [
-    ...(dropped === 0 ? [] : [`${countWithNoun(dropped, 'message')} not shown: too many for this watch. Subscribers are not affected.`]),
+    ...(dropped === 0
+      ? []
+      : [
+          `${countWithNoun(dropped, 'message')} not shown: too many for this watch. Subscribers are not affected.`,
+        ]),
     ...(hasGap ? ['The watch was interrupted, so messages may be missing.'] : []),
   ].join(' ');
 
 function summaryText(count: number, isWatching: boolean): string {
   if (count > ROWS_MAX) return `The latest ${ROWS_MAX} of ${countWithNoun(count, 'message')}`;
   if (count > 0) return countWithNoun(count, 'message');
-  return isWatching ? 'No messages yet.' : 'Shows messages as they are published, without taking them from anybody.';
+  return isWatching
+    ? 'No messages yet.'
+    : 'Shows messages as they are published, without taking them from anybody.';
 }
 
 const columnsOf = (show: (row: Row) => void): readonly TableColumn<Row>[] => [

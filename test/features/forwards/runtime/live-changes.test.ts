@@ -173,7 +173,9 @@ test.each([to('mqtt://b', QOS2), to('http://service')])(
 );
 
 test('a changed forward keeps its backlog and its pause, and loses the limit for age that it had', async () => {
-  const { clock, pair, b, apply, until } = await site({ far: to('mqtt://a', { limits: { ageMax: 20_000 } }) });
+  const { clock, pair, b, apply, until } = await site({
+    far: to('mqtt://a', { limits: { ageMax: 20_000 } }),
+  });
   await until(pair.admin.pause('far', 'ann', 'new broker'));
   publishAll(pair, numbered(3));
   await apply({ far: to('mqtt://b', { from: ['office/#'] }) });
@@ -256,7 +258,10 @@ test.each(['a failover', 'a switchover', 'the opposite change'])(
       await clock.run(5_000);
       publishAll(pair, ['more/a=1']);
       await clock.run(1_000);
-      expect(a.published).toEqual([...numbered(100), ...(what === 'the opposite change' ? [] : ['more/a=1'])]);
+      expect(a.published).toEqual([
+        ...numbered(100),
+        ...(what === 'the opposite change' ? [] : ['more/a=1']),
+      ]);
     }
   },
 );

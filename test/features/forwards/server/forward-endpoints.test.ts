@@ -18,7 +18,11 @@ const sight = {
 const RUNNING = { cloud: { to: ['mqtt://a'] } };
 
 /** `inFile`: the forwards in the profile's file; null if it has errors. */
-function server(desk: Partial<ForwardAdmin> = {}, state: 'ACTIVE' | 'PASSIVE' = 'ACTIVE', inFile: object | null = RUNNING) {
+function server(
+  desk: Partial<ForwardAdmin> = {},
+  state: 'ACTIVE' | 'PASSIVE' = 'ACTIVE',
+  inFile: object | null = RUNNING,
+) {
   const content = { address: 'plant/3', payload: Buffer.from('warm'), properties: NO_PROPERTIES };
   const letter = { queue: 'forward/cloud', why: 'no number', at: 1_000_000 };
   const message = { content: asDeadLetter(content as never, letter) };
@@ -27,7 +31,9 @@ function server(desk: Partial<ForwardAdmin> = {}, state: 'ACTIVE' | 'PASSIVE' = 
   };
   const forwards = { list: () => [sight], ...desk };
   const read = async (): Promise<unknown> =>
-    inFile === null ? Promise.reject(new Error('a typing error')) : { snapshot: { profile: { forwards: inFile } } };
+    inFile === null
+      ? Promise.reject(new Error('a typing error'))
+      : { snapshot: { profile: { forwards: inFile } } };
   const profiles = { profile: { forwards: RUNNING }, profileFile: { read } };
   return new EndpointHarness({ forwards, broker: { queues }, clock: new SimClock(), ...profiles }, state);
 }
@@ -92,9 +98,16 @@ test("a test uses the forward in the server's own file, or else the running one"
     server({ testConnection }, 'ACTIVE', inFile).request('POST /forwards', { type: 'try', name });
   const works = { kind: 'done', trouble: null };
   for (const name of ['cloud', 'new'])
-    expect(await tried({ [name]: { to: ['mqtt://b'] } }, name)).toEqual({ ...works, warnings: ['mqtt://b'], isApplied: false });
-  for (const inFile of [{}, null]) expect(await tried(inFile, 'cloud')).toEqual({ ...works, warnings: ['mqtt://a'] });
-  expect(await tried(null, 'new')).toMatchObject({ trouble: { todo: expect.stringContaining('profiles check') } });
+    expect(await tried({ [name]: { to: ['mqtt://b'] } }, name)).toEqual({
+      ...works,
+      warnings: ['mqtt://b'],
+      isApplied: false,
+    });
+  for (const inFile of [{}, null])
+    expect(await tried(inFile, 'cloud')).toEqual({ ...works, warnings: ['mqtt://a'] });
+  expect(await tried(null, 'new')).toMatchObject({
+    trouble: { todo: expect.stringContaining('profiles check') },
+  });
 });
 
 test('a test reports its warnings, and knows only the names of forwards', async () => {

@@ -2,11 +2,11 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
-import { plainAddress } from '../../io/net/index.ts';
-import { lookup } from '../../io/side-process/index.ts';
-import { SystemClock } from '../../io/system/index.ts';
-import { withTimeout } from '../../ports/index.ts';
-import { hostAndPortText, isLoopbackHost, parseWebAddress, type Profile } from '../../profile/index.ts';
+import { plainAddress } from '../io/net/index.ts';
+import { lookup } from '../io/side-process/index.ts';
+import { SystemClock } from '../io/system/index.ts';
+import { withTimeout } from '../ports/index.ts';
+import { hostAndPortText, isLoopbackHost, parseWebAddress, type Profile } from '../profile/index.ts';
 
 /** A link is wanted now, even if the name service is not responding. */
 const LOOKUP_MS_MAX = 2_000;

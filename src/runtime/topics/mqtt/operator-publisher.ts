@@ -2,14 +2,14 @@
  * Publishes the messages of operators, with the limits and refusals that apply to an MQTT 5 client. Every message goes
  * through the journal, even with QoS 0, so a result means that both servers have it. Source: PROTOCOL.md §2 Ack.
  */
-import { bytesText } from '../../base/index.ts';
+import { bytesText } from '../../../base/index.ts';
 import {
   NO_PROPERTIES,
   type MessageContent,
   type OpOutcome,
   type Qos,
   type QueueRefusal,
-} from '../../core/broker/index.ts';
+} from '../../../core/broker/index.ts';
 import {
   cappedExpiry,
   encodeMessageProperties,
@@ -18,10 +18,10 @@ import {
   publishSize,
   type NamedProperties,
   type SessionLimits,
-} from '../../core/mqtt/index.ts';
-import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
-import { refusal, topicErrors, type TopicRefusal } from './errors.ts';
-import { nameRefusal, textRefusal, topicRefusal } from './topic-refusals.ts';
+} from '../../../core/mqtt/index.ts';
+import type { BrokerPlugin, ConnectionContext } from '../../connections/index.ts';
+import { refusal, topicErrors, type TopicRefusal } from '../errors.ts';
+import { nameRefusal, textRefusal, topicRefusal } from '../topic-refusals.ts';
 
 export type OperatorMessage = Readonly<{
   topic: string;
