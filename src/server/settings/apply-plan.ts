@@ -33,7 +33,7 @@ export type ApplyPart = Readonly<{
 export type ApplyPlan = Readonly<{ own: ApplyPart; other: ApplyPart | null; warnings: readonly string[] }>;
 
 /** With different values, the servers would not form a pair, or would use two locks. */
-export const PAIR_KEYS: readonly string[] = ['pair.name', 'pair.secret', 'lock.kind', 'lock.at', 'lock.file'];
+const PAIR_KEYS: readonly string[] = ['pair.name', 'pair.secret', 'lock.kind', 'lock.at', 'lock.file'];
 
 /** Returns the keys that both running servers must have alike. */
 export const sharedKeys = (): ReturnType<typeof profileKeys> =>

@@ -17,7 +17,7 @@ const isRunning = signal(false);
 const failure = signal('');
 const areAllShown = signal(false);
 
-export async function runDoctor(): Promise<void> {
+async function runDoctor(): Promise<void> {
   isRunning.value = true;
   failure.value = '';
   try {
