@@ -107,7 +107,7 @@ export function fileWatcher(path: string): () => Promise<boolean> {
     const [before, now] = [last, [found?.ino, found?.size, found?.mtimeMs, found?.ctimeMs].join()];
     last = now;
     // Most servers never need the thread that reads the file.
-    return before === null ? Number(found?.ctimeMs ?? Infinity) >= performance.timeOrigin : before !== now;
+    return before === null ? (found?.ctimeMs ?? Infinity) >= performance.timeOrigin : before !== now;
   };
 }
 

@@ -70,7 +70,9 @@ export function useBrowsing(where: MessageSource): Browsing {
     page: page.value,
     problem: problem.value,
     show,
-    refresh: () => void (page.value !== null && show(page.value.starts)),
+    refresh: () => {
+      if (page.value !== null) show(page.value.starts);
+    },
   };
 }
 

@@ -53,12 +53,8 @@ export function PublishCard({ onRetained }: Readonly<{ onRetained: () => void }>
         <TextField name="Topic" {...field('topic')} />
         <TextArea name="Payload" {...field('payload')} />
         <div class="bar">
-          <Select
-            name="The payload is"
-            choices={{ text: 'Text', hex: 'Hex' } as Record<string, string>}
-            {...field('encoding')}
-          />
-          <Select name="Quality of service" choices={QOS as Record<string, string>} {...field('qos')} />
+          <Select name="The payload is" choices={{ text: 'Text', hex: 'Hex' }} {...field('encoding')} />
+          <Select name="Quality of service" choices={QOS} {...field('qos')} />
           <label class="choice">
             <input
               type="checkbox"
