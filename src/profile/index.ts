@@ -33,7 +33,13 @@ export { optionsManual, optionsText, profileText, shortProfileText } from './pri
 export { storePermissionWarnings, securityWarnings } from './security-warnings.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';
-export { isCollection, isSecret, pairMismatches, effectiveValuesOf, type EffectiveValues } from './pair-rules.ts';
+export {
+  isCollection,
+  isSecret,
+  pairMismatches,
+  effectiveValuesOf,
+  type EffectiveValues,
+} from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
 export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
 export { type ProfileChange } from './write.ts';
@@ -42,7 +48,7 @@ export { parseQueue } from './parse-queue.ts';
 export { coerceValue } from './coerce.ts';
 export { redactCredentials } from './redact.ts';
 export { nearestKey } from './describe-option.ts';
-export { profileKeys, profileOptions, type Profile, type ProfileKey } from './profile-keys.ts';
+export { profileKeys, profileOptions, type Profile, type ProfileKey } from './sections.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';
 export { EDIT_LOCK_STALE_MS, withEditLock } from './edit-lock.ts';

@@ -1,5 +1,5 @@
 /** Holds the running profile of a server, and passes each change of it on to the parts that use it. */
-import type { Profile } from './profile-keys.ts';
+import type { Profile } from './sections.ts';
 
 /** Settles when the part works with the new profile. It must leave alone what has not changed. */
 export type ProfileListener = (next: Profile, previous: Profile) => void | Promise<void>;
@@ -21,10 +21,20 @@ export class RunningProfile {
     this.#listeners.push(listener);
   }
 
-  /** `next` may differ from the current profile only in keys that need no restart. */
+  /**
+   * `next` may differ from the current profile only in keys that need no restart. If a listener fails, the others still
+   * get the change, because it is never passed on again.
+   */
   async replace(next: Profile): Promise<void> {
     const previous = this.#current;
     this.#current = next;
-    for (const listener of this.#listeners) await listener(next, previous);
+    const errors: unknown[] = [];
+    for (const listener of this.#listeners)
+      try {
+        await listener(next, previous);
+      } catch (error) {
+        errors.push(error);
+      }
+    if (errors.length > 0) throw errors[0];
   }
 }

@@ -1,9 +1,8 @@
 /** Keeps a checked profile together with its values as written, in a form that threads can exchange. */
-import { isDeepStrictEqual } from 'node:util';
 import { checkSource } from './check.ts';
 import { isFatalIssue, profileIn, restoreProfile, writtenValuesOf } from './load.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
-import { profileKeys, type Profile } from './profile-keys.ts';
+import { profileKeys, type Profile } from './sections.ts';
 import { put } from './source.ts';
 
 /** `written`: without defaults, and with paths as they were typed. */
@@ -28,7 +27,9 @@ export function withKeys(
   for (const path of keys.map((key) => key.split('.')))
     for (const part of ['profile', 'written'] as const) {
       const [values, value] = [mixed[part], valueAt(from[part], path)];
-      if (isRecord(values) && !isDeepStrictEqual(valueAt(values, path), value)) put(values, path, value);
+      // Unlike the values, their texts also differ in the order of names.
+      const isSame = JSON.stringify(valueAt(values, path)) === JSON.stringify(value);
+      if (isRecord(values) && !isSame) put(values, path, value);
     }
   return mixed;
 }
@@ -37,7 +38,11 @@ export function withKeys(
  * Returns the next running profile: the live keys from `applied`, and the others as they run. A live key also waits for
  * the restart if it needs one that does, as a service needs its new repository.
  */
-export function nextRunning(running: ProfileSnapshot, applied: ProfileSnapshot, home: string): ProfileSnapshot {
+export function nextRunning(
+  running: ProfileSnapshot,
+  applied: ProfileSnapshot,
+  home: string,
+): ProfileSnapshot {
   let keys = profileKeys().flatMap(({ key, option }) => (option.isLive === true ? [key] : []));
   while (keys.length > 0) {
     const { written } = withKeys(running, applied, keys);

@@ -18,7 +18,10 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   const folder = await NpmProject.create();
   const env = { ...folder.environment, LOCKSTEP_HOME: folder.path, LOCKSTEP_PROFILE: folder.profile };
   const start = (line: string): ServerUnderTest => {
-    const started = new ServerUnderTest('primary', spawn('bash', ['-c', line], { cwd: projectDirectory, env }));
+    const started = new ServerUnderTest(
+      'primary',
+      spawn('bash', ['-c', line], { cwd: projectDirectory, env }),
+    );
     onTestFinished(async () => {
       started.kill('SIGTERM');
       await started.ended;
@@ -27,12 +30,12 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   };
   /** Returns the exit code and the output. */
   const type = async (line: string): Promise<string> => {
-    const command = start(line);
+    const command = start(`exec 2>&1; ${line}`);
     return `${await command.ended} ${command.lines.join('\n')}`;
   };
   const lockstep = (words: string): Promise<string> => type(`bin/lockstep ${words}`);
 
-  const first = start('bin/lockstep pair');
+  const first = start(`bin/lockstep pair --profile ${folder.profile}`);
   const pid = /kill -9 (\d+)/.exec(await first.line(/kill -9/))?.[1] ?? '';
   expect(await lockstep('queue add orders')).toMatch(/^5 .*back to release 0\.3\.0.*add --yes/s);
   const outputs = [];
@@ -40,7 +43,9 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
     outputs.push(await type(line.replace('PID', pid)));
   const message = /^0 number +0\ntopic +\$queue\/orders\ntime .*\npayload +three pumps\n\n1 message$/s;
   expect(outputs).toEqual(
-    [/^0 .*created orders/s, /^0 /, message, /^0 /, /^0 /, message].map((pattern) => expect.stringMatching(pattern)),
+    [/^0 .*created orders/s, /^0 /, message, /^0 /, /^0 /, message].map((pattern) =>
+      expect.stringMatching(pattern),
+    ),
   );
   expect(await lockstep('queue purge orders')).toMatch(/^5 .*It has 1 now.*add --yes/s);
   expect(await lockstep('queue purge orders --yes')).toMatch(/^0 .*\npurged 1 message from orders$/);
@@ -48,7 +53,7 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
 
   first.kill('SIGTERM');
   await first.ended;
-  const second = start('bin/lockstep pair');
+  const second = start(`bin/lockstep pair --profile ${folder.profile}`);
   await waitUntilUp(second);
   expect(await lockstep('queue show orders')).toMatch(
     /^0 orders {2}0 messages; 0 readers; 1 message purged\norigin +created by an operator\ntopics +'plant\/#'/,
@@ -70,17 +75,24 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   );
   expect(await lockstep(`queue browse orders --dead-letters --payload 0 > ${file}`)).toBe('0 ');
   expect((await readFile(file)).equals(payload)).toBe(true);
-  expect(await lockstep('queue return orders 1 7')).toMatch(/^5 1 dead letter returned to orders\nnot found: 7/);
+  expect(await lockstep('queue return orders 1 7')).toMatch(
+    /^5 1 dead letter returned to orders\nnot found: 7/,
+  );
   expect(await lockstep('queue discard orders 0 --yes')).toMatch(/^0 .*\ndeleted 1 dead letter of orders$/);
   expect(await lockstep('clients browse worker')).toBe('0 0 messages');
 
   const profile = join(folder.profile, 'primary', 'peer.yaml');
-  await writeFile(profile, (await readFile(profile, 'utf8')).replace(/^queues: \{\}/m, 'queues: { jobs: {} }'));
+  await writeFile(
+    profile,
+    (await readFile(profile, 'utf8')).replace(/^queues: \{\}/m, 'queues: { jobs: {} }'),
+  );
   expect(await lockstep('apply --yes --on primary')).toMatch(/^0 /);
   await client.publishAsync('$queue/jobs', 'weld', { qos: 1 });
   expect(await lockstep('queue delete jobs --yes')).toMatch(/^5 .*LS_QUEUE_IN_PROFILE/);
   expect(await lockstep('queue delete orders --yes')).toMatch(/^0 .*\ndeleted orders with 1 message$/);
   expect(await lockstep('queue list')).toMatch(/^0 jobs {2}1 message[^\n]*$/);
-  expect(await lockstep('log --orders')).toMatch(/browse.*dead letters of queue "orders", the payload of 0/);
+  const log = await lockstep('log --orders');
+  expect(log).toMatch(/browse.*dead letters of queue "orders", the payload of 0/);
+  expect(log).not.toContain('raiseFormat');
   expect(client.connected).toBe(true);
 });

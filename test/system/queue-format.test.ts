@@ -20,7 +20,9 @@ test.skipIf(released === null)(
     const today = pair.hosts.secondary;
     const older = { ...today, main: released ?? '' };
     const formats = (): Promise<number[]> =>
-      Promise.all((['primary', 'secondary'] as const).map(async (name) => (await formatsOf(pair, name)).store));
+      Promise.all(
+        (['primary', 'secondary'] as const).map(async (name) => (await formatsOf(pair, name)).store),
+      );
     const stopSecondary = async (): Promise<void> => {
       pair.server('secondary').kill('SIGTERM');
       await pair.server('secondary').ended;
@@ -30,9 +32,13 @@ test.skipIf(released === null)(
 
     pair.hosts.secondary = older;
     expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
-    const refusal = await create();
-    expect(refusal.code).not.toBe(0);
-    expect(refusal.output).toMatch(/release 0\.3\.0.*Upgrade it/);
+    expect(await create()).toEqual({
+      code: 5,
+      output: expect.stringMatching(/release 0\.3\.0.* Upgrade it \[LS_QUEUE_RELEASES\]$/),
+    });
+    expect(await pair.run('switchover', 'primary')).toMatchObject({ code: 0 });
+    expect(await pair.waitUntilProtected()).toMatchObject({ active: 'secondary' });
+    expect((await create()).output).toMatch(/older release .* upgrade that server \[LS_ADMIN_OLD\]$/);
 
     await stopSecondary();
     pair.hosts.secondary = today;

@@ -3,7 +3,16 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
-import { FIRST, FOURTH, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from '../support/processes/releases.ts';
+import {
+  FIRST,
+  FOURTH,
+  FOURTH_WITH_AMQP,
+  journalOf,
+  RELEASE_0_2,
+  RELEASE_0_3,
+  SECOND,
+  THIRD,
+} from '../support/processes/releases.ts';
 import { addAmqpListeners, AMQP_GETS, readAmqp } from './stores/amqp-contents.ts';
 import {
   ABSENT,
@@ -22,10 +31,12 @@ import {
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
-describe.each([FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH])('the stores of %s', (release) => {
+const STORES = [FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH, FOURTH_WITH_AMQP];
+
+describe.each(STORES)('the stores of %s', (release) => {
   test('open whole: sessions with their queues, a group, a retained message, a will, users and rules', async () => {
     const pair = await pairOfStores(release);
-    const amqp = journalOf(release) >= 4 ? await addAmqpListeners(pair) : null;
+    const amqp = release === FOURTH_WITH_AMQP ? await addAmqpListeners(pair) : null;
     const { active } = await pair.startBoth();
     for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
       const client = newClient(pair, active, clientId);

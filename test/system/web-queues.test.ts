@@ -29,7 +29,9 @@ const historian = { isStrict: true, taken: [] as unknown[] };
 const service = createServer((request, response) => {
   void text(request).then((body) => {
     if (historian.isStrict && body.includes('n/a')) return response.writeHead(422).end('not a number');
-    historian.taken.push(...(JSON.parse(body || '[]') as { payload: unknown }[]).map(({ payload }) => payload));
+    historian.taken.push(
+      ...(JSON.parse(body || '[]') as { payload: unknown }[]).map(({ payload }) => payload),
+    );
     return response.end();
   });
 });
@@ -42,14 +44,15 @@ async function client(clientId: string, options: IClientOptions = {}): Promise<M
 }
 
 /** Refuses this many messages, and keeps the next one without an answer. */
-async function reader(clientId: string, queue: string, refusals: number): Promise<MqttClient> {
+async function reader(clientId: string, queue: string, refusals: number): Promise<void> {
   let left = refusals;
   const one = await client(clientId, {
+    keepalive: 0,
     properties: { receiveMaximum: 1 },
     customHandleAcks: (_topic, _payload, _packet, done) => void (left-- > 0 && done(0x99)),
   });
-  await one.subscribeAsync(`$queue/${queue}`, { qos: 1 });
-  return one;
+  // MQTT.js reads nothing after a message that it has not answered, and the SUBACK may follow that message.
+  one.subscribe(`$queue/${queue}`, { qos: 1 });
 }
 
 const publish = (topic: string, payload: string | Buffer): Promise<unknown> =>
@@ -58,7 +61,10 @@ const publish = (topic: string, payload: string | Buffer): Promise<unknown> =>
 beforeAll(async () => {
   await once(service.listen(0, '127.0.0.1'), 'listening');
   const forwards = {
-    historian: { from: 'plant/+/temperature', to: `http://127.0.0.1:${(service.address() as AddressInfo).port}/in?key=s3cret` },
+    historian: {
+      from: 'plant/+/temperature',
+      to: `http://127.0.0.1:${(service.address() as AddressInfo).port}/in?key=s3cret`,
+    },
     office: { from: 'plant/#', to: `mqtt://127.0.0.1:${await freePort()}` },
   };
   pair = await PairUnderTest.create([
@@ -82,7 +88,8 @@ afterAll(async () => {
 });
 
 const link = (page: Page, name: string): Locator => page.getByRole('link', { name, exact: true });
-const button = (place: Page | Locator, name: string): Locator => place.getByRole('button', { name, exact: true });
+const button = (place: Page | Locator, name: string): Locator =>
+  place.getByRole('button', { name, exact: true });
 const card = (page: Page, name: string): Locator =>
   page.locator('.sheet', { has: page.getByRole('heading', { name, exact: true }) });
 const rowsIn = (place: Locator): Locator => place.locator('tbody tr');
@@ -142,9 +149,9 @@ test('an operator creates a queue, pages through its messages without consuming 
     );
   for (const line of [1, 2, 2, 3]) await publish(`plant/${line}/alarm`, 'oven door open');
   await reader('packer-1', 'orders', 2);
-  await reader('packer-2', 'orders', 0);
   const [messages, letters] = [card(page, 'Messages'), card(page, 'Dead letters')];
   await hasCount(letters, '2 messages');
+  await reader('packer-2', 'orders', 0);
   await link(page, 'packer-2').waitFor();
   expect(await browseEvents()).toBe(0);
 
@@ -176,7 +183,11 @@ test('an operator creates a queue, pages through its messages without consuming 
   await page.goForward();
   await button(letters, 'Show the messages').click();
   await first.click();
-  await command(letters, 'Return …', (await first.getAttribute('aria-label'))?.replace('M', 'Return m') ?? '');
+  await command(
+    letters,
+    'Return …',
+    (await first.getAttribute('aria-label'))?.replace('M', 'Return m') ?? '',
+  );
   await letters.getByText('1 message was returned.').waitFor();
   await hasCount(messages, '24 messages');
   await command(letters, 'Delete all …', 'Delete 1 dead letter', 'orders');
@@ -204,6 +215,7 @@ test('a forward is tried, paused and resumed, and its messages are skipped, retu
   await link(page, 'historian').click();
   await button(page, 'Try').click();
   await card(page, 'Connection test').getByText('works').nth(1).waitFor();
+  await card(page, 'Forward').getByText('plant/+/temperature').waitFor();
   expect(await main.textContent()).not.toContain('s3cret');
   await command(main, 'Pause …', 'Pause historian');
   for (const value of ['201', '202', '203']) await publish('plant/1/temperature', value);
@@ -225,9 +237,10 @@ test('a forward is tried, paused and resumed, and its messages are skipped, retu
   await single('n/a 7', 'Delete');
   await single('n/a 57', 'Return');
   await backlog.getByText('n/a 57').waitFor();
+  await hasCount(aside, '2 messages');
+  await hasCount(backlog, '3 messages');
   await picture(page, 'forward');
   expect(await axeViolations(page)).toEqual([]);
-  await hasCount(aside, '2 messages');
   await command(aside, 'Return all …', 'Return 2 messages');
   Object.assign(historian, { isStrict: false, taken: [] });
   await command(main, 'Resume …', 'Resume historian');
@@ -262,7 +275,6 @@ test('hostile names and payloads stay text, have an address, and fit a phone', a
   await rowsIn(messages).nth(3).waitFor();
   expect(await isTooWide(page)).toBe(false);
   expect(await shown(0)).toBe(MARKUP);
-  await picture(page, 'queue-phone');
   expect(await shown(1)).toBe('\\u001b[2J\\u202eevil');
   expect(await shown(2)).toContain('00 ff 3c 62 3e');
   expect(await shown(3)).not.toContain('END');
@@ -295,9 +307,7 @@ test('hostile names and payloads stay text, have an address, and fit a phone', a
 
 test('the role look gets the lists, and a sentence instead of payloads and buttons', async () => {
   const password = 'correct horse battery';
-  await pair
-    .client('primary')
-    .post('/operators', { type: 'person', name: 'hall', role: 'look', password });
+  await pair.client('primary').post('/operators', { type: 'person', name: 'hall', role: 'look', password });
   const page = await emptyPage();
   await page.goto(`${pageAddress(pair, 'primary')}#queues/orders`);
   await page.getByLabel('Operator').fill('hall');
@@ -309,7 +319,7 @@ test('the role look gets the lists, and a sentence instead of payloads and butto
   ] as const) {
     await link(page, list).click();
     await link(page, name).click();
-    await page.getByText('The messages are not shown. Your role is look.').waitFor();
+    await page.getByText('The messages are not shown. Your role is look.').first().waitFor();
     await page.getByText('The commands are not shown.').waitFor();
     expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
   }

@@ -28,6 +28,12 @@ test('the word can be read before anybody signs in, and without scripts', async 
   expect(await page.locator(WORD).textContent()).toBe('PROTECTED');
   expect(await page.locator('.verdict p').textContent()).toContain('Either server can fail now');
   expect(await page.title()).toContain('PROTECTED');
+
+  // Behind a proxy, the page of another release may ask for its script. The browser must not keep this one for it.
+  const cacheOf = async (path = ''): Promise<string | null> =>
+    (await fetch(new URL(path, pageAddress(pair, passive)))).headers.get('cache-control');
+  expect(await cacheOf(/\/app\.js\?\w+/.exec(await page.content())?.[0])).toContain('immutable');
+  expect(await cacheOf('/app.js?0123456789ab')).toBe('no-store');
 });
 
 test('after a busy day, the first page takes 40 kB at most, and all files of the console take 90 kB', async () => {
@@ -207,6 +213,8 @@ test(
     await field(bob).fill('8');
     await save(ann, '7');
     await ann.getByText('1 saved setting waits for a restart of both servers').waitFor();
+    await ann.getByRole('searchbox').fill('');
+    await ann.getByLabel('Which settings').selectOption('everyday');
     await picture(ann, 'settings');
     await save(bob, '8');
     const question = bob.getByRole('dialog', { name: /somebody else has changed 1/ });
@@ -225,10 +233,7 @@ test(
 
     // As if a server had failed between the two files.
     const file = fileOf(active);
-    await writeFile(
-      file,
-      (await readFile(file, 'utf8')).replace('gatewayProbes: 8', 'gatewayProbes: 9'),
-    );
+    await writeFile(file, (await readFile(file, 'utf8')).replace('gatewayProbes: 8', 'gatewayProbes: 9'));
     await bob.reload();
     await bob.getByText('differ where they must match').waitFor();
     await bob.getByRole('button', { name: `9, as on the ${active}` }).click();

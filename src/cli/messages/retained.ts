@@ -12,7 +12,13 @@ import {
 import { printRefusal, sendToActive } from '../access/active-server.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { ownServerCommand, profileOf, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
+import {
+  ownServerCommand,
+  profileOf,
+  type BodyOf,
+  type ResponseOf,
+  type TargetOptions,
+} from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
@@ -46,7 +52,9 @@ export function addRetainedCommand(program: Command): void {
 
 /** Returns null if the server has refused, after printing the reason. */
 async function fetchLevel(flags: Flags, body: BodyOf<'POST /retained'>): Promise<Level | null> {
-  const level = await sendToActive(await profileOf(flags.on, flags, 'look'), (client) => client.post('/retained', body));
+  const level = await sendToActive(await profileOf(flags.on, flags, 'look'), (client) =>
+    client.post('/retained', body),
+  );
   if (level.kind === 'done') return level;
   printRefusal(level);
   return null;
@@ -74,17 +82,20 @@ async function list(typed: string | undefined, flags: Flags & Readonly<{ from?: 
 
 function emptyText(topic: string | null, from: string): string {
   const where = topic === null ? '' : ` at or below ${quoteClientId(topic)}`;
-  const hint = topic?.endsWith('/') === true ? '. A slash at the end starts another level, so try it without' : '';
+  const hint =
+    topic?.endsWith('/') === true ? '. A slash at the end starts another level, so try it without' : '';
   return `there are no retained messages${where}${from === '' ? '' : ` from ${quoteClientId(from)} on`}${hint}`;
 }
 
 const rowText = ({ message, subtopics }: Row): string =>
   [
     ...(subtopics === 0 ? [] : [countWithNoun(subtopics, 'subtopic')]),
-    ...(message === null ? [] : [bytesText(message.bytes).padStart(9), messagePreview(message, PREVIEW_LENGTH)]),
+    ...(message === null
+      ? []
+      : [bytesText(message.bytes).padStart(9), messagePreview(message, PREVIEW_LENGTH)]),
   ].join('  ');
 
-async function show(topic: string, flags: Flags & Readonly<{ as: PayloadFormat }>): Promise<void> {
+async function show(topic: string, flags: Flags & Readonly<{ format: PayloadFormat }>): Promise<void> {
   const level = await fetchLevel(flags, { topic, count: 0 });
   if (level === null) return;
   const { message, subscribers, total } = level;
@@ -95,14 +106,16 @@ async function show(topic: string, flags: Flags & Readonly<{ as: PayloadFormat }
   }
   const lines = flags.json
     ? [jsonText({ ...message, subscribers })]
-    : messageLines(message, flags.as, [['subscribers', subscribersText(subscribers)]]);
+    : messageLines(message, flags.format, [['subscribers', subscribersText(subscribers)]]);
   // `console.log` would adapt a command in the payload to this pair.
   process.stdout.write(`${lines.join('\n')}\n`);
 }
 
 function subscribersText({ count, first }: Level['subscribers']): string {
   const names = first.map(({ kind, name }) => `${kind} ${visibleText(name)}`).join(', ');
-  return count === 0 ? 'none' : `${names}${count > first.length ? `, and ${countText(count - first.length)} more` : ''}`;
+  return count === 0
+    ? 'none'
+    : `${names}${count > first.length ? `, and ${countText(count - first.length)} more` : ''}`;
 }
 
 async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boolean }>): Promise<void> {
@@ -112,35 +125,25 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
   if (!flags.yes) {
     const found = await request({ isDryRun: true });
     if (found.kind !== 'done') return printRefusal(found);
-    if (found.deleted === 0 && found.next === null) return printDeleted(filter, found, flags.json);
+    if (found.deleted === 0 && found.next === null) return printDeleted(filter, 0, flags.json);
     await requireConfirmation(
       `This deletes ${found.next === null ? '' : 'at least '}${countWithNoun(found.deleted, 'retained message')} of ${quoteClientId(filter)}. Connected subscribers, queues and forwards get an empty message for each.`,
       'the deletion',
       { flag: '--yes', isConfirmed: false },
     );
   }
-  const sum = { deleted: 0, refused: 0 };
+  let deleted = 0;
   for (let part = await request({}); ; part = await request({ after: part.next })) {
     if (part.kind !== 'done') return printRefusal(part);
-    sum.deleted += part.deleted;
-    sum.refused += part.refused;
-    if (part.next === null) return printDeleted(filter, sum, flags.json);
-    console.error(`${countText(sum.deleted)} deleted so far …`);
+    deleted += part.deleted;
+    if (part.next === null) return printDeleted(filter, deleted, flags.json);
+    console.error(`${countText(deleted)} deleted so far …`);
   }
 }
 
-function printDeleted(
-  filter: string,
-  { deleted, refused }: Readonly<{ deleted: number; refused: number }>,
-  isJson: boolean,
-): void {
+function printDeleted(filter: string, deleted: number, isJson: boolean): void {
   const hint = /[+#]/.test(filter) ? '' : `. For the topics below it, use ${quoteClientId(`${filter}/#`)}`;
-  if (isJson) console.log(jsonText({ deleted, refused }));
-  else if (deleted + refused === 0) console.log(`no retained message matches ${quoteClientId(filter)}${hint}`);
+  if (isJson) console.log(jsonText({ deleted }));
+  else if (deleted === 0) console.log(`no retained message matches ${quoteClientId(filter)}${hint}`);
   else console.log(`deleted ${countWithNoun(deleted, 'retained message')}`);
-  if (refused === 0) return;
-  console.error(
-    `${countWithNoun(refused, 'message')} could not be deleted, because a queue that gets their topics is full. Run this command again when it has space.`,
-  );
-  process.exitCode = exitCode('refused');
 }

@@ -17,12 +17,14 @@ export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdic
 export { profileProblems, type ProfileReport } from './profile-report.ts';
 export {
   dropReasonsText,
-  FORMAT_WARNING, FULL_FROM,
+  FORMAT_WARNING,
+  FULL_FROM,
   isQueueReportFull,
   notCollectedText,
   queueNotes,
   queueOriginText,
   queueText,
+  unknownQueueText,
   type DropReport,
   type QueueReport,
 } from './queue-report.ts';

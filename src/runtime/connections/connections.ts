@@ -3,8 +3,15 @@
  * belongs to which client. It is only open while this server is active. After that, it sends nothing more, and
  * discards the answers that were waiting for a commit. Source: PROTOCOL.md §2 Ack, §3.
  */
-import { pluralText, required, ThrottledWarnings, type Clock, type Log, type Random } from '../../base/index.ts';
-import type { Broker, BrokerStats, MayPropose, Session, GroupMember } from '../../core/broker/index.ts';
+import {
+  pluralText,
+  required,
+  ThrottledWarnings,
+  type Clock,
+  type Log,
+  type Random,
+} from '../../base/index.ts';
+import type { Broker, MayPropose, Session, GroupMember } from '../../core/broker/index.ts';
 import type { CheckResult, ClockReport } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
 import { describeClient, type Access } from '../access/index.ts';
@@ -30,6 +37,7 @@ import { ClientListeners } from './client-listeners.ts';
 import { RetainedSweep } from './retained-sweep.ts';
 import { StreamConnection } from './stream-connection.ts';
 import type { ConnectionContext } from './connection-context.ts';
+import type { ConnectionsStats } from './connections-stats.ts';
 
 export type ConnectionsDeps = Readonly<{
   broker: Broker;
@@ -48,24 +56,6 @@ export type ConnectionsDeps = Readonly<{
 }>;
 
 type ProtocolEntry = Readonly<{ protocol: Protocol; context: ConnectionContext }>;
-
-export type ConnectionsStats = BrokerStats &
-  Readonly<{
-    /** Connected clients. */
-    clients: number;
-    /** Open connections, including those that have not sent CONNECT. */
-    connections: number;
-    droppedMessages: number;
-    /**
-     * Messages from and to clients since this process started, the bytes of their packets, and the number of
-     * accepted clients.
-     */
-    messagesIn: number;
-    messagesOut: number;
-    bytesIn: number;
-    bytesOut: number;
-    connects: number;
-  }>;
 
 /** Maximum number of sessions that an operator ends at the same time. The others follow. */
 const END_BATCH_MAX = 200;
@@ -251,7 +241,10 @@ export class Connections {
     this.#review.clear();
     this.#drain.end();
     if (clients > 0)
-      this.#deps.log.write({ level: 'info', text: `${pluralText(clients, 'client was', 'clients were')} disconnected: ${why}` });
+      this.#deps.log.write({
+        level: 'info',
+        text: `${pluralText(clients, 'client was', 'clients were')} disconnected: ${why}`,
+      });
     return this.#listeners.close();
   }
 
@@ -515,8 +508,7 @@ export class Connections {
 
   #isSettled(): boolean {
     if (!this.#pending.isEmpty || !this.#readQueue.isEmpty || !this.#deliveryQueue.isEmpty) return false;
-    // Messages that a group gave to a client that has left are in no replicated queue until they are
-    // returned.
+    // Messages that a group gave to a client that has left are in no replicated queue until they are returned.
     this.#proposeDispatchOps();
     return this.#pending.isEmpty;
   }

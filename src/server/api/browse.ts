@@ -5,6 +5,7 @@ import {
   deadLetterQueueOf,
   fromDeadLetter,
   isDeadLetterQueue,
+  isInternalAddress,
   type MessageQueue,
   type QueuedMessage,
 } from '../../core/broker/index.ts';
@@ -65,10 +66,11 @@ export const browseEndpoint = endpoint({
     if ('kind' in found) return found;
     const messages: BrowsedMessage[] = [];
     const total = found.queue?.length ?? 0;
-    let bytes = 0;
+    let [read, bytes] = [0, 0];
     for (const queued of found.queue?.since(from) ?? []) {
-      if (messages.length === count || bytes >= PAGE_BYTES) return doneResult({ messages, next: queued.number, total });
-      messages.push(viewOf(queued, found.hasDeadLetters));
+      if (read === count || bytes >= PAGE_BYTES) return doneResult({ messages, next: queued.number, total });
+      if (isVisible(queued)) messages.push(viewOf(queued, found.hasDeadLetters));
+      read += 1;
       bytes += queued.message.bytes + queued.message.address.length;
     }
     return doneResult({ messages, next: null, total });
@@ -77,7 +79,8 @@ export const browseEndpoint = endpoint({
 
 export const payloadEndpoint = endpoint({
   role: 'decide',
-  meaning: 'Returns the whole payload of a queued message, in parts of up to 2 MiB. The message stays queued.',
+  meaning:
+    'Returns the whole payload of a queued message, in parts of up to 2 MiB. The message stays queued.',
   requestSchema: z.strictObject({
     ...whereShape,
     number: z.int().min(0).describe('As in `POST /browse`.'),
@@ -94,9 +97,10 @@ export const payloadEndpoint = endpoint({
   handle: (server, { number, offset = 0, ...where }) => {
     const found = find(server, where);
     if ('kind' in found) return found;
-    const message = found.queue?.get(number)?.message;
-    if (message === undefined) return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
-    const { payload } = toMqtt(message);
+    const queued = found.queue?.get(number) ?? null;
+    if (queued === null || !isVisible(queued))
+      return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
+    const { payload } = toMqtt(queued.message);
     const end = offset + PART_BYTES;
     return doneResult({
       payload: Buffer.from(payload.subarray(offset, end)).toString('base64'),
@@ -104,6 +108,9 @@ export const payloadEndpoint = endpoint({
     });
   },
 });
+
+/** A session that has subscribed to `$SYS` can have internal messages. */
+const isVisible = ({ message }: QueuedMessage): boolean => !isInternalAddress(message.address);
 
 /** A client ID can have 64 KiB. */
 const quoted = (name: string): string => JSON.stringify(name.slice(0, 400));
@@ -142,7 +149,7 @@ function find({ broker, connections }: ServerContext, { source, name }: Where): 
             `there is no forward ${quoted(name)} with a queue; \`lockstep forward list\` shows all forwards`,
           ),
         )
-      : refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(quoted(name)));
+      : refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(name));
   if (source === 'queue' || source === 'forward')
     return { queue: owner.queue, hasDeadLetters: isDeadLetterQueue(owner.name) };
   return { queue: broker.queues.get(deadLetterQueueOf(owner.name))?.queue ?? null, hasDeadLetters: true };

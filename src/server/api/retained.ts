@@ -30,9 +30,13 @@ const subscribersSchema = z.object({
 
 export const retainedEndpoint = endpoint({
   role: 'decide',
-  meaning: 'Returns the retained message of a topic, its subscribers, and a page of the topics directly below it.',
+  meaning:
+    'Returns the retained message of a topic, its subscribers, and a page of the topics directly below it.',
   requestSchema: z.strictObject({
-    topic: z.string().nullable().describe('Null: the root of the tree. Empty: the topics that start with a slash.'),
+    topic: z
+      .string()
+      .nullable()
+      .describe('Null: the root of the tree. Empty: the topics that start with a slash.'),
     from: z.string().optional().describe('The page starts at this name of the next level, or after it.'),
     count: z.int().min(0).max(TOPICS_MAX).optional().describe(`Number of subtopics; default: ${TOPICS_MAX}.`),
   }),
@@ -53,8 +57,8 @@ export const retainedEndpoint = endpoint({
   }),
   needsActive: () => true,
   event: ({ topic, from = '' }) => ({
-    order: 'retained',
-    why: `browse ${topic === null ? 'the root' : quotedTopic(topic)}${from === '' ? '' : ` from ${quotedTopic(from)}`}`,
+    order: 'browse',
+    why: `retained messages${topic === null ? '' : ` at ${quotedTopic(topic)}`}${from === '' ? '' : ` from ${quotedTopic(from)}`}`,
   }),
   handle: ({ broker }, { topic, from = '', count = TOPICS_MAX }) => {
     const refusal = topic === null ? null : branchRefusal(topic);
@@ -84,23 +88,26 @@ function firstOf<T>(items: Iterable<T>, count: number): T[] {
 function subscribersOf(broker: Broker, topic: string): z.infer<typeof subscribersSchema> {
   const { sessions, groups } = broker.recipientsOf(topic);
   const first = [
-    ...groups.slice(0, SUBSCRIBERS_MAX).map(({ declared, names }) =>
-      declared === null
-        ? ({ kind: 'group', name: names.group ?? '' } as const)
-        : ({ kind: 'queue', name: declared.name } as const),
-    ),
-    ...sessions.slice(0, SUBSCRIBERS_MAX).map(({ session: { declared, clientId } }) =>
-      declared === null
-        ? ({ kind: 'client', name: clientId } as const)
-        : ({ kind: 'forward', name: declared.name.slice(declared.name.indexOf('/') + 1) } as const),
-    ),
+    ...groups
+      .slice(0, SUBSCRIBERS_MAX)
+      .map(({ declared, names }) =>
+        declared === null
+          ? ({ kind: 'group', name: names.group ?? '' } as const)
+          : ({ kind: 'queue', name: declared.name } as const),
+      ),
+    ...sessions
+      .slice(0, SUBSCRIBERS_MAX)
+      .map(({ session: { declared, clientId } }) =>
+        declared === null
+          ? ({ kind: 'client', name: clientId } as const)
+          : ({ kind: 'forward', name: declared.name.slice(declared.name.indexOf('/') + 1) } as const),
+      ),
   ];
   return { count: sessions.length + groups.length, first: first.slice(0, SUBSCRIBERS_MAX) };
 }
 
 const deletionSchema = resultSchema({
   deleted: z.number().describe('Number of messages that this request has deleted, or would delete.'),
-  refused: z.number().describe('Number of messages that stay, because a queue that gets their topic is full.'),
   next: z.string().nullable().describe('`after` for the next request; null if all topics were checked.'),
 });
 type Deletion = z.infer<typeof deletionSchema>;
@@ -111,7 +118,10 @@ export const retainedDeletionEndpoint = endpoint({
   requestSchema: z.strictObject({
     filter: z.string().describe('A topic, or a filter such as plant/7/#.'),
     after: z.string().optional().describe('Continues after this topic.'),
-    isDryRun: z.boolean().optional().describe(`Only counts, among the first ${countText(DRY_RUN_TOPICS)} topics.`),
+    isDryRun: z
+      .boolean()
+      .optional()
+      .describe(`Only counts, among the first ${countText(DRY_RUN_TOPICS)} topics.`),
   }),
   expectedBody: 'filter, and optionally after and isDryRun',
   bodyBytesMax: () => CLIENT_BYTES_MAX,
@@ -119,9 +129,13 @@ export const retainedDeletionEndpoint = endpoint({
   needsActive: () => true,
   handle: async (server, { filter, after = null, isDryRun = false }, { principal }) => {
     const result: Deletion =
-      filterRefusal(filter) ?? (isDryRun ? dryRun(server, filter, after) : await deleteMatching(server, filter, after));
-    const entry = { order: 'retained', why: `${isDryRun ? 'count' : 'delete'} ${quotedTopic(filter)}` };
-    const outcome = result.kind === 'done' ? { kind: 'done', why: countWithNoun(result.deleted, 'message') } : result;
+      filterRefusal(filter) ??
+      (isDryRun ? dryRun(server, filter, after) : await deleteMatching(server, filter, after));
+    const entry = isDryRun
+      ? { order: 'browse', why: `retained messages that match ${quotedTopic(filter)}` }
+      : { order: 'retained', why: `delete ${quotedTopic(filter)}` };
+    const outcome =
+      result.kind === 'done' ? { kind: 'done', why: countWithNoun(result.deleted, 'message') } : result;
     recordCommand(server, entry, principal.name, outcome);
     return result;
   },
@@ -147,7 +161,7 @@ function findSlice(
 
 function dryRun({ broker }: ServerContext, filter: string, after: string | null): Deletion {
   const { addresses, next } = findSlice(broker, filter, after, DRY_RUN_TOPICS);
-  return doneResult({ deleted: addresses.length, refused: 0, next });
+  return doneResult({ deleted: addresses.length, next });
 }
 
 async function deleteMatching(
@@ -155,7 +169,7 @@ async function deleteMatching(
   filter: string,
   after: string | null,
 ): Promise<Deletion> {
-  const progress = { deleted: 0, refused: 0, next: after };
+  const progress = { deleted: 0, next: after };
   const find = (): readonly string[] => {
     const { addresses, next } = findSlice(broker, filter, progress.next, SLICE_TOPICS);
     progress.next = next;
@@ -169,7 +183,6 @@ async function deleteMatching(
       return failedResult('LS_TOPIC_UNCONFIRMED', topicErrors.LS_TOPIC_UNCONFIRMED(what));
     }
     progress.deleted += slice.deleted;
-    progress.refused += slice.refused;
   } while (progress.next !== null && clock.now() < end);
   return doneResult(progress);
 }

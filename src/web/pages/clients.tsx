@@ -206,12 +206,7 @@ const ClientLink = ({ row }: Readonly<{ row: Row }>): JSX.Element => (
 function Connected({ row }: Readonly<{ row: Shown }>): JSX.Element {
   const { address, isGone = false } = row;
   if (isGone) return <StateLabel shape="off">no longer in this list</StateLabel>;
-  if (address === null)
-    return (
-      <StateLabel shape="off">
-        {awayText(row)}
-      </StateLabel>
-    );
+  if (address === null) return <StateLabel shape="off">{awayText(row)}</StateLabel>;
   return (
     <StateLabel shape="on">
       from <Highlighted text={address.replace(/:\d+$/, '')} />

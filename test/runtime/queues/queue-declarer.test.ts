@@ -100,6 +100,7 @@ test('a queue that is added while the server runs gets the next message, and sta
 test('a standby remembers new queues for its takeover', async () => {
   const pair = await TestPair.startProtected({ queues: SIM_QUEUES.slice(0, 1) });
   await setQueues(pair, 'secondary', SIM_QUEUES);
+  await pair.run(LONG_MS);
   expect(declaredAt(pair)).toEqual(['shared']);
   pair.primary.crash();
   const client = await pair.client().connect();
@@ -108,9 +109,14 @@ test('a standby remembers new queues for its takeover', async () => {
 });
 
 test('a new queue that must wait for the other server has its reason until it is removed, and clients are served', async () => {
-  const pair = await TestPair.startProtected({ releases: { primary: CURRENT_RELEASE, secondary: secondRelease() } });
+  const pair = await TestPair.startProtected({
+    releases: { primary: CURRENT_RELEASE, secondary: secondRelease() },
+  });
   const client = await pair.client().connect();
-  for (const [queues, whyNot] of [[SIM_QUEUES, expect.stringContaining('Upgrade it')], [[], null]] as const) {
+  for (const [queues, whyNot] of [
+    [SIM_QUEUES, expect.stringContaining('Upgrade it')],
+    [[], null],
+  ] as const) {
     await setQueues(pair, 'primary', queues);
     expect(pair.primary.server?.declarations.whyNot).toEqual(whyNot);
     expect(await client.hasAck(client.publish('x', 'plain/a'), LONG_MS)).toBe(true);
@@ -125,8 +131,24 @@ test("the profile takes over an operator's queue, even one whose creation is not
   await setQueues(pair, 'primary', SIM_QUEUES);
   await setQueues(pair, 'primary', []);
   for (const queue of SIM_QUEUES)
-    replication.pipeline.propose({ type: 'defineQueue', origin: 'operator', isAdopting: true, ...queue }, null);
+    replication.pipeline.propose(
+      { type: 'defineQueue', origin: 'operator', isAdopting: true, ...queue },
+      null,
+    );
   await setQueues(pair, 'primary', SIM_QUEUES);
   await pair.run(1_000);
   expect(broker.queues.all().map(({ origin }) => origin)).toEqual(SIM_QUEUES.map(() => 'profile'));
+});
+
+test('after an operator has deleted the last queue, a message to it is not acknowledged', async () => {
+  const pair = await TestPair.startProtected();
+  const { formats, pipeline } = required(pair.primary.server ?? null, 'the active server').replication;
+  const client = await pair.client().connect();
+  expect(await client.hasAck(client.publish('to a topic', '$queue/shared'), LONG_MS)).toBe(true);
+  void formats.raise(MANAGED_QUEUE_FORMATS);
+  await pair.until(() => formats.mayPropose('defineQueue'), LONG_MS);
+  pipeline.propose({ type: 'defineQueue', origin: 'operator', ...required(SIM_QUEUES[0], 'a queue') }, null);
+  pipeline.propose({ type: 'endQueue', name: 'shared' }, null);
+  await pair.run(1_000);
+  expect(await client.hasAck(client.publish('to no queue', '$queue/shared'), 5_000)).toBe(false);
 });

@@ -244,6 +244,9 @@ test('a trial names the key of each fault, and writes nothing', async () => {
   for (const key of ['pair.secret', 'tls.keyFile', 'tls.keyPassphrase', 'store.path', 'peer.host', 'no.such'])
     expect(faultsIn(await trial(change(key, 'x')))).toContain(`primary ${key}`);
   expect(await pair.save([change('log.file', '/etc/cron.d/x')])).toMatchObject({ code: 'LS_PROFILE_FIXED' });
+  expect(await pair.save([change('queues.orders', '{}')])).toMatchObject({
+    why: expect.stringContaining('run lockstep apply, or use lockstep queue create') as unknown,
+  });
   expect(await pair.text('primary')).toBe(before);
 });
 
@@ -313,7 +316,12 @@ test('the active server saves for both, and each tells its own event with the na
   });
   const hashes = await pair.hashes();
   const asked = { changes: [change('mqtt.qosMax', '1')], hashes };
-  expect(await server.request('POST /profile', asked)).toEqual({ kind: 'done', faults: [], notes: [], isApplied: true });
+  expect(await server.request('POST /profile', asked)).toEqual({
+    kind: 'done',
+    faults: [],
+    notes: [],
+    isApplied: true,
+  });
   const event = { type: 'order', fields: { order: 'profile', by: 'ann', why: 'mqtt.qosMax: 2 → 1' } };
   expect([server.events, secondary.events]).toMatchObject([[event], [event]]);
   expect(await server.request('POST /profile', asked)).toMatchObject({ code: 'LS_PROFILE_CHANGED' });

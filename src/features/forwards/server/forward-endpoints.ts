@@ -15,7 +15,11 @@ import {
   listDeadLetters,
 } from '../../../server/api/dead-letters.ts';
 import { discardDeadLetters, inTurn, returnDeadLetters } from '../../../server/api/dead-letter-commands.ts';
-import { messageNumbersSchema, missingNumbersSchema, numbersText } from '../../../server/api/queue-command-schema.ts';
+import {
+  messageNumbersSchema,
+  missingNumbersSchema,
+  numbersText,
+} from '../../../server/api/queue-command-schema.ts';
 import { doneResult, endpoint, refusedResult } from '../../../server/api/admin-endpoint.ts';
 import {
   fillSchema,
@@ -89,17 +93,22 @@ export const forwardsEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists the forwards with their states, and the messages that were set aside.',
   query: {
+    name: 'name of a forward: adds `from`',
     aside: `name of a forward: adds the oldest ${DEAD_LETTERS_SHOWN_MAX} of its messages that were set aside`,
   },
   responseSchema: z.object({
     isServing: z.boolean(),
     forwards: listOf(forwardSchema),
+    from: listOf(z.string())
+      .optional()
+      .describe('Filters of the topics that the forward sends. Absent if it is not in the profile.'),
     aside: listOf(deadLetterSchema).optional(),
   }),
   handle: (server, _, { query }) => {
     const name = query.get('aside');
     const forwards = forwardReportsOf(server);
-    const common = { isServing: serves(server.pair.state), forwards };
+    const from = server.profile.forwards[query.get('name') ?? '']?.from;
+    const common = { isServing: serves(server.pair.state), forwards, ...(from && { from }) };
     if (name === null) return common;
     if (!forwards.some((one) => one.name === name))
       throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('the name of a forward'));
@@ -109,7 +118,8 @@ export const forwardsEndpoint = endpoint({
 
 export const forwardCommandEndpoint = endpoint({
   role: 'run',
-  meaning: 'Pauses or resumes a forward, or tests its connection without sending anything. The test uses the forward in this server\'s profile, even if that is not applied yet.',
+  meaning:
+    "Pauses or resumes a forward, or tests its connection without sending anything. The test uses the forward in this server's profile, even if that is not applied yet.",
   requestSchema: z.discriminatedUnion('type', [
     z.object({ type: z.enum(['pause', 'resume']), name: z.string(), why: z.string() }),
     z.object({ type: z.literal('try'), name: z.string() }),
@@ -163,7 +173,11 @@ export const forwardQueueEndpoint = endpoint({
         .union([z.strictObject({ before: timestamp }), z.strictObject({ count: z.int().min(1) })])
         .describe('The oldest messages to set aside: those that arrived before a time, or a given number.'),
     }),
-    z.strictObject({ type: z.enum(['retry', 'remove']), name: z.string(), numbers: messageNumbersSchema.optional() }),
+    z.strictObject({
+      type: z.enum(['retry', 'remove']),
+      name: z.string(),
+      numbers: messageNumbersSchema.optional(),
+    }),
     z.strictObject({ type: z.literal('end'), name: z.string() }),
   ]),
   expectedBody: 'a command for the messages of a forward',
@@ -195,7 +209,10 @@ export const forwardQueueEndpoint = endpoint({
     }
     const queue = forwardQueueName(name);
     if (body.type !== 'skip' && body.numbers !== undefined) {
-      const [command, numbers] = [body.type === 'retry' ? returnDeadLetters : discardDeadLetters, body.numbers];
+      const [command, numbers] = [
+        body.type === 'retry' ? returnDeadLetters : discardDeadLetters,
+        body.numbers,
+      ];
       return inTurn(server, queue, () => command(server, queue, numbers));
     }
     const moved = await whileMoving(

@@ -37,7 +37,13 @@ import {
 } from './forwards.ts';
 import { appliedBeforeCommitted, grownBeforeLevel, levelByCommitIndex, offerKept, tailKept } from './grow.ts';
 import { acceptedBeforeCommit, redeliveryUnmarked, resendStoredAgain, sentBeforeCommit, temporaryQueueForgotten } from './jms.ts';
-import { allReadersLose, lostReaderAcknowledges, lostReaderKeeps, purgeForgetsFilters, purgeUncounted } from './queues.ts';
+import {
+  allReadersLose,
+  lostReaderAcknowledges,
+  lostReaderKeeps,
+  purgeForgetsFilters,
+  purgeUncounted,
+} from './queues.ts';
 import type { FaultScenario } from './scenario.ts';
 import {
   clocksApart,

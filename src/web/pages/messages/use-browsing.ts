@@ -13,7 +13,10 @@ import { activeServer, serverAddress } from '../../state.ts';
 
 const RETRY_MS = 1_000;
 
-export type MessageSource = Pick<ApiRequestBody<Endpoints['POST /browse']['requestSchema']>, 'source' | 'name'>;
+export type MessageSource = Pick<
+  ApiRequestBody<Endpoints['POST /browse']['requestSchema']>,
+  'source' | 'name'
+>;
 type Answer = Extract<ResponseTo<'POST /browse'>, { kind: 'done' }>;
 export type BrowsedMessage = Answer['messages'][number];
 
@@ -67,7 +70,9 @@ export function useBrowsing(where: MessageSource): Browsing {
     page: page.value,
     problem: problem.value,
     show,
-    refresh: () => void (page.value !== null && show(page.value.starts)),
+    refresh: () => {
+      if (page.value !== null) show(page.value.starts);
+    },
   };
 }
 

@@ -8,6 +8,7 @@ import {
   CommandButton,
   DataTable,
   FactList,
+  filterList,
   NumberTiles,
   PageTitle,
   StateLabel,
@@ -120,24 +121,17 @@ const numbersOf = ({ messages, bytes, readers, deadLetters }: QueueRow) => [
 function QueueFacts({ queue, details }: QueueProps): JSX.Element {
   const warnings = creationWarnings.value?.name === queue.name ? creationWarnings.value.texts : [];
   const notes = [...warnings, ...queueNotes(queue, queue.state !== 'waits')];
-  const filters = details?.from ?? [];
   return (
     <FactList
       rows={[
         ['state', <QueueState key="state" queue={queue} />],
         ['notes', notes.length === 0 ? null : notes.map((note) => <p key={note}>{asSentence(note)}</p>)],
         ['topic', <code key="topic">{visibleText(`$queue/${queue.name}`)}</code>],
+        ['collects', filterList(details?.from)],
         [
-          'collects',
-          filters.length === 0
-            ? null
-            : filters.map((filter) => (
-                <p key={filter}>
-                  <code>{visibleText(filter)}</code>
-                </p>
-              )),
+          'limits',
+          details && `${countWithNoun(details.messagesMax, 'message')}, ${sizeText(details.sizeMax)}`,
         ],
-        ['limits', details && `${countWithNoun(details.messagesMax, 'message')}, ${sizeText(details.sizeMax)}`],
         ['when full', details && (WHEN_FULL[details.whenFull] ?? details.whenFull)],
         ['failures', details && failuresText(details.failuresMax)],
         ['origin', originText(queue)],
@@ -154,7 +148,8 @@ const failuresText = (failuresMax: number): string =>
 function originText({ origin, state }: QueueRow): JSX.Element {
   const text = queueOriginText({ origin });
   if (text !== null) return <>{text}</>;
-  if (state === 'leftOver') return <>It was removed from the profile, and collects messages until it is deleted.</>;
+  if (state === 'leftOver')
+    return <>It was removed from the profile, and collects messages until it is deleted.</>;
   return (
     <>
       The profile. To change or remove the queue, edit the profile of either server, and run{' '}
@@ -216,7 +211,8 @@ function PurgeButton({
       }
     >
       <p>
-        This deletes {what} permanently. The queue and its {deadLetters ? 'queued messages' : 'dead letters'} stay.
+        This deletes {what} permanently. The queue and its {deadLetters ? 'queued messages' : 'dead letters'}{' '}
+        stay.
       </p>
     </FormatButton>
   );
