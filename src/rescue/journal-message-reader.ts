@@ -2,7 +2,14 @@
  * Reads the messages that journal entries published, as far as the entries alone show what the broker would do. It
  * misses wills that were registered before the first entry.
  */
-import { decodeOps, isInternalAddress, type MessageContent, type Op, type OpId, type Will } from '../core/broker/index.ts';
+import {
+  decodeOps,
+  isInternalAddress,
+  type MessageContent,
+  type Op,
+  type OpId,
+  type Will,
+} from '../core/broker/index.ts';
 import type { Entry } from '../core/replication/index.ts';
 
 export type JournalMessage = Readonly<{
@@ -34,7 +41,8 @@ export class JournalMessageReader {
       for (const op of decodeOps(body)) {
         index += 1;
         if ('at' in op) this.#recordTime(op.at);
-        const contents = op.type === 'transact' ? op.sends.map(({ content }) => content) : [this.#contentOf(op)];
+        const contents =
+          op.type === 'transact' ? op.sends.map(({ content }) => content) : [this.#contentOf(op)];
         for (const [n, content] of contents.entries())
           if (content !== null && !isInternalAddress(content.address))
             found.push({ place: { seq, index: index + n }, content, after: this.#after });

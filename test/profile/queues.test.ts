@@ -83,6 +83,11 @@ test('both servers have the same queues', async () => {
 
 test('autoQueues has defaults, and limits by patterns with dots and stars', async () => {
   expect((await load('{}')).autoQueues).toEqual(AUTO_QUEUE_DEFAULTS);
-  const { autoQueues } = await load('{}\nautoQueues: { deleteAfter: 2d, limits: { "orders.*": { sizeMax: 5 GiB } } }');
-  expect(autoQueues).toMatchObject({ deleteAfter: 172_800, limits: { 'orders.*': { sizeMax: 5 * 1024 ** 3, failuresMax: 20 } } });
+  const { autoQueues } = await load(
+    '{}\nautoQueues: { deleteAfter: 2d, limits: { "orders.*": { sizeMax: 5 GiB } } }',
+  );
+  expect(autoQueues).toMatchObject({
+    deleteAfter: 172_800,
+    limits: { 'orders.*': { sizeMax: 5 * 1024 ** 3, failuresMax: 20 } },
+  });
 });

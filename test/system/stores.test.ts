@@ -3,7 +3,15 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
-import { FIRST, FOURTH, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from '../support/processes/releases.ts';
+import {
+  FIRST,
+  FOURTH,
+  journalOf,
+  RELEASE_0_2,
+  RELEASE_0_3,
+  SECOND,
+  THIRD,
+} from '../support/processes/releases.ts';
 import { addAmqpListeners, AMQP_GETS, readAmqp } from './stores/amqp-contents.ts';
 import {
   ABSENT,

@@ -34,13 +34,20 @@ function withSettings(command: Command, isNew: boolean): Command {
       (filter: string, before: readonly string[] | false | undefined) => [...(before || []), filter],
     )
     .option('--messages-max <number>', `maximum number of messages${usual(countText(messagesMax.default))}`)
-    .option('--size-max <size>', `maximum size of the messages, for example 500MB${usual(profileSizeText(sizeMax.default))}`)
+    .option(
+      '--size-max <size>',
+      `maximum size of the messages, for example 500MB${usual(profileSizeText(sizeMax.default))}`,
+    )
     .option('--when-full <action>', `${whenFull.choices.join(' or ')}${usual(whenFull.default)}`)
     .option(
       '--failures-max <number>',
       `failures after which a message becomes a dead letter, or 0 for never${usual(countText(failuresMax.default))}`,
     )
-    .option('--yes', 'change the format of the stores without asking, if this is the first such command', false);
+    .option(
+      '--yes',
+      'change the format of the stores without asking, if this is the first such command',
+      false,
+    );
 }
 
 const settingsIn = ({ from, messagesMax, sizeMax, whenFull, failuresMax }: SettingsFlags) => ({
@@ -84,7 +91,8 @@ async function purge(name: string, flags: QueueFlags & Readonly<{ deadLetters: b
   const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${count} now.`;
   await confirm(flags, raiseFormat ? `${question}\n${FORMAT_WARNING}` : question, 'deleting them');
   const report = await sendCommand(flags, { type: 'purge', name, deadLetters, raiseFormat });
-  if (report !== null) console.log(`purged ${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
+  if (report !== null)
+    console.log(`purged ${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
 }
 
 async function remove(type: 'delete' | 'end', name: string, flags: QueueFlags): Promise<void> {
@@ -102,5 +110,6 @@ async function remove(type: 'delete' | 'end', name: string, flags: QueueFlags): 
   // Older releases know only `end`.
   const report = await sendCommand(flags, { type: row.origin === undefined ? 'end' : type, name });
   const done = type === 'end' ? 'removed' : 'deleted';
-  if (report !== null) console.log(`${done} ${quoteClientId(name)} with ${countWithNoun(report.messages, 'message')}`);
+  if (report !== null)
+    console.log(`${done} ${quoteClientId(name)} with ${countWithNoun(report.messages, 'message')}`);
 }

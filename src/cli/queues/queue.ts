@@ -25,17 +25,22 @@ type Json = QueueFlags & Readonly<{ json: boolean }>;
 type Details = NonNullable<QueuesPage['details']>;
 
 export function addQueueCommand(program: Command): void {
-  const group = program.command('queue').description('create, browse and purge queues, whose messages clients share');
+  const group = program
+    .command('queue')
+    .description('create, browse and purge queues, whose messages clients share');
   ownServerCommand(group, 'list', 'list the queues with their messages, readers and dead letters')
     .option('--json', 'print JSON', false)
     .action(async (flags: Json) => {
       const page = await fetchQueues(flags);
       if (flags.json) return console.log(jsonText(page));
-      if (page.queues.length === 0) console.log('there are no queues; `lockstep queue create <name>` creates one');
+      if (page.queues.length === 0)
+        console.log('there are no queues; `lockstep queue create <name>` creates one');
       const width = Math.max(...page.queues.map(({ name }) => quoteClientId(name).length));
       for (const row of page.queues) {
         const origin = queueOriginText(row);
-        console.log(`${quoteClientId(row.name).padEnd(width)}  ${rowText(row, page.whyNot)}${origin === null ? '' : `; ${origin}`}`);
+        console.log(
+          `${quoteClientId(row.name).padEnd(width)}  ${rowText(row, page.whyNot)}${origin === null ? '' : `; ${origin}`}`,
+        );
       }
     });
   ownServerCommand(group, 'show <name>', 'show a queue, its readers, and its dead letters with their reasons')
@@ -49,7 +54,9 @@ export function addQueueCommand(program: Command): void {
       for (const line of page.details ? detailLines(page.details, row) : []) console.log(line);
     });
   addDefineCommands(group);
-  withBrowseFlags(ownServerCommand(group, 'browse <name>', 'show the messages of a queue, and leave them there'))
+  withBrowseFlags(
+    ownServerCommand(group, 'browse <name>', 'show the messages of a queue, and leave them there'),
+  )
     .option('--dead-letters', 'show its dead letters instead', false)
     .action((name: string, flags: QueueFlags & BrowseFlags & Readonly<{ deadLetters: boolean }>) =>
       browse(flags.on, { source: flags.deadLetters ? 'deadLetters' : 'queue', name }, flags),

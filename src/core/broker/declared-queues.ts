@@ -118,7 +118,8 @@ export class DeclaredQueues {
   endIdle(queue: OpId): 'applied' | 'absent' | 'refused' {
     const found = this.#at(queue);
     if (found === null) return 'absent';
-    if (found.queue.length + (this.get(deadLetterQueueOf(found.name))?.queue.length ?? 0) > 0) return 'refused';
+    if (found.queue.length + (this.get(deadLetterQueueOf(found.name))?.queue.length ?? 0) > 0)
+      return 'refused';
     this.end(found.name);
     return 'applied';
   }
@@ -127,12 +128,17 @@ export class DeclaredQueues {
   markUnused(queue: OpId, since: number | null): boolean {
     const found = this.#at(queue);
     if (found === null || found.origin === 'profile' || found.origin === 'operator') return false;
-    this.declare({ ...found, terms: { ...found.terms, unusedSince: since ?? undefined } }, queue, found.origin);
+    this.declare(
+      { ...found, terms: { ...found.terms, unusedSince: since ?? undefined } },
+      queue,
+      found.origin,
+    );
     return true;
   }
 
   restore({ declared, failures }: StoredQueue, origin: QueueOrigin, queue: DurableQueue): Session | null {
-    const reader = declared.settings.readers === 'server' ? this.#state.sessions.restoreReader(declared, queue) : null;
+    const reader =
+      declared.settings.readers === 'server' ? this.#state.sessions.restoreReader(declared, queue) : null;
     if (reader === null) this.#state.groups.restoreQueue({ declared, failures }, queue);
     else this.#subscribeFilters(reader, declared);
     this.#register(declared, origin);

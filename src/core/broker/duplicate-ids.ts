@@ -42,7 +42,10 @@ export class DuplicateIds {
   readonly #lists: Readonly<Record<Kind, IdList>>;
 
   constructor(checkpoints: CheckpointTracker) {
-    this.#lists = { resend: new IdList('resend', checkpoints), explicit: new IdList('explicit', checkpoints) };
+    this.#lists = {
+      resend: new IdList('resend', checkpoints),
+      explicit: new IdList('explicit', checkpoints),
+    };
   }
 
   has({ container, connection }: Sender, { content: { address }, duplicateId }: Submission): boolean {
@@ -59,7 +62,8 @@ export class DuplicateIds {
     const { kind, text } = duplicateId;
     const list = this.#lists[kind];
     if (kind === 'explicit') list.add(address, { opId, text, address: '', connection: 0, at }, EXPLICIT_MAX);
-    else list.add(sender.container, { opId, text, address, connection: sender.connection, at }, sender.window);
+    else
+      list.add(sender.container, { opId, text, address, connection: sender.connection, at }, sender.window);
   }
 
   /** Call this in the order of the keys. */
@@ -119,7 +123,18 @@ class IdList {
       this.#scopes.set(name, scope);
     }
     const older = this.#newest;
-    const entry: Entry = { opId, text, address, connection, at, scope, isStored: false, nextInScope: null, older, newer: null };
+    const entry: Entry = {
+      opId,
+      text,
+      address,
+      connection,
+      at,
+      scope,
+      isStored: false,
+      nextInScope: null,
+      older,
+      newer: null,
+    };
     if (older === null) this.#oldest = entry;
     else older.newer = entry;
     this.#newest = entry;
@@ -143,7 +158,14 @@ class IdList {
     for (let entry = this.#oldest; entry !== null; entry = entry.newer) yield this.#storedForm(entry);
   }
 
-  #storedForm({ opId, scope, text, address, connection, at }: Entry): Readonly<{ key: Buffer; value: Buffer }> {
+  #storedForm({
+    opId,
+    scope,
+    text,
+    address,
+    connection,
+    at,
+  }: Entry): Readonly<{ key: Buffer; value: Buffer }> {
     const writer = new ByteWriter(192).u8(this.#kind === 'resend' ? 1 : 2);
     writer.text(scope.name).text(text).text(address).u64(connection).u64(at);
     return { key: stateKey('duplicateId', opId), value: writer.take() };

@@ -47,7 +47,11 @@ export {
   type OpId,
   type Qos,
 } from './operations/message.ts';
-export { decodeMessageProperties, encodeMessageProperties, type NamedProperties } from './operations/message-properties.ts';
+export {
+  decodeMessageProperties,
+  encodeMessageProperties,
+  type NamedProperties,
+} from './operations/message-properties.ts';
 export { correlationIdOf, isSelected, mqttMessageId } from './operations/selector-fields.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
 export {

@@ -51,7 +51,11 @@ export function restore(state: State, declared: DeclaredQueues): void {
   eachOf(checkpoints, KINDS.queue, (opId, value) => {
     const { origin, terms } = termsFrom(checkpoints.reader.get(stateKey('terms', opId)));
     const queue = queueFrom(value);
-    const reader = declared.restore({ ...queue, declared: { terms, ...queue.declared } }, origin, queues.get(opId));
+    const reader = declared.restore(
+      { ...queue, declared: { terms, ...queue.declared } },
+      origin,
+      queues.get(opId),
+    );
     if (reader !== null) sessions.set(opId, reader);
   });
   eachOf(checkpoints, KINDS.handshakes, (opId, value) =>

@@ -147,7 +147,10 @@ export class Router {
   isTooLargeForQueue(address: string, bytes: number): boolean {
     const { groups } = this.#recipientsOf(address, null);
     return groups.some(
-      ({ declared }) => declared !== null && declared.terms?.subscription === undefined && bytes > declared.settings.bounds.bytes,
+      ({ declared }) =>
+        declared !== null &&
+        declared.terms?.subscription === undefined &&
+        bytes > declared.settings.bounds.bytes,
     );
   }
 
@@ -186,10 +189,14 @@ export class Router {
   plan(message: Message, container: string, space: PlannedSpace): Recipients | null {
     const recipients = selected(this.#recipientsOf(message.address, null), message, container);
     for (const { session, qos } of recipients.sessions)
-      if (mayRefuse(session, lowerQos(qos, message.qos)) && !space.add(session.queue, session.bounds, message))
+      if (
+        mayRefuse(session, lowerQos(qos, message.qos)) &&
+        !space.add(session.queue, session.bounds, message)
+      )
         return null;
     for (const { refusingQueue } of recipients.groups)
-      if (refusingQueue !== null && !space.add(refusingQueue.queue, refusingQueue.bounds, message)) return null;
+      if (refusingQueue !== null && !space.add(refusingQueue.queue, refusingQueue.bounds, message))
+        return null;
     return recipients;
   }
 

@@ -96,8 +96,14 @@ export class Submissions {
         return rejected('unknown', message);
     }
     // With QoS 0 no sender is told, so the queue drops and counts it.
-    return message.qos > 0 && this.#queues.isTooLarge(address, message.bytes) ? rejected('tooLarge', message) : null;
+    return message.qos > 0 && this.#queues.isTooLarge(address, message.bytes)
+      ? rejected('tooLarge', message)
+      : null;
   }
 }
 
-const rejected = (why: Rejection['why'], { address }: Message): Rejection => ({ type: 'rejected', why, address });
+const rejected = (why: Rejection['why'], { address }: Message): Rejection => ({
+  type: 'rejected',
+  why,
+  address,
+});

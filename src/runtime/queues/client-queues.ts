@@ -40,13 +40,21 @@ export const temporaryQueue = (name: string, owner: DestinationOwner, bounds: Qu
   terms: { owner },
 });
 
-export function subscriptionQueue(subscription: SubscriptionName & TopicSelection, bounds: QueueBounds): ClientQueue {
+export function subscriptionQueue(
+  subscription: SubscriptionName & TopicSelection,
+  bounds: QueueBounds,
+): ClientQueue {
   const { owner, name, isGlobal, filter, selector, isNoLocal } = subscription;
   return {
     name: subscriptionQueueName(subscription),
     origin: 'subscription',
     settings: settingsOf([filter], bounds),
-    terms: { owner, subscription: { name, isGlobal }, selector: selectorOf(selector) ?? undefined, isNoLocal },
+    terms: {
+      owner,
+      subscription: { name, isGlobal },
+      selector: selectorOf(selector) ?? undefined,
+      isNoLocal,
+    },
   };
 }
 

@@ -181,11 +181,18 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const found = this.#queueOf(wanted.name);
       const uses = [...(this.#uses.get(wanted.name) ?? [])];
       const isSame = found !== null && isSameSelection(found, wanted);
-      const isInUse = uses.length > 0 && (!isSame || !isShared || uses.some(({ isExclusive }) => isExclusive));
+      const isInUse =
+        uses.length > 0 && (!isSame || !isShared || uses.some(({ isExclusive }) => isExclusive));
       const refusal =
-        found === null ? this.#whyNoMore('subscription') : (whyNotOwner(found, subscription) ?? (isInUse ? refusals.inUse() : null));
+        found === null
+          ? this.#whyNoMore('subscription')
+          : (whyNotOwner(found, subscription) ?? (isInUse ? refusals.inUse() : null));
       if (refusal !== null) return callbacks.done(refusal);
-      if (!isSame || !isSameQueue(found, wanted) || (found.terms?.owner?.user === null && owner.user !== null))
+      if (
+        !isSame ||
+        !isSameQueue(found, wanted) ||
+        (found.terms?.owner?.user === null && owner.user !== null)
+      )
         this.#define(wanted);
       this.#open(wanted.name, { keeps: true, isExclusive: !isShared }, callbacks);
     });
@@ -196,7 +203,12 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     if (found === null) return null;
     const { settings, terms } = found;
     const [filter = ''] = settings.filters;
-    return { name: found.name, filter, selector: terms?.selector ?? null, isNoLocal: terms?.isNoLocal === true };
+    return {
+      name: found.name,
+      filter,
+      selector: terms?.selector ?? null,
+      isNoLocal: terms?.isNoLocal === true,
+    };
   }
 
   unsubscribe(subscription: SubscriptionName, done: (refusal: DestinationRefusal | null) => void): void {
@@ -219,7 +231,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const origin = this.#queueOf(name)?.origin;
       // An operation in flight may still create its dead-letter queue, so that comes second.
       if (origin === 'subscription' || origin === 'temporary')
-        for (const one of [name, deadLetterQueueOf(name)]) this.#changes.end(one, { type: 'endQueue', name: one });
+        for (const one of [name, deadLetterQueueOf(name)])
+          this.#changes.end(one, { type: 'endQueue', name: one });
       this.#changes.whenSettled(name, done);
     });
   }
@@ -230,7 +243,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   ): QueueConsumer | DestinationRefusal {
     if (!isSubscribable(filter)) return refusals.topic();
     const subscription = {
-      name: sharedAs === null ? `consumer#${(this.#unsharedSubscriptions += 1)}` : subscriptionQueueName(sharedAs),
+      name:
+        sharedAs === null
+          ? `consumer#${(this.#unsharedSubscriptions += 1)}`
+          : subscriptionQueueName(sharedAs),
       filter,
       selector: selectorOf(selector),
       noLocalFor: isNoLocal ? container : null,
@@ -274,7 +290,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const work = open.prepare();
     if (work === null) return finish(MESSAGE_GONE);
     if (work.sends.length + work.settles.length + work.rejects.length === 0) return finish(NOTHING_TO_COMMIT);
-    propose({ type: 'transact', sender, at: pairClock.now(), ...work }, (result) => finish(submitOutcomeOf(result)));
+    propose({ type: 'transact', sender, at: pairClock.now(), ...work }, (result) =>
+      finish(submitOutcomeOf(result)),
+    );
   }
 
   #queueOf(name: string): DeclaredQueueView | null {
@@ -343,10 +361,14 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 }
 
-const isSubscribable = (filter: string): boolean => isTopicFilter(filter) && !/^\$(queue|share)(\/|$)/.test(filter);
+const isSubscribable = (filter: string): boolean =>
+  isTopicFilter(filter) && !/^\$(queue|share)(\/|$)/.test(filter);
 
 /** A subscription without a user goes to the first user who opens it. A global one belongs to all. */
-function whyNotOwner({ terms }: DeclaredQueueView, { owner, isGlobal }: SubscriptionName): DestinationRefusal | null {
+function whyNotOwner(
+  { terms }: DeclaredQueueView,
+  { owner, isGlobal }: SubscriptionName,
+): DestinationRefusal | null {
   const user = terms?.owner?.user ?? null;
   return isGlobal || user === null || user === owner.user ? null : refusals.notOwner();
 }

@@ -2,23 +2,37 @@
 import { countWithNoun } from '../../base/index.ts';
 import type { DestinationRefusal } from '../connections/index.ts';
 
-const refusal = (kind: DestinationRefusal['refusal'], text: string): DestinationRefusal => ({ refusal: kind, text });
+const refusal = (kind: DestinationRefusal['refusal'], text: string): DestinationRefusal => ({
+  refusal: kind,
+  text,
+});
 
 export const destinationRefusals = {
   queueName: () =>
-    refusal('invalid', 'the name of a queue must have 1 to 200 characters, no + or #, and must not start with forward/'),
+    refusal(
+      'invalid',
+      'the name of a queue must have 1 to 200 characters, no + or #, and must not start with forward/',
+    ),
   subscriptionName: (lengthMax: number) =>
-    refusal('invalid', `the client ID and the name of the subscription have more than ${lengthMax} characters together. Shorten them`),
+    refusal(
+      'invalid',
+      `the client ID and the name of the subscription have more than ${lengthMax} characters together. Shorten them`,
+    ),
   topic: () => refusal('invalid', 'a subscription needs a topic that does not start with $queue or $share'),
-  notStored: () => refusal('invalid', 'messages below $SYS are not stored. Use a subscription that is not durable'),
+  notStored: () =>
+    refusal('invalid', 'messages below $SYS are not stored. Use a subscription that is not durable'),
   notCreated: () =>
-    refusal('unknown', 'the queue does not exist, and autoQueues.enabled is false. Create it with `lockstep queue create`'),
+    refusal(
+      'unknown',
+      'the queue does not exist, and autoQueues.enabled is false. Create it with `lockstep queue create`',
+    ),
   deleted: () => refusal('unknown', 'the queue has been deleted'),
   noSubscription: () => refusal('unknown', 'there is no durable subscription of this name'),
   limit: (what: string, key: string, count: number) =>
     refusal('limit', `the pair already has ${count} ${what}. Delete some, or raise autoQueues.${key}`),
   inUse: () => refusal('inUse', 'another consumer is using the subscription. Close it first'),
-  notOwner: () => refusal('notOwner', 'the subscription belongs to another user. Use another client ID or name'),
+  notOwner: () =>
+    refusal('notOwner', 'the subscription belongs to another user. Use another client ID or name'),
 } as const;
 
 export const queueErrors = {

@@ -3,7 +3,14 @@ export { QueueDeclarer } from './queue-declarer.ts';
 export { DropTotals } from './drop-totals.ts';
 export { MessageExpirySweep, createExpirySweep, type SweptQueue } from './message-expiry.ts';
 export { queueRefusals } from './refusal.ts';
-export { AUTO_QUEUE_DEFAULTS, QUEUES_MAX, queueOptionsOf, queuesFrom, type AutoQueueOptions, type QueueOptions } from './options.ts';
+export {
+  AUTO_QUEUE_DEFAULTS,
+  QUEUES_MAX,
+  queueOptionsOf,
+  queuesFrom,
+  type AutoQueueOptions,
+  type QueueOptions,
+} from './options.ts';
 export { requeueDeadLetters } from './requeue-dead-letters.ts';
 export { DestinationManager } from './destination-manager.ts';
 export { DispatchTimer } from './dispatch-timer.ts';

@@ -103,7 +103,10 @@ export const createExpirySweep = (context: ConnectionContext): MessageExpirySwee
   new MessageExpirySweep(context, () =>
     context.broker.queues
       .all()
-      .filter(({ name, settings, queue }) => queue.length > 0 && settings.readers === 'clients' && !isDeadLetterQueue(name))
+      .filter(
+        ({ name, settings, queue }) =>
+          queue.length > 0 && settings.readers === 'clients' && !isDeadLetterQueue(name),
+      )
       .map(({ name, queue }) => ({
         queue,
         expire: (numbers) => {

@@ -74,14 +74,30 @@ export const autoQueueOptions = {
     'Creates a queue when an AMQP client first uses it, if the rules allow that use. MQTT clients create no queues.',
     SAME,
   ),
-  countMax: count(1_000, 'Maximum number of queues that were created on first use.', { min: 0, max: 100_000, ...SAME }),
-  deleteAfter: seconds(7 * 86_400, 'Time after which such a queue is deleted if it is empty and unused. 0: never.', {
+  countMax: count(1_000, 'Maximum number of queues that were created on first use.', {
     min: 0,
-    max: 3650 * 86_400,
+    max: 100_000,
     ...SAME,
   }),
-  subscriptionsMax: count(10_000, 'Maximum number of durable subscriptions of AMQP clients.', { min: 0, max: 100_000, ...SAME }),
-  temporaryMax: count(10_000, 'Maximum number of temporary queues and topics.', { min: 0, max: 100_000, ...SAME }),
+  deleteAfter: seconds(
+    7 * 86_400,
+    'Time after which such a queue is deleted if it is empty and unused. 0: never.',
+    {
+      min: 0,
+      max: 3650 * 86_400,
+      ...SAME,
+    },
+  ),
+  subscriptionsMax: count(10_000, 'Maximum number of durable subscriptions of AMQP clients.', {
+    min: 0,
+    max: 100_000,
+    ...SAME,
+  }),
+  temporaryMax: count(10_000, 'Maximum number of temporary queues and topics.', {
+    min: 0,
+    max: 100_000,
+    ...SAME,
+  }),
   limits: named(
     autoQueueLimits,
     'Limits of the queues that are created on first use, by a pattern for their names in which * stands for any text, for example `orders.*`. The longest pattern that matches applies.',

@@ -47,7 +47,8 @@ export class QueueChanges {
   define(queue: ClientQueue): void {
     const { name, origin } = queue;
     const added = this.#context.broker.queues.get(name) === null ? 1 : 0;
-    const count = (by: number): void => void this.#creating.set(origin, (this.#creating.get(origin) ?? 0) + by);
+    const count = (by: number): void =>
+      void this.#creating.set(origin, (this.#creating.get(origin) ?? 0) + by);
     count(added);
     this.#propose(name, { type: 'defineQueue', ...queue }, () => count(-added));
   }

@@ -67,7 +67,8 @@ export class UnusedQueues {
     if (!isClientOrigin(origin)) return;
     const { pairClock, propose, isDraining } = this.#deps.context;
     this.#uses.set(name, { at: pairClock.now(), next: queue.next });
-    if (terms?.unusedSince !== undefined && !isDraining()) propose({ type: 'markUnused', queue: opId, since: null }, null);
+    if (terms?.unusedSince !== undefined && !isDraining())
+      propose({ type: 'markUnused', queue: opId, since: null }, null);
   }
 
   usedAt({ name, terms }: DeclaredQueueView): number {
@@ -94,7 +95,8 @@ export class UnusedQueues {
     if (queues.length > 0 || !changes.isEmpty) this.watch();
     let left = context.isThrottling() ? 0 : CHANGES_MAX;
     for (const queue of queues)
-      if (left > 0 && !changes.isPending(queue.name) && this.#check(queue, context.pairClock.now())) left -= 1;
+      if (left > 0 && !changes.isPending(queue.name) && this.#check(queue, context.pairClock.now()))
+        left -= 1;
   }
 
   /** Returns true if it has proposed a change. */
@@ -117,7 +119,11 @@ export class UnusedQueues {
     }
     if (origin !== 'automatic') return false;
     const wanted = automaticQueue(name, autoQueues);
-    if (isSameQueue(queue, wanted) && (terms?.keepsExpired === true) === (wanted.terms?.keepsExpired === true)) return false;
+    if (
+      isSameQueue(queue, wanted) &&
+      (terms?.keepsExpired === true) === (wanted.terms?.keepsExpired === true)
+    )
+      return false;
     changes.define(wanted);
     return true;
   }
@@ -138,7 +144,8 @@ export class UnusedQueues {
   #keptMs({ origin }: DeclaredQueueView): number {
     const { autoQueues, mqtt } = this.#deps;
     if (origin === 'temporary') return RETURN_MS;
-    if (origin === 'automatic') return autoQueues.deleteAfter === 0 ? Infinity : autoQueues.deleteAfter * 1000;
+    if (origin === 'automatic')
+      return autoQueues.deleteAfter === 0 ? Infinity : autoQueues.deleteAfter * 1000;
     return mqtt.sessionExpiryMax === NEVER_EXPIRES ? Infinity : mqtt.sessionExpiryMax * 1000;
   }
 
@@ -158,7 +165,8 @@ export class UnusedQueues {
       queue.origin === 'temporary'
         ? `its client did not come back within ${RETURN_MS / 1000} s`
         : 'no client has used this subscription for mqtt.sessionExpiryMax';
-    if (messages > 0) this.#warnings.warn('LS_QUEUE_ABANDONED', queueErrors.LS_QUEUE_ABANDONED(queue.name, messages, why));
+    if (messages > 0)
+      this.#warnings.warn('LS_QUEUE_ABANDONED', queueErrors.LS_QUEUE_ABANDONED(queue.name, messages, why));
     this.#deps.remove(queue.name);
   }
 

@@ -22,7 +22,9 @@ export const declaredQueueSchema = z.object({
   origin: z
     .enum(['profile', 'operator', 'automatic', 'subscription'])
     .optional()
-    .describe('operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator\'s. subscription: a durable subscription of an AMQP client. Absent in older releases.'),
+    .describe(
+      "operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator's. subscription: a durable subscription of an AMQP client. Absent in older releases.",
+    ),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,
@@ -57,7 +59,9 @@ export const declaredQueuesEndpoint = endpoint({
     isFormatRaised: z
       .boolean()
       .optional()
-      .describe('False: `create`, `set` and `purge` need `raiseFormat`. Absent in older releases, which have none of them.'),
+      .describe(
+        'False: `create`, `set` and `purge` need `raiseFormat`. Absent in older releases, which have none of them.',
+      ),
     queues: listOf(declaredQueueSchema),
     details: details.nullable().optional(),
   }),

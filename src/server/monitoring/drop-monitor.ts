@@ -162,7 +162,10 @@ function remediesFor(queue: string, drops: Drops, origin: QueueOrigin = 'profile
   const ofClients = { all: 'mqtt.queueMessagesMax or mqtt.queueSizeMax', size: 'mqtt.queueSizeMax' };
   const limits = {
     profile: { all: `${keys}.messagesMax or ${keys}.sizeMax`, size: `${keys}.sizeMax` },
-    operator: { all: 'its limits with `lockstep queue set`', size: 'its size with `lockstep queue set --size-max`' },
+    operator: {
+      all: 'its limits with `lockstep queue set`',
+      size: 'its size with `lockstep queue set --size-max`',
+    },
     automatic: { all: 'its limits in autoQueues.limits', size: 'its sizeMax in autoQueues.limits' },
     subscription: ofClients,
     temporary: ofClients,

@@ -41,7 +41,11 @@ const declare = (more: Partial<QueueSettings> = {}, name = 'q'): Op => ({
   name,
   settings: { ...SETTINGS, ...more },
 });
-const define = (more: Partial<QueueSettings> = {}, origin: QueueOrigin = 'operator', isAdopting = false): Op => ({
+const define = (
+  more: Partial<QueueSettings> = {},
+  origin: QueueOrigin = 'operator',
+  isAdopting = false,
+): Op => ({
   type: 'defineQueue',
   name: 'q',
   settings: { ...SETTINGS, ...more },
@@ -50,7 +54,11 @@ const define = (more: Partial<QueueSettings> = {}, origin: QueueOrigin = 'operat
 });
 const opIdOf = (broker: Broker, name = 'q'): OpId => broker.queues.get(name)?.opId ?? { seq: 0, index: 0 };
 const purge = (broker: Broker, name = 'q'): Op => ({ type: 'purgeQueue', queue: opIdOf(broker, name) });
-const requeue = (queue: OpId, numbers: number[], more: Partial<Extract<Op, { type: 'requeue' }>> = {}): Op => ({
+const requeue = (
+  queue: OpId,
+  numbers: number[],
+  more: Partial<Extract<Op, { type: 'requeue' }>> = {},
+): Op => ({
   type: 'requeue',
   ...{ queue, numbers, why: 'it failed', isCounted: true, isFinal: false, at: 1 },
   ...more,
@@ -111,9 +119,16 @@ test('an origin or an optional field of a later release is not misread', () => {
 
 test('salvage reads on past these operations', () => {
   const queue = { seq: 1, index: 0 };
-  const body = bodyOf(define(), { type: 'purgeQueue', queue }, requeue(queue, [0, 1], { at: 7 }), publish('t', 'm'));
+  const body = bodyOf(
+    define(),
+    { type: 'purgeQueue', queue },
+    requeue(queue, [0, 1], { at: 7 }),
+    publish('t', 'm'),
+  );
   const reader = new JournalMessageReader();
-  expect(reader.read({ kind: 'batch', body, seq: 1 } as Entry)).toMatchObject([{ content: { address: 't' }, after: 7 }]);
+  expect(reader.read({ kind: 'batch', body, seq: 1 } as Entry)).toMatchObject([
+    { content: { address: 't' }, after: 7 },
+  ]);
   expect(reader.unreadable).toBe(0);
 });
 
@@ -258,7 +273,9 @@ describe('requeue', () => {
     committer.commit(requeue(opIdOf(broker), [0, 1], { isFinal: true }), publish('t', 'next'));
     committer.commit(requeue(opIdOf(broker, 'DLQ.q'), [0], { isFinal: true }));
     const all = ['DLQ.q', 'q'].flatMap((name) => [...(broker.queues.get(name)?.queue.since(0) ?? [])]);
-    expect(all.map(({ message }) => [message.opId.index, fromDeadLetter(message.content).letter?.why])).toEqual([
+    expect(
+      all.map(({ message }) => [message.opId.index, fromDeadLetter(message.content).letter?.why]),
+    ).toEqual([
       [0, 'it failed'],
       [1, 'it failed'],
       [2, undefined],
@@ -268,16 +285,19 @@ describe('requeue', () => {
   test.each([
     [3, 'fail', []],
     [4, 'requeue', ['new']],
-  ])('with format %i, a refusal is proposed as %s; a new queue of that name keeps %j', (format, type, kept) => {
-    const harness = withReader(['old']);
-    harness.format = format;
-    for (const op of [{ type: 'endQueue', name: 'q' } as const, declare(), publish('t', 'new')])
-      harness.propose(op);
-    harness.refuse('a', harness.taken('a')[0]?.packetId ?? 0);
-    expect(harness.proposed.at(-1)?.type).toBe(type);
-    harness.commit();
-    expect(textsIn(harness.broker)).toEqual(kept);
-  });
+  ])(
+    'with format %i, a refusal is proposed as %s; a new queue of that name keeps %j',
+    (format, type, kept) => {
+      const harness = withReader(['old']);
+      harness.format = format;
+      for (const op of [{ type: 'endQueue', name: 'q' } as const, declare(), publish('t', 'new')])
+        harness.propose(op);
+      harness.refuse('a', harness.taken('a')[0]?.packetId ?? 0);
+      expect(harness.proposed.at(-1)?.type).toBe(type);
+      harness.commit();
+      expect(textsIn(harness.broker)).toEqual(kept);
+    },
+  );
 
   test.each([
     [3, []],
@@ -339,7 +359,11 @@ describe('an operator removes single messages', () => {
     harness.refuse('a', second?.packetId ?? 0);
     harness.lose('a', true);
     connectReader(harness, 'b', 'DLQ.q');
-    expect([harness.sent('b'), textsIn(broker, 'DLQ.q'), textsIn(broker)]).toEqual([['m3 d'], ['m3'], ['m0']]);
+    expect([harness.sent('b'), textsIn(broker, 'DLQ.q'), textsIn(broker)]).toEqual([
+      ['m3 d'],
+      ['m3'],
+      ['m0'],
+    ]);
     expect(harness.digests[0]).toBe(harness.digests[1]);
   });
 
@@ -373,18 +397,27 @@ const settings = fc.record({
 });
 const fixed = (op: fc.Arbitrary<Op>): fc.Arbitrary<Command> => op.map((one) => () => one);
 const command: fc.Arbitrary<Command> = fc.oneof(
-  { weight: 12, arbitrary: fixed(fc.constantFrom(publish('t', 'm'), publish('t', 'fills a page'.repeat(50)))) },
-  { weight: 2, arbitrary: fixed(fc.tuple(settings, fc.boolean()).map(([s, adopts]) => define(s, 'operator', adopts))) },
+  {
+    weight: 12,
+    arbitrary: fixed(fc.constantFrom(publish('t', 'm'), publish('t', 'fills a page'.repeat(50)))),
+  },
+  {
+    weight: 2,
+    arbitrary: fixed(fc.tuple(settings, fc.boolean()).map(([s, adopts]) => define(s, 'operator', adopts))),
+  },
   fixed(settings.map((more) => declare(more))),
   fixed(name.map((queue) => ({ type: 'endQueue', name: queue }))),
   { weight: 2, arbitrary: name.map((queue) => (broker: Broker) => purge(broker, queue)) },
   {
     weight: 6,
-    arbitrary: fc
-      .tuple(name, offsets, fc.nat(5))
-      .map(([queue, all, kind]) => (broker: Broker) =>
-        requeue(opIdOf(broker, queue), numbersAt(broker, queue, all), { isCounted: kind > 0, isFinal: kind === 5 }),
-      ),
+    arbitrary: fc.tuple(name, offsets, fc.nat(5)).map(
+      ([queue, all, kind]) =>
+        (broker: Broker) =>
+          requeue(opIdOf(broker, queue), numbersAt(broker, queue, all), {
+            isCounted: kind > 0,
+            isFinal: kind === 5,
+          }),
+    ),
   },
   offsets.map((all) => (broker: Broker) => fail(numbersAt(broker, 'q', all))),
   fc.tuple(name, offsets, fc.boolean()).map(([queue, all, isHanded]): Command => (broker) => {

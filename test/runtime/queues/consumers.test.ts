@@ -4,7 +4,14 @@ import { describe, expect, test } from 'vitest';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
 import { fromDeadLetter, PAGING } from '../../../src/core/broker/index.ts';
 import { subscribePacket } from '../../support/memory/connection-harness.ts';
-import { DestinationServer, limitsFor, numbered, submission, type Received, type Receiver } from './destination-harness.ts';
+import {
+  DestinationServer,
+  limitsFor,
+  numbered,
+  submission,
+  type Received,
+  type Receiver,
+} from './destination-harness.ts';
 
 describe('outcomes', () => {
   test('each outcome in one turn has its own effect, and requeued messages keep their position', async () => {
@@ -24,7 +31,11 @@ describe('outcomes', () => {
     reader.flow(9);
     expect(reader.texts()).toEqual(['2', '3:1', '6']);
     server.commit();
-    expect([server.textsIn('q'), server.textsIn('DLQ.q'), server.drops.of('q').expired]).toEqual([['2', '3', '6'], ['1'], 1]);
+    expect([server.textsIn('q'), server.textsIn('DLQ.q'), server.drops.of('q').expired]).toEqual([
+      ['2', '3', '6'],
+      ['1'],
+      1,
+    ]);
     await server.failOver();
   });
 
@@ -32,16 +43,19 @@ describe('outcomes', () => {
     ['clean', ['0', '1'], ['0:1', '1:1']],
     ['interrupted', ['0:1', '1:1'], ['0:1', '1:1']],
     ['lost', ['0:2', '1:1'], ['0:2', '1:1']],
-  ] as const)('after two consumers that end %s, the next gets %j, and after a failover %j', async (end, next, later) => {
-    const server = await DestinationServer.start();
-    server.send('q', numbered(2));
-    for (const _ of [1, 2]) server.receiver('q').close(end);
-    expect(server.receiver('q').texts()).toEqual(next);
-    server.checkpoint();
-    await server.failOver();
-    server.send('q', ['new']);
-    expect(server.receiver('q').texts()).toEqual([...later, 'new']);
-  });
+  ] as const)(
+    'after two consumers that end %s, the next gets %j, and after a failover %j',
+    async (end, next, later) => {
+      const server = await DestinationServer.start();
+      server.send('q', numbered(2));
+      for (const _ of [1, 2]) server.receiver('q').close(end);
+      expect(server.receiver('q').texts()).toEqual(next);
+      server.checkpoint();
+      await server.failOver();
+      server.send('q', ['new']);
+      expect(server.receiver('q').texts()).toEqual([...later, 'new']);
+    },
+  );
 
   test('fault 8: a message that fails 19 times, and once more after a takeover, is a dead letter', async () => {
     const server = await DestinationServer.start();
@@ -61,7 +75,12 @@ describe('outcomes', () => {
     const { unacked, deliveryCount } = next.next();
     next.consumer.fail(unacked, 'it threw');
     server.commit();
-    expect([deliveryCount, next.texts(), server.textsIn('q'), server.textsIn('DLQ.q')]).toEqual([19, [], [], ['poison']]);
+    expect([deliveryCount, next.texts(), server.textsIn('q'), server.textsIn('DLQ.q')]).toEqual([
+      19,
+      [],
+      [],
+      ['poison'],
+    ]);
   });
 
   test('fault 9: of 1,000 prefetched messages, only the one that kills its consumer 20 times is a dead letter', async () => {
@@ -74,7 +93,11 @@ describe('outcomes', () => {
       await server.failOver();
     }
     expect(server.textsIn('DLQ.q')).toEqual(['0']);
-    expect(server.receiver('q').texts()).toEqual(numbered(1000).slice(1).map((text) => `${text}:1`));
+    expect(server.receiver('q').texts()).toEqual(
+      numbered(1000)
+        .slice(1)
+        .map((text) => `${text}:1`),
+    );
   });
 
   test('a message that is released again and again becomes a dead letter, but not by consumers without credit', async () => {
@@ -122,12 +145,19 @@ describe('outcomes', () => {
   });
 
   test('an expired message becomes a dead letter if its queue says so', async () => {
-    const server = await DestinationServer.start({ autoQueues: limitsFor('q*', { whenExpired: 'deadLetter' }) });
-    for (const name of ['q', 'other']) server.send(name, ['old'], { expiresAt: server.context.pairClock.now() + 5 });
+    const server = await DestinationServer.start({
+      autoQueues: limitsFor('q*', { whenExpired: 'deadLetter' }),
+    });
+    for (const name of ['q', 'other'])
+      server.send(name, ['old'], { expiresAt: server.context.pairClock.now() + 5 });
     await server.run(2000);
     const letter = server.broker.queues.get('DLQ.q')?.queue.from(0)?.message.content;
     expect(letter && fromDeadLetter(letter).letter?.why).toBe('it has expired');
-    expect([server.drops.of('q').expired, server.drops.of('other').expired, server.textsIn('q')]).toEqual([0, 1, []]);
+    expect([server.drops.of('q').expired, server.drops.of('other').expired, server.textsIn('q')]).toEqual([
+      0,
+      1,
+      [],
+    ]);
   });
 
   test('an MQTT reader and a consumer take turns', async () => {
@@ -145,7 +175,8 @@ describe('outcomes', () => {
 describe('selectors and browsers', () => {
   test('consumers with different selectors get each message once, also one that another gives back', async () => {
     const server = await DestinationServer.start();
-    for (const [n, colour] of ['red', 'blue', 'red', 'green'].entries()) server.send('q', [`${n}`], { set: { colour } });
+    for (const [n, colour] of ['red', 'blue', 'red', 'green'].entries())
+      server.send('q', [`${n}`], { set: { colour } });
     const red = server.receiver('q', { selector: "colour = 'red'" });
     const notBlue = server.receiver('q', { selector: "colour <> 'blue'" });
     expect([red.received.map(({ text }) => text), notBlue.texts()]).toEqual([['0', '2'], ['3']]);
@@ -164,9 +195,16 @@ describe('selectors and browsers', () => {
     server.checkpoint();
     const pages = server.store.entries().filter(({ key }) => key[0] === KINDS.page).length;
     server.store.takeReads(KINDS.page);
-    const [a, b] = [server.receiver('q', { selector: "kind = 'A'", credit: 1 }), server.receiver('q', { selector: "kind = 'B'" })];
+    const [a, b] = [
+      server.receiver('q', { selector: "kind = 'A'", credit: 1 }),
+      server.receiver('q', { selector: "kind = 'B'" }),
+    ];
     b.flow(10, true);
-    expect([b.texts(), b.isDraining, server.store.takeReads(KINDS.page) < pages / 20]).toEqual([[], true, true]);
+    expect([b.texts(), b.isDraining, server.store.takeReads(KINDS.page) < pages / 20]).toEqual([
+      [],
+      true,
+      true,
+    ]);
     await server.run(0);
     expect([b.texts(), b.isDraining]).toEqual([['b1'], false]);
     // Without a cache, each turn also reads the first page and its own again.
@@ -196,22 +234,26 @@ describe('selectors and browsers', () => {
 });
 
 describe('priority and delay', () => {
-  test.each([false, true])('messages leave by priority, and in order within one (after a restore: %s)', async (isRestored) => {
-    const server = await DestinationServer.start();
-    for (const text of ['1a', '4a', '9a', '4b', '9b']) server.send('q', [text], { amqp: { priority: Number(text[0]) } });
-    server.checkpoint();
-    if (isRestored) await server.failOver();
-    const reader = server.receiver('q', { credit: 3 });
-    const [first] = reader.received;
-    expect(reader.take().map(({ text }) => text)).toEqual(['9a', '9b', '4a']);
-    reader.consumer.release(first!.unacked);
-    server.send('q', ['7a'], { amqp: { priority: 7 } });
-    reader.flow(9);
-    expect(reader.take().map(({ text }) => text)).toEqual(['9a', '7a', '4b', '1a']);
-    server.commit({ type: 'endQueue', name: 'q' });
-    server.checkpoint();
-    expect(server.store.entries().filter(({ key }) => key[0] === KINDS.priorities)).toEqual([]);
-  });
+  test.each([false, true])(
+    'messages leave by priority, and in order within one (after a restore: %s)',
+    async (isRestored) => {
+      const server = await DestinationServer.start();
+      for (const text of ['1a', '4a', '9a', '4b', '9b'])
+        server.send('q', [text], { amqp: { priority: Number(text[0]) } });
+      server.checkpoint();
+      if (isRestored) await server.failOver();
+      const reader = server.receiver('q', { credit: 3 });
+      const [first] = reader.received;
+      expect(reader.take().map(({ text }) => text)).toEqual(['9a', '9b', '4a']);
+      reader.consumer.release(first!.unacked);
+      server.send('q', ['7a'], { amqp: { priority: 7 } });
+      reader.flow(9);
+      expect(reader.take().map(({ text }) => text)).toEqual(['9a', '7a', '4b', '1a']);
+      server.commit({ type: 'endQueue', name: 'q' });
+      server.checkpoint();
+      expect(server.store.entries().filter(({ key }) => key[0] === KINDS.priorities)).toEqual([]);
+    },
+  );
 
   test('an urgent message passes a backlog without a search, and neither it nor delays keep messages in memory', async () => {
     const server = await DestinationServer.start({ paging: { ...PAGING, memoryBytes: 0 } });
@@ -259,7 +301,10 @@ describe('message groups', () => {
     const server = await DestinationServer.start();
     const [one, two] = [server.receiver('q', { credit: 2 }), server.receiver('q')];
     sendGrouped(server, 'a1', 'a2', 'a3', 'b1', 'a4', 'b2');
-    expect([one.texts(), two.texts()]).toEqual([['a1', 'a2'], ['b1', 'b2']]);
+    expect([one.texts(), two.texts()]).toEqual([
+      ['a1', 'a2'],
+      ['b1', 'b2'],
+    ]);
     one.flow(1);
     expect(one.texts()).toEqual(['a3']);
     one.close();
@@ -292,7 +337,8 @@ test('with random consumers, outcomes and failovers, no message is lost, held tw
             expect([...others, ...own].map((one) => one.text)).not.toContain(text);
             if (used.has(text)) expect(deliveryCount).toBeGreaterThan(0);
             expect(message.deliverAt ?? 0).toBeLessThanOrEqual(server.context.pairClock.now());
-            if (message.groupId !== null) expect(others.map((one) => one.message.groupId)).not.toContain(message.groupId);
+            if (message.groupId !== null)
+              expect(others.map((one) => one.message.groupId)).not.toContain(message.groupId);
             own.push(received);
           }
       };
@@ -302,9 +348,12 @@ test('with random consumers, outcomes and failovers, no message is lost, held tw
           const text = `m${sent.size}`;
           sent.add(text);
           const deliverAt = server.context.pairClock.now() + b;
-          const amqp = [{ priority: b % 10 }, { deliverAt }, { groupId: `${b % 3}`, priority: 3 + (a % 2) }][kind];
+          const amqp = [{ priority: b % 10 }, { deliverAt }, { groupId: `${b % 3}`, priority: 3 + (a % 2) }][
+            kind
+          ];
           server.send('q', [text], amqp ? { amqp } : { set: { n: `${b % 2}` } });
-        } else if (kind === 4) held.set(server.receiver('q', { credit: b % 4, selector: a % 2 ? null : `n = '${b % 2}'` }), []);
+        } else if (kind === 4)
+          held.set(server.receiver('q', { credit: b % 4, selector: a % 2 ? null : `n = '${b % 2}'` }), []);
         else if (kind === 5) reader?.flow(b % 5, b % 7 === 0);
         else if (kind === 6 && reader) {
           held.delete(reader);

@@ -52,13 +52,22 @@ export const SENDER: Sender = { container: 'shop', connection: 1, window: 500 };
 export type Extras = Partial<MessageContent> &
   Readonly<{ id?: DuplicateId; set?: Record<string, string>; amqp?: Partial<MessageHeader> }>;
 
-export function submission(address: string, text: string, { id, set, amqp, ...more }: Extras = {}): Submission {
-  const header = amqp && ({ format: 'amqp', isDurable: true, priority: 4, deliverAt: null, groupId: null, ...amqp } as const);
+export function submission(
+  address: string,
+  text: string,
+  { id, set, amqp, ...more }: Extras = {},
+): Submission {
+  const header =
+    amqp &&
+    ({ format: 'amqp', isDurable: true, priority: 4, deliverAt: null, groupId: null, ...amqp } as const);
   const properties = set === undefined ? NO_PROPERTIES : withUserProperties(NO_PROPERTIES, set);
   return { content: { ...contentOf(address, text), properties, header, ...more }, duplicateId: id ?? null };
 }
 
-export const limitsFor = (pattern: string, limits: Partial<typeof AUTO_QUEUE_LIMITS>): Partial<AutoQueueOptions> => ({
+export const limitsFor = (
+  pattern: string,
+  limits: Partial<typeof AUTO_QUEUE_LIMITS>,
+): Partial<AutoQueueOptions> => ({
   limits: { [pattern]: { ...AUTO_QUEUE_LIMITS, ...limits } },
 });
 
@@ -87,7 +96,8 @@ export class Receiver {
         this.credit -= 1;
         this.received.push({ ...next, text: Buffer.from(next.message.payload).toString() } as Received);
       }
-      if (this.isDraining && (this.credit === 0 || this.consumer.isDrained)) [this.credit, this.isDraining] = [0, false];
+      if (this.isDraining && (this.credit === 0 || this.consumer.isDrained))
+        [this.credit, this.isDraining] = [0, false];
       this.consumer.offer(this.isDraining);
     };
     const opened = open({ clientId: 'reader', mode, credit: () => this.credit, fits: () => true, onReady });
@@ -113,7 +123,9 @@ export class Receiver {
 
   /** Each text, with its delivery count if that is not 0. */
   texts(): string[] {
-    return this.take().map(({ text, deliveryCount }) => (deliveryCount === 0 ? text : `${text}:${deliveryCount}`));
+    return this.take().map(({ text, deliveryCount }) =>
+      deliveryCount === 0 ? text : `${text}:${deliveryCount}`,
+    );
   }
 
   close(end: ConsumerEnd = 'clean'): void {
@@ -122,7 +134,11 @@ export class Receiver {
   }
 }
 
-type Settings = Readonly<{ autoQueues?: Partial<AutoQueueOptions>; mqtt?: Partial<MqttOptions>; paging?: PagingSizes }>;
+type Settings = Readonly<{
+  autoQueues?: Partial<AutoQueueOptions>;
+  mqtt?: Partial<MqttOptions>;
+  paging?: PagingSizes;
+}>;
 
 export class DestinationServer {
   readonly clock = new SimClock();
@@ -196,14 +212,19 @@ export class DestinationServer {
   }
 
   handle(open: string | ((callbacks: OpenCallbacks) => void)): QueueHandle {
-    const result = this.opened(typeof open === 'string' ? (callbacks) => this.destinations.openQueue(open, callbacks) : open);
+    const result = this.opened(
+      typeof open === 'string' ? (callbacks) => this.destinations.openQueue(open, callbacks) : open,
+    );
     if ('refusal' in result) throw new Error(result.refusal);
     return result;
   }
 
   receiver(
     from: string | QueueHandle,
-    { selector = null, ...more }: ConstructorParameters<typeof Receiver>[2] & Readonly<{ selector?: string | null }> = {},
+    {
+      selector = null,
+      ...more
+    }: ConstructorParameters<typeof Receiver>[2] & Readonly<{ selector?: string | null }> = {},
   ): Receiver {
     const handle = typeof from === 'string' ? this.handle(from) : from;
     return new Receiver(this, (options) => handle.consume(options, selector), more);
@@ -212,7 +233,8 @@ export class DestinationServer {
   /** Submits the messages in one entry, and returns their outcomes as texts. */
   submit(submissions: readonly Submission[], sender = SENDER): string[] {
     const outcomes: string[] = [];
-    for (const one of submissions) this.destinations.submit(sender, one, (outcome) => outcomes.push(outcomeText(outcome)));
+    for (const one of submissions)
+      this.destinations.submit(sender, one, (outcome) => outcomes.push(outcomeText(outcome)));
     this.commit();
     return outcomes;
   }
@@ -220,7 +242,10 @@ export class DestinationServer {
   /** Sends to a queue, which is created if necessary. */
   send(name: string, texts: readonly string[], extras: Extras = {}, sender = SENDER): string[] {
     this.destinations.ensureQueue(name);
-    return this.submit(texts.map((text) => submission(queueAddress(name), text, extras)), sender);
+    return this.submit(
+      texts.map((text) => submission(queueAddress(name), text, extras)),
+      sender,
+    );
   }
 
   /** Returns the outcome as a text. */
@@ -232,7 +257,9 @@ export class DestinationServer {
   }
 
   textsIn(name: string): string[] {
-    return Array.from(this.broker.queues.get(name)?.queue.since(0) ?? [], ({ message }) => Buffer.from(message.payload).toString());
+    return Array.from(this.broker.queues.get(name)?.queue.since(0) ?? [], ({ message }) =>
+      Buffer.from(message.payload).toString(),
+    );
   }
 
   get names(): string[] {
@@ -253,14 +280,22 @@ export class DestinationServer {
       plugins: [
         createExpirySweep,
         (context) => {
-          const metadata = new ReplicatedMetadata({ broker, clock, proposals: context, now: () => context.pairClock.now() });
+          const metadata = new ReplicatedMetadata({
+            broker,
+            clock,
+            proposals: context,
+            now: () => context.pairClock.now(),
+          });
           return (this.drops = new DropTotals({ ...context, metadata }));
         },
         (context) => {
           // The harness gives each server the same random numbers.
           for (let n = 0; n < this.#journal.length; n += 1) context.random.id();
           this.context = context;
-          return (this.destinations = new DestinationManager({ autoQueues, mqtt, drops: this.drops }, context));
+          return (this.destinations = new DestinationManager(
+            { autoQueues, mqtt, drops: this.drops },
+            context,
+          ));
         },
         (context) => new DispatchTimer(context),
       ],
@@ -273,4 +308,5 @@ export class DestinationServer {
 const outcomeText = (outcome: SubmitOutcome): string =>
   outcome.type === 'rejected' ? outcome.why : outcome.duplicates > 0 ? 'duplicate' : 'accepted';
 
-export const numbered = (count: number, prefix = ''): string[] => Array.from({ length: count }, (_, n) => `${prefix}${n}`);
+export const numbered = (count: number, prefix = ''): string[] =>
+  Array.from({ length: count }, (_, n) => `${prefix}${n}`);

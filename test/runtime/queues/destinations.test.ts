@@ -1,28 +1,54 @@
 /** The queues that clients create: automatic ones, subscriptions and temporary ones. Source: docs/QUEUES.md. */
 import { describe, expect, test } from 'vitest';
-import type { DestinationRefusal, Destinations, OpenCallbacks } from '../../../src/runtime/connections/index.ts';
+import type {
+  DestinationRefusal,
+  Destinations,
+  OpenCallbacks,
+} from '../../../src/runtime/connections/index.ts';
 import { contentOf, publish } from '../../support/memory/broker-harness.ts';
 import { subscribePacket } from '../../support/memory/connection-harness.ts';
-import { DestinationServer, limitsFor, numbered, Receiver, SENDER, submission } from './destination-harness.ts';
+import {
+  DestinationServer,
+  limitsFor,
+  numbered,
+  Receiver,
+  SENDER,
+  submission,
+} from './destination-harness.ts';
 
 const OWNER = { container: 'shop', user: 'anna' };
 const NAME = { owner: OWNER, name: 'news', isGlobal: false };
 const QUEUE = 'subscription#shop#news';
 
 type Request = Partial<Parameters<Destinations['openSubscription']>[0]>;
-const subscribing = (server: DestinationServer, more: Request = {}) => (callbacks: OpenCallbacks) =>
-  server.destinations.openSubscription({ ...NAME, filter: 't/#', selector: null, isNoLocal: false, isShared: false, ...more }, callbacks);
-const refusalOf = (result: object | null): string | null => (result !== null && 'refusal' in result ? (result as DestinationRefusal).refusal : null);
+const subscribing =
+  (server: DestinationServer, more: Request = {}) =>
+  (callbacks: OpenCallbacks) =>
+    server.destinations.openSubscription(
+      { ...NAME, filter: 't/#', selector: null, isNoLocal: false, isShared: false, ...more },
+      callbacks,
+    );
+const refusalOf = (result: object | null): string | null =>
+  result !== null && 'refusal' in result ? (result as DestinationRefusal).refusal : null;
 
 describe('automatic queues', () => {
   test('get the limits of the longest pattern, also when it changes', async () => {
-    const limits = { ...limitsFor('*', { messagesMax: 5 }).limits, ...limitsFor('orders.*', { messagesMax: 2 }).limits };
+    const limits = {
+      ...limitsFor('*', { messagesMax: 5 }).limits,
+      ...limitsFor('orders.*', { messagesMax: 2 }).limits,
+    };
     const server = await DestinationServer.start({ autoQueues: { limits } });
     const handle = server.handle('orders.new');
-    expect([server.send('orders.new', numbered(3)), handle.isFull]).toEqual([['accepted', 'accepted', 'full'], true]);
+    expect([server.send('orders.new', numbered(3)), handle.isFull]).toEqual([
+      ['accepted', 'accepted', 'full'],
+      true,
+    ]);
     // No sender waits for this one.
     server.send('orders.new', ['lost'], { qos: 0 });
-    expect([server.drops.of('orders.new').full, server.send('other', numbered(3)).at(-1)]).toEqual([1, 'accepted']);
+    expect([server.drops.of('orders.new').full, server.send('other', numbered(3)).at(-1)]).toEqual([
+      1,
+      'accepted',
+    ]);
     Object.assign(server.autoQueues, limitsFor('*', { messagesMax: 3 }));
     await server.run(5000);
     expect([handle.isFull, server.textsIn('orders.new')]).toEqual([false, ['0', '1']]);
@@ -31,7 +57,11 @@ describe('automatic queues', () => {
   test('are full by size from the first refusal until they shrink', async () => {
     const server = await DestinationServer.start({ autoQueues: limitsFor('*', { sizeMax: 10 }) });
     const handle = server.handle('q');
-    expect(server.send('q', ['x'.repeat(11), 'x'.repeat(7), 'x'.repeat(7)])).toEqual(['tooLarge', 'accepted', 'full']);
+    expect(server.send('q', ['x'.repeat(11), 'x'.repeat(7), 'x'.repeat(7)])).toEqual([
+      'tooLarge',
+      'accepted',
+      'full',
+    ]);
     expect(handle.isFull).toBe(true);
     const reader = server.receiver(handle);
     reader.consumer.acknowledge(reader.next().unacked);
@@ -42,12 +72,23 @@ describe('automatic queues', () => {
   test('are refused for a wrong name, above countMax, and if they are switched off', async () => {
     const server = await DestinationServer.start({ autoQueues: { countMax: 2 } });
     const ensure = (name: string): string | null => refusalOf(server.destinations.ensureQueue(name));
-    expect(['', 'a+b', 'a#', 'forward/x', 'a\u0000', 'x'.repeat(201)].map(ensure)).toEqual(Array(6).fill('invalid'));
+    expect(['', 'a+b', 'a#', 'forward/x', 'a\u0000', 'x'.repeat(201)].map(ensure)).toEqual(
+      Array(6).fill('invalid'),
+    );
     expect(['temp/gone', 'a', 'b', 'a', 'c'].map(ensure)).toEqual(['unknown', null, null, null, 'limit']);
     server.commit();
     Object.assign(server.autoQueues, { enabled: false });
-    expect(['a', 'c', 'DLQ.a', 'DLQ.c', 'DLQ.DLQ.a'].map(ensure)).toEqual([null, 'unknown', null, 'unknown', 'unknown']);
-    expect([server.submit([submission('$queue/c', 'm')]), server.names]).toEqual([['unknown'], ['DLQ.a', 'a', 'b']]);
+    expect(['a', 'c', 'DLQ.a', 'DLQ.c', 'DLQ.DLQ.a'].map(ensure)).toEqual([
+      null,
+      'unknown',
+      null,
+      'unknown',
+      'unknown',
+    ]);
+    expect([server.submit([submission('$queue/c', 'm')]), server.names]).toEqual([
+      ['unknown'],
+      ['DLQ.a', 'a', 'b'],
+    ]);
   });
 
   test('are deleted when empty and unused, and a failover does not start that time again', async () => {
@@ -105,7 +146,10 @@ describe('durable subscriptions', () => {
     await server.failOver();
     const other = { ...SENDER, container: 'other' };
     server.submit([submission('t/1', 'own', { set: { kind: 'a' } })]);
-    server.submit(['a', 'b'].map((kind) => submission('t/1', kind, { set: { kind } })), other);
+    server.submit(
+      ['a', 'b'].map((kind) => submission('t/1', kind, { set: { kind } })),
+      other,
+    );
     const handle = server.handle(subscribing(server, selection));
     expect(server.destinations.findSubscription(NAME)).toEqual({ name: QUEUE, filter: 't/#', ...selection });
     const reader = server.receiver(handle);
@@ -127,10 +171,28 @@ describe('durable subscriptions', () => {
       return result;
     };
     const handle = server.handle(subscribing(server));
-    expect([{}, { isShared: true }, { owner: { ...OWNER, user: 'bob' } }, { filter: '$queue/#' }, { filter: '$SYS/#' }].map(open)).toEqual(['inUse', 'inUse', 'notOwner', 'invalid', 'invalid']);
+    expect(
+      [
+        {},
+        { isShared: true },
+        { owner: { ...OWNER, user: 'bob' } },
+        { filter: '$queue/#' },
+        { filter: '$SYS/#' },
+      ].map(open),
+    ).toEqual(['inUse', 'inUse', 'notOwner', 'invalid', 'invalid']);
     const shared = { isGlobal: true, isShared: true };
-    expect([shared, { ...shared, owner: { container: 'x', user: null } }, { ...shared, filter: 'u' }, { name: 'third' }].map(open)).toEqual([null, null, 'inUse', 'limit']);
-    expect([refusalOf(server.destinations.ensureQueue(QUEUE)), server.submit([submission(`$queue/${QUEUE}`, 'm')])]).toEqual(['invalid', ['unknown']]);
+    expect(
+      [
+        shared,
+        { ...shared, owner: { container: 'x', user: null } },
+        { ...shared, filter: 'u' },
+        { name: 'third' },
+      ].map(open),
+    ).toEqual([null, null, 'inUse', 'limit']);
+    expect([
+      refusalOf(server.destinations.ensureQueue(QUEUE)),
+      server.submit([submission(`$queue/${QUEUE}`, 'm')]),
+    ]).toEqual(['invalid', ['unknown']]);
     expect(unsubscribe()).toBe('inUse');
     handle.release();
     expect([unsubscribe(), unsubscribe(), server.names]).toEqual([null, 'unknown', ['subscription##news']]);
@@ -140,7 +202,10 @@ describe('durable subscriptions', () => {
     const server = await DestinationServer.start();
     const results: (string | null)[] = [];
     for (const filter of ['a', 'b'])
-      subscribing(server, { filter })({ done: (result) => results.push(refusalOf(result)), onDeleted: () => undefined });
+      subscribing(server, { filter })({
+        done: (result) => results.push(refusalOf(result)),
+        onDeleted: () => undefined,
+      });
     server.commit();
     expect([results, server.destinations.findSubscription(NAME)?.filter]).toEqual([[null, 'inUse'], 'a']);
   });
@@ -154,13 +219,16 @@ describe('durable subscriptions', () => {
     handle.release();
     await server.run(105_000);
     expect([server.names, server.drops.of(QUEUE).full]).toEqual([[], 0]);
-    expect(server.serving.lines.filter(({ code }) => code === 'LS_QUEUE_ABANDONED')).toMatchObject([{ text: expect.stringContaining('2 messages') }]);
+    expect(server.serving.lines.filter(({ code }) => code === 'LS_QUEUE_ABANDONED')).toMatchObject([
+      { text: expect.stringContaining('2 messages') },
+    ]);
   });
 });
 
 test('a temporary queue returns to its owner after a failover, and ends 60 s after its owner has left', async () => {
   const server = await DestinationServer.start();
-  const temporary = (previous: string | null, owner = OWNER) => server.handle((callbacks) => server.destinations.openTemporary(owner, previous, callbacks));
+  const temporary = (previous: string | null, owner = OWNER) =>
+    server.handle((callbacks) => server.destinations.openTemporary(owner, previous, callbacks));
   const { name } = temporary(null);
   await server.run(100_000);
   server.checkpoint();
@@ -176,23 +244,44 @@ test('a temporary queue returns to its owner after a failover, and ends 60 s aft
   const foreign = temporary(name, { ...OWNER, user: 'bob' });
   server.destinations.remove(foreign.name, () => undefined);
   const again = temporary(name);
-  expect([foreign.name === name, again.name, server.destinations.ownerOf(name), server.textsIn(name)]).toEqual([false, name, OWNER, ['reply']]);
+  expect([
+    foreign.name === name,
+    again.name,
+    server.destinations.ownerOf(name),
+    server.textsIn(name),
+  ]).toEqual([false, name, OWNER, ['reply']]);
   again.release();
   await server.run(55_000);
   expect(server.names).toEqual([name]);
   await server.run(10_000);
-  expect([server.names, server.deleted, server.send(name, ['late'])]).toEqual([[], [foreign.name, name], ['unknown']]);
+  expect([server.names, server.deleted, server.send(name, ['late'])]).toEqual([
+    [],
+    [foreign.name, name],
+    ['unknown'],
+  ]);
 });
 
 describe('consumers of a topic', () => {
-  const consume = (server: DestinationServer, more: Partial<Parameters<Destinations['consumeTopic']>[0]> = {}): Receiver => {
-    const selection = { filter: 't/+', selector: null, isNoLocal: false, container: 'shop', sharedAs: null, ...more };
+  const consume = (
+    server: DestinationServer,
+    more: Partial<Parameters<Destinations['consumeTopic']>[0]> = {},
+  ): Receiver => {
+    const selection = {
+      filter: 't/+',
+      selector: null,
+      isNoLocal: false,
+      container: 'shop',
+      sharedAs: null,
+      ...more,
+    };
     return new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {});
   };
 
   test('each get a copy by their selector and no-local, even without the journal', async () => {
     const server = await DestinationServer.start();
-    const readers = [{}, { isNoLocal: true }, { selector: "kind = 'a'" }].map((more) => consume(server, more));
+    const readers = [{}, { isNoLocal: true }, { selector: "kind = 'a'" }].map((more) =>
+      consume(server, more),
+    );
     server.submit([submission('t/1', 'own', { set: { kind: 'a' } })]);
     server.broker.publishTransient({ ...contentOf('t/1', 'passing'), qos: 0 }, null, 'other');
     server.commit();

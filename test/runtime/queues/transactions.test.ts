@@ -5,7 +5,14 @@ import { decodeOps, PAGING, type DuplicateId, type Op } from '../../../src/core/
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { JournalMessageReader } from '../../../src/rescue/journal-message-reader.ts';
 import { bodyOf, open, publish, subscribe } from '../../support/memory/broker-harness.ts';
-import { DestinationServer, limitsFor, numbered, Receiver, SENDER, submission } from './destination-harness.ts';
+import {
+  DestinationServer,
+  limitsFor,
+  numbered,
+  Receiver,
+  SENDER,
+  submission,
+} from './destination-harness.ts';
 
 const explicit = (text: string): { id: DuplicateId } => ({ id: { kind: 'explicit', text } });
 const resend = (text: string): { id: DuplicateId } => ({ id: { kind: 'resend', text } });
@@ -36,7 +43,9 @@ describe('a transaction', () => {
       if (step >= 2) server.commit();
       if (step >= 3) server.checkpoint();
       await server.failOver();
-      expect([server.textsIn('A'), server.textsIn('B')]).toEqual(step >= 2 ? [[], numbered(10)] : [numbered(10), []]);
+      expect([server.textsIn('A'), server.textsIn('B')]).toEqual(
+        step >= 2 ? [[], numbered(10)] : [numbered(10), []],
+      );
     },
   );
 
@@ -66,20 +75,27 @@ describe('a transaction', () => {
 
   test('is refused if the session of an MQTT subscriber has no space for all of it', async () => {
     const server = await DestinationServer.start();
-    server.commit(open('device', { queue: { messages: 2, bytes: 1e6, whenFull: 'refuse' } }), subscribe('device', 't'));
+    server.commit(
+      open('device', { queue: { messages: 2, bytes: 1e6, whenFull: 'refuse' } }),
+      subscribe('device', 't'),
+    );
     const outcomes = [3, 2].map((count) => {
       const transaction = server.destinations.beginTransaction();
       for (const text of numbered(count)) transaction.send(submission('t', text));
       return [server.commitTransaction(transaction), server.broker.sessionOf('device')?.queue.length];
     });
-    expect(outcomes).toEqual([['full', 0], ['accepted', 2]]);
+    expect(outcomes).toEqual([
+      ['full', 0],
+      ['accepted', 2],
+    ]);
   });
 
   test.each(['purged', 'lost', 'unknown'])('has no effect if its message or queue is %s', async (what) => {
     const server = await DestinationServer.start();
     server.send('A', ['m']);
     const { reader, transaction } = move(server);
-    if (what === 'purged') server.context.propose({ type: 'purgeQueue', queue: server.broker.queues.get('A')!.opId }, null);
+    if (what === 'purged')
+      server.context.propose({ type: 'purgeQueue', queue: server.broker.queues.get('A')!.opId }, null);
     else if (what === 'lost') reader.close('lost');
     else transaction.send(submission('$queue/none', 'm'));
     expect(server.commitTransaction(transaction)).toBe(what === 'unknown' ? what : 'gone');
@@ -87,23 +103,29 @@ describe('a transaction', () => {
     await server.failOver();
   });
 
-  test.each(['clean', 'lost'] as const)('keeps its messages from others if its consumer ends %s', async (end) => {
-    const server = await DestinationServer.start();
-    server.send('A', ['m']);
-    const { reader, transaction } = move(server);
-    const other = server.receiver('A');
-    // A clean close comes before the commit, and a lost connection during it.
-    if (end === 'clean') reader.close();
-    transaction.commit(SENDER, () => undefined);
-    reader.close(end);
-    expect([other.texts(), server.textsIn('A'), server.textsIn('B')]).toEqual([[], [], ['m']]);
-  });
+  test.each(['clean', 'lost'] as const)(
+    'keeps its messages from others if its consumer ends %s',
+    async (end) => {
+      const server = await DestinationServer.start();
+      server.send('A', ['m']);
+      const { reader, transaction } = move(server);
+      const other = server.receiver('A');
+      // A clean close comes before the commit, and a lost connection during it.
+      if (end === 'clean') reader.close();
+      transaction.commit(SENDER, () => undefined);
+      reader.close(end);
+      expect([other.texts(), server.textsIn('A'), server.textsIn('B')]).toEqual([[], [], ['m']]);
+    },
+  );
 
   test('rejects and fails messages with its commit, and settles those of a topic', async () => {
     const server = await DestinationServer.start();
     server.send('A', numbered(3));
     const selection = { filter: 't', selector: null, isNoLocal: false, container: 'c', sharedAs: null };
-    const [reader, topic] = [server.receiver('A'), new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {})];
+    const [reader, topic] = [
+      server.receiver('A'),
+      new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {}),
+    ];
     server.commit(publish('t', 'news'));
     const transaction = server.destinations.beginTransaction();
     transaction.reject(reader.next().unacked, 'no');
@@ -112,7 +134,11 @@ describe('a transaction', () => {
     transaction.acknowledge(topic.next().unacked);
     transaction.send(submission('$queue/A', 'new'));
     expect(server.commitTransaction(transaction)).toBe('accepted');
-    expect([reader.texts(), server.textsIn('DLQ.A'), server.broker.stats().queuedMessages]).toEqual([['2:1', 'new'], ['0', '1'], 4]);
+    expect([reader.texts(), server.textsIn('DLQ.A'), server.broker.stats().queuedMessages]).toEqual([
+      ['2:1', 'new'],
+      ['0', '1'],
+      4,
+    ]);
     server.checkpoint();
     await server.failOver();
   });
@@ -132,22 +158,33 @@ describe('duplicate detection', () => {
     server.commitTransaction(sending('a', 'a'));
     server.checkpoint();
     await server.failOver();
-    expect(server.commitTransaction(sending('a', 'b'), { ...SECOND, container: 'restarted' })).toBe('duplicate');
-    expect([server.textsIn('q'), server.send('other', ['a'], explicit('a'))]).toEqual([['a', 'b'], ['accepted']]);
+    expect(server.commitTransaction(sending('a', 'b'), { ...SECOND, container: 'restarted' })).toBe(
+      'duplicate',
+    );
+    expect([server.textsIn('q'), server.send('other', ['a'], explicit('a'))]).toEqual([
+      ['a', 'b'],
+      ['accepted'],
+    ]);
   });
 
-  test.each([false, true])('a resend is known only from another connection of its container (stored: %s)', async (isStored) => {
-    const server = await DestinationServer.start();
-    for (const _ of [1, 2]) expect(server.send('q', ['m'], resend('ID:1'))).toEqual(['accepted']);
-    if (isStored) server.checkpoint();
-    await server.failOver();
-    const outcomes = [
-      server.send('q', ['m'], resend('ID:1'), SECOND),
-      server.send('q', ['m'], resend('ID:1'), { ...SECOND, container: 'other' }),
-      server.send('elsewhere', ['m'], resend('ID:1'), SECOND),
-    ];
-    expect([outcomes.flat(), server.textsIn('q').length]).toEqual([['duplicate', 'accepted', 'accepted'], 3]);
-  });
+  test.each([false, true])(
+    'a resend is known only from another connection of its container (stored: %s)',
+    async (isStored) => {
+      const server = await DestinationServer.start();
+      for (const _ of [1, 2]) expect(server.send('q', ['m'], resend('ID:1'))).toEqual(['accepted']);
+      if (isStored) server.checkpoint();
+      await server.failOver();
+      const outcomes = [
+        server.send('q', ['m'], resend('ID:1'), SECOND),
+        server.send('q', ['m'], resend('ID:1'), { ...SECOND, container: 'other' }),
+        server.send('elsewhere', ['m'], resend('ID:1'), SECOND),
+      ];
+      expect([outcomes.flat(), server.textsIn('q').length]).toEqual([
+        ['duplicate', 'accepted', 'accepted'],
+        3,
+      ]);
+    },
+  );
 
   test('a container keeps as many IDs as its window, and loses them after ten minutes', async () => {
     const server = await DestinationServer.start({ paging: PAGING });
@@ -155,13 +192,22 @@ describe('duplicate detection', () => {
       server.checkpoint();
       return server.store.entries().filter(({ key }) => key[0] === KINDS.duplicateId).length;
     };
-    const send = (ids: string[], sender = SENDER): string[] => server.submit(ids.map((id) => submission('t', id, resend(id))), sender);
+    const send = (ids: string[], sender = SENDER): string[] =>
+      server.submit(
+        ids.map((id) => submission('t', id, resend(id))),
+        sender,
+      );
     send(numbered(700));
     expect(storedIds()).toBe(500);
     send(numbered(10, 'more'));
     await server.failOver();
     // A smaller window forgets nothing of the first connection.
-    expect(send(['new', '211', '699', '209'], { ...SECOND, window: 1 })).toEqual(['accepted', 'duplicate', 'duplicate', 'accepted']);
+    expect(send(['new', '211', '699', '209'], { ...SECOND, window: 1 })).toEqual([
+      'accepted',
+      'duplicate',
+      'duplicate',
+      'accepted',
+    ]);
     await server.run(601_000);
     send(numbered(250), { ...SENDER, container: 'other', window: 3 });
     expect(storedIds()).toBe(3);
@@ -174,16 +220,38 @@ describe('the operations', () => {
   const sends = [submission('t', 'a', resend('1')), submission('t', 'b', explicit('2'))];
   const ops: Op[] = [
     { type: 'submit', sender: SENDER, at: 7, ...submission('t', 'm') },
-    { type: 'transact', sender: SENDER, at: 8, sends, settles: [{ queue, numbers: [3] }], rejects: [{ queue, numbers: [4], why: 'no' }] },
+    {
+      type: 'transact',
+      sender: SENDER,
+      at: 8,
+      sends,
+      settles: [{ queue, numbers: [3] }],
+      rejects: [{ queue, numbers: [4], why: 'no' }],
+    },
     { type: 'endIdleQueue', queue },
     { type: 'markUnused', queue, since: 9 },
-    { type: 'requeue', queue, numbers: [3], why: '', isCounted: false, isFinal: false, at: 1, annotations: Buffer.from('x') },
+    {
+      type: 'requeue',
+      queue,
+      numbers: [3],
+      why: '',
+      isCounted: false,
+      isFinal: false,
+      at: 1,
+      annotations: Buffer.from('x'),
+    },
     {
       type: 'defineQueue',
       name: 's',
       origin: 'subscription',
       isAdopting: false,
-      settings: { readers: 'clients', filters: ['t'], qos: 1, bounds: { messages: 9, bytes: 99, whenFull: 'refuse' }, failuresMax: 2 },
+      settings: {
+        readers: 'clients',
+        filters: ['t'],
+        qos: 1,
+        bounds: { messages: 9, bytes: 99, whenFull: 'refuse' },
+        failuresMax: 2,
+      },
       terms: {
         ...{ owner: { container: 'c', user: 'u' }, subscription: { name: 'n', isGlobal: true } },
         ...{ selector: 'a = 1', isNoLocal: true, keepsExpired: true, unusedSince: 5 },
@@ -215,7 +283,16 @@ describe('the operations', () => {
   });
 
   test('show their messages to salvage', () => {
-    const found = new JournalMessageReader().read({ kind: 'batch', body: bodyOf(...ops.slice(0, 2), publish('t', 'c')), seq: 1 } as Entry);
-    expect(found.map(({ place, content }) => `${place.index} ${String(content.payload)}`)).toEqual(['0 m', '1 a', '2 b', '3 c']);
+    const found = new JournalMessageReader().read({
+      kind: 'batch',
+      body: bodyOf(...ops.slice(0, 2), publish('t', 'c')),
+      seq: 1,
+    } as Entry);
+    expect(found.map(({ place, content }) => `${place.index} ${String(content.payload)}`)).toEqual([
+      '0 m',
+      '1 a',
+      '2 b',
+      '3 c',
+    ]);
   });
 });

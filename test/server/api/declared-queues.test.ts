@@ -2,14 +2,19 @@
 import { expect, test } from 'vitest';
 import { MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
-import { automaticQueue, subscriptionQueue, temporaryQueue } from '../../../src/runtime/queues/client-queues.ts';
+import {
+  automaticQueue,
+  subscriptionQueue,
+  temporaryQueue,
+} from '../../../src/runtime/queues/client-queues.ts';
 import { AUTO_QUEUE_DEFAULTS } from '../../../src/runtime/queues/index.ts';
 import { capacityFor, publish } from '../../support/memory/broker-harness.ts';
 import { pubackPacket, publishPacket, subscribePacket } from '../../support/memory/connection-harness.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const create = (name: string, settings = {}) => ({ type: 'create', name, settings, raiseFormat: true }) as const;
+const create = (name: string, settings = {}) =>
+  ({ type: 'create', name, settings, raiseFormat: true }) as const;
 const refused = (code: string) => ({ kind: 'refused', code });
 
 test('the list has each queue with its messages, readers and dead letters, and details tell why', async () => {
@@ -22,7 +27,16 @@ test('the list has each queue with its messages, readers and dead letters, and d
   expect(page.queues.map(({ fill }) => fill > 0)).toEqual([false, true]);
   expect(page.queues).toMatchObject([
     { name: 'old', state: 'leftOver', messages: 0, bytes: 0, oldestAt: null, readers: 0, deadLetters: 0 },
-    { name: 'q', state: 'ready', origin: 'profile', messages: 2, bytes: 8, oldestAt: 77, readers: 1, deadLetters: 1 },
+    {
+      name: 'q',
+      state: 'ready',
+      origin: 'profile',
+      messages: 2,
+      bytes: 8,
+      oldestAt: 77,
+      readers: 1,
+      deadLetters: 1,
+    },
   ]);
   expect(page.details).toMatchObject({
     whenFull: 'refuse',
@@ -48,18 +62,35 @@ test('each queue has its drops, and the reason if it is not declared as in the p
 test('a queue that an operator creates is ready and collects messages, and `set` changes only what it names', async () => {
   const { server, api, command, list, waitingIn } = await queueOperator();
   const settings = { from: ['plant/#'], sizeMax: '1,5 MB', messagesMax: "1'000", whenFull: 'DropOldest' };
-  expect(await command(create('q', settings))).toEqual({ kind: 'done', messages: 0, isFull: false, warnings: [] });
+  expect(await command(create('q', settings))).toEqual({
+    kind: 'done',
+    messages: 0,
+    isFull: false,
+    warnings: [],
+  });
   const shop = server.connected('shop');
-  shop.send(publishPacket('plant/1', 'a', 1), publishPacket('$queue/q', 'b', 2), publishPacket('$queue/typo', 'c', 3));
+  shop.send(
+    publishPacket('plant/1', 'a', 1),
+    publishPacket('$queue/q', 'b', 2),
+    publishPacket('$queue/typo', 'c', 3),
+  );
   await nextTurn();
   expect([waitingIn('q'), shop.received(), shop.isOpen]).toEqual([['a', 'b'], '4002000140020002', false]);
-  expect(await command({ type: 'set', name: 'q', settings: { failuresMax: '0', messagesMax: 1 } })).toMatchObject({
+  expect(
+    await command({ type: 'set', name: 'q', settings: { failuresMax: '0', messagesMax: 1 } }),
+  ).toMatchObject({
     messages: 2,
     warnings: [expect.stringMatching(/more than its new limits.*push out the oldest/)],
   });
   expect(await list('q')).toMatchObject({
     queues: [{ name: 'q', state: 'ready', origin: 'operator', messages: 2 }],
-    details: { from: ['plant/#'], sizeMax: 1_500_000, messagesMax: 1, whenFull: 'dropOldest', failuresMax: 0 },
+    details: {
+      from: ['plant/#'],
+      sizeMax: 1_500_000,
+      messagesMax: 1,
+      whenFull: 'dropOldest',
+      failuresMax: 0,
+    },
   });
   expect(api.events.at(-1)?.fields).toEqual({
     order: 'queue',
@@ -84,16 +115,25 @@ test.each([
   ['q', { from: ['$SYS/#'] }, /^from: .* without \$share, \$SYS/],
   ['q', { from: ['$\u0000lockstep/#'] }, /^from: /],
   ['q', { from: Array.from({ length: 101 }, (_, n) => `t/${n}`) }, /^from: .* at most 100/],
-])('a name or setting that is not valid is refused before the format changes (%#)', async (name, settings, why) => {
-  const { broker, command, formats } = await queueOperator();
-  expect(await command(create(name, settings))).toEqual({ ...refused('LS_QUEUE_SETTINGS'), why: expect.stringMatching(why) });
-  expect([broker.queues.all(), formats.current]).toEqual([[], QUEUE_FORMATS]);
-});
+])(
+  'a name or setting that is not valid is refused before the format changes (%#)',
+  async (name, settings, why) => {
+    const { broker, command, formats } = await queueOperator();
+    expect(await command(create(name, settings))).toEqual({
+      ...refused('LS_QUEUE_SETTINGS'),
+      why: expect.stringMatching(why),
+    });
+    expect([broker.queues.all(), formats.current]).toEqual([[], QUEUE_FORMATS]);
+  },
+);
 
 test('names and filters that may not mean what was typed get the warnings of a profile', async () => {
   const { command, list } = await queueOperator();
   expect(await command(create('$queue/q', { from: ['plant/*'] }))).toMatchObject({
-    warnings: [expect.stringMatching(/^name: .* without \$queue\//), expect.stringMatching(/^from: .* wildcards of MQTT/)],
+    warnings: [
+      expect.stringMatching(/^name: .* without \$queue\//),
+      expect.stringMatching(/^from: .* wildcards of MQTT/),
+    ],
   });
   for (const name of ['__proto__', 'constructor']) await command(create(name));
   expect((await list()).queues.map(({ name, origin }) => `${name} ${origin}`)).toEqual([
@@ -115,25 +155,36 @@ test('`create` can be repeated, but changes no queue that exists; the number of 
   expect(await command(create('a', { messagesMax: 5 }))).toMatchObject(refused('LS_QUEUE_EXISTS'));
 });
 
-test.each(['create', 'set', 'purge'] as const)('the first `%s` needs both servers, and then the consent of the operator', async (type) => {
-  const { command, formats, list, send, waitingIn } = await queueOperator({ former: { old: TERMS } });
-  send('old', ['kept']);
-  formats.whyNot = 'the other server is not connected. Start it';
-  for (const raiseFormat of [false, true])
-    expect(await command({ type, name: 'old', raiseFormat })).toMatchObject({
-      ...refused('LS_QUEUE_RELEASES'),
-      why: expect.stringMatching(/needs both servers.* Start it$/),
+test.each(['create', 'set', 'purge'] as const)(
+  'the first `%s` needs both servers, and then the consent of the operator',
+  async (type) => {
+    const { command, formats, list, send, waitingIn } = await queueOperator({ former: { old: TERMS } });
+    send('old', ['kept']);
+    formats.whyNot = 'the other server is not connected. Start it';
+    for (const raiseFormat of [false, true])
+      expect(await command({ type, name: 'old', raiseFormat })).toMatchObject({
+        ...refused('LS_QUEUE_RELEASES'),
+        why: expect.stringMatching(/needs both servers.* Start it$/),
+      });
+    formats.whyNot = null;
+    expect(await command({ type, name: 'old' })).toMatchObject(refused('LS_QUEUE_FORMAT'));
+    expect(await list()).toMatchObject({
+      isFormatRaised: false,
+      queues: [{ state: 'leftOver', messages: 1 }],
     });
-  formats.whyNot = null;
-  expect(await command({ type, name: 'old' })).toMatchObject(refused('LS_QUEUE_FORMAT'));
-  expect(await list()).toMatchObject({ isFormatRaised: false, queues: [{ state: 'leftOver', messages: 1 }] });
-  expect(await command({ type, name: 'old', raiseFormat: true })).toMatchObject({ kind: 'done', messages: 1 });
-  expect(formats.current).toEqual(MANAGED_QUEUE_FORMATS);
-  // `create` and `set` take over a queue that has left the profile.
-  expect([(await list()).queues[0]?.state, waitingIn('old')]).toEqual(type === 'purge' ? ['leftOver', []] : ['ready', ['kept']]);
-  formats.whyNot = 'the other server is not connected. Start it';
-  expect(await command({ type: 'create', name: 'new' })).toMatchObject({ kind: 'done' });
-});
+    expect(await command({ type, name: 'old', raiseFormat: true })).toMatchObject({
+      kind: 'done',
+      messages: 1,
+    });
+    expect(formats.current).toEqual(MANAGED_QUEUE_FORMATS);
+    // `create` and `set` take over a queue that has left the profile.
+    expect([(await list()).queues[0]?.state, waitingIn('old')]).toEqual(
+      type === 'purge' ? ['leftOver', []] : ['ready', ['kept']],
+    );
+    formats.whyNot = 'the other server is not connected. Start it';
+    expect(await command({ type: 'create', name: 'new' })).toMatchObject({ kind: 'done' });
+  },
+);
 
 test('a queue of the profile is neither changed nor deleted, even if the profile gets it while the format changes', async () => {
   const { command, formats, profile, list } = await queueOperator({ queues: { q: TERMS } });
@@ -149,7 +200,9 @@ test('a queue of the profile is neither changed nor deleted, even if the profile
 });
 
 test('a purge deletes the messages or the dead letters, counts them without an alert, and keeps the readers', async () => {
-  const { server, command, send, fail, list, metadata, waitingIn } = await queueOperator({ queues: { q: TERMS } });
+  const { server, command, send, fail, list, metadata, waitingIn } = await queueOperator({
+    queues: { q: TERMS },
+  });
   send('q', ['bad', '1', '2']);
   fail('q', 0);
   const reader = server.connected('reader');
@@ -170,21 +223,26 @@ test('a purge deletes the messages or the dead letters, counts them without an a
   expect(row && queueText(row)).toMatch(/; 2 messages purged; 1 dead letter purged$/);
 });
 
-test.each(['end', 'delete'] as const)('`%s` removes a queue with its dead letters and its counts, and no internal one', async (type) => {
-  const { broker, command, send, fail, addForward, drops, formats } = await queueOperator({ former: { old: TERMS } });
-  addForward();
-  send('old', ['bad', 'good']);
-  fail('old', 0);
-  broker.drops.count('old', 'full', 1);
-  for (const name of ['none', 'forward/cloud', 'DLQ.old'])
-    for (const one of [type, 'set', 'purge', 'return'] as const)
-      expect(await command({ type: one, name })).toMatchObject(refused('LS_QUEUE_UNKNOWN'));
-  expect(await command({ type, name: 'old' })).toEqual({ kind: 'done', messages: 2, isFull: false });
-  expect([drops.of('old').full, formats.current]).toEqual([0, QUEUE_FORMATS]);
-  await command(create('made'));
-  expect(await command({ type, name: 'made' })).toMatchObject({ kind: 'done' });
-  expect(broker.queues.all().map(({ name }) => name)).toEqual(['forward/cloud']);
-});
+test.each(['end', 'delete'] as const)(
+  '`%s` removes a queue with its dead letters and its counts, and no internal one',
+  async (type) => {
+    const { broker, command, send, fail, addForward, drops, formats } = await queueOperator({
+      former: { old: TERMS },
+    });
+    addForward();
+    send('old', ['bad', 'good']);
+    fail('old', 0);
+    broker.drops.count('old', 'full', 1);
+    for (const name of ['none', 'forward/cloud', 'DLQ.old'])
+      for (const one of [type, 'set', 'purge', 'return'] as const)
+        expect(await command({ type: one, name })).toMatchObject(refused('LS_QUEUE_UNKNOWN'));
+    expect(await command({ type, name: 'old' })).toEqual({ kind: 'done', messages: 2, isFull: false });
+    expect([drops.of('old').full, formats.current]).toEqual([0, QUEUE_FORMATS]);
+    await command(create('made'));
+    expect(await command({ type, name: 'made' })).toMatchObject({ kind: 'done' });
+    expect(broker.queues.all().map(({ name }) => name)).toEqual(['forward/cloud']);
+  },
+);
 
 test('dead letters return to their queue as far as it has room, and the others stay', async () => {
   const { command, send, fail, waitingIn } = await queueOperator({ queues: { q: TERMS } });
@@ -200,7 +258,9 @@ test('dead letters return to their queue as far as it has room, and the others s
 });
 
 test('single dead letters are returned once or deleted, while a reader has them in flight', async () => {
-  const { server, command, send, fail, waitingIn, drops, formats } = await queueOperator({ queues: { q: TERMS } });
+  const { server, command, send, fail, waitingIn, drops, formats } = await queueOperator({
+    queues: { q: TERMS },
+  });
   send('q', ['a', 'b', 'c']);
   fail('q', 0, 1, 2);
   const reader = server.connected('reader');
@@ -211,7 +271,10 @@ test('single dead letters are returned once or deleted, while a reader has them 
     { messages: 1, missing: [9] },
     { messages: 0, missing: [1, 9] },
   ]);
-  expect(await command({ type: 'discard', name: 'q', numbers: [0, 1] })).toMatchObject({ messages: 1, missing: [1] });
+  expect(await command({ type: 'discard', name: 'q', numbers: [0, 1] })).toMatchObject({
+    messages: 1,
+    missing: [1],
+  });
   reader.send(pubackPacket(1));
   reader.finish();
   await nextTurn();
@@ -223,7 +286,7 @@ test('single dead letters are returned once or deleted, while a reader has them 
   expect(formats.current).toEqual(QUEUE_FORMATS);
 });
 
-test("single messages that a forward has set aside are queued again or removed", async () => {
+test('single messages that a forward has set aside are queued again or removed', async () => {
   const { api, addForward, commit, fail, waitingIn, drops } = await queueOperator();
   addForward();
   commit(...['a', 'b', 'c'].map((text) => publish('plant/1', text)));
@@ -240,7 +303,14 @@ test("single messages that a forward has set aside are queued again or removed",
 test('queues that clients have created are listed, except temporary ones, and an operator can keep or delete them', async () => {
   const { commit, command, list } = await queueOperator();
   const owner = { container: 'shop', user: null };
-  const subscription = { owner, name: 'news', isGlobal: false, filter: 't', selector: null, isNoLocal: false };
+  const subscription = {
+    owner,
+    name: 'news',
+    isGlobal: false,
+    filter: 't',
+    selector: null,
+    isNoLocal: false,
+  };
   const bounds = capacityFor(9);
   const queues = [
     automaticQueue('q', AUTO_QUEUE_DEFAULTS),

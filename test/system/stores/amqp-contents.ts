@@ -21,7 +21,8 @@ export const AMQP_GETS = { queue: ['urgent', 'usual', 'new'], subscription: ['ol
 export async function addAmqpListeners(pair: PairUnderTest): Promise<Record<ServerName, number>> {
   const first = await freePorts(2);
   const ports = { primary: first, secondary: first + 1 };
-  for (const name of SERVERS) pair.serverSettings[name].push('listeners.amqp.enabled=true', `listeners.amqp.port=${ports[name]}`);
+  for (const name of SERVERS)
+    pair.serverSettings[name].push('listeners.amqp.enabled=true', `listeners.amqp.port=${ports[name]}`);
   return ports;
 }
 
@@ -51,7 +52,12 @@ const subscribe = (connection: Connection, credit: number): Receiver =>
   connection.open_receiver({
     name: 'copper',
     credit_window: credit,
-    source: { address: TOPIC, durable: 2, expiry_policy: 'never', filter: rhea.filter.selector("metal = 'copper'") },
+    source: {
+      address: TOPIC,
+      durable: 2,
+      expiry_policy: 'never',
+      filter: rhea.filter.selector("metal = 'copper'"),
+    },
   });
 
 async function send(connection: Connection, address: string, messages: readonly Message[]): Promise<void> {

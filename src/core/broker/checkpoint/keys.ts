@@ -76,7 +76,8 @@ export function stateKey(kind: Kind, opId: OpId): Buffer {
 }
 
 export const pageKey = (queue: OpId, from: number): Buffer => numberedKey(KINDS.page, queue, from);
-export const failuresKey = (queue: OpId, number: number): Buffer => numberedKey(KINDS.failures, queue, number);
+export const failuresKey = (queue: OpId, number: number): Buffer =>
+  numberedKey(KINDS.failures, queue, number);
 
 function numberedKey(kind: number, queue: OpId, number: number): Buffer {
   const key = Buffer.allocUnsafe(KEY_BYTES + 8);

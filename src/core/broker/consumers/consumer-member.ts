@@ -83,7 +83,12 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     if (unacked !== null) unacked.delivery = TAKEN;
     const { message, history } = delivery;
     this.#untakenBytes -= message.bytes;
-    return { message, deliveryCount: history?.count ?? 0, annotations: history?.annotations ?? null, unacked };
+    return {
+      message,
+      deliveryCount: history?.count ?? 0,
+      annotations: history?.annotations ?? null,
+      unacked,
+    };
   }
 
   offer(isDraining = false): void {
@@ -101,7 +106,9 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     groups.awaitDrain(
       this,
       isDraining
-        ? () => (this.#isDrained = this.#untaken === 0 && this.#options.credit() > 0 && group.dispatcher.hasNothingFor(this))
+        ? () =>
+            (this.#isDrained =
+              this.#untaken === 0 && this.#options.credit() > 0 && group.dispatcher.hasNothingFor(this))
         : null,
     );
   }
@@ -118,7 +125,8 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void {
-    if (unacked.stage === 'lent') unacked.owner.requeue(unacked, why, annotations && Buffer.from(annotations));
+    if (unacked.stage === 'lent')
+      unacked.owner.requeue(unacked, why, annotations && Buffer.from(annotations));
   }
 
   reject(unacked: UnackedDelivery, why: string): void {

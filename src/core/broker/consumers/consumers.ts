@@ -34,7 +34,11 @@ export class Consumers {
   ofQueue(name: string, selector: string | null, options: ConsumerOptions): QueueConsumer {
     const { groups } = this.#state;
     const group = required(groups.queue(name), 'the queue of a consumer');
-    return new ConsumerMember(options, selectorFrom(selector), { groups, group, leave: (member) => group.leave(member) });
+    return new ConsumerMember(options, selectorFrom(selector), {
+      groups,
+      group,
+      leave: (member) => group.leave(member),
+    });
   }
 
   /** Returns null if the subscription exists with another filter or selector. */
@@ -42,9 +46,14 @@ export class Consumers {
     const { groups, router } = this.#state;
     const { name, filter, selector, noLocalFor, bounds } = subscription;
     const found = this.#subscriptions.get(name);
-    if (found !== undefined && (found.subscription.filter !== filter || found.subscription.selector !== selector))
+    if (
+      found !== undefined &&
+      (found.subscription.filter !== filter || found.subscription.selector !== selector)
+    )
       return null;
-    const group = found?.group ?? router.openLocalGroup({ group: name, filter }, MessageFilter.of(selector, noLocalFor), bounds);
+    const group =
+      found?.group ??
+      router.openLocalGroup({ group: name, filter }, MessageFilter.of(selector, noLocalFor), bounds);
     if (found === undefined) this.#subscriptions.set(name, { subscription, group });
     return new ConsumerMember(options, null, {
       groups,

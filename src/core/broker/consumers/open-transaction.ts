@@ -6,7 +6,9 @@ import type { TransactedWork, Submission } from '../operations/submission.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
 import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
-type Outcome = Readonly<{ type: 'acknowledge' } | { type: 'reject'; why: string } | { type: 'fail'; why: string | null }>;
+type Outcome = Readonly<
+  { type: 'acknowledge' } | { type: 'reject'; why: string } | { type: 'fail'; why: string | null }
+>;
 
 const ACKNOWLEDGE: Outcome = { type: 'acknowledge' };
 
@@ -44,7 +46,10 @@ export class OpenTransaction {
     const rejects: TransactedWork['rejects'][number][] = [];
     for (const [unacked, outcome] of this.#outcomes) {
       unacked.stage = 'committing';
-      const { number, source: { queue } } = unacked;
+      const {
+        number,
+        source: { queue },
+      } = unacked;
       if (!(queue instanceof DurableQueue)) continue;
       if (outcome.type === 'reject') rejects.push({ queue: queue.opId, numbers: [number], why: outcome.why });
       if (outcome.type !== 'acknowledge') continue;
@@ -54,7 +59,11 @@ export class OpenTransaction {
     }
     const sends = this.#sends;
     this.#sends = [];
-    return { sends, settles: Array.from(settled, ([{ opId }, numbers]) => ({ queue: opId, numbers })), rejects };
+    return {
+      sends,
+      settles: Array.from(settled, ([{ opId }, numbers]) => ({ queue: opId, numbers })),
+      rejects,
+    };
   }
 
   /** Applies the outcomes that the operation has not: failures, and all those for queues that are not replicated. */
@@ -64,7 +73,8 @@ export class OpenTransaction {
       if (!unacked.isQueued) unacked.finish();
       else if (outcome.type === 'acknowledge') owner.settle(unacked);
       else if (outcome.type === 'fail') owner.requeue(unacked, outcome.why);
-      else if (unacked.member.isAttached || !(unacked.source.queue instanceof DurableQueue)) owner.refuse(unacked, outcome.why);
+      else if (unacked.member.isAttached || !(unacked.source.queue instanceof DurableQueue))
+        owner.refuse(unacked, outcome.why);
       // A rejected dead letter stays with its consumer only until that closes.
       else owner.requeue(unacked, null);
     }
@@ -72,7 +82,8 @@ export class OpenTransaction {
 
   rollback(): void {
     this.#sends = [];
-    for (const [unacked] of this.#takeOutcomes()) unacked.owner.requeue(unacked, 'its transactions were rolled back');
+    for (const [unacked] of this.#takeOutcomes())
+      unacked.owner.requeue(unacked, 'its transactions were rolled back');
   }
 
   #add(unacked: UnackedDelivery, outcome: Outcome): void {

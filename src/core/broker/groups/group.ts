@@ -124,7 +124,8 @@ export class Group implements DispatchableGroup {
     this.#count(session, previous, -1);
     this.#count(session, subscription, 1);
     if (subscription.qos > 0) this.#setBounds(session);
-    if (this.#reliableMembers.durable > 0 && opId !== null && session.bounds) this.#begin(opId, session.bounds);
+    if (this.#reliableMembers.durable > 0 && opId !== null && session.bounds)
+      this.#begin(opId, session.bounds);
     this.#retire();
     if (session.consumer !== null) this.dispatcher.attach(session, session.consumer);
     return previous === undefined;
@@ -191,7 +192,8 @@ export class Group implements DispatchableGroup {
   applyRequeue({ numbers, isCounted, isFinal, annotations }: Extract<Op, { type: 'requeue' }>): Message[] {
     const declared = required(this.declared, 'the settings of the queue whose messages have failed');
     return this.#removeFailed(numbers, (durable, number) => {
-      if (isCounted || annotations !== undefined) durable.failures.add(number, isCounted ? 1 : 0, annotations);
+      if (isCounted || annotations !== undefined)
+        durable.failures.add(number, isCounted ? 1 : 0, annotations);
       if (isDeadLetterQueue(declared.name)) return false;
       return isFinal || (isCounted && hasFailedTooOften(declared, durable.failuresOf(number)));
     });
@@ -224,7 +226,10 @@ export class Group implements DispatchableGroup {
   route(message: Message): void {
     const { declared } = this;
     const qos = declared?.settings.qos ?? (this.#isForConsumers ? 1 : message.qos);
-    const isWanted = declared !== null || this.#isForConsumers || this.#reliableMembers.durable + this.#reliableMembers.local > 0;
+    const isWanted =
+      declared !== null ||
+      this.#isForConsumers ||
+      this.#reliableMembers.durable + this.#reliableMembers.local > 0;
     if (qos === 0 || !isWanted) return this.dispatcher.dispatchTransient(message);
     // The other server never gets a message without an op ID.
     if (declared !== null && message.opId === NO_OP_ID) return;
@@ -421,4 +426,7 @@ function discard(source: DispatchQueue<UnackedDelivery>, number: number): void {
 }
 
 const filterOf = ({ terms }: DeclaredQueue): MessageFilter | null =>
-  MessageFilter.of(terms?.selector ?? null, terms?.isNoLocal === true ? (terms.owner?.container ?? null) : null);
+  MessageFilter.of(
+    terms?.selector ?? null,
+    terms?.isNoLocal === true ? (terms.owner?.container ?? null) : null,
+  );

@@ -18,7 +18,9 @@ export class MessageFilter {
 
   /** Returns null if the subscription gets all messages. `noLocalFor`: the container whose messages it does not get. */
   static of(selector: string | null, noLocalFor: string | null): MessageFilter | null {
-    return selector === null && noLocalFor === null ? null : new MessageFilter(selectorFrom(selector), noLocalFor);
+    return selector === null && noLocalFor === null
+      ? null
+      : new MessageFilter(selectorFrom(selector), noLocalFor);
   }
 
   private constructor(selector: Selector | null, noLocalFor: string | null) {

@@ -23,7 +23,11 @@ export type QueueSettings = Readonly<{
   failuresMax: number;
 }>;
 
-export type DeclaredQueue = Readonly<{ name: string; settings: QueueSettings; terms?: QueueTerms | undefined }>;
+export type DeclaredQueue = Readonly<{
+  name: string;
+  settings: QueueSettings;
+  terms?: QueueTerms | undefined;
+}>;
 
 /** Messages that clients publish to this address go to the queue. */
 export const QUEUE_PREFIX = '$queue/';

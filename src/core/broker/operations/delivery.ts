@@ -45,4 +45,9 @@ export const deliveryOf = (
 });
 
 /** A message for a client that is connected at the moment. It is never queued or sent again. */
-export type TransientDelivery = Readonly<{ message: Message; isRetained: boolean; ids: readonly number[]; history?: DeliveryHistory }>;
+export type TransientDelivery = Readonly<{
+  message: Message;
+  isRetained: boolean;
+  ids: readonly number[];
+  history?: DeliveryHistory;
+}>;

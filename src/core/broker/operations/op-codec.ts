@@ -62,7 +62,14 @@ import type { Op, Will } from './op.ts';
 import { decodeOptionalFields, encodeOptionalFields } from './optional-fields.ts';
 import type { QueueBounds } from './queue-bounds.ts';
 import { decodeTerms, encodeTerms } from './queue-terms.ts';
-import { decodeSender, decodeSubmission, decodeWork, encodeSender, encodeSubmission, encodeWork } from './submission.ts';
+import {
+  decodeSender,
+  decodeSubmission,
+  decodeWork,
+  encodeSender,
+  encodeSubmission,
+  encodeWork,
+} from './submission.ts';
 import { decodeFilter, decodeSubscription, encodeFilter, encodeSubscription } from './subscription.ts';
 
 const KINDS = {
@@ -249,9 +256,21 @@ function decodeOp(reader: ByteReader): Op {
   switch (kind) {
     case KINDS.publish: {
       // A spread would take longer than reading the fields.
-      const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header } = decodeContent(reader);
+      const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header } =
+        decodeContent(reader);
       const from = reader.text() || null;
-      return { type: 'publish', address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header, from };
+      return {
+        type: 'publish',
+        address,
+        payload,
+        qos,
+        isRetained,
+        properties,
+        expiresAt,
+        arrivedAt,
+        header,
+        from,
+      };
     }
     case KINDS.openSession:
       return decodeOpen(reader);

@@ -9,7 +9,13 @@ import type { DeclaredQueue } from './declared-queue.ts';
 import type { MessageContent, OpId } from './message.ts';
 import type { QueueBounds } from './queue-bounds.ts';
 import type { QueueOrigin } from './queue-terms.ts';
-import { countOf, type Sender, type Submission, type SubmitOutcome, type TransactedWork } from './submission.ts';
+import {
+  countOf,
+  type Sender,
+  type Submission,
+  type SubmitOutcome,
+  type TransactedWork,
+} from './submission.ts';
 import type { SharedFilter, Subscription } from './subscription.ts';
 
 /** Published for a client that disconnects without a DISCONNECT. */

@@ -39,8 +39,16 @@ export function encodeTerms(writer: ByteWriter, origin: QueueOrigin, terms: Queu
   const { owner, subscription, selector, isNoLocal, keepsExpired, unusedSince } = terms;
   const field = (): ByteWriter => new ByteWriter(64);
   encodeOptionalFields(writer.u8(ORIGINS.indexOf(origin)), [
-    owner && field().text(owner.container).text(owner.user ?? '').take(),
-    subscription && field().text(subscription.name).u8(subscription.isGlobal ? 1 : 0).take(),
+    owner &&
+      field()
+        .text(owner.container)
+        .text(owner.user ?? '')
+        .take(),
+    subscription &&
+      field()
+        .text(subscription.name)
+        .u8(subscription.isGlobal ? 1 : 0)
+        .take(),
     selector === undefined ? undefined : Buffer.from(selector),
     isNoLocal === true ? FLAG : undefined,
     keepsExpired === true ? FLAG : undefined,

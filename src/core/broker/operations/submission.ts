@@ -1,6 +1,15 @@
 /** What the operations `submit` and `transact` carry: messages with their sender and their IDs for duplicate detection. */
 import type { ByteReader, ByteWriter } from '../../../base/index.ts';
-import { decodeContent, decodeOpId, encodeContent, encodeOpId, numbersIn, readList, writeList, writeNumbers } from './content-codec.ts';
+import {
+  decodeContent,
+  decodeOpId,
+  encodeContent,
+  encodeOpId,
+  numbersIn,
+  readList,
+  writeList,
+  writeNumbers,
+} from './content-codec.ts';
 import type { MessageContent, OpId } from './message.ts';
 
 /** The connection that sends messages. */

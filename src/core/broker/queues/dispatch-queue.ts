@@ -165,7 +165,14 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
 
   /** Forgets all records. When this server starts again, every message in the queue is available. */
   reset(): void {
-    for (const records of [this.#unacked, this.#leaving, this.#returned, this.#grouped, this.#cursors, this.delays])
+    for (const records of [
+      this.#unacked,
+      this.#leaving,
+      this.#returned,
+      this.#grouped,
+      this.#cursors,
+      this.delays,
+    ])
       records.clear();
     this.#maybeSentThrough = null;
   }
@@ -179,7 +186,12 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   }
 
   #returnedOf(number: number): Returned {
-    const returned = this.#returned.get(number) ?? { isRedelivery: false, failures: 0, releases: 0, annotations: null };
+    const returned = this.#returned.get(number) ?? {
+      isRedelivery: false,
+      failures: 0,
+      releases: 0,
+      annotations: null,
+    };
     this.#returned.set(number, returned);
     return returned;
   }

@@ -19,7 +19,12 @@ import type { Consumer } from './consumer-capacity.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
 import { type Selection, Selections } from './selections.ts';
 import { type DropContext, type SettledGroup, Settlements } from './settlements.ts';
-import { type DeliveryOwner, UnackedDelivery, type RequeuedDelivery, type GroupMember } from './unacked-deliveries.ts';
+import {
+  type DeliveryOwner,
+  UnackedDelivery,
+  type RequeuedDelivery,
+  type GroupMember,
+} from './unacked-deliveries.ts';
 
 /**
  * Maximum number of messages moved to a durable queue at the same time. They are in memory twice until they
@@ -316,7 +321,11 @@ export class Dispatcher implements DeliveryOwner {
    * Returns the next member in turn that can take the message, and what it gets; null if none can take it now. Members
    * without capacity are skipped until they have capacity again. `owner`: no other member may take it.
    */
-  #nextAssignment(candidates: Set<GroupMember>, queued: QueuedMessage, owner: object | null): Assignment | null {
+  #nextAssignment(
+    candidates: Set<GroupMember>,
+    queued: QueuedMessage,
+    owner: object | null,
+  ): Assignment | null {
     for (const member of candidates) {
       if (owner !== null && member !== owner) continue;
       const consumer = required(
@@ -420,7 +429,9 @@ export class Dispatcher implements DeliveryOwner {
   #peek(selection: Selection): AvailableMessage<UnackedDelivery> | null {
     const { durable, isRetired, local } = this.#group;
     const available = durable?.source.peek(selection, this.#dispatchedAt) ?? null;
-    return available === null && (durable === null || isRetired) ? local.peek(selection, this.#dispatchedAt) : available;
+    return available === null && (durable === null || isRetired)
+      ? local.peek(selection, this.#dispatchedAt)
+      : available;
   }
 
   /**

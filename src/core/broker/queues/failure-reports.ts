@@ -27,7 +27,12 @@ export class FailureReports {
     const last = this.#failures.at(-1);
     const { why, isCounted, isFinal, annotations } = failure;
     this.#size += 1;
-    if (last?.why === why && last.isCounted === isCounted && last.isFinal === isFinal && last.annotations === annotations)
+    if (
+      last?.why === why &&
+      last.isCounted === isCounted &&
+      last.isFinal === isFinal &&
+      last.annotations === annotations
+    )
       last.numbers.push(number);
     else this.#failures.push({ numbers: [number], ...failure });
   }

@@ -34,7 +34,8 @@ export class Selection implements CursorReader {
 /** A selector's text, or a browser. */
 type Key = string | Consumer;
 
-const keyOf = (consumer: Consumer): Key => (consumer.isBrowser === true ? consumer : (consumer.selector?.text ?? ''));
+const keyOf = (consumer: Consumer): Key =>
+  consumer.isBrowser === true ? consumer : (consumer.selector?.text ?? '');
 
 export class Selections {
   /** The members without a selector. It stays when it has none. */
@@ -74,7 +75,8 @@ export class Selections {
   takeTurn(dispatch: (selection: Selection) => boolean): boolean {
     if (this.#byKey === null) return dispatch(this.plain);
     for (const [key, selection] of this.#byKey) {
-      const hasDispatched = (selection.candidates.size > 0 || selection === this.plain) && dispatch(selection);
+      const hasDispatched =
+        (selection.candidates.size > 0 || selection === this.plain) && dispatch(selection);
       if (!hasDispatched) continue;
       this.#byKey.delete(key);
       this.#byKey.set(key, selection);

@@ -99,7 +99,9 @@ export class Settlements {
   /** See `DeliveryOwner.requeueUnacked` and redelivery.ts. */
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void {
     const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.durable?.source) : [];
-    const last = failed.filter((unacked) => this.#reportFailure(unacked, 'the connections of its readers were lost'));
+    const last = failed.filter((unacked) =>
+      this.#reportFailure(unacked, 'the connections of its readers were lost'),
+    );
     for (const unacked of last) unacked.stage = 'done';
     requeueForRedelivery(deliveries.filter(({ unacked }) => !last.includes(unacked)));
   }
@@ -109,7 +111,8 @@ export class Settlements {
     if (this.#settled.length > 0) ops.push({ type: 'settleShared', group: queue, numbers: this.#settled });
     if (this.#settled.length > 0) this.#settled = [];
     const { declared } = this.#group;
-    if (declared !== null) for (const op of this.#failures.takeOps(declared, queue, at, mayPropose)) ops.push(op);
+    if (declared !== null)
+      for (const op of this.#failures.takeOps(declared, queue, at, mayPropose)) ops.push(op);
   }
 
   clear(): void {

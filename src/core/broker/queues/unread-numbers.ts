@@ -42,7 +42,11 @@ export class UnreadNumbers {
       else high = middle;
     }
     let end = start;
-    for (let range = ranges[end]; range !== undefined && range.from <= merged.to; range = ranges[(end += 1)]) {
+    for (
+      let range = ranges[end];
+      range !== undefined && range.from <= merged.to;
+      range = ranges[(end += 1)]
+    ) {
       merged.from = Math.min(merged.from, range.from);
       merged.to = Math.max(merged.to, range.to);
     }

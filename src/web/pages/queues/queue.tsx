@@ -80,7 +80,9 @@ function ExistingQueue({
               <ChangeButton queue={queue} details={details} outcome={outcome} changed={refresh} />
             )}
             <PurgeButton queue={queue} outcome={outcome} changed={messages.refresh} />
-            {(origin ?? 'profile') !== 'profile' || state === 'leftOver' ? <DeleteButton queue={queue} /> : null}
+            {(origin ?? 'profile') !== 'profile' || state === 'leftOver' ? (
+              <DeleteButton queue={queue} />
+            ) : null}
           </>
         )}
       </PageTitle>
@@ -137,7 +139,10 @@ function QueueFacts({ queue, details }: QueueProps): JSX.Element {
                 </p>
               )),
         ],
-        ['limits', details && `${countWithNoun(details.messagesMax, 'message')}, ${sizeText(details.sizeMax)}`],
+        [
+          'limits',
+          details && `${countWithNoun(details.messagesMax, 'message')}, ${sizeText(details.sizeMax)}`,
+        ],
         ['when full', details && (WHEN_FULL[details.whenFull] ?? details.whenFull)],
         ['failures', details && failuresText(details.failuresMax)],
         ['origin', originText(queue)],
@@ -154,7 +159,8 @@ const failuresText = (failuresMax: number): string =>
 function originText({ origin, state }: QueueRow): JSX.Element {
   const text = queueOriginText({ origin });
   if (text !== null) return <>{text}</>;
-  if (state === 'leftOver') return <>It was removed from the profile, and collects messages until it is deleted.</>;
+  if (state === 'leftOver')
+    return <>It was removed from the profile, and collects messages until it is deleted.</>;
   return (
     <>
       The profile. To change or remove the queue, edit the profile of either server, and run{' '}
@@ -216,7 +222,8 @@ function PurgeButton({
       }
     >
       <p>
-        This deletes {what} permanently. The queue and its {deadLetters ? 'queued messages' : 'dead letters'} stay.
+        This deletes {what} permanently. The queue and its {deadLetters ? 'queued messages' : 'dead letters'}{' '}
+        stay.
       </p>
     </FormatButton>
   );
