@@ -41,7 +41,8 @@ export class JournalMessageReader {
       for (const op of decodeOps(body)) {
         index += 1;
         if ('at' in op) this.#recordTime(op.at);
-        const contents = op.type === 'transact' ? op.sends.map(({ content }) => content) : [this.#contentOf(op)];
+        const contents =
+          op.type === 'transact' ? op.sends.map(({ content }) => content) : [this.#contentOf(op)];
         for (const [n, content] of contents.entries())
           if (content !== null && !isInternalAddress(content.address))
             found.push({ place: { seq, index: index + n }, content, after: this.#after });

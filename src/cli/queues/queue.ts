@@ -38,7 +38,9 @@ export function addQueueCommand(program: Command): void {
       const width = Math.max(...page.queues.map(({ name }) => quoteClientId(name).length));
       for (const row of page.queues) {
         const origin = queueOriginText(row);
-        console.log(`${quoteClientId(row.name).padEnd(width)}  ${rowText(row, page.whyNot)}${origin === null ? '' : `; ${origin}`}`);
+        console.log(
+          `${quoteClientId(row.name).padEnd(width)}  ${rowText(row, page.whyNot)}${origin === null ? '' : `; ${origin}`}`,
+        );
       }
     });
   ownServerCommand(group, 'show <name>', 'show a queue, its readers, and its dead letters with their reasons')

@@ -2,7 +2,11 @@
 import { expect, test } from 'vitest';
 import { MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
-import { automaticQueue, subscriptionQueue, temporaryQueue } from '../../../src/runtime/queues/client-queues.ts';
+import {
+  automaticQueue,
+  subscriptionQueue,
+  temporaryQueue,
+} from '../../../src/runtime/queues/client-queues.ts';
 import { AUTO_QUEUE_DEFAULTS } from '../../../src/runtime/queues/index.ts';
 import { capacityFor, publish } from '../../support/memory/broker-harness.ts';
 import { pubackPacket, publishPacket, subscribePacket } from '../../support/memory/connection-harness.ts';
@@ -304,7 +308,14 @@ test('single messages that a forward has set aside are queued again or removed',
 test('queues that clients have created are listed, except temporary ones, and an operator can keep or delete them', async () => {
   const { commit, command, list } = await queueOperator();
   const owner = { container: 'shop', user: null };
-  const subscription = { owner, name: 'news', isGlobal: false, filter: 't', selector: null, isNoLocal: false };
+  const subscription = {
+    owner,
+    name: 'news',
+    isGlobal: false,
+    filter: 't',
+    selector: null,
+    isNoLocal: false,
+  };
   const bounds = capacityFor(9);
   const queues = [
     automaticQueue('q', AUTO_QUEUE_DEFAULTS),

@@ -81,7 +81,9 @@ function ExistingQueue({
               <ChangeButton queue={queue} details={details} outcome={outcome} changed={refresh} />
             )}
             <PurgeButton queue={queue} outcome={outcome} changed={messages.refresh} />
-            {(origin ?? 'profile') !== 'profile' || state === 'leftOver' ? <DeleteButton queue={queue} /> : null}
+            {(origin ?? 'profile') !== 'profile' || state === 'leftOver' ? (
+              <DeleteButton queue={queue} />
+            ) : null}
           </>
         )}
       </PageTitle>
