@@ -30,6 +30,8 @@ export function temporaryQueueOf({ kind, name }: Destination): string | null {
 export const temporaryAt = (queue: string, kind: 'temporaryQueue' | 'temporaryTopic'): Destination =>
   temporaryDestination(kind, queue.slice(TEMPORARY_QUEUE.length));
 
+export const topicAt = (filter: string): Destination => ({ kind: 'topic', address: filter, name: filter });
+
 export const isQueue = ({ kind }: Destination): boolean => kind === 'queue' || kind === 'temporaryQueue';
 
 export class Addressing {
@@ -52,6 +54,14 @@ export class Addressing {
     const excess = destination.kind === 'topic' ? excessOf(destination.address, { bytesMax, levelsMax }) : null;
     if (excess !== null) return new Refusal('LS_MQTT_TOPIC', CONDITION.invalidField, `the client ${excess}`);
     return this.check(destination, use) ?? destination;
+  }
+
+  /** Returns null if the client may read, empty or delete a subscription that somebody has made with this filter. */
+  checkStored(filter: string): Refusal | null {
+    if (filter.startsWith(this.naming.topicPrefix) || filter.startsWith('$'))
+      return this.check(topicAt(filter), 'receive');
+    const why = "a subscription with this name exists outside of the listener's topicPrefix. Use another name";
+    return refusal('LS_AMQP_DESTINATION', CONDITION.unauthorizedAccess, why);
   }
 
   /** Returns null if the client may use the destination now. Called for each message that it sends. */

@@ -10,14 +10,13 @@ import {
   type AmqpFields,
   type AmqpHandler as EngineHandler,
   type AmqpOpen,
-  type AmqpValue,
 } from '../../../core/amqp/index.ts';
 import type { LoginRefusal } from '../../access/index.ts';
 import type { Admitted } from '../client-admission.ts';
 import type { Connection } from '../connection.ts';
 import type { CloseAction, DisconnectReason } from '../disconnect-reason.ts';
 import type { ProtocolHandler } from '../protocol-handler.ts';
-import { ConnectedClient, SOLE_CONNECTION } from './connected-client.ts';
+import { ConnectedClient } from './connected-client.ts';
 import type { Containers } from './containers.ts';
 import type { AmqpContext } from './context.ts';
 import { quoted, refusal, type Refusal } from './errors.ts';
@@ -25,9 +24,9 @@ import type { FormatGate } from './format-gate.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { partingAfter, partingFor, type Parting } from './parting.ts';
 import { SaslLogin } from './sasl-login.ts';
+import { serverOpen, SOLE_CONNECTION } from './server-open.ts';
 
 const NO_BYTES = Buffer.alloc(0);
-const OFFERED = [SOLE_CONNECTION, 'ANONYMOUS-RELAY', 'SHARED-SUBS', 'DELAYED_DELIVERY'];
 /** Each of the client's messages is stored with its container ID. */
 const CONTAINER_ID_LENGTH_MAX = 256;
 /** Qpid JMS throws InvalidClientIDException for this, and retries with a failover URL. */
@@ -172,7 +171,7 @@ export class AmqpHandler implements ProtocolHandler {
     connection.identify(containerId, { protocol: 'AMQP 1.0', keepAliveSeconds: open.idleTimeout / 1000 });
     connection.setKeepAliveTimeout(2 * idleTimeout);
     context.traffic.connects += 1;
-    this.#engine.open({ offered: OFFERED, properties: this.#properties() });
+    this.#engine.open(serverOpen(this.#deps.version, this.#deps.peerReference(connection)));
     this.#scheduleHeartbeat();
   }
 
@@ -196,10 +195,12 @@ export class AmqpHandler implements ProtocolHandler {
     findRival()?.connection.readFirst();
     for (let rival = findRival(); rival !== null; rival = findRival()) {
       if (rival.connection.isLeaving) {
-        rival.connection.afterClose(() => {
+        const retry = (): void => {
           this.#open(open);
           this.#connection.read();
-        });
+        };
+        // By the next turn it is known whether the server is closing all connections.
+        rival.connection.afterClose(() => context.clock.soon(retry));
         return false;
       }
       const isSilent = context.clock.now() - rival.heardAt > context.amqp.idleTimeout;
@@ -211,18 +212,6 @@ export class AmqpHandler implements ProtocolHandler {
       rival.connection.close({ type: 'takenOver' });
     }
     return true;
-  }
-
-  /** Qpid JMS replaces the addresses in its URL with `failover-server-list`, so only an operator may set it. */
-  #properties(): AmqpFields {
-    const { version, peerReference } = this.#deps;
-    const properties = new Map<string, AmqpValue>(
-      Object.entries({ product: 'Lockstep', version, 'queue-prefix': 'queue://', 'topic-prefix': 'topic://' }),
-    );
-    const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(peerReference(this.#connection) ?? '') ?? [];
-    if (host === undefined) return properties;
-    const server = amqp.fields(Object.entries({ 'network-host': host, hostname: host, port: amqp.int(Number(port)) }));
-    return properties.set('failover-server-list', amqp.list([server]));
   }
 
   #scheduleHeartbeat(): void {

@@ -98,6 +98,8 @@ export class AmqpProtocol implements Protocol, AmqpService {
     for (const { name, origin, opId, terms, settings } of broker.queues.all()) {
       const [filter] = settings.filters;
       if (origin !== 'subscription' || terms?.owner === undefined || filter === undefined) continue;
+      // Other users may need a global subscription, and each of its links is checked.
+      if (terms.subscription?.isGlobal === true) continue;
       const { user, container: clientId } = terms.owner;
       const identity = { type: 'admitted', user, clientId, loginMethod: { kind: 'none' } } as const;
       const isAllowed = (user === null || access.isKnown(user)) && access.maySubscribe(identity, filter);

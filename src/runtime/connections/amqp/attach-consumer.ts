@@ -18,7 +18,7 @@ import {
   type Destination,
 } from '../../../core/translation/index.ts';
 import type { QueueHandle, SubscriptionName } from '../destinations.ts';
-import { isQueue, temporaryQueueOf } from './addressing.ts';
+import { isQueue, temporaryQueueOf, topicAt } from './addressing.ts';
 import { Consumer, type ConsumerDeps, type Sent } from './consumer.ts';
 import { destinationRefusal, notFound, overLimit, quoted, Refusal } from './errors.ts';
 import { detachNode, nodePropertiesFor, openCallbacks, openDynamic, type LinkNode } from './link-node.ts';
@@ -108,6 +108,10 @@ function subscribe(request: Request, deps: ConsumerDeps, whenInUse?: (why: Refus
   const { host } = deps;
   const { selector, isNoLocal } = filters;
   const subscription = subscriptionName(link, sharing, deps);
+  // All users share a global subscription, and another topic would empty it.
+  const stored = host.context.destinations().findSubscription(subscription);
+  const denied = stored === null ? null : host.addressing.checkStored(stored.filter);
+  if (denied !== null) return link.close(host.report(denied));
   const callbacks = openCallbacks(host, link, (handle) => {
     const node = { destination, handle, subscription };
     const consumer = new Consumer(link, node, false, deps);
@@ -134,9 +138,7 @@ function resumeSubscription(link: OutgoingLink<Sent>, deps: ConsumerDeps): void 
   const stored = host.context.destinations().findSubscription(subscription);
   if (stored === null)
     return link.close(notFound(`there is no durable subscription ${quoted(subscription.name)}`).toError());
-  const destination = { kind: 'topic', address: stored.filter, name: stored.filter } as const;
-  const denied = host.addressing.check(destination, 'receive');
-  if (denied !== null) return link.close(host.report(denied));
+  const destination = topicAt(stored.filter);
   const address = addressText(stored.filter, host.addressing.naming);
   const request = { link, destination, address, filters: filtersOf(stored), sharing };
   const node = { destination, handle: null, subscription };

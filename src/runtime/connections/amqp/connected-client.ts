@@ -22,9 +22,8 @@ import { Coordinator } from './coordinator.ts';
 import { refusal, type Refusal } from './errors.ts';
 import type { HostedLink, LinkHost } from './link-host.ts';
 import { attachProducer } from './producer.ts';
+import { SOLE_CONNECTION } from './server-open.ts';
 import { Transactions } from './transactions.ts';
-
-export const SOLE_CONNECTION = 'sole-connection-for-container';
 
 const DISCARDED = refusal('LS_AMQP_TRANSACTION', CONDITION.illegalState, 'has work on a link that has ended');
 

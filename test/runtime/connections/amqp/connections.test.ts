@@ -1,8 +1,12 @@
 /** AMQP connections through switchovers, silence and upgrades. The traps and faults are those of other brokers. */
 import { expect, test } from 'vitest';
 import { AMQP_FORMATS } from '../../../../src/core/pair/index.ts';
-import { amqpSource } from '../../../../src/core/amqp/index.ts';
+import { amqp, amqpSource } from '../../../../src/core/amqp/index.ts';
 import { adviceFor } from '../../../../src/core/verdict/index.ts';
+import { profileOptions, type Profile } from '../../../../src/profile/index.ts';
+import { serverOpen } from '../../../../src/runtime/connections/amqp/server-open.ts';
+import { peerReference } from '../../../../src/server/clients/peer-reference.ts';
+import { defaultsOf } from '../../../../src/verify/simulator/pair/sim-pair.ts';
 import { CURRENT_RELEASE, thirdRelease } from '../../../../src/verify/simulator/pair/sim-release.ts';
 import { AmqpPair } from '../../../support/memory/amqp-pair.ts';
 import { LONG_MS, TestPair } from '../../../support/memory/test-pair.ts';
@@ -32,6 +36,29 @@ test('a switchover answers the messages that were accepted before it closes', as
 test("trap 4: the open does not replace the addresses in the client's URL", async () => {
   const client = await (await AmqpPair.start()).connect();
   expect([...client.last('open').properties.keys()]).toEqual(['product', 'version', 'queue-prefix', 'topic-prefix']);
+});
+
+test('trap 4: only the `failover` of a further listener names the other server', () => {
+  const { peer, listeners } = defaultsOf(profileOptions) as Profile;
+  const profile = { peer, listeners: { ...listeners, more: { office: { failover: '[fd00::2]:5673' } } } } as unknown as Profile;
+  const listOf = (name: string) =>
+    serverOpen('1', peerReference(profile, { transport: 'tcp', listener: { name } })).properties.get('failover-server-list');
+  const other = { 'network-host': 'fd00::2', hostname: 'fd00::2', port: amqp.int(5673) };
+  expect([listOf('amqp'), listOf('more.office')]).toEqual([undefined, amqp.list([amqp.fields(Object.entries(other))])]);
+});
+
+test('a client that closes its socket and returns at once gets its client ID, after its last frames', async () => {
+  const pair = await AmqpPair.start();
+  const before = await pair.connect({ containerId: 'till' });
+  pair.secondary.freeze('process');
+  before.attach(true, { source: amqpSource({ address: 'queue://new' }) });
+  before.cut();
+  await pair.run(50);
+  const client = pair.dial();
+  client.open({ containerId: 'till' });
+  expect(await client.answers(100)).toEqual([]);
+  pair.secondary.thaw();
+  expect([await client.answers(), pair.server.amqp.size]).toEqual([['open'], 1]);
 });
 
 test('trap 5: a message that a silent client may have seen returns with a delivery-count, but has not failed', async () => {

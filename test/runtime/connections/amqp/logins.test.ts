@@ -179,3 +179,17 @@ test("another user with the same client ID gets neither a user's subscription no
   await bob.receiver('topic://a', DURABLE, { name: 's' });
   expect(bob.last('detach').error?.condition).toBe('amqp:unauthorized-access');
 });
+
+test('a global subscription outlives the rule of its creator, and a user who may not read it can neither empty nor delete it', async () => {
+  const pair = await guarded();
+  await pair.commit(rule('both', 'a'), rule('both', 'b'));
+  const client = await loggedIn(pair, 'ann');
+  const [source, name] = [{ ...DURABLE, capabilities: ['shared', 'global'] }, 's|global'];
+  client.detach(await client.receiver('topic://a', source, { name }), false);
+  await pair.commit(rule('both', 'a', 'removeRule'));
+  await client.receiver('topic://b', source, { name });
+  expect(client.last('detach').error?.condition).toBe('amqp:unauthorized-access');
+  client.attach(true, { name, desired: source.capabilities });
+  expect(await client.answers()).toEqual(['attach h2 refused', 'detach h2 closed amqp:unauthorized-access']);
+  expect(pair.server.broker.queues.all().map(({ settings }) => settings.filters)).toEqual([['a']]);
+});
