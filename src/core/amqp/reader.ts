@@ -297,7 +297,7 @@ export class AmqpReader {
       while (value.length * 2 < count) value.push([this.#value(depth), this.#value(depth)]);
       result = { type, value };
     }
-    if (this.#at < this.#end) throw malformedAmqp('1.2', `a ${type} that is longer than its items`);
+    if (this.#at < this.#end) throw malformedAmqp('1.2', `bytes after the last item of its ${type}`);
     this.#end = outerEnd;
     return result;
   }

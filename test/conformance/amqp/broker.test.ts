@@ -255,7 +255,7 @@ test('the commit fails if the queue of an accepted send was deleted [AMQP-4.4.4-
   const transactionId = await client.declare();
   client.send(await client.sender('q'), 'a', { transactionId });
   expect(await client.answers()).toEqual(['disposition #1 txn accepted']);
-  pair.server.destinations.remove('q', () => undefined);
+  await pair.commit({ type: 'endQueue', name: 'q' });
   await client.answers();
   client.discharge(transactionId, 'commit');
   expect(await client.answers()).toEqual(['disposition #2 rejected amqp:transaction:rollback']);

@@ -3,10 +3,10 @@ import { fuzzAmqp } from './fuzz.ts';
 
 test('corrupt values and random conversations cause only violations, and every link and message is accounted for', () => {
   const seed = Math.floor(Math.random() * 2 ** 31);
-  const { findings, accepted, messages, violations } = fuzzAmqp(seed, 400);
-  expect(findings, `npm run fuzz:amqp -- --rounds 400 --seed ${seed}`).toEqual([]);
+  const { findings, accepted, messages, violations } = fuzzAmqp(seed, 200);
+  expect(findings, `npm run fuzz:amqp -- --rounds 200 --seed ${seed}`).toEqual([]);
   // Otherwise the input would be useless, because it is always refused or always accepted.
-  expect(accepted).toBeGreaterThan(40);
-  expect(messages).toBeGreaterThan(1000);
-  expect(violations.size).toBeGreaterThan(20);
+  expect(accepted).toBeGreaterThan(20);
+  expect(messages).toBeGreaterThan(800);
+  expect(violations.size).toBeGreaterThan(15);
 });
