@@ -34,6 +34,7 @@ export { REASON, reasonName, REASONS, type Reason } from './reasons.ts';
 export {
   cappedExpiry,
   MqttSession,
+  secondsLeft,
   type ClientReply,
   type PendingAck,
   type AuthResult,

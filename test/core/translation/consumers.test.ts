@@ -113,6 +113,12 @@ test('a subscriber gets past a malformed body, and past one that is too long onl
   expect([isOpen, ...packets.map(({ payload }) => payload)]).toEqual([true, MALFORMED, Buffer.from('next')]);
 });
 
+test('a message that expires in the year 9999 reaches a subscriber with the longest expiry of MQTT', async () => {
+  const sent = { body: 'late', absolute_expiry_time: new Date('9999-12-31') };
+  const { packets } = await throughBroker([amqpContent(sent, 't')]);
+  expect(packets).toMatchObject([{ payload: Buffer.from('late'), expirySeconds: 0xffff_ffff }]);
+});
+
 test('a message is translated once for all subscribers of a round', () => {
   const [cache, message] = [new PublishCache(), messageOf(amqpContent({ body: { a: 1 } }))];
   const first = cache.translate(message);

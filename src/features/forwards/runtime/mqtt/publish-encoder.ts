@@ -11,6 +11,7 @@ import {
   encodePublish,
   pairsPassed,
   publishSize,
+  secondsLeft,
   withPair,
   type Connack,
   type ProtocolLevel,
@@ -117,7 +118,7 @@ export class PublishEncoder {
       message: { expiresAt },
       qos,
     } = queued;
-    const left = expiresAt === null ? 0 : Math.ceil((expiresAt - link.now()) / 1000);
+    const left = secondsLeft(expiresAt, link.now()) ?? 0;
     return {
       qos,
       packetId,
