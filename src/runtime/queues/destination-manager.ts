@@ -10,6 +10,7 @@ import {
   OpenTransaction,
   queueAddress,
   totalOf,
+  TRANSACTION_COPIES_MAX,
   type ConsumerOptions,
   type DeclaredQueueView,
   type OpOutcome,
@@ -68,6 +69,7 @@ const LIMITS = {
 } as const;
 
 const NOTHING_TO_COMMIT: SubmitOutcome = { type: 'accepted', duplicates: 0 };
+const TOO_MANY_COPIES: SubmitOutcome = { type: 'rejected', why: 'copies', address: '' };
 
 export class DestinationManager implements Destinations, BrokerPlugin {
   readonly #deps: DestinationManagerDeps;
@@ -290,9 +292,19 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const work = open.prepare();
     if (work === null) return finish(MESSAGE_GONE);
     if (work.sends.length + work.settles.length + work.rejects.length === 0) return finish(NOTHING_TO_COMMIT);
+    if (this.#hasTooManyCopies(work.sends)) return finish(TOO_MANY_COPIES);
     propose({ type: 'transact', sender, at: pairClock.now(), ...work }, (result) =>
       finish(submitOutcomeOf(result)),
     );
+  }
+
+  #hasTooManyCopies(sends: readonly Submission[]): boolean {
+    let copies = 0;
+    return sends.some(({ content }) => {
+      const { sessions, groups } = this.#context.broker.recipientsOf(content.address);
+      copies += sessions.length + groups.length;
+      return copies > TRANSACTION_COPIES_MAX;
+    });
   }
 
   #queueOf(name: string): DeclaredQueueView | null {

@@ -118,6 +118,16 @@ describe('a transaction', () => {
     },
   );
 
+  test('is refused if its subscribers would get more messages than a server can apply at once', async () => {
+    const server = await DestinationServer.start();
+    const transaction = server.destinations.beginTransaction();
+    for (const text of numbered(501)) transaction.send(submission('t', text));
+    const selection = { filter: 't', selector: 'FALSE', isNoLocal: false, container: 'c', sharedAs: null };
+    for (let n = 0; n < 1000; n += 1)
+      new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {});
+    expect(server.commitTransaction(transaction)).toBe('copies');
+  });
+
   test('rejects and fails messages with its commit, and settles those of a topic', async () => {
     const server = await DestinationServer.start();
     server.send('A', numbered(3));

@@ -40,15 +40,19 @@ export const DUPLICATE_ID_LENGTH_MAX = 256;
  */
 export type Submission = Readonly<{ content: MessageContent; duplicateId: DuplicateId | null }>;
 
+/** Maximum number of recipients for all messages of a transaction, which both servers apply without a pause. */
+export const TRANSACTION_COPIES_MAX = 500_000;
+
 export type SubmitOutcome = Readonly<
   /** Also if a topic has no subscriber. `duplicates`: how many messages were left out because their IDs are known. */
   | { type: 'accepted'; duplicates: number }
   /**
    * Nothing was changed, and no ID is kept. `full`: a queue that refuses has no space. `tooLarge`: a queue could never
    * hold the message. `unknown`: the address names a queue that does not exist. `gone`: a message that the transaction
-   * acknowledges has left its queue or its consumer. `address`: that of the message; empty for `gone`.
+   * acknowledges has left its queue or its consumer. `copies`: see `TRANSACTION_COPIES_MAX`. `address`: that of the
+   * message; empty for `gone` and `copies`.
    */
-  | { type: 'rejected'; why: 'full' | 'tooLarge' | 'unknown' | 'gone'; address: string }
+  | { type: 'rejected'; why: 'full' | 'tooLarge' | 'unknown' | 'gone' | 'copies'; address: string }
 >;
 
 /** Messages of a declared queue. `queue`: its op ID. */

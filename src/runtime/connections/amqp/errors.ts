@@ -1,6 +1,6 @@
 /** The errors of AMQP clients that concern the broker. `core/amqp/errors.ts` has those of the protocol itself. */
 import { amqpError, CONDITION, type AmqpError, type AmqpFields, type AmqpViolation } from '../../../core/amqp/index.ts';
-import type { SubmitOutcome } from '../../../core/broker/index.ts';
+import { TRANSACTION_COPIES_MAX, type SubmitOutcome } from '../../../core/broker/index.ts';
 import type { DestinationRefusal } from '../destinations.ts';
 
 /** A client's text, short and quoted. */
@@ -80,6 +80,8 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
       return overLimit(`the message is larger than the sizeMax of a queue for ${quoted(address)}`);
     case 'unknown':
       return notFound(`the queue ${quoted(address)} does not exist`);
+    case 'copies':
+      return overLimit(`its subscribers would get more than ${TRANSACTION_COPIES_MAX} messages in all. Commit more often`);
     case 'gone':
       return notFound('a message that it acknowledged has left its queue or its consumer');
   }
