@@ -261,8 +261,9 @@ export class Router {
     let noLocals = 0;
     this.#tree.match(address, (session, subscription) => {
       if (session instanceof Group) {
-        // Several filters of a declared queue may match.
-        if (session.declared === null || !groups.includes(session)) groups.push(session);
+        // Several filters of a declared queue may match. Subscriptions have only one, and may be too many to search.
+        const hasOneFilter = session.declared === null || session.declared.terms?.subscription !== undefined;
+        if (hasOneFilter || !groups.includes(session)) groups.push(session);
         return;
       }
       if (subscription === null) return;
