@@ -16,6 +16,8 @@ const KEPT_MS = { resend: 10 * 60_000, explicit: 24 * 3_600_000 } as const;
 const EXPLICIT_MAX = 20_000;
 /** Maximum number of IDs of one kind, for all scopes together. */
 const TOTAL_MAX = 200_000;
+/** The same for the characters of their texts, scopes and addresses, because an address can be long. */
+const TOTAL_LENGTH_MAX = 48_000_000;
 
 /** The IDs that are compared with each other: resend IDs of one container, or explicit IDs of one address. */
 type Scope = {
@@ -37,6 +39,8 @@ type Entry = Recorded & {
   older: Entry | null;
   newer: Entry | null;
 };
+
+const lengthOf = ({ text, scope, address }: Entry): number => text.length + scope.name.length + address.length;
 
 export class DuplicateIds {
   readonly #lists: Readonly<Record<Kind, IdList>>;
@@ -93,6 +97,7 @@ class IdList {
   #oldest: Entry | null = null;
   #newest: Entry | null = null;
   #size = 0;
+  #length = 0;
 
   constructor(kind: Kind, checkpoints: CheckpointTracker) {
     this.#kind = kind;
@@ -114,6 +119,7 @@ class IdList {
     for (let n = 0; n < 2; n += 1)
       if (this.#oldest !== null && (this.#oldest.at < keptFrom || this.#size > TOTAL_MAX))
         this.#removeOldestOf(this.#oldest.scope);
+    while (this.#oldest !== null && this.#length > TOTAL_LENGTH_MAX) this.#removeOldestOf(this.#oldest.scope);
   }
 
   append(name: string, { opId, text, address, connection, at }: Recorded): Entry {
@@ -139,6 +145,7 @@ class IdList {
     else older.newer = entry;
     this.#newest = entry;
     this.#size += 1;
+    this.#length += lengthOf(entry);
     if (scope.newest === null) scope.oldest = entry;
     else scope.newest.nextInScope = entry;
     scope.newest = entry;
@@ -179,6 +186,7 @@ class IdList {
     if (newer === null) this.#newest = older;
     else newer.older = older;
     this.#size -= 1;
+    this.#length -= lengthOf(entry);
     scope.oldest = entry.nextInScope;
     scope.size -= 1;
     if (scope.size === 0) this.#scopes.delete(scope.name);

@@ -1,6 +1,8 @@
 /** Transactions and duplicate detection. Source: docs/QUEUES.md; docs/reference/versions.md. */
 import { describe, expect, test } from 'vitest';
+import type { CheckpointTracker } from '../../../src/core/broker/checkpoint/checkpoint-tracker.ts';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
+import { DuplicateIds } from '../../../src/core/broker/duplicate-ids.ts';
 import { decodeOps, PAGING, type DuplicateId, type Op } from '../../../src/core/broker/index.ts';
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { JournalMessageReader } from '../../../src/rescue/journal-message-reader.ts';
@@ -195,6 +197,14 @@ describe('duplicate detection', () => {
       ]);
     },
   );
+
+  test('IDs with long addresses are forgotten sooner, so that they take no more memory', () => {
+    const ids = new DuplicateIds({} as CheckpointTracker); // It is not used without a checkpoint.
+    const address = 'a'.repeat(60_000);
+    const sent = numbered(1000).map((id) => submission(address, id, explicit(id)));
+    sent.forEach((one, n) => ids.add(SENDER, one, { seq: n + 1, index: 0 }, 0));
+    expect(sent.findIndex((one) => ids.has(SECOND, one))).toBe(201);
+  });
 
   test('a container keeps as many IDs as its window, and loses them after ten minutes', async () => {
     const server = await DestinationServer.start({ paging: PAGING });
