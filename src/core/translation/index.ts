@@ -17,5 +17,6 @@ export {
   type Naming,
 } from './addresses.ts';
 export { contentAt, readAmqpMessage, type IncomingMessage } from './from-amqp.ts';
+export { mqttText } from './mqtt-text.ts';
 export { mergeAnnotations, toAmqp, type OutgoingTerms } from './to-amqp.ts';
 export { toMqtt } from './to-mqtt.ts';

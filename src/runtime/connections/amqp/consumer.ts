@@ -22,7 +22,7 @@ import {
   type QueueConsumer,
   type UnackedDelivery,
 } from '../../../core/broker/index.ts';
-import { mergeAnnotations, toAmqp } from '../../../core/translation/index.ts';
+import { mergeAnnotations, mqttText, toAmqp } from '../../../core/translation/index.ts';
 import type { Transaction } from '../destinations.ts';
 import type { AmqpLinkView } from './amqp-service.ts';
 import { quoted, type Refusal } from './errors.ts';
@@ -240,5 +240,5 @@ function rejectionOf(outcome: AmqpOutcome): string | null {
   if (outcome.type === 'modified') return outcome.isUndeliverableHere ? 'a client found it undeliverable' : null;
   if (outcome.type !== 'rejected') return null;
   const reason = outcome.error?.description ?? outcome.error?.condition;
-  return reason === undefined ? 'a client rejected it' : `a client rejected it: ${quoted(reason)}`;
+  return reason === undefined ? 'a client rejected it' : `a client rejected it: ${mqttText(quoted(reason))}`;
 }

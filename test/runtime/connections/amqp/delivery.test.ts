@@ -29,6 +29,18 @@ test('fault 1: of accept, reject, accept in one turn, only the second is a dead 
   expect(pair.lengthOf('q')).toBe(0);
 });
 
+test('the reason of a dead letter has no character at which an MQTT client may disconnect', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('queue://q', '1');
+  const client = await pair.connect();
+  await client.consume('queue://q');
+  client.dispose(0, { type: 'rejected', error: amqpError('app:invalid', 'a\u0085\uffffb') });
+  await client.consume('queue://DLQ.q');
+  expect(client.received[1]?.message['message_annotations']).toMatchObject({
+    'x-opt-dead-letter-reason': 'a client rejected it: "a\ufffd\ufffdb"',
+  });
+});
+
 test('fault 2: messages that expire at a slow consumer never come twice, and are all accounted for', async () => {
   const pair = await AmqpPair.start({ journal: LARGE_JOURNAL });
   const client = await pair.connect();
