@@ -65,7 +65,7 @@ class Producer implements IncomingHandler, HostedLink {
   #last: (Pick<IncomingMessage, 'to' | 'toKind'> & Readonly<{ destination: Destination }>) | null = null;
   #capacity = -1;
   #uncommitted = 0;
-  /** Answers the client's detach when its messages have their outcomes. */
+  /** Answers the client's detach when its messages have their outcomes. Reading resumes then, even if the link has ended. */
   #onIdle: (() => void) | null = null;
 
   constructor(link: IncomingLink, node: LinkNode, { host, transactions }: ProducerDeps) {
@@ -135,7 +135,6 @@ class Producer implements IncomingHandler, HostedLink {
   }
 
   detached(end: LinkEnd): void {
-    this.#onIdle = null;
     this.#host.context.paused.delete(this);
     this.#host.remove(this);
     leaveNode(this.#host, this.#node, end);

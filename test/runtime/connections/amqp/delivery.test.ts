@@ -238,3 +238,19 @@ test('a deleted queue ends its links', async () => {
   await pair.commit({ type: 'endQueue', name: 'q' });
   expect(await client.answers()).toEqual([0, 1].map((link) => `detach h${link} closed amqp:resource-deleted`));
 });
+
+test('a client is read again if its queue is deleted while its detach waits for a message', async () => {
+  const pair = await AmqpPair.start();
+  const client = await pair.connect();
+  const link = await client.sender('queue://q');
+  const { destinations, replication } = pair.server;
+  const submit = destinations.submit.bind(destinations);
+  // The deletion has an entry of its own, just before the message.
+  destinations.submit = (...terms) => {
+    replication.pipeline.propose({ type: 'endQueue', name: 'q' }, () => pair.clock.after(1, () => submit(...terms)));
+  };
+  client.send(link, 'late');
+  client.detach(link);
+  client.close();
+  expect(await client.answers()).toEqual(['detach h0 closed amqp:resource-deleted', 'close']);
+});
