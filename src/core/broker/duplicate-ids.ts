@@ -40,7 +40,8 @@ type Entry = Recorded & {
   newer: Entry | null;
 };
 
-const lengthOf = ({ text, scope, address }: Entry): number => text.length + scope.name.length + address.length;
+const lengthOf = ({ text, scope, address }: Entry): number =>
+  text.length + scope.name.length + address.length;
 
 export class DuplicateIds {
   readonly #lists: Readonly<Record<Kind, IdList>>;

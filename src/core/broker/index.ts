@@ -98,7 +98,8 @@ export {
 export { OpenTransaction } from './consumers/open-transaction.ts';
 export { MESSAGE_GONE } from './submissions.ts';
 export { type QueueOrigin, type QueueOwner } from './operations/queue-terms.ts';
-export { TRANSACTION_COPIES_MAX,
+export {
+  TRANSACTION_COPIES_MAX,
   DUPLICATE_ID_LENGTH_MAX,
   type DuplicateId,
   type Sender,

@@ -7,7 +7,12 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { freePort } from '../../support/free-ports.ts';
 import { PairUnderTest } from '../../support/processes/pair.ts';
-import { FOURTH_WITH_AMQP, hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
+import {
+  FOURTH_WITH_AMQP,
+  hasForwards,
+  journalOf,
+  releasedProgram,
+} from '../../support/processes/releases.ts';
 import { addAmqpListeners, fillAmqp } from './amqp-contents.ts';
 import { fill, FORWARD, QUEUE, SETTINGS } from './contents.ts';
 
