@@ -29,6 +29,7 @@ const FROM: Readonly<Partial<Record<PlantName, number>>> = {
   qos2DuplicateLetThrough: 87,
   holdOutlivesBackup: 4,
   refillUnasked: 7,
+  acceptedBeforeCommit: 6,
 };
 
 /** The guarantee that a bug must break, if it was planted to test one checker. */
