@@ -139,8 +139,8 @@ test('all wrong variables are listed together', async () => {
   );
 });
 
-test('a web address that is more than a host and a port is refused', async () => {
-  const more = { LOCKSTEP_SETTINGS: 'web: { address: "https://a/b" }' };
+test('a web address that is neither a host nor an https address is refused', async () => {
+  const more = { LOCKSTEP_SETTINGS: 'web: { address: "ftp://a/b" }' };
   await expect(started(await scratchDirectory('container'), more)).rejects.toThrow(
     /web\.address.*a host and its port/,
   );
