@@ -3,7 +3,7 @@
  * it was started, because the profile may have another `down` by the next start, or none.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ProgramSpec } from '../../ports/index.ts';
 
@@ -51,10 +51,11 @@ export class UndoRecords {
   }
 }
 
-/** Returns undefined if the file is empty, or was cut short by a power failure. */
+/** Returns undefined if the file is empty, was cut short by a power failure, or is no record. */
 function programIn(file: string): ProgramSpec | undefined {
   try {
-    return JSON.parse(readFileSync(file, 'utf8')) as ProgramSpec; // Written by `add`.
+    const program = JSON.parse(readFileSync(file, 'utf8')) as ProgramSpec; // Written by `add`, if the name fits.
+    return program.name === basename(file) ? program : undefined;
   } catch {
     return undefined;
   }
