@@ -62,7 +62,7 @@ class Members {
   start(name: string, url = this.#database.url): void {
     const registered = new RegisteredServices({
       me: name,
-      services: SERVICES,
+      services: () => SERVICES,
       registry: registryOf({ ...this.#database, url }, name),
       heartbeatMs: HEARTBEAT_MS,
       leaseMs: LEASE_MS,
