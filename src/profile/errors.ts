@@ -9,7 +9,7 @@ const valueText = (key: string, found: string, wanted: string): string =>
   `${redactKey(key)}: found ${redactCredentials(found)}, expected ${wanted}`;
 
 export const profileErrors = {
-  LS_PROFILE_FILE: (file: string, why: string) => `${file} can't be read (${why}). Nothing was started`,
+  LS_PROFILE_FILE: (file: string, why: string) => `${file} can't be read (${why})`,
   LS_PROFILE_SYNTAX: (why: string) => `invalid YAML: ${redactCredentials(why)}`,
   LS_PROFILE_SET: (found: string) =>
     `found ${found}, expected key=value, for example timing.pingInterval=250`,

@@ -126,6 +126,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const forwarding = openForwards({
     ...common,
     triggers: () => running.current.triggers,
+    profilesDiffer: () => late.server?.settings.differs('forwards') === true,
     forwards,
     dropMonitor,
   });

@@ -57,6 +57,8 @@ const COLUMNS: readonly TableColumn<QueueRow>[] = [
 export function QueueState({ queue }: Readonly<{ queue: QueueRow }>): JSX.Element {
   const { state, messages, fill, oldestAt, whyNot } = queue;
   if (state === 'waits') return <StateLabel shape="wrong">{notCollectedText(whyNot)}</StateLabel>;
+  if (queue.mayBeInOtherProfile === true)
+    return <StateLabel shape="off">{"not in this server's profile"}</StateLabel>;
   if (state === 'leftOver') return <StateLabel shape="off">no longer in any profile</StateLabel>;
   if (messages === 0) return <StateLabel shape="off">empty</StateLabel>;
   const percent = fill < 0.01 ? 'under 1' : Math.floor(fill * 100);

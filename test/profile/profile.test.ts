@@ -246,5 +246,5 @@ test('the shipped secret is refused for a pair that others can reach, and no sec
 test('a profile that is not there is named', async () => {
   await expect(
     loadProfile({ file: '/nowhere/peer.yaml', server: 'primary', home: '/', sets: [], purpose: 'look' }),
-  ).rejects.toThrow("/nowhere/peer.yaml can't be read (there is no such file)");
+  ).rejects.toThrow("/nowhere/peer.yaml can't be read (there is no such file) [LS_PROFILE_FILE]");
 });

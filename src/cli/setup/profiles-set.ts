@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { AdminError, LIST_MS_MAX } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
-import { homeDirectory } from '../../profile/index.ts';
+import { homeDirectory, optionAt } from '../../profile/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
@@ -26,7 +26,9 @@ export function addProfilesSetCommand(profiles: Command): void {
   withProfiles(
     profiles
       .command('set <key=value...>')
-      .description('change settings in both profiles; those that need no restart apply at once')
+      .description(
+        'change settings, on both servers if they must be the same; those that need no restart apply at once',
+      )
       .option(
         '--on <server>',
         'server to change, if the servers can have different values; default: the server on this machine',
@@ -43,6 +45,8 @@ export function addProfilesSetCommand(profiles: Command): void {
       process.exit(exitCode('refused'));
     }
     for (const { on: server, fault } of found.faults) console.error(`${server}: ${fault.text}`);
+    const keys = changes.map(({ key }) => key);
+    console.log(scopeText(on, keys));
     for (const note of found.notes) console.log(note);
     console.log(
       found.isApplied === true
@@ -51,6 +55,18 @@ export function addProfilesSetCommand(profiles: Command): void {
     );
     process.exit(exitCode('done'));
   });
+}
+
+/** Says which servers have got the values of these keys. */
+export function scopeText(on: ServerName, keys: readonly string[]): string {
+  const shared = keys.filter((key) => optionAt(key)?.relation === 'same');
+  const own = keys.filter((key) => !shared.includes(key));
+  const other = otherServer(on);
+  const advice = `To change the ${other} too, run the command with --on ${other}.`;
+  return [
+    ...(shared.length === 0 ? [] : [`Changed on both servers: ${shared.join(', ')}.`]),
+    ...(own.length === 0 ? [] : [`Changed only on the ${on}: ${own.join(', ')}. ${advice}`]),
+  ].join('\n');
 }
 
 function parseChange(arg: string): Readonly<{ key: string; value: string }> {

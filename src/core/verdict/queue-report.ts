@@ -50,6 +50,8 @@ export type QueueReport = QueueFacts &
     state: 'ready' | 'waits' | 'leftOver';
     /** Absent in older releases. */
     origin?: 'profile' | 'operator' | undefined;
+    /** Only with `leftOver`: the servers have different `queues`. */
+    mayBeInOtherProfile?: boolean | undefined;
     messages: number;
     bytes: number;
     fill: number;
@@ -70,11 +72,14 @@ export function queueText(queue: QueueReport): string {
     countWithNoun(queue.readers, 'reader'),
     ...(queue.deadLetters === 0 ? [] : [countWithNoun(queue.deadLetters, 'dead letter')]),
     ...queueNotes(queue, true),
-    ...(queue.state === 'leftOver'
-      ? [`no longer in any profile; to remove it: lockstep queue end ${shellQuote(queue.name)}`]
-      : []),
+    ...(queue.state === 'leftOver' ? [leftOverText(queue)] : []),
   ].join('; ');
 }
+
+const leftOverText = ({ name, mayBeInOtherProfile = false }: QueueReport): string =>
+  mayBeInOtherProfile
+    ? "not in this server's profile, but the servers have different queues; run lockstep apply on either server"
+    : `no longer in any profile; to remove it: lockstep queue end ${shellQuote(name)}`;
 
 export const notCollectedText = (why = ''): string =>
   `not declared yet, so no messages are collected${why === '' ? '' : `: ${why}`}`;

@@ -23,6 +23,10 @@ export const declaredQueueSchema = z.object({
     .enum(['profile', 'operator'])
     .optional()
     .describe('operator: made with `create`, so `set` and `delete` work on it. Absent in older releases.'),
+  mayBeInOtherProfile: z
+    .boolean()
+    .optional()
+    .describe('With leftOver: the servers have different `queues`, so the other one may still have it.'),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,
@@ -77,9 +81,13 @@ export const declaredQueuesEndpoint = endpoint({
 
 type Row = z.infer<typeof declaredQueueSchema>;
 
-export function queueReportsOf(server: QueueReportDeps): Row[] {
+export function queueReportsOf(server: QueueReportDeps & Partial<Pick<ServerContext, 'settings'>>): Row[] {
   const factsOf = queueFactsIn(server);
-  return [...sharedQueueNames(server)].sort().map((name) => ({ ...rowOf(server, name), ...factsOf(name) }));
+  return [...sharedQueueNames(server)].sort().map((name) => {
+    const row = { ...rowOf(server, name), ...factsOf(name) };
+    const isInDoubt = row.state === 'leftOver' && server.settings?.differs('queues') === true;
+    return isInDoubt ? { ...row, mayBeInOtherProfile: true } : row;
+  });
 }
 
 export const isFormatRaised = ({ replication }: Pick<ServerContext, 'replication'>): boolean =>

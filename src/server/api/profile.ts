@@ -145,7 +145,7 @@ function localProfile(server: ServerContext, { principal }: RequestContext): Pro
   const audit = (why: string): void =>
     recordCommand(server, { order: 'profile', why }, principal.name, { kind: 'done' });
   return {
-    draft: async (changes) => ({ ...(await file.draft(changes)), canActivate: true }),
+    draft: async (changes) => ({ ...(await file.draft(changes, server.profile)), canActivate: true }),
     save: async (read, changes) => {
       settings.refuseIfBusy();
       const { former } = await file.save(read, changes);

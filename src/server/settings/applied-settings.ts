@@ -61,6 +61,12 @@ export class AppliedSettings {
     return this.#agreed.get(key);
   }
 
+  /** Returns true if the other server had another value for this shared key when it last reported. */
+  differs(key: string): boolean {
+    const theirs = this.#peer?.digests[key];
+    return theirs !== undefined && theirs.applied !== this.#ownDigests()[key]?.applied;
+  }
+
   /** Returns null if the file, this server and the other one agree. */
   report(): ProfileReport | null {
     const report = (this.#report ??= this.#newReport());

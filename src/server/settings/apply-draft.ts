@@ -114,7 +114,7 @@ export async function draftApply(
   const changedKeys = changes.map(({ path, kind }) =>
     [...path, ...(kind === 'added' ? ['enabled'] : [])].join('.'),
   );
-  const listening = await listenIssues(applied.profile, changedKeys);
+  const listening = await listenIssues(applied.profile, changedKeys, now.running.profile);
   const error = saveErrorFor(listening);
   if (error !== null) throw error;
   const warnings = [...after.warnings, ...listening]

@@ -4,13 +4,15 @@ import { SaveError } from './save-error.ts';
 
 const applyErrors = {
   LS_APPLY_AWAY: (other: ServerName, keys: string, why: string) =>
-    `nothing was changed, because the ${other} must get ${keys} too, and it is not responding (${why}). Start it, then run lockstep apply again. If it stays away, add --alone, and run lockstep apply once more when it is back`,
+    keys === ''
+      ? `nothing was changed, because the ${other} has gone away since the changes were shown (${why}). Run lockstep apply again`
+      : `nothing was changed, because the ${other} must get ${keys} too, and it is not responding (${why}). Start it, then run lockstep apply again. If it stays away, add --alone, and run lockstep apply once more when it is back`,
   LS_APPLY_OLD: (other: ServerName, keys: string) =>
     `nothing was changed, because the ${other} must get ${keys} too, and its release is older than 0.4.0. Upgrade it. Or make the same change in its profile and restart it while it is the standby; then run lockstep apply --alone here`,
   LS_APPLY_BUSY: (by: string) =>
     `nothing was changed, because ${by || 'another operator'} is applying a change at this moment. Try again when that is done`,
-  LS_APPLY_CHANGED: () =>
-    'nothing was changed, because a profile was edited after the changes were shown. Run lockstep apply again',
+  LS_APPLY_CHANGED: (returned?: ServerName) =>
+    `nothing was changed, because ${returned === undefined ? 'a profile was edited' : `the ${returned} came back`} after the changes were shown. Run lockstep apply again`,
   LS_APPLY_CONFLICT: (me: ServerName, other: ServerName, keys: string, why: string) =>
     `nothing was changed, because the profile of the ${other} has other values for ${keys}, and ${why}. To keep those, run lockstep apply --overwrite on the ${other}. To replace them with the values of the ${me}, add --overwrite here. With --dry-run, both only show the result`,
   LS_APPLY_STOP_BOTH: (keys: string) =>

@@ -84,8 +84,9 @@ type Checked = Readonly<{ server: ServerName }> & CheckedPart;
 
 export async function applyPair(pair: ApplyPair, request: ApplyRequest): Promise<ApplyReport | ApiRefusal> {
   try {
-    const { members, warnings, ...plan } = await planOf(pair, request);
-    if (request.hash !== undefined && request.hash !== plan.hash) throw applyError('LS_APPLY_CHANGED');
+    const { members, warnings, whyAway, ...plan } = await planOf(pair, request);
+    if (request.hash !== undefined && request.hash !== plan.hash)
+      throw outdatedError(request.hash, otherServer(pair.me), whyAway);
     const checked = await (request.hash === undefined
       ? Promise.all(members.map(({ server, steps, part }) => checkOn(server, steps.check(part))))
       : commit(pair, members, { id: request.id, by: request.by }));
@@ -136,8 +137,16 @@ async function planOf({ me, steps }: ApplyPair, { isAlone = false, overwrites = 
     return part === null ? [] : [{ server, steps: steps[server], part }];
   });
   const shown = members.map(({ part }) => [part.hash, part.keys, Object.keys(part.values)]);
-  const hash = createHash('sha256').update(JSON.stringify(shown)).digest('hex');
-  return { hash, file: mine.file, members, warnings };
+  const digest = createHash('sha256').update(JSON.stringify(shown)).digest('hex');
+  const whyAway = found instanceof PeerMissingError ? found.message : null;
+  // The first digit is the number of servers that take part.
+  return { hash: `${members.length}${digest.slice(1)}`, file: mine.file, members, warnings, whyAway };
+}
+
+/** Says why the plan with the hash `shown` no longer holds. `whyAway`: null if the other server takes part now. */
+function outdatedError(shown: string, other: ServerName, whyAway: string | null): SaveError {
+  if (whyAway !== null && shown.startsWith('2')) return applyError('LS_APPLY_AWAY', other, '', whyAway);
+  return applyError('LS_APPLY_CHANGED', whyAway === null && shown.startsWith('1') ? other : undefined);
 }
 
 async function commit(pair: ApplyPair, members: readonly Member[], ticket: ApplyTicket): Promise<Checked[]> {

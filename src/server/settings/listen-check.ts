@@ -25,24 +25,27 @@ type Machine = Readonly<{
 
 export const concernsListening = (key: string): boolean => LISTEN_KEY.test(key);
 
-/** `keys`: those that have changed. `probe`: tests pass one that asks no name service. */
-export async function listenIssues(
-  profile: Profile,
-  keys: readonly string[],
-  probe = probePort,
-): Promise<ProfileIssue[]> {
-  const {
-    listeners: { more, ...usual },
-    backchannel,
-    admin,
-    web,
-    server,
-  } = profile;
-  const sockets: readonly (readonly [string, Socket])[] = [
+/** Returns the sockets by their sections. */
+function socketsOf({ listeners, backchannel, admin, web }: Profile): ReadonlyMap<string, Socket> {
+  const { more, ...usual } = listeners;
+  return new Map<string, Socket>([
     ...Object.entries(usual).map(([name, one]) => [`listeners.${name}`, one] as const),
     ...Object.entries(more).map(([name, one]) => [`listeners.more.${name}`, one] as const),
     ...Object.entries({ backchannel, admin, web }),
-  ];
+  ]);
+}
+
+/**
+ * `keys`: those that have changed. `running`: the profile in use, if the server is running. `probe`: tests pass one that
+ * asks no name service.
+ */
+export async function listenIssues(
+  profile: Profile,
+  keys: readonly string[],
+  running?: Profile,
+  probe = probePort,
+): Promise<ProfileIssue[]> {
+  const { backchannel, server } = profile;
   const failureOf = (host: string, port: number): Promise<unknown> =>
     Promise.race([
       probe(host, port).then(
@@ -54,12 +57,14 @@ export async function listenIssues(
   // While no server runs, `profiles set` changes the profiles of both on one machine.
   const isElsewhere = async (): Promise<boolean> =>
     !keys.includes('backchannel.host') && (await failureOf(backchannel.host, 0)) !== null;
-  const found = sockets.map(async ([section, socket]): Promise<ProfileIssue[]> => {
+  const found = [...socketsOf(profile)].map(async ([section, socket]): Promise<ProfileIssue[]> => {
     const isChanged = (name: string): boolean => keys.includes(`${section}.${name}`);
     const isUsed = socket.enabled !== false && socket.port !== 0;
     const isOpened = isUsed && (isChanged('port') || isChanged('enabled'));
     if (!isChanged('host') && !isOpened) return [];
-    const problem = await problemOf(profile, socket, isOpened, { failureOf, isElsewhere });
+    const present = running === undefined ? undefined : socketsOf(running).get(section);
+    const isOwn = present?.port === socket.port && present.enabled !== false;
+    const problem = await problemOf(profile, socket, isOpened && !isOwn, { failureOf, isElsewhere });
     if (problem === null) return [];
     const { name, wanted, isWarning = false } = problem;
     const key = `${section}.${name}`;
@@ -107,7 +112,7 @@ async function floatingProblem(address: string): Promise<Problem | null> {
   return { name: 'host', wanted, isWarning: true };
 }
 
-/** Only a warning, because the port may be this server's own, or free by its next start. */
+/** Only a warning, because the port may be free by the server's next start. */
 function portProblem(failure: unknown, server: string): Problem | null {
   if (failure === null) return null;
   const wanted =

@@ -33,6 +33,7 @@ export type OpenSettings = Pick<LocalApply, 'refuseIfBusy' | 'activateSaved'> &
   Readonly<{
     apply: (request: Omit<ApplyRequest, 'id'>) => ReturnType<typeof applyPair>;
     report: () => ProfileReport | null;
+    differs: AppliedSettings['differs'];
     close: () => void;
   }>;
 
@@ -79,6 +80,7 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
         { ...request, id: random.id() },
       ),
     report: () => settings.report(),
+    differs: (key) => settings.differs(key),
     refuseIfBusy: () => local.refuseIfBusy(),
     activateSaved: (by) => local.activateSaved(by),
     close: () => stops.forEach((stop) => stop()),

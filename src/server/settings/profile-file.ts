@@ -2,7 +2,7 @@
  * Changes the profile of one server in its file. The caller passes the hash of the text that it has read. If the
  * file has changed since, nothing is written.
  */
-import { constants } from 'node:fs';
+import { constants, type Stats } from 'node:fs';
 import {
   access,
   mkdir,
@@ -14,6 +14,7 @@ import {
   rm,
   stat,
   writeFile,
+  type FileHandle,
 } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import {
@@ -95,18 +96,23 @@ export class ProfileFile {
     };
   }
 
-  async draft(changes: readonly ProfileChange[]): Promise<ProfileDraft> {
-    return this.#draft(await bytesIn(this.#request.file), changes);
+  /** `running`: the profile in use, if the server is running. */
+  async draft(changes: readonly ProfileChange[], running?: Profile): Promise<ProfileDraft> {
+    return this.#draft(await bytesIn(this.#request.file), changes, running);
   }
 
-  async #draft(bytes: Uint8Array, changes: readonly ProfileChange[]): Promise<ProfileDraft> {
+  async #draft(
+    bytes: Uint8Array,
+    changes: readonly ProfileChange[],
+    running?: Profile,
+  ): Promise<ProfileDraft> {
     const request = this.#request;
     const draft = await draftProfile(request, bytes, changes);
     const keys = changes.map(({ key }) => key).filter(concernsListening);
     // A copy of the other server's profile is only looked at.
     if (request.purpose === 'look' || keys.length === 0 || saveErrorFor(draft.faults) !== null) return draft;
     const { snapshot } = await checkText({ ...request, purpose: 'look' }, decodeText(draft.bytes));
-    return { ...draft, faults: [...draft.faults, ...(await listenIssues(snapshot.profile, keys))] };
+    return { ...draft, faults: [...draft.faults, ...(await listenIssues(snapshot.profile, keys, running))] };
   }
 
   /** Rejects with `SaveError` if the file has errors. */
@@ -283,13 +289,12 @@ const replace = (path: string, hash: string, bytes: Uint8Array): Promise<void> =
 
 async function writeAtomically(file: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${file}.tmp`;
-  const { uid, gid, mode } = await stat(file);
+  const former = await stat(file);
   await rm(temporary, { force: true });
   const handle = await open(temporary, 'wx', PRIVATE_FILE);
   try {
     await handle.writeFile(bytes);
-    await handle.chown(uid, gid);
-    await handle.chmod(mode & 0o777);
+    await copyPermissions(handle, former);
     await handle.sync();
     await rename(temporary, file);
   } catch (error) {
@@ -298,6 +303,18 @@ async function writeAtomically(file: string, bytes: Uint8Array): Promise<void> {
   } finally {
     await handle.close();
   }
+}
+
+/** An owner can't give a file to a group that it is not in. Nobody gains access through the group that it gets instead. */
+async function copyPermissions(handle: FileHandle, { uid, gid, mode }: Stats): Promise<void> {
+  try {
+    await handle.chown(uid, gid);
+  } catch (error) {
+    if (errorCode(error) !== 'EPERM' || (await handle.stat()).uid !== uid) throw error;
+    const common = (mode >> 3) & mode & 0o7;
+    return handle.chmod((mode & 0o700) | (common << 3) | common);
+  }
+  return handle.chmod(mode & 0o777);
 }
 
 /** Does nothing without a store: a new directory would look like the store of a server that has run. */

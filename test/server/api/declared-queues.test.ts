@@ -4,6 +4,7 @@ import { MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/ind
 import { queueText } from '../../../src/core/verdict/index.ts';
 import { publish } from '../../support/memory/broker-harness.ts';
 import { pubackPacket, publishPacket, subscribePacket } from '../../support/memory/connection-harness.ts';
+import { EndpointHarness } from './endpoint-harness.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -297,4 +298,24 @@ test('single messages that a forward has set aside are queued again or removed',
   expect([waitingIn('forward/cloud'), waitingIn('DLQ.forward/cloud')]).toEqual([['c'], ['b']]);
   expect(drops.of('DLQ.forward/cloud').purged).toBe(1);
   expect(api.events.at(-1)?.fields).toMatchObject({ why: 'remove cloud, dead letters 0 2' });
+});
+
+test('nobody is told to remove a queue or forward that the other server may have in its profile', async () => {
+  const { server } = await queueOperator({ former: { old: TERMS } });
+  const forwards = {
+    list: () => [{ name: 'far', state: 'leftOver', to: null, roomMs: null, todo: 'end it' }],
+  };
+  const context = { broker: server.broker, profile: { queues: {}, forwards: {} }, forwards };
+  const api = new EndpointHarness({
+    ...context,
+    replication: { formats: { current: QUEUE_FORMATS } },
+    settings: { differs: () => true },
+  });
+  const { queues } = await api.request('GET /declared-queues', {});
+  expect(queues.map(queueText)).toEqual([
+    expect.stringMatching(/not in this server's.*apply on either server$/),
+  ]);
+  expect((await api.request('GET /forwards', {})).forwards).toMatchObject([
+    { todo: 'Run `lockstep apply` on either server.' },
+  ]);
 });

@@ -22,7 +22,7 @@ export class EndpointHarness {
       changes: { serialised: (_: string, change: () => Promise<unknown>) => change() },
       dropMonitor: { flush: () => undefined },
       clientWaits: { ofEach: async () => () => null },
-      settings: { refuseIfBusy: () => undefined, activateSaved: async () => undefined },
+      settings: { refuseIfBusy: () => undefined, activateSaved: async () => undefined, differs: () => false },
       awayTimes: { isUnknown: () => false },
       log: { write: () => undefined },
       ...context,

@@ -394,3 +394,35 @@ for (const editor of SERVERS)
         expect([...outcomes]).toEqual(expect.arrayContaining(['they differ', 'both have 1']));
       },
     );
+
+test('a server that goes away or comes back after the plan is named as the cause', async () => {
+  const pair = await ApplyHarness.start();
+  await pair.edit('primary', 'log: { level: warn }\n');
+  const confirmAfter = async (event: () => unknown) => {
+    const plan = await pair.plan('primary');
+    await event();
+    return pair.server('primary').settings.apply({ by: 'ann', hash: plan.kind === 'done' ? plan.hash : '' });
+  };
+  expect(await confirmAfter(() => pair.kill('secondary'))).toMatchObject({
+    code: 'LS_APPLY_AWAY',
+    why: expect.stringContaining('the secondary has gone away'),
+  });
+  expect(await confirmAfter(() => pair.restart('secondary'))).toMatchObject({
+    code: 'LS_APPLY_CHANGED',
+    why: expect.stringContaining('the secondary came back'),
+  });
+});
+
+test('a server that has missed a queue knows that the profiles differ, also after the other one has failed', async () => {
+  const pair = await ApplyHarness.start();
+  pair.kill('secondary');
+  await pair.edit('primary', QUEUE);
+  await pair.apply('primary', { isAlone: true });
+  await pair.restart('secondary');
+  const { differs } = pair.server('secondary').settings;
+  pair.kill('primary');
+  expect([differs('queues'), differs('forwards')]).toEqual([true, false]);
+  await pair.restart('primary');
+  await pair.apply('primary', { overwrites: true });
+  expect(differs('queues')).toBe(false);
+});

@@ -29,7 +29,7 @@ async function probe(host: string, port: number): Promise<string> {
 
 async function issuesOf(change: string, ...more: string[]): Promise<string[]> {
   const profile = await loadProfile(requestWith(change, ...more));
-  const issues = await listenIssues(profile, [change.split('=')[0] ?? ''], probe);
+  const issues = await listenIssues(profile, [change.split('=')[0] ?? ''], undefined, probe);
   return issues.map(({ isWarning, text }) => `${isWarning === true ? 'warning' : 'error'} ${text}`);
 }
 
@@ -84,4 +84,10 @@ test("a port in use, and a host on the other server's machine, are only warnings
   expect(await issuesOf(`${HOST}=192.0.2.1`, ...elsewhere)).toEqual([
     expect.stringMatching(/^warning .* can't be checked/),
   ]);
+});
+
+test('the port that the running server has for this listener is not reported as in use', async () => {
+  const [key, taken] = ['listeners.mqtt.port', await loadProfile(requestWith('listeners.mqtt.port=1999'))];
+  expect(await listenIssues(taken, [key], taken, probe)).toEqual([]);
+  expect(await listenIssues(taken, [key], await loadProfile(requestWith()), probe)).toHaveLength(1);
 });

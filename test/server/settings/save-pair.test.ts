@@ -2,10 +2,11 @@
  * Saving settings in the profiles of a pair changes both files or neither, and never overwrites another person's
  * changes.
  */
-import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, open, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openAdmin } from '../../../src/admin/index.ts';
+import { scopeText } from '../../../src/cli/setup/profiles-set.ts';
 import {
   hashOf,
   loadProfile,
@@ -394,4 +395,26 @@ test('the address of a webhook lets its reader send messages, so no answer has i
   expect(answers[2]).toMatchObject({
     faults: [{ text: expect.stringMatching(/url is a secret/) as string }],
   });
+});
+
+test.each([
+  [0o640, 0o600],
+  [0o664, 0o644],
+])('an owner outside the group of the file saves it, and nobody gains access (%i)', async (before, after) => {
+  const pair = await newPair();
+  await chmod(pair.path('primary'), before);
+  const handle = await open(pair.path('primary'));
+  const chown = vi.spyOn(Object.getPrototypeOf(handle) as typeof handle, 'chown');
+  onTestFinished(() => chown.mockRestore());
+  await handle.close();
+  chown.mockRejectedValue(Object.assign(new Error('not permitted'), { code: 'EPERM' }));
+  expect(await pair.save([change('mqtt.inFlightMax', '24')])).toMatchObject({ kind: 'done' });
+  expect((await stat(pair.path('primary'))).mode & 0o777).toBe(after);
+});
+
+test('`profiles set` says which servers it has changed, and how to change the other one', () => {
+  expect(scopeText('primary', ['mqtt.qosMax', 'mqtt.inFlightMax']).split('\n')).toEqual([
+    'Changed on both servers: mqtt.qosMax.',
+    expect.stringMatching(/^Changed only on the primary: mqtt.inFlightMax\. .* --on secondary\.$/),
+  ]);
 });

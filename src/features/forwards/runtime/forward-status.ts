@@ -54,3 +54,13 @@ export type RefusalReason = string | null;
 
 /** How many messages were moved. `isFull`: the others stay where they are, because there is no space for them. */
 export type MoveResult = Readonly<{ messages: number; isFull: boolean }>;
+
+/** A forward is not left over for certain while the servers have different `forwards`, so nobody is told to remove it. */
+export const withOtherProfile = (status: ForwardStatus, profilesDiffer: () => boolean): ForwardStatus =>
+  status.state === 'leftOver' && profilesDiffer()
+    ? {
+        ...status,
+        why: "it is not in this server's profile, but the servers have different forwards",
+        todo: 'Run `lockstep apply` on either server.',
+      }
+    : status;

@@ -1,5 +1,5 @@
 /** Forwards: this server sends messages to other systems, and publishes what they send back. */
-export { type ForwardStatus, type StandbyForwardsReport } from './forward-status.ts';
+export { withOtherProfile, type ForwardStatus, type StandbyForwardsReport } from './forward-status.ts';
 export { ForwardAdmin } from './forward-admin.ts';
 export { forwardQueueName } from './flow-meter.ts';
 export { ForwardsPlugin } from './forwards-plugin.ts';

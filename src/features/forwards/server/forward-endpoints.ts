@@ -5,7 +5,7 @@ import { deadLetterQueueOf } from '../../../core/broker/index.ts';
 import { addressOrigin } from '../core/index.ts';
 import { serves } from '../../../core/pair/index.ts';
 import type { ForwardReport } from '../../../core/verdict/index.ts';
-import { forwardQueueName } from '../runtime/index.ts';
+import { forwardQueueName, withOtherProfile } from '../runtime/index.ts';
 import { withCommitTimeout, unconfirmedResult } from '../../../server/commit-timeout.ts';
 import { forwardApiErrors } from '../../../server/errors.ts';
 import type { ServerContext } from '../../../server/context.ts';
@@ -79,10 +79,12 @@ export const forwardSchema = z.object({
   ...queueFacts,
 });
 
-export function forwardReportsOf(server: QueueReportDeps & Pick<ServerContext, 'forwards'>): ForwardReport[] {
+export function forwardReportsOf(
+  server: QueueReportDeps & Pick<ServerContext, 'forwards' | 'settings'>,
+): ForwardReport[] {
   const factsOf = queueFactsIn(server);
   return server.forwards.list().map((status) => ({
-    ...status,
+    ...withOtherProfile(status, () => server.settings.differs('forwards')),
     to: status.to === null ? null : addressOrigin(status.to),
     roomMs: status.roomMs !== null && status.roomMs < TIME_TO_FULL_MS_MAX ? status.roomMs : null,
     ...factsOf(forwardQueueName(status.name)),

@@ -12,7 +12,7 @@ import {
 } from '../../../core/events/index.ts';
 import type { Triggers } from '../../alerts/options.ts';
 import { collectsNothing, dropReasonsText, notCollectedText } from '../../../core/verdict/index.ts';
-import type { ForwardAdmin, ForwardStatus } from '../runtime/index.ts';
+import { withOtherProfile, type ForwardAdmin, type ForwardStatus } from '../runtime/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { DropMonitor } from '../../../server/monitoring/drop-monitor.ts';
@@ -50,6 +50,8 @@ type Levels = Readonly<Record<'hours' | 'waiting' | 'aside', readonly number[]>>
 export type ForwardMonitorDeps = Readonly<{
   triggers: () => Triggers;
   forwards: Pick<ForwardAdmin, 'list'>;
+  /** Returns true if the other server has different `forwards`. */
+  profilesDiffer?: () => boolean;
   dropMonitor: Pick<DropMonitor, 'takeForwardDrops'>;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   recorder: Pick<EventRecorder, 'emit' | 'inherit'>;
@@ -98,9 +100,9 @@ export class ForwardMonitor {
   }
 
   #poll(): void {
-    const { forwards, metadata } = this.#deps;
+    const { forwards, metadata, profilesDiffer = () => false } = this.#deps;
     const reranked = this.#updateLevels();
-    const statuses = forwards.list();
+    const statuses = forwards.list().map((status) => withOtherProfile(status, profilesDiffer));
     const news = statuses.filter((status) => this.#evaluate(status)).length;
     for (const name of this.#observation.keys())
       if (!statuses.some((status) => status.name === name)) this.#observation.delete(name);

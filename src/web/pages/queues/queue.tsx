@@ -145,8 +145,14 @@ const failuresText = (failuresMax: number): string =>
     ? 'never make a message a dead letter'
     : `a message becomes a dead letter after ${countWithNoun(failuresMax, 'failure')}`;
 
-function originText({ origin, state }: QueueRow): JSX.Element {
+function originText({ origin, state, mayBeInOtherProfile }: QueueRow): JSX.Element {
   if (origin === 'operator') return <>created by an operator</>;
+  if (mayBeInOtherProfile === true)
+    return (
+      <>
+        The servers have different queues. Run <code>{withInstanceHint('lockstep apply')}</code> on either.
+      </>
+    );
   if (state === 'leftOver')
     return <>It was removed from the profile, and collects messages until it is deleted.</>;
   return (
