@@ -54,6 +54,8 @@ test('a pair is added to a running witness, gets a new key, and is removed', asy
   expect([await answerTo(text), await answerTo(other)]).toEqual(['refused', 'answered']);
 
   expect(lockstep('witness')).toMatch(/^0: a +the lock is free, no record yet +never asked\n$/);
+  // Without the profiles of init, the machine is only a witness.
+  Object.assign(options.env, { XDG_CONFIG_HOME: join(root, 'none'), LOCKSTEP_HOME: join(root, 'none') });
   expect(lockstep('--short')).toMatch(/^0: WITNESS .* is running\.\na +the lock is free.*\nDo now: nothing/);
   expect(lockstep('witness remove a')).toMatch(/^5: .*--yes/s);
   expect(lockstep('witness remove a --yes')).toMatch(/^0: .*Removed/s);
