@@ -50,3 +50,6 @@ export type AdminErrorCode = keyof typeof adminErrors;
 export class AdminError extends CodedError<AdminErrorCode> {
   override name = 'AdminError';
 }
+
+/** The server did not answer a request that it may have received. */
+export class InterruptedRequestError extends AdminError {}

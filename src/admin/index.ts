@@ -20,7 +20,7 @@ export {
   type ConfigurationFiles,
   type ConfigurationSource,
 } from './peer-configuration.ts';
-export { AdminError, adminErrors } from './errors.ts';
+export { AdminError, InterruptedRequestError, adminErrors } from './errors.ts';
 export { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 export { METRICS, metricsText, type MetricsSnapshot } from './metrics.ts';
 export {

@@ -4,7 +4,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { errorCode } from '../base/index.ts';
 import { keyedClient } from '../io/tls-port/index.ts';
 import { BATCH_HEADER, formatBatchHeader, type ChangeBatch } from './batch-header.ts';
-import { AdminError, adminErrors } from './errors.ts';
+import { AdminError, adminErrors, InterruptedRequestError } from './errors.ts';
 import { KeepAliveConnection } from './keep-alive-connection.ts';
 import { isPlainHttp, isWrongSecret, whyUntrusted } from './tls-errors.ts';
 import { ADMIN_KEY, adminToken, NAME_HEADER } from './token.ts';
@@ -57,7 +57,10 @@ export class AdminTransport {
   throwNoResponse(error: unknown, timeoutMs: number): never {
     if (error instanceof AdminError) throw error;
     const [why, todo] = explainNoResponse(error, timeoutMs);
-    throw new AdminError('LS_ADMIN_SILENT', adminErrors.LS_ADMIN_SILENT(this.address, why, todo));
+    const text = adminErrors.LS_ADMIN_SILENT(this.address, why, todo);
+    throw error instanceof RequestTimeoutError || isConnectionReset(error)
+      ? new InterruptedRequestError('LS_ADMIN_SILENT', text)
+      : new AdminError('LS_ADMIN_SILENT', text);
   }
 
   /** Sends a request and reads the whole response. */

@@ -52,7 +52,7 @@ export { type Random } from './random.ts';
 export { ThrottledWarnings } from './throttled-warnings.ts';
 export { encodeTextLike, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './decode-text.ts';
 export { otherServer, SERVERS, type ServerName } from './server-name.ts';
-export { filterWarning, isMqttText, isTopicFilter } from './topic-filter.ts';
+export { FILTER_LIST_ADVICE, filterWarning, isMqttText, isTopicFilter } from './topic-filter.ts';
 export { shellQuote, shellSplit } from './shell-quote.ts';
 export {
   bytesText,

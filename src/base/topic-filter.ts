@@ -16,13 +16,15 @@ export const isTopicFilter = (text: string): boolean =>
         level === '+' || (level === '#' && depth === levels.length - 1) || !/[+#]/.test(level),
     );
 
+export const FILTER_LIST_ADVICE = 'Write several as a list: [plant/#, hall/#]';
+
 /** Returns what to write instead of a valid filter that probably matches other topics than intended, or null. */
 export function filterWarning(filter: string): string | null {
   if (!isTopicFilter(filter)) return null;
   if (/[\r\n]/.test(filter))
-    return 'a topic filter without line ends. Write several as a list: [plant/#, hall/#]';
+    return `a topic filter without line ends. ${FILTER_LIST_ADVICE}`;
   if (/[,;]/.test(filter))
-    return 'one topic filter, but the separator is read as part of it. Write several as a list: [plant/#, hall/#]';
+    return `one topic filter, but the separator is read as part of it. ${FILTER_LIST_ADVICE}`;
   if (/\*|[/.]>$/.test(filter))
     return 'the wildcards of MQTT: + for one level, and # for all further levels. Other characters match only themselves';
   if (placeholderIn(filter) !== null)

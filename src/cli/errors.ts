@@ -41,8 +41,8 @@ export const cliErrors = {
   LS_CLI_RELOAD: (why: string) => `could not read the certificates: ${why}`,
   LS_CLI_CONFIRM: (expected: string, typed: string | null) =>
     `nothing was done, because the confirmation did not match. It must be exactly: ${expected}${typed === null ? `\nStandard input was empty. Type the confirmation in a terminal, or add --confirm "${expected}"` : ''}`,
-  LS_CLI_ASK: (what: string, flag: string) =>
-    `nothing was done, because ${what} was not confirmed. Without a terminal, add ${flag}`,
+  LS_CLI_ASK: (what: string, flag: string | null) =>
+    `nothing was done, because ${what} was not confirmed${flag === null ? ' with yes' : `. Without a terminal, add ${flag}`}`,
   LS_CLI_KEPT: (found: string) =>
     `nothing is set aside under the number ${found}; \`lockstep salvage list\` shows the numbers`,
   LS_CLI_DRILL: (why: string) => `the drill did not start: ${why}`,

@@ -4,13 +4,14 @@
  */
 import {
   AdminError,
+  InterruptedRequestError,
   LIST_MS_MAX,
   userRemovalText,
   type ChangeBatch,
   type ApiRefusal,
   type UserRemovalResult,
 } from '../../admin/index.ts';
-import { required, typedTextIssue, type ServerName } from '../../base/index.ts';
+import { typedTextIssue, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import type { Profile } from '../../profile/index.ts';
@@ -118,8 +119,19 @@ export async function sendToActive<T extends Readonly<{ kind: string; code?: str
   }
   // No server accepted. The error of a server that is responding is more useful than the refusal of the standby.
   const firstError = errors.find(({ code }) => code !== 'LS_ADMIN_SILENT');
-  if (firstError === undefined && standbyRefusal !== null) return standbyRefusal;
-  throw firstError ?? required(errors.at(-1), 'the error of a server that did not accept the command');
+  if (firstError !== undefined) throw firstError;
+  if (errors.length === 0 && standbyRefusal !== null) return standbyRefusal;
+  const isInterrupted = errors.some((error) => error instanceof InterruptedRequestError);
+  const why = [
+    isInterrupted
+      ? 'the command was interrupted. If it changes something, it may be partly or fully done'
+      : 'no active server was reached',
+    ...errors.map(({ message }) => message),
+    ...(standbyRefusal === null ? [] : ['The other server is not active']),
+    'Run the command again when `lockstep status` shows an active server',
+  ].join('. ');
+  if (standbyRefusal === null) throw new AdminError('LS_ADMIN_SILENT', why);
+  return { ...standbyRefusal, kind: isInterrupted ? 'failed' : 'refused', why };
 }
 
 /** Errors after which the other server is asked: this one is not responding, or runs an older release. */

@@ -2,7 +2,6 @@
 import { Option, type Command } from 'commander';
 import { countWithNoun, type ServerName } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import {
   clientsOf,
@@ -11,8 +10,8 @@ import {
   type ResponseOf,
   type TargetOptions,
 } from '../target-options.ts';
+import { notConfirmedError, readAnswer } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { readLine } from '../terminal/read-line.ts';
 import { RESTART_MS_MAX, restartServer } from './restart.ts';
 
 type ApplyOptions = TargetOptions &
@@ -113,14 +112,12 @@ async function confirm({ changes, restart }: Report, options: ApplyOptions): Pro
       ? [`restart to ${changes.length > 0 ? 'apply and ' : ''}restart ${namesOf(restart)}`]
       : []),
   ];
-  if (process.stdin.isTTY) {
-    if (restart.length > 0) console.log('Clients must reconnect when the active server restarts.');
-    process.stdout.write(`Type ${answers.join(', or ')}: `);
-  }
-  const typed = process.stdin.isTTY ? await readLine(process.stdin) : null;
+  if (process.stdin.isTTY && restart.length > 0)
+    console.log('Clients must reconnect when the active server restarts.');
+  const typed = await readAnswer(`Type ${answers.join(', or ')}: `);
   if (typed === 'restart') return true;
   if (typed === 'yes' || changes.length === 0) return options.restart;
-  throw new CliError('LS_CLI_ASK', cliErrors.LS_CLI_ASK('the change', '--yes'), exitCode('refused'));
+  throw notConfirmedError('the change', '--yes');
 }
 
 const namesOf = (servers: readonly ServerName[]): string =>

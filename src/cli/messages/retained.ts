@@ -71,8 +71,7 @@ async function list(typed: string | undefined, flags: Flags & Readonly<{ from?: 
   const own = message === null || from !== '' ? [] : [{ topic: message.topic, message, subtopics: 0 }];
   const rows = [...own, ...subtopics];
   if (rows.length === 0) return console.log(emptyText(topic, from));
-  const width = Math.min(TOPIC_WIDTH_MAX, Math.max(...rows.map((row) => quoteClientId(row.topic).length)));
-  for (const row of rows) console.log(`${quoteClientId(row.topic).padEnd(width)}  ${rowText(row)}`);
+  for (const line of retainedLines(rows)) console.log(line);
   const command = `lockstep retained list${topic === null ? '' : ` ${quoteClientId(topic)}`}`;
   if (next !== null)
     console.log(
@@ -87,13 +86,21 @@ function emptyText(topic: string | null, from: string): string {
   return `there are no retained messages${where}${from === '' ? '' : ` from ${quoteClientId(from)} on`}${hint}`;
 }
 
-const rowText = ({ message, subtopics }: Row): string =>
-  [
-    ...(subtopics === 0 ? [] : [countWithNoun(subtopics, 'subtopic')]),
-    ...(message === null
-      ? []
-      : [bytesText(message.bytes).padStart(9), messagePreview(message, PREVIEW_LENGTH)]),
-  ].join('  ');
+/** The columns are topic, subtopics (if any row has some), size and payload. */
+export function retainedLines(rows: readonly Row[]): string[] {
+  const below = ({ subtopics }: Row): string => (subtopics === 0 ? '' : countWithNoun(subtopics, 'subtopic'));
+  const width = Math.min(TOPIC_WIDTH_MAX, Math.max(...rows.map((row) => quoteClientId(row.topic).length)));
+  const belowWidth = Math.max(...rows.map((row) => below(row).length));
+  return rows.map((row) =>
+    [
+      quoteClientId(row.topic).padEnd(width),
+      ...(belowWidth === 0 ? [] : [below(row).padEnd(row.message === null ? 0 : belowWidth)]),
+      ...(row.message === null
+        ? []
+        : [bytesText(row.message.bytes).padStart(9), messagePreview(row.message, PREVIEW_LENGTH)]),
+    ].join('  '),
+  );
+}
 
 async function show(topic: string, flags: Flags & Readonly<{ format: PayloadFormat }>): Promise<void> {
   const level = await fetchLevel(flags, { topic, count: 0 });
@@ -134,7 +141,14 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
   }
   let deleted = 0;
   for (let part = await request({}); ; part = await request({ after: part.next })) {
-    if (part.kind !== 'done') return printRefusal(part);
+    if (part.kind !== 'done') {
+      printRefusal(part);
+      if (deleted > 0)
+        console.error(
+          `The deletion was interrupted after at least ${countWithNoun(deleted, 'message')}. Run it again to delete the rest.`,
+        );
+      return;
+    }
     deleted += part.deleted;
     if (part.next === null) return printDeleted(filter, deleted, flags.json);
     console.error(`${countText(deleted)} deleted so far …`);

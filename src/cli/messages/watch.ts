@@ -11,6 +11,7 @@ import {
   type PayloadFormat,
   type ServerName,
 } from '../../base/index.ts';
+import { unknownQueueText } from '../../core/verdict/index.ts';
 import { nullIfUnavailable, printRefusal, sendToActive } from '../access/active-server.ts';
 import {
   clientsOf,
@@ -22,6 +23,7 @@ import {
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { outputEnd } from '../terminal/output-end.ts';
+import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { parseCount, waitForInterrupt } from './client-options.ts';
 
 type WatchFlags = TargetOptions &
@@ -81,6 +83,9 @@ class Watcher {
       if (started.kind !== 'done') return printRefusal(started);
       this.#watch = started;
       console.error(`Watching ${visibleText(this.#filter)} at ${started.client.address}.`);
+      const { client } = started;
+      const warning = await nullIfUnavailable(() => queueWarning(this.#filter, client));
+      if (warning !== null) console.error(`warning: ${warning}`);
       await this.#follow(started);
       if (this.#isOver()) return;
       this.#watch = null;
@@ -140,6 +145,17 @@ class Watcher {
     if (this.#flags.json) await print([jsonText({ dropped }, 0)]);
     console.error(text);
   }
+}
+
+/** Returns null unless the filter names one queue, and a watch can't show what that queue gets. */
+export async function queueWarning(filter: string, client: Pick<ServerClient, 'get'>): Promise<string | null> {
+  const name = /^\$queue\/([^+#]+)$/.exec(filter)?.[1];
+  if (name === undefined) return null;
+  const { queues } = await client.get('/declared-queues');
+  if (queues.some((queue) => queue.name === name)) return null;
+  return name.startsWith('DLQ.')
+    ? 'a watch does not show messages that become dead letters; `lockstep queue browse <name> --dead-letters` does'
+    : unknownQueueText(name, quoteClientId(name));
 }
 
 function linesOf(message: MessageView, { json, full, format }: WatchFlags): string[] {

@@ -1,6 +1,6 @@
 /** Adds the commands that change queues: `create`, `set`, `purge`, `delete` and `end`. */
 import type { Command } from 'commander';
-import { countText, countWithNoun, profileSizeText } from '../../base/index.ts';
+import { countText, countWithNoun, FILTER_LIST_ADVICE, profileSizeText } from '../../base/index.ts';
 import { FORMAT_WARNING } from '../../core/verdict/index.ts';
 import { profileOptions } from '../../profile/index.ts';
 import { ownServerCommand } from '../target-options.ts';
@@ -11,6 +11,8 @@ import { confirm, fetchQueues, rowIn, sendCommand, YES, type QueueFlags } from '
 type SettingsFlags = QueueFlags &
   Readonly<Partial<Record<'messagesMax' | 'sizeMax' | 'whenFull' | 'failuresMax', string>>> &
   Readonly<{ from?: readonly string[] | false }>;
+
+const FROM_ADVICE = "For several, repeat the flag: --from 'plant/#' --from 'hall/#'";
 
 export function addDefineCommands(group: Command): void {
   const create = ownServerCommand(group, 'create <name>', 'create a queue, without a restart').alias('add');
@@ -68,7 +70,7 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
       ? `changed ${quoteClientId(name)}`
       : `created ${quoteClientId(name)}${kept}; clients use the topic ${quoteClientId(`$queue/${name}`)}`,
   );
-  for (const warning of report.warnings ?? []) console.error(`warning: ${stripUnprintable(warning)}`);
+  for (const warning of report.warnings ?? []) console.error(`warning: ${stripUnprintable(warning.replace(FILTER_LIST_ADVICE, FROM_ADVICE))}`);
 }
 
 export function addDeleteCommands(group: Command): void {
@@ -108,7 +110,7 @@ async function remove(type: 'delete' | 'end', name: string, flags: QueueFlags): 
   if (isRemovable && (type === 'delete' || row.messages + row.deadLetters > 0))
     await confirm(
       flags,
-      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.messages, 'message')} and ${countWithNoun(row.deadLetters, 'dead letter')}.`,
+      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.messages, 'message')} and ${countWithNoun(row.deadLetters, 'dead letter')}. Messages that arrive meanwhile are deleted too.`,
       'deleting it',
     );
   // Older releases know only `end`.

@@ -11,8 +11,19 @@ export async function requireConfirmation(
 ): Promise<void> {
   console.log(question);
   if (isConfirmed) return;
-  if (process.stdin.isTTY) process.stdout.write('Type yes to continue: ');
-  const typed = process.stdin.isTTY ? await readLine(process.stdin) : null;
-  if (typed !== 'yes')
-    throw new CliError('LS_CLI_ASK', cliErrors.LS_CLI_ASK(what, flag), exitCode('refused'));
+  if ((await readAnswer('Type yes to continue: ')) !== 'yes') throw notConfirmedError(what, flag);
 }
+
+/** Returns the answer in lower case; null without a terminal or an answer. */
+export async function readAnswer(prompt: string): Promise<string | null> {
+  if (!process.stdin.isTTY) return null;
+  process.stdout.write(prompt);
+  return (await readLine(process.stdin))?.toLowerCase() ?? null;
+}
+
+export const notConfirmedError = (what: string, flag: string): CliError =>
+  new CliError(
+    'LS_CLI_ASK',
+    cliErrors.LS_CLI_ASK(what, process.stdin.isTTY ? null : flag),
+    exitCode('refused'),
+  );

@@ -264,7 +264,7 @@ export class Broker {
   }
 
   /** See `Router.observer`. Null and `load` remove it. */
-  observe(observer: ((message: Message) => void) | null): void {
+  observe(observer: ((message: Message, queues: readonly string[]) => void) | null): void {
     this.#state.router.observer = observer;
   }
 

@@ -36,8 +36,8 @@ export type RouterDeps = Readonly<{
 }>;
 
 export class Router {
-  /** Gets each message that is published and not refused. It must not change the state. */
-  observer: ((message: Message) => void) | null = null;
+  /** Gets each message that is published and not refused, and the names of its queues. It must not change the state. */
+  observer: ((message: Message, queues: readonly string[]) => void) | null = null;
   readonly #tree: RouterDeps['tree'];
   readonly #groups: Groups;
   readonly #ready: ReadyMembers;
@@ -197,7 +197,7 @@ export class Router {
   }
 
   #fanOut(message: Message, { sessions, groups }: Recipients, from: string | null): RouteResult {
-    this.observer?.(message);
+    this.observer?.(message, groups.flatMap(({ declared }) => declared?.name ?? []));
     for (const { session, qos, isAsPublished, ids } of sessions) {
       // A message that arrived through a forward is not sent back through it.
       if (session.declared !== null && session.clientId === from) continue;

@@ -4,7 +4,7 @@
  * full, messages are only counted. Watches exist only on the active server.
  */
 import type { Cancel, MessageView } from '../../base/index.ts';
-import { FilterTree, isInternalAddress, type Message, type MessageContent } from '../../core/broker/index.ts';
+import { FilterTree, isInternalAddress, queueAddress, type Message, type MessageContent } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import { refusal, topicErrors, type TopicRefusal } from './errors.ts';
 import { filterRefusal } from './topic-refusals.ts';
@@ -73,7 +73,7 @@ export class Watches implements BrokerPlugin {
     };
     this.#byId.set(id, watch);
     this.#filters.set(filter, watch, null);
-    broker.observe((message) => this.#onMessage(message));
+    broker.observe((message, queues) => this.#onMessage(message, queues));
     return { kind: 'done', id };
   }
 
@@ -109,18 +109,22 @@ export class Watches implements BrokerPlugin {
     for (const id of this.#byId.keys()) this.stop(id);
   }
 
-  #onMessage(message: Message): void {
-    this.#filters.match(message.address, (watch) => {
-      if (isInternalAddress(message.address)) return;
+  /** The watch of a queue also gets the messages that the queue collects from other topics. */
+  #onMessage(message: Message, queues: readonly string[]): void {
+    if (isInternalAddress(message.address)) return;
+    const matched = new Set<Watch>();
+    for (const address of [message.address, ...queues.map(queueAddress)])
+      this.#filters.match(address, (watch) => void matched.add(watch));
+    for (const watch of matched) {
       if (watch.messages.length >= WATCH_LIMITS.messages || watch.bytes >= WATCH_LIMITS.bytes) {
         watch.dropped += 1;
-        return;
+        continue;
       }
       const view = watch.viewOf({ ...message.content, arrivedAt: this.#context.pairClock.now() });
       watch.messages.push(view);
       watch.bytes += message.address.length + view.payload.length + message.properties.length;
       if (watch.messages.length === 1 && watch.reader !== null) this.#scheduleAnswer(watch);
-    });
+    }
   }
 
   #scheduleAnswer(watch: Watch): void {

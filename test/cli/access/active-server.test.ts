@@ -3,7 +3,7 @@
  * it. Source: docs/reference/versions.md.
  */
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer as createTcpServer, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { openAdmin, type OperatorChange } from '../../../src/admin/index.ts';
 import { sendToActive, readFromActive } from '../../../src/cli/access/active-server.ts';
@@ -67,13 +67,31 @@ test('where the one that serves has an earlier release, that is said, and the ot
   }
 });
 
-test('where the other one does not answer, the refusal says where to ask; where neither does, that is said', async () => {
+test('where the other one does not answer, the refusal names it; where neither does, that is said', async () => {
   const [gone, waiting] = [await freePort(), await present(false)];
   for (const profile of [profileOf(gone, waiting), profileOf(waiting, gone)])
     expect(await sendToActive(profile, (client) => client.changeOperators(remove))).toMatchObject({
+      kind: 'refused',
       code: 'LS_ACCESS_ELSEWHERE',
+      why: expect.stringMatching(`^no active server was reached. 127.0.0.1:${gone} is not responding`),
     });
   await expect(
     sendToActive(profileOf(gone, gone), (client) => client.changeOperators(remove)),
   ).rejects.toMatchObject({ code: 'LS_ADMIN_SILENT' });
+});
+
+test('a command whose server fails before it answers is interrupted, not refused, and each silent server is named', async () => {
+  const server = createTcpServer((socket) => socket.once('data', () => socket.resetAndDestroy()));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  const failing = (server.address() as AddressInfo).port; // It listens on a port.
+  const [gone, waiting] = [await freePort(), await present(false)];
+  const send = (own: number, peer: number) =>
+    sendToActive(profileOf(own, peer), (client) => client.changeOperators(remove));
+  for (const report of [await send(failing, waiting), await send(waiting, failing)])
+    expect(report).toMatchObject({
+      kind: 'failed',
+      why: expect.stringMatching(/^the command was interrupted.*partly.*Run the command again/),
+    });
+  await expect(send(failing, gone)).rejects.toThrow(new RegExp(`interrupted.*:${failing} .*:${gone} `));
 });

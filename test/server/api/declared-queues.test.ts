@@ -257,6 +257,20 @@ test('dead letters return to their queue as far as it has room, and the others s
   expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['1', '2', '3'], ['4']]);
 });
 
+test('a message that is published to the dead letters is counted, shown and returned with them', async () => {
+  const { server, command, send, fail, list, waitingIn } = await queueOperator({ queues: { q: TERMS } });
+  send('q', ['bad']);
+  fail('q', 0);
+  server.connected('shop').send(publishPacket('$queue/DLQ.q', 'x', 1));
+  await nextTurn();
+  expect(await list('q')).toMatchObject({
+    queues: [{ deadLetters: 2 }],
+    details: { deadLetters: [{ payload: 'bad' }, { payload: 'x' }] },
+  });
+  await command({ type: 'return', name: 'q' });
+  expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['bad', 'x'], []]);
+});
+
 test('single dead letters are returned once or deleted, while a reader has them in flight', async () => {
   const { server, command, send, fail, waitingIn, drops, formats } = await queueOperator({
     queues: { q: TERMS },

@@ -201,6 +201,18 @@ describe('watches', () => {
     ]);
   });
 
+  test('the watch of a queue has what the queue collects, once, and the name of a group is ignored', async () => {
+    const { commit, declare, watch } = await activeServer();
+    declare('q', ['plant/#']);
+    declare('other', ['plant/1']);
+    const watches = [];
+    for (const filter of ['$queue/q', '$queue/#', '#', '$share/g/plant/#']) watches.push(await watch(filter));
+    const unrelated = await watch('$queue/typo');
+    commit(publish('plant/1', 'x'));
+    for (const { read } of watches) expect(await read()).toMatchObject({ messages: [{ topic: 'plant/1' }] });
+    expect(await unrelated.read()).toMatchObject({ messages: [] });
+  });
+
   test('a full buffer drops messages and counts them', async () => {
     const { broker, watch } = await activeServer();
     const { read } = await watch('#');
@@ -397,4 +409,14 @@ test.each([1, 20])('no route reaches a note or $SYS, beside %i other topics', as
       });
   expect([notes.read('key'), broker.stats().retainedMessages]).toEqual(['SECRET', others + 3]);
   expect(JSON.stringify(answers)).not.toMatch(new RegExp(`${btoa('SECRET')}|\\\\u0000lockstep|"\\$SYS`));
+});
+
+test('an operator publishes to a dead-letter queue as a client does, but only if it exists', async () => {
+  const { broker, ask, declare } = await activeServer();
+  declare('q');
+  const send = () => ask('POST /publish', { topic: '$queue/DLQ.q', text: 'x' });
+  expect(await send()).toMatchObject({ kind: 'refused' });
+  declare('DLQ.q');
+  expect(await send()).toEqual({ kind: 'done', isMatched: true });
+  expect(broker.queues.get('DLQ.q')?.queue.length).toBe(1);
 });

@@ -1,0 +1,72 @@
+/** What the commands for queues, watches and retained messages ask and print. Source: docs/operate/messages.md. */
+import { Readable } from 'node:stream';
+import { Command } from 'commander';
+import { afterEach, expect, test, vi } from 'vitest';
+import { filterWarning } from '../../src/base/index.ts';
+import { retainedLines } from '../../src/cli/messages/retained.ts';
+import { queueWarning } from '../../src/cli/messages/watch.ts';
+import { addQueueCommand } from '../../src/cli/queues/queue.ts';
+import * as requests from '../../src/cli/queues/queue-requests.ts';
+import { requireConfirmation } from '../../src/cli/terminal/confirm.ts';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const page = { queues: [{ name: 'e', origin: 'operator', messages: 0, deadLetters: 0 }] };
+
+/** Returns the output of `lockstep queue`, if the server gives this answer. */
+async function queue(answer: object, ...args: readonly string[]): Promise<string> {
+  const lines: string[] = [];
+  for (const method of ['log', 'error'] as const)
+    vi.spyOn(console, method).mockImplementation((line: string) => void lines.push(line));
+  vi.spyOn(requests, 'fetchQueues').mockResolvedValue(page as never);
+  vi.spyOn(requests, 'sendCommand').mockResolvedValue(answer as never);
+  const program = new Command().exitOverride();
+  addQueueCommand(program);
+  await program.parseAsync(['queue', ...args, '--on', 'primary'], { from: 'user' });
+  return lines.join('\n');
+}
+
+test('`queue delete` says that later messages are deleted too, and how many it has deleted', async () => {
+  expect(await queue({ messages: 50 }, 'delete', 'e', '--yes')).toMatch(
+    /arrive meanwhile are deleted too\.\ndeleted e with 50 messages$/,
+  );
+});
+
+test('`queue create` advises repeating --from', async () => {
+  const answer = { messages: 0, warnings: [filterWarning('a/x,b/y')] };
+  expect(await queue(answer, 'create', 'f', '--from', 'a/x,b/y')).toMatch(/part of it\. For several, repeat/);
+});
+
+test('a confirmation ignores case and spaces, and names the flag only without a terminal', async () => {
+  vi.spyOn(console, 'log').mockReturnValue();
+  vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  const stdin = vi.spyOn(process, 'stdin', 'get');
+  const answer = (typed: string, isTTY: boolean): Promise<void> => {
+    stdin.mockReturnValue(Object.assign(Readable.from([typed]), { isTTY }) as never);
+    return requireConfirmation('This deletes it.', 'the deletion', { flag: '--yes', isConfirmed: false });
+  };
+  await expect(answer('YES \n', true)).resolves.toBeUndefined();
+  await expect(answer('no\n', true)).rejects.toThrow(/not confirmed with yes/);
+  await expect(answer('yes\n', false)).rejects.toThrow(/Without a terminal, add --yes/);
+});
+
+test('a watch warns of a queue that does not exist', async () => {
+  const warning = (filter: string) => queueWarning(filter, { get: () => Promise.resolve(page) } as never);
+  for (const filter of ['$queue/e', '$queue/#', 'plant/1']) expect(await warning(filter)).toBe(null);
+  expect(await warning('$queue/nope')).toMatch(/^there is no queue nope/);
+  expect(await warning('$queue/DLQ.e')).toMatch(/--dead-letters/);
+});
+
+test('the columns of retained messages are aligned', () => {
+  const message = { bytes: 1, payload: btoa('v'), properties: {} };
+  const rows = [
+    { topic: 'r', message, subtopics: 0 },
+    { topic: 'r/a', message, subtopics: 1 },
+    { topic: 'r/b', message: null, subtopics: 2 },
+  ];
+  expect(retainedLines(rows as never)).toEqual([
+    'r                       1 B  v',
+    'r/a  1 subtopic         1 B  v',
+    'r/b  2 subtopics',
+  ]);
+});
