@@ -21,8 +21,7 @@ export const FILTER_LIST_ADVICE = 'Write several as a list: [plant/#, hall/#]';
 /** Returns what to write instead of a valid filter that probably matches other topics than intended, or null. */
 export function filterWarning(filter: string): string | null {
   if (!isTopicFilter(filter)) return null;
-  if (/[\r\n]/.test(filter))
-    return `a topic filter without line ends. ${FILTER_LIST_ADVICE}`;
+  if (/[\r\n]/.test(filter)) return `a topic filter without line ends. ${FILTER_LIST_ADVICE}`;
   if (/[,;]/.test(filter))
     return `one topic filter, but the separator is read as part of it. ${FILTER_LIST_ADVICE}`;
   if (/\*|[/.]>$/.test(filter))

@@ -148,7 +148,10 @@ class Watcher {
 }
 
 /** Returns null unless the filter names one queue, and a watch can't show what that queue gets. */
-export async function queueWarning(filter: string, client: Pick<ServerClient, 'get'>): Promise<string | null> {
+export async function queueWarning(
+  filter: string,
+  client: Pick<ServerClient, 'get'>,
+): Promise<string | null> {
   const name = /^\$queue\/([^+#]+)$/.exec(filter)?.[1];
   if (name === undefined) return null;
   const { queues } = await client.get('/declared-queues');

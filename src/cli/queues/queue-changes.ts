@@ -70,7 +70,8 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
       ? `changed ${quoteClientId(name)}`
       : `created ${quoteClientId(name)}${kept}; clients use the topic ${quoteClientId(`$queue/${name}`)}`,
   );
-  for (const warning of report.warnings ?? []) console.error(`warning: ${stripUnprintable(warning.replace(FILTER_LIST_ADVICE, FROM_ADVICE))}`);
+  for (const warning of report.warnings ?? [])
+    console.error(`warning: ${stripUnprintable(warning.replace(FILTER_LIST_ADVICE, FROM_ADVICE))}`);
 }
 
 export function addDeleteCommands(group: Command): void {

@@ -197,7 +197,10 @@ export class Router {
   }
 
   #fanOut(message: Message, { sessions, groups }: Recipients, from: string | null): RouteResult {
-    this.observer?.(message, groups.flatMap(({ declared }) => declared?.name ?? []));
+    this.observer?.(
+      message,
+      groups.flatMap(({ declared }) => declared?.name ?? []),
+    );
     for (const { session, qos, isAsPublished, ids } of sessions) {
       // A message that arrived through a forward is not sent back through it.
       if (session.declared !== null && session.clientId === from) continue;

@@ -4,7 +4,13 @@
  * full, messages are only counted. Watches exist only on the active server.
  */
 import type { Cancel, MessageView } from '../../base/index.ts';
-import { FilterTree, isInternalAddress, queueAddress, type Message, type MessageContent } from '../../core/broker/index.ts';
+import {
+  FilterTree,
+  isInternalAddress,
+  queueAddress,
+  type Message,
+  type MessageContent,
+} from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import { refusal, topicErrors, type TopicRefusal } from './errors.ts';
 import { filterRefusal } from './topic-refusals.ts';

@@ -241,7 +241,8 @@ const DeleteButton = ({ queue }: Readonly<{ queue: QueueRow }>): JSX.Element => 
   >
     <p>
       This deletes the queue with {countWithNoun(queue.messages, 'message')} and{' '}
-      {countWithNoun(queue.deadLetters, 'dead letter')} permanently. Messages that arrive meanwhile are deleted too.
+      {countWithNoun(queue.deadLetters, 'dead letter')} permanently. Messages that arrive meanwhile are
+      deleted too.
       {queue.readers === 0 ? '' : ` It has ${countWithNoun(queue.readers, 'connected reader')}.`}
     </p>
   </CommandButton>
