@@ -9,7 +9,7 @@ export const exitCodes = {
     meaning: 'A bug, or an error without a code of its own. The last line shows which.',
   },
   usage: { code: 2, meaning: 'The command line is wrong.' },
-  profile: { code: 3, meaning: 'The profile is wrong. Nothing was done; the output lists every error.' },
+  profile: { code: 3, meaning: 'The profile is wrong. Nothing was started; the output lists every error.' },
   busy: {
     code: 4,
     meaning: 'A port or the store could not be opened. Usually this server is already running.',

@@ -56,7 +56,7 @@ function reportError(error: unknown): number {
   const code = lockstepCodeOf(error);
   if (code === null) console.error(withSources(inspect(error)));
   else if (code === 'LS_PROFILE_REFUSED')
-    console.error(`Nothing was done, because the profile has errors.\n${errorText(error)}`);
+    console.error(`Nothing was started or changed, because the profile has errors.\n${errorText(error)}`);
   else console.error(`lockstep: ${errorText(error)} [${code}]`);
   return exitCodeOf(error);
 }
