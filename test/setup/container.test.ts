@@ -131,8 +131,8 @@ test('all wrong variables are listed together', async () => {
   );
 });
 
-test('a web address that is more than a host and a port is refused', async () => {
-  const more = { LOCKSTEP_SETTINGS: 'web: { address: "https://a/b" }' };
+test('a web address that is more than a host, a port and a path is refused', async () => {
+  const more = { LOCKSTEP_SETTINGS: 'web: { address: "https://a/b?c" }' };
   await expect(started(await scratchDirectory('container'), more)).rejects.toThrow(
     /web\.address.*a host and its port/,
   );
