@@ -21,7 +21,8 @@ export function otherPageOf({ peer }: Pick<Profile, 'peer'>): string | null {
 
 /** True if a proxy or a floating address leads to either server. */
 export const isSharedAddress = (profile: Pick<Profile, 'web' | 'peer'>): boolean =>
-  profile.web.address !== '' && parseWebAddress(profile.web.address, profile.web.port) === otherPageOf(profile);
+  profile.web.address !== '' &&
+  parseWebAddress(profile.web.address, profile.web.port) === otherPageOf(profile);
 
 /**
  * Returns this server's address, with a host that its certificate names. `certificate`: PEM; null for the one that the
@@ -59,13 +60,19 @@ async function namedHost(
   const isHere = (address: string): boolean =>
     (own.includes(address) || isLoopbackHost(address)) && (web.host !== '0.0.0.0' || isIP(address) === 4);
   // A server may not know the name under which others reach it.
-  const unknown = isEveryAddress(web.host) ? candidates[0] : candidates.find((_, n) => found[n]?.length === 0);
+  const unknown = isEveryAddress(web.host)
+    ? candidates[0]
+    : candidates.find((_, n) => found[n]?.length === 0);
   return candidates.find((_, n) => found[n]?.some(isHere)) ?? unknown ?? usual;
 }
 
 async function addressesOf(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [plainAddress(host)];
-  const found = await withTimeout(new SystemClock(), LOOKUP_MS_MAX, lookup(host).catch(() => []));
+  const found = await withTimeout(
+    new SystemClock(),
+    LOOKUP_MS_MAX,
+    lookup(host).catch(() => []),
+  );
   return found?.map(({ address }) => address) ?? [];
 }
 
