@@ -146,6 +146,13 @@ test('a web address that is neither a host nor an https address is refused', asy
   );
 });
 
+test('a web address that is more than a host, a port and a path is refused', async () => {
+  const more = { LOCKSTEP_SETTINGS: 'web: { address: "https://a/b?c" }' };
+  await expect(started(await scratchDirectory('container'), more)).rejects.toThrow(
+    /web\.address.*a host and its port/,
+  );
+});
+
 test('a mounted profile is never overwritten', async () => {
   const directory = await scratchDirectory('container');
   await started(directory);

@@ -25,6 +25,10 @@ export const declaredQueueSchema = z.object({
     .describe(
       "operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator's. subscription: a durable subscription of an AMQP client. Absent in older releases.",
     ),
+  mayBeInOtherProfile: z
+    .boolean()
+    .optional()
+    .describe('With leftOver: the servers have different `queues`, so the other one may still have it.'),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,
@@ -79,9 +83,13 @@ export const declaredQueuesEndpoint = endpoint({
 
 type Row = z.infer<typeof declaredQueueSchema>;
 
-export function queueReportsOf(server: QueueReportDeps): Row[] {
+export function queueReportsOf(server: QueueReportDeps & Partial<Pick<ServerContext, 'settings'>>): Row[] {
   const factsOf = queueFactsIn(server);
-  return [...sharedQueueNames(server)].sort().map((name) => ({ ...rowOf(server, name), ...factsOf(name) }));
+  return [...sharedQueueNames(server)].sort().map((name) => {
+    const row = { ...rowOf(server, name), ...factsOf(name) };
+    const isInDoubt = row.state === 'leftOver' && server.settings?.differs('queues') === true;
+    return isInDoubt ? { ...row, mayBeInOtherProfile: true } : row;
+  });
 }
 
 export const isFormatRaised = ({ replication }: Pick<ServerContext, 'replication'>): boolean =>

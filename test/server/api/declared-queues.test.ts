@@ -10,6 +10,7 @@ import {
 import { AUTO_QUEUE_DEFAULTS } from '../../../src/runtime/queues/index.ts';
 import { capacityFor, publish } from '../../support/memory/broker-harness.ts';
 import { pubackPacket, publishPacket, subscribePacket } from '../../support/memory/connection-harness.ts';
+import { EndpointHarness } from './endpoint-harness.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -262,6 +263,20 @@ test('dead letters return to their queue as far as it has room, and the others s
   expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['1', '2', '3'], ['4']]);
 });
 
+test('a message that is published to the dead letters is counted, shown and returned with them', async () => {
+  const { server, command, send, fail, list, waitingIn } = await queueOperator({ queues: { q: TERMS } });
+  send('q', ['bad']);
+  fail('q', 0);
+  server.connected('shop').send(publishPacket('$queue/DLQ.q', 'x', 1));
+  await nextTurn();
+  expect(await list('q')).toMatchObject({
+    queues: [{ deadLetters: 2 }],
+    details: { deadLetters: [{ payload: 'bad' }, { payload: 'x' }] },
+  });
+  await command({ type: 'return', name: 'q' });
+  expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['bad', 'x'], []]);
+});
+
 test('single dead letters are returned once or deleted, while a reader has them in flight', async () => {
   const { server, command, send, fail, waitingIn, drops, formats } = await queueOperator({
     queues: { q: TERMS },
@@ -330,4 +345,24 @@ test('queues that clients have created are listed, except temporary ones, and an
   await command({ type: 'set', name: 'q', settings: { failuresMax: 1 }, raiseFormat: true });
   await command({ type: 'delete', name: 'subscription#shop#news' });
   expect((await list()).queues).toMatchObject([{ name: 'q', origin: 'operator', messages: 1 }]);
+});
+
+test('nobody is told to remove a queue or forward that the other server may have in its profile', async () => {
+  const { server } = await queueOperator({ former: { old: TERMS } });
+  const forwards = {
+    list: () => [{ name: 'far', state: 'leftOver', to: null, roomMs: null, todo: 'end it' }],
+  };
+  const context = { broker: server.broker, profile: { queues: {}, forwards: {} }, forwards };
+  const api = new EndpointHarness({
+    ...context,
+    replication: { formats: { current: QUEUE_FORMATS } },
+    settings: { differs: () => true },
+  });
+  const { queues } = await api.request('GET /declared-queues', {});
+  expect(queues.map(queueText)).toEqual([
+    expect.stringMatching(/not in this server's.*apply on either server$/),
+  ]);
+  expect((await api.request('GET /forwards', {})).forwards).toMatchObject([
+    { todo: 'Run `lockstep apply` on either server.' },
+  ]);
 });

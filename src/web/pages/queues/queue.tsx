@@ -147,9 +147,15 @@ const failuresText = (failuresMax: number): string =>
     ? 'never make a message a dead letter'
     : `a message becomes a dead letter after ${countWithNoun(failuresMax, 'failure')}`;
 
-function originText({ origin, state }: QueueRow): JSX.Element {
+function originText({ origin, state, mayBeInOtherProfile }: QueueRow): JSX.Element {
   const text = queueOriginText({ origin });
   if (text !== null) return <>{text}</>;
+  if (mayBeInOtherProfile === true)
+    return (
+      <>
+        The servers have different queues. Run <code>{withInstanceHint('lockstep apply')}</code> on either.
+      </>
+    );
   if (state === 'leftOver')
     return <>It was removed from the profile, and collects messages until it is deleted.</>;
   return (
@@ -238,7 +244,8 @@ const DeleteButton = ({ queue }: Readonly<{ queue: QueueRow }>): JSX.Element => 
   >
     <p>
       This deletes the queue with {countWithNoun(queue.messages, 'message')} and{' '}
-      {countWithNoun(queue.deadLetters, 'dead letter')} permanently.
+      {countWithNoun(queue.deadLetters, 'dead letter')} permanently. Messages that arrive meanwhile are
+      deleted too.
       {queue.readers === 0 ? '' : ` It has ${countWithNoun(queue.readers, 'connected reader')}.`}
     </p>
   </CommandButton>
