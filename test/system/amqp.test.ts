@@ -53,7 +53,9 @@ function rheaStream(name: string, addresses: readonly object[], login: object): 
   });
   connection
     .open_receiver(name)
-    .on('message', ({ message }: EventContext) => stream.receive(Number(message?.body), message?.delivery_count ?? 0));
+    .on('message', ({ message }: EventContext) =>
+      stream.receive(Number(message?.body), message?.delivery_count ?? 0),
+    );
   const timer = setInterval(() => {
     if (isInFlight || !connection.is_open() || !sender.sendable()) return;
     isInFlight = true;
@@ -93,19 +95,29 @@ test('rhea and Proton lose nothing through kill -9 and a switchover, and every r
   ]);
   onTestFinished(() => pair.close());
   const first = await freePorts(2 * KINDS.length);
-  const portsOf = (kind: (typeof KINDS)[number]): number[] => SERVERS.map((_, n) => first + 2 * KINDS.indexOf(kind) + n);
+  const portsOf = (kind: (typeof KINDS)[number]): number[] =>
+    SERVERS.map((_, n) => first + 2 * KINDS.indexOf(kind) + n);
   for (const [n, name] of SERVERS.entries())
     pair.serverSettings[name].push(...KINDS.map((kind) => `listeners.${kind}.port=${portsOf(kind)[n]}`));
   const { active, passive } = await pair.startBoth();
-  expect((await pair.run('user add', active, [LOGIN.username, '--password-stdin'], LOGIN.password)).code).toBe(0);
+  expect(
+    (await pair.run('user add', active, [LOGIN.username, '--password-stdin'], LOGIN.password)).code,
+  ).toBe(0);
 
   const [host, ca] = ['127.0.0.1', authority.certificate];
   const withCertificate = { ca, cert: device.cert, key: device.key };
   const webSockets = (scheme: string, kind: 'amqpws' | 'amqpwss'): object[] =>
-    portsOf(kind).map((port) => rhea.websocket_connect(WebSocket)(`${scheme}://${host}:${port}`, ['amqp'], { ca })());
-  const urlsOf = (kind: 'amqp' | 'amqps'): string[] => portsOf(kind).map((port) => `${kind}://${host}:${port}`);
+    portsOf(kind).map((port) =>
+      rhea.websocket_connect(WebSocket)(`${scheme}://${host}:${port}`, ['amqp'], { ca })(),
+    );
+  const urlsOf = (kind: 'amqp' | 'amqps'): string[] =>
+    portsOf(kind).map((port) => `${kind}://${host}:${port}`);
   const streams = [
-    rheaStream('rhea-tcp', portsOf('amqp').map((port) => ({ host, port })), LOGIN),
+    rheaStream(
+      'rhea-tcp',
+      portsOf('amqp').map((port) => ({ host, port })),
+      LOGIN,
+    ),
     rheaStream(
       'rhea-tls',
       portsOf('amqps').map((port) => ({ host, port, transport: 'tls', options: withCertificate })),
@@ -122,7 +134,9 @@ test('rhea and Proton lose nothing through kill -9 and a switchover, and every r
     for (const stream of streams) {
       const count = stream.accepted + 10;
       const hasArrived = (): boolean => Array.from({ length: count }).every((_, n) => stream.received.has(n));
-      await pair.until(`${count} messages of ${stream.name} ${when}`, async () => (hasArrived() ? true : null));
+      await pair.until(`${count} messages of ${stream.name} ${when}`, async () =>
+        hasArrived() ? true : null,
+      );
       expect(stream.unmarkedDuplicates, stream.name).toEqual([]);
     }
   }

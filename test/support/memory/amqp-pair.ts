@@ -41,11 +41,18 @@ const ANSWER_MS = 400;
 const FRAME_BYTES = 1024 * 1024;
 const OUTCOMES = Object.values(OUTCOME_SYMBOLS);
 
-export const modified = (isFailed: boolean, isUndeliverableHere = false, annotations = NO_FIELDS): AmqpOutcome => ({
+export const modified = (
+  isFailed: boolean,
+  isUndeliverableHere = false,
+  annotations = NO_FIELDS,
+): AmqpOutcome => ({
   type: 'modified',
   ...{ isFailed, isUndeliverableHere, annotations },
 });
-export const inTransaction = (transactionId: Buffer, outcome: AmqpOutcome | null = ACCEPTED): DeliveryState => ({
+export const inTransaction = (
+  transactionId: Buffer,
+  outcome: AmqpOutcome | null = ACCEPTED,
+): DeliveryState => ({
   type: 'transactionalState',
   ...{ transactionId, outcome },
 });
@@ -63,7 +70,8 @@ export const textMessage = (body: string, fields: MessageFields = {}): MessageFi
   ...fields,
 });
 
-export type AmqpPairOptions = Omit<Partial<SimPairOptions>, 'amqp'> & Readonly<{ amqp?: Partial<AmqpOptions> }>;
+export type AmqpPairOptions = Omit<Partial<SimPairOptions>, 'amqp'> &
+  Readonly<{ amqp?: Partial<AmqpOptions> }>;
 
 export class AmqpPair extends TestPair {
   #containers = 0;
@@ -78,7 +86,8 @@ export class AmqpPair extends TestPair {
     pair.secondary.start();
     await pair.waitForStates('ACTIVE/PASSIVE');
     // A new pair agrees on its format with the next heartbeats.
-    const isReady = (): boolean => pair.server.replication.formats.mayPropose('submit') || pair.server.amqp.whyNot !== null;
+    const isReady = (): boolean =>
+      pair.server.replication.formats.mayPropose('submit') || pair.server.amqp.whyNot !== null;
     await pair.until(() => pair.primary.port.isOpen && isReady(), LONG_MS);
     return pair;
   }
@@ -138,7 +147,13 @@ export class AmqpPair extends TestPair {
 
 export type Received = Readonly<{ id: number; handle: number; message: MessageFields }>;
 type SendOptions = Readonly<{ transactionId?: Buffer; isSettled?: boolean }>;
-type LinkState = { name: string; isReceiver: boolean; count: number; credit: number; answer: AmqpAttach | null };
+type LinkState = {
+  name: string;
+  isReceiver: boolean;
+  count: number;
+  credit: number;
+  answer: AmqpAttach | null;
+};
 
 export class FrameClient {
   /** All frames from the server, except for empty ones, and all complete messages. */
@@ -180,7 +195,10 @@ export class FrameClient {
   }
 
   last<T extends Performative['type']>(type: T): PerformativeOf<T> {
-    return required(this.frames.findLast((frame): frame is PerformativeOf<T> => frame.type === type), type);
+    return required(
+      this.frames.findLast((frame): frame is PerformativeOf<T> => frame.type === type),
+      type,
+    );
   }
 
   /** Returns the server's attach for this link. */
@@ -204,7 +222,13 @@ export class FrameClient {
   open(fields: Partial<AmqpOpen> = {}): void {
     const desired = ['sole-connection-for-container', 'DELAYED_DELIVERY', 'ANONYMOUS-RELAY', 'SHARED-SUBS'];
     const properties = new Map([['product', 'QpidJMS']]);
-    const own = { containerId: 'ID:container', frameSizeMax: FRAME_BYTES, idleTimeout: 30_000, desired, properties };
+    const own = {
+      containerId: 'ID:container',
+      frameSizeMax: FRAME_BYTES,
+      idleTimeout: 30_000,
+      desired,
+      properties,
+    };
     this.writeBytes(PROTOCOL_HEADER.amqp);
     this.write({ ...own, ...fields, type: 'open' });
     this.#beat();
@@ -221,8 +245,18 @@ export class FrameClient {
     const handle = this.#links.length;
     const { name = `link-${handle}` } = fields;
     this.#links.push({ name, isReceiver, count: 0, credit: 0, answer: null });
-    const own = isReceiver ? { target: amqpTarget() } : { source: amqpSource({ outcomes: OUTCOMES }), initialDeliveryCount: 0 };
-    this.write({ senderSettleMode: 'unsettled', ...own, ...fields, type: 'attach', name, handle, isReceiver });
+    const own = isReceiver
+      ? { target: amqpTarget() }
+      : { source: amqpSource({ outcomes: OUTCOMES }), initialDeliveryCount: 0 };
+    this.write({
+      senderSettleMode: 'unsettled',
+      ...own,
+      ...fields,
+      type: 'attach',
+      name,
+      handle,
+      isReceiver,
+    });
     return handle;
   }
 
@@ -234,7 +268,11 @@ export class FrameClient {
   }
 
   /** Attaches a consumer, and skips the answers. It has no credit yet. */
-  async receiver(address: string, source: Partial<AmqpSource> = {}, fields: Partial<AmqpAttach> = {}): Promise<number> {
+  async receiver(
+    address: string,
+    source: Partial<AmqpSource> = {},
+    fields: Partial<AmqpAttach> = {},
+  ): Promise<number> {
     const own = { address, expiryPolicy: 'link-detach', outcomes: OUTCOMES, defaultOutcome: modified(true) };
     const handle = this.attach(true, { source: amqpSource({ ...own, ...source }), ...fields });
     await this.answers();
@@ -242,7 +280,11 @@ export class FrameClient {
   }
 
   /** Attaches a consumer with credit, and returns what it gets. */
-  async consume(address: string, source: Partial<AmqpSource> = {}, fields: Partial<AmqpAttach> = {}): Promise<string[]> {
+  async consume(
+    address: string,
+    source: Partial<AmqpSource> = {},
+    fields: Partial<AmqpAttach> = {},
+  ): Promise<string[]> {
     this.flow(await this.receiver(address, source, fields), 1000);
     return this.answers();
   }
@@ -251,12 +293,25 @@ export class FrameClient {
   flow(handle: number | null, credit = 0, drain = false): void {
     const { window, nextIncomingId, nextOutgoingId } = this.#session;
     const link = handle === null ? {} : { handle, deliveryCount: this.#link(handle).count, credit, drain };
-    this.write({ type: 'flow', nextIncomingId, incomingWindow: window, nextOutgoingId, outgoingWindow: 0x7fff_ffff, ...link });
+    this.write({
+      type: 'flow',
+      nextIncomingId,
+      incomingWindow: window,
+      nextOutgoingId,
+      outgoingWindow: 0x7fff_ffff,
+      ...link,
+    });
   }
 
   /** Returns the ID of the delivery. It ignores credit. */
-  send(handle: number, message: string | MessageFields | Buffer, { transactionId, isSettled = false }: SendOptions = {}): number {
-    const bytes = Buffer.isBuffer(message) ? message : rhea.message.encode(typeof message === 'string' ? textMessage(message) : message);
+  send(
+    handle: number,
+    message: string | MessageFields | Buffer,
+    { transactionId, isSettled = false }: SendOptions = {},
+  ): number {
+    const bytes = Buffer.isBuffer(message)
+      ? message
+      : rhea.message.encode(typeof message === 'string' ? textMessage(message) : message);
     const deliveryId = this.#session.nextDeliveryId;
     const state = transactionId === undefined ? null : inTransaction(transactionId, null);
     const step = FRAME_BYTES - 100;
@@ -276,7 +331,8 @@ export class FrameClient {
   async sendAll(handle: number, messages: readonly (string | MessageFields)[]): Promise<string[]> {
     const link = this.#link(handle);
     for (const message of messages) {
-      if (link.credit <= 0 && !(await this.#pair.until(() => link.credit > 0, LONG_MS))) throw new Error('no credit');
+      if (link.credit <= 0 && !(await this.#pair.until(() => link.credit > 0, LONG_MS)))
+        throw new Error('no credit');
       this.send(handle, message);
     }
     return this.answers();
@@ -297,7 +353,11 @@ export class FrameClient {
   }
 
   discharge(transactionId: Buffer, how: 'commit' | 'rollback'): number {
-    const request = encodeTransactionRequest({ type: 'discharge', transactionId, isRollback: how === 'rollback' });
+    const request = encodeTransactionRequest({
+      type: 'discharge',
+      transactionId,
+      isRollback: how === 'rollback',
+    });
     return this.send(required(this.#coordinator, 'a coordinator'), request);
   }
 
@@ -358,7 +418,11 @@ export class FrameClient {
       this.#lines.push(`disposition #${id} ${stateText(frame.state)}`);
   }
 
-  #onTransfer({ deliveryId, hasMore, isSettled }: PerformativeOf<'transfer'>, handle: number, payload: Buffer): void {
+  #onTransfer(
+    { deliveryId, hasMore, isSettled }: PerformativeOf<'transfer'>,
+    handle: number,
+    payload: Buffer,
+  ): void {
     this.#session.nextIncomingId += 1;
     this.#parts.push(payload);
     if (hasMore) return;
@@ -392,7 +456,9 @@ function lineOf(frame: Performative, handle: number): string {
     case 'attach':
       return `attach h${handle}${(frame.isReceiver ? frame.target : frame.source) === null ? ' refused' : ''}`;
     case 'flow':
-      return handle < 0 ? 'flow' : `flow h${handle} count=${frame.deliveryCount} credit=${frame.credit}${frame.drain ? ' drain' : ''}`;
+      return handle < 0
+        ? 'flow'
+        : `flow h${handle} count=${frame.deliveryCount} credit=${frame.credit}${frame.drain ? ' drain' : ''}`;
     case 'detach':
       return `detach h${handle}${frame.isClosed ? ' closed' : ''}${conditionOf(frame.error)}`;
     case 'end':

@@ -51,7 +51,8 @@ export class Addressing {
     const destination = parseAddress(written, hint, use, this.naming);
     if ('why' in destination) return new Refusal(destination.code, CONDITION.invalidField, destination.why);
     const { topicSizeMax: bytesMax, topicLevelsMax: levelsMax } = this.#context.options;
-    const excess = destination.kind === 'topic' ? excessOf(destination.address, { bytesMax, levelsMax }) : null;
+    const excess =
+      destination.kind === 'topic' ? excessOf(destination.address, { bytesMax, levelsMax }) : null;
     if (excess !== null) return new Refusal('LS_MQTT_TOPIC', CONDITION.invalidField, `the client ${excess}`);
     return this.check(destination, use) ?? destination;
   }
@@ -60,7 +61,8 @@ export class Addressing {
   checkStored(filter: string): Refusal | null {
     if (filter.startsWith(this.naming.topicPrefix) || filter.startsWith('$'))
       return this.check(topicAt(filter), 'receive');
-    const why = "a subscription with this name exists outside of the listener's topicPrefix. Use another name";
+    const why =
+      "a subscription with this name exists outside of the listener's topicPrefix. Use another name";
     return refusal('LS_AMQP_DESTINATION', CONDITION.unauthorizedAccess, why);
   }
 
@@ -72,7 +74,8 @@ export class Addressing {
     const owner = temporary === null ? null : destinations().ownerOf(temporary);
     const identity = this.#identity;
     if (owner !== null) {
-      if (use === 'send' || (owner.container === identity.clientId && owner.user === identity.user)) return null;
+      if (use === 'send' || (owner.container === identity.clientId && owner.user === identity.user))
+        return null;
       const why = 'only the client that has created a temporary destination can consume from it';
       return refusal('LS_AMQP_DESTINATION', CONDITION.unauthorizedAccess, why);
     }
@@ -80,7 +83,13 @@ export class Addressing {
     if (temporary !== null && (kind === 'temporaryTopic' || broker.queues.get(name) === null))
       return notFound(`the temporary destination ${quoted(address)} does not exist any more`);
     const { access } = clientAdmission;
-    if (use === 'send' ? access.mayPublish(identity, address) : access.maySubscribe(identity, address)) return null;
-    return refusal('LS_AMQP_DENIED', CONDITION.unauthorizedAccess, use === 'send' ? 'publish' : 'subscribe', address);
+    if (use === 'send' ? access.mayPublish(identity, address) : access.maySubscribe(identity, address))
+      return null;
+    return refusal(
+      'LS_AMQP_DENIED',
+      CONDITION.unauthorizedAccess,
+      use === 'send' ? 'publish' : 'subscribe',
+      address,
+    );
   }
 }

@@ -67,7 +67,13 @@ export class AmqpHandler implements ProtocolHandler {
     this.#budget = new MemoryBudget(context);
     this.#engine = new AmqpConnection({
       containerId: deps.containerId(),
-      limits: { frameSizeMax, channelMax: sessionsMax - 1, handleMax: linksMax - 1, messageSizeMax, idleTimeout },
+      limits: {
+        frameSizeMax,
+        channelMax: sessionsMax - 1,
+        handleMax: linksMax - 1,
+        messageSizeMax,
+        idleTimeout,
+      },
       budget: this.#budget,
       write: (bytes) => connection.write(bytes),
       onOutput: () => deps.onOutput(this.#engine),
@@ -145,7 +151,10 @@ export class AmqpHandler implements ProtocolHandler {
       transactionBroken: (transactionId) => client().transactionBroken(transactionId),
       violated: ({ code, message }) => this.#deps.context.warn(connection, { code, text: message }),
       closed: (violation) =>
-        connection.end({ finalBytes: NO_BYTES, error: violation && { code: violation.code, text: violation.message } }),
+        connection.end({
+          finalBytes: NO_BYTES,
+          error: violation && { code: violation.code, text: violation.message },
+        }),
     };
   }
 
@@ -159,7 +168,8 @@ export class AmqpHandler implements ProtocolHandler {
       return this.#refuse(refusal('LS_AMQP_CONTAINER', CONDITION.invalidField, why));
     }
     const admitted = this.#admit(containerId);
-    if (admitted.type === 'refused') return connection.end(this.#part(partingAfter(CONDITION.unauthorizedAccess, admitted)));
+    if (admitted.type === 'refused')
+      return connection.end(this.#part(partingAfter(CONDITION.unauthorizedAccess, admitted)));
     if (!this.#takeContainer(open, containerId, admitted)) return;
     const { identity } = admitted;
     const siblings = (): readonly ConnectedClient[] => containers.of(containerId);
@@ -190,7 +200,8 @@ export class AmqpHandler implements ProtocolHandler {
   /** Returns true if the client can have its container ID now. Otherwise it is refused, or tries again later. */
   #takeContainer(open: AmqpOpen, containerId: string, { identity }: Admitted): boolean {
     const { context, containers } = this.#deps;
-    const findRival = (): ConnectedClient | null => containers.rivalOf(containerId, open.desired.includes(SOLE_CONNECTION));
+    const findRival = (): ConnectedClient | null =>
+      containers.rivalOf(containerId, open.desired.includes(SOLE_CONNECTION));
     // A client can return before everything from its last connection was processed.
     findRival()?.connection.readFirst();
     for (let rival = findRival(); rival !== null; rival = findRival()) {

@@ -32,7 +32,14 @@ export class AmqpProtocol implements Protocol, AmqpService {
 
   constructor(deps: AmqpProtocolDeps, common: ConnectionContext) {
     const { options, amqp, destinations, formats, containerId, version, peerReference } = deps;
-    const context = { ...common, options, amqp, destinations, unfinished: { bytes: 0 }, paused: new Set<never>() };
+    const context = {
+      ...common,
+      options,
+      amqp,
+      destinations,
+      unfinished: { bytes: 0 },
+      paused: new Set<never>(),
+    };
     const waiting = new Set<Connection>();
     const wake = (): void => {
       for (const connection of [...waiting]) connection.read();
@@ -105,7 +112,10 @@ export class AmqpProtocol implements Protocol, AmqpService {
       const isAllowed = (user === null || access.isKnown(user)) && access.maySubscribe(identity, filter);
       // The queue may have been replaced since the review began.
       if (!isAllowed && broker.queues.get(name)?.opId === opId) {
-        warn('LS_ACCESS_UNSUBSCRIBED', accessErrors.LS_ACCESS_UNSUBSCRIBED(describeClient(user, clientId), filter));
+        warn(
+          'LS_ACCESS_UNSUBSCRIBED',
+          accessErrors.LS_ACCESS_UNSUBSCRIBED(describeClient(user, clientId), filter),
+        );
         destinations().remove(name, () => undefined);
       }
       yield 1;

@@ -61,7 +61,10 @@ export function attachConsumer(link: OutgoingLink<Sent>, deps: ConsumerDeps): vo
   };
   if (source.isDynamic)
     return openDynamic(host, link, source.capabilities, (node) => {
-      const request = requestFor(node.destination, addressText(node.destination.address, host.addressing.naming));
+      const request = requestFor(
+        node.destination,
+        addressText(node.destination.address, host.addressing.naming),
+      );
       return request !== null && consume(request, node, deps);
     });
   if (source.address === null) return refuse(NO_ADDRESS);
@@ -92,7 +95,13 @@ function consume(request: Request, node: LinkNode, deps: ConsumerDeps): boolean 
   const isBrowser = isQueue(destination) && link.attach.source?.distributionMode === 'copy';
   const consumer = new Consumer(link, node, isBrowser, deps);
   const sharedAs = sharing.includes('shared') ? subscriptionName(link, sharing, deps) : null;
-  const selection = { filter: destination.address, selector, isNoLocal, container: host.owner.container, sharedAs };
+  const selection = {
+    filter: destination.address,
+    selector,
+    isNoLocal,
+    container: host.owner.container,
+    sharedAs,
+  };
   const member =
     isQueue(destination) && node.handle !== null
       ? node.handle.consume(consumer.options, selector)
@@ -118,11 +127,18 @@ function subscribe(request: Request, deps: ConsumerDeps, whenInUse?: (why: Refus
     return consumer.accept(answerFor(request, node, false), handle.consume(consumer.options, null), selector);
   });
   host.context.destinations().openSubscription(
-    { ...subscription, filter: destination.address, selector, isNoLocal, isShared: sharing.includes('shared') },
+    {
+      ...subscription,
+      filter: destination.address,
+      selector,
+      isNoLocal,
+      isShared: sharing.includes('shared'),
+    },
     {
       ...callbacks,
       done: (result) => {
-        if (whenInUse === undefined || !('refusal' in result) || result.refusal !== 'inUse') return callbacks.done(result);
+        if (whenInUse === undefined || !('refusal' in result) || result.refusal !== 'inUse')
+          return callbacks.done(result);
         whenInUse(destinationRefusal(result));
         host.answered();
       },
@@ -160,7 +176,11 @@ const sharingIn = (capabilities: readonly string[]): readonly string[] =>
   capabilities.includes('shared') ? ['shared', 'global'].filter((name) => capabilities.includes(name)) : [];
 
 /** The links of a shared subscription tell themselves apart after a `|`. */
-function subscriptionName({ attach }: OutgoingLink<Sent>, sharing: readonly string[], { host }: ConsumerDeps): SubscriptionName {
+function subscriptionName(
+  { attach }: OutgoingLink<Sent>,
+  sharing: readonly string[],
+  { host }: ConsumerDeps,
+): SubscriptionName {
   const [name = ''] = sharing.includes('shared') ? attach.name.split('|', 1) : [attach.name];
   return { owner: host.owner, name, isGlobal: sharing.includes('global') };
 }

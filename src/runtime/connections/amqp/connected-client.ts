@@ -73,7 +73,11 @@ export class ConnectedClient implements AmqpClient, LinkHost {
     this.addressing = new Addressing(context, identity, connection.listener.topicPrefix);
     this.budget = budget;
     this.isSole = open.desired.includes(SOLE_CONNECTION);
-    this.sender = { container: identity.clientId, connection: parseInt(context.random.id().slice(0, 12), 16), window: 0 };
+    this.sender = {
+      container: identity.clientId,
+      connection: parseInt(context.random.id().slice(0, 12), 16),
+      window: 0,
+    };
     this.heardAt = context.clock.now();
   }
 
@@ -86,7 +90,11 @@ export class ConnectedClient implements AmqpClient, LinkHost {
     const { target } = link.attach;
     const deps = { host: this, transactions: this.#transactions };
     if (target?.type === 'coordinator')
-      return Coordinator.attach(link, { ...deps, engine, isQpidJms: open.properties.get('product') === 'QpidJMS' });
+      return Coordinator.attach(link, {
+        ...deps,
+        engine,
+        isQpidJms: open.properties.get('product') === 'QpidJMS',
+      });
     this.#steal(link);
     attachProducer(link, target, deps);
   }

@@ -38,7 +38,12 @@ const EXPIRY_TOLERANCE_MS = 2_000;
 const DELIVERY_COUNT_MAX = 0xffff_ffff;
 
 const FAILED = 'its consumers could not process it';
-const REQUEUED: AmqpOutcome = { type: 'modified', isFailed: true, isUndeliverableHere: false, annotations: NO_FIELDS };
+const REQUEUED: AmqpOutcome = {
+  type: 'modified',
+  isFailed: true,
+  isUndeliverableHere: false,
+  annotations: NO_FIELDS,
+};
 
 /** Unless the client has ended the link itself and without an error, its program may have seen the messages. */
 const CONSUMER_ENDS: Readonly<Record<LinkEnd, ConsumerEnd>> = {
@@ -52,7 +57,11 @@ const CONSUMER_ENDS: Readonly<Record<LinkEnd, ConsumerEnd>> = {
   lost: 'lost',
 };
 
-type Acquired = Readonly<{ unacked: UnackedDelivery; annotations: Uint8Array | null; expiresAt: number | null }>;
+type Acquired = Readonly<{
+  unacked: UnackedDelivery;
+  annotations: Uint8Array | null;
+  expiresAt: number | null;
+}>;
 /** Null for a message that the client only browses. */
 export type Sent = Acquired | null;
 
@@ -69,7 +78,12 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   #shown: Pick<AmqpLinkView, 'address' | 'selector'> = { address: null, selector: null };
   #isAtUnsettledMax = false;
 
-  constructor(link: OutgoingLink<Sent>, node: LinkNode, isBrowser: boolean, { host, transactions }: ConsumerDeps) {
+  constructor(
+    link: OutgoingLink<Sent>,
+    node: LinkNode,
+    isBrowser: boolean,
+    { host, transactions }: ConsumerDeps,
+  ) {
     this.link = link;
     this.#node = node;
     this.#host = host;
@@ -101,7 +115,14 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   view(): AmqpLinkView {
     const { attach, credit, unsettled } = this.link;
     const role = this.options.mode === 'browse' ? 'browser' : 'consumer';
-    return { name: attach.name, role, queue: this.#node.handle?.name ?? null, credit, unsettled, ...this.#shown };
+    return {
+      name: attach.name,
+      role,
+      queue: this.#node.handle?.name ?? null,
+      credit,
+      unsettled,
+      ...this.#shown,
+    };
   }
 
   check(): Refusal | null {
@@ -171,10 +192,15 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const max = this.link.messageSizeMax;
     if (max === Infinity) return true;
     const now = this.#host.context.pairClock.now();
-    return sizeOf(this.#encode({ message, deliveryCount: DELIVERY_COUNT_MAX, annotations: null }, now)) <= max;
+    return (
+      sizeOf(this.#encode({ message, deliveryCount: DELIVERY_COUNT_MAX, annotations: null }, now)) <= max
+    );
   }
 
-  #encode({ message, deliveryCount, annotations }: Omit<ConsumedMessage, 'unacked'>, now: number): readonly Buffer[] {
+  #encode(
+    { message, deliveryCount, annotations }: Omit<ConsumedMessage, 'unacked'>,
+    now: number,
+  ): readonly Buffer[] {
     return toAmqp(message, { deliveryCount, now, annotations, naming: this.#host.addressing.naming });
   }
 
@@ -202,9 +228,11 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const rejection = rejectionOf(outcome);
     if (rejection !== null) return consumer.reject(unacked, rejection);
     if (outcome.type !== 'modified') return consumer.release(unacked);
-    const merged = outcome.annotations.size === 0 ? null : mergeAnnotations(acquired.annotations, outcome.annotations);
+    const merged =
+      outcome.annotations.size === 0 ? null : mergeAnnotations(acquired.annotations, outcome.annotations);
     const annotations = merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX ? merged : undefined;
-    if (outcome.isFailed || annotations !== undefined) consumer.fail(unacked, outcome.isFailed ? FAILED : null, annotations);
+    if (outcome.isFailed || annotations !== undefined)
+      consumer.fail(unacked, outcome.isFailed ? FAILED : null, annotations);
     else consumer.release(unacked);
   }
 
@@ -237,7 +265,8 @@ const sizeOf = (parts: readonly Buffer[]): number => parts.reduce((sum, { length
 
 /** Returns why the outcome makes the message a dead letter; null if it does not. */
 function rejectionOf(outcome: AmqpOutcome): string | null {
-  if (outcome.type === 'modified') return outcome.isUndeliverableHere ? 'a client found it undeliverable' : null;
+  if (outcome.type === 'modified')
+    return outcome.isUndeliverableHere ? 'a client found it undeliverable' : null;
   if (outcome.type !== 'rejected') return null;
   const reason = outcome.error?.description ?? outcome.error?.condition;
   return reason === undefined ? 'a client rejected it' : `a client rejected it: ${mqttText(quoted(reason))}`;

@@ -18,7 +18,11 @@ import { refusal, Refusal, violationRefusal } from './errors.ts';
 import type { LinkHost } from './link-host.ts';
 import { UNKNOWN_TRANSACTION, type ClientTransaction, type Transactions } from './transactions.ts';
 
-const TARGET = amqpCoordinator(['amqp:local-transactions', 'amqp:multi-txns-per-ssn', 'amqp:multi-ssns-per-txn']);
+const TARGET = amqpCoordinator([
+  'amqp:local-transactions',
+  'amqp:multi-txns-per-ssn',
+  'amqp:multi-ssns-per-txn',
+]);
 const CREDIT = 100;
 
 const misuse = (condition: string, why: string): Refusal => refusal('LS_AMQP_TRANSACTION', condition, why);
@@ -72,11 +76,12 @@ export class Coordinator implements IncomingHandler {
     const { host, engine, transactions, isQpidJms } = this.#deps;
     const transaction = transactions.find(transactionId);
     if (transaction === null && isRollback) return this.#link.settle(delivery, ACCEPTED);
-    if (transaction === null || !this.#declared.has(transaction)) return this.#reject(delivery, UNKNOWN_TRANSACTION);
+    if (transaction === null || !this.#declared.has(transaction))
+      return this.#reject(delivery, UNKNOWN_TRANSACTION);
     if (engine.hasUnfinished(transactionId)) {
-        const why = 'was rolled back, because it was discharged before the last frame of one of its messages';
-        return this.#link.close(host.report(misuse(CONDITION.transactionRollback, why)));
-      }
+      const why = 'was rolled back, because it was discharged before the last frame of one of its messages';
+      return this.#link.close(host.report(misuse(CONDITION.transactionRollback, why)));
+    }
     transactions.close(transaction);
     this.#declared.delete(transaction);
     if (isRollback) {
@@ -98,11 +103,17 @@ export class Coordinator implements IncomingHandler {
 
 function requestOf({ payload, isSettled, transactionId }: IncomingDelivery): TransactionRequest | Refusal {
   if (isSettled || transactionId !== null)
-    return misuse(CONDITION.illegalState, 'must be declared and discharged unsettled, and outside of any transaction');
+    return misuse(
+      CONDITION.illegalState,
+      'must be declared and discharged unsettled, and outside of any transaction',
+    );
   try {
     const request = decodeTransactionRequest(payload);
     return request.type === 'declare' && request.globalId !== null
-      ? misuse(CONDITION.notImplemented, 'is distributed (XA), which is not supported. Use local transactions')
+      ? misuse(
+          CONDITION.notImplemented,
+          'is distributed (XA), which is not supported. Use local transactions',
+        )
       : request;
   } catch (error) {
     if (error instanceof AmqpViolation) return violationRefusal(error);

@@ -1,5 +1,11 @@
 /** The errors of AMQP clients that concern the broker. `core/amqp/errors.ts` has those of the protocol itself. */
-import { amqpError, CONDITION, type AmqpError, type AmqpFields, type AmqpViolation } from '../../../core/amqp/index.ts';
+import {
+  amqpError,
+  CONDITION,
+  type AmqpError,
+  type AmqpFields,
+  type AmqpViolation,
+} from '../../../core/amqp/index.ts';
 import { TRANSACTION_COPIES_MAX, type SubmitOutcome } from '../../../core/broker/index.ts';
 import type { DestinationRefusal } from '../destinations.ts';
 
@@ -43,7 +49,11 @@ export class Refusal {
   }
 }
 
-export function refusal<C extends keyof Texts>(code: C, condition: string, ...terms: Parameters<Texts[C]>): Refusal {
+export function refusal<C extends keyof Texts>(
+  code: C,
+  condition: string,
+  ...terms: Parameters<Texts[C]>
+): Refusal {
   const text = amqpConnectionErrors[code] as (...given: Parameters<Texts[C]>) => string; // The text of this code.
   return new Refusal(code, condition, text(...terms));
 }
@@ -53,7 +63,8 @@ export const violationRefusal = ({ code, condition, message }: AmqpViolation): R
 
 export const notFound = (why: string): Refusal => refusal('LS_AMQP_DESTINATION', CONDITION.notFound, why);
 
-export const overLimit = (why: string): Refusal => refusal('LS_AMQP_FULL', CONDITION.resourceLimitExceeded, why);
+export const overLimit = (why: string): Refusal =>
+  refusal('LS_AMQP_FULL', CONDITION.resourceLimitExceeded, why);
 
 export const DISK_FULL = overLimit(
   'a disk of the pair is nearly full. Consume messages or free some space, then send again',

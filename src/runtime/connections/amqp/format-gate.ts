@@ -78,7 +78,11 @@ export class FormatGate {
   #refuse(whyNot: string): void {
     if (this.#whyNot === whyNot) return;
     this.#whyNot = whyNot;
-    this.#deps.log.write({ level: 'warn', code: 'LS_AMQP_WAITS', text: amqpConnectionErrors.LS_AMQP_WAITS(whyNot) });
+    this.#deps.log.write({
+      level: 'warn',
+      code: 'LS_AMQP_WAITS',
+      text: amqpConnectionErrors.LS_AMQP_WAITS(whyNot),
+    });
     this.#deps.onChange();
   }
 }

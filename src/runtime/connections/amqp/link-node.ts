@@ -3,7 +3,14 @@
  * the link that has created it, unless the connection is lost. A durable subscription ends if its link is closed.
  * Source: AMQP 1.0 §2.6.6, §3.5.3, §3.5.10.
  */
-import { amqp, DESCRIPTOR, NO_FIELDS, type AmqpFields, type AmqpLink, type LinkEnd } from '../../../core/amqp/index.ts';
+import {
+  amqp,
+  DESCRIPTOR,
+  NO_FIELDS,
+  type AmqpFields,
+  type AmqpLink,
+  type LinkEnd,
+} from '../../../core/amqp/index.ts';
 import { kindOfCapabilities, parseAddress, type Destination } from '../../../core/translation/index.ts';
 import type { OpenCallbacks, QueueHandle, SubscriptionName } from '../destinations.ts';
 import { temporaryAt, temporaryQueueOf } from './addressing.ts';
@@ -13,10 +20,13 @@ import type { LinkHost } from './link-host.ts';
 /** After a failover, Qpid JMS names its link after the temporary destination that it had. */
 const RECREATED = /^qpid-jms:temp-(?:queue|topic)-creator:(.+)$/;
 
-const DELETE_ON_CLOSE = new Map([['lifetime-policy', amqp.described(DESCRIPTOR.deleteOnClose, amqp.list([]))]]);
+const DELETE_ON_CLOSE = new Map([
+  ['lifetime-policy', amqp.described(DESCRIPTOR.deleteOnClose, amqp.list([]))],
+]);
 
 /** Returns the dynamic-node-properties for an answer. Every dynamic node has the same lifetime. */
-export const nodePropertiesFor = (isDynamic: boolean): AmqpFields => (isDynamic ? DELETE_ON_CLOSE : NO_FIELDS);
+export const nodePropertiesFor = (isDynamic: boolean): AmqpFields =>
+  isDynamic ? DELETE_ON_CLOSE : NO_FIELDS;
 
 export type LinkNode = Readonly<{
   /** Null for a producer that names a destination in each message. */
@@ -80,5 +90,6 @@ export function detachNode(host: LinkHost, link: AmqpLink, node: LinkNode, isClo
 /** Called when the link has ended for any reason. Close the node's consumer first. */
 export function leaveNode({ context }: LinkHost, { handle, isDynamic }: LinkNode, end: LinkEnd): void {
   handle?.release();
-  if (isDynamic === true && handle !== null && end === 'end') context.destinations().remove(handle.name, () => undefined);
+  if (isDynamic === true && handle !== null && end === 'end')
+    context.destinations().remove(handle.name, () => undefined);
 }

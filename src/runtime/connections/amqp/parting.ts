@@ -10,7 +10,10 @@ import { amqpConnectionErrors } from './errors.ts';
 /** `logged`: null if the log shows nothing. */
 export type Parting = Readonly<{ told: AmqpError; logged: ConnectionError | null }>;
 
-const forced = (text: string): Parting => ({ told: amqpError(CONDITION.connectionForced, text), logged: null });
+const forced = (text: string): Parting => ({
+  told: amqpError(CONDITION.connectionForced, text),
+  logged: null,
+});
 
 export const partingAfter = (condition: string, logged: ConnectionError): Parting => ({
   told: amqpError(condition, `the client ${logged.text} [${logged.code}]`),

@@ -27,7 +27,14 @@ import { isQueue, temporaryQueueOf } from './addressing.ts';
 import type { AmqpLinkView } from './amqp-service.ts';
 import { destinationRefusal, DISK_FULL, Refusal, submitRefusal, violationRefusal } from './errors.ts';
 import type { HostedLink, LinkHost } from './link-host.ts';
-import { detachNode, leaveNode, nodePropertiesFor, openCallbacks, openDynamic, type LinkNode } from './link-node.ts';
+import {
+  detachNode,
+  leaveNode,
+  nodePropertiesFor,
+  openCallbacks,
+  openDynamic,
+  type LinkNode,
+} from './link-node.ts';
 import { UNKNOWN_TRANSACTION, type Transactions } from './transactions.ts';
 
 const NO_ADDRESS = new Refusal(
@@ -45,10 +52,15 @@ export function attachProducer(link: IncomingLink, target: AmqpTarget | null, de
   if (target?.isDynamic === true) return openDynamic(host, link, target.capabilities, accept);
   if (target === null || target.address === null || target.address === '')
     return void accept({ destination: null, handle: null });
-  const destination = host.addressing.resolve(target.address, kindOfCapabilities(target.capabilities), 'send');
+  const destination = host.addressing.resolve(
+    target.address,
+    kindOfCapabilities(target.capabilities),
+    'send',
+  );
   if (destination instanceof Refusal) return link.close(host.report(destination));
   // A producer must not keep another client's temporary queue alive.
-  if (!isQueue(destination) || temporaryQueueOf(destination) !== null) return void accept({ destination, handle: null });
+  if (!isQueue(destination) || temporaryQueueOf(destination) !== null)
+    return void accept({ destination, handle: null });
   host.context.destinations().openQueue(
     destination.name,
     openCallbacks(host, link, (handle) => accept({ destination, handle })),
@@ -78,9 +90,18 @@ class Producer implements IncomingHandler, HostedLink {
   /** Returns false if the link has ended. */
   accept(written: string | null): boolean {
     const { destination, isDynamic = false } = this.#node;
-    const address = isDynamic && destination !== null ? addressText(destination.address, this.#host.addressing.naming) : written;
+    const address =
+      isDynamic && destination !== null
+        ? addressText(destination.address, this.#host.addressing.naming)
+        : written;
     const capabilities = destination === null ? [] : [DESTINATION_CAPABILITIES[destination.kind]];
-    const target = amqpTarget({ address, isDynamic, nodeProperties: nodePropertiesFor(isDynamic), expiryPolicy: 'link-detach', capabilities });
+    const target = amqpTarget({
+      address,
+      isDynamic,
+      nodeProperties: nodePropertiesFor(isDynamic),
+      expiryPolicy: 'link-detach',
+      capabilities,
+    });
     if (!this.link.accept({ target }, this)) return false;
     this.#address = address;
     this.#host.add(this);
@@ -152,8 +173,10 @@ class Producer implements IncomingHandler, HostedLink {
     const mayBeLost = isSettled && !isTransacted && !incoming.header.isDurable && !isQueue(destination);
     let content = contentAt(incoming, address, mayBeLost ? 0 : 1);
     const lifetimeMs = context.options.messageExpiryMax * 1000;
-    if (lifetimeMs > 0) content = { ...content, expiresAt: Math.min(content.expiresAt ?? Infinity, now + lifetimeMs) };
-    if (isQueue(destination) || context.broker.isRoutedToQueue(address)) content = { arrivedAt: now, ...content };
+    if (lifetimeMs > 0)
+      content = { ...content, expiresAt: Math.min(content.expiresAt ?? Infinity, now + lifetimeMs) };
+    if (isQueue(destination) || context.broker.isRoutedToQueue(address))
+      content = { arrivedAt: now, ...content };
     // Qpid JMS sends a message again only if it waits for the outcome, and never into another transaction.
     return { content, duplicateId: duplicateIdOf(incoming, !isSettled && !isTransacted) };
   }
@@ -216,7 +239,10 @@ class Producer implements IncomingHandler, HostedLink {
 
 const isTransient = ({ qos, arrivedAt }: MessageContent): boolean => qos === 0 && arrivedAt === undefined;
 
-function duplicateIdOf({ duplicateId: text, isExplicitId }: IncomingMessage, mayBeResent: boolean): DuplicateId | null {
+function duplicateIdOf(
+  { duplicateId: text, isExplicitId }: IncomingMessage,
+  mayBeResent: boolean,
+): DuplicateId | null {
   if (text === null) return null;
   if (isExplicitId) return { kind: 'explicit', text };
   return mayBeResent ? { kind: 'resend', text } : null;

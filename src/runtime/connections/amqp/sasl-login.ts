@@ -37,13 +37,15 @@ export class SaslLogin {
     const isPlainSafe = transport === 'tls' || transport === 'wss' || amqp.plainWithoutTls === 'allow';
     const offered = Object.entries({
       EXTERNAL: certificate,
-      [SCRAM_METHOD]: amqp.saslMechanisms === 'all' ? scram : amqp.saslMechanisms === SCRAM_METHOD && !certificate,
+      [SCRAM_METHOD]:
+        amqp.saslMechanisms === 'all' ? scram : amqp.saslMechanisms === SCRAM_METHOD && !certificate,
       PLAIN: amqp.saslMechanisms !== SCRAM_METHOD && isPlainSafe,
       ANONYMOUS: anonymous,
     }).flatMap(([name, isOffered]) => (isOffered ? [name] : []));
     if (offered.length > 0) return offered;
     this.#engine.close(null);
-    const why = 'amqp.plainWithoutTls is deny, and SCRAM-SHA-256 is not available. Connect it to listeners.amqps';
+    const why =
+      'amqp.plainWithoutTls is deny, and SCRAM-SHA-256 is not available. Connect it to listeners.amqps';
     this.#connection.end({ finalBytes: NO_BYTES, error: saslError(why) });
     return [];
   }
@@ -62,7 +64,9 @@ export class SaslLogin {
     const step = this.#scram.step(response);
     if (step.type === 'challenge') return this.#engine.saslChallenge(step.data);
     if (step.type === 'refused') return this.#refuse(step.refusal);
-    const result = this.#connection.login.setIdentity(this.#context.clientAdmission.admitWithoutSession(step.identity));
+    const result = this.#connection.login.setIdentity(
+      this.#context.clientAdmission.admitWithoutSession(step.identity),
+    );
     if (result.type === 'refused') this.#refuse(result);
     else this.#engine.saslOutcome('ok', step.data);
   }
@@ -77,10 +81,17 @@ export class SaslLogin {
   #plain(response: Buffer): void {
     const first = response.indexOf(0);
     const second = response.indexOf(0, first + 1);
-    if (first < 0 || second < 0) return this.#fail('auth', saslError('its response for PLAIN has no name and password'));
-    const [actsAs, name] = [response.toString('utf8', 0, first), response.toString('utf8', first + 1, second)];
+    if (first < 0 || second < 0)
+      return this.#fail('auth', saslError('its response for PLAIN has no name and password'));
+    const [actsAs, name] = [
+      response.toString('utf8', 0, first),
+      response.toString('utf8', first + 1, second),
+    ];
     if (actsAs !== '' && actsAs !== name)
-      return this.#fail('auth', saslError('it asked to act as another user. Leave the authorisation identity empty'));
+      return this.#fail(
+        'auth',
+        saslError('it asked to act as another user. Leave the authorisation identity empty'),
+      );
     this.#authenticate(name, response.subarray(second + 1));
   }
 

@@ -15,17 +15,30 @@ import { parseSelector } from '../../../core/selector/index.ts';
 import type { TopicSelection } from '../destinations.ts';
 import { Refusal } from './errors.ts';
 
-const SELECTOR = { key: 'jms-selector', code: 0x468c_0000_0004, symbol: 'apache.org:selector-filter:string' } as const;
-const NO_LOCAL = { key: 'no-local', code: 0x468c_0000_0003, symbol: 'apache.org:no-local-filter:list' } as const;
+const SELECTOR = {
+  key: 'jms-selector',
+  code: 0x468c_0000_0004,
+  symbol: 'apache.org:selector-filter:string',
+} as const;
+const NO_LOCAL = {
+  key: 'no-local',
+  code: 0x468c_0000_0003,
+  symbol: 'apache.org:no-local-filter:list',
+} as const;
 
 /** `applied`: the filters for the answer. It leaves out those that have no effect. */
-export type SourceFilters = Pick<TopicSelection, 'selector' | 'isNoLocal'> & Readonly<{ applied: AmqpFields }>;
+export type SourceFilters = Pick<TopicSelection, 'selector' | 'isNoLocal'> &
+  Readonly<{ applied: AmqpFields }>;
 
-function find(filters: AmqpFields, kind: typeof SELECTOR | typeof NO_LOCAL): readonly [string, AmqpDescribed] | null {
+function find(
+  filters: AmqpFields,
+  kind: typeof SELECTOR | typeof NO_LOCAL,
+): readonly [string, AmqpDescribed] | null {
   for (const [key, filter] of filters) {
     if (typeof filter !== 'object' || filter?.type !== 'described') continue;
     const { descriptor } = filter;
-    if (descriptorCode(descriptor) === kind.code || amqpText(descriptor) === kind.symbol) return [key, filter];
+    if (descriptorCode(descriptor) === kind.code || amqpText(descriptor) === kind.symbol)
+      return [key, filter];
   }
   return null;
 }
@@ -35,7 +48,8 @@ export function readFilters(filters: AmqpFields, isTopic: boolean): SourceFilter
   const selector = find(filters, SELECTOR);
   const noLocal = isTopic ? find(filters, NO_LOCAL) : null;
   const text = selector === null ? '' : amqpText(selector[1].value);
-  if (text === null) return new Refusal('LS_SELECTOR_SYNTAX', CONDITION.invalidField, 'the selector is not a string');
+  if (text === null)
+    return new Refusal('LS_SELECTOR_SYNTAX', CONDITION.invalidField, 'the selector is not a string');
   const parsed = text.trim() === '' ? null : parseSelector(text);
   if (parsed !== null && 'why' in parsed) return new Refusal(parsed.code, CONDITION.invalidField, parsed.why);
   const applied = new Map([selector, noLocal].filter((found) => found !== null));

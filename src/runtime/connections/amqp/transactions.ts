@@ -54,11 +54,15 @@ export class ClientTransaction {
     const bytes = payload.length + properties.length + Buffer.byteLength(texts) + MESSAGE_BYTES;
     const max = context.amqp.transactionSizeMax;
     const limit = this.#bytes + bytes > max ? `amqp.transactionSizeMax is ${max}` : budget.take(bytes);
-    if (limit !== null) return this.fail(overLimit(`its messages have too many bytes: ${limit}. Commit more often`));
+    if (limit !== null)
+      return this.fail(overLimit(`its messages have too many bytes: ${limit}. Commit more often`));
     this.#bytes += bytes;
     // A view would keep all bytes that arrived with it in memory.
     const isView = payload.length * 2 < payload.buffer.byteLength;
-    this.#work.send({ content: isView ? { ...content, payload: Buffer.from(payload) } : content, duplicateId });
+    this.#work.send({
+      content: isView ? { ...content, payload: Buffer.from(payload) } : content,
+      duplicateId,
+    });
     return null;
   }
 
@@ -114,7 +118,9 @@ export class ClientTransaction {
     const { amqp, clock } = this.#host.context;
     const max = amqp.transactionMessagesMax;
     if (this.#work.size + this.#unsettled.length >= max)
-      this.fail(overLimit(`it has too many messages: amqp.transactionMessagesMax is ${max}. Commit more often`));
+      this.fail(
+        overLimit(`it has too many messages: amqp.transactionMessagesMax is ${max}. Commit more often`),
+      );
     this.#workedAt = clock.now();
     this.#timer ??= clock.after(amqp.transactionTimeout, () => this.#checkTimeout());
     return this.#failure === null;
@@ -166,7 +172,8 @@ export class Transactions {
 
   /** Returns null if no open transaction has this ID. */
   find(id: Buffer): ClientTransaction | null {
-    const isOwn = id.length === 2 * NUMBER_BYTES && id.readUIntBE(0, NUMBER_BYTES) === this.#host.sender.connection;
+    const isOwn =
+      id.length === 2 * NUMBER_BYTES && id.readUIntBE(0, NUMBER_BYTES) === this.#host.sender.connection;
     return (isOwn ? this.#open.get(id.readUIntBE(NUMBER_BYTES, NUMBER_BYTES)) : undefined) ?? null;
   }
 

@@ -14,7 +14,10 @@ import { LONG_MS, TestPair } from '../../../support/memory/test-pair.ts';
 test.each<[string, (pair: AmqpPair) => unknown]>([
   ['a switchover', (pair) => pair.takeOver('switchover')],
   ['a stop', (pair) => pair.primary.stop('a test')],
-  ['an operator', (pair) => pair.server.amqp.clientsOf('till')[0]?.connection.close({ type: 'disconnected' })],
+  [
+    'an operator',
+    (pair) => pair.server.amqp.clientsOf('till')[0]?.connection.close({ type: 'disconnected' }),
+  ],
   ['silence', (pair) => pair.run(20_000)],
 ])('trap 1: %s closes with the condition that makes every client reconnect', async (_, act) => {
   const pair = await AmqpPair.start();
@@ -35,16 +38,29 @@ test('a switchover answers the messages that were accepted before it closes', as
 
 test("trap 4: the open does not replace the addresses in the client's URL", async () => {
   const client = await (await AmqpPair.start()).connect();
-  expect([...client.last('open').properties.keys()]).toEqual(['product', 'version', 'queue-prefix', 'topic-prefix']);
+  expect([...client.last('open').properties.keys()]).toEqual([
+    'product',
+    'version',
+    'queue-prefix',
+    'topic-prefix',
+  ]);
 });
 
 test('trap 4: only the `failover` of a further listener names the other server', () => {
   const { peer, listeners } = defaultsOf(profileOptions) as Profile;
-  const profile = { peer, listeners: { ...listeners, more: { office: { failover: '[fd00::2]:5673' } } } } as unknown as Profile;
+  const profile = {
+    peer,
+    listeners: { ...listeners, more: { office: { failover: '[fd00::2]:5673' } } },
+  } as unknown as Profile;
   const listOf = (name: string) =>
-    serverOpen('1', peerReference(profile, { transport: 'tcp', listener: { name } })).properties.get('failover-server-list');
+    serverOpen('1', peerReference(profile, { transport: 'tcp', listener: { name } })).properties.get(
+      'failover-server-list',
+    );
   const other = { 'network-host': 'fd00::2', hostname: 'fd00::2', port: amqp.int(5673) };
-  expect([listOf('amqp'), listOf('more.office')]).toEqual([undefined, amqp.list([amqp.fields(Object.entries(other))])]);
+  expect([listOf('amqp'), listOf('more.office')]).toEqual([
+    undefined,
+    amqp.list([amqp.fields(Object.entries(other))]),
+  ]);
 });
 
 test('a client that closes its socket and returns at once gets its client ID, after its last frames', async () => {
@@ -100,7 +116,9 @@ test('a client that never opens, or has too long an ID, is refused with the reas
   await expect(pair.connect({ containerId: 'x'.repeat(257) })).rejects.toThrow('close amqp:invalid-field');
   const idle = pair.dial();
   await pair.until(() => idle.isEnded, LONG_MS);
-  expect(pair.codes).toEqual(expect.arrayContaining(['primary: LS_AMQP_CONTAINER', 'primary: LS_AMQP_SILENT']));
+  expect(pair.codes).toEqual(
+    expect.arrayContaining(['primary: LS_AMQP_CONTAINER', 'primary: LS_AMQP_SILENT']),
+  );
 });
 
 test('with a server of 0.3.0, MQTT is served and AMQP waits until that server is upgraded (Formats)', async () => {
@@ -110,9 +128,20 @@ test('with a server of 0.3.0, MQTT is served and AMQP waits until that server is
   const early = pair.dial();
   early.open();
   expect([await early.answers(), early.isEnded, pair.states]).toEqual([[], true, 'ACTIVE/PASSIVE']);
-  const primary = { server: 'primary', state: 'ACTIVE', amqpWaits: pair.server.amqp.whyNot ?? undefined } as const;
-  const { problems } = adviceFor({ primary, secondary: null, verdict: { word: 'PROTECTED', todo: '' }, now: 0 });
-  expect(problems).toEqual([expect.stringMatching(/^AMQP clients are not served yet: the secondary has release .* Upgrade it\.$/)]);
+  const primary = {
+    server: 'primary',
+    state: 'ACTIVE',
+    amqpWaits: pair.server.amqp.whyNot ?? undefined,
+  } as const;
+  const { problems } = adviceFor({
+    primary,
+    secondary: null,
+    verdict: { word: 'PROTECTED', todo: '' },
+    now: 0,
+  });
+  expect(problems).toEqual([
+    expect.stringMatching(/^AMQP clients are not served yet: the secondary has release .* Upgrade it\.$/),
+  ]);
   pair.secondary.crash();
   pair.secondary.install(CURRENT_RELEASE);
   pair.secondary.start();

@@ -1,9 +1,23 @@
 /** Outcomes, credit and backpressure of AMQP links. The traps and faults are those of other brokers. */
 import { expect, test } from 'vitest';
-import { ACCEPTED, amqp, amqpError, amqpSource, amqpTarget, RELEASED, type AmqpOutcome } from '../../../../src/core/amqp/index.ts';
+import {
+  ACCEPTED,
+  amqp,
+  amqpError,
+  amqpSource,
+  amqpTarget,
+  RELEASED,
+  type AmqpOutcome,
+} from '../../../../src/core/amqp/index.ts';
 import type { DeclaredQueue } from '../../../../src/core/broker/index.ts';
 import { defaultMqtt } from '../../../../src/verify/simulator/pair/sim-pair.ts';
-import { AmqpPair, inTransaction, modified, selectorFilter, textMessage } from '../../../support/memory/amqp-pair.ts';
+import {
+  AmqpPair,
+  inTransaction,
+  modified,
+  selectorFilter,
+  textMessage,
+} from '../../../support/memory/amqp-pair.ts';
 import { LONG_MS } from '../../../support/memory/test-pair.ts';
 
 const MIB = 1024 * 1024;
@@ -11,7 +25,13 @@ const REJECTED: AmqpOutcome = { type: 'rejected', error: amqpError('app:invalid'
 const LARGE_JOURNAL = { segmentSize: 16 * MIB, retain: 0 };
 const SMALL: DeclaredQueue = {
   name: 'small',
-  settings: { readers: 'clients', filters: [], qos: 1, failuresMax: 20, bounds: { messages: 2, bytes: MIB, whenFull: 'refuse' } },
+  settings: {
+    readers: 'clients',
+    filters: [],
+    qos: 1,
+    failuresMax: 20,
+    bounds: { messages: 2, bytes: MIB, whenFull: 'refuse' },
+  },
 };
 
 const numbers = (length: number): string[] => Array.from({ length }, (_, n) => `${n}`);
@@ -55,7 +75,11 @@ test('fault 2: messages that expire at a slow consumer never come twice, and are
   expect(await pair.until(() => pair.lengthOf('q') === 0, LONG_MS)).toBe(true);
   expect(client.bodies.length).toBeGreaterThan(0);
   expect(new Set(client.bodies).size).toBe(client.bodies.length);
-  expect([client.isEnded, pair.lengthOf('DLQ.q') ?? 0, pair.server.drops.of('q').expired]).toEqual([false, 0, 10_000]);
+  expect([client.isEnded, pair.lengthOf('DLQ.q') ?? 0, pair.server.drops.of('q').expired]).toEqual([
+    false,
+    0,
+    10_000,
+  ]);
 });
 
 test('fault 3: a drain with messages of 8 MiB is answered within a second, and no transfer follows', async () => {
@@ -143,7 +167,10 @@ test('annotations of `modified` stay with the message through a failover', async
   await pair.takeOver('switchover');
   const client = await pair.connect();
   await client.consume('queue://q');
-  expect(client.received[0]?.message['message_annotations']).toEqual({ 'x-opt-jms-msg-type': 5, 'x-opt-step': 2 });
+  expect(client.received[0]?.message['message_annotations']).toEqual({
+    'x-opt-jms-msg-type': 5,
+    'x-opt-step': 2,
+  });
 });
 
 test('a settlement in mode second, and a presettled message, wait until the removal is committed (Ack)', async () => {
@@ -165,14 +192,21 @@ test('a full queue rejects the sends in flight, and grants credit again when it 
   const pair = await AmqpPair.start({ queues: [SMALL], amqp: { credit: 3 } });
   const client = await pair.connect();
   const lines = await client.sendAll(await client.sender('queue://small'), ['1', '2', '3']);
-  expect(lines).toEqual(['disposition #0 accepted', 'disposition #1 accepted', 'disposition #2 rejected amqp:resource-limit-exceeded']);
+  expect(lines).toEqual([
+    'disposition #0 accepted',
+    'disposition #1 accepted',
+    'disposition #2 rejected amqp:resource-limit-exceeded',
+  ]);
   await client.consume('queue://small');
   client.dispose(0);
   expect(await client.answers()).toEqual(['flow h0 count=3 credit=3']);
 });
 
 test('under backpressure, a client gets no credit but its frames are still read', async () => {
-  const pair = await AmqpPair.start({ mqtt: { ...defaultMqtt, pendingSizeMax: 64 * 1024 }, journal: LARGE_JOURNAL });
+  const pair = await AmqpPair.start({
+    mqtt: { ...defaultMqtt, pendingSizeMax: 64 * 1024 },
+    journal: LARGE_JOURNAL,
+  });
   await pair.fill('queue://q', '1');
   const client = await pair.connect();
   const [sender, receiver] = [await client.sender('queue://q'), await client.receiver('queue://q')];
@@ -186,7 +220,9 @@ test('under backpressure, a client gets no credit but its frames are still read'
   client.detach(receiver);
   expect(await client.answers(100)).toEqual([]);
   pair.secondary.thaw();
-  expect(await client.answers()).toEqual(expect.arrayContaining(['flow h2 count=0 credit=500', 'detach h1 closed']));
+  expect(await client.answers()).toEqual(
+    expect.arrayContaining(['flow h2 count=0 credit=500', 'detach h1 closed']),
+  );
 });
 
 test('MQTT and AMQP clients get the messages of each other, and one that is settled and not durable needs no journal', async () => {
@@ -217,17 +253,30 @@ test('a message that is larger than a consumer accepts waits for another one', a
 });
 
 test.each([
-  ['a selector with a mistake', { address: 'q', filters: selectorFilter('colour =') }, 'amqp:invalid-field', 'LS_SELECTOR_SYNTAX'],
+  [
+    'a selector with a mistake',
+    { address: 'q', filters: selectorFilter('colour =') },
+    'amqp:invalid-field',
+    'LS_SELECTOR_SYNTAX',
+  ],
   ['a wildcard in a queue', { address: 'queue://a/#' }, 'amqp:invalid-field', 'LS_AMQP_ADDRESS'],
   ['no address', {}, 'amqp:invalid-field', 'LS_AMQP_ADDRESS'],
-  ['too many levels', { address: `topic://${'a/'.repeat(200)}` }, 'amqp:invalid-field', 'mqtt.topicLevelsMax'],
+  [
+    'too many levels',
+    { address: `topic://${'a/'.repeat(200)}` },
+    'amqp:invalid-field',
+    'mqtt.topicLevelsMax',
+  ],
   ['an unknown temporary queue', { address: 'temp-queue://gone' }, 'amqp:not-found', 'LS_AMQP_DESTINATION'],
 ])('a source with %s is refused, and creates no queue', async (_, source, condition, text) => {
   const pair = await AmqpPair.start();
   const client = await pair.connect();
   client.attach(true, { source: amqpSource(source) });
   expect(await client.answers()).toEqual(['attach h0 refused', `detach h0 closed ${condition}`]);
-  expect([client.last('detach').error?.description, pair.server.broker.queues.all()]).toEqual([expect.stringContaining(text), []]);
+  expect([client.last('detach').error?.description, pair.server.broker.queues.all()]).toEqual([
+    expect.stringContaining(text),
+    [],
+  ]);
 });
 
 test('a deleted queue ends its links', async () => {
@@ -236,7 +285,9 @@ test('a deleted queue ends its links', async () => {
   await client.sender('queue://q');
   await client.consume('queue://q');
   await pair.commit({ type: 'endQueue', name: 'q' });
-  expect(await client.answers()).toEqual([0, 1].map((link) => `detach h${link} closed amqp:resource-deleted`));
+  expect(await client.answers()).toEqual(
+    [0, 1].map((link) => `detach h${link} closed amqp:resource-deleted`),
+  );
 });
 
 test('a client is read again if its queue is deleted while its detach waits for a message', async () => {

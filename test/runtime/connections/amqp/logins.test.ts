@@ -1,7 +1,13 @@
 /** The logins of AMQP clients, and the effect of users and rules on their links and subscriptions. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { DEFAULT_SCRYPT_COST, scramRecord, type AccessOp, type Credential, type Rule } from '../../../../src/core/access/index.ts';
+import {
+  DEFAULT_SCRYPT_COST,
+  scramRecord,
+  type AccessOp,
+  type Credential,
+  type Rule,
+} from '../../../../src/core/access/index.ts';
 import { amqpTarget, PROTOCOL_HEADER } from '../../../../src/core/amqp/index.ts';
 import type { Op } from '../../../../src/core/broker/index.ts';
 import type { PasswordHashing } from '../../../../src/ports/index.ts';
@@ -14,7 +20,10 @@ const SALT = Buffer.from('a salt of 16 byt');
 const sha256 = (bytes: Uint8Array | string): Buffer => createHash('sha256').update(bytes).digest();
 const hmac = (key: Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest();
 const salted = (password: string): Buffer => pbkdf2Sync(password, SALT, 4096, 32, 'sha256');
-const QUICK: PasswordHashing = { scrypt: async (password) => sha256(password), pbkdf2: async () => Buffer.alloc(64) };
+const QUICK: PasswordHashing = {
+  scrypt: async (password) => sha256(password),
+  pbkdf2: async () => Buffer.alloc(64),
+};
 const DURABLE = { durable: 2, expiryPolicy: 'never' };
 
 const access = (change: AccessOp): Op => ({ type: 'access', change });
@@ -34,8 +43,14 @@ const user = (name: string, more: Partial<Credential> = {}): Op =>
 const rule = (action: Rule['action'], filter: string, type: 'addRule' | 'removeRule' = 'addRule'): Op =>
   access({ type, rule: { effect: 'allow', who: 'ann', action, filter, clientId: null } });
 
-async function guarded(amqp: Partial<AmqpOptions> = {}, options: Partial<AccessOptions> = {}): Promise<AmqpPair> {
-  const pair = await AmqpPair.start({ amqp, access: (broker) => accessTo(broker, { anonymous: 'deny', ...options }, QUICK) });
+async function guarded(
+  amqp: Partial<AmqpOptions> = {},
+  options: Partial<AccessOptions> = {},
+): Promise<AmqpPair> {
+  const pair = await AmqpPair.start({
+    amqp,
+    access: (broker) => accessTo(broker, { anonymous: 'deny', ...options }, QUICK),
+  });
   await pair.commit(user('ann'), user('bob'));
   return pair;
 }
@@ -68,8 +83,13 @@ test('SCRAM proves both sides, and the client has its user afterwards', async ()
   client.write({ type: 'saslResponse', response: Buffer.from(`${final},p=${proof.toString('base64')}`) });
   client.open({ containerId: 'till' });
   expect(await client.answers()).toEqual(['outcome ok', 'open']);
-  expect(client.last('saslOutcome').data?.toString()).toBe(`v=${hmac(hmac(salted('ann'), 'Server Key'), transcript).toString('base64')}`);
-  expect(pair.server.amqp.clientsOf('till')[0]?.connection.identity).toMatchObject({ user: 'ann', clientId: 'till' });
+  expect(client.last('saslOutcome').data?.toString()).toBe(
+    `v=${hmac(hmac(salted('ann'), 'Server Key'), transcript).toString('base64')}`,
+  );
+  expect(pair.server.amqp.clientsOf('till')[0]?.connection.identity).toMatchObject({
+    user: 'ann',
+    clientId: 'till',
+  });
 });
 
 test.each([
@@ -92,8 +112,15 @@ test('a client without SASL is anonymous, and is refused if that is denied', asy
 });
 
 test('trap 2: a login that finds the server busy gets sys-temp, so that Qpid tries again', async () => {
-  const busy = { type: 'refused', reason: 'busy', code: 'LS_ACCESS_BUSY', text: 'was told to retry later' } as const;
-  const pair = await AmqpPair.start({ access: (broker) => Object.assign(accessTo(broker), { authenticate: () => busy }) });
+  const busy = {
+    type: 'refused',
+    reason: 'busy',
+    code: 'LS_ACCESS_BUSY',
+    text: 'was told to retry later',
+  } as const;
+  const pair = await AmqpPair.start({
+    access: (broker) => Object.assign(accessTo(broker), { authenticate: () => busy }),
+  });
   const client = pair.dial();
   client.login('PLAIN', '\0ann\0ann');
   expect((await client.answers()).at(-1)).toBe('outcome sys-temp');
@@ -124,9 +151,15 @@ test('rules refuse links and single messages, and # does not cover queues', asyn
   client.attach(false, { target: amqpTarget({ address: 'queue://secret' }) });
   expect(await client.answers()).toEqual(['attach h0 refused', 'detach h0 closed amqp:unauthorized-access']);
   await client.receiver('queue://orders', { distributionMode: 'copy' });
-  expect(client.last('detach').error?.description).toContain('no rule allows it to subscribe to "$queue/orders"');
+  expect(client.last('detach').error?.description).toContain(
+    'no rule allows it to subscribe to "$queue/orders"',
+  );
   const sent = ['queue://secret', 'queue://orders', 'topic://a'].map((to) => textMessage('x', { to }));
-  expect(await client.sendAll(await client.sender(null), sent)).toEqual(['disposition #0 rejected amqp:unauthorized-access', 'disposition #1 accepted', 'disposition #2 accepted']);
+  expect(await client.sendAll(await client.sender(null), sent)).toEqual([
+    'disposition #0 rejected amqp:unauthorized-access',
+    'disposition #1 accepted',
+    'disposition #2 accepted',
+  ]);
   expect([pair.lengthOf('secret'), pair.lengthOf('orders')]).toEqual([null, 1]);
 });
 
@@ -151,7 +184,9 @@ test('a removed rule ends the links and durable subscriptions that needed it', a
   await client.receiver('topic://a');
   await client.sender('topic://a');
   await pair.commit(rule('both', 'a', 'removeRule'));
-  expect(await client.answers()).toEqual([2, 3].map((link) => `detach h${link} closed amqp:unauthorized-access`));
+  expect(await client.answers()).toEqual(
+    [2, 3].map((link) => `detach h${link} closed amqp:unauthorized-access`),
+  );
   expect(pair.server.broker.queues.all().map(({ settings }) => settings.filters)).toEqual([['b']]);
 });
 

@@ -27,8 +27,16 @@ describe('T1: connect', () => {
   test('the open offers what Qpid desires, with the prefixes of addresses', async () => {
     const client = await (await AmqpPair.start()).connect();
     const { offered, properties, idleTimeout } = client.last('open');
-    expect(offered).toEqual(['sole-connection-for-container', 'ANONYMOUS-RELAY', 'SHARED-SUBS', 'DELAYED_DELIVERY']);
-    expect(Object.fromEntries(properties)).toMatchObject({ 'queue-prefix': 'queue://', 'topic-prefix': 'topic://' });
+    expect(offered).toEqual([
+      'sole-connection-for-container',
+      'ANONYMOUS-RELAY',
+      'SHARED-SUBS',
+      'DELAYED_DELIVERY',
+    ]);
+    expect(Object.fromEntries(properties)).toMatchObject({
+      'queue-prefix': 'queue://',
+      'topic-prefix': 'topic://',
+    });
     expect(idleTimeout).toBe(10_000);
     await client.answers(31_000);
     expect([client.emptyFrames, client.isEnded]).toEqual([2, false]);
@@ -51,33 +59,63 @@ describe('T2: send', () => {
   test('a message is accepted only when both servers have it, and arrives with its types', async () => {
     const pair = await AmqpPair.start();
     const client = await pair.connect();
-    const link = client.attach(false, { target: amqpTarget({ address: 'queue://q', capabilities: ['queue'] }) });
+    const link = client.attach(false, {
+      target: amqpTarget({ address: 'queue://q', capabilities: ['queue'] }),
+    });
     expect(await client.answers()).toEqual(['attach h0', 'flow h0 count=0 credit=500']);
-    const fields = { message_id: 'ID:c:1:1:1-1', to: 'queue://q', subject: 'kind', reply_to: 'queue://answers' };
+    const fields = {
+      message_id: 'ID:c:1:1:1-1',
+      to: 'queue://q',
+      subject: 'kind',
+      reply_to: 'queue://answers',
+    };
     pair.secondary.freeze('process');
-    client.send(link, textMessage('€ 5', { ...fields, application_properties: { aByte: rhea.types.wrap_byte(-1) } }));
+    client.send(
+      link,
+      textMessage('€ 5', { ...fields, application_properties: { aByte: rhea.types.wrap_byte(-1) } }),
+    );
     expect(await client.answers()).toEqual([]);
     pair.secondary.thaw();
     expect(await client.answers()).toEqual(['disposition #0 accepted']);
     expect(await client.consume('queue://q')).toEqual(['transfer h1 #0 "€ 5"']);
-    expect(client.received[0]?.message).toMatchObject({ ...fields, durable: true, application_properties: { aByte: -1 } });
+    expect(client.received[0]?.message).toMatchObject({
+      ...fields,
+      durable: true,
+      application_properties: { aByte: -1 },
+    });
   });
 
   test('an anonymous producer routes by `to`, and a message without a header is stored too', async () => {
     const pair = await AmqpPair.start();
     const client = await pair.connect();
     const link = await client.sender(null);
-    const toTopic = { to: 'plain', message_annotations: { 'x-opt-jms-dest': rhea.types.wrap_byte(1) }, body: 'x' };
+    const toTopic = {
+      to: 'plain',
+      message_annotations: { 'x-opt-jms-dest': rhea.types.wrap_byte(1) },
+      body: 'x',
+    };
     const sent = [{ to: 'queue://a', body: '1' }, { to: 'b', body: '2' }, toTopic, { body: 'nowhere' }];
-    expect((await client.sendAll(link, sent)).sort()).toEqual([...[0, 1, 2].map((id) => `disposition #${id} accepted`), 'disposition #3 rejected amqp:invalid-field']);
+    expect((await client.sendAll(link, sent)).sort()).toEqual([
+      ...[0, 1, 2].map((id) => `disposition #${id} accepted`),
+      'disposition #3 rejected amqp:invalid-field',
+    ]);
     await pair.takeOver('crash');
     expect(['a', 'b', 'plain'].map((name) => pair.lengthOf(name))).toEqual([1, 1, null]);
   });
 
   test('priority, delay and selector decide what a consumer gets', async () => {
     const pair = await AmqpPair.start();
-    const delayed = { message_annotations: { 'x-opt-delivery-delay': rhea.types.wrap_long(9_000) }, body: 'later' };
-    await pair.fill('queue://q', delayed, textMessage('low', { priority: 1 }), textMessage('c2', { correlation_id: 'c2' }), 'usual');
+    const delayed = {
+      message_annotations: { 'x-opt-delivery-delay': rhea.types.wrap_long(9_000) },
+      body: 'later',
+    };
+    await pair.fill(
+      'queue://q',
+      delayed,
+      textMessage('low', { priority: 1 }),
+      textMessage('c2', { correlation_id: 'c2' }),
+      'usual',
+    );
     const client = await pair.connect();
     const filters = selectorFilter("JMSCorrelationID = 'c2' AND JMSPriority = 4");
     expect(await client.consume('queue://q', { filters })).toEqual(['transfer h0 #0 "c2"']);
@@ -101,17 +139,23 @@ describe('T3: acknowledge', () => {
     expect(await client.consume('queue://q')).toEqual(['transfer h1 #3 "2"', 'transfer h1 #4 "3"']);
   });
 
-  test.each(['close', 'end'] as const)('after %s, only the message that the program saw is marked', async (type) => {
-    const pair = await AmqpPair.start();
-    await pair.fill('queue://q', '1', '2');
-    const client = await pair.connect();
-    await client.consume('queue://q');
-    client.dispose(0, modified(true));
-    expect(await client.answers()).toEqual(['transfer h0 #2 "1" delivery-count=1']);
-    client.write({ type });
-    expect(await client.answers()).toEqual([type]);
-    expect(await (await pair.connect()).consume('queue://q')).toEqual(['transfer h0 #0 "1" delivery-count=1', 'transfer h0 #1 "2"']);
-  });
+  test.each(['close', 'end'] as const)(
+    'after %s, only the message that the program saw is marked',
+    async (type) => {
+      const pair = await AmqpPair.start();
+      await pair.fill('queue://q', '1', '2');
+      const client = await pair.connect();
+      await client.consume('queue://q');
+      client.dispose(0, modified(true));
+      expect(await client.answers()).toEqual(['transfer h0 #2 "1" delivery-count=1']);
+      client.write({ type });
+      expect(await client.answers()).toEqual([type]);
+      expect(await (await pair.connect()).consume('queue://q')).toEqual([
+        'transfer h0 #0 "1" delivery-count=1',
+        'transfer h0 #1 "2"',
+      ]);
+    },
+  );
 
   test('a message that expires in the prefetch buffer is dropped and counted, and no dead letter', async () => {
     const pair = await AmqpPair.start();
@@ -120,7 +164,9 @@ describe('T3: acknowledge', () => {
     await pair.fill('queue://q', textMessage('brief', { ttl: 500 }));
     client.dispose(0, modified(true, true));
     await client.answers();
-    expect([pair.lengthOf('q'), pair.lengthOf('DLQ.q') ?? 0, pair.server.drops.of('q').expired]).toEqual([0, 0, 1]);
+    expect([pair.lengthOf('q'), pair.lengthOf('DLQ.q') ?? 0, pair.server.drops.of('q').expired]).toEqual([
+      0, 0, 1,
+    ]);
   });
 });
 
@@ -130,7 +176,9 @@ describe('T4: each kind of consumer', () => {
     const [own, other] = [await pair.connect(), await pair.connect()];
     await pair.fill('topic://t', 'too early');
     const noLocal = new Map([['no-local', amqp.described(0x468c_0000_0003, 'NoLocalFilter{}')]]);
-    await own.consume('topic://t', { filters: new Map([...noLocal, ['other', amqp.described('com.example:x', true)]]) });
+    await own.consume('topic://t', {
+      filters: new Map([...noLocal, ['other', amqp.described('com.example:x', true)]]),
+    });
     await other.consume('topic://t');
     await own.sendAll(await own.sender('topic://t'), ['own']);
     await pair.fill('topic://t', 'foreign');
@@ -148,7 +196,11 @@ describe('T4: each kind of consumer', () => {
     const client = await pair.connect({ containerId: 'till' });
     await client.consume('topic://t', DURABLE, { name: 's' });
     client.detach(0, false);
-    await client.consume('topic://t', { ...DURABLE, filters: selectorFilter('JMSPriority = 4') }, { name: 's' });
+    await client.consume(
+      'topic://t',
+      { ...DURABLE, filters: selectorFilter('JMSPriority = 4') },
+      { name: 's' },
+    );
     await pair.fill('topic://t', textMessage('low', { priority: 1 }), '2');
     expect(client.bodies).toEqual(['1', '2']);
   });
@@ -190,33 +242,55 @@ describe('T5: drain', () => {
     const pair = await AmqpPair.start();
     await pair.fill('queue://q', '1', '2');
     const client = await pair.connect();
-    const link = await client.receiver('queue://q', { distributionMode: 'copy' }, { senderSettleMode: 'settled' });
+    const link = await client.receiver(
+      'queue://q',
+      { distributionMode: 'copy' },
+      { senderSettleMode: 'settled' },
+    );
     client.flow(link, 1000);
     client.flow(link, 1000, true);
-    expect(await client.answers()).toEqual(['transfer h0 #0 "1" settled', 'transfer h0 #1 "2" settled', 'flow h0 count=1000 credit=0 drain']);
+    expect(await client.answers()).toEqual([
+      'transfer h0 #0 "1" settled',
+      'transfer h0 #1 "2" settled',
+      'flow h0 count=1000 credit=0 drain',
+    ]);
     client.flow(link, 998);
     client.flow(link, 998, true);
     expect(await client.answers()).toEqual(['flow h0 count=1998 credit=0 drain']);
     client.detach(link);
-    expect(await (await pair.connect()).consume('queue://q')).toEqual(['transfer h0 #0 "1"', 'transfer h0 #1 "2"']);
+    expect(await (await pair.connect()).consume('queue://q')).toEqual([
+      'transfer h0 #0 "1"',
+      'transfer h0 #1 "2"',
+    ]);
   });
 });
 
 describe('T6: temporary destinations, and unsubscribe', () => {
-  test.each(['queue', 'topic'] as const)('anybody sends to a temporary %s, and only its owner consumes', async (kind) => {
-    const pair = await AmqpPair.start();
-    const [owner, responder] = [await pair.connect(), await pair.connect()];
-    const { link, address } = await createTemporary(owner, kind);
-    expect(address).toMatch(new RegExp(`^temp-${kind}://\\w{16,}$`));
-    await owner.consume(address);
-    await responder.receiver(address);
-    expect(responder.last('detach').error?.condition).toBe('amqp:unauthorized-access');
-    const relay = await responder.sender(null);
-    expect(await responder.sendAll(relay, [textMessage('re', { to: address })])).toEqual(['disposition #0 accepted']);
-    owner.detach(link);
-    expect((await owner.answers()).sort()).toEqual(['detach h0 closed', 'detach h1 closed amqp:resource-deleted', 'transfer h1 #0 "re"']);
-    expect(await responder.sendAll(relay, [textMessage('late', { to: address })])).toEqual(['disposition #1 rejected amqp:not-found']);
-  });
+  test.each(['queue', 'topic'] as const)(
+    'anybody sends to a temporary %s, and only its owner consumes',
+    async (kind) => {
+      const pair = await AmqpPair.start();
+      const [owner, responder] = [await pair.connect(), await pair.connect()];
+      const { link, address } = await createTemporary(owner, kind);
+      expect(address).toMatch(new RegExp(`^temp-${kind}://\\w{16,}$`));
+      await owner.consume(address);
+      await responder.receiver(address);
+      expect(responder.last('detach').error?.condition).toBe('amqp:unauthorized-access');
+      const relay = await responder.sender(null);
+      expect(await responder.sendAll(relay, [textMessage('re', { to: address })])).toEqual([
+        'disposition #0 accepted',
+      ]);
+      owner.detach(link);
+      expect((await owner.answers()).sort()).toEqual([
+        'detach h0 closed',
+        'detach h1 closed amqp:resource-deleted',
+        'transfer h1 #0 "re"',
+      ]);
+      expect(await responder.sendAll(relay, [textMessage('late', { to: address })])).toEqual([
+        'disposition #1 rejected amqp:not-found',
+      ]);
+    },
+  );
 
   test('a link without a source gets the stored one, and its close deletes the subscription', async () => {
     const pair = await AmqpPair.start();
@@ -225,14 +299,24 @@ describe('T6: temporary destinations, and unsubscribe', () => {
     client.detach(await client.receiver('topic://t', { ...DURABLE, filters }, { name: 's' }), false);
     client.detach(client.attach(true, { name: 's' }));
     client.attach(true, { name: 's' });
-    expect(await client.answers()).toEqual(['detach h0', 'attach h1', 'detach h1 closed', 'attach h2 refused', 'detach h2 closed amqp:not-found']);
+    expect(await client.answers()).toEqual([
+      'detach h0',
+      'attach h1',
+      'detach h1 closed',
+      'attach h2 refused',
+      'detach h2 closed amqp:not-found',
+    ]);
     expect(client.answerTo(1).source).toMatchObject({ address: 'topic://t', expiryPolicy: 'never', filters });
   });
 
   test('a shared subscription is locked while another connection consumes', async () => {
     const pair = await AmqpPair.start();
     const [consumer, client] = [await pair.connect(), await pair.connect()];
-    const link = await consumer.receiver('topic://t', { ...DURABLE, capabilities: SHARED }, { name: 's|global' });
+    const link = await consumer.receiver(
+      'topic://t',
+      { ...DURABLE, capabilities: SHARED },
+      { name: 's|global' },
+    );
     const unsubscribe = (): Promise<string[]> => {
       client.detach(client.attach(true, { name: 's|global', desired: ['shared', 'global'] }));
       return client.answers();
@@ -255,7 +339,10 @@ describe('T7: transactions', () => {
     client.dispose(0, inTransaction(first));
     client.send(producer, 'rolled back', { transactionId: first });
     client.flow(1, 998, true);
-    expect(await client.answers()).toEqual(['disposition #1 txn accepted', 'flow h1 count=1000 credit=0 drain']);
+    expect(await client.answers()).toEqual([
+      'disposition #1 txn accepted',
+      'flow h1 count=1000 credit=0 drain',
+    ]);
     client.discharge(first, 'rollback');
     client.dispose(1, RELEASED);
     const second = await client.declare();
@@ -289,7 +376,9 @@ describe.each(['crash', 'switchover'] as const)('T8: after a %s', (how) => {
     await before.consume('queue://q');
     await pair.takeOver(how);
     const client = await pair.connect({ containerId: 'ID:c:1' });
-    expect(await client.sendAll(await client.sender('queue://q'), [numbered(8)])).toEqual(['disposition #0 accepted']);
+    expect(await client.sendAll(await client.sender('queue://q'), [numbered(8)])).toEqual([
+      'disposition #0 accepted',
+    ]);
     expect(await client.consume('queue://q')).toEqual(['transfer h1 #0 "8" delivery-count=1']);
     await client.sendAll(0, [numbered(9)]);
     expect(client.bodies).toEqual(['8', '9']);

@@ -11,9 +11,16 @@ function connect(pair: AmqpPair): Connection {
   const open = (_port: unknown, _host: unknown, _options: unknown, connected: () => void): object => {
     const events = new EventEmitter();
     const { port } = attempts++ % 2 === 0 ? pair.primary : pair.secondary;
-    const socket = port.connect({ data: (bytes) => events.emit('data', bytes), closed: () => events.emit('end') }, 'amqp');
+    const socket = port.connect(
+      { data: (bytes) => events.emit('data', bytes), closed: () => events.emit('end') },
+      'amqp',
+    );
     process.nextTick(connected);
-    return Object.assign(events, { write: (bytes: Buffer) => socket.send(bytes), end: () => undefined, get_id_string: () => 'simulated' });
+    return Object.assign(events, {
+      write: (bytes: Buffer) => socket.send(bytes),
+      end: () => undefined,
+      get_id_string: () => 'simulated',
+    });
   };
   const options = { reconnect: 1, connection_details: () => ({ connect: open }) };
   const connection = rhea.create_container().connect(options as unknown as ConnectionOptions); // Its types want a host.
@@ -25,45 +32,55 @@ function connect(pair: AmqpPair): Connection {
   return connection;
 }
 
-test.each(['crash', 'switchover'] as const)('rhea reconnects after a %s, loses nothing, and sees redeliveries marked', async (how) => {
-  const pair = await AmqpPair.start();
-  const connection = connect(pair);
-  const sender = connection.open_sender('orders');
-  const firstDeliveries: unknown[] = [];
-  const received = new Set<unknown>();
-  let [accepted, isInFlight] = [0, false];
-  const sendNext = (): void => {
-    if (isInFlight || accepted === 40 || !sender.sendable()) return;
-    isInFlight = true;
-    sender.send({ body: accepted, application_properties: { _AMQ_DUPL_ID: `${accepted}` } });
-  };
-  connection.on('connection_open', () => (isInFlight = false));
-  sender.on('sendable', sendNext).on('accepted', () => {
-    [accepted, isInFlight] = [accepted + 1, false];
-    sendNext();
-  });
-  connection.open_receiver('orders').on('message', ({ message }: EventContext) => {
-    received.add(message?.body);
-    if (!message?.delivery_count) firstDeliveries.push(message?.body);
-  });
-  expect(await pair.until(() => accepted === 10, LONG_MS)).toBe(true);
-  await pair.takeOver(how);
-  expect(await pair.until(() => received.size === 40 && pair.lengthOf('orders') === 0, LONG_MS)).toBe(true);
-  expect(new Set(firstDeliveries).size).toBe(firstDeliveries.length);
-});
+test.each(['crash', 'switchover'] as const)(
+  'rhea reconnects after a %s, loses nothing, and sees redeliveries marked',
+  async (how) => {
+    const pair = await AmqpPair.start();
+    const connection = connect(pair);
+    const sender = connection.open_sender('orders');
+    const firstDeliveries: unknown[] = [];
+    const received = new Set<unknown>();
+    let [accepted, isInFlight] = [0, false];
+    const sendNext = (): void => {
+      if (isInFlight || accepted === 40 || !sender.sendable()) return;
+      isInFlight = true;
+      sender.send({ body: accepted, application_properties: { _AMQ_DUPL_ID: `${accepted}` } });
+    };
+    connection.on('connection_open', () => (isInFlight = false));
+    sender.on('sendable', sendNext).on('accepted', () => {
+      [accepted, isInFlight] = [accepted + 1, false];
+      sendNext();
+    });
+    connection.open_receiver('orders').on('message', ({ message }: EventContext) => {
+      received.add(message?.body);
+      if (!message?.delivery_count) firstDeliveries.push(message?.body);
+    });
+    expect(await pair.until(() => accepted === 10, LONG_MS)).toBe(true);
+    await pair.takeOver(how);
+    expect(await pair.until(() => received.size === 40 && pair.lengthOf('orders') === 0, LONG_MS)).toBe(true);
+    expect(new Set(firstDeliveries).size).toBe(firstDeliveries.length);
+  },
+);
 
 test('rhea gets a reply through a dynamic source, from a responder with a selector', async () => {
   const pair = await AmqpPair.start();
   const [client, responder] = [connect(pair), connect(pair)];
   responder
     .open_receiver({ source: { address: 'requests', filter: rhea.filter.selector("colour = 'red'") } })
-    .on('message', ({ message }: EventContext) => responder.send({ to: message?.reply_to ?? '', body: `re: ${message?.body}` }));
+    .on('message', ({ message }: EventContext) =>
+      responder.send({ to: message?.reply_to ?? '', body: `re: ${message?.body}` }),
+    );
   const replies: unknown[] = [];
   const receiver = client.open_receiver({ source: { address: '', dynamic: true } });
   receiver.on('message', ({ message }: EventContext) => replies.push(message?.body));
   receiver.on('receiver_open', () => {
     for (const colour of ['blue', 'red'])
-      client.send({ to: 'requests', reply_to: receiver.source.address, application_properties: { colour }, body: colour });
+      client.send({
+        to: 'requests',
+        reply_to: receiver.source.address,
+        application_properties: { colour },
+        body: colour,
+      });
   });
   await pair.until(() => replies.length > 0 && pair.lengthOf('requests') === 1, LONG_MS);
   expect([replies, pair.lengthOf('requests')]).toEqual([['re: red'], 1]);

@@ -12,7 +12,8 @@ async function moving(options: Partial<AmqpOptions> = {}, product = 'other', isS
   const transactionId = await client.declare();
   client.flow(await client.receiver('from'), 1);
   const producer = await client.sender(null);
-  const send = (to: string, body = 'x'): number => client.send(producer, textMessage(body, { to }), { transactionId });
+  const send = (to: string, body = 'x'): number =>
+    client.send(producer, textMessage(body, { to }), { transactionId });
   client.dispose(0, inTransaction(transactionId), isSettled);
   send('to');
   await client.answers();
@@ -20,7 +21,14 @@ async function moving(options: Partial<AmqpOptions> = {}, product = 'other', isS
     client.discharge(transactionId, 'commit');
     return (await client.answers()).at(-1)?.replace(/^disposition #\d+ /, '');
   };
-  return { pair, client, transactionId, send, commit, lengths: () => [pair.lengthOf('from'), pair.lengthOf('to')] };
+  return {
+    pair,
+    client,
+    transactionId,
+    send,
+    commit,
+    lengths: () => [pair.lengthOf('from'), pair.lengthOf('to')],
+  };
 }
 
 test.each<[string, Partial<AmqpOptions>, string, number]>([
@@ -43,7 +51,10 @@ test('Qpid JMS gets the cause as the condition, because it takes a rollback for 
 
 test('the commit is refused if a message that it acknowledges was purged', async () => {
   const { pair, commit, lengths } = await moving();
-  await pair.commit({ type: 'purgeQueue', queue: pair.server.broker.queues.get('from')?.opId ?? { seq: 0, index: 0 } });
+  await pair.commit({
+    type: 'purgeQueue',
+    queue: pair.server.broker.queues.get('from')?.opId ?? { seq: 0, index: 0 },
+  });
   expect([await commit(), lengths()]).toEqual(['rejected amqp:transaction:rollback', [0, 0]]);
 });
 
@@ -55,13 +66,16 @@ test('an idle transaction with work gives its messages back, and its commit is r
   expect([await commit(), lengths()]).toEqual(['rejected amqp:transaction:timeout', [1, 0]]);
 });
 
-test.each(['cut', 'close', 'coordinator'] as const)('the end of a connection or coordinator rolls back: %s', async (how) => {
-  const { pair, client, lengths } = await moving();
-  if (how === 'coordinator') client.detach(0);
-  else client[how]();
-  expect(await (await pair.connect()).consume('from')).toEqual(['transfer h0 #0 "1" delivery-count=1']);
-  expect(lengths()).toEqual([1, 0]);
-});
+test.each(['cut', 'close', 'coordinator'] as const)(
+  'the end of a connection or coordinator rolls back: %s',
+  async (how) => {
+    const { pair, client, lengths } = await moving();
+    if (how === 'coordinator') client.detach(0);
+    else client[how]();
+    expect(await (await pair.connect()).consume('from')).toEqual(['transfer h0 #0 "1" delivery-count=1']);
+    expect(lengths()).toEqual([1, 0]);
+  },
+);
 
 test('a consumer that closes leaves its acknowledgements in the transaction', async () => {
   const { client, commit, lengths } = await moving();
@@ -72,7 +86,10 @@ test('a consumer that closes leaves its acknowledgements in the transaction', as
 test('an unsettled outcome is settled by the commit [AMQP-4.4.4-4]', async () => {
   const { client, transactionId, lengths } = await moving({}, 'other', false);
   client.discharge(transactionId, 'commit');
-  expect([await client.answers(), lengths()]).toEqual([['disposition #0 accepted', 'disposition #2 accepted'], [0, 1]]);
+  expect([await client.answers(), lengths()]).toEqual([
+    ['disposition #0 accepted', 'disposition #2 accepted'],
+    [0, 1],
+  ]);
 });
 
 test('after a rollback, the client keeps a message whose outcome it has not settled', async () => {
@@ -87,7 +104,10 @@ test('after a rollback, the client keeps a message whose outcome it has not sett
 test('a discharge in the middle of a message ends the coordinator [AMQP-4.4.1-2]', async () => {
   const { client, transactionId, commit, lengths } = await moving();
   const state = inTransaction(transactionId, null);
-  client.write({ type: 'transfer', handle: 2, deliveryId: 9, tag: Buffer.of(9), hasMore: true, state }, Buffer.of(0));
+  client.write(
+    { type: 'transfer', handle: 2, deliveryId: 9, tag: Buffer.of(9), hasMore: true, state },
+    Buffer.of(0),
+  );
   expect([await commit(), lengths()]).toEqual(['detach h0 closed amqp:transaction:rollback', [1, 0]]);
 });
 
@@ -101,11 +121,20 @@ test('fault 7: a message with _AMQ_DUPL_ID is stored once, and a rollback leaves
   const pair = await AmqpPair.start();
   const client = await pair.connect();
   const link = await client.sender('q');
-  for (const [how, length] of [['rollback', 0], ['commit', 1], ['commit', 1]] as const) {
+  for (const [how, length] of [
+    ['rollback', 0],
+    ['commit', 1],
+    ['commit', 1],
+  ] as const) {
     const transactionId = await client.declare();
-    client.send(link, textMessage('x', { application_properties: { _AMQ_DUPL_ID: 'order-17' } }), { transactionId });
+    client.send(link, textMessage('x', { application_properties: { _AMQ_DUPL_ID: 'order-17' } }), {
+      transactionId,
+    });
     client.discharge(transactionId, how);
-    expect([(await client.answers()).at(-1), pair.lengthOf('q')]).toEqual([expect.stringMatching(/\d accepted$/), length]);
+    expect([(await client.answers()).at(-1), pair.lengthOf('q')]).toEqual([
+      expect.stringMatching(/\d accepted$/),
+      length,
+    ]);
   }
 });
 
