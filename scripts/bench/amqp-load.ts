@@ -20,7 +20,12 @@ const TIMED_EACH = 16;
 const ID_DIGITS = 10;
 
 /** `batch`: the number of messages in a transaction, which replaces the window; null without transactions. */
-export type AmqpShape = Readonly<{ producers: number; window: number; payload: number; batch: number | null }>;
+export type AmqpShape = Readonly<{
+  producers: number;
+  window: number;
+  payload: number;
+  batch: number | null;
+}>;
 
 export type AmqpLoadDeps = Readonly<{
   /** Opens a connection, and returns the function that writes to it. */
@@ -46,7 +51,9 @@ export class AmqpLoad {
     this.#shape = shape;
     for (let n = 0; n < shape.producers; n += 1)
       this.#connect(`consumer-${n}`, (consumer) =>
-        this.#consume(consumer, n, () => this.#connect(`producer-${n}`, (producer) => this.#produce(producer, n))),
+        this.#consume(consumer, n, () =>
+          this.#connect(`producer-${n}`, (producer) => this.#produce(producer, n)),
+        ),
       );
   }
 
@@ -81,7 +88,8 @@ export class AmqpLoad {
   }
 
   readonly #onEnd = (error: AmqpError | null): void => {
-    if (error !== null) this.#deps.onError(new Error(`the broker reports ${error.condition}: ${error.description ?? ''}`));
+    if (error !== null)
+      this.#deps.onError(new Error(`the broker reports ${error.condition}: ${error.description ?? ''}`));
   };
 
   /** RabbitMQ makes a queue durable only if the link asks for that. */
@@ -132,7 +140,8 @@ export class AmqpLoad {
     let [transactionId, isCommitting]: [Buffer | null, boolean] = [null, false];
     const declare = (): void =>
       client.declare((outcome) => {
-        if (outcome?.type !== 'declared') return this.#deps.onError(new Error('the broker refuses a transaction'));
+        if (outcome?.type !== 'declared')
+          return this.#deps.onError(new Error('the broker refuses a transaction'));
         transactionId = outcome.transactionId;
         transact();
       });
@@ -156,9 +165,16 @@ export class AmqpLoad {
     declare();
   }
 
-  #onOutcome(outcome: AmqpOutcome | null, messages: number, sentAt: number | null, proceed: () => void): void {
+  #onOutcome(
+    outcome: AmqpOutcome | null,
+    messages: number,
+    sentAt: number | null,
+    proceed: () => void,
+  ): void {
     if (outcome?.type !== 'accepted')
-      return this.#deps.onError(new Error(`the broker answers a message with ${outcome?.type ?? 'no outcome'}`));
+      return this.#deps.onError(
+        new Error(`the broker answers a message with ${outcome?.type ?? 'no outcome'}`),
+      );
     this.counts.accepted += messages;
     if (sentAt !== null) this.latenciesMs.push(this.#deps.now() - sentAt);
     proceed();

@@ -31,7 +31,11 @@ export const QUEUE_AIMS: readonly Aim[] = [
 ];
 
 /** Uses a pair of its own, because an AMQP listener raises the formats. `others`: the brokers that are running. */
-export async function measureQueues(session: Session, others: readonly Subject[], seconds: number): Promise<void> {
+export async function measureQueues(
+  session: Session,
+  others: readonly Subject[],
+  seconds: number,
+): Promise<void> {
   // An earlier build may have no AMQP.
   if (session.program !== null || !Object.values(NAMES).some((name) => session.isWanted(name))) return;
   const first = await freePorts(SERVERS.length);
@@ -48,17 +52,27 @@ export async function measureQueues(session: Session, others: readonly Subject[]
   await session.warmedUp([
     { name: NAMES.mqtt, measure: () => measureMqtt(session, pair, seconds) },
     amqpPoint(NAMES.amqp, pair, PLAIN),
-    ...others.filter(({ name }) => name === 'rabbitmq').map((subject) => amqpPoint(NAMES.rabbitMq, subject, PLAIN)),
+    ...others
+      .filter(({ name }) => name === 'rabbitmq')
+      .map((subject) => amqpPoint(NAMES.rabbitMq, subject, PLAIN)),
     amqpPoint(NAMES.ten, pair, { ...PLAIN, window: 10 }),
     amqpPoint(NAMES.transacted, pair, { ...PLAIN, batch: 10 }),
   ]);
   await started.end();
 }
 
-async function measureMqtt(session: Session, { endpoints, roles }: Subject, seconds: number): Promise<Sample> {
+async function measureMqtt(
+  session: Session,
+  { endpoints, roles }: Subject,
+  seconds: number,
+): Promise<Sample> {
   const { producers, window, payload } = PLAIN;
   const traffic = { endpoints, seconds, window, payload, publishers: producers, subscribers: producers };
-  const { found, costs } = await watchedLoad(session, { ...traffic, more: ['--prefix', '$queue/mqtt'] }, await roles());
+  const { found, costs } = await watchedLoad(
+    session,
+    { ...traffic, more: ['--prefix', '$queue/mqtt'] },
+    await roles(),
+  );
   if (!isLossless(found)) process.exitCode = 1;
   return withActiveCpu({
     figures: {
@@ -73,17 +87,28 @@ async function measureMqtt(session: Session, { endpoints, roles }: Subject, seco
   });
 }
 
-async function measureAmqp(subject: Subject, shape: AmqpShape, seconds: number, addressOf: (n: number) => string): Promise<Sample> {
+async function measureAmqp(
+  subject: Subject,
+  shape: AmqpShape,
+  seconds: number,
+  addressOf: (n: number) => string,
+): Promise<Sample> {
   const sockets: Socket[] = [];
   const errors: Error[] = [];
   const onError = (error: Error): void => void errors.push(error);
   const dial = (onData: (bytes: Buffer) => void): ((bytes: Uint8Array) => void) => {
-    const socket = connect({ host: '127.0.0.1', port: subject.amqpPort ?? 0, noDelay: true }).on('error', onError);
+    const socket = connect({ host: '127.0.0.1', port: subject.amqpPort ?? 0, noDelay: true }).on(
+      'error',
+      onError,
+    );
     sockets.push(socket.on('data', onData));
     return (bytes) => void socket.write(bytes);
   };
   const roles = { ...(await subject.roles()), load: [process.pid] };
-  const load = new AmqpLoad({ dial, addressOf, onError, name: randomUUID(), now: () => performance.now() }, shape);
+  const load = new AmqpLoad(
+    { dial, addressOf, onError, name: randomUUID(), now: () => performance.now() },
+    shape,
+  );
   const heartbeats = setInterval(() => load.heartbeat(), HEARTBEAT_MS);
   /** Returns false after a timeout. */
   const waitUntil = async (isSo: () => boolean): Promise<boolean> => {
@@ -129,5 +154,8 @@ const closeSocket = (socket: Socket): Promise<void> =>
 function withActiveCpu(sample: Sample & Readonly<{ messages: number }>): Sample {
   const active = sample.processes?.['active'];
   if (active === undefined) return sample;
-  return { ...sample, figures: { ...sample.figures, 'active CPU': (active.cpuSeconds / sample.messages) * 1e6 } };
+  return {
+    ...sample,
+    figures: { ...sample.figures, 'active CPU': (active.cpuSeconds / sample.messages) * 1e6 },
+  };
 }

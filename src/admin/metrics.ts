@@ -261,8 +261,16 @@ export const METRICS: readonly Metric[] = [
   ),
   gauge('connections', 'Connected clients, of all protocols.', ({ status }) => status.clients),
   gauge('amqp_connections', 'Connected AMQP clients.', ({ counts }) => counts.amqpClients),
-  gauge('amqp_durable_subscriptions', 'Durable subscriptions of AMQP clients.', ({ counts }) => counts.amqpSubscriptions),
-  gauge('amqp_temporary_destinations', 'Temporary queues and topics.', ({ counts }) => counts.temporaryQueues),
+  gauge(
+    'amqp_durable_subscriptions',
+    'Durable subscriptions of AMQP clients.',
+    ({ counts }) => counts.amqpSubscriptions,
+  ),
+  gauge(
+    'amqp_temporary_destinations',
+    'Temporary queues and topics.',
+    ({ counts }) => counts.temporaryQueues,
+  ),
   gauge('amqp_waiting', '1: AMQP clients are not served yet; the status shows why.', ({ status }) =>
     Number(status.amqpWaits !== undefined),
   ),

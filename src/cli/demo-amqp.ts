@@ -10,7 +10,8 @@ import type { Profile } from '../profile/index.ts';
 
 export type DemoTarget = Readonly<{ profile: string; kind: string; home: string }>;
 
-const TEXT = 'While this file exists, the demo pair has an AMQP listener. To turn it off, stop the pair and delete the file.\n';
+const TEXT =
+  'While this file exists, the demo pair has an AMQP listener. To turn it off, stop the pair and delete the file.\n';
 
 /** Null for a user's own profile, and for enterprise servers. */
 const fileOf = ({ profile, kind, home }: DemoTarget): string | null =>

@@ -118,7 +118,9 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
     // A container's address changes, and is often not the one that the other server connects to.
     const host = isIP(hosts[server]) === 6 ? '::' : '0.0.0.0';
     const settings = merged(shared, own[server] ?? {});
-    const amqp = Object.keys(isRecord(settings['listeners']) ? settings['listeners'] : {}).filter((name) => /^amqp(s|wss?)?$/.test(name));
+    const amqp = Object.keys(isRecord(settings['listeners']) ? settings['listeners'] : {}).filter((name) =>
+      /^amqp(s|wss?)?$/.test(name),
+    );
     const defaults = {
       server,
       pair,

@@ -11,7 +11,8 @@ const STEP = 10;
 /** Keeps all ports below those that Linux gives to outgoing connections. */
 export const PORT_OFFSET_MAX = 20_000;
 
-type Use = 'mqtt' | 'mqtts' | 'ws' | 'wss' | 'amqp' | 'amqps' | 'amqpws' | 'amqpwss' | 'backchannel' | 'admin' | 'web';
+type Use =
+  'mqtt' | 'mqtts' | 'ws' | 'wss' | 'amqp' | 'amqps' | 'amqpws' | 'amqpwss' | 'backchannel' | 'admin' | 'web';
 
 export function portsAt(offset: number): Readonly<Record<Use, number>> {
   const { listeners, backchannel, admin, web } = profileOptions;
@@ -52,7 +53,12 @@ export async function freeOffset(neighbours: Neighbours): Promise<number> {
  * machine's only pair always gets the default ports, because it may be about to replace another broker.
  */
 export async function checkPorts(
-  { offset, hasTls, hasAmqp = false, isFromSeed }: Readonly<{ offset: number; hasTls: boolean; hasAmqp?: boolean; isFromSeed: boolean }>,
+  {
+    offset,
+    hasTls,
+    hasAmqp = false,
+    isFromSeed,
+  }: Readonly<{ offset: number; hasTls: boolean; hasAmqp?: boolean; isFromSeed: boolean }>,
   neighbours: Neighbours,
 ): Promise<void> {
   if (offset === 0 && neighbours.pairs.length === 0) return;

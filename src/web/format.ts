@@ -40,7 +40,11 @@ export function awayText({
   unusedSince,
   hasLeftEarlier,
   protocol,
-}: Readonly<{ unusedSince: number | null; hasLeftEarlier?: boolean | undefined; protocol?: string | undefined }>): string {
+}: Readonly<{
+  unusedSince: number | null;
+  hasLeftEarlier?: boolean | undefined;
+  protocol?: string | undefined;
+}>): string {
   // A global subscription of AMQP has no connection of its own.
   if (unusedSince === null) return protocol === 'amqp' ? 'in use' : 'not connected';
   return hasLeftEarlier === true ? 'away since an outage' : `away since ${localDateText(unusedSince)}`;

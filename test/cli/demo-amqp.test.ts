@@ -14,11 +14,14 @@ async function demo(profile = 'haprofile1') {
   vi.stubEnv('LOCKSTEP_HOME', home);
   onTestFinished(() => void vi.unstubAllEnvs());
   const target = { profile, kind: 'peer', set: [], home };
-  const profiles = (): Promise<Profile[]> => Promise.all(SERVERS.map((server) => profileOf(server, target, 'look')));
+  const profiles = (): Promise<Profile[]> =>
+    Promise.all(SERVERS.map((server) => profileOf(server, target, 'look')));
   return {
     profiles,
-    start: async (taken?: number) => offerDemoAmqp(target, await profiles(), async (_, port) => port === taken),
-    ports: async () => (await profiles()).flatMap(({ listeners: { amqp } }) => (amqp.enabled ? [amqp.port] : [])),
+    start: async (taken?: number) =>
+      offerDemoAmqp(target, await profiles(), async (_, port) => port === taken),
+    ports: async () =>
+      (await profiles()).flatMap(({ listeners: { amqp } }) => (amqp.enabled ? [amqp.port] : [])),
     found: async () => {
       const path = (await profiles())[0]?.store.path ?? '';
       await mkdir(path, { recursive: true });
@@ -33,7 +36,9 @@ test('a new pair gets the listener, keeps it, and prints the URL', async () => {
   await pair.found();
   expect([await pair.start(5672), await pair.ports()]).toEqual([null, [5672, 5673]]);
   const profiles = await pair.profiles();
-  const hints = profiles.map((active) => pairHints(active, { name: 'haprofile1', page: null, pid: 1, profiles }).join('\n'));
+  const hints = profiles.map((active) =>
+    pairHints(active, { name: 'haprofile1', page: null, pid: 1, profiles }).join('\n'),
+  );
   for (const text of hints) expect(text).toContain('failover:(amqp://127.0.0.1:5672,amqp://127.0.0.1:5673)');
 });
 

@@ -49,10 +49,12 @@ test('settings keep their meaning, and those of one server take precedence', asy
 
 test('an AMQP listener of the settings listens on all addresses', async () => {
   const LOCKSTEP_SETTINGS = 'listeners: { amqp: { enabled: true } }';
-  expect((await started(await scratchDirectory('container'), { LOCKSTEP_SETTINGS })).listeners).toMatchObject({
-    amqp: { enabled: true, host: '0.0.0.0' },
-    amqps: { enabled: false },
-  });
+  expect((await started(await scratchDirectory('container'), { LOCKSTEP_SETTINGS })).listeners).toMatchObject(
+    {
+      amqp: { enabled: true, host: '0.0.0.0' },
+      amqps: { enabled: false },
+    },
+  );
 });
 
 test('settings may have an empty section, and spaces from a web page', async () => {

@@ -5,7 +5,13 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
 import { stepsAfterInit, stepsAfterJoin } from '../../src/cli/setup/init-hints.ts';
-import { enabledListeners, loadProfile, readProfileSummary, pairIssues, SHORT_TIMEOUTS } from '../../src/profile/index.ts';
+import {
+  enabledListeners,
+  loadProfile,
+  readProfileSummary,
+  pairIssues,
+  SHORT_TIMEOUTS,
+} from '../../src/profile/index.ts';
 import { collectAnswers, checkSeed, checkFloatingFree } from '../../src/setup/answers.ts';
 import { writeNewFiles } from '../../src/setup/write-files.ts';
 import type { Machine } from '../../src/setup/machine.ts';
@@ -51,25 +57,38 @@ test.each(['fd00::10', 'FD00:0::0010/64', '[fd00::10]/64', 'fd00::10/128 eth0'])
   },
 );
 
-test.each<Given>([{}, { floating: 'None', timeouts: 'Default' }, { floating: 'no', amqp: 'N' }, { floating: '' }])(
-  'with %j, the file for the other machine has no new keys',
-  async (given) => {
-    expect(seedFileText(newPair(await answered(given)).for.secondary)).not.toMatch(/floating|timeouts|amqp/);
-  },
-);
+test.each<Given>([
+  {},
+  { floating: 'None', timeouts: 'Default' },
+  { floating: 'no', amqp: 'N' },
+  { floating: '' },
+])('with %j, the file for the other machine has no new keys', async (given) => {
+  expect(seedFileText(newPair(await answered(given)).for.secondary)).not.toMatch(/floating|timeouts|amqp/);
+});
 
 test.each([
   ['yes', 'amqps', 'failover:(amqps://10.0.0.1:5681,amqps://srv-b:5681)'],
   ['no', 'amqp', 'failover:(amqp://10.0.0.1:5682,amqp://srv-b:5682)'],
 ])('with --amqp yes and --tls %s, both profiles have the listener %s', async (tls, kind, url) => {
-  const seed = parseSeedFile('x.yaml', seedFileText(newPair(await answered({ amqp: 'y', tls }), 10).for.secondary));
+  const seed = parseSeedFile(
+    'x.yaml',
+    seedFileText(newPair(await answered({ amqp: 'y', tls }), 10).for.secondary),
+  );
   const root = await scratchDirectory('amqp');
   const at = { directory: join(root, 'etc'), home: join(root, 'data'), instance: undefined };
   await writeNewFiles(filesFor(seed, at), at);
   const fileOf = (server: ServerName): string => join(at.directory, server, 'peer.yaml');
   expect(await pairIssues(fileOf, { home: at.home, purpose: 'look' })).toEqual([]);
-  const { listeners } = await loadProfile({ file: fileOf('primary'), server: 'primary', home: at.home, sets: [], purpose: 'look' });
-  expect(enabledListeners(listeners).filter(({ name }) => name.startsWith('amqp'))).toMatchObject([{ kind, host: '0.0.0.0' }]);
+  const { listeners } = await loadProfile({
+    file: fileOf('primary'),
+    server: 'primary',
+    home: at.home,
+    sets: [],
+    purpose: 'look',
+  });
+  expect(enabledListeners(listeners).filter(({ name }) => name.startsWith('amqp'))).toMatchObject([
+    { kind, host: '0.0.0.0' },
+  ]);
   expect(stepsAfterJoin(seed, at, { seedFile: 'x.yaml', floating: undefined }, '').join()).toContain(url);
 });
 

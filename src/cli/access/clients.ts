@@ -44,7 +44,10 @@ type PurgeOptions = TargetOptions & Readonly<{ unusedFor: number; yes: boolean }
 const AMQP_FLAG = ['--amqp', 'the AMQP client, if an MQTT client has the same ID', false] as const;
 
 /** An older release refuses the field `protocol`. */
-const named = (clientId: string, { amqp }: NamedOptions): Readonly<{ clientId: string; protocol?: 'amqp' }> =>
+const named = (
+  clientId: string,
+  { amqp }: NamedOptions,
+): Readonly<{ clientId: string; protocol?: 'amqp' }> =>
   amqp ? { clientId, protocol: 'amqp' } : { clientId };
 
 /** `otherLines`: returns lines for the end of the list, about queued messages that belong to no client. */
@@ -104,19 +107,24 @@ export function addClientsCommand(
     .argument('<client-id>', 'client ID')
     .option(...AMQP_FLAG)
     .option('--json', 'print JSON', false)
-    .action(async (server: ServerName, clientId: string, { json, ...options }: ShowOptions & NamedOptions) => {
-      const { clients: found, details } = await fetchClients(server, options, { ...named(clientId, options), all: 'yes' });
-      const [row] = found;
-      if (json) console.log(jsonText(row === undefined ? null : { ...row, ...details }));
-      else if (row !== undefined)
-        for (const line of [...linesOf(row), ...(details === undefined ? [] : detailLines(details))])
-          console.log(line);
-      if (row !== undefined) return;
-      const left = details?.left ?? null;
-      const why = left === null ? '' : `; it disconnected on ${disconnectText(left)}`;
-      console.error(`client ${quoteClientId(clientId)} is not connected and has no session${why}`);
-      process.exitCode = exitCode('refused');
-    });
+    .action(
+      async (server: ServerName, clientId: string, { json, ...options }: ShowOptions & NamedOptions) => {
+        const { clients: found, details } = await fetchClients(server, options, {
+          ...named(clientId, options),
+          all: 'yes',
+        });
+        const [row] = found;
+        if (json) console.log(jsonText(row === undefined ? null : { ...row, ...details }));
+        else if (row !== undefined)
+          for (const line of [...linesOf(row), ...(details === undefined ? [] : detailLines(details))])
+            console.log(line);
+        if (row !== undefined) return;
+        const left = details?.left ?? null;
+        const why = left === null ? '' : `; it disconnected on ${disconnectText(left)}`;
+        console.error(`client ${quoteClientId(clientId)} is not connected and has no session${why}`);
+        process.exitCode = exitCode('refused');
+      },
+    );
   serverCommand(clients, 'end', 'end a session, delete its queued messages and disconnect its client')
     .argument('<client-id>', 'client ID')
     .option(...AMQP_FLAG)
@@ -125,12 +133,17 @@ export function addClientsCommand(
       if (report !== null)
         console.log(`ended the session of ${quoteClientId(clientId)}; ${deletedText(report.messages)}`);
     });
-  serverCommand(clients, 'unsubscribe', "delete an AMQP client's durable subscription with its queued messages")
+  serverCommand(
+    clients,
+    'unsubscribe',
+    "delete an AMQP client's durable subscription with its queued messages",
+  )
     .argument('<client-id>', 'client ID')
     .argument('<name>', 'name of the subscription')
     .action(async (server: ServerName, clientId: string, name: string, options: TargetOptions) => {
       const report = await sendCommand(server, options, { type: 'unsubscribe', clientId, name });
-      if (report !== null) console.log(`deleted the subscription ${quoteClientId(name)}; ${deletedText(report.messages)}`);
+      if (report !== null)
+        console.log(`deleted the subscription ${quoteClientId(name)}; ${deletedText(report.messages)}`);
     });
   serverCommand(clients, 'disconnect', 'disconnect a client but keep its session; most clients reconnect')
     .argument('<client-id>', 'client ID')
@@ -208,8 +221,15 @@ function detailLines({ connection, left, filters, amqp }: Details): string[] {
   return [`since          ${minuteText(since)}, ${protocol}, ${keepAlive}`, ...lines];
 }
 
-function amqpLines({ connections, links, linkCount, durables, durableCount }: NonNullable<Details['amqp']>): string[] {
-  const where = (selector: string | null): string => (selector === null ? '' : ` where ${stripUnprintable(selector)}`);
+function amqpLines({
+  connections,
+  links,
+  linkCount,
+  durables,
+  durableCount,
+}: NonNullable<Details['amqp']>): string[] {
+  const where = (selector: string | null): string =>
+    selector === null ? '' : ` where ${stripUnprintable(selector)}`;
   const more = linkCount + durableCount - links.length - durables.length;
   return [
     ...(connections > 1 ? [`connections    ${connections}`] : []),

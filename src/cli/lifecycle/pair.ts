@@ -36,9 +36,14 @@ export function addPairCommand(program: Command): void {
 
 async function runPair(name: string, kind: string): Promise<number> {
   const target = { profile: name, kind, set: [] };
-  const load = (): Promise<Profile[]> => Promise.all(SERVERS.map((server) => profileOf(server, target, 'look')));
+  const load = (): Promise<Profile[]> =>
+    Promise.all(SERVERS.map((server) => profileOf(server, target, 'look')));
   const isListening = (host: string, port: number): Promise<boolean> => listeningAt(host)(port);
-  const taken = await offerDemoAmqp({ ...target, home: homeDirectory(process.env) }, await load(), isListening);
+  const taken = await offerDemoAmqp(
+    { ...target, home: homeDirectory(process.env) },
+    await load(),
+    isListening,
+  );
   if (taken !== null) print(`This pair gets no AMQP listener, because another program uses port ${taken}.`);
   const profiles = await load();
   for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
@@ -100,7 +105,12 @@ async function printHintsWhenReady(pair: readonly PairServer[], name: string): P
     const states = await Promise.all(pair.map(({ profile }) => stateOf(profile)));
     const active = pair[states.findIndex((state) => state === 'ACTIVE')];
     if (active !== undefined && states.includes('PASSIVE')) {
-      const facts = { name, pid: active.process.pid, page: await signInLinkOf(active), profiles: pair.map(({ profile }) => profile) };
+      const facts = {
+        name,
+        pid: active.process.pid,
+        page: await signInLinkOf(active),
+        profiles: pair.map(({ profile }) => profile),
+      };
       for (const line of pairHints(active.profile, facts)) print(line);
       return;
     }

@@ -141,7 +141,9 @@ function startSteps(seed: PairSeed, { directory, instance }: NewInstance, start:
       ? `-h ${client}${portOffset === 0 ? '' : ` -p ${mqtt}`}`
       : `-h ${client} -p ${mqtts} --cafile ca.crt`;
   const amqpUrls = (floating[0] === undefined ? answers.clients.split(' ') : [floating[0]]).map((host) =>
-    tls === null ? `amqp://${hostAndPortText({ host, port: amqp })}` : `amqps://${hostAndPortText({ host, port: amqps })}`,
+    tls === null
+      ? `amqp://${hostAndPortText({ host, port: amqp })}`
+      : `amqps://${hostAndPortText({ host, port: amqps })}`,
   );
   return [
     ...(floating.length === 0 ? [] : [permissionStep(instance, start.startsWith('systemctl'))]),
@@ -160,7 +162,12 @@ function startSteps(seed: PairSeed, { directory, instance }: NewInstance, start:
     ],
     ...(answers.amqp === undefined
       ? []
-      : [['Give JMS programs this URL (docs/clients/jms.md):', `  failover:(${amqpUrls.join(',')})?failover.maxReconnectDelay=200`]]),
+      : [
+          [
+            'Give JMS programs this URL (docs/clients/jms.md):',
+            `  failover:(${amqpUrls.join(',')})?failover.maxReconnectDelay=200`,
+          ],
+        ]),
     ...(answers.timeouts === undefined
       ? []
       : [['After a week, check that the short timeouts suit these machines:   lockstep doctor']]),

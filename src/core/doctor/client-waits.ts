@@ -78,7 +78,11 @@ export function waitText({ cause, minMs, maxMs }: ClientWait): string {
   return min === max ? max : `${min.replace(/ s$/, '')} to ${max}`;
 }
 
-type Group = { -readonly [K in keyof ClientWait]: ClientWait[K] } & { clients: number; mqtt5: number; amqp: number };
+type Group = { -readonly [K in keyof ClientWait]: ClientWait[K] } & {
+  clients: number;
+  mqtt5: number;
+  amqp: number;
+};
 
 export type WaitSummary = Readonly<{ clients: number; slow: number; findings: readonly Finding[] }>;
 
@@ -191,4 +195,6 @@ const limitHint = ({ cause, mqtt5 }: Group): string[] =>
 const amqpHint = ({ cause, amqp }: Group): string[] =>
   amqp === 0 || cause === 'notReset'
     ? []
-    : [`For those with AMQP (${countText(amqp)}), set the client's idle time-out: in Qpid JMS, amqp.idleTimeout=${SLOW_MS}.`];
+    : [
+        `For those with AMQP (${countText(amqp)}), set the client's idle time-out: in Qpid JMS, amqp.idleTimeout=${SLOW_MS}.`,
+      ];

@@ -8,16 +8,23 @@ const ITEMS_MAX = 100;
 const TEXT_MAX = 1_000;
 
 export const amqpDetails = z.object({
-  connections: z.number().describe('Several connections may have the same client ID. `connection` shows the oldest.'),
+  connections: z
+    .number()
+    .describe('Several connections may have the same client ID. `connection` shows the oldest.'),
   linkCount: z.number(),
   links: listOf(
     z.object({
       name: z.string(),
       role: z.enum(['producer', 'consumer', 'browser']),
-      address: z.string().nullable().describe('Null for a producer that names a destination in each message.'),
+      address: z
+        .string()
+        .nullable()
+        .describe('Null for a producer that names a destination in each message.'),
       selector: z.string().nullable(),
       credit: z.number().describe('Number of further messages that may be sent now.'),
-      unsettled: z.number().describe('Messages that a consumer has not acknowledged, or that are not stored yet.'),
+      unsettled: z
+        .number()
+        .describe('Messages that a consumer has not acknowledged, or that are not stored yet.'),
     }),
   ).describe(`The first ${ITEMS_MAX} producers and consumers.`),
   durableCount: z.number(),
@@ -35,7 +42,10 @@ export const amqpDetails = z.object({
 
 const cut = (text: string | null): string | null => text?.slice(0, TEXT_MAX) ?? null;
 
-export function amqpDetailsOf(server: ListingDeps, { clients, durables }: AmqpParts): z.infer<typeof amqpDetails> {
+export function amqpDetailsOf(
+  server: ListingDeps,
+  { clients, durables }: AmqpParts,
+): z.infer<typeof amqpDetails> {
   const links = clients.flatMap((client) => client.links());
   return {
     connections: clients.length,

@@ -88,7 +88,9 @@ const details = z.object({
     .object({
       since: timestamp,
       protocol: z.string(),
-      keepAliveSeconds: z.number().describe('0: no keep-alive. For AMQP, the idle time-out that the client has announced.'),
+      keepAliveSeconds: z
+        .number()
+        .describe('0: no keep-alive. For AMQP, the idle time-out that the client has announced.'),
     })
     .nullable(),
   left: z
@@ -193,7 +195,8 @@ function findClient(
   { clientId, protocol }: NamedClient,
   isDurableOnly: boolean,
 ): Session | ListedAmqpClient | null {
-  const mqtt = server.broker.sessionOf(clientId) ?? server.connections.connectionOf(clientId)?.session ?? null;
+  const mqtt =
+    server.broker.sessionOf(clientId) ?? server.connections.connectionOf(clientId)?.session ?? null;
   const found = (protocol === undefined ? mqtt : null) ?? findAmqpClient(server, clientId);
   return isDurableOnly && found?.isDurable === false ? null : found;
 }
@@ -254,7 +257,8 @@ type Ended = Promise<z.infer<typeof ended>>;
 
 export const clientCommandEndpoint = endpoint({
   role: 'decide',
-  meaning: 'Ends sessions and deletes their queued messages, deletes one durable subscription of an AMQP client, or disconnects a client and keeps its session.',
+  meaning:
+    'Ends sessions and deletes their queued messages, deletes one durable subscription of an AMQP client, or disconnects a client and keeps its session.',
   requestSchema,
   expectedBody: 'a command for clients',
   bodyBytesMax: () => CLIENT_BYTES_MAX,
@@ -305,7 +309,10 @@ async function end(server: Server, named: NamedClient): Ended {
   return { kind: 'done', sessions: 1, messages };
 }
 
-async function unsubscribe(server: Server, { clientId, name }: Readonly<{ clientId: string; name: string }>): Ended {
+async function unsubscribe(
+  server: Server,
+  { clientId, name }: Readonly<{ clientId: string; name: string }>,
+): Ended {
   const client = findAmqpClient(server, clientId);
   const durable = client?.amqp.durables.find(({ terms }) => terms?.subscription?.name === name);
   const quotedName = JSON.stringify(truncateId(name));
@@ -315,9 +322,13 @@ async function unsubscribe(server: Server, { clientId, name }: Readonly<{ client
       clientApiErrors.LS_CLIENT_NO_SUBSCRIPTION(JSON.stringify(truncateId(clientId)), quotedName),
     );
   const messages = durable.queue.length;
-  if ((await withCommitTimeout(server.clock, removeDurable(server, durable))) === 'unconfirmed') return unconfirmedResult();
+  if ((await withCommitTimeout(server.clock, removeDurable(server, durable))) === 'unconfirmed')
+    return unconfirmedResult();
   const who = describeClient(client.user, clientId);
-  server.log.write({ level: 'info', text: `An operator has deleted the durable subscription ${quotedName} of ${who}` });
+  server.log.write({
+    level: 'info',
+    text: `An operator has deleted the durable subscription ${quotedName} of ${who}`,
+  });
   return { kind: 'done', sessions: 0, messages };
 }
 

@@ -7,7 +7,10 @@ import { NEVER_EXPIRES, type DeclaredQueueView, type OpId, type Session } from '
 import type { AmqpClient, Connection } from '../../runtime/connections/index.ts';
 import type { ServerContext } from '../context.ts';
 
-export type ListedClient = Pick<Session, 'clientId' | 'user' | 'detachedAt' | 'expiresAt' | 'isDurable' | 'opId'> &
+export type ListedClient = Pick<
+  Session,
+  'clientId' | 'user' | 'detachedAt' | 'expiresAt' | 'isDurable' | 'opId'
+> &
   Readonly<{
     queue: Readonly<{ length: number; bytes: number }>;
     subscriptions: Readonly<{ size: number }>;
@@ -23,12 +26,20 @@ export type ListedAmqpClient = ListedClient & Readonly<{ amqp: AmqpParts }>;
 export type ListingDeps = Pick<ServerContext, 'broker' | 'connections' | 'amqp' | 'destinations' | 'profile'>;
 
 /** Returns null if the client is not connected. Of several connections, returns the oldest. */
-export const connectionOf = ({ connections }: Pick<ListingDeps, 'connections'>, client: ListedClient): Connection | null =>
-  client.amqp === undefined ? connections.connectionOf(client.clientId) : (client.amqp.clients[0]?.connection ?? null);
+export const connectionOf = (
+  { connections }: Pick<ListingDeps, 'connections'>,
+  client: ListedClient,
+): Connection | null =>
+  client.amqp === undefined
+    ? connections.connectionOf(client.clientId)
+    : (client.amqp.clients[0]?.connection ?? null);
 
 /** Returns null if it has neither a connection nor a durable subscription. */
 export function findAmqpClient(server: ListingDeps, clientId: string): ListedAmqpClient | null {
-  const parts = { clients: server.amqp.clientsOf(clientId), durables: durablesByOwner(server).get(clientId) ?? [] };
+  const parts = {
+    clients: server.amqp.clientsOf(clientId),
+    durables: durablesByOwner(server).get(clientId) ?? [],
+  };
   return parts.clients.length + parts.durables.length === 0 ? null : listed(server, clientId, parts);
 }
 
@@ -50,7 +61,9 @@ export function* withAmqpClients(
 /** Returns the durable sessions and the AMQP clients with durable subscriptions that began after `after`, oldest first. */
 export function* durableClients(server: ListingDeps, after: OpId | null): Iterable<ListedClient> {
   const { broker } = server;
-  const owners = [...durablesByOwner(server)].filter(([, [oldest]]) => after === null || compare(oldest?.opId ?? null, after) > 0);
+  const owners = [...durablesByOwner(server)].filter(
+    ([, [oldest]]) => after === null || compare(oldest?.opId ?? null, after) > 0,
+  );
   let next = 0;
   function* ownersBefore(session: Session | null): Iterable<ListedClient> {
     for (let owner = owners[next]; owner !== undefined; owner = owners[(next += 1)]) {
@@ -69,25 +82,36 @@ export function* durableClients(server: ListingDeps, after: OpId | null): Iterab
 
 /** Returns the number of AMQP clients that have durable subscriptions and are not connected. */
 export const countAwayAmqpClients = (server: ListingDeps): number =>
-  [...durablesByOwner(server).keys()].filter((clientId) => server.amqp.clientsOf(clientId).length === 0).length;
+  [...durablesByOwner(server).keys()].filter((clientId) => server.amqp.clientsOf(clientId).length === 0)
+    .length;
 
 /** Returns the pair time (ms) since which a durable subscription has had no consumer; null while it has one. */
-export const unusedSinceOf = ({ broker, destinations }: ListingDeps, durable: DeclaredQueueView): number | null =>
+export const unusedSinceOf = (
+  { broker, destinations }: ListingDeps,
+  durable: DeclaredQueueView,
+): number | null =>
   broker.queues.readersOf(durable.name).length > 0 ? null : destinations.lastUseOf(durable);
 
 function listed(server: ListingDeps, clientId: string, amqp: AmqpParts): ListedAmqpClient {
   const { clients, durables } = amqp;
-  const sum = (of: (durable: DeclaredQueueView) => number): number => durables.reduce((all, one) => all + of(one), 0);
-  const lastUse = durables.reduce((latest, one) => Math.max(latest, unusedSinceOf(server, one) ?? Infinity), 0);
+  const sum = (of: (durable: DeclaredQueueView) => number): number =>
+    durables.reduce((all, one) => all + of(one), 0);
+  const lastUse = durables.reduce(
+    (latest, one) => Math.max(latest, unusedSinceOf(server, one) ?? Infinity),
+    0,
+  );
   const detachedAt = clients.length > 0 || lastUse === Infinity ? null : lastUse;
   const { sessionExpiryMax } = server.profile.mqtt;
   const names = new Set(durables.map(({ name }) => name));
-  const others = clients.flatMap((client) => client.links()).filter(({ role, queue }) => role === 'consumer' && !names.has(queue ?? ''));
+  const others = clients
+    .flatMap((client) => client.links())
+    .filter(({ role, queue }) => role === 'consumer' && !names.has(queue ?? ''));
   return {
     clientId,
     user: durables[0]?.terms?.owner?.user ?? null,
     detachedAt,
-    expiresAt: detachedAt === null || sessionExpiryMax === NEVER_EXPIRES ? null : detachedAt + sessionExpiryMax * 1000,
+    expiresAt:
+      detachedAt === null || sessionExpiryMax === NEVER_EXPIRES ? null : detachedAt + sessionExpiryMax * 1000,
     isDurable: durables.length > 0,
     opId: durables[0]?.opId ?? null,
     queue: { length: sum(({ queue }) => queue.length), bytes: sum(({ queue }) => queue.bytes) },
@@ -107,7 +131,9 @@ function durablesByOwner({ broker }: ListingDeps): DurablesByOwner {
   const known = grouped.get(queues);
   if (known !== undefined) return known;
   const byOwner = new Map<string, DeclaredQueueView[]>();
-  for (const durable of queues.filter(({ origin }) => origin === 'subscription').sort((a, b) => compare(a.opId, b.opId))) {
+  for (const durable of queues
+    .filter(({ origin }) => origin === 'subscription')
+    .sort((a, b) => compare(a.opId, b.opId))) {
     const { name, terms } = durable;
     const owner = terms?.subscription?.isGlobal === true ? name : (terms?.owner?.container ?? name);
     if (byOwner.get(owner)?.push(durable) === undefined) byOwner.set(owner, [durable]);
@@ -116,4 +142,5 @@ function durablesByOwner({ broker }: ListingDeps): DurablesByOwner {
   return byOwner;
 }
 
-const compare = (a: OpId | null, b: OpId | null): number => (a?.seq ?? 0) - (b?.seq ?? 0) || (a?.index ?? 0) - (b?.index ?? 0);
+const compare = (a: OpId | null, b: OpId | null): number =>
+  (a?.seq ?? 0) - (b?.seq ?? 0) || (a?.index ?? 0) - (b?.index ?? 0);

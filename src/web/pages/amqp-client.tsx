@@ -26,7 +26,11 @@ export function LinksCard({ amqp: { links, linkCount }, isStale }: CardProps): J
 
 export const DurablesCard = ({ amqp: { durables, durableCount }, isStale }: CardProps): JSX.Element => (
   <Card title="Durable subscriptions" aside={shownOf(durables.length, durableCount)} isStale={isStale}>
-    {durables.length === 0 ? <p>None</p> : <DataTable columns={DURABLES} rows={durables} keyOf={({ queue }) => queue} />}
+    {durables.length === 0 ? (
+      <p>None</p>
+    ) : (
+      <DataTable columns={DURABLES} rows={durables} keyOf={({ queue }) => queue} />
+    )}
   </Card>
 );
 
@@ -46,7 +50,11 @@ const LINKS: readonly TableColumn<Link>[] = [
   {
     name: 'address',
     cell: ({ address, selector }) =>
-      address === null ? <span class="soft">in each message</span> : <Selection from={address} selector={selector} />,
+      address === null ? (
+        <span class="soft">in each message</span>
+      ) : (
+        <Selection from={address} selector={selector} />
+      ),
   },
   { name: 'role', cell: ({ role }) => role },
   { name: 'credit', kind: 'n', cell: ({ credit }) => countText(credit) },
@@ -56,6 +64,10 @@ const LINKS: readonly TableColumn<Link>[] = [
 const DURABLES: readonly TableColumn<Durable>[] = [
   { name: 'name', cell: ({ name, queue }) => <a href={itemAddress('queues', queue)}>{nameText(name)}</a> },
   { name: 'topic', cell: ({ filter, selector }) => <Selection from={filter} selector={selector} /> },
-  { name: 'use', cell: ({ unusedSince }) => (unusedSince === null ? 'in use' : `unused since ${localDateText(unusedSince)}`) },
+  {
+    name: 'use',
+    cell: ({ unusedSince }) =>
+      unusedSince === null ? 'in use' : `unused since ${localDateText(unusedSince)}`,
+  },
   { name: 'queued', kind: 'n', cell: ({ messages }) => countText(messages) },
 ];

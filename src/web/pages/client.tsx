@@ -62,7 +62,11 @@ export function ClientPage({ clientId, protocol }: Pick<Row, 'clientId' | 'proto
           <FactList rows={[...connectionFacts(details), ...sessionFacts(row)]} />
         </Card>
         {amqp === undefined ? (
-          <Card title="Subscriptions" aside={shownOf(details?.filters.length ?? 0, row?.subscriptions ?? 0)} isStale={isStale}>
+          <Card
+            title="Subscriptions"
+            aside={shownOf(details?.filters.length ?? 0, row?.subscriptions ?? 0)}
+            isStale={isStale}
+          >
             {details?.filters.length === 0 ? (
               <p>None</p>
             ) : (
@@ -74,7 +78,9 @@ export function ClientPage({ clientId, protocol }: Pick<Row, 'clientId' | 'proto
         )}
       </TwoColumns>
       {amqp === undefined ? null : <DurablesCard amqp={amqp} isStale={isStale} />}
-      {row === null || amqp !== undefined ? null : <MessagesCard title="Messages" browsing={messages} count={row.queuedMessages} />}
+      {row === null || amqp !== undefined ? null : (
+        <MessagesCard title="Messages" browsing={messages} count={row.queuedMessages} />
+      )}
       {dialog.value?.command === 'disconnect' ? (
         <DisconnectDialog row={dialog.value.row} close={close} />
       ) : null}

@@ -21,22 +21,39 @@ const profile = {
 
 async function ask<T>(pair: AmqpPair, request: (harness: EndpointHarness) => Promise<T>): Promise<T> {
   const { broker, connections, amqp, destinations } = pair.server;
-  const parts = { broker, connections, amqp, destinations, profile, clock: pair.clock, pair: pair.server.pair };
-  const clientWaits = new ClientWaits({ ...parts, rpc: { handle: () => undefined } } as unknown as ClientWaitsDeps); // Nothing else is used.
+  const parts = {
+    broker,
+    connections,
+    amqp,
+    destinations,
+    profile,
+    clock: pair.clock,
+    pair: pair.server.pair,
+  };
+  const clientWaits = new ClientWaits({
+    ...parts,
+    rpc: { handle: () => undefined },
+  } as unknown as ClientWaitsDeps); // Nothing else is used.
   const answer = request(new EndpointHarness({ ...parts, clientWaits }));
   await new Promise((resolve) => setImmediate(resolve));
   await pair.run(400);
   return answer;
 }
 
-const list = (pair: AmqpPair, query: Record<string, string | number> = {}): Promise<ResponseOf<'GET /clients'>> =>
-  ask(pair, (harness) => harness.request('GET /clients', query));
+const list = (
+  pair: AmqpPair,
+  query: Record<string, string | number> = {},
+): Promise<ResponseOf<'GET /clients'>> => ask(pair, (harness) => harness.request('GET /clients', query));
 const names = async (pair: AmqpPair, query: Record<string, string | number> = {}): Promise<string[]> =>
   (await list(pair, query)).clients.map(({ clientId, protocol = 'mqtt' }) => `${protocol} ${clientId}`);
 const command = (pair: AmqpPair, body: BodyOf<'POST /clients'>): Promise<ResponseOf<'POST /clients'>> =>
   ask(pair, (harness) => harness.request('POST /clients', body));
 
-async function subscriber(pair: AmqpPair, containerId: string, ...subscriptions: string[]): Promise<FrameClient> {
+async function subscriber(
+  pair: AmqpPair,
+  containerId: string,
+  ...subscriptions: string[]
+): Promise<FrameClient> {
   const client = await pair.connect({ containerId });
   for (const name of subscriptions) await client.receiver('topic://t', DURABLE, { name });
   return client;
@@ -44,7 +61,15 @@ async function subscriber(pair: AmqpPair, containerId: string, ...subscriptions:
 
 async function mqttSession(pair: AmqpPair, clientId: string): Promise<void> {
   const queue = { messages: 5, bytes: 1_000, whenFull: 'dropOldest' } as const;
-  await pair.commit({ type: 'openSession', clientId, user: null, isClean: false, expirySeconds: 9_999, queue, will: null });
+  await pair.commit({
+    type: 'openSession',
+    clientId,
+    user: null,
+    isClean: false,
+    expirySeconds: 9_999,
+    queue,
+    will: null,
+  });
 }
 
 test('AMQP clients are listed between MQTT sessions, with their links and subscriptions', async () => {
@@ -61,14 +86,23 @@ test('AMQP clients are listed between MQTT sessions, with their links and subscr
   expect((await names(pair, { sort: 'longest' }))[0]).toBe('amqp billing');
   expect(await names(pair, { slowFailover: 'yes' })).toEqual(['amqp billing']);
   const { findings } = await ask(pair, (harness) => harness.request('GET /client-waits', {}));
-  expect(findings[0]).toMatchObject({ text: expect.stringMatching(/^1 of 2 clients .* 30 to 60 s/), remedy: expect.stringContaining('amqp.idleTimeout=10000') });
+  expect(findings[0]).toMatchObject({
+    text: expect.stringMatching(/^1 of 2 clients .* 30 to 60 s/),
+    remedy: expect.stringContaining('amqp.idleTimeout=10000'),
+  });
 
   const { clients, details } = await list(pair, { clientId: 'billing' });
-  expect(clients).toMatchObject([{ subscriptions: 2, queuedMessages: 2, isDurable: true, unusedSince: null }]);
+  expect(clients).toMatchObject([
+    { subscriptions: 2, queuedMessages: 2, isDurable: true, unusedSince: null },
+  ]);
   expect(details).toMatchObject({
     connection: { protocol: 'AMQP 1.0', keepAliveSeconds: 30 },
     amqp: {
-      links: [{ address: 'topic://t' }, { role: 'consumer', selector: 'a = 1' }, { role: 'producer', address: null }],
+      links: [
+        { address: 'topic://t' },
+        { role: 'consumer', selector: 'a = 1' },
+        { role: 'producer', address: null },
+      ],
       durables: [{ name: '<b>all', filter: 't', messages: 2, unusedSince: null }],
     },
   });
@@ -80,7 +114,14 @@ test('AMQP clients are listed between MQTT sessions, with their links and subscr
 test('pages that end at an AMQP client continue behind it', async () => {
   const pair = await AmqpPair.start();
   const queue = { messages: 5, bytes: 1_000, whenFull: 'dropOldest' } as const;
-  const terms = { type: 'openSession', user: null, isClean: false, expirySeconds: 9_999, queue, will: null } as const;
+  const terms = {
+    type: 'openSession',
+    user: null,
+    isClean: false,
+    expirySeconds: 9_999,
+    queue,
+    will: null,
+  } as const;
   await pair.commit(...Array.from({ length: 99 }, (_, n) => ({ clientId: `c${n}`, ...terms })));
   for (const clientId of ['y', 'z']) await subscriber(pair, clientId, 's');
   await mqttSession(pair, 'y');
@@ -105,7 +146,11 @@ test('disconnect keeps the subscriptions, unsubscribe deletes one, and end all; 
   const unsubscribe = { type: 'unsubscribe', clientId: 'shop', name: 'a' } as const;
   expect(await command(pair, unsubscribe)).toEqual({ kind: 'done', sessions: 0, messages: 1 });
   expect(JSON.stringify(await command(pair, unsubscribe))).toContain('LS_CLIENT_NO_SUBSCRIPTION');
-  expect(await command(pair, { type: 'end', clientId: 'shop', protocol: 'amqp' })).toEqual({ kind: 'done', sessions: 1, messages: 2 });
+  expect(await command(pair, { type: 'end', clientId: 'shop', protocol: 'amqp' })).toEqual({
+    kind: 'done',
+    sessions: 1,
+    messages: 2,
+  });
   expect([await names(pair), pair.server.broker.queues.countOf('subscription')]).toEqual([['mqtt shop'], 0]);
 });
 
@@ -119,7 +164,9 @@ test('purge ends unused subscriptions, also after a failover, but not a global o
   await pair.takeOver('crash');
   await (await pair.connect()).receiver('topic://t', global, { name: 'shared|global' });
   expect(await names(pair, { unusedForMs: 600_000 })).toEqual(['amqp gone']);
-  expect(await command(pair, { type: 'purge', unusedForMs: 600_000, isTrial: false })).toMatchObject({ sessions: 1 });
+  expect(await command(pair, { type: 'purge', unusedForMs: 600_000, isTrial: false })).toMatchObject({
+    sessions: 1,
+  });
   expect(await names(pair)).toEqual(['amqp subscription##shared']);
 });
 

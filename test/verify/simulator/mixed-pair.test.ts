@@ -45,7 +45,8 @@ for (const { count, tags } of forms(1, 10))
     `beside a %s of 0.3.0, MQTT is served, and JMS programs wait for its upgrade, in ${count} seeds (Formats)`,
     { tags },
     async (older) => {
-      const isThird = (seed: number): boolean => drawRunPlan(seed, new SimRandom(seed), { ...BY_SEED, older }).older?.journal === 3;
+      const isThird = (seed: number): boolean =>
+        drawRunPlan(seed, new SimRandom(seed), { ...BY_SEED, older }).older?.journal === 3;
       const seeds = Array.from({ length: 100 }, (_, n) => n + 1).filter(isThird);
       for (const seed of seeds.slice(0, count)) {
         const { broken, story, jms } = await simulate(seed, { safetyMs: 40_000, older, hasJms: true });

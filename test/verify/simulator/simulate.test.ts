@@ -80,10 +80,14 @@ for (const { count, tags } of forms(2, 20))
     { tags },
     async () => {
       const results: RunResult[] = [];
-      for (const seed of SEEDS.slice(0, count)) results.push(await simulate(seed, { safetyMs, hasJms: true }));
+      for (const seed of SEEDS.slice(0, count))
+        results.push(await simulate(seed, { safetyMs, hasJms: true }));
       expect(results.map(failureOf)).toEqual(results.map(() => null));
       for (const what of ['messages sent again', 'replies', 'commits', 'rollbacks'])
-        expect(results.some(({ jms }) => (jms[what] ?? 0) > 0), what).toBe(true);
+        expect(
+          results.some(({ jms }) => (jms[what] ?? 0) > 0),
+          what,
+        ).toBe(true);
     },
   );
 

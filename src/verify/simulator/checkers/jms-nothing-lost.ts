@@ -7,7 +7,8 @@ export function jmsNothingLost({ jms }: Pick<CheckerView, 'jms'>): Checker {
     onJmsEnd: (queued) => {
       // A reply ends with its temporary queue: see jms-replies-arrive.ts.
       const lost = jms?.messages.find(
-        (message) => message.isAccepted && !message.isAcknowledged && !queued.has(message) && message.kind !== 'reply',
+        (message) =>
+          message.isAccepted && !message.isAcknowledged && !queued.has(message) && message.kind !== 'reply',
       );
       return lost === undefined ? null : `${lost.id} to ${lost.to} was accepted, but is gone`;
     },

@@ -13,7 +13,9 @@ export function jmsRedeliveriesMarked(): Checker {
       const earlier = seen.get(copy) ?? [];
       seen.set(copy, [...earlier, { clientId, isMarked }]);
       const first = isMarked ? undefined : earlier.find((one) => !one.isMarked || one.clientId === clientId);
-      return first === undefined ? null : `${clientId} got ${copy.text} unmarked, but ${first.clientId} has seen it`;
+      return first === undefined
+        ? null
+        : `${clientId} got ${copy.text} unmarked, but ${first.clientId} has seen it`;
     },
   };
 }

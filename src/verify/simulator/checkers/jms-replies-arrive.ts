@@ -16,7 +16,10 @@ export function jmsRepliesArrive({ jms }: Pick<CheckerView, 'jms'>): Checker {
           .map(({ source }) => source),
       );
       const request = jms.messages
-        .filter(({ kind, isAccepted, replyTo }) => kind === 'request' && isAccepted && !jms.abandoned.has(replyTo ?? ''))
+        .filter(
+          ({ kind, isAccepted, replyTo }) =>
+            kind === 'request' && isAccepted && !jms.abandoned.has(replyTo ?? ''),
+        )
         .find((one) => !answered.has(one) && queued.get(one) !== 'deadLetter');
       return request === undefined ? null : `${request.id} got no reply in ${request.replyTo}`;
     },

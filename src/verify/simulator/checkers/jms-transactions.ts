@@ -9,17 +9,21 @@ export function jmsTransactions({ jms }: Pick<CheckerView, 'jms'>): Checker {
   return {
     guarantee: 'a transaction is all or nothing',
     onJmsEnd: (queued) =>
-      [...(jms?.transactions.map(checkSends) ?? []), ...(jms?.messages.map((message) => checkMove(message, queued)) ?? [])].find(
-        (violation) => violation !== null,
-      ) ?? null,
+      [
+        ...(jms?.transactions.map(checkSends) ?? []),
+        ...(jms?.messages.map((message) => checkMove(message, queued)) ?? []),
+      ].find((violation) => violation !== null) ?? null,
   };
 }
 
 function checkSends(transaction: JmsTransaction): InvariantViolation {
   const { name, copies, outcome } = transaction;
   const stored = storedCopiesOf(transaction).length;
-  if (stored > 0 && outcome === 'rolledBack') return `${name} was rolled back, but has stored ${stored} messages`;
-  return stored === 0 || stored === copies.length ? null : `${name} has stored ${stored} of ${copies.length} messages`;
+  if (stored > 0 && outcome === 'rolledBack')
+    return `${name} was rolled back, but has stored ${stored} messages`;
+  return stored === 0 || stored === copies.length
+    ? null
+    : `${name} has stored ${stored} of ${copies.length} messages`;
 }
 
 function checkMove(message: JmsMessage, queued: JmsQueued): InvariantViolation {

@@ -61,9 +61,19 @@ export class JmsLog {
     this.events = events;
   }
 
-  create(fields: Pick<JmsMessage, 'kind' | 'to'> & Partial<Pick<JmsMessage, 'replyTo' | 'source'>>): JmsMessage {
+  create(
+    fields: Pick<JmsMessage, 'kind' | 'to'> & Partial<Pick<JmsMessage, 'replyTo' | 'source'>>,
+  ): JmsMessage {
     const id = `ID:${fields.kind}-${this.messages.length + 1}`;
-    const message = { id, replyTo: null, source: null, copies: [], isAccepted: false, isAcknowledged: false, ...fields };
+    const message = {
+      id,
+      replyTo: null,
+      source: null,
+      copies: [],
+      isAccepted: false,
+      isAcknowledged: false,
+      ...fields,
+    };
     this.messages.push(message);
     return message;
   }
@@ -83,7 +93,8 @@ export class JmsLog {
   /** Notes that the copy with this body is stored, and returns it; null if nobody has sent it. */
   found(text: string): JmsCopy | null {
     const copy = this.#copies.get(text) ?? null;
-    if (copy === null) this.events.reportViolation(`a queue had a message that was never sent: ${text.slice(0, 40)}`);
+    if (copy === null)
+      this.events.reportViolation(`a queue had a message that was never sent: ${text.slice(0, 40)}`);
     else copy.isStored = true;
     return copy;
   }
@@ -101,7 +112,8 @@ export class JmsLog {
 
   counts(): Readonly<Record<string, number>> {
     const { messages, transactions } = this;
-    const ended = (wanted: JmsTransaction['outcome']): number => transactions.filter(({ outcome }) => outcome === wanted).length;
+    const ended = (wanted: JmsTransaction['outcome']): number =>
+      transactions.filter(({ outcome }) => outcome === wanted).length;
     return {
       runs: 1,
       'messages accepted': messages.filter(({ isAccepted }) => isAccepted).length,

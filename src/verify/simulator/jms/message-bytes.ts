@@ -9,18 +9,36 @@ const PARTS = { long: 0.02, priority: 0.2, group: 0.1, delay: 0.03 };
 const DELAY_MS_MAX = 2_000;
 
 /** `duplicateId`: the value of `_AMQ_DUPL_ID`. */
-export type JmsFields = Readonly<{ id: string; to: string; replyTo: string | null; duplicateId: string | null }>;
+export type JmsFields = Readonly<{
+  id: string;
+  to: string;
+  replyTo: string | null;
+  duplicateId: string | null;
+}>;
 
-export function encodeJmsMessage(text: string, { id, to, replyTo, duplicateId }: JmsFields, random: SimRandom): Buffer {
+export function encodeJmsMessage(
+  text: string,
+  { id, to, replyTo, duplicateId }: JmsFields,
+  random: SimRandom,
+): Buffer {
   const writer = new AmqpWriter();
-  const section = (descriptor: number, value: AmqpValue): void => void writer.descriptor(descriptor).value(value);
-  section(DESCRIPTOR.header, amqp.list([true, random.chance(PARTS.priority) ? amqp.ubyte(random.below(10)) : null]));
+  const section = (descriptor: number, value: AmqpValue): void =>
+    void writer.descriptor(descriptor).value(value);
+  section(
+    DESCRIPTOR.header,
+    amqp.list([true, random.chance(PARTS.priority) ? amqp.ubyte(random.below(10)) : null]),
+  );
   const annotations = new Map([['x-opt-jms-msg-type', TEXT_MESSAGE]]);
-  if (random.chance(PARTS.delay)) annotations.set('x-opt-delivery-delay', amqp.long(random.below(DELAY_MS_MAX)));
+  if (random.chance(PARTS.delay))
+    annotations.set('x-opt-delivery-delay', amqp.long(random.below(DELAY_MS_MAX)));
   section(DESCRIPTOR.messageAnnotations, amqp.fields(annotations));
   const groupId = random.chance(PARTS.group) ? random.oneOf(['a', 'b']) : null;
-  section(DESCRIPTOR.properties, amqp.list([id, null, to, null, replyTo, null, null, null, null, null, groupId]));
-  if (duplicateId !== null) section(DESCRIPTOR.applicationProperties, amqp.map([['_AMQ_DUPL_ID', duplicateId]]));
+  section(
+    DESCRIPTOR.properties,
+    amqp.list([id, null, to, null, replyTo, null, null, null, null, null, groupId]),
+  );
+  if (duplicateId !== null)
+    section(DESCRIPTOR.applicationProperties, amqp.map([['_AMQ_DUPL_ID', duplicateId]]));
   const filler = random.below(random.chance(PARTS.long) ? FILLER_BYTES.rare : FILLER_BYTES.usual);
   section(DESCRIPTOR.amqpValue, `${text}|${'x'.repeat(filler)}`);
   return writer.take();

@@ -17,7 +17,9 @@ const SUBSCRIPTION: Partial<AmqpSource> = {
   address: EVENTS,
   durable: 2,
   expiryPolicy: 'never',
-  filters: new Map([['jms-selector', amqp.described('apache.org:selector-filter:string', 'JMSPriority >= 0')]]),
+  filters: new Map([
+    ['jms-selector', amqp.described('apache.org:selector-filter:string', 'JMSPriority >= 0')],
+  ]),
 };
 
 /** Maximum time between two bursts, batches or requests, and their largest size. */
@@ -50,7 +52,12 @@ export function jmsPrograms(depsOf: (clientId: string) => ProgramDeps): readonly
 }
 
 /** Sends bursts of new messages for as long as the connection lasts. */
-function sendBursts(session: JmsSession, deps: ProgramDeps, sender: JmsSender, create: () => JmsMessage): void {
+function sendBursts(
+  session: JmsSession,
+  deps: ProgramDeps,
+  sender: JmsSender,
+  create: () => JmsMessage,
+): void {
   session.later(PAUSE_MS_MAX, () => {
     if (deps.isFinishing()) return;
     for (let n = session.random.below(MESSAGES_MAX); n >= 0 && sender.unsettled < UNSETTLED_MAX; n -= 1)
@@ -80,7 +87,9 @@ function batchSender(deps: ProgramDeps): JmsProgram {
     const send = (): void => {
       if (batch.length === 0 && deps.isFinishing()) return;
       if (batch.length === 0)
-        batch = Array.from({ length: 1 + random.below(MESSAGES_MAX) }, () => log.create({ kind: 'plain', to: WORK }));
+        batch = Array.from({ length: 1 + random.below(MESSAGES_MAX) }, () =>
+          log.create({ kind: 'plain', to: WORK }),
+        );
       for (const message of batch) transacted.send(message, message.id);
       transacted.end((isCommitted) => {
         if (isCommitted) batch = [];
@@ -117,12 +126,22 @@ function mover(deps: ProgramDeps): JmsProgram {
 function consumer(deps: ProgramDeps, source: Partial<AmqpSource>): JmsProgram {
   const { log, random } = deps;
   const connection: FailoverConnection = new FailoverConnection(deps, (session) => {
-    const receiver = new JmsReceiver(session, source, () => void (log.isSubscribed ||= source === SUBSCRIPTION));
+    const receiver = new JmsReceiver(
+      session,
+      source,
+      () => void (log.isSubscribed ||= source === SUBSCRIPTION),
+    );
     const consume = (): void =>
       receiver.next((delivery) => {
         if (random.chance(PARTS.drops)) return connection.drop();
         if (!random.chance(PARTS.fails)) receiver.acknowledge(delivery);
-        else session.client.settle(delivery.id, { type: 'modified', isFailed: true, isUndeliverableHere: false, annotations: NO_FIELDS });
+        else
+          session.client.settle(delivery.id, {
+            type: 'modified',
+            isFailed: true,
+            isUndeliverableHere: false,
+            annotations: NO_FIELDS,
+          });
         if (random.chance(PARTS.leaves)) connection.leave();
         else consume();
       });

@@ -1,5 +1,10 @@
 /** A receiver on one connection. It prefetches messages, and its program sees them one at a time. */
-import { amqpSource, OUTCOME_SYMBOLS, type AmqpClientLink, type AmqpSource } from '../../../core/amqp/index.ts';
+import {
+  amqpSource,
+  OUTCOME_SYMBOLS,
+  type AmqpClientLink,
+  type AmqpSource,
+} from '../../../core/amqp/index.ts';
 import type { JmsSession } from './failover-connection.ts';
 import type { JmsMessage } from './jms-log.ts';
 import { decodeJmsMessage } from './message-bytes.ts';

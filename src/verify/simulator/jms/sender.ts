@@ -37,7 +37,9 @@ export class JmsSender {
       const error = outcome?.type === 'rejected' ? outcome.error : null;
       if (error?.condition === CONDITION.resourceLimitExceeded) return onResult('full');
       if (error?.condition === CONDITION.notFound && message.kind === 'reply') return onResult('gone');
-      log.events.reportViolation(`${clientId} can't send ${message.id}: ${error?.description ?? outcome?.type}`);
+      log.events.reportViolation(
+        `${clientId} can't send ${message.id}: ${error?.description ?? outcome?.type}`,
+      );
     });
   }
 }

@@ -25,7 +25,8 @@ export class TransactedSession {
   begin(work: () => void): void {
     const { client, clientId, log } = this.#session;
     client.declare((outcome) => {
-      if (outcome?.type !== 'declared') return log.events.reportViolation(`${clientId} can't declare a transaction`);
+      if (outcome?.type !== 'declared')
+        return log.events.reportViolation(`${clientId} can't declare a transaction`);
       const name = `transaction ${log.transactions.length + 1} of ${clientId}`;
       const transaction: JmsTransaction = { name, copies: [], outcome: 'rolledBack' };
       log.transactions.push(transaction);
@@ -40,7 +41,12 @@ export class TransactedSession {
     const { id, transaction } = this.#current();
     const copy = log.addCopy(message);
     transaction.copies.push(copy);
-    client.send(this.#link, encodeJmsMessage(copy.text, { duplicateId, ...message }, random), () => undefined, id);
+    client.send(
+      this.#link,
+      encodeJmsMessage(copy.text, { duplicateId, ...message }, random),
+      () => undefined,
+      id,
+    );
   }
 
   acknowledge(delivery: JmsDelivery): void {

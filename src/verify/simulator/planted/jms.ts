@@ -19,10 +19,17 @@ export const acceptedBeforeCommit = (): Plant =>
   });
 
 export const resendStoredAgain = (): Plant =>
-  withMethod('submit', (submit) => (sender, { content }, done) => submit(sender, { content, duplicateId: null }, done));
+  withMethod(
+    'submit',
+    (submit) =>
+      (sender, { content }, done) =>
+        submit(sender, { content, duplicateId: null }, done),
+  );
 
 export const redeliveryUnmarked = (): Plant =>
-  withMethod('openQueue', (openQueue) => (name, callbacks) =>
+  withMethod(
+    'openQueue',
+    (openQueue) => (name, callbacks) =>
       openQueue(name, {
         ...callbacks,
         done: (result) => {
@@ -36,7 +43,8 @@ export const redeliveryUnmarked = (): Plant =>
           };
           callbacks.done(result);
         },
-      }));
+      }),
+  );
 
 export const sentBeforeCommit = (): Plant =>
   withMethod('beginTransaction', (begin, destinations) => () => {

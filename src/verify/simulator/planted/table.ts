@@ -36,7 +36,13 @@ import {
   unclearConfirms,
 } from './forwards.ts';
 import { appliedBeforeCommitted, grownBeforeLevel, levelByCommitIndex, offerKept, tailKept } from './grow.ts';
-import { acceptedBeforeCommit, redeliveryUnmarked, resendStoredAgain, sentBeforeCommit, temporaryQueueForgotten } from './jms.ts';
+import {
+  acceptedBeforeCommit,
+  redeliveryUnmarked,
+  resendStoredAgain,
+  sentBeforeCommit,
+  temporaryQueueForgotten,
+} from './jms.ts';
 import {
   allReadersLose,
   lostReaderAcknowledges,

@@ -98,7 +98,13 @@ export class RunClients {
 
   /** The clients that start with the pair. */
   get initial(): readonly (SimPublisher | SimConsumer | WillClient | QueueReader | FailoverConnection)[] {
-    return [...this.publishers, ...this.consumers, ...this.willClients, ...this.readers, ...(this.jms?.connections ?? [])];
+    return [
+      ...this.publishers,
+      ...this.consumers,
+      ...this.willClients,
+      ...this.readers,
+      ...(this.jms?.connections ?? []),
+    ];
   }
 
   /** Creates the consumer that subscribes at the end of the run. */

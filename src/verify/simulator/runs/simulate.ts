@@ -359,7 +359,11 @@ class Simulation {
     const { states } = this.#pair;
     if (states !== 'ACTIVE/PASSIVE' && states !== 'PASSIVE/ACTIVE') return false;
     if (this.#pair.witness?.hasForgotten === true) return false;
-    return this.#clients.publishers.every(({ isDrained }) => isDrained) && this.#queued() === 0 && this.#jmsWorkLeft() === null;
+    return (
+      this.#clients.publishers.every(({ isDrained }) => isDrained) &&
+      this.#queued() === 0 &&
+      this.#jmsWorkLeft() === null
+    );
   }
 
   #jmsWorkLeft(): string | null {
