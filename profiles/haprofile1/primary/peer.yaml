@@ -147,14 +147,6 @@ listeners:
     # make sure that only the load balancer can reach this port. One of off, required. Default: off.
     # Must be the same on both servers.
     proxyProtocol: off
-  amqp:
-    port: 5672
-  amqps:
-    port: 5671
-  amqpws:
-    port: 5675
-  amqpwss:
-    port: 5676
   mqtts:
     # Listener for connections over TLS. Section tls sets the certificates. True or false. Default:
     # false. Must be the same on both servers.
@@ -206,6 +198,70 @@ listeners:
     # make sure that only the load balancer can reach this port. One of off, required. Default: off.
     # Must be the same on both servers.
     proxyProtocol: off
+  amqp:
+    # Listener for AMQP 1.0 clients, such as JMS programs, over TCP, without encryption. Once it was
+    # used, the pair can't go back to release 0.3.0. True or false. Default: false. Must be the same
+    # on both servers.
+    enabled: false
+    # Address on which this server listens for these clients. 0.0.0.0: all IPv4 addresses of this
+    # machine; "::": all IPv4 and IPv6 addresses. Text. Default: 127.0.0.1.
+    host: 127.0.0.1
+    # Port on which this server listens for these clients. It is open only while the server is
+    # active. A port from 1 to 65535. Default: 5672.
+    port: 5672
+    # PROXY protocol header (version 1 or 2), with which a load balancer reports each client's
+    # address. required: a connection without the header is closed. The server trusts the header, so
+    # make sure that only the load balancer can reach this port. One of off, required. Default: off.
+    # Must be the same on both servers.
+    proxyProtocol: off
+  amqps:
+    # Listener for AMQP 1.0 clients, such as JMS programs, over TLS. Once it was used, the pair
+    # can't go back to release 0.3.0. True or false. Default: false. Must be the same on both
+    # servers.
+    enabled: false
+    # Address on which this server listens for these clients. 0.0.0.0: all IPv4 addresses of this
+    # machine; "::": all IPv4 and IPv6 addresses. Text. Default: 127.0.0.1.
+    host: 127.0.0.1
+    # Port on which this server listens for these clients. It is open only while the server is
+    # active. A port from 1 to 65535. Default: 5671.
+    port: 5671
+    # PROXY protocol header (version 1 or 2), with which a load balancer reports each client's
+    # address. required: a connection without the header is closed. The server trusts the header, so
+    # make sure that only the load balancer can reach this port. One of off, required. Default: off.
+    # Must be the same on both servers.
+    proxyProtocol: off
+  amqpws:
+    # Listener for AMQP 1.0 clients, such as JMS programs, over WebSocket, without encryption and
+    # with any path. Once it was used, the pair can't go back to release 0.3.0. True or false.
+    # Default: false. Must be the same on both servers.
+    enabled: false
+    # Address on which this server listens for these clients. 0.0.0.0: all IPv4 addresses of this
+    # machine; "::": all IPv4 and IPv6 addresses. Text. Default: 127.0.0.1.
+    host: 127.0.0.1
+    # Port on which this server listens for these clients. It is open only while the server is
+    # active. A port from 1 to 65535. Default: 5675.
+    port: 5675
+    # PROXY protocol header (version 1 or 2), with which a load balancer reports each client's
+    # address. required: a connection without the header is closed. The server trusts the header, so
+    # make sure that only the load balancer can reach this port. One of off, required. Default: off.
+    # Must be the same on both servers.
+    proxyProtocol: off
+  amqpwss:
+    # Listener for AMQP 1.0 clients, such as JMS programs, over secure WebSocket, with any path.
+    # Once it was used, the pair can't go back to release 0.3.0. True or false. Default: false. Must
+    # be the same on both servers.
+    enabled: false
+    # Address on which this server listens for these clients. 0.0.0.0: all IPv4 addresses of this
+    # machine; "::": all IPv4 and IPv6 addresses. Text. Default: 127.0.0.1.
+    host: 127.0.0.1
+    # Port on which this server listens for these clients. It is open only while the server is
+    # active. A port from 1 to 65535. Default: 5676.
+    port: 5676
+    # PROXY protocol header (version 1 or 2), with which a load balancer reports each client's
+    # address. required: a connection without the header is closed. The server trusts the header, so
+    # make sure that only the load balancer can reach this port. One of off, required. Default: off.
+    # Must be the same on both servers.
+    proxyProtocol: off
   # Additional listeners, for example one for the plant and one for the office. Give each a name,
   # with its settings below it. Up to 16 names of your choice (letters, digits, - and _), each with
   # its own settings. Default: empty. Must have the same names on both servers.
@@ -223,10 +279,10 @@ clientNetwork:
   # Default: 80.
   port: 80
 
-# Certificates for listeners.mqtts and listeners.wss. `lockstep reload` reloads the files.
+# Certificates for the listeners with TLS. `lockstep reload` reloads the files.
 tls:
-  # Certificate of this server (PEM), followed by those of the authorities that signed it.
-  # listeners.mqtts and listeners.wss require it. Empty: none. A path. Default: empty.
+  # Certificate of this server (PEM), followed by those of the authorities that signed it. Every
+  # listener with TLS requires it. Empty: none. A path. Default: empty.
   certificateFile: ""
   # Private key of the certificate (PEM). Make sure that only the server's user can read it. Empty:
   # none. A path. Default: empty.
@@ -364,6 +420,57 @@ mqtt:
   # Maximum size of all data that is waiting to be stored on both disks. At this limit, the server
   # slows down publishers. A size from 64 KiB to 1 GiB. Default: 16 MiB.
   pendingSizeMax: 16 MiB
+
+# Addresses, logins and limits for AMQP 1.0 clients, such as JMS programs. listeners.amqp opens
+# their port.
+amqp:
+  # Meaning of an address without queue:// or topic://, if the client does not say which it wants.
+  # JMS programs always do. One of queue, topic. Default: queue. Must be the same on both servers.
+  plainAddress: queue
+  # Style of the topic names of AMQP clients. mqtt: plant/+/temp and plant/#, as in IBM MQ.
+  # activemq: plant.*.temp and plant.>. fiorano: plant.#.temp and plant.*. With the last two, the
+  # topic plant.7.temp is plant/7/temp for MQTT clients and in rules. One of mqtt, activemq,
+  # fiorano. Default: mqtt. Must be the same on both servers.
+  topicNames: mqtt
+  # Mechanisms for logins with a password. With all, Qpid JMS chooses SCRAM-SHA-256, which takes
+  # only ASCII and costs the client up to half a second for each connection. It is offered only
+  # while every user can use it, so not with passwords from Mosquitto. One of all, PLAIN,
+  # SCRAM-SHA-256. Default: all. Must be the same on both servers.
+  saslMechanisms: all
+  # The mechanism PLAIN on listeners without TLS. It sends the password unencrypted. One of allow,
+  # deny. Default: allow. Must be the same on both servers.
+  plainWithoutTls: allow
+  # Idle time-out that clients are told. A client that sends nothing for twice as long is
+  # disconnected, which frees its client ID. A time from 500 ms to 1 h (without a unit:
+  # milliseconds). Default: 10000.
+  idleTimeout: 10000
+  # Maximum number of messages that one producer can send before they are stored. A number from 1 to
+  # 10000. Default: 500. Must be the same on both servers.
+  credit: 500
+  # Maximum size of a frame. Clients split larger messages. A size from 512 to 16 MiB. Default: 1
+  # MiB.
+  frameSizeMax: 1 MiB
+  # Maximum size of a message, with all its headers and properties. A size from 1 KiB to 32 MiB.
+  # Default: 16 MiB. Must be the same on both servers.
+  messageSizeMax: 16 MiB
+  # Maximum number of sessions on one connection. A number from 1 to 65536. Default: 1024.
+  sessionsMax: 1024
+  # Maximum number of links, which are producers and consumers, in one session. A number from 1 to
+  # 65536. Default: 1024.
+  linksMax: 1024
+  # Maximum number of sends and acknowledgements in one transaction. A number from 1 to 100000.
+  # Default: 10000. Must be the same on both servers.
+  transactionMessagesMax: 10000
+  # Maximum size of the messages in the open transactions of one connection. A size from 1 KiB to 32
+  # MiB. Default: 32 MiB. Must be the same on both servers.
+  transactionSizeMax: 32 MiB
+  # Time after its last send or acknowledgement at which an open transaction is rolled back. An
+  # empty one stays open. A time from 1 s to 1 d (without a unit: milliseconds). Default: 300000.
+  # Must be the same on both servers.
+  transactionTimeout: 300000
+  # Maximum size of all open transactions and partly received messages, for all connections
+  # together. A size from 1 MiB to 1024 GiB. Default: 256 MiB.
+  unfinishedSizeMax: 256 MiB
 
 # Access for clients. Users and rules are not set here: use `lockstep user` and `lockstep rule`
 # while the servers are running.
@@ -567,6 +674,30 @@ triggers: {}
 # names of your choice (any text without + and #), each with its own settings. Default: empty. Must
 # be the same on both servers.
 queues: {}
+
+# Queues that AMQP clients create: on first use, for durable subscriptions, and temporary ones.
+autoQueues:
+  # Creates a queue when an AMQP client first uses it, if the rules allow that use. MQTT clients
+  # create no queues. True or false. Default: true. Must be the same on both servers.
+  enabled: true
+  # Maximum number of queues that were created on first use. A number from 0 to 100000. Default:
+  # 1000. Must be the same on both servers.
+  countMax: 1000
+  # Time after which such a queue is deleted if it is empty and unused. 0: never. A time such as 30
+  # d, from 0 to about 10 years (without a unit: seconds). Default: 604800. Must be the same on both
+  # servers.
+  deleteAfter: 604800
+  # Maximum number of durable subscriptions of AMQP clients. A number from 0 to 100000. Default:
+  # 10000. Must be the same on both servers.
+  subscriptionsMax: 10000
+  # Maximum number of temporary queues and topics. A number from 0 to 100000. Default: 10000. Must
+  # be the same on both servers.
+  temporaryMax: 10000
+  # Limits of the queues that are created on first use, by a pattern for their names in which *
+  # stands for any text, for example `orders.*`. The longest pattern that matches applies. Up to 100
+  # names of your choice (any text without + and #), each with its own settings. Default: empty.
+  # Must be the same on both servers.
+  limits: {}
 
 # Forwards of messages to other MQTT brokers, PostgreSQL or HTTP services. Messages wait on both
 # servers while the other system is not available. docs/features/forwards.md has examples. Up to 32
