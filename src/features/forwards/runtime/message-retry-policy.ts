@@ -22,6 +22,8 @@ const ROUND_MS = 10_000;
 const RETRY_MS = 500;
 /** Attempts in a row after an unclear failure: normally, and for a while after a good message has failed too. */
 const [ATTEMPTS, UNRELIABLE_ATTEMPTS, UNRELIABLE_MS] = [3, 12, 600_000] as const;
+/** If nothing may pass them, more suspects than this get the normal number of attempts: good messages are waiting. */
+const UNRELIABLE_SUSPECTS_MAX = 10;
 /** Acceptances after which an unclear failure must have repeated. */
 const ACCEPTANCES = 2;
 /** For this time after a dead letter, more are likely, and messages are repeated without a pause. */
@@ -251,7 +253,7 @@ export class MessageRetryPolicy {
     if (failure.kind === 'unclear') {
       const suspect = this.#suspect(number);
       suspect.attempts += 1;
-      if (suspect.attempts < (this.#deps.now() < this.#unreliableUntil ? UNRELIABLE_ATTEMPTS : ATTEMPTS)) {
+      if (suspect.attempts < this.#attemptsMax()) {
         this.#round.next = number;
         return false;
       }
@@ -266,6 +268,12 @@ export class MessageRetryPolicy {
     this.#suspects.delete(number);
     this.#deadLetterAt = this.#deps.now();
     return true;
+  }
+
+  #attemptsMax(): number {
+    const { now, mayOvertake } = this.#deps;
+    const isHoldingUp = !mayOvertake && this.#suspects.size > UNRELIABLE_SUSPECTS_MAX;
+    return now() < this.#unreliableUntil && !isHoldingUp ? UNRELIABLE_ATTEMPTS : ATTEMPTS;
   }
 
   #failedWithoutProof(number: number, failure: ForwardFailure): void {

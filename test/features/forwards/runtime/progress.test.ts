@@ -269,3 +269,17 @@ test('a hundred topics always get 503: the others pass them in the end', async (
   await clock.run(6 * MINUTE_MS);
   expect([service.heard, pair.aside(), pair.waiting()]).toEqual([numbered(5), [], 100]);
 });
+
+test('after a good message has failed too, a long run of bad ones that nothing may pass costs few more attempts', async () => {
+  let [glitches, attempts] = [1, 0];
+  const { clock, pair, heard } = await byBroker('close', '2', (text) => {
+    if (isBad(text)) attempts += 1;
+    return isBad(text) || glitches-- > 0;
+  });
+  publishAll(pair, numbered(1));
+  await clock.run(MINUTE_MS);
+  publishAll(pair, [...numbered(100, 0, 'plant/bad'), ...numbered(5, 1)]);
+  await clock.run(5 * MINUTE_MS);
+  expect([distinct(heard), pair.aside().length]).toEqual([numbered(6), 100]);
+  expect(attempts).toBeLessThan(1_000);
+});
