@@ -90,6 +90,7 @@ const BROKER: Readonly<Record<string, readonly string[]>> = {
   retained: ['operations', 'topics', 'checkpoint'],
   sessions: ['operations', 'checkpoint', 'queues', 'retained'],
   groups: ['operations', 'topics', 'checkpoint', 'queues', 'sessions'],
+  consumers: ['operations', 'queues', 'groups'],
 };
 
 const SOURCE = '^src/';

@@ -29,7 +29,16 @@ import type { WebSessions } from './web/web-sessions.ts';
 
 export type ServerContext = Pick<
   ServerCore,
-  'broker' | 'replication' | 'connections' | 'amqp' | 'destinations' | 'declarations' | 'drops' | 'publisher' | 'watches' | 'pair'
+  | 'broker'
+  | 'replication'
+  | 'connections'
+  | 'amqp'
+  | 'destinations'
+  | 'declarations'
+  | 'drops'
+  | 'publisher'
+  | 'watches'
+  | 'pair'
 > &
   Readonly<{
     /** The same as `running.current`. */

@@ -31,7 +31,9 @@ export const adminOptions = (acts: Acts, more: Partial<AdminOptions> = {}): Admi
 });
 
 /** The API needs only this part of the server, to limit the size of a body. */
-const server = { profile: { mqtt: { packetSizeMax: 1024 * 1024 }, amqp: { messageSizeMax: 1024 * 1024 } } } as ServerContext;
+const server = {
+  profile: { mqtt: { packetSizeMax: 1024 * 1024 }, amqp: { messageSizeMax: 1024 * 1024 } },
+} as ServerContext;
 
 const routesOf = (acts: Acts): ApiRoutes =>
   Object.fromEntries(

@@ -27,7 +27,8 @@ export interface AccessChangeSink {
 
 type AccessEntry<T> = Readonly<{ opId: AccessOpId; item: T }>;
 
-const lacksScram = ({ credential }: User): boolean => credential.password !== null && credential.scram === null;
+const lacksScram = ({ credential }: User): boolean =>
+  credential.password !== null && credential.scram === null;
 
 export class AccessState {
   readonly #users = new Map<string, AccessEntry<User>>();

@@ -8,7 +8,7 @@
 import { assert } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
 import { OpApplier } from './op-applier.ts';
-import { Consumers } from './consumers/consumers.ts';
+import { ConsumerFactory } from './consumer-factory.ts';
 import { costOf } from './cost.ts';
 import type { KeyChange } from './checkpoint/keys.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
@@ -59,7 +59,7 @@ export class Broker {
   #sizes: MemorySizes;
   #state: State;
   #applier: OpApplier;
-  #consumers: Consumers;
+  #consumers: ConsumerFactory;
   #local = new Map<Session, { compactThrough: number }>();
   #appliedSeq = 0;
   #steps = 0;
@@ -72,7 +72,7 @@ export class Broker {
     this.#sizes = { paging, localBytesMax };
     this.#state = emptyState(EMPTY_STATE, this.#sizes);
     this.#applier = new OpApplier(this.#state);
-    this.#consumers = new Consumers(this.#state);
+    this.#consumers = new ConsumerFactory(this.#state);
   }
 
   /** Changes `localBytesMax`, on which no durable state depends. */
@@ -114,7 +114,7 @@ export class Broker {
     this.#steps += this.#state.router.steps;
     const state = (this.#state = emptyState(reader, this.#sizes));
     this.#applier = new OpApplier(state);
-    this.#consumers = new Consumers(state);
+    this.#consumers = new ConsumerFactory(state);
     this.#local = new Map();
     this.#appliedSeq = 0;
     restore(state, this.#applier.queues);
@@ -249,7 +249,7 @@ export class Broker {
   }
 
   /** Opens consumers that have no session. */
-  get consumers(): Consumers {
+  get consumers(): ConsumerFactory {
     return this.#consumers;
   }
 

@@ -2,10 +2,12 @@
  * Log texts for errors of MQTT clients. Each error closes only that connection. The texts contain no topic,
  * payload or password.
  */
+import { topicLimitErrors } from '../broker/index.ts';
 import type { ProtocolLevel } from './packet.ts';
 import { REASON, type Reason } from './reasons.ts';
 
 export const mqttErrors = {
+  ...topicLimitErrors,
   LS_MQTT_MALFORMED: (level: ProtocolLevel, clause: string, what: string) =>
     `sent a packet that is not valid ${versionOf(level)}: ${what} [${clause}]`,
   LS_MQTT_UNEXPECTED: (level: ProtocolLevel, clause: string, what: string) =>
@@ -14,8 +16,6 @@ export const mqttErrors = {
     'uses TLS, but this port does not. Connect the client to the port of listeners.mqtts, or turn off TLS in the client',
   LS_MQTT_PACKET_SIZE: (bytes: number, max: number) =>
     `announced a packet of ${bytes} bytes, but mqtt.packetSizeMax is ${max}. Send smaller messages, or raise the limit`,
-  LS_MQTT_TOPIC: (size: string, limit: string) =>
-    `used a topic of ${size}, but ${limit}. Use a shorter topic, or raise the limit`,
   LS_MQTT_SUBSCRIPTIONS: (max: number) =>
     `could not add another subscription, because it already has ${max} (mqtt.subscriptionsMax). Use wildcards, or raise the limit`,
   LS_MQTT_NOT_OFFERED: (what: string, why: string) =>

@@ -53,6 +53,6 @@ export {
   type WindowSession,
   type WindowSettings,
 } from './inflight-window.ts';
-export { excessOf, sharedFilter } from './topics.ts';
+export { sharedFilter } from './topics.ts';
 export { isUtf8 } from '../../base/index.ts';
 export { packetWriter } from './writer.ts';

@@ -8,15 +8,8 @@
  */
 import type { SharedFilter } from '../broker/index.ts';
 import { CLAUSE, type Clause } from './clauses.ts';
-import { malformed, mqttErrors } from './errors.ts';
+import { malformed } from './errors.ts';
 import type { ProtocolLevel } from './packet.ts';
-
-/** Limits for topic names and filters. */
-export type TopicLimits = Readonly<{
-  /** In UTF-8. */
-  bytesMax: number;
-  levelsMax: number;
-}>;
 
 const SHARE = '$share/';
 
@@ -70,21 +63,4 @@ export function sharedFilter(level: ProtocolLevel, text: string): SharedFilter {
     throw malformed(level, CLAUSE.shareForm[level], 'a shared subscription without a topic filter');
   checkTopicFilter(level, filter);
   return { filter, group };
-}
-
-/** Returns an error text for the log if a topic name, filter or group is too long; otherwise null. */
-export function excessOf(topic: string, { bytesMax, levelsMax }: TopicLimits): string | null {
-  // A character takes at most three bytes.
-  const bytes = topic.length * 3 <= bytesMax ? 0 : Buffer.byteLength(topic);
-  if (bytes > bytesMax) return mqttErrors.LS_MQTT_TOPIC(`${bytes} bytes`, `mqtt.topicSizeMax is ${bytesMax}`);
-  const levels = topic.length < levelsMax ? 0 : levelsOf(topic);
-  return levels > levelsMax
-    ? mqttErrors.LS_MQTT_TOPIC(`${levels} levels`, `mqtt.topicLevelsMax is ${levelsMax}`)
-    : null;
-}
-
-function levelsOf(topic: string): number {
-  let levels = 1;
-  for (let at = topic.indexOf('/'); at !== -1; at = topic.indexOf('/', at + 1)) levels += 1;
-  return levels;
 }

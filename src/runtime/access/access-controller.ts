@@ -4,7 +4,14 @@
  * Source: MQTT 3.1.1 §5.4.
  */
 import type { AclChecker } from '../../core/access/index.ts';
-import type { Access, LoginResult, ClientCredentials, ClientIdentity, LoginOffer, ScramLogin } from './access.ts';
+import type {
+  Access,
+  LoginResult,
+  ClientCredentials,
+  ClientIdentity,
+  LoginOffer,
+  ScramLogin,
+} from './access.ts';
 import { LoginMethods, type AccessDeps } from './login-methods.ts';
 
 export class AccessController implements Access {

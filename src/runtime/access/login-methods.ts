@@ -89,7 +89,11 @@ export class LoginMethods {
     const { userCount, usersWithoutScram } = this.#deps.state();
     const certificate = hasCertificate && options.certificateNames !== 'ignore';
     const hasOnlyScramUsers = userCount > 0 && usersWithoutScram === 0 && options.passwordless === 'deny';
-    return { certificate, scram: !certificate && hasOnlyScramUsers, anonymous: options.anonymous === 'allow' };
+    return {
+      certificate,
+      scram: !certificate && hasOnlyScramUsers,
+      anonymous: options.anonymous === 'allow',
+    };
   }
 
   isCurrent({ user, loginMethod }: ClientIdentity): boolean {

@@ -132,7 +132,9 @@ export class StreamConnection implements Connection {
   }
 
   get #isThrottled(): boolean {
-    return this.#handler.hasFlowControl === true ? this.#context.isOverloaded() : this.#context.isThrottling();
+    return this.#handler.hasFlowControl === true
+      ? this.#context.isOverloaded()
+      : this.#context.isThrottling();
   }
 
   /** A subscriber gets more messages only when its acknowledgements are read, so they must not wait behind a crowd. */

@@ -37,7 +37,16 @@ import {
 } from '../connections/index.ts';
 import { ReplicatedMetadata } from '../metadata/index.ts';
 import { PairDriver, type DriverDeps } from '../pair/index.ts';
-import { AUTO_QUEUE_DEFAULTS, DestinationManager, DispatchTimer, QueueDeclarer, DropTotals, queueRefusals, createExpirySweep, type AutoQueueOptions } from '../queues/index.ts';
+import {
+  AUTO_QUEUE_DEFAULTS,
+  DestinationManager,
+  DispatchTimer,
+  QueueDeclarer,
+  DropTotals,
+  queueRefusals,
+  createExpirySweep,
+  type AutoQueueOptions,
+} from '../queues/index.ts';
 import { Replication, type ReplicationDeps, type DiskReserve } from '../replication/index.ts';
 import { OperatorPublisher, Watches } from '../topics/index.ts';
 import { pairLabel } from './pair-label.ts';
@@ -107,7 +116,8 @@ const queuesToDeclare = (queues: readonly DeclaredQueue[], { plugins }: ServerSe
     .filter(({ name }) => !queues.some((own) => own.name === name)),
 ];
 
-const hasAmqp = ({ listeners }: ServerPorts): boolean => listeners.some(({ protocol }) => protocol === 'amqp');
+const hasAmqp = ({ listeners }: ServerPorts): boolean =>
+  listeners.some(({ protocol }) => protocol === 'amqp');
 
 export class ServerCore {
   readonly me: ServerName;
@@ -213,7 +223,13 @@ export class ServerCore {
       () => this.#queues.length > 0 || covers(replication.formats.current, MANAGED_QUEUE_FORMATS),
     );
     // The connections create these, because they work only while they are open.
-    const late: { drops?: DropTotals; destinations?: Destinations; publisher?: OperatorPublisher; watches?: Watches; amqp?: AmqpService } = {};
+    const late: {
+      drops?: DropTotals;
+      destinations?: Destinations;
+      publisher?: OperatorPublisher;
+      watches?: Watches;
+      amqp?: AmqpService;
+    } = {};
     const amqp = {
       options: settings.mqtt,
       amqp: settings.amqp,
@@ -263,7 +279,10 @@ export class ServerCore {
         (context) => (late.drops = new DropTotals({ ...context, metadata: this.metadata })),
         (context) => {
           const drops = required(late.drops, 'the totals of dropped messages');
-          return (late.destinations = new DestinationManager({ autoQueues, mqtt: settings.mqtt, drops }, context));
+          return (late.destinations = new DestinationManager(
+            { autoQueues, mqtt: settings.mqtt, drops },
+            context,
+          ));
         },
         (context) => new DispatchTimer(context),
         (context) => (late.publisher = new OperatorPublisher(context, queueRefusal)),

@@ -105,7 +105,11 @@ const acceptBoundsOf = (mqtt: Profile['mqtt']): AcceptLimits['bounds'] => ({
   rushMs: mqtt.connectionRushTime,
 });
 
-const connectionLimitsOf = ({ mqtt, amqp }: Limits, protocol: string): Parameters<ClientListener['setLimits']>[0] => ({
+const connectionLimitsOf = (
+  { mqtt, amqp }: Limits,
+  protocol: string,
+): Parameters<ClientListener['setLimits']>[0] => ({
   handshakeTimeoutMs: mqtt.connectTimeout,
-  messageBytesMax: (protocol === 'amqp' ? amqp.messageSizeMax + amqp.frameSizeMax : mqtt.packetSizeMax) + FRAMING_BYTES,
+  messageBytesMax:
+    (protocol === 'amqp' ? amqp.messageSizeMax + amqp.frameSizeMax : mqtt.packetSizeMax) + FRAMING_BYTES,
 });

@@ -15,7 +15,8 @@ import type { Profile } from '../../profile/index.ts';
 import { withScratchPair } from './scratch-pair.ts';
 
 export type WarmUpDeps = Readonly<{
-  profile: Pick<Profile, 'mqtt' | 'amqp' | 'access' | 'timing'> & Readonly<{ store: Pick<Profile['store'], 'path'> }>;
+  profile: Pick<Profile, 'mqtt' | 'amqp' | 'access' | 'timing'> &
+    Readonly<{ store: Pick<Profile['store'], 'path'> }>;
   /** Returns false as soon as this server is active or stops, because the warm-up must not delay it. */
   shouldContinue: () => boolean;
   clock: Clock;

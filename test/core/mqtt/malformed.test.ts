@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { excessOf } from '../../../src/core/mqtt/index.ts';
+import { excessOf } from '../../../src/core/broker/index.ts';
 import { violationOf } from './violations.ts';
 
 /** Clause, error and packets. */

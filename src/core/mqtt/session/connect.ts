@@ -3,14 +3,13 @@
  * §3.1, §3.2; MQTT 5.0 §3.1, §3.2.
  */
 import { isUtf8 } from '../../../base/index.ts';
-import type { Op, OpOutcome, QueueBounds } from '../../broker/index.ts';
+import { excessOf, type Op, type OpOutcome, type QueueBounds } from '../../broker/index.ts';
 import { MqttViolation, unexpected } from '../errors.ts';
 import type { ConnackProperties } from '../packet-writer.ts';
 import type { Authentication, Connect } from '../packet.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import { isMarkedUtf8 } from '../property-reader.ts';
 import { isServerReason, REASON, type Reason } from '../reasons.ts';
-import { excessOf } from '../topics.ts';
 import { ifWithinSize, type SessionClient } from './client.ts';
 import type { ClientReply, NegotiatedSettings } from './effect.ts';
 import { cappedExpiry } from './expiry.ts';

@@ -8,11 +8,11 @@ import type {
   QueueRefusal,
   RetainedBounds,
   RetainedCandidate,
+  TopicLimits,
 } from '../../broker/index.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import type { PublishCache } from '../publish-cache.ts';
 import type { Reason } from '../reasons.ts';
-import type { TopicLimits } from '../topics.ts';
 import type { Capabilities } from './capabilities.ts';
 
 /** Limits of this server, which it announces to clients of MQTT 5. */

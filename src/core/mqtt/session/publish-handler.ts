@@ -3,12 +3,11 @@
  * once that is committed. Source: MQTT 3.1.1 §3.3, §4.3; MQTT 5.0 §3.3, §4.3, §4.9.
  */
 import { IntMap, unreachable, isUtf8 } from '../../../base/index.ts';
-import type { MessageContent, OpOutcome, QueueRefusal } from '../../broker/index.ts';
+import { excessOf, type MessageContent, type OpOutcome, type QueueRefusal } from '../../broker/index.ts';
 import { mqttErrors, MqttViolation, unexpected } from '../errors.ts';
 import type { Ack, Publish } from '../packet.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import { isFailure, REASON, type Reason } from '../reasons.ts';
-import { excessOf } from '../topics.ts';
 import { InboundAliases } from './aliases.ts';
 import { replyTo, type SessionClient, type ClientSession } from './client.ts';
 import type { ClientReply, PendingAck, SessionEffect, AckVerdict } from './effect.ts';

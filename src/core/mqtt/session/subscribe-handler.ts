@@ -3,12 +3,17 @@
  * Source: MQTT 3.1.1 §3.8 to §3.11; MQTT 5.0 §3.8 to §3.11.
  */
 import { mqttErrors } from '../errors.ts';
-import { subscriptionKey, type OpOutcome, type Qos, type Subscription } from '../../broker/index.ts';
+import {
+  excessOf,
+  subscriptionKey,
+  type OpOutcome,
+  type Qos,
+  type Subscription,
+} from '../../broker/index.ts';
 import type { Subscribe, Unsubscribe } from '../packet.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import { isFailure, REASON, type Reason } from '../reasons.ts';
 import { replyTo, type SessionClient, type ClientSession } from './client.ts';
-import { excessOf } from '../topics.ts';
 import type { ClientReply, PendingAck, SessionEffect } from './effect.ts';
 import type { MqttSessionDeps } from './deps.ts';
 

@@ -3,7 +3,7 @@
  * because their names are random and only their owner consumes.
  */
 import { CONDITION } from '../../../core/amqp/index.ts';
-import { excessOf } from '../../../core/mqtt/index.ts';
+import { excessOf } from '../../../core/broker/index.ts';
 import {
   parseAddress,
   temporaryDestination,

@@ -92,7 +92,9 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
     case 'unknown':
       return notFound(`the queue ${quoted(address)} does not exist`);
     case 'copies':
-      return overLimit(`its subscribers would get more than ${TRANSACTION_COPIES_MAX} messages in all. Commit more often`);
+      return overLimit(
+        `its subscribers would get more than ${TRANSACTION_COPIES_MAX} messages in all. Commit more often`,
+      );
     case 'gone':
       return notFound('a message that it acknowledged has left its queue or its consumer');
   }

@@ -5,6 +5,7 @@
 import { bytesText } from '../../../base/index.ts';
 import {
   NO_PROPERTIES,
+  excessOf,
   type MessageContent,
   type OpOutcome,
   type Qos,
@@ -13,7 +14,6 @@ import {
 import {
   cappedExpiry,
   encodeMessageProperties,
-  excessOf,
   isUtf8,
   publishSize,
   type NamedProperties,

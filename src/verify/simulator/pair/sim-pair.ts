@@ -7,7 +7,12 @@ import { SERVERS, type LogLine, type ServerName } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
 import { pairOptions, type PairOptions, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
-import { amqpOptions, mqttOptions, type AmqpOptions, type MqttOptions } from '../../../runtime/connections/index.ts';
+import {
+  amqpOptions,
+  mqttOptions,
+  type AmqpOptions,
+  type MqttOptions,
+} from '../../../runtime/connections/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import { NO_FORWARDING } from './no-forwarding.ts';
 import { SimNetwork } from '../network/sim-network.ts';
@@ -103,7 +108,16 @@ export class SimPair {
     this.network = new SimNetwork(this.clock, new SimRandom(subSeed()));
     const machine = (me: ServerName): SimMachine =>
       new SimMachine({
-        request: { me, timing, mqtt, amqp: amqp ?? defaultAmqp, hasAmqp: amqp !== null, access, queues, forwards },
+        request: {
+          me,
+          timing,
+          mqtt,
+          amqp: amqp ?? defaultAmqp,
+          hasAmqp: amqp !== null,
+          access,
+          queues,
+          forwards,
+        },
         journal,
         clock: this.clock,
         share: this.share,

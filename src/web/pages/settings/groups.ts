@@ -13,7 +13,11 @@ export const SETTING_GROUPS = [
   { name: 'amqp', title: 'JMS and AMQP', keys: /^amqp\./ },
   { name: 'log', title: 'Log', keys: /^log\./ },
   { name: 'tls', title: 'TLS and certificates', keys: /^tls\./ },
-  { name: 'queues', title: 'Queues, forwards and alerts', keys: /^(queues|autoQueues|forwards|triggers|mail)\b/ },
+  {
+    name: 'queues',
+    title: 'Queues, forwards and alerts',
+    keys: /^(queues|autoQueues|forwards|triggers|mail)\b/,
+  },
   {
     name: 'services',
     title: 'Services, floating addresses and directories',

@@ -298,7 +298,9 @@ test('a client is read again if its queue is deleted while its detach waits for 
   const submit = destinations.submit.bind(destinations);
   // The deletion has an entry of its own, just before the message.
   destinations.submit = (...terms) => {
-    replication.pipeline.propose({ type: 'endQueue', name: 'q' }, () => pair.clock.after(1, () => submit(...terms)));
+    replication.pipeline.propose({ type: 'endQueue', name: 'q' }, () =>
+      pair.clock.after(1, () => submit(...terms)),
+    );
   };
   client.send(link, 'late');
   client.detach(link);

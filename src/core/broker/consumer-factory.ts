@@ -2,13 +2,13 @@
  * Opens consumers of declared queues and of topics. A consumer of a topic reads a group that only the active server
  * knows, which ends with its last consumer.
  */
-import { required } from '../../../base/index.ts';
-import type { Group } from '../groups/group.ts';
-import { MessageFilter, selectorFrom } from '../groups/message-filter.ts';
-import type { QueueBounds } from '../operations/queue-bounds.ts';
-import type { State } from '../state.ts';
-import { ConsumerMember } from './consumer-member.ts';
-import type { ConsumerOptions, QueueConsumer } from './queue-consumer.ts';
+import { required } from '../../base/index.ts';
+import type { Group } from './groups/group.ts';
+import { MessageFilter, selectorFrom } from './groups/message-filter.ts';
+import type { QueueBounds } from './operations/queue-bounds.ts';
+import type { State } from './state.ts';
+import { ConsumerMember } from './consumers/consumer-member.ts';
+import type { ConsumerOptions, QueueConsumer } from './consumers/queue-consumer.ts';
 
 /**
  * A subscription that is not durable. `name`: consumers with the same one share it; it contains `#`, so that no MQTT
@@ -22,7 +22,7 @@ export type LocalSubscription = Readonly<{
   bounds: QueueBounds;
 }>;
 
-export class Consumers {
+export class ConsumerFactory {
   readonly #state: Pick<State, 'groups' | 'router'>;
   readonly #subscriptions = new Map<string, Readonly<{ subscription: LocalSubscription; group: Group }>>();
 
