@@ -46,7 +46,7 @@ export const DESCRIPTOR = {
 } as const;
 
 /** Stands for a descriptor that is neither a known symbol nor a code up to 2^53. */
-export const UNKNOWN_DESCRIPTOR = -1;
+const UNKNOWN_DESCRIPTOR = -1;
 
 /** The last part of the symbols that don't end in `list`. */
 const ENDINGS: Readonly<Record<string, string>> = {

@@ -2,28 +2,21 @@
  * AMQP 1.0 without sockets, clock or broker. `AmqpConnection` is the server's side of a connection, and `AmqpClient`
  * a client for tests. `AmqpReader` and `AmqpWriter` are the codec for values.
  */
-export { AmqpClient, type AmqpClientDeps, type AmqpClientLink, type ClientLinkEvents } from './client.ts';
+export { AmqpClient, type AmqpClientLink, type ClientLinkEvents } from './client.ts';
 export { AmqpConnection, type AmqpHandler } from './connection.ts';
 export {
   ACCEPTED,
   amqpError,
   OUTCOME_SYMBOLS,
   RELEASED,
-  violationError,
   type AmqpError,
   type AmqpOutcome,
   type DeliveryState,
 } from './delivery-state.ts';
-export { AmqpFrameDecoder, PROTOCOL_HEADER, type AmqpFrame, type ProtocolLayer } from './frame-decoder.ts';
+export { AmqpFrameDecoder, PROTOCOL_HEADER, type ProtocolLayer } from './frame-decoder.ts';
 export { encodeAmqpFrame } from './frame-writer.ts';
 export { IncomingLink, type IncomingDelivery, type IncomingHandler } from './incoming-link.ts';
-export {
-  type AmqpLimits,
-  type AmqpLink,
-  type LinkAnswer,
-  type LinkEnd,
-  type TransferBudget,
-} from './link.ts';
+export { type AmqpLimits, type AmqpLink, type LinkEnd, type TransferBudget } from './link.ts';
 export { OutgoingLink, type OutgoingDelivery, type OutgoingHandler } from './outgoing-link.ts';
 export {
   type AmqpAttach,
@@ -31,7 +24,6 @@ export {
   type Performative,
   type PerformativeDraft,
   type PerformativeOf,
-  type SaslCode,
 } from './performatives.ts';
 export { amqpCoordinator, amqpSource, amqpTarget, type AmqpSource, type AmqpTarget } from './terminus.ts';
 export {
@@ -39,17 +31,15 @@ export {
   encodeTransactionRequest,
   type TransactionRequest,
 } from './transaction-request.ts';
-export { DESCRIPTOR, descriptorCode, UNKNOWN_DESCRIPTOR } from './descriptors.ts';
-export { AmqpViolation, CONDITION, malformedAmqp, overAmqpLimit } from './errors.ts';
+export { DESCRIPTOR, descriptorCode } from './descriptors.ts';
+export { AmqpViolation, CONDITION, overAmqpLimit } from './errors.ts';
 export { AmqpReader, decodeAmqpValue } from './reader.ts';
 export {
   amqp,
   amqpNumber,
   amqpText,
-  amqpTypeOf,
   NO_FIELDS,
   type AmqpDescribed,
-  type AmqpEntry,
   type AmqpFields,
   type AmqpValue,
 } from './value.ts';

@@ -10,7 +10,7 @@ import { CODE, TYPE_OF_CODE } from './format-codes.ts';
 import type { AmqpEntry, AmqpItemType, AmqpValue } from './value.ts';
 
 /** Maximum depth of lists, maps, arrays and described values. */
-export const NESTING_MAX = 32;
+const NESTING_MAX = 32;
 /** One byte can encode a value, or in an array millions of them, and each takes about 40 bytes once decoded. */
 const VALUES_MAX = 100_000;
 

@@ -7,7 +7,7 @@ export type AmqpNumberType = 'ubyte' | 'ushort' | 'uint' | 'byte' | 'short' | 'i
 /** A `timestamp` counts milliseconds since 1970. */
 export type AmqpBigintType = 'ulong' | 'long' | 'timestamp';
 /** All but `binary` have a fixed length. A decoded value is a view of its input. */
-export type AmqpBytesType = 'binary' | 'uuid' | 'decimal32' | 'decimal64' | 'decimal128';
+type AmqpBytesType = 'binary' | 'uuid' | 'decimal32' | 'decimal64' | 'decimal128';
 
 export type AmqpEntry = readonly [key: AmqpValue, value: AmqpValue];
 export type AmqpDescribed = Readonly<{ type: 'described'; descriptor: AmqpValue; value: AmqpValue }>;

@@ -101,7 +101,6 @@ export { MESSAGE_GONE } from './submissions.ts';
 export { type QueueOrigin, type QueueOwner } from './operations/queue-terms.ts';
 export {
   TRANSACTION_COPIES_MAX,
-  DUPLICATE_ID_LENGTH_MAX,
   type DuplicateId,
   type Sender,
   type Submission,

@@ -24,7 +24,7 @@ export {
   type Publish,
 } from './packet.ts';
 export { pairsPassed, withPair } from './loop-detection.ts';
-export { decodeMessageProperties, encodeMessageProperties, type NamedProperties } from '../broker/index.ts';
+export { encodeMessageProperties, type NamedProperties } from '../broker/index.ts';
 export { type Connack, type ServerAck, type ServerPacket } from './parse-server.ts';
 export { type TopicPermissions } from './permissions.ts';
 export { isMarkedUtf8 } from './property-reader.ts';

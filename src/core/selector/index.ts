@@ -4,4 +4,4 @@
  * and never change. `isSelected` in `core/broker` applies a selector to a message. Source: Jakarta Messaging 3.1 §3.8.
  */
 export { OPAQUE, type SelectorFields, type SelectorValue } from './expressions.ts';
-export { parseSelector, type Selector, type SelectorRefusal } from './parse.ts';
+export { parseSelector, type Selector } from './parse.ts';

@@ -7,7 +7,7 @@ import { isInternalAddress, queueAddress } from '../broker/index.ts';
 import { hasUnsafeCharacter } from './mqtt-text.ts';
 
 export const TOPIC_STYLES = ['mqtt', 'activemq', 'fiorano'] as const;
-export type TopicStyle = (typeof TOPIC_STYLES)[number];
+type TopicStyle = (typeof TOPIC_STYLES)[number];
 
 /** How the clients of a listener name things: `amqp.topicNames`, `amqp.plainAddress` and the listener's prefix. */
 export type Naming = Readonly<{

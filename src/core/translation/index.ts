@@ -11,7 +11,6 @@ export {
   parseAddress,
   temporaryDestination,
   TOPIC_STYLES,
-  type AddressRefusal,
   type Destination,
   type DestinationKind,
   type Naming,

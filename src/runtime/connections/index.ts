@@ -8,7 +8,7 @@ export { type ConnectionsStats } from './connections-stats.ts';
 export { type Connection } from './connection.ts';
 export { type BrokerPlugin } from './broker-plugin.ts';
 export { type ConnectionContext } from './connection-context.ts';
-export { type AmqpClient, type AmqpLinkView, type AmqpService } from './amqp/amqp-service.ts';
+export { type AmqpClient, type AmqpService } from './amqp/amqp-service.ts';
 export { AmqpProtocol } from './amqp/amqp-protocol.ts';
 export { amqpOptions, type AmqpOptions } from './amqp/options.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';

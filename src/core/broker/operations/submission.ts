@@ -30,9 +30,6 @@ export type Sender = Readonly<{
  */
 export type DuplicateId = Readonly<{ kind: 'resend' | 'explicit'; text: string }>;
 
-/** Maximum length of the text of a duplicate ID. The protocol refuses a longer explicit one, and omits others. */
-export const DUPLICATE_ID_LENGTH_MAX = 256;
-
 /**
  * A message for a queue (`queueAddress`) or a topic. Set `qos` to 1 if the sender waits for the outcome, and always in a
  * transaction. With 0, a full queue drops and counts the message instead of refusing it. Set `arrivedAt` if

@@ -3,7 +3,7 @@ import { isDeadLetterQueue, type Broker } from '../../../core/broker/index.ts';
 import { textOfStored } from './message-bytes.ts';
 
 /** `moved`: a transaction sends it when it acknowledges `source`. `reply`: it answers the request `source`. */
-export type JmsMessageKind = 'plain' | 'moved' | 'request' | 'reply';
+type JmsMessageKind = 'plain' | 'moved' | 'request' | 'reply';
 
 export type JmsMessage = {
   readonly id: string;
