@@ -242,7 +242,11 @@ export class AmqpSession implements SendingSession {
     if (link instanceof OutgoingLink) {
       link.notify();
       if (flow.echo) link.sendFlow();
-    } else if (link === null && flow.echo && this.isMapped) this.sendFlow(null, null, null, false);
+    } else if (link === null && flow.echo) this.#echoFlow();
+  }
+
+  #echoFlow(): void {
+    if (this.isMapped) this.sendFlow(null, null, null, false);
   }
 
   #resumeUnfinished(): void {

@@ -31,7 +31,7 @@ export interface ConnectionContext {
    * Calls `done` when the operation is committed and applied, but not if this server stops being active
    * first.
    */
-  propose(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
+  readonly propose: (op: Op, done: ((outcome: OpOutcome) => void) | null) => void;
   /** As in `Proposals`. */
   proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
   proposeConnect(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
@@ -41,7 +41,7 @@ export interface ConnectionContext {
   /** The same for clients with flow control, which are read for longer. */
   isOverloaded(): boolean;
   /** Returns true while nothing may be proposed, because this server is about to stop being active. */
-  isDraining(): boolean;
+  readonly isDraining: () => boolean;
   /**
    * Returns true while messages that must be stored can't be accepted. Everything else can. `read` is called
    * when this changes.
@@ -56,7 +56,7 @@ export interface ConnectionContext {
   /** From now on, this server reads a declared queue. `deliver` is called when there may be new messages. */
   addReader(reader: Session, deliver: () => void): void;
   /** Messages may be ready for other connections. */
-  deliverReady(): void;
+  readonly deliverReady: () => void;
   /** Logs a warning. The connection continues. */
   warn(connection: Connection, error: ConnectionError): void;
   /** The connection has ended. `reason`: as in `describeDisconnect`. `error`: what to warn about. */

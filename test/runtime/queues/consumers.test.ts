@@ -22,11 +22,11 @@ describe('outcomes', () => {
     consumer.acknowledge(reader.next().unacked);
     consumer.reject(reader.next().unacked, 'no paper');
     const [released, failed, expired, twice] = reader.take().map(({ unacked }) => unacked);
-    consumer.fail(failed!, 'no ink');
-    consumer.release(released!);
-    consumer.expire(expired!);
-    consumer.acknowledge(twice!);
-    consumer.release(twice!);
+    consumer.fail(failed, 'no ink');
+    consumer.release(released);
+    consumer.expire(expired);
+    consumer.acknowledge(twice);
+    consumer.release(twice);
     // Nothing is committed yet.
     reader.flow(9);
     expect(reader.texts()).toEqual(['2', '3:1', '6']);
@@ -245,7 +245,7 @@ describe('priority and delay', () => {
       const reader = server.receiver('q', { credit: 3 });
       const [first] = reader.received;
       expect(reader.take().map(({ text }) => text)).toEqual(['9a', '9b', '4a']);
-      reader.consumer.release(first!.unacked);
+      reader.consumer.release(first.unacked);
       server.send('q', ['7a'], { amqp: { priority: 7 } });
       reader.flow(9);
       expect(reader.take().map(({ text }) => text)).toEqual(['9a', '7a', '4b', '1a']);

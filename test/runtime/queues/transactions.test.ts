@@ -97,7 +97,7 @@ describe('a transaction', () => {
     server.send('A', ['m']);
     const { reader, transaction } = move(server);
     if (what === 'purged')
-      server.context.propose({ type: 'purgeQueue', queue: server.broker.queues.get('A')!.opId }, null);
+      server.context.propose({ type: 'purgeQueue', queue: server.broker.queues.get('A')?.opId }, null);
     else if (what === 'lost') reader.close('lost');
     else transaction.send(submission('$queue/none', 'm'));
     expect(server.commitTransaction(transaction)).toBe(what === 'unknown' ? what : 'gone');

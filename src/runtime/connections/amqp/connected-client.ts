@@ -16,7 +16,6 @@ import type { DestinationOwner } from '../destinations.ts';
 import { Addressing } from './addressing.ts';
 import type { AmqpClient, AmqpLinkView } from './amqp-service.ts';
 import { attachConsumer } from './attach-consumer.ts';
-import type { Sent } from './consumer.ts';
 import type { AmqpContext } from './context.ts';
 import { Coordinator } from './coordinator.ts';
 import { refusal, type Refusal } from './errors.ts';
@@ -102,7 +101,7 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   outgoingLink(link: OutgoingLink): void {
     // A link without a source must not disturb the subscription that it asks about.
     if (link.attach.source !== null) this.#steal(link);
-    attachConsumer(link as OutgoingLink<Sent>, { host: this, transactions: this.#transactions }); // It has sent nothing yet.
+    attachConsumer(link, { host: this, transactions: this.#transactions });
   }
 
   /** The engine has discarded work of this transaction, so it must not be committed. */
