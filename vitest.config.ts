@@ -37,12 +37,25 @@ const project = (
   },
 });
 
+/** Parts of paths, the slowest first. */
+const SLOWEST = [
+  '/test/long/',
+  ...['packages', 'versions', 'services', 'web', 'apply', 'exploration', 'takeover'].map(
+    (name) => `/test/system/${name}.test`,
+  ),
+  '/io/registry/',
+  '/test/system/forward-scenarios',
+  '/verify/explorer/',
+  '/test/system/',
+  '/io/',
+  '/verify/simulator/',
+];
+
 /** Starts the slowest files first, so that no worker is still busy long after the others. */
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const order = ['/test/long/', '/verify/explorer/', '/test/system/', '/io/', '/verify/simulator/'];
     const rank = ({ moduleId }: TestSpecification): number =>
-      [...order, ''].findIndex((directory) => moduleId.includes(directory));
+      [...SLOWEST, ''].findIndex((part) => moduleId.includes(part));
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
   }
 }

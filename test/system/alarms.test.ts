@@ -26,28 +26,32 @@ const settings = (mail: MailServer, trigger = TRIGGER): string[] => [
 const came = (pair: PairUnderTest, list: readonly unknown[], count: number): Promise<true> =>
   pair.until(`${count} e-mails`, async () => (list.length >= count ? true : null));
 
-test('one e-mail comes when the pair is not protected, and one when it is again', async () => {
-  const mail = await mailServer();
-  const pair = await freshPair(settings(mail));
-  const { active, passive } = await pair.startBoth();
-  pair.server(passive).kill('SIGKILL');
-  await came(pair, mail.mails, 1);
-  pair.start(passive);
-  await came(pair, mail.mails, 2);
-  expect(mail.mails.map(({ subject }) => subject?.replace(/\d\d:\d\d/, 'then'))).toEqual([
-    'haprofile1: ALONE since then',
-    'haprofile1: over: PROTECTED since then',
-  ]);
-  expect(mail.mails[0]?.text).toMatch(
-    new RegExp(`^ALONE since ..:..: the ${passive} is not responding\\. .* This is not urgent\\.`),
-  );
-  expect(mail.mails[0]).toMatchObject({
-    from: { text: 'lockstep@example.org' },
-    to: { text: 'ops@example.org' },
-  });
-  expect(mail.mails[0]?.headers.get('auto-submitted')).toBe('auto-generated');
-  expect((await pair.run('log --on', active)).output).not.toContain('could not send an alert');
-});
+test(
+  'one e-mail comes when the pair is not protected, and one when it is again',
+  { tags: ['long'] },
+  async () => {
+    const mail = await mailServer();
+    const pair = await freshPair(settings(mail));
+    const { active, passive } = await pair.startBoth();
+    pair.server(passive).kill('SIGKILL');
+    await came(pair, mail.mails, 1);
+    pair.start(passive);
+    await came(pair, mail.mails, 2);
+    expect(mail.mails.map(({ subject }) => subject?.replace(/\d\d:\d\d/, 'then'))).toEqual([
+      'haprofile1: ALONE since then',
+      'haprofile1: over: PROTECTED since then',
+    ]);
+    expect(mail.mails[0]?.text).toMatch(
+      new RegExp(`^ALONE since ..:..: the ${passive} is not responding\\. .* This is not urgent\\.`),
+    );
+    expect(mail.mails[0]).toMatchObject({
+      from: { text: 'lockstep@example.org' },
+      to: { text: 'ops@example.org' },
+    });
+    expect(mail.mails[0]?.headers.get('auto-submitted')).toBe('auto-generated');
+    expect((await pair.run('log --on', active)).output).not.toContain('could not send an alert');
+  },
+);
 
 test(
   'the e-mail that the mail server did not take comes from the other server when the first one dies, once, with the same id',
@@ -201,32 +205,36 @@ test('what is owed is seen by no client, whatever it subscribes to', async () =>
   expect(seen.filter((topic) => !topic.startsWith('$SYS/broker/') && topic !== 'the/last')).toEqual([]);
 });
 
-test('a server of the first release keeps what is owed, and goes on; it tells nobody itself', async () => {
-  const program = await releasedProgram(FIRST);
-  if (program === null) return;
-  const mail = await mailServer();
-  mail.refuse(true);
-  const pair = await freshPair();
-  pair.serverSettings.primary.push(...settings(mail));
-  pair.hosts.secondary = { ...pair.hosts.secondary, main: program };
-  await pair.startBoth();
-  pair.server('secondary').kill('SIGKILL');
-  await came(pair, mail.refused, 1);
-  pair.start('secondary');
-  await pair.waitUntilProtected();
+test(
+  'a server of the first release keeps what is owed, and goes on; it tells nobody itself',
+  { tags: ['long'] },
+  async () => {
+    const program = await releasedProgram(FIRST);
+    if (program === null) return;
+    const mail = await mailServer();
+    mail.refuse(true);
+    const pair = await freshPair();
+    pair.serverSettings.primary.push(...settings(mail));
+    pair.hosts.secondary = { ...pair.hosts.secondary, main: program };
+    await pair.startBoth();
+    pair.server('secondary').kill('SIGKILL');
+    await came(pair, mail.refused, 1);
+    pair.start('secondary');
+    await pair.waitUntilProtected();
 
-  pair.server('primary').kill('SIGKILL');
-  await pair.waitForState('secondary', 'STANDALONE');
-  mail.refuse(false);
-  pair.start('primary');
-  expect(await pair.waitUntilProtected()).toEqual({ active: 'secondary', passive: 'primary' });
-  expect(await pair.run('trigger mute unprotected 1h --on', 'primary')).toMatchObject({
-    code: 5,
-    output: expect.stringContaining('LS_ADMIN_OLD') as string,
-  });
-  expect((await pair.run('trigger list --on', 'primary')).output).toMatch(/waiting since .*451/s);
-  expect(mail.mails).toEqual([]);
-  expect((await pair.run('switchover', 'primary')).code).toBe(0);
-  await came(pair, mail.mails, 1);
-  expect(mail.mails[0]?.messageId).toBe(mail.refused[0]);
-});
+    pair.server('primary').kill('SIGKILL');
+    await pair.waitForState('secondary', 'STANDALONE');
+    mail.refuse(false);
+    pair.start('primary');
+    expect(await pair.waitUntilProtected()).toEqual({ active: 'secondary', passive: 'primary' });
+    expect(await pair.run('trigger mute unprotected 1h --on', 'primary')).toMatchObject({
+      code: 5,
+      output: expect.stringContaining('LS_ADMIN_OLD') as string,
+    });
+    expect((await pair.run('trigger list --on', 'primary')).output).toMatch(/waiting since .*451/s);
+    expect(mail.mails).toEqual([]);
+    expect((await pair.run('switchover', 'primary')).code).toBe(0);
+    await came(pair, mail.mails, 1);
+    expect(mail.mails[0]?.messageId).toBe(mail.refused[0]);
+  },
+);

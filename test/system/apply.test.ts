@@ -215,6 +215,7 @@ const older = await releasedProgram(RELEASE_0_3);
 
 test.skipIf(older === null)(
   'beside release 0.3.0, apply changes only keys that may differ, and says what to do',
+  { tags: ['long'] },
   async () => {
     const site = await Site.create();
     const { pair } = site;

@@ -18,14 +18,17 @@ const SEED = 2026;
 const choice = { kinds: KIND_NAMES.filter((name) => KINDS[name].isQuick), holdMsMax: 800, stepsMax: 2 };
 const plans = choice.kinds.map((_, n) => planRound(SEED, n, choice));
 
-test.each(plans.map((plan) => [planText(plan), plan] as const))(
-  'nothing acknowledged is lost, one acknowledges, the stores are equal: %s (Ack, Claim)',
-  async (_text, plan) => {
-    const out = await mkdtemp(join(tmpdir(), 'lockstep-chaos-'));
-    const { broken, queue, kept } = await runRound(plan, abilities(false), out);
-    // Keeps the data of a failed round.
-    onTestFinished(() => (kept === null ? rm(out, { recursive: true }) : undefined));
-    expect(broken, kept ?? '').toEqual([]);
-    expect(queue?.acknowledged).toBeGreaterThan(50);
-  },
-);
+// Every third round is the short form.
+for (const [index, plan] of plans.entries())
+  test(
+    `nothing acknowledged is lost, one acknowledges, the stores are equal: ${planText(plan)} (Ack, Claim)`,
+    { tags: index % 3 === 1 ? [] : ['long'] },
+    async () => {
+      const out = await mkdtemp(join(tmpdir(), 'lockstep-chaos-'));
+      const { broken, queue, kept } = await runRound(plan, abilities(false), out);
+      // Keeps the data of a failed round.
+      onTestFinished(() => (kept === null ? rm(out, { recursive: true }) : undefined));
+      expect(broken, kept ?? '').toEqual([]);
+      expect(queue?.acknowledged).toBeGreaterThan(50);
+    },
+  );

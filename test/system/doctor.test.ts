@@ -97,24 +97,27 @@ test('two machines that have mounted different directories are told so', async (
   expect(code).toBe(13);
 });
 
-test('a secret that can be guessed and a profile that everybody can read are warnings of doctor, profiles check and the start, and change no exit code', async () => {
-  const pair = await freshPair();
-  const profiles = join(pair.home, 'profiles');
-  const { primary, secondary } = pair.ports;
-  await chmod(pair.home, 0o755);
-  /** The exit code and the text of each command, without line breaks. */
-  const said = async (secret: string, mode: number): Promise<[code: number | null, text: string][]> => {
-    for (const [name, own, peer] of [
-      ['primary', primary, secondary],
-      ['secondary', secondary, primary],
-    ] as const) {
-      const file = join(profiles, name, 'peer.yaml');
-      await mkdir(join(profiles, name), { recursive: true });
-      // A loopback address in a form that is not recognised as one. So other machines seem to have access,
-      // and no question is asked.
-      await writeFile(
-        file,
-        `server: ${name}
+test(
+  'a secret that can be guessed and a profile that everybody can read are warnings of doctor, profiles check and the start, and change no exit code',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    const profiles = join(pair.home, 'profiles');
+    const { primary, secondary } = pair.ports;
+    await chmod(pair.home, 0o755);
+    /** The exit code and the text of each command, without line breaks. */
+    const said = async (secret: string, mode: number): Promise<[code: number | null, text: string][]> => {
+      for (const [name, own, peer] of [
+        ['primary', primary, secondary],
+        ['secondary', secondary, primary],
+      ] as const) {
+        const file = join(profiles, name, 'peer.yaml');
+        await mkdir(join(profiles, name), { recursive: true });
+        // A loopback address in a form that is not recognised as one. So other machines seem to have access,
+        // and no question is asked.
+        await writeFile(
+          file,
+          `server: ${name}
 pair: { name: site, secret: ${secret} }
 peer: { host: "::ffff:127.0.0.1", port: ${peer.backchannel}, adminPort: ${peer.admin}, clientPort: ${peer.mqtt} }
 backchannel: { host: "::ffff:127.0.0.1", port: ${own.backchannel} }
@@ -124,35 +127,36 @@ lock: { file: share/lock.lck }
 gateway: { host: 127.0.0.1, port: 9 }
 store: { path: ${name}/store }
 `,
+        );
+        await chmod(file, mode);
+      }
+      const commands = [
+        ['doctor', '--on', 'primary', '--quick'],
+        ['profiles', 'check'],
+      ];
+      return Promise.all(
+        commands.map(async (words): Promise<[number | null, string]> => {
+          const command = [process.execPath, pair.hosts.primary.main, ...words, '--profile', profiles];
+          const program = new ClientProcess(command, { LOCKSTEP_HOME: pair.home });
+          const code = await program.ended;
+          return [code, program.lines.map((line) => line.trim()).join(' ')];
+        }),
       );
-      await chmod(file, mode);
+    };
+    const good = await said(SECRET, 0o600);
+    expect(good.map(([, text]) => text).join()).not.toMatch(/easy to guess|every user/i);
+    const weak = await said('short-one', 0o644);
+    for (const [, text] of weak) {
+      expect(text).toMatch(/(THINK +On the primary|Worth checking): pair\.secret is easy to guess/);
+      expect(text).toMatch(/every user of this machine can read \S+\/primary\/peer\.yaml/i);
     }
-    const commands = [
-      ['doctor', '--on', 'primary', '--quick'],
-      ['profiles', 'check'],
-    ];
-    return Promise.all(
-      commands.map(async (words): Promise<[number | null, string]> => {
-        const command = [process.execPath, pair.hosts.primary.main, ...words, '--profile', profiles];
-        const program = new ClientProcess(command, { LOCKSTEP_HOME: pair.home });
-        const code = await program.ended;
-        return [code, program.lines.map((line) => line.trim()).join(' ')];
-      }),
-    );
-  };
-  const good = await said(SECRET, 0o600);
-  expect(good.map(([, text]) => text).join()).not.toMatch(/easy to guess|every user/i);
-  const weak = await said('short-one', 0o644);
-  for (const [, text] of weak) {
-    expect(text).toMatch(/(THINK +On the primary|Worth checking): pair\.secret is easy to guess/);
-    expect(text).toMatch(/every user of this machine can read \S+\/primary\/peer\.yaml/i);
-  }
-  expect(weak.map(([code]) => code)).toEqual(good.map(([code]) => code));
-  expect(good[1]?.[0]).toBe(0);
+    expect(weak.map(([code]) => code)).toEqual(good.map(([code]) => code));
+    expect(good[1]?.[0]).toBe(0);
 
-  pair.serverSettings.primary.push('pair.secret=short-one', 'backchannel.host=::ffff:127.0.0.1');
-  const server = pair.start('primary', ['--profile', profiles]);
-  await server.line(/pair\.secret is easy to guess/);
-  await server.line(/every user of this machine can read \S+\/primary\/peer\.yaml/);
-  await server.line(/Server switched to WAITING/);
-});
+    pair.serverSettings.primary.push('pair.secret=short-one', 'backchannel.host=::ffff:127.0.0.1');
+    const server = pair.start('primary', ['--profile', profiles]);
+    await server.line(/pair\.secret is easy to guess/);
+    await server.line(/every user of this machine can read \S+\/primary\/peer\.yaml/);
+    await server.line(/Server switched to WAITING/);
+  },
+);

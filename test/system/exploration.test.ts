@@ -1,8 +1,6 @@
 /**
- * The long rounds of the exploration, each run completely with the built program. The quick ones are in
- * test/verify/explorer/explore.test.ts. Source: PROTOCOL.md §2, §3; docs/internals/guarantees.md.
- *
- * @module-tag long
+ * The quick and the long rounds of the exploration. They run in the built program, which is much faster than
+ * the sources under vitest. Source: PROTOCOL.md §2, §3; docs/internals/guarantees.md.
  */
 import { expect, test } from 'vitest';
 import { rounds } from '../../src/verify/explorer/index.ts';
@@ -10,15 +8,23 @@ import { ClientProcess } from '../support/processes/client-process.ts';
 
 // The largest takes a minute of CPU time, and test machines are often busy.
 const ROUND_MS_MAX = 1_500_000;
+const QUICK_STATES_MAX = 300_000;
 
-test.each(rounds.filter(({ size }) => size === 'long'))(
-  '$title: in every run all that must hold holds, and there is a way back (§2, §3)',
-  { timeout: ROUND_MS_MAX },
-  async ({ name }) => {
-    const program = new ClientProcess([process.execPath, 'dist/cli/main.js', 'explore', '--round', name]);
+for (const { name, title, size, settings, checksLiveness } of rounds.filter((one) => one.size !== 'large'))
+  test(
+    `${title}: in every run all that must hold holds, and there is a way back (§2, §3)`,
+    { tags: size === 'long' ? ['long'] : [], timeout: ROUND_MS_MAX },
+    async () => {
+      const limit = size === 'quick' ? ['--states', String(QUICK_STATES_MAX)] : [];
+      const explore = ['dist/cli/main.js', 'explore', '--round', name, ...limit];
+      const program = new ClientProcess([process.execPath, ...explore]);
 
-    expect(await program.ended, program.lines.join('\n')).toBe(0);
-    expect(program.lines[0]).toContain('all there are');
-    expect(program.lines.at(-1)).toBe('Everything holds.');
-  },
-);
+      expect(await program.ended, program.lines.join('\n')).toBe(0);
+      const [result = ''] = program.lines;
+      expect(result).toContain('all there are');
+      expect(result.includes('can always recover'), result).toBe(
+        checksLiveness && settings.bounds.claims > 0,
+      );
+      expect(program.lines.at(-1)).toBe('Everything holds.');
+    },
+  );

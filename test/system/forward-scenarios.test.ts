@@ -28,19 +28,31 @@ test('Mosquitto, PostgreSQL and an HTTP service get everything, whatever happens
   const site = await openSite();
   await faultSequence(site, 1);
   await switchovers(site, 1);
-  await bothOff(site, ['secondary']);
-  await inboundCommands(site, 1);
-  await blockedStandby(site, true);
-  await restoredPair(site);
 });
 
-test('PostgreSQL and an HTTP service get everything after their own failures', async () => {
-  const site = await openSite();
-  await killedAlternately(site, 0);
-  await restoredDatabase(site);
-  await changedTable(site, 1);
-  await badService(site, 1);
-});
+test(
+  'forwards continue after both servers were off, beside a blocked standby, and after a restore',
+  { tags: ['long'] },
+  async () => {
+    const site = await openSite();
+    await bothOff(site, ['secondary']);
+    await inboundCommands(site, 1);
+    await blockedStandby(site, true);
+    await restoredPair(site);
+  },
+);
+
+test(
+  'PostgreSQL and an HTTP service get everything after their own failures',
+  { tags: ['long'] },
+  async () => {
+    const site = await openSite();
+    await killedAlternately(site, 0);
+    await restoredDatabase(site);
+    await changedTable(site, 1);
+    await badService(site, 1);
+  },
+);
 
 test(
   'an expired certificate stops a forward, and a renewed one is used without a restart',

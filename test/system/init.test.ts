@@ -56,20 +56,21 @@ test('on two machines that init has set up, pub and sub find the active server a
   );
 });
 
-test.each(['yes', 'no'])(
-  'two machines that init has set up (tls: %s) protect each other, and clients reach whichever serves',
-  { tags: ['integration'] },
-  async (tls) => {
-    const { first, hosts, servers, password } = await setUp(tls);
-    const client = (host: string): string[] => [
-      ...['-h', host, '-u', 'ann', '-P', password, '-q', '1', '-t', 'try/it'],
-      ...(tls === 'yes' ? ['-p', '8883', '--cafile', join(first.directory, 'ca.crt')] : []),
-    ];
-    const serving = servers[0]?.states().includes('ACTIVE') === true ? 'primary' : 'secondary';
-    await run('mosquitto_pub', [...client(hosts[serving]), '-r', '-m', 'hello']);
-    await first.lockstep('switchover');
-    const other = serving === 'primary' ? 'secondary' : 'primary';
-    const { stdout } = await run('mosquitto_sub', [...client(hosts[other]), '-C', '1', '-W', '60']);
-    expect(stdout).toBe('hello\n');
-  },
-);
+for (const tls of ['yes', 'no'])
+  test(
+    `two machines that init has set up (tls: ${tls}) protect each other, and clients reach whichever serves`,
+    { tags: tls === 'no' ? ['integration'] : ['long'] },
+    async () => {
+      const { first, hosts, servers, password } = await setUp(tls);
+      const client = (host: string): string[] => [
+        ...['-h', host, '-u', 'ann', '-P', password, '-q', '1', '-t', 'try/it'],
+        ...(tls === 'yes' ? ['-p', '8883', '--cafile', join(first.directory, 'ca.crt')] : []),
+      ];
+      const serving = servers[0]?.states().includes('ACTIVE') === true ? 'primary' : 'secondary';
+      await run('mosquitto_pub', [...client(hosts[serving]), '-r', '-m', 'hello']);
+      await first.lockstep('switchover');
+      const other = serving === 'primary' ? 'secondary' : 'primary';
+      const { stdout } = await run('mosquitto_sub', [...client(hosts[other]), '-C', '1', '-W', '60']);
+      expect(stdout).toBe('hello\n');
+    },
+  );

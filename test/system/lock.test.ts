@@ -54,24 +54,26 @@ async function damage(pair: PairUnderTest, name: ServerName): Promise<void> {
 }
 
 describe('the keeper', () => {
-  test.each(['SIGKILL', 'SIGSTOP'] as const)(
-    'of the ACTIVE server gets %s: the pair stays ACTIVE with a warning, and has the lock again afterwards (§3)',
-    async (signal) => {
-      const { pair, active, passive } = await protectedPair();
-      const traffic = await Traffic.start(pair, 500);
-      const from = pair.server(active).lines.length;
-      const fromPassive = pair.server(passive).lines.length;
-      const former = await signalKeeper(pair, active, signal);
-      await pair.server(active).line(/WARN .*a second failure would stop it.*\[LS_PAIR_LOCK_LOST\]/, from);
-      await pair.server(active).line(/Successfully acquired lock on/, from);
-      await holdsLock(pair, active);
-      expect(await pair.server(active).keeperPid()).not.toBe(former);
-      await traffic.waitForAcks();
-      await traffic.expectNothingLost();
-      expect(pair.server(active).states(from)).toEqual([]);
-      expect(pair.server(passive).states(fromPassive)).toEqual([]);
-    },
-  );
+  for (const signal of ['SIGKILL', 'SIGSTOP'] as const)
+    test(
+      `of the ACTIVE server gets ${signal}: the pair stays ACTIVE with a warning, and has the lock again afterwards (§3)`,
+      { tags: signal === 'SIGKILL' ? [] : ['long'] },
+      async () => {
+        const { pair, active, passive } = await protectedPair();
+        const traffic = await Traffic.start(pair, 500);
+        const from = pair.server(active).lines.length;
+        const fromPassive = pair.server(passive).lines.length;
+        const former = await signalKeeper(pair, active, signal);
+        await pair.server(active).line(/WARN .*a second failure would stop it.*\[LS_PAIR_LOCK_LOST\]/, from);
+        await pair.server(active).line(/Successfully acquired lock on/, from);
+        await holdsLock(pair, active);
+        expect(await pair.server(active).keeperPid()).not.toBe(former);
+        await traffic.waitForAcks();
+        await traffic.expectNothingLost();
+        expect(pair.server(active).states(from)).toEqual([]);
+        expect(pair.server(passive).states(fromPassive)).toEqual([]);
+      },
+    );
 
   test.each(['SIGKILL', 'SIGSTOP'] as const)(
     'of a STANDALONE server gets %s: it serves on when it has the lock again within its interval (§3)',
@@ -110,23 +112,27 @@ describe('a share that hangs', () => {
     },
   );
 
-  test('below the ACTIVE server: the pair serves on without the lock, and has it again when the share answers (§3)', async () => {
-    const { pair, active } = await protectedPair();
-    const traffic = await Traffic.start(pair, 300);
-    const from = pair.server(active).lines.length;
-    const answersAgain = await hangs(pair, active);
-    await signalKeeper(pair, active, 'SIGSTOP');
-    await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/, from);
-    await pair.until('a status without share', async () =>
-      (await pair.status(active))?.share.isReachable === false ? true : null,
-    );
-    expect(await pair.status(active)).toMatchObject({ state: 'ACTIVE', lock: { isHeld: false } });
-    await traffic.waitForAcks(300);
-    await answersAgain();
-    await holdsLock(pair, active);
-    await traffic.expectNothingLost();
-    expect(pair.server(active).states(from)).toEqual([]);
-  });
+  test(
+    'below the ACTIVE server: the pair serves on without the lock, and has it again when the share answers (§3)',
+    { tags: ['long'] },
+    async () => {
+      const { pair, active } = await protectedPair();
+      const traffic = await Traffic.start(pair, 300);
+      const from = pair.server(active).lines.length;
+      const answersAgain = await hangs(pair, active);
+      await signalKeeper(pair, active, 'SIGSTOP');
+      await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/, from);
+      await pair.until('a status without share', async () =>
+        (await pair.status(active))?.share.isReachable === false ? true : null,
+      );
+      expect(await pair.status(active)).toMatchObject({ state: 'ACTIVE', lock: { isHeld: false } });
+      await traffic.waitForAcks(300);
+      await answersAgain();
+      await holdsLock(pair, active);
+      await traffic.expectNothingLost();
+      expect(pair.server(active).states(from)).toEqual([]);
+    },
+  );
 
   test(
     'and then the passive is lost too: status says that nobody is answered, until the share is back (Shrink)',
@@ -156,19 +162,23 @@ describe('a share that hangs', () => {
 });
 
 describe('the lock file', () => {
-  test('is deleted while it is held: the probe finds out, the lock is taken anew, and the pair still takes over (§2 Keeper)', async () => {
-    const { pair, active, passive } = await protectedPair();
-    const traffic = await Traffic.start(pair, 500);
-    const from = pair.server(active).lines.length;
-    await rm(pair.lockFile);
-    await pair.server(active).line(/was deleted or replaced while it was in use.*\[LS_LOCK_LOST\]/, from);
-    await pair.server(active).line(/Successfully acquired lock on/, from);
-    await holdsLock(pair, active);
-    expect(pair.server(active).states(from)).toEqual([]);
-    pair.server(active).kill('SIGKILL');
-    await pair.waitForState(passive, 'STANDALONE');
-    await traffic.expectNothingLost();
-  });
+  test(
+    'is deleted while it is held: the probe finds out, the lock is taken anew, and the pair still takes over (§2 Keeper)',
+    { tags: ['long'] },
+    async () => {
+      const { pair, active, passive } = await protectedPair();
+      const traffic = await Traffic.start(pair, 500);
+      const from = pair.server(active).lines.length;
+      await rm(pair.lockFile);
+      await pair.server(active).line(/was deleted or replaced while it was in use.*\[LS_LOCK_LOST\]/, from);
+      await pair.server(active).line(/Successfully acquired lock on/, from);
+      await holdsLock(pair, active);
+      expect(pair.server(active).states(from)).toEqual([]);
+      pair.server(active).kill('SIGKILL');
+      await pair.waitForState(passive, 'STANDALONE');
+      await traffic.expectNothingLost();
+    },
+  );
 
   test('in a directory that is not there: the start is refused with exit code 3 and a sentence that names the key', async () => {
     const pair = await freshPair();
@@ -196,19 +206,23 @@ describe('the lock file', () => {
     },
   );
 
-  test('is in an empty directory, as under a share that was unmounted: both connected servers begin a new record from the newest they have seen (None)', async () => {
-    const { pair } = await protectedPair();
-    const traffic = await Traffic.start(pair, 500);
-    const share = dirname(pair.lockFile);
-    const version = (await pair.status('primary'))?.share.recordVersion ?? 0;
-    await rename(share, `${share}.gone`);
-    await mkdir(share);
-    await pair.until('a newer record', async () =>
-      ((await pair.status('primary'))?.share.recordVersion ?? 0) > version ? true : null,
-    );
-    await pair.waitUntilProtected();
-    await traffic.expectNothingLost();
-  });
+  test(
+    'is in an empty directory, as under a share that was unmounted: both connected servers begin a new record from the newest they have seen (None)',
+    { tags: ['long'] },
+    async () => {
+      const { pair } = await protectedPair();
+      const traffic = await Traffic.start(pair, 500);
+      const share = dirname(pair.lockFile);
+      const version = (await pair.status('primary'))?.share.recordVersion ?? 0;
+      await rename(share, `${share}.gone`);
+      await mkdir(share);
+      await pair.until('a newer record', async () =>
+        ((await pair.status('primary'))?.share.recordVersion ?? 0) > version ? true : null,
+      );
+      await pair.waitUntilProtected();
+      await traffic.expectNothingLost();
+    },
+  );
 });
 
 test(
@@ -238,49 +252,54 @@ test(
   },
 );
 
-test('a damaged block: nobody claims, the console says what to do, and force-active with its typed confirmation mends it (§1, Force)', async () => {
-  const { pair, active, passive } = await protectedPair();
-  const traffic = await Traffic.start(pair, 300);
-  await traffic.expectNothingLost();
-  for (const name of [active, passive]) {
-    pair.server(name).kill('SIGKILL');
-    await pair.server(name).ended;
-  }
-  await damage(pair, active);
-  pair.start(active);
-  pair.start(passive);
-  await pair
-    .server(active)
-    .line(/does not serve: .*a block on the share is damaged.*force-active.*\[LS_PAIR_WAITING\]/);
-  for (const name of [active, passive]) expect(pair.server(name).states()).toEqual(['WAITING']);
+test(
+  'a damaged block: nobody claims, the console says what to do, and force-active with its typed confirmation mends it (§1, Force)',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, passive } = await protectedPair();
+    const traffic = await Traffic.start(pair, 300);
+    await traffic.expectNothingLost();
+    for (const name of [active, passive]) {
+      pair.server(name).kill('SIGKILL');
+      await pair.server(name).ended;
+    }
+    await damage(pair, active);
+    pair.start(active);
+    pair.start(passive);
+    await pair
+      .server(active)
+      .line(/does not serve: .*a block on the share is damaged.*force-active.*\[LS_PAIR_WAITING\]/);
+    for (const name of [active, passive]) expect(pair.server(name).states()).toEqual(['WAITING']);
 
-  pair.server(passive).kill('SIGTERM');
-  await pair.server(passive).ended;
-  await pair
-    .server(active)
-    .line(new RegExp(`does not serve: the block of ${active} on the share is damaged`));
-  const why = ['--why', 'the block is damaged'];
-  const refused = await pair.run('force-active', active, why, 'yes\n');
-  expect(refused).toMatchObject({
-    code: 5,
-    output: expect.stringContaining('the confirmation did not match') as string,
-  });
-  expect(await pair.state(active)).toBe('WAITING');
+    pair.server(passive).kill('SIGTERM');
+    await pair.server(passive).ended;
+    await pair
+      .server(active)
+      .line(new RegExp(`does not serve: the block of ${active} on the share is damaged`));
+    const why = ['--why', 'the block is damaged'];
+    const refused = await pair.run('force-active', active, why, 'yes\n');
+    expect(refused).toMatchObject({
+      code: 5,
+      output: expect.stringContaining('the confirmation did not match') as string,
+    });
+    expect(await pair.state(active)).toBe('WAITING');
 
-  const forced = await pair.run('force-active', active, why, `${passive} is off\n`);
-  expect(forced, pair.transcript()).toMatchObject({
-    code: 0,
-    output: expect.stringMatching(
-      new RegExp(`${active} is now active \\(forced, epoch 1\\d\\d\\d\\)`),
-    ) as string,
-  });
-  pair.start(passive);
-  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
-  await traffic.expectNothingLost();
-});
+    const forced = await pair.run('force-active', active, why, `${passive} is off\n`);
+    expect(forced, pair.transcript()).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(
+        new RegExp(`${active} is now active \\(forced, epoch 1\\d\\d\\d\\)`),
+      ) as string,
+    });
+    pair.start(passive);
+    expect(await pair.waitUntilProtected()).toEqual({ active, passive });
+    await traffic.expectNothingLost();
+  },
+);
 
 test.runIf(process.getuid?.() === 0)(
   "a share that the servers' user may not write: console and status name the file and the missing right, the console once",
+  { tags: ['long'] },
   async () => {
     const pair = await freshPair();
     execFileSync('chown', ['-R', 'nobody:nogroup', pair.home]);

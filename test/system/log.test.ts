@@ -40,22 +40,26 @@ test('both servers tell what has happened in its order, each still after it has 
   expect(JSON.parse(first ?? '')).toMatchObject({ type: 'server', fields: { what: 'started' } });
 });
 
-test('a file that is damaged costs its damaged lines, and one that cannot be written costs nobody else anything', async () => {
-  const pair = await freshPair();
-  await pair.startBoth();
-  const file = join(pair.storePath('secondary'), 'events.log');
-  await appendFile(file, '{"at":1,"ser\n\u0000\u0000\n');
-  expect((await pair.run('log --on', 'secondary')).output).toContain('has started');
-  const former = pair.server('secondary');
-  former.kill('SIGKILL');
-  await former.ended;
-  await rm(file);
-  // A directory with this name prevents writing the file.
-  await rm(`${file}.1`, { force: true });
-  await writeFile(`${file}.keep`, '');
-  const { mkdir } = await import('node:fs/promises');
-  await mkdir(file);
-  const again = pair.start('secondary');
-  await again.line(/LS_EVENTS_FILE/);
-  await pair.waitUntilProtected();
-});
+test(
+  'a file that is damaged costs its damaged lines, and one that cannot be written costs nobody else anything',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    await pair.startBoth();
+    const file = join(pair.storePath('secondary'), 'events.log');
+    await appendFile(file, '{"at":1,"ser\n\u0000\u0000\n');
+    expect((await pair.run('log --on', 'secondary')).output).toContain('has started');
+    const former = pair.server('secondary');
+    former.kill('SIGKILL');
+    await former.ended;
+    await rm(file);
+    // A directory with this name prevents writing the file.
+    await rm(`${file}.1`, { force: true });
+    await writeFile(`${file}.keep`, '');
+    const { mkdir } = await import('node:fs/promises');
+    await mkdir(file);
+    const again = pair.start('secondary');
+    await again.line(/LS_EVENTS_FILE/);
+    await pair.waitUntilProtected();
+  },
+);

@@ -2,7 +2,7 @@
  * Queued messages fill the disks: publishers must wait, and subscribers free space. Source: PROTOCOL.md §2
  * Ack, Shrink.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { rm, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -66,7 +66,6 @@ async function drains({ pair, publisher }: Full): Promise<void> {
 
 test.runIf(canMount)(
   'a queue that nobody reads fills both disks: publishers wait or are told so, both servers go on, and the subscriber makes room (Ack)',
-  { tags: ['long'] },
   async () => {
     const site = await full();
     const { pair, disks, publisher } = site;
@@ -88,7 +87,6 @@ test.runIf(canMount)(
 
 test.runIf(canMount)(
   'servers that start on disks without room for publishers serve those who take, and then publishers too (Claim)',
-  { tags: ['long'] },
   async () => {
     const site = await full();
     const { pair } = site;
@@ -104,7 +102,6 @@ test.runIf(canMount)(
 
 test.runIf(canMount)(
   'the disk of the active alone is full: publishers go on at the other server after a minute, and both are named again when there is room (Yield, Shrink)',
-  { tags: ['long'] },
   async () => {
     const pair = await freshPair(['log.file=', 'journal.segmentSize=4 MiB', 'mqtt.pendingSizeMax=1 MiB']);
     const disks = await smallDisks(pair, DISK_MB);

@@ -39,46 +39,48 @@ async function secretFile(pair: PairUnderTest, text = SECRET): Promise<string> {
 const last = (turns: readonly ServiceRun[]): ServiceRun | undefined =>
   turns.toSorted((a, b) => a.token - b.token).at(-1);
 
-test.each(['pair', 'postgres'] as const)(
-  'five members, three services, a registry of kind %s: the owner of one is killed, and exactly one other takes it',
-  async (kind) => {
-    const times = `heartbeat: ${scaledTimeout(200)}, lease: ${scaledTimeout(1_500)}`;
-    const pair = await freshPair([
-      `registry.heartbeat=${scaledTimeout(200)}`,
-      `registry.lease=${scaledTimeout(1_500)}`,
-    ]);
-    const { all, services } = await diaries(pair);
-    const where =
-      kind === 'pair'
-        ? `url: ${urlOf(pair)}, passwordFile: ${await secretFile(pair)}`
-        : `kind: postgres, url: "${(await startDatabase()).url}"`;
-    if (kind === 'pair') await pair.startBoth();
-    const names = ['m1', 'm2', 'm3', 'm4', 'm5'];
-    const members = await Members.of(pair, names, { registry: `${where}, ${times}`, services });
-    for (const name of names) members.start(name);
-    const owner = (diary: TestService, after = 0): Promise<ServiceRun> =>
-      pair.until(`somebody after ${after}\n${members.lines.join('\n')}`, async () => {
-        const turn = last(await diary.runs());
-        return turn !== undefined && turn.token > after ? turn : null;
-      });
-    for (const diary of all) await owner(diary);
+for (const kind of ['pair', 'postgres'] as const)
+  test(
+    `five members, three services, a registry of kind ${kind}: the owner of one is killed, and exactly one other takes it`,
+    { tags: kind === 'pair' ? [] : ['long'] },
+    async () => {
+      const times = `heartbeat: ${scaledTimeout(200)}, lease: ${scaledTimeout(1_500)}`;
+      const pair = await freshPair([
+        `registry.heartbeat=${scaledTimeout(200)}`,
+        `registry.lease=${scaledTimeout(1_500)}`,
+      ]);
+      const { all, services } = await diaries(pair);
+      const where =
+        kind === 'pair'
+          ? `url: ${urlOf(pair)}, passwordFile: ${await secretFile(pair)}`
+          : `kind: postgres, url: "${(await startDatabase()).url}"`;
+      if (kind === 'pair') await pair.startBoth();
+      const names = ['m1', 'm2', 'm3', 'm4', 'm5'];
+      const members = await Members.of(pair, names, { registry: `${where}, ${times}`, services });
+      for (const name of names) members.start(name);
+      const owner = (diary: TestService, after = 0): Promise<ServiceRun> =>
+        pair.until(`somebody after ${after}\n${members.lines.join('\n')}`, async () => {
+          const turn = last(await diary.runs());
+          return turn !== undefined && turn.token > after ? turn : null;
+        });
+      for (const diary of all) await owner(diary);
 
-    for (let round = 0; round < ROUNDS; round += 1) {
-      const diary = all[Math.floor(Math.random() * all.length)] as TestService;
-      const { server, token } = await owner(diary);
-      members.signal(server, 'SIGKILL');
-      const next = await owner(diary, token);
-      expect(next.server).not.toBe(server);
-      members.start(server);
-    }
-    for (const diary of all) {
-      const turns = await diary.runs();
-      expect(overlaps(turns)).toEqual([]);
-      const tokens = turns.map(({ token }) => token);
-      expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
-    }
-  },
-);
+      for (let round = 0; round < ROUNDS; round += 1) {
+        const diary = all[Math.floor(Math.random() * all.length)] as TestService;
+        const { server, token } = await owner(diary);
+        members.signal(server, 'SIGKILL');
+        const next = await owner(diary, token);
+        expect(next.server).not.toBe(server);
+        members.start(server);
+      }
+      for (const diary of all) {
+        const turns = await diary.runs();
+        expect(overlaps(turns)).toEqual([]);
+        const tokens = turns.map(({ token }) => token);
+        expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
+      }
+    },
+  );
 
 test(
   'over the pair no service moves while its active is killed again and again; members have a token of their own',

@@ -70,7 +70,7 @@ function client(
 
 test.skipIf(!isInstalled)(
   `mosquitto_pub and mosquitto_sub with -q 2 through kill -9 of the active: every message exactly once${REASON}`,
-  { tags: ['integration'] },
+  { tags: ['long'] },
   async () => {
     const { pair } = await protectedPair();
     const port = await startBalancer([pair.ports.primary.mqtt, pair.ports.secondary.mqtt]);

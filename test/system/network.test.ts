@@ -38,25 +38,32 @@ async function network(sets: readonly string[] = []): Promise<Network> {
 }
 
 describe('the backchannel is cut, and the gateway answers', () => {
-  test('for less than peerTimeout: nobody changes state, acknowledgements wait and go on (§4)', async () => {
-    const { pair, backchannel, active, passive } = await network([
-      'timing.peerTimeout=5000',
-      'timing.ackTimeout=5000',
-    ]);
-    const traffic = await Traffic.start(pair, 500);
-    const from = { [active]: pair.server(active).lines.length, [passive]: pair.server(passive).lines.length };
-    backchannel.cut('primary', 'secondary');
-    await pair.waitForEntries(active, 1);
-    // Everything that was committed before the cut is acknowledged by now. Nothing that was stored since may
-    // be.
-    const { acked } = traffic;
-    await pair.waitForEntries(active, 5);
-    expect(traffic.acked).toBe(acked);
-    backchannel.heal();
-    await traffic.waitForAcks();
-    await traffic.expectNothingLost();
-    for (const name of [active, passive]) expect(pair.server(name).states(from[name])).toEqual([]);
-  });
+  test(
+    'for less than peerTimeout: nobody changes state, acknowledgements wait and go on (§4)',
+    { tags: ['long'] },
+    async () => {
+      const { pair, backchannel, active, passive } = await network([
+        'timing.peerTimeout=5000',
+        'timing.ackTimeout=5000',
+      ]);
+      const traffic = await Traffic.start(pair, 500);
+      const from = {
+        [active]: pair.server(active).lines.length,
+        [passive]: pair.server(passive).lines.length,
+      };
+      backchannel.cut('primary', 'secondary');
+      await pair.waitForEntries(active, 1);
+      // Everything that was committed before the cut is acknowledged by now. Nothing that was stored since may
+      // be.
+      const { acked } = traffic;
+      await pair.waitForEntries(active, 5);
+      expect(traffic.acked).toBe(acked);
+      backchannel.heal();
+      await traffic.waitForAcks();
+      await traffic.expectNothingLost();
+      for (const name of [active, passive]) expect(pair.server(name).states(from[name])).toEqual([]);
+    },
+  );
 
   test('for longer: the active shrinks and goes on alone, the passive never serves, and both protect again after it (Shrink)', async () => {
     const { pair, backchannel, active, passive } = await network();
@@ -89,18 +96,22 @@ describe('the backchannel is cut, and the gateway answers', () => {
     },
   );
 
-  test('broken and dialled anew at once, five times: the session is over each time, and both protect again (REASONS A12)', async () => {
-    const { pair, backchannel, active, passive } = await network();
-    const traffic = await Traffic.start(pair, 500);
-    for (let flap = 1; flap <= 5; flap += 1) {
-      const from = pair.server(active).lines.length;
-      backchannel.reset();
-      await pair.server(active).line(new RegExp(`${passive} Server is DEAD`, 'i'), from);
-      await pair.server(active).line(new RegExp(`${passive} Server switched to PASSIVE `, 'i'), from);
-      await traffic.waitForAcks();
-    }
-    await traffic.expectNothingLost();
-  });
+  test(
+    'broken and dialled anew at once, five times: the session is over each time, and both protect again (REASONS A12)',
+    { tags: ['long'] },
+    async () => {
+      const { pair, backchannel, active, passive } = await network();
+      const traffic = await Traffic.start(pair, 500);
+      for (let flap = 1; flap <= 5; flap += 1) {
+        const from = pair.server(active).lines.length;
+        backchannel.reset();
+        await pair.server(active).line(new RegExp(`${passive} Server is DEAD`, 'i'), from);
+        await pair.server(active).line(new RegExp(`${passive} Server switched to PASSIVE `, 'i'), from);
+        await traffic.waitForAcks();
+      }
+      await traffic.expectNothingLost();
+    },
+  );
 });
 
 describe('the backchannel is cut, and the gateway is silent', () => {

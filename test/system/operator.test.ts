@@ -51,31 +51,39 @@ describe('lockstep status', () => {
     expect(json.report[passive].status).toMatchObject({ state: 'PASSIVE', isNamed: true });
   });
 
-  test('of one that serves alone: exit code 10, with the silence of the other said', async () => {
-    const { pair, alone, stopped } = await standalone();
-    const { code, output } = await pair.run('status', stopped);
-    expect(code, output).toBe(10);
-    expect(output).toContain('running alone since');
-    expect(output).toContain('not responding');
-    const json = await report(pair, alone);
-    expect(json).toMatchObject({ code: 10, report: { [alone]: { verdict: { kind: 'alone' } } } });
-    expect(json.report[stopped].status).toBeNull();
-    const order = await pair.run('switchover', alone);
-    expect(order.code).toBe(5);
-    expect(order.output).toContain(`only this server is active, and the ${stopped} could not take over`);
-  });
+  test(
+    'of one that serves alone: exit code 10, with the silence of the other said',
+    { tags: ['long'] },
+    async () => {
+      const { pair, alone, stopped } = await standalone();
+      const { code, output } = await pair.run('status', stopped);
+      expect(code, output).toBe(10);
+      expect(output).toContain('running alone since');
+      expect(output).toContain('not responding');
+      const json = await report(pair, alone);
+      expect(json).toMatchObject({ code: 10, report: { [alone]: { verdict: { kind: 'alone' } } } });
+      expect(json.report[stopped].status).toBeNull();
+      const order = await pair.run('switchover', alone);
+      expect(order.code).toBe(5);
+      expect(order.output).toContain(`only this server is active, and the ${stopped} could not take over`);
+    },
+  );
 
-  test('of one that waits for its peer: exit code 11 and the reason; of none that runs: exit code 6', async () => {
-    const pair = await freshPair();
-    expect((await pair.run('status', 'primary')).code).toBe(6);
-    pair.start('secondary');
-    await pair
-      .server('secondary')
-      .line(/does not serve: a new pair needs both servers, or one that is started with --new-pair/);
-    const { code, output } = await pair.run('status', 'secondary');
-    expect(code, output).toBe(11);
-    expect(output).toMatch(/not active: a new pair needs both servers/);
-  });
+  test(
+    'of one that waits for its peer: exit code 11 and the reason; of none that runs: exit code 6',
+    { tags: ['long'] },
+    async () => {
+      const pair = await freshPair();
+      expect((await pair.run('status', 'primary')).code).toBe(6);
+      pair.start('secondary');
+      await pair
+        .server('secondary')
+        .line(/does not serve: a new pair needs both servers, or one that is started with --new-pair/);
+      const { code, output } = await pair.run('status', 'secondary');
+      expect(code, output).toBe(11);
+      expect(output).toMatch(/not active: a new pair needs both servers/);
+    },
+  );
 });
 
 describe('lockstep restart', () => {
@@ -126,16 +134,20 @@ describe('lockstep stop', () => {
     expect((await pair.run('stop', active)).code).toBe(6);
   });
 
-  test('of the only one that serves: it says so before it does it, and afterwards that nobody serves', async () => {
-    const { pair, alone, stopped } = await standalone();
-    const { code, output } = await pair.run('stop', alone);
-    expect(code, output).toBe(0);
-    expect(output).toMatch(
-      new RegExp(
-        `^no server is active once ${alone} has stopped, because ${stopped} is not responding.*\\n.*so no server is active$`,
-      ),
-    );
-  });
+  test(
+    'of the only one that serves: it says so before it does it, and afterwards that nobody serves',
+    { tags: ['long'] },
+    async () => {
+      const { pair, alone, stopped } = await standalone();
+      const { code, output } = await pair.run('stop', alone);
+      expect(code, output).toBe(0);
+      expect(output).toMatch(
+        new RegExp(
+          `^no server is active once ${alone} has stopped, because ${stopped} is not responding.*\\n.*so no server is active$`,
+        ),
+      );
+    },
+  );
 
   test('by SIGTERM just after its start, in the midst of its rehearsal: it ends with 0 and leaves nothing of that in its store', async () => {
     const pair = await freshPair();
@@ -239,27 +251,31 @@ describe('a start is refused', () => {
   });
 });
 
-test('a wrong secret on one side: each refuses the other, warns once, and nobody serves', async () => {
-  const pair = await freshPair();
-  pair.serverSettings.secondary.push('pair.secret=another-secret-of-thirty-letters');
-  pair.start('primary');
-  pair.start('secondary');
-  for (const name of ['primary', 'secondary'] as const)
-    await pair.server(name).line(/WARN .*does not know this pair's secret.*\[LS_CHANNEL_SECRET\]/);
-  // Both have tried to connect every 50 ms since. They report the reason for waiting after startupWait, more
-  // than ten attempts later.
-  for (const name of ['primary', 'secondary'] as const)
-    await pair.server(name).line(/does not serve: a new pair needs both servers/);
-  for (const name of ['primary', 'secondary'] as const) {
-    const { lines } = pair.server(name);
-    expect(
-      lines.filter((line) => line.includes('LS_CHANNEL_SECRET')),
-      lines.join('\n'),
-    ).toHaveLength(1);
-    for (const secret of ['another-secret', SECRET]) expect(lines.join('\n')).not.toContain(secret);
-    expect(pair.server(name).states()).toEqual(['WAITING']);
-  }
-});
+test(
+  'a wrong secret on one side: each refuses the other, warns once, and nobody serves',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    pair.serverSettings.secondary.push('pair.secret=another-secret-of-thirty-letters');
+    pair.start('primary');
+    pair.start('secondary');
+    for (const name of ['primary', 'secondary'] as const)
+      await pair.server(name).line(/WARN .*does not know this pair's secret.*\[LS_CHANNEL_SECRET\]/);
+    // Both have tried to connect every 50 ms since. They report the reason for waiting after startupWait, more
+    // than ten attempts later.
+    for (const name of ['primary', 'secondary'] as const)
+      await pair.server(name).line(/does not serve: a new pair needs both servers/);
+    for (const name of ['primary', 'secondary'] as const) {
+      const { lines } = pair.server(name);
+      expect(
+        lines.filter((line) => line.includes('LS_CHANNEL_SECRET')),
+        lines.join('\n'),
+      ).toHaveLength(1);
+      for (const secret of ['another-secret', SECRET]) expect(lines.join('\n')).not.toContain(secret);
+      expect(pair.server(name).states()).toEqual(['WAITING']);
+    }
+  },
+);
 
 test(
   'who offers itself to a serving server with a wrong secret, or as one of another pair, is refused with the cause, and clients notice nothing (Fence)',

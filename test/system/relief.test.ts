@@ -57,14 +57,15 @@ async function relieves(main: string | null): Promise<void> {
 test('the standby takes over from a dead machine with this release under its relief file', () =>
   relieves(null));
 
-test.for([
-  ['release 0.2.0', RELEASE_0_2],
-  ['release 0.3.0', RELEASE_0_3],
-] as const)(
-  'the standby takes over from a dead machine with %s under its relief file',
-  { tags: ['integration'] },
-  async ([, commit], { skip }) => relieves((await releasedProgram(commit)) ?? skip()),
-);
+for (const [release, commit, tag] of [
+  ['0.2.0', RELEASE_0_2, 'long'],
+  ['0.3.0', RELEASE_0_3, 'integration'],
+] as const)
+  test(
+    `the standby takes over from a dead machine with release ${release} under its relief file`,
+    { tags: [tag] },
+    async ({ skip }) => relieves((await releasedProgram(commit)) ?? skip()),
+  );
 
 test(
   'the standby waits for the lock of a dead machine with release 0.1.0',

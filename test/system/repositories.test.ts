@@ -119,40 +119,44 @@ test(
   },
 );
 
-test('each server finds its own address in the same file; a damaged copy is found by reading every byte', async () => {
-  const pair = await pairWithRepository(', swap: site', [
-    'swaps={ site: { primary: 10.0.0.1, secondary: 10.0.0.2 } }',
-  ]);
-  await save(pair, 'primary', 'site.conf', '10.0.0.1,10.0.0.2,10.0.0.10');
-  await save(pair, 'primary', 'notes.txt', '10.0.0.1');
-  const { active } = await pair.startBoth();
-  expect(active).toBe('primary');
-  await waitForContents(pair, 'secondary', {
-    'notes.txt': '10.0.0.1',
-    'site.conf': '10.0.0.2,10.0.0.1,10.0.0.10',
-  });
+test(
+  'each server finds its own address in the same file; a damaged copy is found by reading every byte',
+  { tags: ['long'] },
+  async () => {
+    const pair = await pairWithRepository(', swap: site', [
+      'swaps={ site: { primary: 10.0.0.1, secondary: 10.0.0.2 } }',
+    ]);
+    await save(pair, 'primary', 'site.conf', '10.0.0.1,10.0.0.2,10.0.0.10');
+    await save(pair, 'primary', 'notes.txt', '10.0.0.1');
+    const { active } = await pair.startBoth();
+    expect(active).toBe('primary');
+    await waitForContents(pair, 'secondary', {
+      'notes.txt': '10.0.0.1',
+      'site.conf': '10.0.0.2,10.0.0.1,10.0.0.10',
+    });
 
-  const copy = join(directoryOf(pair, 'secondary'), 'notes.txt');
-  const { atime, mtime } = await stat(copy);
-  const handle = await open(copy, 'r+');
-  await handle.write('9', 0);
-  await handle.utimes(atime, mtime);
-  await handle.close();
-  expect(await pair.run('repository sync', 'primary', ['scripts', '--whole'])).toMatchObject({ code: 0 });
-  expect((await contents(directoryOf(pair, 'secondary')))['notes.txt']).toBe('10.0.0.1');
+    const copy = join(directoryOf(pair, 'secondary'), 'notes.txt');
+    const { atime, mtime } = await stat(copy);
+    const handle = await open(copy, 'r+');
+    await handle.write('9', 0);
+    await handle.utimes(atime, mtime);
+    await handle.close();
+    expect(await pair.run('repository sync', 'primary', ['scripts', '--whole'])).toMatchObject({ code: 0 });
+    expect((await contents(directoryOf(pair, 'secondary')))['notes.txt']).toBe('10.0.0.1');
 
-  // On the way back nothing differs, and a change of the secondary arrives in the primary's form.
-  const generation = async () => (await repositoriesOn(pair, 'secondary'))[0]?.generation;
-  const before = await generation();
-  expect((await pair.run('switchover', 'primary')).code).toBe(0);
-  await pair.waitUntilProtected();
-  expect(await pair.run('repository sync', 'primary', ['scripts'])).toMatchObject({ code: 0 });
-  expect(await generation()).toBe(before);
-  await save(pair, 'secondary', 'site.conf', 'mine is 10.0.0.2');
-  await waitForContents(pair, 'primary', { 'notes.txt': '10.0.0.1', 'site.conf': 'mine is 10.0.0.1' });
-});
+    // On the way back nothing differs, and a change of the secondary arrives in the primary's form.
+    const generation = async () => (await repositoriesOn(pair, 'secondary'))[0]?.generation;
+    const before = await generation();
+    expect((await pair.run('switchover', 'primary')).code).toBe(0);
+    await pair.waitUntilProtected();
+    expect(await pair.run('repository sync', 'primary', ['scripts'])).toMatchObject({ code: 0 });
+    expect(await generation()).toBe(before);
+    await save(pair, 'secondary', 'site.conf', 'mine is 10.0.0.2');
+    await waitForContents(pair, 'primary', { 'notes.txt': '10.0.0.1', 'site.conf': 'mine is 10.0.0.1' });
+  },
+);
 
-test('partial copies a new application once, and leaves what is there', async () => {
+test('partial copies a new application once, and leaves what is there', { tags: ['long'] }, async () => {
   const pair = await pairWithRepository(', sync: partial');
   await save(pair, 'primary', 'one/app', 'one');
   await save(pair, 'secondary', 'own/app', 'own');

@@ -113,38 +113,42 @@ test(
   },
 );
 
-test('while a large file is copied into the folder slowly, what an editor saves arrives, and nothing half', async () => {
-  const pair = await pairWithRepository();
-  const { active, passive } = await pair.startBoth();
-  const [here, there] = [directoryOf(pair, active), directoryOf(pair, passive)];
-  await pair.until('the folder', () => readdir(here).catch(() => null));
-  const seen = new Set<string>();
-  const look = setInterval(() => {
-    void readdir(there).then(
-      (names) => names.forEach((name) => seen.add(name)),
-      () => undefined,
-    );
-  }, 10);
-  onTestFinished(() => clearInterval(look));
-  const large = await open(join(here, 'large.iso'), 'w');
-  let isStopped = false;
-  const copying = (async () => {
-    while (!isStopped) {
-      await large.write(Buffer.alloc(64 * 1024, 1));
-      await new Promise((resolve) => setTimeout(resolve, 20));
+test(
+  'while a large file is copied into the folder slowly, what an editor saves arrives, and nothing half',
+  { tags: ['long'] },
+  async () => {
+    const pair = await pairWithRepository();
+    const { active, passive } = await pair.startBoth();
+    const [here, there] = [directoryOf(pair, active), directoryOf(pair, passive)];
+    await pair.until('the folder', () => readdir(here).catch(() => null));
+    const seen = new Set<string>();
+    const look = setInterval(() => {
+      void readdir(there).then(
+        (names) => names.forEach((name) => seen.add(name)),
+        () => undefined,
+      );
+    }, 10);
+    onTestFinished(() => clearInterval(look));
+    const large = await open(join(here, 'large.iso'), 'w');
+    let isStopped = false;
+    const copying = (async () => {
+      while (!isStopped) {
+        await large.write(Buffer.alloc(64 * 1024, 1));
+        await new Promise((resolve) => setTimeout(resolve, 20));
+      }
+      await large.close();
+    })();
+    for (const text of ['echo one', 'echo two']) {
+      await savedAsByVim(here, 'start.sh', text);
+      await waitForContents(pair, passive, { 'start.sh': text });
     }
-    await large.close();
-  })();
-  for (const text of ['echo one', 'echo two']) {
-    await savedAsByVim(here, 'start.sh', text);
-    await waitForContents(pair, passive, { 'start.sh': text });
-  }
-  isStopped = true;
-  await copying;
-  await pair.until('the large file', async () => (seen.has('large.iso') ? true : null));
-  expect(await contents(there)).toEqual(await contents(here));
-  expect([...seen].filter((name) => name !== '.lockstep').sort()).toEqual(['large.iso', 'start.sh']);
-});
+    isStopped = true;
+    await copying;
+    await pair.until('the large file', async () => (seen.has('large.iso') ? true : null));
+    expect(await contents(there)).toEqual(await contents(here));
+    expect([...seen].filter((name) => name !== '.lockstep').sort()).toEqual(['large.iso', 'start.sh']);
+  },
+);
 
 test('names and contents as people have them arrive as they are, and what does not is listed with the cause', async () => {
   const pair = await pairWithRepository();
@@ -198,6 +202,7 @@ const canHaveOwnUser = spawnSync('unshare', ['--user', '--map-root-user', 'true'
 
 test.runIf(canHaveOwnUser)(
   'what the server may not read is listed with the cause, and copied once somebody gives it the right',
+  { tags: ['long'] },
   async () => {
     const pair = await pairWithRepository();
     // Root of its own namespace can read root's files, but no others.

@@ -179,34 +179,38 @@ test('a service begins again once when all new files of a repository are there: 
   expect([restarts(active), restarts(passive)]).toEqual([1, 1]);
 });
 
-test('every file of a folder is published, whole and under its name, also those that come while the server is killed', async () => {
-  const pair = await freshPair();
-  const folder = join(pair.home, 'scans');
-  await mkdir(folder);
-  for (const server of ['primary', 'secondary'] as const) {
-    const scripts = join(pair.home, `scripts-${server}`);
-    await mkdir(scripts);
-    pair.serverSettings[server].push(
-      `repositories={ scripts: { path: ${scripts} } }`,
-      `services={ scan: { folder: ${folder}, topic: scans/new, settleTime: 100, needs: [scripts] } }`,
-    );
-  }
-  const { active } = await pair.startBoth();
-  const subscriber = connect(pair, { clientId: 'reader', clean: false });
-  onTestFinished(() => void subscriber.end(true));
-  await connected(subscriber);
-  const seen = new Map<string, string>();
-  subscriber.on('message', (topic, payload) => seen.set(topic, payload.toString()));
-  await subscriber.subscribeAsync('scans/#', { qos: 1 });
-  const names = Array.from({ length: 20 }, (_, number) => `page ${number}`);
-  for (const [place, name] of names.entries()) {
-    await writeFile(join(folder, name), name.repeat(1_000));
-    if (place === 10) await pair.until('the first', async () => (seen.size > 0 ? true : null));
-    if (place === 10) pair.server(active).kill('SIGKILL');
-  }
-  await pair.until('all of them', async () => (seen.size === names.length ? true : null));
-  for (const name of names) expect(seen.get(`scans/new/${name}`)).toBe(name.repeat(1_000));
-});
+test(
+  'every file of a folder is published, whole and under its name, also those that come while the server is killed',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    const folder = join(pair.home, 'scans');
+    await mkdir(folder);
+    for (const server of ['primary', 'secondary'] as const) {
+      const scripts = join(pair.home, `scripts-${server}`);
+      await mkdir(scripts);
+      pair.serverSettings[server].push(
+        `repositories={ scripts: { path: ${scripts} } }`,
+        `services={ scan: { folder: ${folder}, topic: scans/new, settleTime: 100, needs: [scripts] } }`,
+      );
+    }
+    const { active } = await pair.startBoth();
+    const subscriber = connect(pair, { clientId: 'reader', clean: false });
+    onTestFinished(() => void subscriber.end(true));
+    await connected(subscriber);
+    const seen = new Map<string, string>();
+    subscriber.on('message', (topic, payload) => seen.set(topic, payload.toString()));
+    await subscriber.subscribeAsync('scans/#', { qos: 1 });
+    const names = Array.from({ length: 20 }, (_, number) => `page ${number}`);
+    for (const [place, name] of names.entries()) {
+      await writeFile(join(folder, name), name.repeat(1_000));
+      if (place === 10) await pair.until('the first', async () => (seen.size > 0 ? true : null));
+      if (place === 10) pair.server(active).kill('SIGKILL');
+    }
+    await pair.until('all of them', async () => (seen.size === names.length ? true : null));
+    for (const name of names) expect(seen.get(`scans/new/${name}`)).toBe(name.repeat(1_000));
+  },
+);
 
 test(
   'beside a server of the first release services run on the newer one alone, and its loss does not interrupt them',

@@ -31,51 +31,57 @@ import {
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
+/** These are no releases. Later stores have the same formats, and more in them. */
+const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH];
 const STORES = [FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH, FOURTH_WITH_AMQP];
 
 describe.each(STORES)('the stores of %s', (release) => {
-  test('open whole: sessions with their queues, a group, a retained message, a will, users and rules', async () => {
-    const pair = await pairOfStores(release);
-    const amqp = release === FOURTH_WITH_AMQP ? await addAmqpListeners(pair) : null;
-    const { active } = await pair.startBoth();
-    for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
-      const client = newClient(pair, active, clientId);
-      const got = messages(client, gets.length);
-      client.connect();
-      expect((await got).map(({ payload }) => String(payload))).toEqual(gets);
-      await client.endAsync();
-    }
+  test(
+    'open whole: sessions with their queues, a group, a retained message, a will, users and rules',
+    { tags: BETWEEN_RELEASES.includes(release) ? ['long'] : [] },
+    async () => {
+      const pair = await pairOfStores(release);
+      const amqp = release === FOURTH_WITH_AMQP ? await addAmqpListeners(pair) : null;
+      const { active } = await pair.startBoth();
+      for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
+        const client = newClient(pair, active, clientId);
+        const got = messages(client, gets.length);
+        client.connect();
+        expect((await got).map(({ payload }) => String(payload))).toEqual(gets);
+        await client.endAsync();
+      }
 
-    const late = await clientOf(pair, active, 'late', { clean: true });
-    const retained = messages(late, 1);
-    await late.subscribeAsync('state/#', { qos: 1 });
-    const [state] = await retained;
-    expect(state).toMatchObject({ topic: RETAINED.topic, retain: true, properties: RETAINED.properties });
-    expect(String(state?.payload)).toBe(RETAINED.payload);
+      const late = await clientOf(pair, active, 'late', { clean: true });
+      const retained = messages(late, 1);
+      await late.subscribeAsync('state/#', { qos: 1 });
+      const [state] = await retained;
+      expect(state).toMatchObject({ topic: RETAINED.topic, retain: true, properties: RETAINED.properties });
+      expect(String(state?.payload)).toBe(RETAINED.payload);
 
-    const rules = await pair.run('rule list', active);
-    // Quoted for a shell if necessary.
-    for (const rule of RULES) expect(rules.output.replaceAll("'", '')).toContain(rule);
-    expect((await pair.run('user list', active)).output).toContain(USER.username);
-    await late.endAsync();
-    if (journalOf(release) >= 2) await (await clientOf(pair, active, 'adopted', ADOPTED)).endAsync();
-    if (journalOf(release) >= 3) {
-      const printer = await clientOf(pair, active, 'printer', { clean: true, properties: {} });
-      expect(await readFrom(printer, QUEUE.address, QUEUE.gets.length)).toEqual(QUEUE.gets);
-      expect(await readFrom(printer, QUEUE.refusedAddress, 1)).toEqual([QUEUE.refused]);
-      await printer.endAsync();
-    }
-    if (journalOf(release) >= 4) {
-      expect((await pair.run('queue list --on', active)).output).toMatch(/labels .*created by an operator/);
-      const [failed, ...others] = MANAGED.gets;
-      expect(await failOnce(pair, active)).toBe(failed);
-      const labeller = await clientOf(pair, active, 'next labeller', { clean: true, properties: {} });
-      expect(await readFrom(labeller, MANAGED.refusedAddress, 1)).toEqual([failed]);
-      expect(await readFrom(labeller, MANAGED.address, others.length)).toEqual(others);
-      await labeller.endAsync();
-    }
-    if (amqp !== null) expect(await readAmqp(amqp[active])).toEqual(AMQP_GETS);
-  });
+      const rules = await pair.run('rule list', active);
+      // Quoted for a shell if necessary.
+      for (const rule of RULES) expect(rules.output.replaceAll("'", '')).toContain(rule);
+      expect((await pair.run('user list', active)).output).toContain(USER.username);
+      await late.endAsync();
+      if (journalOf(release) >= 2) await (await clientOf(pair, active, 'adopted', ADOPTED)).endAsync();
+      if (journalOf(release) >= 3) {
+        const printer = await clientOf(pair, active, 'printer', { clean: true, properties: {} });
+        expect(await readFrom(printer, QUEUE.address, QUEUE.gets.length)).toEqual(QUEUE.gets);
+        expect(await readFrom(printer, QUEUE.refusedAddress, 1)).toEqual([QUEUE.refused]);
+        await printer.endAsync();
+      }
+      if (journalOf(release) >= 4) {
+        expect((await pair.run('queue list --on', active)).output).toMatch(/labels .*created by an operator/);
+        const [failed, ...others] = MANAGED.gets;
+        expect(await failOnce(pair, active)).toBe(failed);
+        const labeller = await clientOf(pair, active, 'next labeller', { clean: true, properties: {} });
+        expect(await readFrom(labeller, MANAGED.refusedAddress, 1)).toEqual([failed]);
+        expect(await readFrom(labeller, MANAGED.address, others.length)).toEqual(others);
+        await labeller.endAsync();
+      }
+      if (amqp !== null) expect(await readAmqp(amqp[active])).toEqual(AMQP_GETS);
+    },
+  );
 });
 
 test.each([RELEASE_0_3])(

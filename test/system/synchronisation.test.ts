@@ -108,35 +108,39 @@ test(
   },
 );
 
-test('entries that never were acknowledged are cut from the journal of a former active, kept in a file, and listed (Tail)', async () => {
-  const pair = await freshPair(['timing.peerTimeout=3000', 'timing.ackTimeout=3000']);
-  const backchannel = await Backchannel.between(pair);
-  onTestFinished(() => backchannel.close());
-  const { active, passive } = await pair.startBoth();
-  const traffic = await Traffic.start(pair, 300);
-  backchannel.cut('primary', 'secondary');
-  await pair.waitForEntries(active, 1);
-  // Everything that was committed before the cut is acknowledged by now. What was stored since is a tail.
-  const { acked } = traffic;
-  await pair.waitForEntries(active, 10);
-  expect(traffic.acked).toBe(acked);
-  pair.server(active).kill('SIGKILL');
-  await pair.server(active).ended;
-  backchannel.reset();
-  backchannel.heal();
-  await pair.waitForState(passive, 'STANDALONE');
-  await traffic.expectNothingLost();
-  // The survivor immediately reports its commit index. The tail has these numbers too, but none of it may be
-  // applied.
-  pair.start(active);
-  const told = await pair.server(active).line(/\[LS_TAIL_CUT\]/);
-  expect(told).toMatch(
-    /\d+ entr(y that was|ies that were) never acknowledged (was|were) cut from the journal and kept in /,
-  );
-  expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
-  await traffic.expectNothingLost();
-  const { code, output } = await pair.run('tails', active);
-  expect(code).toBe(0);
-  expect(output).toMatch(/ tail .*\.seg {2}\(epoch \d+, entries \d+ to \d+\)/);
-  expect(output).toContain(/kept in (\S+)/.exec(told)?.[1]);
-});
+test(
+  'entries that never were acknowledged are cut from the journal of a former active, kept in a file, and listed (Tail)',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair(['timing.peerTimeout=3000', 'timing.ackTimeout=3000']);
+    const backchannel = await Backchannel.between(pair);
+    onTestFinished(() => backchannel.close());
+    const { active, passive } = await pair.startBoth();
+    const traffic = await Traffic.start(pair, 300);
+    backchannel.cut('primary', 'secondary');
+    await pair.waitForEntries(active, 1);
+    // Everything that was committed before the cut is acknowledged by now. What was stored since is a tail.
+    const { acked } = traffic;
+    await pair.waitForEntries(active, 10);
+    expect(traffic.acked).toBe(acked);
+    pair.server(active).kill('SIGKILL');
+    await pair.server(active).ended;
+    backchannel.reset();
+    backchannel.heal();
+    await pair.waitForState(passive, 'STANDALONE');
+    await traffic.expectNothingLost();
+    // The survivor immediately reports its commit index. The tail has these numbers too, but none of it may be
+    // applied.
+    pair.start(active);
+    const told = await pair.server(active).line(/\[LS_TAIL_CUT\]/);
+    expect(told).toMatch(
+      /\d+ entr(y that was|ies that were) never acknowledged (was|were) cut from the journal and kept in /,
+    );
+    expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
+    await traffic.expectNothingLost();
+    const { code, output } = await pair.run('tails', active);
+    expect(code).toBe(0);
+    expect(output).toMatch(/ tail .*\.seg {2}\(epoch \d+, entries \d+ to \d+\)/);
+    expect(output).toContain(/kept in (\S+)/.exec(told)?.[1]);
+  },
+);

@@ -56,20 +56,22 @@ describe('the active goes', () => {
 });
 
 describe('the passive goes', () => {
-  test.each(['SIGKILL', 'SIGTERM'] as const)(
-    'by %s: the active goes on alone, and the pair protects again on return',
-    async (signal) => {
-      const { pair, active, passive } = await protectedPair();
-      const clients = await Traffic.start(pair, 500);
-      pair.server(passive).kill(signal);
-      await pair.waitForState(active, 'STANDALONE');
-      await pair.server(passive).ended;
-      pair.start(passive);
-      await pair.waitUntilProtected();
-      expect(await pair.state(active)).toBe('ACTIVE');
-      await clients.expectNothingLost();
-    },
-  );
+  for (const signal of ['SIGKILL', 'SIGTERM'] as const)
+    test(
+      `by ${signal}: the active goes on alone, and the pair protects again on return`,
+      { tags: signal === 'SIGKILL' ? [] : ['long'] },
+      async () => {
+        const { pair, active, passive } = await protectedPair();
+        const clients = await Traffic.start(pair, 500);
+        pair.server(passive).kill(signal);
+        await pair.waitForState(active, 'STANDALONE');
+        await pair.server(passive).ended;
+        pair.start(passive);
+        await pair.waitUntilProtected();
+        expect(await pair.state(active)).toBe('ACTIVE');
+        await clients.expectNothingLost();
+      },
+    );
 
   test('by SIGSTOP past peerTimeout and ackTimeout: acknowledgements go on after the shrink is written', async () => {
     const { pair, active, passive } = await protectedPair();

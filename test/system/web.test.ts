@@ -90,19 +90,23 @@ test('through a killed server the page goes on with the other one, and nothing i
   await picture(page, 'history');
 });
 
-test('while neither server answers, the old numbers stay and show their age; then the page goes on by itself', async () => {
-  const { pair, active } = await protectedPair();
-  const page = await signedIn(pair, active, { colours: 'dark' });
-  await page.getByText('both servers are in sync').waitFor();
-  for (const name of ['primary', 'secondary'] as const) pair.server(name).kill('SIGKILL');
-  await page.locator('.verdict .age').waitFor();
-  await page.locator(WORD, { hasText: 'NO ANSWER' }).waitFor();
-  expect(await page.getByRole('region', { name: active }).textContent()).toContain('Active');
-  expect(await page.locator('.sheet:not(.old)').count()).toBe(0);
-  await picture(page, 'no-answer');
-  await pair.startBoth();
-  await page.locator(WORD, { hasText: 'PROTECTED' }).waitFor();
-});
+test(
+  'while neither server answers, the old numbers stay and show their age; then the page goes on by itself',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active } = await protectedPair();
+    const page = await signedIn(pair, active, { colours: 'dark' });
+    await page.getByText('both servers are in sync').waitFor();
+    for (const name of ['primary', 'secondary'] as const) pair.server(name).kill('SIGKILL');
+    await page.locator('.verdict .age').waitFor();
+    await page.locator(WORD, { hasText: 'NO ANSWER' }).waitFor();
+    expect(await page.getByRole('region', { name: active }).textContent()).toContain('Active');
+    expect(await page.locator('.sheet:not(.old)').count()).toBe(0);
+    await picture(page, 'no-answer');
+    await pair.startBoth();
+    await page.locator(WORD, { hasText: 'PROTECTED' }).waitFor();
+  },
+);
 
 test('a switchover from the page asks first, with the cost, and is done once the other server is active', async () => {
   const { pair, active, passive } = await protectedPair();
@@ -255,14 +259,17 @@ test(
   },
 );
 
-test('every page can be used by keyboard and screen reader, as far as axe can tell', async () => {
-  const { pair, active } = await protectedPair();
-  for (const colours of ['light', 'dark'] as const) {
-    const page = await signedIn(pair, active, { colours });
-    for (const { title } of WEB_PAGES) {
-      await page.getByRole('link', { name: title, exact: true }).click();
-      await page.getByRole('heading', { level: 1 }).first().waitFor();
-      expect(await axeViolations(page), title).toEqual([]);
-    }
-  }
-});
+for (const colours of ['light', 'dark'] as const)
+  test(
+    `every ${colours} page can be used by keyboard and screen reader, as far as axe can tell`,
+    { tags: colours === 'light' ? [] : ['long'] },
+    async () => {
+      const { pair, active } = await protectedPair();
+      const page = await signedIn(pair, active, { colours });
+      for (const { title } of WEB_PAGES) {
+        await page.getByRole('link', { name: title, exact: true }).click();
+        await page.getByRole('heading', { level: 1 }).first().waitFor();
+        expect(await axeViolations(page), title).toEqual([]);
+      }
+    },
+  );

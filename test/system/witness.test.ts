@@ -51,7 +51,7 @@ test('with a witness, the standby replaces a killed server, a dead machine and a
 
 test(
   'a pair goes on while its witness is restarted, away, replaced by an empty one, or put back from a backup',
-  { tags: ['integration'] },
+  { tags: ['long'] },
   async () => {
     const site = await WitnessedPair.start();
     const { pair, witness } = site;

@@ -1,12 +1,11 @@
 /**
- * All invariants hold in every run of the pair within small bounds, and the pair always recovers. If any
- * clause is left out, the exploration finds a run that fails. Source: PROTOCOL.md §2, §3; REASONS.md.
+ * If any clause is left out, the exploration finds a run that fails. The rounds with all clauses are in
+ * test/system/exploration.test.ts. Source: PROTOCOL.md §2, §3; REASONS.md.
  */
 import { expect, test, vi } from 'vitest';
 import {
   Explorer,
   noBounds,
-  rounds,
   transcript,
   checkLiveness,
   type Bounds,
@@ -37,20 +36,6 @@ const setting = (
 
 const violationIn = (of: ExplorerSettings): Violation | null =>
   new Explorer(of).explore({ statesMax: STATES_MAX }).violation;
-
-const quick = rounds.filter(({ size }) => size === 'quick');
-
-test.each(quick)('$title: in every run all that must hold holds (§2)', ({ settings: of, checksLiveness }) => {
-  const explorer = new Explorer(of, checksLiveness);
-  const { violation, isExhausted } = explorer.explore({ statesMax: STATES_MAX });
-
-  expect(violation === null ? [] : transcript(violation)).toEqual([]);
-  expect(isExhausted).toBe(true);
-  if (!checksLiveness) return;
-  const back = checkLiveness(explorer);
-  expect(back.violation === null ? [] : transcript(back.violation)).toEqual([]);
-  expect(back.checked > 0).toBe(of.bounds.claims > 0);
-});
 
 const ALONE = 'a server that is not in the record never serves and commits alone';
 const HOLDS = 'a store that may claim holds everything acknowledged';

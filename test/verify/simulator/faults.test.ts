@@ -5,13 +5,15 @@
 import { expect, test } from 'vitest';
 import { FAULT_NAMES, type FaultName } from '../../../src/verify/simulator/faults/index.ts';
 import { simulate } from '../../../src/verify/simulator/runs/simulate.ts';
+import { forms } from '../../support/forms.ts';
 
 const safetyMs = 15_000;
 
-/** Returns how often the fault happened in two runs with only this kind, and what failed. */
-async function alone(fault: FaultName): Promise<{ strikes: number; broken: string | null }> {
+/** Returns how often the fault happened in the runs with only this kind, and what failed. */
+async function alone(fault: FaultName, count: number): Promise<{ strikes: number; broken: string | null }> {
   let strikes = 0;
-  for (const seed of [1, 2]) {
+  // In the short form, a second run is needed only if the fault did not happen in the first.
+  for (let seed = 1; seed <= (strikes === 0 ? 2 : count); seed += 1) {
     const { faults, broken, story } = await simulate(seed, { safetyMs, faults: [fault] });
     strikes += faults[fault] ?? 0;
     if (broken !== null)
@@ -21,11 +23,16 @@ async function alone(fault: FaultName): Promise<{ strikes: number; broken: strin
 }
 
 for (const fault of FAULT_NAMES)
-  test(`${fault}: it strikes, the promises hold, and the pair heals (Ack, Claim, Shrink, Grow)`, async () => {
-    const { strikes, broken } = await alone(fault);
-    expect(broken).toBe(null);
-    expect(strikes).toBeGreaterThan(0);
-  });
+  for (const { count, tags } of forms(1, 2))
+    test(
+      `${fault}: it strikes, the promises hold, and the pair heals, in ${count} seeds (Ack, Claim, Shrink, Grow)`,
+      { tags },
+      async () => {
+        const { strikes, broken } = await alone(fault, count);
+        expect(broken).toBe(null);
+        expect(strikes).toBeGreaterThan(0);
+      },
+    );
 
 test('a seed decides which faults a run has: the same ones again, and others than another seed', async () => {
   const namesOf = async (seed: number): Promise<string | undefined> =>

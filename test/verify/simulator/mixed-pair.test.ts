@@ -24,7 +24,7 @@ import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import { forms } from '../../support/forms.ts';
 import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
-for (const { count, tags } of forms(4, 10))
+for (const { count, tags } of forms(2, 10))
   test.each(['primary', 'secondary'] as const)(
     `with an older %s nothing that was acknowledged is lost, and the pair heals, in ${count} seeds (Formats, Ack, Claim)`,
     { tags },

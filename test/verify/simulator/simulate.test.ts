@@ -17,8 +17,8 @@ const failureOf = ({ seed, broken, trace }: RunResult): string | null =>
     ? null
     : `lockstep simulate --seconds 40 --seed ${seed}\n${broken.promise}: ${broken.what}\n${trace.slice(-30).join('\n')}`;
 
-for (let first = 0; first < SEEDS.length; first += 10) {
-  const seeds = SEEDS.slice(first, first + 10);
+for (let first = 0; first < SEEDS.length; first += 5) {
+  const seeds = SEEDS.slice(first, first + 5);
   test(
     `seeds ${seeds[0] ?? 0} to ${seeds.at(-1) ?? 0}: whatever breaks, nothing acknowledged is lost, and the pair heals (Ack, Claim, Shrink, Grow)`,
     { tags: first === 0 ? [] : ['long'] },
