@@ -98,7 +98,9 @@ const perRow =
     (serves(status.state) ? (rowsOf(status) ?? []) : []).flatMap((row): Sample[] => {
       const [found, labels] = [value(row, now), { [label]: row.name }];
       if (typeof found === 'number') return [[labels, found]];
-      return found === null ? [] : DROP_REASONS.map((reason) => [{ ...labels, reason }, found[reason] ?? 0]);
+      // Only the rows of `dropAccounts` can have the last two reasons.
+      const reasons = DROP_REASONS.filter((reason) => (reason !== 'abandoned' && reason !== 'deleted') || row.name.endsWith('#'));
+      return found === null ? [] : reasons.map((reason) => [{ ...labels, reason }, found[reason] ?? 0]);
     });
 
 /** Metrics of each queue that clients share. */
@@ -138,12 +140,12 @@ function queueMetrics(): readonly Metric[] {
     gauge(
       'queue_collecting',
       '1: the queue is declared and gets its messages.',
-      each(({ state }) => Number(state !== 'waits')),
+      each(({ state, isSuspended }) => Number(state !== 'waits' && isSuspended !== true)),
     ),
     counter(
       'queue_drops',
-      'Messages dropped since the queue was created, by reason.',
-      each(({ drops }) => drops ?? null),
+      'Messages dropped since the queue was created, by reason. The queue `temp/#` stands for all temporary queues, and `subscription#` for the durable subscriptions that have ended.',
+      perRow('queue', ({ queues = [], dropAccounts = [] }) => [...queues, ...dropAccounts])(({ drops }) => drops ?? null),
     ),
     counter(
       'queue_dead_letter_drops',
@@ -290,7 +292,7 @@ export const METRICS: readonly Metric[] = [
   counter('client_connects', 'Accepted client connections.', ({ counts }) => counts.connects),
   counter(
     'dropped',
-    'Messages dropped because a queue was full, or that expired in a declared queue or were purged from it. Does not include the queues of forwards.',
+    'Messages dropped because a queue was full, or that expired in a declared queue or were purged from it, or that ended with a durable subscription or a temporary queue of AMQP. Does not include the queues of forwards.',
     ({ counts }) => counts.droppedMessages,
   ),
   ...queueMetrics(),

@@ -1,6 +1,6 @@
 /** Defines the status that a server reports. */
 import { serves } from '../core/pair/index.ts';
-import type { ForwardReport, ProfileReport, QueueReport, ReportedStatus } from '../core/verdict/index.ts';
+import type { DropAccount, ForwardReport, ProfileReport, QueueReport, ReportedStatus } from '../core/verdict/index.ts';
 import type { FloatingAddressStatus, ServiceView } from '../features/services/runtime/index.ts';
 import type { RepositorySummary } from './repository-summary.ts';
 
@@ -49,6 +49,7 @@ export type ServerStatus = ReportedStatus &
     /** Absent if there are none. */
     forwards?: readonly ForwardReport[];
     queues?: readonly QueueReport[];
+    dropAccounts?: readonly DropAccount[];
     /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
     amqpWaits?: string;
     /** Absent if the file, this server and the other one agree, and in older releases. */

@@ -123,6 +123,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const declared = (): string[] => broker.queues.all().map(({ name }) => name);
   const originOf = (name: string) => broker.queues.get(name)?.origin;
   const dropMonitor = new DropMonitor({ ...common, drops, queues: declared, originOf });
+  drops.onEnded = ({ name, origin }) => dropMonitor.flush(name, origin);
   closeLater(() => dropMonitor.update(false));
   const forwarding = openForwards({
     ...common,

@@ -51,10 +51,13 @@ test('a confirmation ignores case and spaces, and names the flag only without a 
 });
 
 test('a watch warns of a queue that does not exist', async () => {
-  const warning = (filter: string) => queueWarning(filter, { get: () => Promise.resolve(page) } as never);
+  const warning = (filter: string) => queueWarning(filter, { get: () => Promise.resolve({ ...page, details: null }) } as never);
   for (const filter of ['$queue/e', '$queue/#', 'plant/1']) expect(await warning(filter)).toBe(null);
   expect(await warning('$queue/nope')).toMatch(/^there is no queue nope/);
   expect(await warning('$queue/DLQ.e')).toMatch(/--dead-letters/);
+  expect(await warning('$queue/temp/ended')).toMatch(/^there is no queue/);
+  const temporary = { get: () => Promise.resolve({ ...page, details: {} }) } as never;
+  expect(await queueWarning('$queue/temp/a1', temporary)).toBe(null);
 });
 
 test('the columns of retained messages are aligned', () => {

@@ -4,8 +4,12 @@
  *
  * @module-tag integration
  */
+import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
+import { connectAsync } from 'mqtt';
+import rhea from 'rhea';
 import { expect, test } from 'vitest';
+import { freePorts } from '../support/free-ports.ts';
 import { RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
@@ -14,7 +18,7 @@ import { everythingIn } from './stores/open.ts';
 const released = await releasedProgram(RELEASE_0_3);
 
 test.skipIf(released === null)(
-  'an upgrade leaves the way back to 0.3.0 open, and the first queue that an operator creates ends it',
+  'AMQP waits for a server of 0.3.0, an upgrade leaves the way back to it open, and the first queue that an operator creates ends it',
   async () => {
     const pair = await freshPair([QUEUE.setting]);
     const today = pair.hosts.secondary;
@@ -30,8 +34,20 @@ test.skipIf(released === null)(
     };
     const create = () => pair.run('queue create --on', 'primary', ['labels', '--yes']);
 
+    const port = await freePorts(1);
+    pair.serverSettings.primary.push('listeners.amqp.enabled=true', `listeners.amqp.port=${port}`);
     pair.hosts.secondary = older;
     expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
+    await pair.server('primary').line(/LS_AMQP_WAITS/);
+    const mqtt = await connectAsync({ host: '127.0.0.1', port: pair.ports.primary.mqtt, reconnectPeriod: 0 });
+    await mqtt.publishAsync(QUEUE.address, 'acknowledged', { qos: 1 });
+    await mqtt.endAsync();
+    const amqp = rhea.create_container().connect({ host: '127.0.0.1', port, reconnect: false });
+    await once(amqp, 'disconnected');
+    expect(amqp.is_remote_open()).toBe(false);
+    expect((await pair.run('status', 'primary')).output).toMatch(
+      /PROTECTED[^]*AMQP clients are not served yet: the secondary has release 0\.3\.0.* Upgrade it\./,
+    );
     expect(await create()).toEqual({
       code: 5,
       output: expect.stringMatching(/release 0\.3\.0.* Upgrade it \[LS_QUEUE_RELEASES\]$/),
@@ -40,6 +56,12 @@ test.skipIf(released === null)(
     expect(await pair.waitUntilProtected()).toMatchObject({ active: 'secondary' });
     expect((await create()).output).toMatch(/older release .* upgrade that server \[LS_ADMIN_OLD\]$/);
 
+    // With the listener, the pair would take format 4 as soon as the secondary is upgraded.
+    pair.server('primary').kill('SIGTERM');
+    await pair.server('primary').ended;
+    pair.serverSettings.primary = [];
+    pair.start('primary');
+    await pair.waitUntilProtected();
     await stopSecondary();
     pair.hosts.secondary = today;
     pair.start('secondary');

@@ -154,8 +154,9 @@ export async function queueWarning(
 ): Promise<string | null> {
   const name = /^\$queue\/([^+#]+)$/.exec(filter)?.[1];
   if (name === undefined) return null;
-  const { queues } = await client.get('/declared-queues');
-  if (queues.some((queue) => queue.name === name)) return null;
+  const { queues, details } = await client.get('/declared-queues', { name });
+  // The list leaves out temporary queues.
+  if (queues.some((queue) => queue.name === name) || (name.startsWith('temp/') && details)) return null;
   return name.startsWith('DLQ.')
     ? 'a watch does not show messages that become dead letters; `lockstep queue browse <name> --dead-letters` does'
     : unknownQueueText(name, quoteClientId(name));

@@ -9,7 +9,7 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
-import { forwardText, queueText, verdict } from '../../core/verdict/index.ts';
+import { dropAccountText, forwardText, queueText, verdict } from '../../core/verdict/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { wrapLines } from '../terminal/wrap.ts';
 
@@ -83,7 +83,7 @@ const OPTIONAL_ROWS: readonly Row[] = [
   ],
   [
     'queues',
-    ({ queues = [] }) => queues.map((row) => `${quoteClientId(row.name)}: ${queueText(row)}`).join('. '),
+    ({ queues = [], dropAccounts = [] }) => [...queues.map((row) => `${quoteClientId(row.name)}: ${queueText(row)}`), ...dropAccounts.map(dropAccountText)].join('. '),
   ],
   ['forwards', ({ forwards = [] }) => forwards.map(forwardStatusText).join('. ')],
 ];

@@ -3,6 +3,7 @@
  * servers have. Source: PROTOCOL.md §1 (state).
  */
 import type { DeclaredQueues } from './declared-queues.ts';
+import { isDeadLetterQueue } from './operations/dead-letters.ts';
 import { QUEUE_PREFIX } from './operations/declared-queue.ts';
 import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
@@ -75,14 +76,19 @@ export class Submissions {
     return { type: 'accepted', duplicates: sends.length - planned.size };
   }
 
-  /** Returns true if the declared queue has all these messages. `space` then counts them as removed. */
+  /**
+   * Returns true if the declared queue has all these messages. `space` then counts them as removed. A message that a full
+   * queue has dropped does not matter: no other consumer can get it, and the consumer of a queue that stays full could
+   * never commit. A dead letter that is missing may have been returned to its queue.
+   */
   #areQueued({ queue, numbers }: QueuedNumbers, space: PlannedSpace | null): boolean {
     const durable = this.#state.groups.at(queue)?.durable;
     if (!durable?.declared) return false;
+    const mayDrop = durable.bounds.whenFull === 'dropOldest' && !isDeadLetterQueue(durable.declared.name);
     for (const number of numbers) {
       const queued = durable.queue.get(number);
-      if (queued === null) return false;
-      space?.remove(durable.queue, queued.message);
+      if (queued !== null) space?.remove(durable.queue, queued.message);
+      else if (!mayDrop) return false;
     }
     return true;
   }

@@ -7,7 +7,7 @@ import { countText, otherServer, shellQuote, type ServerName } from '../../base/
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
 import { profileProblems, type ProfileReport } from './profile-report.ts';
-import { isQueueReportFull, queueText, type QueueFacts, type QueueReport } from './queue-report.ts';
+import { dropAccountText, isQueueReportFull, queueText, type DropAccount, type QueueFacts, type QueueReport } from './queue-report.ts';
 
 /** A monitor warns of a forward that has been stuck for this long. */
 const STUCK_MS = 5 * 60_000;
@@ -29,6 +29,7 @@ type Status = Readonly<{
   lastTakeover?: Readonly<{ at: number; clientsBefore: number | null }> | undefined;
   forwards?: Listed<ForwardReport>;
   queues?: Listed<QueueReport>;
+  dropAccounts?: Listed<DropAccount>;
   services?: Listed<{ name: string; state: string; why: string }>;
   addresses?: Listed<{ address: string; is: string; why: string }>;
   repositories?: Listed<{ name: string; state: string; text: string }>;
@@ -170,6 +171,7 @@ function problemsOf(status: Status, now: number): Problem[] {
     ...amqpProblem(status),
     ...(isActive ? forwards.flatMap((forward) => forwardProblem(forward, time)) : []),
     ...(isActive ? queues.flatMap((queue) => queueProblem(queue, time)) : []),
+    ...(isActive ? (status.dropAccounts ?? []).flatMap((account) => accountProblem(account, time)) : []),
   ];
 }
 
@@ -204,10 +206,13 @@ function forwardProblem(forward: ForwardReport, now: number): Problem[] {
 function queueProblem(queue: QueueReport, now: number): Problem[] {
   const { name, state, deadLetters } = queue;
   const isWarning = state === 'waits' || isQueueReportFull(queue);
-  return isWarning || state === 'leftOver' || deadLetters > 0 || needsAttention(queue, now)
+  return isWarning || state === 'leftOver' || deadLetters > 0 || queue.isSuspended === true || needsAttention(queue, now)
     ? [{ command: 'queue list', text: `Queue ${shellQuote(name)}: ${queueText(queue)}.`, isWarning }]
     : [];
 }
+
+const accountProblem = (account: DropAccount, now: number): Problem[] =>
+  needsAttention(account, now) ? [{ command: 'status', text: `In ${dropAccountText(account)}.` }] : [];
 
 const needsAttention = ({ drops, deadLetterDrops, whyNot }: QueueFacts, now: number): boolean =>
   whyNot !== undefined || [drops, deadLetterDrops].some((one) => now - (one?.at ?? -Infinity) < RECENT_MS);

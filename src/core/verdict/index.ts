@@ -16,6 +16,7 @@ export { outageOf } from './outage.ts';
 export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdict.ts';
 export { profileProblems, type ProfileReport } from './profile-report.ts';
 export {
+  dropAccountText,
   dropReasonsText,
   FORMAT_WARNING,
   FULL_FROM,
@@ -25,6 +26,7 @@ export {
   queueOriginText,
   queueText,
   unknownQueueText,
+  type DropAccount,
   type DropReport,
   type QueueReport,
 } from './queue-report.ts';

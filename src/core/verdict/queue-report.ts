@@ -24,14 +24,21 @@ const DROP_TEXTS = {
   expired: 'expired',
   age: 'older than limits.ageMax',
   disk: 'a disk was nearly full',
+  abandoned: 'the client did not come back',
+  deleted: 'deleted with the queue',
 } as const;
 type DropReason = keyof typeof DROP_TEXTS;
-type Drops = Readonly<Record<DropReason, number>>;
+type LaterReason = 'abandoned' | 'deleted';
+/** Older releases don't have the later reasons. */
+type Drops = Readonly<Record<Exclude<DropReason, LaterReason>, number> & { [Reason in LaterReason]?: number | undefined }>;
 /**
  * Since the queue was created. `purged`: deleted by operators, which needs no attention. `at`: pair time (ms) of the
  * last other drop; null if there was none.
  */
 export type DropReport = Drops & Readonly<{ purged?: number | undefined; at: number | null }>;
+
+/** The drops of all temporary queues, or the messages that have ended with their subscription. */
+export type DropAccount = Readonly<{ name: string; origin: 'subscription' | 'temporary'; drops: DropReport }>;
 
 /** What queues and forwards have in common. Absent in older releases. */
 export type QueueFacts = Readonly<{
@@ -52,6 +59,8 @@ export type QueueReport = QueueFacts &
     origin?: 'profile' | 'operator' | 'automatic' | 'subscription' | undefined;
     /** Only with `leftOver`: the servers have different `queues`. */
     mayBeInOtherProfile?: boolean | undefined;
+    /** A durable subscription that collects nothing, because the rules did not allow its topic. */
+    isSuspended?: boolean | undefined;
     messages: number;
     bytes: number;
     fill: number;
@@ -82,9 +91,16 @@ export function queueText(queue: QueueReport): string {
     countWithNoun(queue.readers, 'reader'),
     ...(queue.deadLetters === 0 ? [] : [countWithNoun(queue.deadLetters, 'dead letter')]),
     ...queueNotes(queue, true),
+    ...(queue.isSuspended === true ? [SUSPENDED_TEXT] : []),
     ...(queue.state === 'leftOver' ? [leftOverText(queue)] : []),
   ].join('; ');
 }
+
+const SUSPENDED_TEXT = 'collects nothing until the rules allow its topic and its client subscribes again';
+
+/** For example `temporary queues: 3 messages dropped (expired), the last at 2026-12-18 02:10`. */
+export const dropAccountText = ({ origin, drops }: DropAccount): string =>
+  `${origin === 'temporary' ? 'temporary queues' : 'ended subscriptions'}: ${droppedText(drops, 'message').join('')}`;
 
 const leftOverText = ({ name, mayBeInOtherProfile = false }: QueueReport): string =>
   mayBeInOtherProfile
@@ -109,7 +125,7 @@ const purgedText = (drops: DropReport | undefined, what: string): string[] =>
 /** For example `3 messages dropped (expired), the last at 2026-12-18 02:10`. Empty if there were none. */
 function droppedText(drops: DropReport | undefined, what: string): string[] {
   if (drops === undefined || drops.at === null) return [];
-  const count = reasonsIn(drops).reduce((sum, reason) => sum + drops[reason], 0);
+  const count = reasonsIn(drops).reduce((sum, reason) => sum + (drops[reason] ?? 0), 0);
   return [
     `${countWithNoun(count, what)} dropped (${dropReasonsText(drops)}), the last at ${minuteText(drops.at)}`,
   ];
@@ -119,9 +135,9 @@ function droppedText(drops: DropReport | undefined, what: string): string[] {
 export const dropReasonsText = (drops: Drops): string =>
   reasonsIn(drops)
     .map((reason, _, { length }) =>
-      length === 1 ? DROP_TEXTS[reason] : `${DROP_TEXTS[reason]}: ${countText(drops[reason])}`,
+      length === 1 ? DROP_TEXTS[reason] : `${DROP_TEXTS[reason]}: ${countText(drops[reason] ?? 0)}`,
     )
     .join(', ');
 
 const reasonsIn = (drops: Drops): DropReason[] =>
-  (Object.keys(DROP_TEXTS) as DropReason[]).filter((reason) => drops[reason] > 0); // Its own keys.
+  (Object.keys(DROP_TEXTS) as DropReason[]).filter((reason) => (drops[reason] ?? 0) > 0); // Its own keys.

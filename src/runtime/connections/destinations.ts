@@ -101,6 +101,8 @@ export interface Destinations {
   findSubscription(name: SubscriptionName): (TopicSelection & Pick<DeclaredQueueView, 'name'>) | null;
   /** Deletes a durable subscription. Release the link's own handle first: with any handle, it is `inUse`. */
   unsubscribe(name: SubscriptionName, done: (refusal: DestinationRefusal | null) => void): void;
+  /** Stops a durable subscription from collecting until it is opened again. It keeps its messages. */
+  suspend(subscription: DeclaredQueueView): void;
   /** Returns the pair time (ms) at which a link last had this subscription. Also for the standby, which knows less. */
   lastUseOf(queue: DeclaredQueueView): number;
   /** Deletes a temporary queue or a subscription by the name of its queue, even if it is in use. */

@@ -2,7 +2,9 @@
 import { matchesPattern } from '../../base/index.ts';
 import {
   DEAD_LETTER_SETTINGS,
+  deadLetterQueueOf,
   isDeadLetterQueue,
+  type Broker,
   type DeclaredQueue,
   type QueueBounds,
   type QueueOrigin,
@@ -15,6 +17,21 @@ import { AUTO_QUEUE_LIMITS, type AutoQueueOptions } from './options.ts';
 export type ClientQueue = DeclaredQueue & Readonly<{ origin: QueueOrigin }>;
 
 export const TEMPORARY_PREFIX = 'temp/';
+
+/**
+ * The names under which drops are counted that no listed queue can show: those of all temporary queues, and the messages
+ * that have ended with their subscription. No queue can have these names.
+ */
+export const DROP_ACCOUNTS = { subscription: 'subscription#', temporary: 'temp/#' } as const;
+
+/** Returns the account of a subscription, a temporary queue or their dead letters, even after their end; otherwise null. */
+export function dropAccountOf(queue: string, queues: Pick<Broker['queues'], 'get'>): string | null {
+  const name = isDeadLetterQueue(queue) ? queue.slice(deadLetterQueueOf('').length) : queue;
+  if (name.startsWith(DROP_ACCOUNTS.subscription)) return DROP_ACCOUNTS.subscription;
+  // An operator can give an ordinary queue the name of a temporary one.
+  const isTemporary = name.startsWith(TEMPORARY_PREFIX) && (queues.get(name)?.origin ?? 'temporary') === 'temporary';
+  return isTemporary ? DROP_ACCOUNTS.temporary : null;
+}
 
 export const isClientOrigin = (origin: QueueOrigin): boolean => origin !== 'profile' && origin !== 'operator';
 

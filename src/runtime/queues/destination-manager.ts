@@ -9,7 +9,6 @@ import {
   MESSAGE_GONE,
   OpenTransaction,
   queueAddress,
-  totalOf,
   TRANSACTION_COPIES_MAX,
   type ConsumerOptions,
   type DeclaredQueueView,
@@ -35,6 +34,7 @@ import {
 } from '../connections/index.ts';
 import {
   automaticQueue,
+  dropAccountOf,
   isClientOrigin,
   selectorOf,
   subscriptionQueue,
@@ -53,7 +53,7 @@ import { UnusedQueues } from './unused-queues.ts';
 export type DestinationManagerDeps = Readonly<{
   autoQueues: AutoQueueOptions;
   mqtt: MqttOptions;
-  drops: Pick<DropTotals, 'of' | 'forget'>;
+  drops: Pick<DropTotals, 'ended'>;
 }>;
 
 /** `keeps`: the queue does not expire meanwhile. `isExclusive`: no other link may use it. */
@@ -82,6 +82,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   #deleted: Readonly<{ queue: DeclaredQueueView; uses: Iterable<Use> }>[] = [];
   /** The size of a queue when it last refused a message. It counts as full until it is smaller. */
   readonly #refusedAt = new WeakMap<DeclaredQueueView, number>();
+  /** The queues that are being deleted because their clients did not come back. */
+  readonly #abandoned = new Set<string>();
   #unsharedSubscriptions = 0;
 
   constructor(deps: DestinationManagerDeps, context: ConnectionContext) {
@@ -93,12 +95,20 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       context,
       changes: this.#changes,
       isHeld: (name) => [...(this.#uses.get(name) ?? [])].some(({ keeps }) => keeps),
-      remove: (name) => this.remove(name, () => undefined),
+      abandon: (name) => {
+        const names = [name, deadLetterQueueOf(name)];
+        for (const one of names) this.#abandoned.add(one);
+        this.remove(name, () => names.forEach((one) => this.#abandoned.delete(one)));
+      },
     });
   }
 
   begin(): void {
-    this.#context.broker.queues.onEnded = (queue) => {
+    const { queues, drops } = this.#context.broker;
+    queues.onEnded = (queue) => {
+      const account = dropAccountOf(queue.name, queues);
+      if (account !== null)
+        drops.count(account, this.#abandoned.has(queue.name) ? 'abandoned' : 'deleted', queue.queue.length);
       this.#deleted.push({ queue, uses: this.#uses.get(queue.name) ?? [] });
       this.#uses.delete(queue.name);
       this.#unused.forget(queue.name);
@@ -111,12 +121,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   delivered(): void {
     if (this.#deleted.length === 0) return;
-    const { drops } = this.#deps;
     for (const { queue, uses } of this.#deleted.splice(0)) {
       for (const { onDeleted } of uses) onDeleted();
-      if (!isClientOrigin(queue.origin)) continue;
-      for (const name of [queue.name, deadLetterQueueOf(queue.name)])
-        if (this.#queueOf(name) === null && totalOf(drops.of(name)) > 0) drops.forget(name);
+      if (isClientOrigin(queue.origin)) this.#deps.drops.ended(queue);
     }
   }
 
@@ -125,6 +132,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#changes.clear();
     this.#unused.end();
     this.#uses.clear();
+    this.#abandoned.clear();
     this.#deleted = [];
   }
 
@@ -188,12 +196,13 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const refusal =
         found === null
           ? this.#whyNoMore('subscription')
-          : (whyNotOwner(found, subscription) ?? (isInUse ? refusals.inUse() : null));
+          : (this.#whyNotOwner(found, subscription) ?? (isInUse ? refusals.inUse() : null));
       if (refusal !== null) return callbacks.done(refusal);
       if (
         !isSame ||
         !isSameQueue(found, wanted) ||
-        (found.terms?.owner?.user === null && owner.user !== null)
+        found.terms?.isSuspended === true ||
+        (this.#userOf(found) === null && found.terms?.owner?.user !== owner.user)
       )
         this.#define(wanted);
       this.#open(wanted.name, { keeps: true, isExclusive: !isShared }, callbacks);
@@ -218,9 +227,18 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#changes.whenSettled(name, () => {
       const found = this.#queueOf(name);
       if (found === null) return done(refusals.noSubscription());
-      const refusal = whyNotOwner(found, subscription) ?? (this.#uses.has(name) ? refusals.inUse() : null);
+      const refusal = this.#whyNotOwner(found, subscription) ?? (this.#uses.has(name) ? refusals.inUse() : null);
       if (refusal !== null) return done(refusal);
       this.remove(name, () => done(null));
+    });
+  }
+
+  suspend({ name, opId }: DeclaredQueueView): void {
+    this.#changes.whenSettled(name, () => {
+      const found = this.#queueOf(name);
+      if (found?.opId !== opId) return;
+      const terms = { ...found.terms, isSuspended: true };
+      this.#define({ name, origin: 'subscription', settings: found.settings, terms });
     });
   }
 
@@ -235,7 +253,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       if (origin === 'subscription' || origin === 'temporary')
         for (const one of [name, deadLetterQueueOf(name)])
           this.#changes.end(one, { type: 'endQueue', name: one });
-      this.#changes.whenSettled(name, done);
+      this.#changes.whenSettled(name, () => this.#changes.whenSettled(deadLetterQueueOf(name), done));
     });
   }
 
@@ -311,6 +329,18 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     return this.#context.broker.queues.get(name);
   }
 
+  /** Returns null if the subscription has no user, or if its user was removed. */
+  #userOf({ terms }: DeclaredQueueView): string | null {
+    const user = terms?.owner?.user ?? null;
+    return user !== null && this.#context.clientAdmission.access.isKnown(user) ? user : null;
+  }
+
+  /** A subscription without a user goes to the first user who opens it. A global one belongs to all. */
+  #whyNotOwner(found: DeclaredQueueView, { owner, isGlobal }: SubscriptionName): DestinationRefusal | null {
+    const user = this.#userOf(found);
+    return isGlobal || user === null || user === owner.user ? null : refusals.notOwner();
+  }
+
   #define(queue: ClientQueue): void {
     this.#changes.define(queue);
     this.#unused.watch();
@@ -375,15 +405,6 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
 const isSubscribable = (filter: string): boolean =>
   isTopicFilter(filter) && !/^\$(queue|share)(\/|$)/.test(filter);
-
-/** A subscription without a user goes to the first user who opens it. A global one belongs to all. */
-function whyNotOwner(
-  { terms }: DeclaredQueueView,
-  { owner, isGlobal }: SubscriptionName,
-): DestinationRefusal | null {
-  const user = terms?.owner?.user ?? null;
-  return isGlobal || user === null || user === owner.user ? null : refusals.notOwner();
-}
 
 function submitOutcomeOf(outcome: OpOutcome): SubmitOutcome {
   assert(outcome.type === 'accepted' || outcome.type === 'rejected', 'the outcome of a submission');

@@ -1,10 +1,11 @@
 /**
  * How many messages each declared queue has dropped since it was created. Both servers keep this in their replicated
- * metadata.
+ * metadata. Temporary queues share one total.
  */
-import { DROP_REASONS, NO_DROPS, totalOf, type Broker, type Drops } from '../../core/broker/index.ts';
+import { deadLetterQueueOf, DROP_REASONS, NO_DROPS, totalOf, type Broker, type DeclaredQueueView, type Drops } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
+import { DROP_ACCOUNTS, dropAccountOf } from './client-queues.ts';
 
 /** A server that fails can lose the counts of this time. */
 const SAVE_MS = 100;
@@ -15,9 +16,11 @@ export type DropTotal = Drops & Readonly<{ at: number | null }>;
 const NONE: DropTotal = { ...NO_DROPS, at: null };
 
 export type DropTotalsDeps = Pick<ConnectionContext, 'clock' | 'pairClock' | 'proposeLater' | 'isDraining'> &
-  Readonly<{ broker: Pick<Broker, 'drops'>; metadata: Pick<ReplicatedMetadata, 'read' | 'operation'> }>;
+  Readonly<{ broker: Pick<Broker, 'drops' | 'queues'>; metadata: Pick<ReplicatedMetadata, 'read' | 'operation'> }>;
 
 export class DropTotals implements BrokerPlugin {
+  /** Called before the totals of a client's queue are forgotten, if it has any. */
+  onEnded: ((queue: DeclaredQueueView) => void) | null = null;
   readonly #deps: DropTotalsDeps;
   /** The totals that have changed since this server became active, and by how many messages. */
   readonly #changed = new Map<string, Readonly<{ total: DropTotal; added: number }>>();
@@ -57,6 +60,15 @@ export class DropTotals implements BrokerPlugin {
     this.#save();
   }
 
+  /** Call this when a queue that a client has created is deleted. Its dead letters go with it, unless they still exist. */
+  ended(queue: DeclaredQueueView): void {
+    const names = [queue.name, deadLetterQueueOf(queue.name)].filter(
+      (name) => this.#deps.broker.queues.get(name) === null && totalOf(this.of(name)) > 0,
+    );
+    if (names.length > 0) this.onEnded?.(queue);
+    for (const name of names) this.forget(name);
+  }
+
   begin(): void {
     this.#isActive = true;
     // The standby counts too, but the server that was active has saved those.
@@ -87,7 +99,8 @@ export class DropTotals implements BrokerPlugin {
   #collect(): void {
     if (!this.#isActive) return;
     const { broker, pairClock } = this.#deps;
-    for (const [queue, drops] of broker.drops.take()) {
+    for (const [name, drops] of broker.drops.take()) {
+      const queue = dropAccountOf(name, broker.queues) === DROP_ACCOUNTS.temporary ? DROP_ACCOUNTS.temporary : name;
       const total = { ...this.#totalOf(queue) };
       if (totalOf(drops) > drops.purged) total.at = pairClock.now();
       for (const reason of DROP_REASONS) total[reason] += drops[reason];

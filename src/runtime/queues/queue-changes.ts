@@ -65,11 +65,15 @@ export class QueueChanges {
   }
 
   #propose(name: string, op: Op, committed: () => void): void {
+    const { broker, propose } = this.#context;
+    // Acknowledgements come first, so that their messages don't count as deleted with the queue. A pair with the queues of
+    // clients knows all operations for that.
+    for (const earlier of broker.groupDispatch.takeOps(() => true)) propose(earlier, null);
     const pending = this.#pending.get(name) ?? { operations: 0, isDefined: false, waiting: [] };
     this.#pending.set(name, pending);
     pending.operations += 1;
     pending.isDefined = op.type === 'defineQueue';
-    this.#context.propose(op, () => {
+    propose(op, () => {
       committed();
       pending.operations -= 1;
       if (pending.operations > 0) return;

@@ -31,8 +31,8 @@ export type UnusedQueuesDeps = Readonly<{
   mqtt: Pick<MqttOptions, 'sessionExpiryMax'>;
   /** Returns true if a link keeps the queue. */
   isHeld: (name: string) => boolean;
-  /** Deletes the queue with its messages and dead letters. */
-  remove: (name: string) => void;
+  /** Deletes the queue with its messages and dead letters, and counts them. */
+  abandon: (name: string) => void;
 }>;
 
 /** `at`: pair time (ms) of the queue's last use. `next`: the number that its next message had then. */
@@ -167,7 +167,7 @@ export class UnusedQueues {
         : 'no client has used this subscription for mqtt.sessionExpiryMax';
     if (messages > 0)
       this.#warnings.warn('LS_QUEUE_ABANDONED', queueErrors.LS_QUEUE_ABANDONED(queue.name, messages, why));
-    this.#deps.remove(queue.name);
+    this.#deps.abandon(queue.name);
   }
 
   #hasReaders(name: string): boolean {

@@ -11,7 +11,7 @@ export type PluginHost = Readonly<{
   replication: Replication;
   metadata: ReplicatedMetadata;
   declarations: Pick<QueueDeclarer, 'whyNot' | 'redeclare'>;
-  drops: Pick<DropTotals, 'of' | 'sinceActive' | 'countPurged' | 'forget'>;
+  drops: Pick<DropTotals, 'of' | 'sinceActive' | 'countPurged' | 'forget' | 'onEnded'>;
   pairLabel: () => string;
   log: Log;
 }>;

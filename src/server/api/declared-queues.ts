@@ -29,6 +29,7 @@ export const declaredQueueSchema = z.object({
     .boolean()
     .optional()
     .describe('With leftOver: the servers have different `queues`, so the other one may still have it.'),
+  isSuspended: z.boolean().optional().describe('A durable subscription that keeps its messages but collects none, because the rules did not allow its topic.'),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,
@@ -119,12 +120,13 @@ const isShared = ({ name, settings, origin }: DeclaredQueueView): boolean =>
   settings.readers === 'clients' && origin !== 'temporary' && !isDeadLetterQueue(name);
 
 function rowOf({ broker, profile }: QueueReportDeps, name: string): Omit<Row, 'fill'> {
-  const { queue, origin = 'profile' } = broker.queues.get(name) ?? {};
+  const { queue, terms, origin = 'profile' } = broker.queues.get(name) ?? {};
   const isInProfile = Object.hasOwn(profile.queues, name);
   return {
     name,
     state: queue === undefined ? 'waits' : isInProfile || origin !== 'profile' ? 'ready' : 'leftOver',
     origin: isInProfile || origin === 'temporary' ? 'profile' : origin,
+    ...(terms?.isSuspended === true ? { isSuspended: true } : {}),
     messages: queue?.length ?? 0,
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.from(0)?.message.arrivedAt ?? null,

@@ -2,8 +2,9 @@
 import * as z from 'zod';
 import { timestamp } from '../../admin/index.ts';
 import { deadLetterQueueOf, isSameQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
+import type { DropAccount } from '../../core/verdict/index.ts';
 import { forwardQueues } from '../../features/forwards/runtime/index.ts';
-import { queuesFrom } from '../../runtime/queues/index.ts';
+import { DROP_ACCOUNTS, queuesFrom } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 
 export type QueueReportDeps = Pick<ServerContext, 'broker' | 'profile' | 'drops' | 'declarations'>;
@@ -15,6 +16,8 @@ const dropTotal = z.object({
   age: z.number().describe('The message was older than `limits.ageMax` of its forward.'),
   disk: z.number().describe('The disk of a server was nearly full.'),
   purged: z.number().optional().describe('An operator has deleted it. Absent in older releases.'),
+  abandoned: z.number().optional().describe('Only in `dropAccounts`: the client did not come back in time.'),
+  deleted: z.number().optional().describe('Only in `dropAccounts`: a client or an operator deleted or replaced its queue.'),
   at: timestamp.nullable().describe('When the last one was dropped, other than by an operator.'),
 });
 
@@ -30,6 +33,18 @@ export const queueFacts = {
     .optional()
     .describe('Why the queue is not declared yet, or still has its previous settings.'),
 };
+
+export const dropAccountSchema = z.object({
+  name: z.string().describe('Its name in events and metrics.'),
+  origin: z.enum(['subscription', 'temporary']),
+  drops: dropTotal,
+});
+
+/** Leaves out the accounts without drops. */
+export const dropAccountsOf = ({ drops }: Pick<ServerContext, 'drops'>): DropAccount[] =>
+  (['subscription', 'temporary'] as const)
+    .map((origin) => ({ name: DROP_ACCOUNTS[origin], origin, drops: drops.of(DROP_ACCOUNTS[origin]) }))
+    .filter((account) => account.drops.at !== null);
 
 /** Returns a function that takes the name of a declared queue. */
 export function queueFactsIn({ broker, profile, drops, declarations: { whyNot } }: QueueReportDeps) {

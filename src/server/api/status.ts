@@ -14,6 +14,7 @@ import { listenerAddressesOf } from '../clients/listener-addresses.ts';
 import type { ServerContext } from '../context.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { declaredQueueSchema, queueReportsOf } from './declared-queues.ts';
+import { dropAccountSchema, dropAccountsOf } from './queue-facts.ts';
 import { forwardSchema, forwardReportsOf } from '../../features/forwards/server/forward-endpoints.ts';
 import { repositorySummaryFields } from '../../features/repositories/server/repository-endpoints.ts';
 import { serviceSchema } from '../../features/services/server/service-endpoints.ts';
@@ -128,6 +129,7 @@ export const statusEndpoint = endpoint({
     repositories: listOf(z.object(repositorySummaryFields)).optional(),
     forwards: listOf(forwardSchema).optional(),
     queues: listOf(declaredQueueSchema).optional(),
+    dropAccounts: listOf(dropAccountSchema).optional().describe('The drops of all temporary queues, and the messages that have ended with their durable subscription.'),
     amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z
       .object({
@@ -155,7 +157,8 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
   const { last } = server.takeovers;
   const forwards = forwardReportsOf(server);
   const queues = queueReportsOf(server);
-  const pairTime = forwards.length + queues.length === 0 ? null : connections.knownPairTime();
+  const dropAccounts = dropAccountsOf(server);
+  const pairTime = forwards.length + queues.length + dropAccounts.length === 0 ? null : connections.knownPairTime();
   const { lastAt } = server.recorder;
   const notResponding = unresponsivePaths();
   const { clients, queuedMessages } = connections.stats();
@@ -178,6 +181,7 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
     ...(views.length === 0 ? {} : { repositories: views.map(repositorySummary) }),
     ...(forwards.length === 0 ? {} : { forwards }),
     ...(queues.length === 0 ? {} : { queues }),
+    ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
     ...(report === null ? {} : { profile: report }),
     ...(pairTime === null ? {} : { pairTime }),

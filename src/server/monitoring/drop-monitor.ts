@@ -16,13 +16,18 @@ import {
 import { dropReasonsText } from '../../core/verdict/index.ts';
 import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
-import type { DropTotals } from '../../runtime/queues/index.ts';
+import { DROP_ACCOUNTS, type DropTotals } from '../../runtime/queues/index.ts';
 import { dropErrors } from '../errors.ts';
 import type { EventRecorder } from './event-recorder.ts';
 
 const POLL_MS = 10_000;
 /** Minimum interval between the reports for one queue, and for one forward. */
 const [QUEUE_MS, FORWARD_MS] = [600_000, 3_600_000] as const;
+
+const ACCOUNT_ORIGINS = new Map<string, QueueOrigin>([
+  [DROP_ACCOUNTS.subscription, 'subscription'],
+  [DROP_ACCOUNTS.temporary, 'temporary'],
+]);
 
 export type DropMonitorDeps = Readonly<{
   /** Returns the names of all declared queues. */
@@ -51,7 +56,7 @@ export class DropMonitor {
 
   /** Messages that queues and all dead letters have dropped in this process. Forwards have counters of their own. */
   get dropped(): number {
-    if (this.#timer !== null) for (const queue of this.#deps.queues()) this.#accountOf(queue);
+    if (this.#timer !== null) for (const queue of this.#names()) this.#accountOf(queue);
     return this.#dropped;
   }
 
@@ -61,12 +66,12 @@ export class DropMonitor {
     this.#timer?.();
     this.#timer = isServing ? this.#deps.clock.after(POLL_MS, () => this.#poll()) : null;
     this.#accounts.clear();
-    if (isServing) for (const queue of this.#deps.queues()) this.#accountOf(queue);
+    if (isServing) for (const queue of this.#names()) this.#accountOf(queue);
   }
 
-  /** Call this before a queue is deleted. Reports what it and its dead letters have dropped since the last report. */
-  flush(queue: string): void {
-    for (const name of [queue, deadLetterQueueOf(queue)]) this.#emit(name, 0);
+  /** Call this before the totals of a deleted queue are forgotten. Reports what it and its dead letters have dropped since the last report. */
+  flush(queue: string, origin?: QueueOrigin): void {
+    for (const name of [queue, deadLetterQueueOf(queue)]) this.#emit(name, 0, origin);
   }
 
   /** Returns the drops that the next event of this forward must report. */
@@ -74,9 +79,13 @@ export class DropMonitor {
     return this.#take(forwardQueueName(forward), FORWARD_MS);
   }
 
+  #names(): readonly string[] {
+    return [...this.#deps.queues(), ...ACCOUNT_ORIGINS.keys()];
+  }
+
   #poll(): void {
-    const { queues, clock } = this.#deps;
-    const declared = new Set(queues());
+    const { clock } = this.#deps;
+    const declared = new Set(this.#names());
     for (const queue of declared) if (!isForward(queue)) this.#emit(queue, QUEUE_MS);
     for (const queue of this.#accounts.keys())
       if (!declared.has(queue)) {
@@ -87,8 +96,8 @@ export class DropMonitor {
     this.#timer = clock.after(POLL_MS, () => this.#poll());
   }
 
-  #emit(queue: string, everyMs: number): void {
-    const drops = this.#take(queue, everyMs);
+  #emit(queue: string, everyMs: number, origin?: QueueOrigin): void {
+    const drops = this.#take(queue, everyMs, origin);
     const messages = totalOf(drops);
     if (messages === 0) return;
     const fields = { messages, client: '', queue, why: dropReasonsText(drops) };
@@ -96,7 +105,7 @@ export class DropMonitor {
   }
 
   /** Returns the drops since the last report if the next one is due, and logs them. */
-  #take(queue: string, everyMs: number): Drops {
+  #take(queue: string, everyMs: number, origin?: QueueOrigin): Drops {
     const { clock, log, originOf } = this.#deps;
     const account = this.#accountOf(queue);
     // The event of the operator's command reports a purge.
@@ -109,7 +118,7 @@ export class DropMonitor {
       eachReason((reason) => account.total[reason]),
     );
     const count = countWithNoun(totalOf(drops), 'message');
-    const todo = remediesFor(queue, drops, originOf(queue));
+    const todo = remediesFor(queue, drops, origin ?? ACCOUNT_ORIGINS.get(queue) ?? originOf(queue));
     const text = dropErrors.LS_QUEUE_DROPPED(queue, count, dropReasonsText(drops), todo);
     log.write({ level: 'warn', code: 'LS_QUEUE_DROPPED', text });
     return drops;
@@ -176,6 +185,8 @@ function remediesFor(queue: string, drops: Drops, origin: QueueOrigin = 'profile
     expired: 'Publish with a longer expiry',
     age: `Raise ${keys}.ageMax`,
     disk: 'Free disk space on both servers',
+    abandoned: origin === 'temporary' ? 'Use a named queue for replies that must wait longer' : 'Raise mqtt.sessionExpiryMax',
+    deleted: 'If these messages matter, read them before the queue or subscription is deleted or changed',
   };
   return DROP_REASONS.flatMap((reason) => (drops[reason] > 0 ? (remedies[reason] ?? []) : [])).join('. ');
 }

@@ -277,6 +277,8 @@ export class DestinationServer {
     const mqtt = { ...defaultOptions, ...this.#settings.mqtt };
     this.serving = new ConnectionHarness(this.#settings.mqtt, broker, {
       clock,
+      // With this, every user is known.
+      access: { certificateNames: 'any' },
       plugins: [
         createExpirySweep,
         (context) => {

@@ -327,7 +327,7 @@ export class Groups implements GroupDispatch {
   }
 
   /** Lets the queue get the messages of its topics, and makes the subscribers of its address its members. */
-  #subscribeFilters(group: Group, { settings }: DeclaredQueue): void {
+  #subscribeFilters(group: Group, { settings, terms }: DeclaredQueue): void {
     const { filter: address } = group.names;
     const plain: Session[] = [];
     this.#tree.match(address, (subscriber, subscription) => {
@@ -337,7 +337,8 @@ export class Groups implements GroupDispatch {
       this.#tree.delete(address, session);
       group.join(session, required(session.subscriptions.get(address), 'a subscription in the tree'), null);
     }
-    for (const filter of [address, ...settings.filters]) this.#tree.set(filter, group, null);
+    const topics = terms?.isSuspended === true ? [] : settings.filters;
+    for (const filter of [address, ...topics]) this.#tree.set(filter, group, null);
   }
 
   #groupOf(names: SharedFilter): Group {

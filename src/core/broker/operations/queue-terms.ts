@@ -27,16 +27,19 @@ export type QueueTerms = Readonly<{
   keepsExpired?: boolean | undefined;
   /** Pair time (ms) since which no client has used the queue. See the operation `markUnused`. */
   unusedSince?: number | undefined;
+  /** The subscription keeps its messages, but collects no more, because the rules did not allow its topic. */
+  isSuspended?: boolean | undefined;
 }>;
 
 const FLAG = new Uint8Array(0);
 
 /**
  * Writes u8 origin, then optional fields (see optional-fields.ts): 1 container, user (empty: none); 2 name of the
- * subscription, u8 1: global; 3 the selector in UTF-8; 4 no-local; 5 keeps expired messages; 6 u64 unusedSince.
+ * subscription, u8 1: global; 3 the selector in UTF-8; 4 no-local; 5 keeps expired messages; 6 u64 unusedSince; 7
+ * suspended.
  */
 export function encodeTerms(writer: ByteWriter, origin: QueueOrigin, terms: QueueTerms = {}): void {
-  const { owner, subscription, selector, isNoLocal, keepsExpired, unusedSince } = terms;
+  const { owner, subscription, selector, isNoLocal, keepsExpired, unusedSince, isSuspended } = terms;
   const field = (): ByteWriter => new ByteWriter(64);
   encodeOptionalFields(writer.u8(ORIGINS.indexOf(origin)), [
     owner &&
@@ -53,14 +56,15 @@ export function encodeTerms(writer: ByteWriter, origin: QueueOrigin, terms: Queu
     isNoLocal === true ? FLAG : undefined,
     keepsExpired === true ? FLAG : undefined,
     unusedSince === undefined ? undefined : field().u64(unusedSince).take(),
+    isSuspended === true ? FLAG : undefined,
   ]);
 }
 
 export function decodeTerms(reader: ByteReader): Readonly<{ origin: QueueOrigin; terms?: QueueTerms }> {
   const origin = required(ORIGINS[reader.u8()], 'a known origin of a queue');
-  const fields = decodeOptionalFields(reader, 6);
+  const fields = decodeOptionalFields(reader, 7);
   if (fields.length === 0) return { origin };
-  const [owner, subscription, selector, isNoLocal, keepsExpired, unusedSince] = fields;
+  const [owner, subscription, selector, isNoLocal, keepsExpired, unusedSince, isSuspended] = fields;
   const terms: QueueTerms = {
     owner: read(owner, (field) => ({ container: field.text(), user: field.text() || null })),
     subscription: read(subscription, (field) => ({ name: field.text(), isGlobal: field.u8() === 1 })),
@@ -68,6 +72,7 @@ export function decodeTerms(reader: ByteReader): Readonly<{ origin: QueueOrigin;
     isNoLocal: read(isNoLocal, () => true),
     keepsExpired: read(keepsExpired, () => true),
     unusedSince: read(unusedSince, (field) => field.u64()),
+    isSuspended: read(isSuspended, () => true),
   };
   return { origin, terms };
 }

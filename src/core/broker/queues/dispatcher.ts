@@ -416,7 +416,11 @@ export class Dispatcher implements DeliveryOwner {
     for (const [member, consumer] of this.#attached)
       mayFit ||= consumer.fits(this.#deliveryFor(member, queued));
     if (mayFit) this.#oversized.push(available);
-    else if (source.markLeaving(queued.number)) this.#settlements.remove(source, queued.number);
+    else if (source.markLeaving(queued.number)) {
+      this.#settlements.remove(source, queued.number);
+      // Only MQTT says that such a message counts as delivered.
+      if (source.isScheduled) this.#context.dropped(1);
+    }
   }
 
   #requeueOversized(): void {

@@ -96,27 +96,29 @@ export class AmqpProtocol implements Protocol, AmqpService {
     this.#gate.end();
   }
 
-  /** Ends the links and durable subscriptions that the rules no longer allow, and those of removed users. */
+  /** Ends the links that the rules no longer allow, and suspends such durable subscriptions. Their messages stay. */
   *reviewAccess(warn: (code: string, text: string) => void): Generator<number> {
     const { broker, clientAdmission, destinations, deliverReady } = this.#context;
     const { access } = clientAdmission;
     for (const client of this.#containers.all()) yield* client.reviewAccess();
     if (this.size > 0) deliverReady();
-    for (const { name, origin, opId, terms, settings } of broker.queues.all()) {
+    for (const { name } of broker.queues.all()) {
+      // The queue may have changed since the review began.
+      const queue = broker.queues.get(name);
+      if (queue === null) continue;
+      const { origin, terms, settings } = queue;
       const [filter] = settings.filters;
       if (origin !== 'subscription' || terms?.owner === undefined || filter === undefined) continue;
       // Other users may need a global subscription, and each of its links is checked.
       if (terms.subscription?.isGlobal === true) continue;
       const { user, container: clientId } = terms.owner;
       const identity = { type: 'admitted', user, clientId, loginMethod: { kind: 'none' } } as const;
-      const isAllowed = (user === null || access.isKnown(user)) && access.maySubscribe(identity, filter);
-      // The queue may have been replaced since the review began.
-      if (!isAllowed && broker.queues.get(name)?.opId === opId) {
+      if (terms.isSuspended !== true && !access.maySubscribe(identity, filter)) {
         warn(
           'LS_ACCESS_UNSUBSCRIBED',
           accessErrors.LS_ACCESS_UNSUBSCRIBED(describeClient(user, clientId), filter),
         );
-        destinations().remove(name, () => undefined);
+        destinations().suspend(queue);
       }
       yield 1;
     }

@@ -120,7 +120,9 @@ function subscribe(request: Request, deps: ConsumerDeps, whenInUse?: (why: Refus
   // All users share a global subscription, and another topic would empty it.
   const stored = host.context.destinations().findSubscription(subscription);
   const denied = stored === null ? null : host.addressing.checkStored(stored.filter);
-  if (denied !== null) return link.close(host.report(denied));
+  // The owner may move its own subscription to a topic that the rules allow.
+  const mayMove = denied?.code === 'LS_AMQP_DENIED' && !subscription.isGlobal && stored?.filter !== destination.address;
+  if (denied !== null && !mayMove) return link.close(host.report(denied));
   const callbacks = openCallbacks(host, link, (handle) => {
     const node = { destination, handle, subscription };
     const consumer = new Consumer(link, node, false, deps);

@@ -10,10 +10,13 @@ import {
 } from '../../../../src/core/access/index.ts';
 import { amqpTarget, PROTOCOL_HEADER } from '../../../../src/core/amqp/index.ts';
 import type { Op } from '../../../../src/core/broker/index.ts';
+import { queueText } from '../../../../src/core/verdict/index.ts';
 import type { PasswordHashing } from '../../../../src/ports/index.ts';
 import type { AccessOptions } from '../../../../src/runtime/access/index.ts';
 import type { AmqpOptions } from '../../../../src/runtime/connections/index.ts';
+import { queueReportsOf } from '../../../../src/server/api/declared-queues.ts';
 import { AmqpPair, textMessage, type FrameClient } from '../../../support/memory/amqp-pair.ts';
+import { publish } from '../../../support/memory/broker-harness.ts';
 import { accessTo } from '../../../support/memory/connection-harness.ts';
 
 const SALT = Buffer.from('a salt of 16 byt');
@@ -63,6 +66,9 @@ async function loggedIn(pair: AmqpPair, name: string, containerId = name): Promi
   expect((await client.answers()).slice(1)).toEqual(['outcome ok', 'open', 'begin']);
   return client;
 }
+
+const reportsOf = ({ server: { broker, drops, declarations } }: AmqpPair) =>
+  queueReportsOf({ broker, drops, declarations, profile: { queues: {}, forwards: {} } as never });
 
 async function mechanismsOf(pair: AmqpPair): Promise<string[]> {
   const client = pair.dial();
@@ -175,28 +181,55 @@ test('a temporary queue needs no rule, and no rule or spelling lets another user
   expect(bob.bodies).toEqual(['re']);
 });
 
-test('a removed rule ends the links and durable subscriptions that needed it', async () => {
+test('a removed rule ends links and suspends durable subscriptions, which keep their messages for when it is back', async () => {
   const pair = await guarded();
-  await pair.commit(rule('both', 'a'), rule('both', 'b'));
+  await pair.commit(rule('subscribe', 'a'), rule('publish', 'a'), rule('both', 'b'));
   const client = await loggedIn(pair, 'ann');
   client.detach(await client.receiver('topic://a', DURABLE, { name: 'away' }), false);
   await client.receiver('topic://b', DURABLE, { name: 'stays' });
   await client.receiver('topic://a');
-  await client.sender('topic://a');
-  await pair.commit(rule('both', 'a', 'removeRule'));
+  await client.sendAll(await client.sender('topic://a'), ['before']);
+  await pair.commit(rule('both', 'c'), rule('subscribe', 'a', 'removeRule'), rule('publish', 'a', 'removeRule'));
   expect(await client.answers()).toEqual(
     [2, 3].map((link) => `detach h${link} closed amqp:unauthorized-access`),
   );
-  expect(pair.server.broker.queues.all().map(({ settings }) => settings.filters)).toEqual([['b']]);
+  await pair.takeOver('switchover');
+  await pair.commit(publish('a', 'denied'));
+  const back = await loggedIn(pair, 'ann');
+  await back.receiver('topic://a', DURABLE, { name: 'away' });
+  expect(back.last('detach').error?.condition).toBe('amqp:unauthorized-access');
+  expect(reportsOf(pair).map(queueText)).toEqual([
+    expect.stringMatching(/^1 message.*collects nothing until the rules allow its topic/),
+    '0 messages; 0 readers',
+  ]);
+  await pair.commit(rule('both', 'a'));
+  await back.consume('topic://a', DURABLE, { name: 'away' });
+  await back.sendAll(await back.sender('topic://a'), ['after']);
+  expect(back.bodies).toEqual(['before', 'after']);
 });
 
-test('a removed user is disconnected for good, and loses its subscriptions', async () => {
+test('the first rule deletes no message, and the owner can move a suspended subscription to an allowed topic', async () => {
   const pair = await guarded();
   const client = await loggedIn(pair, 'ann');
+  await client.receiver('topic://plant/#', DURABLE, { name: 's' });
+  await pair.commit(publish('plant/7', 'kept'));
+  await pair.commit(rule('both', 'plant/7'));
+  await pair.commit(publish('plant/8', 'denied'));
+  expect(pair.lengthOf('subscription#ann#s')).toBe(1);
+  await client.receiver('topic://plant/7', DURABLE, { name: 's' });
+  expect([pair.lengthOf('subscription#ann#s'), pair.server.drops.of('subscription#').deleted]).toEqual([0, 1]);
+});
+
+test('a removed user is disconnected for good, and its subscription goes to the next user of its client ID', async () => {
+  const pair = await guarded();
+  const client = await loggedIn(pair, 'ann', 'till');
   await client.receiver('topic://a', DURABLE, { name: 's' });
+  await client.sendAll(await client.sender('topic://a'), ['kept']);
   await pair.commit(access({ type: 'removeUser', name: 'ann' }));
   expect(await client.answers()).toEqual(['close amqp:unauthorized-access']);
-  expect(pair.server.broker.queues.all()).toEqual([]);
+  const bob = await loggedIn(pair, 'bob', 'till');
+  await bob.consume('topic://a', DURABLE, { name: 's' });
+  expect([bob.bodies, pair.server.broker.queues.all()[0]?.terms?.owner?.user]).toEqual([['kept'], 'bob']);
 });
 
 test("another user with the same client ID gets neither a user's subscription nor its silent connection", async () => {
