@@ -99,7 +99,9 @@ const perRow =
       const [found, labels] = [value(row, now), { [label]: row.name }];
       if (typeof found === 'number') return [[labels, found]];
       // Only the rows of `dropAccounts` can have the last two reasons.
-      const reasons = DROP_REASONS.filter((reason) => (reason !== 'abandoned' && reason !== 'deleted') || row.name.endsWith('#'));
+      const reasons = DROP_REASONS.filter(
+        (reason) => (reason !== 'abandoned' && reason !== 'deleted') || row.name.endsWith('#'),
+      );
       return found === null ? [] : reasons.map((reason) => [{ ...labels, reason }, found[reason] ?? 0]);
     });
 
@@ -145,7 +147,9 @@ function queueMetrics(): readonly Metric[] {
     counter(
       'queue_drops',
       'Messages dropped since the queue was created, by reason. The queue `temp/#` stands for all temporary queues, and `subscription#` for the durable subscriptions that have ended.',
-      perRow('queue', ({ queues = [], dropAccounts = [] }) => [...queues, ...dropAccounts])(({ drops }) => drops ?? null),
+      perRow('queue', ({ queues = [], dropAccounts = [] }) => [...queues, ...dropAccounts])(
+        ({ drops }) => drops ?? null,
+      ),
     ),
     counter(
       'queue_dead_letter_drops',

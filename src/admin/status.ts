@@ -1,6 +1,12 @@
 /** Defines the status that a server reports. */
 import { serves } from '../core/pair/index.ts';
-import type { DropAccount, ForwardReport, ProfileReport, QueueReport, ReportedStatus } from '../core/verdict/index.ts';
+import type {
+  DropAccount,
+  ForwardReport,
+  ProfileReport,
+  QueueReport,
+  ReportedStatus,
+} from '../core/verdict/index.ts';
 import type { FloatingAddressStatus, ServiceView } from '../features/services/runtime/index.ts';
 import type { RepositorySummary } from './repository-summary.ts';
 

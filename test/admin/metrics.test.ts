@@ -129,7 +129,12 @@ test('forwards have metrics on the active server', () => {
 
 test('drops are counted by reason', () => {
   const both = { drops: dropped({ expired: 2 }, 1), deadLetterDrops: dropped({ disk: 3 }, 1) };
-  const status = { ...active, forwards: [{ ...CONNECTED, ...both }], queues: [{ ...ORDERS, ...both }], dropAccounts: [{ name: 'temp/#', origin: 'temporary', drops: dropped({ abandoned: 4 }, 1) } as const] };
+  const status = {
+    ...active,
+    forwards: [{ ...CONNECTED, ...both }],
+    queues: [{ ...ORDERS, ...both }],
+    dropAccounts: [{ name: 'temp/#', origin: 'temporary', drops: dropped({ abandoned: 4 }, 1) } as const],
+  };
   expect(metricsText(measured(status)).match(/^.*reason=.* [1-9]$/gm)).toEqual([
     'lockstep_queue_drops_total{queue="orders",reason="expired"} 2',
     'lockstep_queue_drops_total{queue="temp/#",reason="abandoned"} 4',

@@ -51,7 +51,8 @@ test('a confirmation ignores case and spaces, and names the flag only without a 
 });
 
 test('a watch warns of a queue that does not exist', async () => {
-  const warning = (filter: string) => queueWarning(filter, { get: () => Promise.resolve({ ...page, details: null }) } as never);
+  const warning = (filter: string) =>
+    queueWarning(filter, { get: () => Promise.resolve({ ...page, details: null }) } as never);
   for (const filter of ['$queue/e', '$queue/#', 'plant/1']) expect(await warning(filter)).toBe(null);
   expect(await warning('$queue/nope')).toMatch(/^there is no queue nope/);
   expect(await warning('$queue/DLQ.e')).toMatch(/--dead-letters/);

@@ -45,8 +45,12 @@ test.skipIf(released === null)(
     const amqp = rhea.create_container().connect({ host: '127.0.0.1', port, reconnect: false });
     await once(amqp, 'disconnected');
     expect(amqp.is_remote_open()).toBe(false);
-    expect((await pair.run('status', 'primary')).output).toMatch(
-      /PROTECTED[^]*AMQP clients are not served yet: the secondary has release 0\.3\.0.* Upgrade it\./,
+    const status = await pair.run('status', 'primary');
+    expect(status.output.replace(/\s+/g, ' ')).toMatch(
+      /verdict protected protected .* AMQP not served yet: the other server has release 0\.3\.0.* Upgrade it/,
+    );
+    expect((await pair.run('status', 'primary', ['--nagios'])).output).toMatch(
+      /WARNING.*AMQP clients are not served yet: the secondary has release 0\.3\.0/,
     );
     expect(await create()).toEqual({
       code: 5,

@@ -83,8 +83,13 @@ const OPTIONAL_ROWS: readonly Row[] = [
   ],
   [
     'queues',
-    ({ queues = [], dropAccounts = [] }) => [...queues.map((row) => `${quoteClientId(row.name)}: ${queueText(row)}`), ...dropAccounts.map(dropAccountText)].join('. '),
+    ({ queues = [], dropAccounts = [] }) =>
+      [
+        ...queues.map((row) => `${quoteClientId(row.name)}: ${queueText(row)}`),
+        ...dropAccounts.map(dropAccountText),
+      ].join('. '),
   ],
+  ['AMQP', ({ amqpWaits }) => (amqpWaits === undefined ? '' : `not served yet: ${amqpWaits}`)],
   ['forwards', ({ forwards = [] }) => forwards.map(forwardStatusText).join('. ')],
 ];
 

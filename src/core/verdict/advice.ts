@@ -7,7 +7,14 @@ import { countText, otherServer, shellQuote, type ServerName } from '../../base/
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
 import { profileProblems, type ProfileReport } from './profile-report.ts';
-import { dropAccountText, isQueueReportFull, queueText, type DropAccount, type QueueFacts, type QueueReport } from './queue-report.ts';
+import {
+  dropAccountText,
+  isQueueReportFull,
+  queueText,
+  type DropAccount,
+  type QueueFacts,
+  type QueueReport,
+} from './queue-report.ts';
 
 /** A monitor warns of a forward that has been stuck for this long. */
 const STUCK_MS = 5 * 60_000;
@@ -206,7 +213,11 @@ function forwardProblem(forward: ForwardReport, now: number): Problem[] {
 function queueProblem(queue: QueueReport, now: number): Problem[] {
   const { name, state, deadLetters } = queue;
   const isWarning = state === 'waits' || isQueueReportFull(queue);
-  return isWarning || state === 'leftOver' || deadLetters > 0 || queue.isSuspended === true || needsAttention(queue, now)
+  return isWarning ||
+    state === 'leftOver' ||
+    deadLetters > 0 ||
+    queue.isSuspended === true ||
+    needsAttention(queue, now)
     ? [{ command: 'queue list', text: `Queue ${shellQuote(name)}: ${queueText(queue)}.`, isWarning }]
     : [];
 }

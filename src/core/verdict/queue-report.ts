@@ -30,7 +30,9 @@ const DROP_TEXTS = {
 type DropReason = keyof typeof DROP_TEXTS;
 type LaterReason = 'abandoned' | 'deleted';
 /** Older releases don't have the later reasons. */
-type Drops = Readonly<Record<Exclude<DropReason, LaterReason>, number> & { [Reason in LaterReason]?: number | undefined }>;
+type Drops = Readonly<
+  Record<Exclude<DropReason, LaterReason>, number> & { [Reason in LaterReason]?: number | undefined }
+>;
 /**
  * Since the queue was created. `purged`: deleted by operators, which needs no attention. `at`: pair time (ms) of the
  * last other drop; null if there was none.

@@ -29,7 +29,8 @@ export function dropAccountOf(queue: string, queues: Pick<Broker['queues'], 'get
   const name = isDeadLetterQueue(queue) ? queue.slice(deadLetterQueueOf('').length) : queue;
   if (name.startsWith(DROP_ACCOUNTS.subscription)) return DROP_ACCOUNTS.subscription;
   // An operator can give an ordinary queue the name of a temporary one.
-  const isTemporary = name.startsWith(TEMPORARY_PREFIX) && (queues.get(name)?.origin ?? 'temporary') === 'temporary';
+  const isTemporary =
+    name.startsWith(TEMPORARY_PREFIX) && (queues.get(name)?.origin ?? 'temporary') === 'temporary';
   return isTemporary ? DROP_ACCOUNTS.temporary : null;
 }
 

@@ -227,7 +227,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#changes.whenSettled(name, () => {
       const found = this.#queueOf(name);
       if (found === null) return done(refusals.noSubscription());
-      const refusal = this.#whyNotOwner(found, subscription) ?? (this.#uses.has(name) ? refusals.inUse() : null);
+      const refusal =
+        this.#whyNotOwner(found, subscription) ?? (this.#uses.has(name) ? refusals.inUse() : null);
       if (refusal !== null) return done(refusal);
       this.remove(name, () => done(null));
     });

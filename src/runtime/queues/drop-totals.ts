@@ -2,7 +2,15 @@
  * How many messages each declared queue has dropped since it was created. Both servers keep this in their replicated
  * metadata. Temporary queues share one total.
  */
-import { deadLetterQueueOf, DROP_REASONS, NO_DROPS, totalOf, type Broker, type DeclaredQueueView, type Drops } from '../../core/broker/index.ts';
+import {
+  deadLetterQueueOf,
+  DROP_REASONS,
+  NO_DROPS,
+  totalOf,
+  type Broker,
+  type DeclaredQueueView,
+  type Drops,
+} from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
 import { DROP_ACCOUNTS, dropAccountOf } from './client-queues.ts';
@@ -16,7 +24,10 @@ export type DropTotal = Drops & Readonly<{ at: number | null }>;
 const NONE: DropTotal = { ...NO_DROPS, at: null };
 
 export type DropTotalsDeps = Pick<ConnectionContext, 'clock' | 'pairClock' | 'proposeLater' | 'isDraining'> &
-  Readonly<{ broker: Pick<Broker, 'drops' | 'queues'>; metadata: Pick<ReplicatedMetadata, 'read' | 'operation'> }>;
+  Readonly<{
+    broker: Pick<Broker, 'drops' | 'queues'>;
+    metadata: Pick<ReplicatedMetadata, 'read' | 'operation'>;
+  }>;
 
 export class DropTotals implements BrokerPlugin {
   /** Called before the totals of a client's queue are forgotten, if it has any. */
@@ -100,7 +111,8 @@ export class DropTotals implements BrokerPlugin {
     if (!this.#isActive) return;
     const { broker, pairClock } = this.#deps;
     for (const [name, drops] of broker.drops.take()) {
-      const queue = dropAccountOf(name, broker.queues) === DROP_ACCOUNTS.temporary ? DROP_ACCOUNTS.temporary : name;
+      const queue =
+        dropAccountOf(name, broker.queues) === DROP_ACCOUNTS.temporary ? DROP_ACCOUNTS.temporary : name;
       const total = { ...this.#totalOf(queue) };
       if (totalOf(drops) > drops.purged) total.at = pairClock.now();
       for (const reason of DROP_REASONS) total[reason] += drops[reason];

@@ -29,7 +29,12 @@ export const declaredQueueSchema = z.object({
     .boolean()
     .optional()
     .describe('With leftOver: the servers have different `queues`, so the other one may still have it.'),
-  isSuspended: z.boolean().optional().describe('A durable subscription that keeps its messages but collects none, because the rules did not allow its topic.'),
+  isSuspended: z
+    .boolean()
+    .optional()
+    .describe(
+      'A durable subscription that keeps its messages but collects none, because the rules did not allow its topic.',
+    ),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,

@@ -17,7 +17,10 @@ const dropTotal = z.object({
   disk: z.number().describe('The disk of a server was nearly full.'),
   purged: z.number().optional().describe('An operator has deleted it. Absent in older releases.'),
   abandoned: z.number().optional().describe('Only in `dropAccounts`: the client did not come back in time.'),
-  deleted: z.number().optional().describe('Only in `dropAccounts`: a client or an operator deleted or replaced its queue.'),
+  deleted: z
+    .number()
+    .optional()
+    .describe('Only in `dropAccounts`: a client or an operator deleted or replaced its queue.'),
   at: timestamp.nullable().describe('When the last one was dropped, other than by an operator.'),
 });
 

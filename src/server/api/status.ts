@@ -129,7 +129,11 @@ export const statusEndpoint = endpoint({
     repositories: listOf(z.object(repositorySummaryFields)).optional(),
     forwards: listOf(forwardSchema).optional(),
     queues: listOf(declaredQueueSchema).optional(),
-    dropAccounts: listOf(dropAccountSchema).optional().describe('The drops of all temporary queues, and the messages that have ended with their durable subscription.'),
+    dropAccounts: listOf(dropAccountSchema)
+      .optional()
+      .describe(
+        'The drops of all temporary queues, and the messages that have ended with their durable subscription.',
+      ),
     amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z
       .object({
@@ -158,7 +162,8 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
   const forwards = forwardReportsOf(server);
   const queues = queueReportsOf(server);
   const dropAccounts = dropAccountsOf(server);
-  const pairTime = forwards.length + queues.length + dropAccounts.length === 0 ? null : connections.knownPairTime();
+  const pairTime =
+    forwards.length + queues.length + dropAccounts.length === 0 ? null : connections.knownPairTime();
   const { lastAt } = server.recorder;
   const notResponding = unresponsivePaths();
   const { clients, queuedMessages } = connections.stats();

@@ -185,7 +185,10 @@ function remediesFor(queue: string, drops: Drops, origin: QueueOrigin = 'profile
     expired: 'Publish with a longer expiry',
     age: `Raise ${keys}.ageMax`,
     disk: 'Free disk space on both servers',
-    abandoned: origin === 'temporary' ? 'Use a named queue for replies that must wait longer' : 'Raise mqtt.sessionExpiryMax',
+    abandoned:
+      origin === 'temporary'
+        ? 'Use a named queue for replies that must wait longer'
+        : 'Raise mqtt.sessionExpiryMax',
     deleted: 'If these messages matter, read them before the queue or subscription is deleted or changed',
   };
   return DROP_REASONS.flatMap((reason) => (drops[reason] > 0 ? (remedies[reason] ?? []) : [])).join('. ');

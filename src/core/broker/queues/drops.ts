@@ -12,14 +12,32 @@
  *     abandoned  its subscription or temporary queue has ended, because the client did not come back
  *     deleted    a client or an operator has deleted or replaced its subscription or temporary queue
  */
-export const DROP_REASONS = ['full', 'tooLarge', 'expired', 'age', 'disk', 'purged', 'abandoned', 'deleted'] as const;
+export const DROP_REASONS = [
+  'full',
+  'tooLarge',
+  'expired',
+  'age',
+  'disk',
+  'purged',
+  'abandoned',
+  'deleted',
+] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 export type Drops = Readonly<Record<DropReason, number>>;
 
 /** Why a message is refused. `unknown`: its topic names a queue that does not exist. */
 export type QueueRefusal = 'unknown' | 'tooLarge';
 
-export const NO_DROPS: Drops = { full: 0, tooLarge: 0, expired: 0, age: 0, disk: 0, purged: 0, abandoned: 0, deleted: 0 };
+export const NO_DROPS: Drops = {
+  full: 0,
+  tooLarge: 0,
+  expired: 0,
+  age: 0,
+  disk: 0,
+  purged: 0,
+  abandoned: 0,
+  deleted: 0,
+};
 
 export const totalOf = (drops: Drops): number => DROP_REASONS.reduce((sum, reason) => sum + drops[reason], 0);
 

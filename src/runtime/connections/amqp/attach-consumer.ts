@@ -121,7 +121,8 @@ function subscribe(request: Request, deps: ConsumerDeps, whenInUse?: (why: Refus
   const stored = host.context.destinations().findSubscription(subscription);
   const denied = stored === null ? null : host.addressing.checkStored(stored.filter);
   // The owner may move its own subscription to a topic that the rules allow.
-  const mayMove = denied?.code === 'LS_AMQP_DENIED' && !subscription.isGlobal && stored?.filter !== destination.address;
+  const mayMove =
+    denied?.code === 'LS_AMQP_DENIED' && !subscription.isGlobal && stored?.filter !== destination.address;
   if (denied !== null && !mayMove) return link.close(host.report(denied));
   const callbacks = openCallbacks(host, link, (handle) => {
     const node = { destination, handle, subscription };

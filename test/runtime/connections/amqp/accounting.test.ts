@@ -19,7 +19,9 @@ async function monitored(mqtt: Partial<typeof defaultMqtt> = {}) {
     ...{ clock: pair.clock, drops, metadata, log: { write: () => undefined } },
     queues: () => broker.queues.all().map(({ name }) => name),
     originOf: (name) => broker.queues.get(name)?.origin,
-    recorder: { emit: (event) => (events.push(describeEvent(event)), { ...event, at: 0, server: 'primary' }) },
+    recorder: {
+      emit: (event) => (events.push(describeEvent(event)), { ...event, at: 0, server: 'primary' }),
+    },
   });
   drops.onEnded = ({ name, origin }) => monitor.flush(name, origin);
   monitor.update(true);

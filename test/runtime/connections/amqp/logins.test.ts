@@ -189,7 +189,11 @@ test('a removed rule ends links and suspends durable subscriptions, which keep t
   await client.receiver('topic://b', DURABLE, { name: 'stays' });
   await client.receiver('topic://a');
   await client.sendAll(await client.sender('topic://a'), ['before']);
-  await pair.commit(rule('both', 'c'), rule('subscribe', 'a', 'removeRule'), rule('publish', 'a', 'removeRule'));
+  await pair.commit(
+    rule('both', 'c'),
+    rule('subscribe', 'a', 'removeRule'),
+    rule('publish', 'a', 'removeRule'),
+  );
   expect(await client.answers()).toEqual(
     [2, 3].map((link) => `detach h${link} closed amqp:unauthorized-access`),
   );
@@ -217,7 +221,9 @@ test('the first rule deletes no message, and the owner can move a suspended subs
   await pair.commit(publish('plant/8', 'denied'));
   expect(pair.lengthOf('subscription#ann#s')).toBe(1);
   await client.receiver('topic://plant/7', DURABLE, { name: 's' });
-  expect([pair.lengthOf('subscription#ann#s'), pair.server.drops.of('subscription#').deleted]).toEqual([0, 1]);
+  expect([pair.lengthOf('subscription#ann#s'), pair.server.drops.of('subscription#').deleted]).toEqual([
+    0, 1,
+  ]);
 });
 
 test('a removed user is disconnected for good, and its subscription goes to the next user of its client ID', async () => {
