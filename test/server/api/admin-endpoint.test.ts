@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { EndpointHarness } from './endpoint-harness.ts';
 
-const profile = { triggers: { night: {} }, mqtt: { packetSizeMax: 1_000 } };
+const emptyBroker = { sessionOf: () => null, queues: { all: () => [] } };
+const profile = { triggers: { night: {} }, mqtt: { packetSizeMax: 1_000 }, amqp: { messageSizeMax: 1_000 } };
 const mute = { type: 'mute', name: 'night', forMs: 60_000, why: 'a test' } as const;
 
 test('a standby refuses what only the active server does, and tells nothing of it', async () => {
@@ -26,7 +27,7 @@ test('a server that is about to open its ports does what it is asked once they a
     pair.takesClients = true;
     return isSo();
   };
-  const broker = { sessionOf: () => null };
+  const broker = emptyBroker;
   const server = new EndpointHarness({ pair, status: { waitUntil }, broker });
   expect(await server.request('POST /clients', { type: 'end', clientId: 'c' })).toMatchObject({
     code: 'LS_CLIENT_UNKNOWN',
@@ -37,7 +38,7 @@ test('an order is told with the name of who gave it, its reason and what came of
   const server = new EndpointHarness({
     profile,
     triggers: { sendTest: async () => null },
-    broker: { sessionOf: () => null },
+    broker: emptyBroker,
   });
   await server.request('POST /clients', { type: 'end', clientId: 'x'.repeat(1_000) });
   expect(server.events).toMatchObject([

@@ -24,6 +24,7 @@ export class EndpointHarness {
       clientWaits: { ofEach: async () => () => null },
       settings: { refuseIfBusy: () => undefined, activateSaved: async () => undefined, differs: () => false },
       amqp: { size: 0, clients: () => [], clientsOf: () => [] },
+      connections: { connectionOf: () => null },
       awayTimes: { isUnknown: () => false },
       log: { write: () => undefined },
       ...context,

@@ -16,6 +16,7 @@ function routesWith(adminPort: number): ApiRoutes {
     peer: { host: '127.0.0.1', adminPort },
     services: {},
     mqtt: { packetSizeMax: 1_000 },
+    amqp: { messageSizeMax: 1_000 },
   };
   const server = { profile } as unknown as ServerContext; // The test needs no other part.
   return proxyRoutes(routesOf(server), server);
