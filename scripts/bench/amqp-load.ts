@@ -19,12 +19,14 @@ const PREFETCH = 1_000;
 const TIMED_EACH = 16;
 const ID_DIGITS = 10;
 
-/** `batch`: the number of messages in a transaction, which replaces the window; null without transactions. */
 export type AmqpShape = Readonly<{
   producers: number;
   window: number;
   payload: number;
+  /** The number of messages in a transaction, which replaces the window; null without transactions. */
   batch: number | null;
+  /** The number of messages to send without transactions and consumers. */
+  backlog?: number;
 }>;
 
 export type AmqpLoadDeps = Readonly<{
@@ -49,12 +51,11 @@ export class AmqpLoad {
   constructor(deps: AmqpLoadDeps, shape: AmqpShape) {
     this.#deps = deps;
     this.#shape = shape;
-    for (let n = 0; n < shape.producers; n += 1)
-      this.#connect(`consumer-${n}`, (consumer) =>
-        this.#consume(consumer, n, () =>
-          this.#connect(`producer-${n}`, (producer) => this.#produce(producer, n)),
-        ),
-      );
+    for (let n = 0; n < shape.producers; n += 1) {
+      const produce = (): void => this.#connect(`producer-${n}`, (producer) => this.#produce(producer, n));
+      if (shape.backlog !== undefined) produce();
+      else this.#connect(`consumer-${n}`, (consumer) => this.#consume(consumer, n, produce));
+    }
   }
 
   /** True if every message that was sent has been accepted and received. */
@@ -118,7 +119,7 @@ export class AmqpLoad {
 
   #produce(client: AmqpClient, n: number): void {
     const { addressOf, name, now } = this.#deps;
-    const { window, payload, batch } = this.#shape;
+    const { window, payload, batch, backlog } = this.#shape;
     const next = messagesOf(`ID:${name}:${n}-`, addressOf(n), payload);
     /** A discharge must not overtake messages that wait for credit. */
     let onCredit: (() => void) | null = null;
@@ -128,7 +129,7 @@ export class AmqpLoad {
       { target: amqpTarget({ address: addressOf(n), durable: 1 }), senderSettleMode: 'unsettled' },
     );
     const send = (): void => {
-      if (!this.#isSending) return;
+      if (!this.#isSending || this.counts.sent === backlog) return;
       const sentAt = (this.counts.sent += 1) % TIMED_EACH === 0 ? now() : null;
       client.send(link, next(), (outcome) => this.#onOutcome(outcome, 1, sentAt, send));
     };

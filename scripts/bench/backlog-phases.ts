@@ -6,7 +6,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { freePorts } from '../../test/support/free-ports.ts';
 import type { PairUnderTest } from '../../test/support/processes/pair.ts';
+import { withAmqpLoad } from './amqp-sockets.ts';
 import { aloneRoles, unstartedPair } from './brokers.ts';
 import { publishAll, served, subscribed, takeAll } from './mqtt-load.ts';
 import { memoryMiB, watch } from './processes.ts';
@@ -18,6 +20,8 @@ export type BacklogOptions = Readonly<{
   size: number;
   isKilled: boolean;
   isDrained: boolean;
+  /** AMQP producers fill a queue, which can't be drained here. */
+  isAmqp?: boolean;
 }>;
 
 const PUBLISHERS = 4;
@@ -56,11 +60,19 @@ export class BacklogPhases {
     const { pair, end } = await unstartedPair(session, ['mqtt.inFlightMax=1000']);
     const loopDelay = new URL('./loop-delay.mjs', import.meta.url).pathname;
     pair.hosts.primary = { ...pair.hosts.primary, environment: { NODE_OPTIONS: `--import ${loopDelay}` } };
-    await new BacklogPhases(session, asked, pair, progress).#all();
+    const amqpPort = asked.isAmqp === true ? await freePorts(1) : null;
+    if (amqpPort !== null)
+      pair.serverSettings.primary.push(
+        'listeners.amqp.enabled=true',
+        `listeners.amqp.port=${amqpPort}`,
+        `queues.backlog.messagesMax=${asked.messages}`,
+        `queues.backlog.sizeMax=${1024 * 1024 * MIB}`,
+      );
+    await new BacklogPhases(session, asked, pair, progress).#all(amqpPort);
     await end();
   }
 
-  async #all(): Promise<void> {
+  async #all(amqpPort: number | null): Promise<void> {
     const { messages, isKilled, isDrained } = this.#asked;
     const emptyMs = await this.#started();
     this.#progress('started empty', { figures: { serves: emptyMs, ...this.#atEnd() } });
@@ -72,8 +84,10 @@ export class BacklogPhases {
         takeAll(this.#port, { clientId: 'steady', count: steadyCount }, count),
       ]),
     );
-    await subscribed(this.#port, 'away', 'backlog');
-    await this.#watched('published, nobody there', (count) => this.#publish('backlog', messages, count));
+    if (amqpPort === null) await subscribed(this.#port, 'away', 'backlog');
+    await this.#watched('published, nobody there', (count) =>
+      amqpPort === null ? this.#publish('backlog', messages, count) : this.#produce(amqpPort, count),
+    );
     await sleep(RESTING_MS);
     this.#progress('at rest with the backlog', {
       figures: { ...this.#atEnd(), store: await this.#storeMib() },
@@ -130,6 +144,21 @@ export class BacklogPhases {
       Array.from({ length: PUBLISHERS }, () =>
         publishAll(this.#port, { topic, size: this.#asked.size, count: each, window: WINDOW }, told),
       ),
+    );
+  }
+
+  #produce(port: number, told: (n: number) => void): Promise<void> {
+    const { messages, size } = this.#asked;
+    const shape = { producers: PUBLISHERS, window: WINDOW, payload: size, batch: null, backlog: messages };
+    return withAmqpLoad(
+      port,
+      shape,
+      () => 'queue://backlog',
+      async ({ counts }, waitUntil) => {
+        if (!(await waitUntil(() => counts.accepted === messages)))
+          throw new Error(`the server has accepted only ${counts.accepted} messages`);
+        told(messages);
+      },
     );
   }
 

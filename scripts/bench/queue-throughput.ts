@@ -1,10 +1,9 @@
 /** Measures the throughput of queues: with AMQP beside MQTT and RabbitMQ, and with transactions beside none. */
-import { randomUUID } from 'node:crypto';
-import { connect, type Socket } from 'node:net';
 import { SERVERS } from '../../src/base/index.ts';
 import { freePorts } from '../../test/support/free-ports.ts';
 import type { Aim } from './aims.ts';
-import { AmqpLoad, type AmqpShape } from './amqp-load.ts';
+import type { AmqpShape } from './amqp-load.ts';
+import { withAmqpLoad } from './amqp-sockets.ts';
 import { startedPair, type Subject } from './brokers.ts';
 import { costOf, isLossless, watchedLoad } from './load.ts';
 import { watch } from './processes.ts';
@@ -13,8 +12,6 @@ import { sleep, type Point, type Session } from './session.ts';
 import { quantile } from './statistics.ts';
 
 const WARM_UP_MS = 1_000;
-const HEARTBEAT_MS = 2_000;
-const DRAIN_MS_MAX = 60_000;
 
 const PLAIN: AmqpShape = { payload: 256, producers: 16, window: 64, batch: null };
 const NAMES = {
@@ -93,30 +90,8 @@ async function measureAmqp(
   seconds: number,
   addressOf: (n: number) => string,
 ): Promise<Sample> {
-  const sockets: Socket[] = [];
-  const errors: Error[] = [];
-  const onError = (error: Error): void => void errors.push(error);
-  const dial = (onData: (bytes: Buffer) => void): ((bytes: Uint8Array) => void) => {
-    const socket = connect({ host: '127.0.0.1', port: subject.amqpPort ?? 0, noDelay: true }).on(
-      'error',
-      onError,
-    );
-    sockets.push(socket.on('data', onData));
-    return (bytes) => void socket.write(bytes);
-  };
   const roles = { ...(await subject.roles()), load: [process.pid] };
-  const load = new AmqpLoad(
-    { dial, addressOf, onError, name: randomUUID(), now: () => performance.now() },
-    shape,
-  );
-  const heartbeats = setInterval(() => load.heartbeat(), HEARTBEAT_MS);
-  /** Returns false after a timeout. */
-  const waitUntil = async (isSo: () => boolean): Promise<boolean> => {
-    for (const end = performance.now() + DRAIN_MS_MAX; errors[0] === undefined; await sleep(10))
-      if (isSo() || performance.now() >= end) return isSo();
-    throw errors[0];
-  };
-  try {
+  return withAmqpLoad(subject.amqpPort ?? 0, shape, addressOf, async (load, waitUntil) => {
     if (!(await waitUntil(() => load.counts.received > 0))) throw new Error('no message arrives');
     await sleep(WARM_UP_MS);
     load.latenciesMs.length = 0;
@@ -137,19 +112,8 @@ async function measureAmqp(
       lost: Math.max(0, accepted - received),
     };
     return withActiveCpu({ figures, processes, messages });
-  } finally {
-    clearInterval(heartbeats);
-    load.close();
-    // The broker must read the last acknowledgements, or the next run gets these messages.
-    await Promise.all(sockets.map((socket) => closeSocket(socket)));
-  }
-}
-
-const closeSocket = (socket: Socket): Promise<void> =>
-  new Promise((resolve) => {
-    if (socket.closed) return resolve();
-    socket.once('close', () => resolve()).setTimeout(HEARTBEAT_MS, () => socket.destroy());
   });
+}
 
 function withActiveCpu(sample: Sample & Readonly<{ messages: number }>): Sample {
   const active = sample.processes?.['active'];

@@ -2,12 +2,18 @@
 import { BacklogPhases, backlogColumns } from '../backlog-phases.ts';
 import type { Bench } from '../bench.ts';
 
+const VARIANTS = [
+  { isKilled: false, isAmqp: false },
+  { isKilled: true, isAmqp: false },
+  { isKilled: true, isAmqp: true },
+] as const;
+
 export const startup: Bench = {
   name: 'startup',
   question:
     'How soon after its start is a server active with one and ten million queued messages, and how much memory does it need?',
   setup:
-    'A single server with messages of 256 B for a durable session that is offline. The server is stopped or killed, and started again. The clock stops when it has accepted a client. The time includes the 700 ms in which the server waits for the other one.',
+    'A single server with messages of 256 B for a durable session that is offline, or from AMQP producers for a queue without consumers. The server is stopped or killed, and started again. The clock stops when it has accepted a client. The time includes the 700 ms in which the server waits for the other one.',
   unit: 'ms, MiB resident',
   columns: {
     serves: backlogColumns.serves,
@@ -25,11 +31,13 @@ export const startup: Bench = {
     const sizes = session.options.isQuick ? [20_000] : session.option('messages').split(',').map(Number);
     for (let run = 1; run <= session.options.runs; run += 1)
       for (const messages of sizes)
-        for (const isKilled of [false, true]) {
-          const title = `${messages} queued`;
+        for (const { isKilled, isAmqp } of VARIANTS) {
+          // An earlier build may have no AMQP.
+          if (isAmqp && session.program !== null) continue;
+          const title = `${messages} queued${isAmqp ? ' over AMQP' : ''}`;
           if (!session.isWanted(`${title}: ${isKilled ? 'killed' : 'stopped'}`)) continue;
           session.progress(`${title}, run ${run} of ${session.options.runs}`);
-          const asked = { messages, size: 256, isKilled, isDrained: false };
+          const asked = { messages, size: 256, isKilled, isAmqp, isDrained: false };
           await BacklogPhases.run(session, asked, (phase, { figures }) => {
             const kept = Object.entries(figures).filter(([name]) => name in this.columns);
             if (/start|rest/.test(phase))

@@ -21,12 +21,13 @@ const WINDOWS = [1, 10, 100];
 const READERS: readonly Readers[] = ['one', 'fan-out 10', 'fan-out 100', 'shared by 8'];
 
 const SINGLE: Shape = { payload: 256, publishers: 1, window: 1, to: 'each' };
+const BUSY: Shape = { payload: 256, publishers: 16, window: 64, to: 'each' };
 
 /** The shapes for the comparison with other brokers. */
 const COMPARED: readonly Shape[] = [
   SINGLE,
   { payload: 256, publishers: 1, window: 64, to: 'each' },
-  { payload: 256, publishers: 16, window: 64, to: 'each' },
+  BUSY,
   { payload: 1024, publishers: 16, window: 64, to: 'each' },
 ];
 
@@ -118,12 +119,14 @@ export const throughput: Bench = {
   async run(session) {
     const found = await subjects(session);
     const seconds = session.either(session.number('seconds'), 1);
-    for (const { endpoints, name } of found) {
+    const warmUp = async ({ name, endpoints }: Subject, shape: Shape): Promise<void> => {
+      if (!shapes(session).some((each) => session.isWanted(`${name}: ${nameOf(each)}`))) return;
       session.progress(`warming up ${name}`);
-      await load(session, { endpoints, seconds: session.either(6, 1), publishers: 16, subscribers: 16 });
-    }
+      await load(session, { ...trafficOf(shape), endpoints, seconds: session.either(6, 1) });
+    };
+    for (const subject of found) await warmUp(subject, BUSY);
     const bare = await barePair(session);
-    await load(session, { ...trafficOf(SINGLE), endpoints: bare.endpoints, seconds: session.either(6, 1) });
+    if (session.isWanted(`${bare.name}: ${nameOf(SINGLE)}`)) await warmUp(bare, SINGLE);
     for (const shape of shapes(session)) {
       const measured = shape === SINGLE ? [...found, bare] : found;
       await session.alternate(measured.map((subject) => point(session, subject, shape, seconds)));
