@@ -49,7 +49,7 @@ export class ByteWriter {
   u64(value: number): this {
     assert(Number.isSafeInteger(value) && value >= 0, 'not a safe unsigned integer', value);
     this.#ensureCapacity(8);
-    this.#buffer.writeUInt32LE(value % 0x1_0000_0000, this.#end);
+    this.#buffer.writeUInt32LE(value >>> 0, this.#end);
     this.#buffer.writeUInt32LE(Math.floor(value / 0x1_0000_0000), this.#end + 4);
     this.#end += 8;
     return this;

@@ -18,6 +18,8 @@ export class AmqpWriter {
   /** Start and end of the bytes that were not taken yet. */
   #start = 0;
   #end = 0;
+  /** The next result is probably as long, so a new buffer has space for it. */
+  #takenLength = 0;
 
   /** `capacity`: number of bytes to allocate at a time. Nothing is allocated before the first write. */
   constructor(capacity = 256) {
@@ -33,6 +35,7 @@ export class AmqpWriter {
   take(): Buffer {
     const bytes = this.#buffer.subarray(this.#start, this.#end);
     this.#start = this.#end;
+    this.#takenLength = bytes.length;
     return bytes;
   }
 
@@ -279,7 +282,7 @@ export class AmqpWriter {
 
   #grow(size: number): void {
     const { length } = this;
-    const grown = Buffer.allocUnsafe(Math.max(this.#capacity, length + size, length * 2));
+    const grown = Buffer.allocUnsafe(Math.max(this.#capacity, length + size, length * 2, this.#takenLength * 2));
     this.#buffer.copy(grown, 0, this.#start, this.#end);
     this.#buffer = grown;
     this.#start = 0;

@@ -94,6 +94,7 @@ export class DuplicateIds {
 class IdList {
   readonly #kind: Kind;
   readonly #checkpoints: CheckpointTracker;
+  readonly #writer = new ByteWriter();
   readonly #scopes = new Map<string, Scope>();
   #oldest: Entry | null = null;
   #newest: Entry | null = null;
@@ -174,7 +175,7 @@ class IdList {
     connection,
     at,
   }: Entry): Readonly<{ key: Buffer; value: Buffer }> {
-    const writer = new ByteWriter(192).u8(this.#kind === 'resend' ? 1 : 2);
+    const writer = this.#writer.u8(this.#kind === 'resend' ? 1 : 2);
     writer.text(scope.name).text(text).text(address).u64(connection).u64(at);
     return { key: stateKey('duplicateId', opId), value: writer.take() };
   }

@@ -64,7 +64,8 @@ export const contentAt = (
   { payload, properties, expiresAt, header }: IncomingMessage,
   address: string,
   qos: 0 | 1,
-): MessageContent => ({ address, payload, qos, isRetained: false, properties, expiresAt, header });
+  arrivedAt?: number,
+): MessageContent => ({ address, payload, qos, isRetained: false, properties, expiresAt, arrivedAt, header });
 
 function incomingOf(message: AmqpMessage, sent: SentFields, now: number, naming: Naming): IncomingMessage {
   const { isDurable, priority, groupId, explicitId, messageId } = sent;

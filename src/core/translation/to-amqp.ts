@@ -45,16 +45,29 @@ const DEAD_LETTER_PROPERTY = /^dead-letter-(?:queue|reason|time)$/;
 /** Shared, so that the headers of many messages take one block of memory. */
 const writer = new AmqpWriter(8192);
 
+/** That of most messages: durable, the default priority, no ttl, and a first delivery. */
+const USUAL_HEADER = new AmqpWriter()
+  .descriptor(DESCRIPTOR.header)
+  .value(amqp.list([true, amqp.ubyte(DEFAULT_PRIORITY), null, false, amqp.uint(0)]))
+  .take();
+
+const hasUsualHeader = ({ header, expiresAt }: Message, { deliveryCount }: OutgoingTerms): boolean =>
+  header?.isDurable === true &&
+  header.priority === DEFAULT_PRIORITY &&
+  expiresAt === null &&
+  deliveryCount === 0;
+
 const bufferOf = (bytes: Uint8Array): Buffer =>
   Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** Returns the payload of a delivery in two pieces, which must not be modified. The second is a view. Never throws. */
 export function toAmqp(message: Message, terms: OutgoingTerms): readonly [Buffer, Buffer] {
-  writeHeader(message, terms);
   const payload = bufferOf(message.payload);
   const isMqtt = message.header === undefined;
-  if (!isMqtt && message.properties.length === 0 && terms.annotations === null)
-    return [writer.take(), payload];
+  const isUnchanged = !isMqtt && message.properties.length === 0 && terms.annotations === null;
+  if (isUnchanged && hasUsualHeader(message, terms)) return [USUAL_HEADER, payload];
+  writeHeader(message, terms);
+  if (isUnchanged) return [writer.take(), payload];
   const properties = decodeMessageProperties(message.properties, ALL);
   const added = annotationsIn(terms.annotations);
   for (const { name, value } of properties.user)

@@ -171,12 +171,11 @@ class Producer implements IncomingHandler, HostedLink {
     const { address } = destination;
     const isTransacted = transactionId !== null;
     const mayBeLost = isSettled && !isTransacted && !incoming.header.isDurable && !isQueue(destination);
-    let content = contentAt(incoming, address, mayBeLost ? 0 : 1);
+    const isQueued = isQueue(destination) || context.broker.isRoutedToQueue(address);
+    let content = contentAt(incoming, address, mayBeLost ? 0 : 1, isQueued ? now : undefined);
     const lifetimeMs = context.options.messageExpiryMax * 1000;
     if (lifetimeMs > 0)
       content = { ...content, expiresAt: Math.min(content.expiresAt ?? Infinity, now + lifetimeMs) };
-    if (isQueue(destination) || context.broker.isRoutedToQueue(address))
-      content = { arrivedAt: now, ...content };
     // Qpid JMS sends a message again only if it waits for the outcome, and never into another transaction.
     return { content, duplicateId: duplicateIdOf(incoming, !isSettled && !isTransacted) };
   }
