@@ -6,20 +6,21 @@ import { AmqpPair } from '../support/memory/amqp-pair.ts';
 async function started(shape: AmqpShape): Promise<{ pair: AmqpPair; load: AmqpLoad; errors: Error[] }> {
   // Less credit than a transaction needs.
   const pair = await AmqpPair.start({ amqp: { credit: 4 } });
-    const errors: Error[] = [];
-    const dial = (data: (bytes: Buffer) => void): ((bytes: Uint8Array) => void) => {
-      const socket = pair.serving.port.connect({ data, closed: () => undefined }, 'amqp');
-      return (bytes) => socket.send(Buffer.from(bytes));
-    };
-    const load = new AmqpLoad(
-      {
-        dial,
-        addressOf: (n) => `/queue/q${n}`,
-        name: 'test',
-        now: () => pair.clock.now(),
-        onError: (error) => errors.push(error),
-      },
-shape);
+  const errors: Error[] = [];
+  const dial = (data: (bytes: Buffer) => void): ((bytes: Uint8Array) => void) => {
+    const socket = pair.serving.port.connect({ data, closed: () => undefined }, 'amqp');
+    return (bytes) => socket.send(Buffer.from(bytes));
+  };
+  const load = new AmqpLoad(
+    {
+      dial,
+      addressOf: (n) => `/queue/q${n}`,
+      name: 'test',
+      now: () => pair.clock.now(),
+      onError: (error) => errors.push(error),
+    },
+    shape,
+  );
   return { pair, load, errors };
 }
 

@@ -282,7 +282,9 @@ export class AmqpWriter {
 
   #grow(size: number): void {
     const { length } = this;
-    const grown = Buffer.allocUnsafe(Math.max(this.#capacity, length + size, length * 2, this.#takenLength * 2));
+    const grown = Buffer.allocUnsafe(
+      Math.max(this.#capacity, length + size, length * 2, this.#takenLength * 2),
+    );
     this.#buffer.copy(grown, 0, this.#start, this.#end);
     this.#buffer = grown;
     this.#start = 0;

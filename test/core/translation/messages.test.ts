@@ -126,6 +126,18 @@ test('an AMQP consumer gets a new header, and the other sections as they were se
   expect(decoded(delivered(messageOf(amqpContent(sent)), { now: NOW + 60_000 }))['ttl']).toBe(1);
 });
 
+test.each([
+  [{}, 0],
+  [{}, 1],
+  [{ durable: false }, 0],
+  [{ priority: 5 }, 0],
+  [{ ttl: 500 }, 0],
+])('a message without reply-to keeps the header %j after %i deliveries', (fields, deliveryCount) => {
+  const sent = { durable: true, priority: 4, body: 'a', ...fields };
+  const bytes = delivered(messageOf(amqpContent(sent)), { deliveryCount });
+  expect(decoded(bytes)).toEqual({ ...sent, first_acquirer: false, delivery_count: deliveryCount });
+});
+
 test('annotations of consumers and dead letters are merged, and the others keep their types', () => {
   const content = amqpContent({ ...FULL, message_annotations: { ...JMS, 'x-opt-try': 'sender' } });
   const properties = withUserProperties(content.properties, { 'dead-letter-reason': 'too often' });
