@@ -2,15 +2,16 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
-import { fromDeadLetter, PAGING } from '../../../src/core/broker/index.ts';
+import { fromDeadLetter, PAGING, type Message } from '../../../src/core/broker/index.ts';
+import { LastOwners } from '../../../src/core/broker/queues/last-owners.ts';
 import { subscribePacket } from '../../support/memory/connection-harness.ts';
 import {
   DestinationServer,
   limitsFor,
   numbered,
+  Receiver,
   submission,
   type Received,
-  type Receiver,
 } from './destination-harness.ts';
 
 describe('outcomes', () => {
@@ -311,14 +312,65 @@ describe('message groups', () => {
     expect(two.texts()).toEqual(['a1', 'a2', 'a3', 'a4']);
   });
 
-  test('a group is free when its messages are acknowledged', async () => {
+  /** Acknowledges what the reader has received, and returns the texts. */
+  const worked = (server: DestinationServer, reader: Receiver): string[] => {
+    for (const { unacked } of reader.received) reader.consumer.acknowledge(unacked);
+    server.commit();
+    return reader.texts();
+  };
+
+  test('a group stays with a consumer that has acknowledged everything, even without credit, until it closes', async () => {
+    const server = await DestinationServer.start();
+    const [one, two] = [server.receiver('q', { credit: 3 }), server.receiver('q')];
+    for (const text of ['a1', 'a2', 'a3']) {
+      sendGrouped(server, text);
+      expect(worked(server, one)).toEqual([text]);
+    }
+    sendGrouped(server, 'a4', 'b1', 'a5');
+    expect(worked(server, two)).toEqual(['b1']);
+    one.close();
+    expect(worked(server, two)).toEqual(['a4', 'a5']);
+    const three = server.receiver('q');
+    sendGrouped(server, 'c1', 'a6', 'b2');
+    expect([two.texts(), three.texts()].map((texts) => texts.filter((text) => text !== 'c1'))).toEqual([
+      ['a6', 'b2'],
+      [],
+    ]);
+  });
+
+  test('a group moves when the transaction of its closed consumer ends', async () => {
     const server = await DestinationServer.start();
     const [one, two] = [server.receiver('q', { credit: 1 }), server.receiver('q')];
     sendGrouped(server, 'a1', 'a2');
+    const transaction = server.destinations.beginTransaction();
+    transaction.acknowledge(one.next().unacked);
+    one.close();
     expect(two.texts()).toEqual([]);
-    one.consumer.acknowledge(one.next().unacked);
-    server.commit();
+    server.commitTransaction(transaction);
     expect(two.texts()).toEqual(['a2']);
+  });
+
+  test('a group moves if its next message is too long for its consumer', async () => {
+    const server = await DestinationServer.start();
+    const handle = server.handle('q');
+    const fits = ({ payload }: Message): boolean => payload.length < 3;
+    const one = new Receiver(server, (options) => handle.consume({ ...options, fits }, null), {});
+    const two = server.receiver('q');
+    sendGrouped(server, 'a1');
+    expect(worked(server, one)).toEqual(['a1']);
+    sendGrouped(server, 'a2, long', 'a3');
+    expect(two.texts()).toEqual(['a2, long', 'a3']);
+  });
+
+  test('the consumers of the last 10,000 groups are remembered, and never more than 20,000', () => {
+    const owners = new LastOwners<string>();
+    const ids = numbered(35_000);
+    for (const id of ids) owners.set(id, 'one');
+    const known = ids.filter((id) => owners.get(id) !== null);
+    expect([known.slice(-10_000), known.length < 20_000]).toEqual([ids.slice(-10_000), true]);
+    owners.set('25000', 'two');
+    owners.forget('two');
+    expect([owners.get('25000'), owners.get('25001')]).toEqual([null, 'one']);
   });
 });
 

@@ -87,6 +87,17 @@ export class Cursor {
     return (this.#groups ??= new MessageGroups()).assign(groupId, owner);
   }
 
+  /** See `MessageGroups.free`. */
+  freeGroupOf({ groupId }: Message): boolean {
+    return groupId !== null && this.#groups?.free(groupId) === true;
+  }
+
+  /** Frees the message groups of a consumer. Returns false if no message has had a group. */
+  onDetached(owner: object): boolean {
+    this.#groups?.onDetached(owner);
+    return this.#groups !== null;
+  }
+
   /** Reads the numbers from `from` to before `to` again. A browser shows each message only once. */
   reread(from: number, to: number): void {
     if (!this.#reader.isBrowser) for (const unread of this.#unread) unread?.add(from, to);

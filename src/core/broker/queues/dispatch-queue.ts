@@ -95,6 +95,11 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     this.#cursors.delete(reader);
   }
 
+  /** Call this when one of the reader's members gets no more messages. Returns true if others may now get more. */
+  onDetached(reader: CursorReader, member: object): boolean {
+    return this.#cursors.get(reader)?.onDetached(member) === true;
+  }
+
   /** A browser also sees the messages that members have and have not settled. */
   isAvailable(number: number, isBrowser: boolean): boolean {
     if (this.#leaving.size > 0 && this.#leaving.has(number)) return false;

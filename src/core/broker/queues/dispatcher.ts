@@ -120,6 +120,8 @@ export class Dispatcher implements DeliveryOwner {
       const selection = this.#selections.of(consumer);
       this.#attached.delete(member);
       selection.candidates.delete(member);
+      for (const source of [this.#group.durable?.source, this.#group.local])
+        if (source?.onDetached(selection, member) === true) this.onMessageAdded();
       if (this.#selections.remove(consumer)) this.#group.durable?.source.forget(selection);
     }
     member.groupDeliveries?.removeBlocked(this);
@@ -292,6 +294,8 @@ export class Dispatcher implements DeliveryOwner {
       if (candidates.size === 0) return false;
       // The cursor now holds the message back for its owner.
       if (owner !== null && !selection.hasCandidate(owner)) continue;
+      // The message is too long for its owner, so its group moves.
+      if (owner !== null && cursor.freeGroupOf(queued.message)) continue;
       if (this.#oversized.length === OVERSIZED_MAX) break;
       cursor.shift(queued.number);
       if (!selection.isBrowser) this.#holdOversized(available);

@@ -1,8 +1,9 @@
 /**
- * Message groups: the messages with one group ID go to one consumer, in order, as long as it has any of them unacked.
- * Messages whose consumer has no capacity are held back, so that other groups can pass them. Only the active server
- * knows this.
+ * Message groups: the messages with one group ID go to one consumer, in order, as long as it is attached or has any of
+ * them unacked. Messages whose consumer has no capacity are held back, so that other groups can pass them. Only the
+ * active server knows this.
  */
+import { LastOwners } from './last-owners.ts';
 
 /** Maximum number of messages that are held back. Later messages of all groups wait behind them. */
 const HELD_MAX = 10_000;
@@ -12,7 +13,7 @@ type Owner = object;
 
 export type MessageGroup = {
   readonly id: string;
-  /** Null if no consumer has a message of the group. */
+  /** Null if any consumer may get its next message. */
   owner: Owner | null;
   unacked: number;
   /** Numbers of the messages that are held back, in ascending order. */
@@ -20,7 +21,10 @@ export type MessageGroup = {
 };
 
 export class MessageGroups {
+  /** The groups with messages that are unacked or held back. */
   readonly #byId = new Map<string, MessageGroup>();
+  /** Only owners that are attached. */
+  readonly #lastOwners = new LastOwners<Owner>();
   /** The groups with messages that are held back, by their owner. */
   readonly #holding = new Map<Owner | null, Set<MessageGroup>>();
   #held = 0;
@@ -30,14 +34,14 @@ export class MessageGroups {
   }
 
   ownerOf(id: string): Owner | null {
-    return this.#byId.get(id)?.owner ?? null;
+    const group = this.#byId.get(id);
+    return group === undefined ? this.#lastOwners.get(id) : group.owner;
   }
 
   /** Returns true if an older message of the group is held back, or its owner is not among those with capacity. */
   mustWait(id: string, number: number, candidates: ReadonlySet<Owner>): boolean {
-    const group = this.#byId.get(id);
-    if (group === undefined) return false;
-    return (group.held[0] ?? Infinity) < number || (group.owner !== null && !candidates.has(group.owner));
+    const owner = this.ownerOf(id);
+    return (this.#byId.get(id)?.held[0] ?? Infinity) < number || (owner !== null && !candidates.has(owner));
   }
 
   /** Holds back a message that must wait. Returns false if there are too many. */
@@ -73,16 +77,31 @@ export class MessageGroups {
     const group = this.#groupOf(id);
     group.unacked += 1;
     this.#setOwner(group, owner);
+    this.#lastOwners.set(id, owner);
     return () => {
       group.unacked -= 1;
       if (group.unacked > 0) return;
-      this.#setOwner(group, null);
       if (group.held.length === 0) this.#byId.delete(id);
+      else this.#setOwner(group, this.#lastOwners.get(id));
     };
   }
 
+  /** Takes the group from its owner. Returns false if the owner keeps it until its messages are settled. */
+  free(id: string): boolean {
+    this.#lastOwners.delete(id);
+    const group = this.#byId.get(id);
+    if (group?.unacked === 0) this.#setOwner(group, null);
+    return this.ownerOf(id) === null;
+  }
+
+  /** Frees the groups of a consumer that gets no more messages. */
+  onDetached(owner: Owner): void {
+    this.#lastOwners.forget(owner);
+    for (const group of this.#holding.get(owner) ?? []) if (group.unacked === 0) this.#setOwner(group, null);
+  }
+
   #groupOf(id: string): MessageGroup {
-    const group = this.#byId.get(id) ?? { id, owner: null, unacked: 0, held: [] };
+    const group = this.#byId.get(id) ?? { id, owner: this.#lastOwners.get(id), unacked: 0, held: [] };
     this.#byId.set(id, group);
     return group;
   }

@@ -1,0 +1,41 @@
+/**
+ * The last owners of message groups: which consumer got each group's latest message. It keeps only a hash of each ID,
+ * so its memory does not depend on their length. Groups with the same hash may get the same consumer.
+ */
+
+/** At least this many of the groups that were used last are remembered, and at most twice as many. */
+const REMEMBERED = 10_000;
+
+export class LastOwners<Owner> {
+  #recent = new Map<number, Owner>();
+  #earlier = new Map<number, Owner>();
+
+  get(id: string): Owner | null {
+    const key = hashOf(id);
+    return this.#recent.get(key) ?? this.#earlier.get(key) ?? null;
+  }
+
+  set(id: string, owner: Owner): void {
+    if (this.#recent.set(hashOf(id), owner).size < REMEMBERED) return;
+    this.#earlier = this.#recent;
+    this.#recent = new Map();
+  }
+
+  delete(id: string): void {
+    for (const owners of [this.#recent, this.#earlier]) owners.delete(hashOf(id));
+  }
+
+  /** Forgets all groups of this owner. */
+  forget(owner: Owner): void {
+    for (const [key, other] of this.#earlier)
+      if (other === owner || this.#recent.has(key)) this.#earlier.delete(key);
+    for (const [key, other] of this.#recent) if (other === owner) this.#recent.delete(key);
+  }
+}
+
+/** FNV-1a. */
+function hashOf(id: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < id.length; at += 1) hash = Math.imul(hash ^ id.charCodeAt(at), 0x01000193);
+  return hash;
+}
