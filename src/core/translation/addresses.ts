@@ -88,13 +88,21 @@ export function parseAddress(
     hint ?? naming.plainAddress,
   ];
   const name = written.slice(prefix.length);
+  // Qpid JMS adds its prefix even to the name of a temporary destination that a program has passed on as text.
+  const inner = DESTINATION_KINDS.find((each) => name.startsWith(SCHEMES[each]));
+  if (inner !== undefined)
+    return (kind === 'queue' || kind === 'topic') && inner !== 'queue' && inner !== 'topic'
+      ? parseAddress(name, null, use, naming)
+      : refusal(`the name after ${prefix} starts with ${SCHEMES[inner]}. Remove that from the name`);
   if (name === '') return refusal('the address has no name. Write queue://NAME or topic://NAME');
   if (hasUnsafeCharacter(name))
     return refusal('the address contains a control character, such as a line end. Remove it');
   if (!isMqttText(name)) return refusal('the address has more than 65,535 bytes. Use a shorter one');
   if (kind === 'topic') return topicOf(name, use, naming);
   if (/[+#]/.test(name))
-    return refusal('only the address of a topic may contain + or #. Topics start with topic://');
+    return refusal(
+      "the name of a queue can't contain + or #. For a topic, use createTopic in JMS, or else topic://NAME",
+    );
   if (name.length > QUEUE_NAME_MAX)
     return refusal(`the name has ${name.length} characters, but the limit is ${QUEUE_NAME_MAX}`);
   if (kind !== 'queue') return temporaryDestination(kind, name);

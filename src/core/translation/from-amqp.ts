@@ -72,8 +72,8 @@ function incomingOf(message: AmqpMessage, sent: SentFields, now: number, naming:
   checkLength('group-id', groupId);
   checkLength('_AMQ_DUPL_ID', explicitId);
   const isJmsId = messageId?.startsWith('ID:') === true && messageId.length <= ID_LENGTH_MAX;
-  // Some libraries send 0 for "never".
-  const expiresAt = sent.ttl > 0 ? now + sent.ttl : sent.expiryTime === 0 ? null : timeOf(sent.expiryTime);
+  // Some libraries send 0 for "never". In Qpid JMS, a time to live of Long.MAX_VALUE overflows to a negative time.
+  const expiresAt = sent.ttl > 0 ? now + sent.ttl : sent.expiryTime > 0 ? timeOf(sent.expiryTime) : null;
   return {
     to: sent.to,
     toKind: sent.toKind,

@@ -85,7 +85,7 @@ test('only the IDs of Qpid JMS and _AMQ_DUPL_ID detect duplicates', () => {
 
 test('expiry and delay are in pair time, whatever the clock of a JMS client shows', () => {
   const expiryOf = (at: number) => incomingOf({ absolute_expiry_time: new Date(at) }).expiresAt;
-  expect([NOW + 5, 0, -5].map(expiryOf)).toEqual([NOW + 5, null, 0]);
+  expect([NOW + 5, 0, -5].map(expiryOf)).toEqual([NOW + 5, null, null]);
   const delayOf = (annotations: object, more = {}) =>
     incomingOf({ message_annotations: annotations, ...more }).header.deliverAt;
   const at = (ms: number) => ({ 'x-opt-delivery-time': types.wrap_long(ms) });

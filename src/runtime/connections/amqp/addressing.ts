@@ -81,7 +81,11 @@ export class Addressing {
     }
     // An operator can give an ordinary queue the name of a temporary one.
     if (temporary !== null && (kind === 'temporaryTopic' || broker.queues.get(name) === null))
-      return notFound(`the temporary destination ${quoted(address)} does not exist any more`);
+      return notFound(
+        kind === 'queue'
+          ? `queue names that start with ${TEMPORARY_QUEUE} are reserved for temporary queues. Use another name`
+          : `the temporary destination ${quoted(address)} does not exist any more`,
+      );
     const { access } = clientAdmission;
     if (use === 'send' ? access.mayPublish(identity, address) : access.maySubscribe(identity, address))
       return null;
