@@ -24,6 +24,9 @@ import {
 type Json = QueueFlags & Readonly<{ json: boolean }>;
 type Details = NonNullable<QueuesPage['details']>;
 
+/** A longer name does not widen the column for the others. */
+const NAME_WIDTH_MAX = 40;
+
 export function addQueueCommand(program: Command): void {
   const group = program
     .command('queue')
@@ -35,7 +38,8 @@ export function addQueueCommand(program: Command): void {
       if (flags.json) return console.log(jsonText(page));
       if (page.queues.length === 0)
         console.log('there are no queues; `lockstep queue create <name>` creates one');
-      const width = Math.max(...page.queues.map(({ name }) => quoteClientId(name).length));
+      const lengths = page.queues.map(({ name }) => quoteClientId(name).length);
+      const width = Math.max(0, ...lengths.filter((length) => length <= NAME_WIDTH_MAX));
       for (const row of page.queues) {
         const origin = queueOriginText(row);
         console.log(

@@ -191,12 +191,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const found = this.#queueOf(wanted.name);
       const uses = [...(this.#uses.get(wanted.name) ?? [])];
       const isSame = found !== null && isSameSelection(found, wanted);
-      const isInUse =
-        uses.length > 0 && (!isSame || !isShared || uses.some(({ isExclusive }) => isExclusive));
       const refusal =
         found === null
           ? this.#whyNoMore('subscription')
-          : (this.#whyNotOwner(found, subscription) ?? (isInUse ? refusals.inUse() : null));
+          : (this.#whyNotOwner(found, subscription) ?? whyInUse(uses, isShared, isSame));
       if (refusal !== null) return callbacks.done(refusal);
       if (
         !isSame ||
@@ -274,7 +272,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       // Only this server knows the queue, so it can't refuse.
       bounds: { ...boundsOf(this.#deps.mqtt), whenFull: 'dropOldest' },
     } as const;
-    return this.#context.broker.consumers.ofTopic(subscription, options) ?? refusals.inUse();
+    return this.#context.broker.consumers.ofTopic(subscription, options) ?? refusals.otherSelection();
   }
 
   submit(sender: Sender, { content, duplicateId }: Submission, done: (outcome: SubmitOutcome) => void): void {
@@ -406,6 +404,12 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
 const isSubscribable = (filter: string): boolean =>
   isTopicFilter(filter) && !/^\$(queue|share)(\/|$)/.test(filter);
+
+function whyInUse(uses: readonly Use[], isShared: boolean, isSame: boolean): DestinationRefusal | null {
+  if (uses.length === 0) return null;
+  if (!isShared || uses.some(({ isExclusive }) => isExclusive)) return refusals.inUse();
+  return isSame ? null : refusals.otherSelection();
+}
 
 function submitOutcomeOf(outcome: OpOutcome): SubmitOutcome {
   assert(outcome.type === 'accepted' || outcome.type === 'rejected', 'the outcome of a submission');

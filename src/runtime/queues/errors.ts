@@ -31,6 +31,11 @@ export const destinationRefusals = {
   limit: (what: string, key: string, count: number) =>
     refusal('limit', `the pair already has ${count} ${what}. Delete some, or raise autoQueues.${key}`),
   inUse: () => refusal('inUse', 'another consumer is using the subscription. Close it first'),
+  otherSelection: () =>
+    refusal(
+      'inUse',
+      'other consumers are using the subscription with another topic or selector. Use the same ones, or another name',
+    ),
   notOwner: () =>
     refusal('notOwner', 'the subscription belongs to another user. Use another client ID or name'),
 } as const;

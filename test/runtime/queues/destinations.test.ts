@@ -189,6 +189,9 @@ describe('durable subscriptions', () => {
         { name: 'third' },
       ].map(open),
     ).toEqual([null, null, 'inUse', 'limit']);
+    expect(server.opened(subscribing(server, { ...shared, selector: 'a = 1' }))).toMatchObject({
+      text: expect.stringContaining('another topic or selector'),
+    });
     expect([
       refusalOf(server.destinations.ensureQueue(QUEUE)),
       server.submit([submission(`$queue/${QUEUE}`, 'm')]),
