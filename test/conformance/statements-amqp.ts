@@ -96,7 +96,7 @@ export const statementsAmqp: readonly Statement[] = [
   { id: 'AMQP-3.2.4-1', says: 'Only a body of data sections has a content-encoding, and it is never identity.', binds: 'client' },
   { id: 'AMQP-3.2.10-1', says: 'An unknown annotation whose key does not start with x-opt- detaches the link with not-implemented.', binds: 'both', differs: 'the annotation is passed on. Programs for RabbitMQ use keys such as x-routing-key.' },
   { id: 'AMQP-3.4.1-1', says: 'A sender uses the state received only to resume a delivery.', binds: 'both' },
-  { id: 'AMQP-3.4.4-1', says: 'released does not raise the delivery-count.', binds: 'server', differs: 'from a message’s 20th release on, each counts as a failure. Qpid JMS releases a message whose listener throws, so it would otherwise return for ever.' },
+  { id: 'AMQP-3.4.4-1', says: 'released does not raise the delivery-count.', binds: 'server', differs: 'it counts as a failure if Qpid JMS releases a message whose listener has thrown, because JMS requires that. From a message’s 20th release on, it does for every client, so that the message does not return for ever.' },
   { id: 'AMQP-3.4.5-1', says: 'modified with delivery-failed raises the delivery-count.', binds: 'server' },
   { id: 'AMQP-3.4.5-2', says: 'After modified with undeliverable-here, the message does not return to that link.', binds: 'server' },
   { id: 'AMQP-3.4.6-1', says: 'A sender resends or restates each delivery of a resumed link as the two states require.', binds: 'both' },

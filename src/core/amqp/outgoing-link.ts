@@ -25,9 +25,15 @@ export interface OutgoingHandler<T> extends LinkHandler {
   flow(): void;
   /**
    * The client has chosen an outcome. It is null if the client has settled without one. Called once for a delivery,
-   * unless `reopen` is called. If `delivery.isSettled` is false, the client waits for `settle`.
+   * unless `reopen` is called. If `delivery.isSettled` is false, the client waits for `settle`. `isOldest`: all earlier
+   * deliveries of the link are settled.
    */
-  outcome(delivery: OutgoingDelivery<T>, outcome: AmqpOutcome | null, transactionId: Buffer | null): void;
+  outcome(
+    delivery: OutgoingDelivery<T>,
+    outcome: AmqpOutcome | null,
+    transactionId: Buffer | null,
+    isOldest: boolean,
+  ): void;
   /** Called once, when the link has ended for any reason. `open`: the deliveries without an outcome, oldest first. */
   detached(end: LinkEnd, open: readonly T[]): void;
 }
@@ -195,10 +201,11 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
   onDisposition(delivery: SentDelivery, state: DeliveryState | null, isSettled: boolean): void {
     const outcome =
       state?.type === 'transactionalState' ? state.outcome : state?.type === 'received' ? null : state;
+    const isOldest = delivery.older === null;
     if (isSettled) this.#forget(delivery);
     if (delivery.hasOutcome || (outcome === null && !isSettled)) return;
     delivery.hasOutcome = true;
-    this.#handler?.outcome(delivery as OutgoingDelivery<T>, outcome, transactionOf(state));
+    this.#handler?.outcome(delivery as OutgoingDelivery<T>, outcome, transactionOf(state), isOldest);
   }
 
   protected override attachFields(): Partial<AmqpAttach> {

@@ -16,6 +16,7 @@ import {
   AmqpPair,
   inTransaction,
   modified,
+  NOT_JMS,
   selectorFilter,
   textMessage,
 } from '../../support/memory/amqp-pair.ts';
@@ -81,7 +82,7 @@ test('there are ten priorities, higher ones count as 9, and a message without a 
 test('only delivery-failed raises the delivery-count, and undeliverable-here ends the deliveries [AMQP-3.4.4-1, AMQP-3.4.5-1, AMQP-3.4.5-2]', async () => {
   const pair = await AmqpPair.start();
   await pair.fill('q', 'a');
-  const client = await pair.connect();
+  const client = await pair.connect(NOT_JMS);
   await client.consume('q');
   const answers: string[][] = [];
   for (const [id, outcome] of [RELEASED, modified(true), RELEASED, modified(false, true)].entries()) {

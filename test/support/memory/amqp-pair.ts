@@ -468,3 +468,6 @@ function lineOf(frame: Performative, handle: number): string {
       return frame.type;
   }
 }
+
+/** For `connect`: a client that does not call itself Qpid JMS. */
+export const NOT_JMS: Partial<AmqpOpen> = { properties: new Map() };

@@ -12,7 +12,7 @@ import type { ConsumedMessage, ConsumerEnd, ConsumerOptions, QueueConsumer } fro
 /** A consumer gets no further messages while those that it has not taken have this size. */
 const UNTAKEN_BYTES_MAX = 1024 * 1024;
 
-/** A client whose listener throws releases the message each time, and would get it for ever. */
+/** A client that releases a message each time it can't process it would otherwise get it for ever. */
 const RELEASES_MAX = 20;
 
 /** Replaces a delivery that was taken, so that a consumer with much credit does not keep its messages in memory. */

@@ -48,6 +48,7 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   readonly budget: TransferBudget;
   /** No other connection may have its container ID. */
   readonly isSole: boolean;
+  readonly isQpidJms: boolean;
   sender: Sender;
   consumers = 0;
   uncommitted = 0;
@@ -72,6 +73,7 @@ export class ConnectedClient implements AmqpClient, LinkHost {
     this.addressing = new Addressing(context, identity, connection.listener.topicPrefix);
     this.budget = budget;
     this.isSole = open.desired.includes(SOLE_CONNECTION);
+    this.isQpidJms = open.properties.get('product') === 'QpidJMS';
     this.sender = {
       container: identity.clientId,
       connection: parseInt(context.random.id().slice(0, 12), 16),
@@ -85,15 +87,10 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   }
 
   incomingLink(link: IncomingLink): void {
-    const { engine, open } = this.#deps;
+    const { engine } = this.#deps;
     const { target } = link.attach;
     const deps = { host: this, transactions: this.#transactions };
-    if (target?.type === 'coordinator')
-      return Coordinator.attach(link, {
-        ...deps,
-        engine,
-        isQpidJms: open.properties.get('product') === 'QpidJMS',
-      });
+    if (target?.type === 'coordinator') return Coordinator.attach(link, { ...deps, engine });
     this.#steal(link);
     attachProducer(link, target, deps);
   }

@@ -77,6 +77,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   #consumer: QueueConsumer | null = null;
   #shown: Pick<AmqpLinkView, 'address' | 'selector'> = { address: null, selector: null };
   #isAtUnsettledMax = false;
+  #isTransacted = false;
 
   constructor(
     link: OutgoingLink<Sent>,
@@ -148,13 +149,18 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     consumer.offer(this.link.isDraining);
   }
 
-  outcome(delivery: OutgoingDelivery<Sent>, chosen: AmqpOutcome | null, transactionId: Buffer | null): void {
+  outcome(
+    delivery: OutgoingDelivery<Sent>,
+    chosen: AmqpOutcome | null,
+    transactionId: Buffer | null,
+    isOldest: boolean,
+  ): void {
     const { context: acquired } = delivery;
     const outcome = chosen ?? RELEASED;
     if (this.#isAtUnsettledMax) this.#host.schedule(this);
     if (acquired === null) return this.link.settle(delivery, outcome);
     if (transactionId !== null) return this.#transact(delivery, acquired, outcome, transactionId);
-    this.#apply(acquired, outcome);
+    this.#apply(acquired, this.#hasListenerThrown(chosen, isOldest) ? REQUEUED : outcome);
     if (delivery.isSettled) return;
     this.#host.whenCommitted(() => {
       this.link.settle(delivery, outcome);
@@ -236,6 +242,14 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     else consumer.release(unacked);
   }
 
+  /**
+   * Qpid JMS releases a message whose listener has thrown, but JMS §8.7 requires it to return as a redelivery. Qpid also
+   * releases prefetched messages, but only after a rollback, or while the program has an older one unacknowledged.
+   */
+  #hasListenerThrown(outcome: AmqpOutcome | null, isOldest: boolean): boolean {
+    return outcome?.type === 'released' && isOldest && this.#host.isQpidJms && !this.#isTransacted;
+  }
+
   /** Qpid JMS reports an expired message in the same way as one that it can't read. */
   #hasExpired({ expiresAt }: Acquired, outcome: AmqpOutcome): boolean {
     if (outcome.type !== 'modified' || !outcome.isUndeliverableHere || expiresAt === null) return false;
@@ -244,6 +258,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
 
   #transact(delivery: OutgoingDelivery<Sent>, { unacked }: Acquired, outcome: AmqpOutcome, id: Buffer): void {
     const { link } = this;
+    this.#isTransacted = true;
     const transaction = this.#transactions.find(id);
     if (transaction === null) return link.close(this.#host.report(UNKNOWN_TRANSACTION));
     const addTo = (work: Transaction): void => {

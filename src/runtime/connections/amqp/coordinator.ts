@@ -31,11 +31,6 @@ export type CoordinatorDeps = Readonly<{
   host: LinkHost;
   engine: Pick<AmqpConnection, 'hasUnfinished'>;
   transactions: Transactions;
-  /**
-   * Qpid JMS reports a commit that is refused with `amqp:transaction:rollback` as being in doubt. With any other
-   * condition it throws the TransactionRolledBackException that programs expect.
-   */
-  isQpidJms: boolean;
 }>;
 
 export class Coordinator implements IncomingHandler {
@@ -73,7 +68,7 @@ export class Coordinator implements IncomingHandler {
     delivery: IncomingDelivery,
     { transactionId, isRollback }: Extract<TransactionRequest, { type: 'discharge' }>,
   ): void {
-    const { host, engine, transactions, isQpidJms } = this.#deps;
+    const { host, engine, transactions } = this.#deps;
     const transaction = transactions.find(transactionId);
     if (transaction === null && isRollback) return this.#link.settle(delivery, ACCEPTED);
     if (transaction === null || !this.#declared.has(transaction))
@@ -91,7 +86,9 @@ export class Coordinator implements IncomingHandler {
     transaction.commit((failure) => {
       if (failure === null) return this.#link.settle(delivery, ACCEPTED);
       if (failure.condition === CONDITION.transactionTimeout) return this.#reject(delivery, failure);
-      const condition = isQpidJms ? failure.condition : CONDITION.transactionRollback;
+      // Qpid JMS reports a commit that is refused with `amqp:transaction:rollback` as being in doubt. With any other
+      // condition it throws the TransactionRolledBackException that programs expect.
+      const condition = host.isQpidJms ? failure.condition : CONDITION.transactionRollback;
       this.#reject(delivery, misuse(condition, `was rolled back: ${failure.text}`));
     });
   }

@@ -23,6 +23,7 @@ export interface LinkHost {
   readonly addressing: Addressing;
   readonly budget: TransferBudget;
   readonly sender: Sender;
+  readonly isQpidJms: boolean;
   /** Number of the links on which the client receives. */
   readonly consumers: number;
   /** Number of the client's messages and transactions that are proposed and not committed yet. */

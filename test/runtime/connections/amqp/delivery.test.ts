@@ -15,6 +15,7 @@ import {
   AmqpPair,
   inTransaction,
   modified,
+  NOT_JMS,
   selectorFilter,
   textMessage,
 } from '../../../support/memory/amqp-pair.ts';
@@ -123,7 +124,7 @@ test.each<[string, AmqpOutcome | null, string[], number]>([
   const pair = await AmqpPair.start();
   for (const queue of ['alone', 'transacted']) {
     await pair.fill(queue, '1');
-    const client = await pair.connect();
+    const client = await pair.connect(NOT_JMS);
     await client.consume(queue);
     const transaction = queue === 'alone' ? null : await client.declare();
     client.dispose(0, transaction === null ? outcome : inTransaction(transaction, outcome));
@@ -147,10 +148,10 @@ test('fault 14: an acknowledgement that is repeated, late or from an earlier con
   expect([pair.lengthOf('q'), pair.lengthOf('DLQ.q') ?? 0]).toEqual([1, 0]);
 });
 
-test('trap 6: a message that a listener releases again and again becomes a dead letter [AMQP-3.4.4-1]', async () => {
+test('trap 6: a message that a client releases again and again becomes a dead letter [AMQP-3.4.4-1]', async () => {
   const pair = await AmqpPair.start();
   await pair.fill('queue://q', 'poison');
-  const client = await pair.connect();
+  const client = await pair.connect(NOT_JMS);
   client.onMessage = ({ id }) => client.dispose(id, RELEASED);
   await client.consume('queue://q');
   expect(await pair.until(() => pair.lengthOf('DLQ.q') === 1, LONG_MS)).toBe(true);
@@ -267,6 +268,7 @@ test.each([
     'amqp:invalid-field',
     'mqtt.topicLevelsMax',
   ],
+  ['a queue name below temp/', { address: 'queue://temp/abc' }, 'amqp:not-found', 'are reserved'],
   ['an unknown temporary queue', { address: 'temp-queue://gone' }, 'amqp:not-found', 'LS_AMQP_DESTINATION'],
 ])('a source with %s is refused, and creates no queue', async (_, source, condition, text) => {
   const pair = await AmqpPair.start();

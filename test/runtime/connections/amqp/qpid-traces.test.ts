@@ -125,6 +125,40 @@ describe('T2: send', () => {
 });
 
 describe('T3: acknowledge', () => {
+  test.each([1, 1000])(
+    'a message whose listener throws returns marked, and is a dead letter after 20 times (prefetch %i)',
+    async (credit) => {
+      const pair = await AmqpPair.start();
+      await pair.fill('queue://q', 'bad');
+      const client = await pair.connect();
+      const link = await client.receiver('queue://q');
+      client.flow(link, credit);
+      const answers = await client.answers();
+      for (let id = 0; id < 20; id += 1) {
+        client.dispose(id, RELEASED);
+        client.flow(link, credit);
+        answers.push(...(await client.answers()));
+      }
+      expect([answers.length, answers[1], pair.lengthOf('DLQ.q')]).toEqual([
+        20,
+        'transfer h0 #1 "bad" delivery-count=1',
+        1,
+      ]);
+    },
+  );
+
+  test('prefetched messages return unmarked from a closed consumer that waits for an acknowledgement', async () => {
+    const pair = await AmqpPair.start();
+    await pair.fill('queue://q', '1', '2', '3');
+    const client = await pair.connect();
+    const link = await client.receiver('queue://q');
+    client.flow(link, 1000, true);
+    await client.answers();
+    for (const id of [1, 2]) client.dispose(id, RELEASED);
+    client.flow(link, 9);
+    expect(await client.answers()).toEqual(['transfer h0 #3 "2"', 'transfer h0 #4 "3"']);
+  });
+
   test('prefetched messages return unmarked, although they are released after the detach', async () => {
     const pair = await AmqpPair.start();
     await pair.fill('queue://q', '1', '2', '3');
