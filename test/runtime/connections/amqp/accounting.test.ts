@@ -1,6 +1,6 @@
 /** Messages that end with a subscription or a temporary queue are counted by reason, in status, metrics and events. */
 import { expect, test } from 'vitest';
-import { amqpSource } from '../../../../src/core/amqp/index.ts';
+import { ACCEPTED, amqpSource, encodeAmqpFrame } from '../../../../src/core/amqp/index.ts';
 import { describeEvent } from '../../../../src/core/events/index.ts';
 import { adviceFor } from '../../../../src/core/verdict/index.ts';
 import { dropAccountsOf } from '../../../../src/server/api/queue-facts.ts';
@@ -43,8 +43,18 @@ test('temporary queues share one account, which has no message that was acknowle
   await client.answers();
   client.dispose(1, REJECTED);
   await client.answers();
-  client.dispose(0);
-  client.detach(link);
+  client.writeBytes(
+    Buffer.concat([
+      encodeAmqpFrame(0, {
+        type: 'disposition',
+        isReceiver: true,
+        first: 0,
+        isSettled: true,
+        state: ACCEPTED,
+      }),
+      encodeAmqpFrame(0, { type: 'detach', handle: link, isClosed: true }),
+    ]),
+  );
   await pair.run(10_000);
   expect(events).toEqual(['dropped 3 messages from queue "temp/#": expired: 1, deleted with the queue: 2']);
 
