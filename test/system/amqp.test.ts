@@ -59,7 +59,10 @@ function rheaStream(name: string, addresses: readonly object[], login: object): 
   const timer = setInterval(() => {
     if (isInFlight || !connection.is_open() || !sender.sendable()) return;
     isInFlight = true;
-    sender.send({ body: stream.accepted, application_properties: { _AMQ_DUPL_ID: String(stream.accepted) } });
+    // The first two messages are longer than what a WebSocket may carry before the login.
+    const padding = 'x'.repeat(stream.accepted < 2 ? 200_000 : 0);
+    const properties = { _AMQ_DUPL_ID: String(stream.accepted) };
+    sender.send({ body: stream.accepted, application_properties: properties, subject: padding });
   }, 10);
   onTestFinished(() => {
     clearInterval(timer);

@@ -23,6 +23,8 @@ export interface OutgoingHandler<T> extends LinkHandler {
    * and there is nothing more to send, call `drained`.
    */
   flow(): void;
+  /** `hasUnfinished` may have become false. Don't send from here. */
+  sent?(): void;
   /**
    * The client has chosen an outcome. It is null if the client has settled without one. Called once for a delivery,
    * unless `reopen` is called. If `delivery.isSettled` is false, the client waits for `settle`. `isOldest`: all earlier
@@ -91,6 +93,11 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
     );
   }
 
+  /** The last frames of one of its messages wait for the client's window. */
+  get hasUnfinished(): boolean {
+    return this.session.unfinished?.handle === this.handle;
+  }
+
   /** The client waits until its credit is used up, by messages or by `drained`. */
   get isDraining(): boolean {
     return this.#drainState === 'asked' && this.isAttached;
@@ -142,7 +149,7 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
   drained(): void {
     if (!this.isDraining) return;
     this.#drainState = 'finishing';
-    if (this.session.unfinished?.handle !== this.handle) this.onTransferEnd();
+    if (!this.hasUnfinished) this.onTransferEnd();
   }
 
   /** Settles a delivery whose outcome the client has sent unsettled. */
@@ -188,6 +195,7 @@ export class OutgoingLink<T = unknown> extends AmqpLink {
 
   /** For the session: the last frame of this link's unfinished message was written. */
   onTransferEnd(): void {
+    this.#handler?.sent?.();
     if (this.#drainState !== 'finishing') return;
     this.#drainState = 'none';
     this.#advanced += this.#credit;

@@ -101,6 +101,16 @@ export class Broker {
     return this.#steps + this.#state.router.steps;
   }
 
+  /** The work of the selectors of subscriptions since `load`: see `Selector.stepsFor`. */
+  get selectorSteps(): number {
+    return this.#state.router.selectors.spent;
+  }
+
+  /** See `Router.selectorStepsFor`. */
+  selectorStepsFor(content: MessageContent): number {
+    return this.#state.router.selectorStepsFor(content);
+  }
+
   /** Estimated cost of applying this operation, in the same steps. */
   costOf(op: Op): number {
     return costOf(op, this.#state);
@@ -126,6 +136,7 @@ export class Broker {
    */
   apply(body: Uint8Array, at: number): readonly OpOutcome[] {
     assert(at > this.#appliedSeq, 'an entry is applied again or too late', at);
+    this.#state.router.selectors.renew();
     const outcomes: OpOutcome[] = [];
     let index = 0;
     for (const op of decodeOps(body)) {
@@ -422,6 +433,7 @@ export class Broker {
    * `container`: that of a sender without a session. Returns false if there was no subscriber.
    */
   publishTransient(content: MessageContent, from: string | null, container: string | null = null): boolean {
+    this.#state.router.selectors.renew();
     return this.#state.router.route(new Message(NO_OP_ID, content), from, container) === 'matched';
   }
 

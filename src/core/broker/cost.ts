@@ -2,11 +2,12 @@
  * Estimates the cost of applying an operation, in the same steps as `Broker.steps`. Both servers apply an
  * entry without a pause, so the server that builds the entry adds up the steps of its operations.
  */
+import type { MessageContent } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import { countOf } from './operations/submission.ts';
 import type { SharedFilter } from './operations/subscription.ts';
 import { END_MAX } from './queues/durable-queue.ts';
-import { GROUP_STEPS } from './router.ts';
+import { GROUP_STEPS, type Router } from './router.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
 
@@ -14,22 +15,24 @@ import type { State } from './state.ts';
 const SUBSCRIPTION_STEPS = 3;
 /** Removing a message from a queue costs less than adding it. */
 const SETTLED_STEPS = 0.5;
+/** This many steps of a selector count as one. */
+const SELECTOR_STEPS = 1_000;
 
 export function costOf(op: Op, { groups, router, sessions, wills }: State): number {
   switch (op.type) {
     case 'publish':
     case 'receive':
-      return 1 + router.recipientCount(op.address);
+      return costOfMessage(op, router);
     case 'submit':
-      return 1 + router.recipientCount(op.content.address);
+      return costOfMessage(op.content, router);
     case 'transact':
       return op.sends.reduce(
-        (sum, { content }) => sum + 1 + router.recipientCount(content.address),
+        (sum, { content }) => sum + costOfMessage(content, router),
         1 + countOf(op.settles) * SETTLED_STEPS + countOf(op.rejects),
       );
     case 'fireWill': {
       const held = wills.get(op.clientId);
-      return 1 + (held === null ? 0 : router.recipientCount(held.will.address));
+      return held === null ? 1 : costOfMessage({ ...held.will, expiresAt: null }, router);
     }
     case 'subscribe':
       return costOfFilters(op.subscriptions);
@@ -64,6 +67,9 @@ export function costOf(op: Op, { groups, router, sessions, wills }: State): numb
       return 1;
   }
 }
+
+const costOfMessage = (content: MessageContent, router: Router): number =>
+  1 + router.recipientCount(content.address) + router.selectorStepsFor(content) / SELECTOR_STEPS;
 
 const subscriptionsOf = (session: Session | null): number => session?.subscriptions.size ?? 0;
 

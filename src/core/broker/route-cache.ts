@@ -16,8 +16,12 @@ export type Recipient = Readonly<{
   ids: readonly number[];
 }>;
 
-/** The recipients of one message. */
-export type Recipients = Readonly<{ sessions: readonly Recipient[]; groups: readonly Group[] }>;
+/** The recipients of one message. `undecided`: groups whose selectors are above the budget (see selector-budget.ts). */
+export type Recipients = Readonly<{
+  sessions: readonly Recipient[];
+  groups: readonly Group[];
+  undecided?: readonly Group[] | undefined;
+}>;
 
 /** Limits for the number of addresses and for all their recipients together. */
 const ADDRESSES_MAX = 4096;

@@ -6,9 +6,23 @@
 import { Group } from './groups/group.ts';
 import type { Groups, Subscriber } from './groups/groups.ts';
 import type { MessageFilter } from './groups/message-filter.ts';
+import {
+  hasFilter,
+  isReplicated,
+  SELECTOR_STEPS_MAX,
+  SelectorBudget,
+  selectorStepsOf,
+} from './groups/selector-budget.ts';
 import { NO_IDS, type TransientDelivery } from './operations/delivery.ts';
 import type { DeclaredQueue } from './operations/declared-queue.ts';
-import { lowerQos, type Message, NO_OP_ID, type OpId, type Qos } from './operations/message.ts';
+import {
+  lowerQos,
+  Message,
+  type MessageContent,
+  NO_OP_ID,
+  type OpId,
+  type Qos,
+} from './operations/message.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
 import type { DropCounter } from './queues/drops.ts';
@@ -41,6 +55,7 @@ export type RouterDeps = Readonly<{
 export class Router {
   /** Gets each message that is published and not refused, and the names of its queues. It must not change the state. */
   observer: ((message: Message, queues: readonly string[]) => void) | null = null;
+  readonly selectors = new SelectorBudget();
   readonly #tree: RouterDeps['tree'];
   readonly #groups: Groups;
   readonly #ready: ReadyMembers;
@@ -165,7 +180,16 @@ export class Router {
     return sessions.length + groups.length;
   }
 
-  /** These sessions and groups. */
+  /** The work that the selectors of subscriptions would have with this message now, until it exceeds their limit. */
+  selectorStepsFor(content: MessageContent): number {
+    if (!this.#groups.mayHaveFilters) return 0;
+    const { groups } = this.#recipientsOf(content.address, null);
+    return groups.some(hasFilter)
+      ? selectorStepsOf(groups, new Message(NO_OP_ID, content), SELECTOR_STEPS_MAX)
+      : 0;
+  }
+
+  /** The sessions and groups that would get a message of this address now. */
   recipientsOf(address: string): Recipients {
     return this.#recipientsOf(address, null);
   }
@@ -175,8 +199,9 @@ export class Router {
    * sender without a session. `refused`: no subscriber got the message.
    */
   route(message: Message, from: string | null, container: string | null = null): RouteResult {
-    const recipients = selected(this.#recipientsOf(message.address, from), message, container);
+    const recipients = this.selectors.select(this.#recipientsOf(message.address, from), message, container);
     const { sessions, groups } = recipients;
+    if (isUndecided(recipients, message)) return 'refused';
     if (sessions.some((recipient) => isQueueFull(recipient, message))) return 'refused';
     if (groups.some((group) => group.refuses(message))) return 'refused';
     return this.fanOut(message, recipients, from);
@@ -187,7 +212,8 @@ export class Router {
    * `space` has counted before.
    */
   plan(message: Message, container: string, space: PlannedSpace): Recipients | null {
-    const recipients = selected(this.#recipientsOf(message.address, null), message, container);
+    const recipients = this.selectors.select(this.#recipientsOf(message.address, null), message, container);
+    if (isUndecided(recipients, message)) return null;
     for (const { session, qos } of recipients.sessions)
       if (
         mayRefuse(session, lowerQos(qos, message.qos)) &&
@@ -205,14 +231,14 @@ export class Router {
    * full queues don't get it, all others do.
    */
   routeSkippingFull(message: Message): RouteResult {
-    const all = selected(this.#recipientsOf(message.address, null), message, null);
+    const all = this.selectors.select(this.#recipientsOf(message.address, null), message, null);
     const sessions = all.sessions.filter((recipient) => !isQueueFull(recipient, message));
     const groups: Group[] = [];
     for (const group of all.groups)
       if (group.refuses(message)) group.countDropped(message, 1);
       else groups.push(group);
     this.#dropped += all.sessions.length - sessions.length;
-    return this.fanOut(message, { sessions, groups }, null);
+    return this.fanOut(message, { sessions, groups, undecided: all.undecided }, null);
   }
 
   /**
@@ -235,7 +261,7 @@ export class Router {
   }
 
   /** Gives the message to recipients that don't refuse it. */
-  fanOut(message: Message, { sessions, groups }: Recipients, from: string | null): RouteResult {
+  fanOut(message: Message, { sessions, groups, undecided }: Recipients, from: string | null): RouteResult {
     this.observer?.(
       message,
       groups.flatMap(({ declared }) => declared?.name ?? []),
@@ -246,6 +272,7 @@ export class Router {
       this.#deliver(session, message, { granted: qos, isRetained: isAsPublished && message.isRetained, ids });
     }
     for (const group of groups) group.route(message);
+    if (undecided !== undefined) for (const group of undecided) group.countDropped(message, 1);
     this.#steps += sessions.length + groups.length;
     this.#locals.trim();
     return sessions.length + groups.length === 0 ? 'unmatched' : 'matched';
@@ -341,14 +368,9 @@ const refuses = (session: Session, message: Message, qos: Qos): boolean =>
 const mayRefuse = ({ isDurable, bounds }: Session, qos: Qos): boolean =>
   isDurable && qos !== 0 && bounds.whenFull === 'refuse';
 
-const hasFilter = ({ filter }: Group): boolean => filter !== null;
-
-/** Leaves out the groups whose selector or no-local excludes the message. */
-function selected(recipients: Recipients, message: Message, container: string | null): Recipients {
-  const { sessions, groups } = recipients;
-  if (!groups.some(hasFilter)) return recipients;
-  return { sessions, groups: groups.filter(({ filter }) => filter?.accepts(message, container) ?? true) };
-}
+/** The publisher is told if a durable subscription would miss the message. */
+const isUndecided = ({ undecided }: Recipients, { qos }: Message): boolean =>
+  undecided !== undefined && qos !== 0 && undecided.some(isReplicated);
 
 const isQueueFull = ({ session, qos }: Recipient, message: Message): boolean =>
   refuses(session, message, lowerQos(qos, message.qos));

@@ -57,7 +57,7 @@ export const isNull = (operand: Expression): Expression => ({
 });
 
 /** For LIKE and IN. */
-export const textTest = (operand: Expression, test: (text: string) => boolean | null): Expression => ({
+export const textTest = (operand: Expression, test: (text: string) => boolean): Expression => ({
   type: 'condition',
   evaluate: (fields) => {
     const value = operand.evaluate(fields);

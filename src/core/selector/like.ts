@@ -3,8 +3,21 @@
  * the text so far can end there, so a character costs one step for every 32 positions.
  */
 
+export type LikeMatcher = Readonly<{
+  matches: (text: string) => boolean;
+  stepsPerCharacter: number;
+  /** Number of characters that it reads at most; Infinity if the pattern has a % before its end. */
+  readMax: number;
+}>;
+
+/** The rows of a matcher's table. One for each different character of the pattern follows. */
+const [FOR_ANY, STAYING, REACHED, FIRST_CODE] = [0, 1, 2, 3] as const;
+
+/** While a text is matched, the row for each code point. It is much faster than a map, and all matchers share it. */
+let rowsByCode: Uint16Array | null = null;
+
 /** Returns null if the pattern ends with the escape character. `escape`: one character. */
-export function likeMatcher(pattern: string, escape: string | null): ((text: string) => boolean) | null {
+export function likeMatcher(pattern: string, escape: string | null): LikeMatcher | null {
   /** The code point that each position needs; null: any. */
   const wanted: (number | null)[] = [];
   /** The positions before which there is a %. */
@@ -21,45 +34,58 @@ export function likeMatcher(pattern: string, escape: string | null): ((text: str
   return isEscaped ? null : matcherOf(wanted, open);
 }
 
-function matcherOf(wanted: readonly (number | null)[], open: readonly number[]): (text: string) => boolean {
-  const words = (wanted.length >> 5) + 1;
-  const [staying, forAny] = [new Int32Array(words), new Int32Array(words)];
-  for (const position of open) setBit(staying, position);
-  for (const [position, code] of wanted.entries()) if (code === null) setBit(forAny, position);
-  const forCode = new Map<number, Int32Array>();
-  for (const [position, code] of wanted.entries()) {
-    if (code === null) continue;
-    const bits = forCode.get(code) ?? forAny.slice();
-    setBit(bits, position);
-    forCode.set(code, bits);
-  }
-  const reached = new Int32Array(words);
-  const isOpenEnded = open.includes(wanted.length);
-  const isComplete = (): boolean => ((reached[words - 1] ?? 0) & (1 << (wanted.length & 31))) !== 0;
-  return (text) => {
-    reached.fill(0)[0] = 1;
-    for (let at = 0; at < text.length && !(isOpenEnded && isComplete());) {
+function matcherOf(wanted: readonly (number | null)[], open: readonly number[]): LikeMatcher {
+  const { length } = wanted;
+  const words = (length >> 5) + 1;
+  const codes = [...new Set(wanted)].filter((code) => code !== null);
+  const table = tableOf(wanted, open, codes);
+  const isOpenEnded = open.includes(length);
+  const [last, complete] = [(REACHED + 1) * words - 1, 1 << (length & 31)];
+  const matches = (text: string): boolean => {
+    const rows = (rowsByCode ??= new Uint16Array(0x11_0000));
+    codes.forEach((code, n) => (rows[code] = FIRST_CODE + n));
+    table.fill(0, REACHED * words, last + 1)[REACHED * words] = 1;
+    for (let at = 0; at < text.length && !(isOpenEnded && ((table[last] ?? 0) & complete) !== 0);) {
       const code = text.codePointAt(at) ?? 0;
       at += code > 0xffff ? 2 : 1;
-      if (!advance(reached, forCode.get(code) ?? forAny, staying)) return false;
+      if (!advance(table, rows[code] ?? FOR_ANY, words)) break;
     }
-    return isComplete();
+    for (const code of codes) rows[code] = FOR_ANY;
+    return ((table[last] ?? 0) & complete) !== 0;
   };
+  const readMax = open.every((position) => position === length) ? length + 1 : Infinity;
+  return { matches, stepsPerCharacter: words, readMax };
 }
 
-function setBit(bits: Int32Array, position: number): void {
-  bits[position >> 5] = (bits[position >> 5] ?? 0) | (1 << (position & 31));
+/** Each row has one bit for each position. The row of a character has the positions that it fits. */
+function tableOf(
+  wanted: readonly (number | null)[],
+  open: readonly number[],
+  codes: readonly number[],
+): Int32Array {
+  const words = (wanted.length >> 5) + 1;
+  const table = new Int32Array((FIRST_CODE + codes.length) * words);
+  const setBit = (row: number, position: number): void => {
+    const at = row * words + (position >> 5);
+    table[at] = (table[at] ?? 0) | (1 << (position & 31));
+  };
+  for (const position of open) setBit(STAYING, position);
+  for (const [position, code] of wanted.entries()) if (code === null) setBit(FOR_ANY, position);
+  const rows = new Map<number | null, number>(codes.map((code, n) => [code, FIRST_CODE + n]));
+  for (const row of rows.values()) table.copyWithin(row * words, 0, words);
+  for (const [position, code] of wanted.entries()) setBit(rows.get(code) ?? FOR_ANY, position);
+  return table;
 }
 
-/** Takes one character, which fits the positions in `fitting`. Returns false if no position is left. */
-function advance(reached: Int32Array, fitting: Int32Array, staying: Int32Array): boolean {
+/** Takes one character, which has this row. Returns false if no position is left. */
+function advance(table: Int32Array, row: number, words: number): boolean {
   let carry = 0;
   let left = 0;
-  for (let word = 0; word < reached.length; word += 1) {
-    const before = reached[word] ?? 0;
-    const moving = before & (fitting[word] ?? 0);
-    const after = (moving << 1) | carry | (before & (staying[word] ?? 0));
-    reached[word] = after;
+  for (let word = 0; word < words; word += 1) {
+    const before = table[REACHED * words + word] ?? 0;
+    const moving = before & (table[row * words + word] ?? 0);
+    const after = (moving << 1) | carry | (before & (table[STAYING * words + word] ?? 0));
+    table[REACHED * words + word] = after;
     left |= after;
     carry = moving >>> 31;
   }

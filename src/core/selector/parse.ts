@@ -21,14 +21,26 @@ import { SelectorSyntaxError, tokensOf, type Token } from './tokens.ts';
 /** A term is a name or a literal. The list of IN and the pattern of LIKE don't count. */
 const [BYTES_MAX, TERMS_MAX, NESTING_MAX] = [4096, 200, 200] as const;
 
-/** The steps that all LIKE of a selector may take for one message. LIKE is unknown for a text that could need more. */
-const LIKE_STEPS_MAX = 2 ** 20;
+/** The steps for one character, for all patterns of a selector that may read a whole text. */
+const SEARCH_STEPS_MAX = 64;
+
+/** A term takes as long as this many steps of LIKE, and as much memory as this many bytes of a pattern. */
+const [TERM_STEPS, TERM_SIZE] = [16, 10] as const;
+/** Two texts are compared much faster than they are searched. */
+const COMPARISON_STEPS = 1 / 32;
+
+/** Work that depends on the length of a text. */
+type Scan = Readonly<{ operand: Expression; stepsPerCharacter: number }>;
 
 export type Selector = Readonly<{
   /** As it was written. Store this, and parse it again. */
   text: string;
   /** True only if the condition is true, and not if it is unknown. Never throws. */
   matches: (fields: SelectorFields) => boolean;
+  /** The most work that `matches` does for these fields. A step takes a few nanoseconds. Returns an integer. */
+  stepsFor: (fields: SelectorFields) => number;
+  /** Proportional to its memory: its bytes, and ten for each term. */
+  size: number;
 }>;
 
 /** `why`: a complete text for the client, with the position and the remedy. It quotes nothing of the selector's texts. */
@@ -42,8 +54,15 @@ class SelectorLimitError extends Error {
 export function parseSelector(text: string): Selector | SelectorRefusal {
   try {
     if (textSize(text) > BYTES_MAX) throw new SelectorLimitError(`${BYTES_MAX} bytes`);
-    const { evaluate } = new Parser(text).selector();
-    return { text, matches: (fields) => evaluate(fields) === true };
+    const parser = new Parser(text);
+    const { evaluate } = parser.selector();
+    const { terms, patternSteps, scans } = parser;
+    return {
+      text,
+      matches: (fields) => evaluate(fields) === true,
+      stepsFor: (fields) => terms * TERM_STEPS + patternSteps + stepsOf(scans, fields),
+      size: textSize(text) + terms * TERM_SIZE,
+    };
   } catch (error) {
     if (error instanceof SelectorLimitError)
       return { code: 'LS_SELECTOR_LIMIT', why: `the selector has more than ${error.message}. Shorten it` };
@@ -53,17 +72,28 @@ export function parseSelector(text: string): Selector | SelectorRefusal {
   }
 }
 
+function stepsOf(scans: readonly Scan[], fields: SelectorFields): number {
+  let steps = 0;
+  for (const { operand, stepsPerCharacter } of scans) {
+    const value = operand.evaluate(fields);
+    if (typeof value === 'string') steps += Math.ceil(value.length * stepsPerCharacter);
+  }
+  return steps;
+}
+
 const NOUNS = { condition: 'a condition', number: 'a number', text: 'text', field: 'a name' } as const;
 
 /** Has a method for each level of precedence, from the lowest to the highest. */
 class Parser {
+  terms = 0;
+  /** The steps that the patterns take, however long the text is. */
+  patternSteps = 0;
+  readonly scans: Scan[] = [];
   readonly #tokens: readonly Token[];
   readonly #end: Token;
   #index = 0;
-  #terms = 0;
   #nesting = 0;
-  /** The steps that all its patterns take for one character. */
-  #likeSteps = 0;
+  #searchSteps = 0;
 
   constructor(text: string) {
     this.#tokens = tokensOf(text);
@@ -109,7 +139,10 @@ class Parser {
     const { at, kind } = this.#next;
     if (kind === 'quotedName' && left.type === 'field')
       throw new SelectorSyntaxError(at, 'text needs single quotes. If this is a name, put it in parentheses');
-    return left.type === 'field' ? this.#sum() : typed(this.#sum(), left.type, at);
+    if (left.type !== 'field') return typed(this.#sum(), left.type, at);
+    const right = this.#sum();
+    if (right.type === 'field') this.scans.push({ operand: right, stepsPerCharacter: COMPARISON_STEPS });
+    return right;
   }
 
   /** Parses BETWEEN, IN or LIKE, if one of them follows. */
@@ -117,7 +150,7 @@ class Parser {
     const keyword = this.#take('BETWEEN', 'IN', 'LIKE');
     if (keyword === null) return null;
     if (keyword !== 'BETWEEN')
-      return textTest(typed(left, 'text', at), keyword === 'IN' ? this.#list() : this.#pattern());
+      return textTest(typed(left, 'text', at), keyword === 'IN' ? this.#list() : this.#pattern(left));
     const from = comparison('>=', typed(left, 'number', at), this.#number());
     this.#require('AND');
     return junction('AND', from, comparison('<=', left, this.#number()));
@@ -131,7 +164,7 @@ class Parser {
     return (text) => texts.has(text);
   }
 
-  #pattern(): (text: string) => boolean | null {
+  #pattern(operand: Expression): (text: string) => boolean {
     const { at } = this.#next;
     const pattern = this.#text();
     const escape = this.#take('ESCAPE') === null ? null : this.#text();
@@ -139,8 +172,16 @@ class Parser {
       throw new SelectorSyntaxError(at, 'ESCAPE needs exactly one character');
     const matcher = likeMatcher(pattern, escape);
     if (matcher === null) throw new SelectorSyntaxError(at, 'the pattern ends with its escape character');
-    this.#likeSteps += (pattern.length >> 5) + 1;
-    return (text) => (text.length * this.#likeSteps > LIKE_STEPS_MAX ? null : matcher(text));
+    const { matches, stepsPerCharacter, readMax } = matcher;
+    this.patternSteps += TERM_STEPS + (readMax === Infinity ? pattern.length : readMax * stepsPerCharacter);
+    if (readMax !== Infinity) return matches;
+    this.scans.push({ operand, stepsPerCharacter });
+    this.#searchSteps += stepsPerCharacter;
+    if (this.#searchSteps > SEARCH_STEPS_MAX)
+      throw new SelectorLimitError(
+        `${SEARCH_STEPS_MAX} patterns with a % before their end (one counts again for every 32 characters)`,
+      );
+    return matches;
   }
 
   #number(): Expression {
@@ -168,8 +209,8 @@ class Parser {
       this.#require(')');
       return inner;
     }
-    this.#terms += 1;
-    if (this.#terms > TERMS_MAX) throw new SelectorLimitError(`${TERMS_MAX} names and values`);
+    this.terms += 1;
+    if (this.terms > TERMS_MAX) throw new SelectorLimitError(`${TERMS_MAX} names and values`);
     const truth = this.#take('TRUE', 'FALSE');
     if (truth !== null) return literal(truth === 'TRUE');
     const token = this.#next;

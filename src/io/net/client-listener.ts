@@ -60,6 +60,9 @@ export type ClientListenerDeps = Readonly<{
 
 type Stream = ByteStream & Readonly<{ setHandlers: (events: StreamEvents) => void }>;
 
+/** A WebSocket message of an AMQP client may be as long as its largest message, but only after its login. */
+const AMQP_LOGIN_BYTES_MAX = 256 * 1024;
+
 export class ClientListener implements Listener {
   readonly #deps: ClientListenerDeps;
   readonly #transport: Transport;
@@ -329,7 +332,9 @@ export class ClientListener implements Listener {
     this.#webSockets.accept(carrier, {
       accepted: (webSocket) => {
         const violated = (why: string): void => this.#warn(remote, error(why));
-        this.#startStream(pending, new WebSocketStream(webSocket, carrier, client, violated), events);
+        const stream = new WebSocketStream(webSocket, carrier, client, violated);
+        if (this.protocol === 'amqp') stream.limitLogin(AMQP_LOGIN_BYTES_MAX);
+        this.#startStream(pending, stream, events);
       },
       proxied: () => pending.fail(this.#unexpectedProxy),
       refused: (why) => pending.report(error(why)),

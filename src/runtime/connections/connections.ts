@@ -11,7 +11,7 @@ import {
   type Log,
   type Random,
 } from '../../base/index.ts';
-import type { Broker, MayPropose, Session, GroupMember } from '../../core/broker/index.ts';
+import type { Broker, MayPropose, Session } from '../../core/broker/index.ts';
 import type { CheckResult, ClockReport } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
 import { describeClient, type Access } from '../access/index.ts';
@@ -25,10 +25,13 @@ import type { Connection } from './connection.ts';
 import type { BrokerPlugin } from './broker-plugin.ts';
 import type { Protocol } from './protocol-handler.ts';
 import { describeDisconnect, type DisconnectReason, type ConnectionError } from './disconnect-reason.ts';
+import { ConnectionTable } from './connection-table.ts';
+import { DeliveryLoop } from './delivery-loop.ts';
 import { Drain } from './drain.ts';
+import { endSessions } from './end-sessions.ts';
 import { ClientAdmission } from './client-admission.ts';
 import { connectionErrors } from './errors.ts';
-import { DisconnectHistory, type LastDisconnect } from './disconnect-history.ts';
+import type { LastDisconnect } from './disconnect-history.ts';
 import { WorkQueue } from './work-queue.ts';
 import type { ConnectionOptions } from './options.ts';
 import { PairClock } from './pair-clock.ts';
@@ -57,9 +60,6 @@ export type ConnectionsDeps = Readonly<{
 
 type ProtocolEntry = Readonly<{ protocol: Protocol; context: ConnectionContext }>;
 
-/** Maximum number of sessions that an operator ends at the same time. The others follow. */
-const END_BATCH_MAX = 200;
-
 const NO_EVENTS: StreamEvents = {
   data: () => undefined,
   drained: () => undefined,
@@ -80,18 +80,12 @@ export class Connections {
   readonly #traffic = new TrafficCounters();
   readonly #unprocessed = { bytes: 0 };
   readonly #readQueue: WorkQueue<() => void>;
-  readonly #deliveryQueue: WorkQueue<GroupMember>;
+  readonly #delivery: DeliveryLoop;
   readonly #protocols: ReadonlyMap<string, ProtocolEntry>;
   readonly #plugins: readonly BrokerPlugin[];
   /** The plugins that can throttle clients. */
   readonly #throttlingPlugins: readonly BrokerPlugin[];
-  /** The declared queues that this server reads. */
-  readonly #readers = new Map<Session, () => void>();
-  readonly #connections = new Set<Connection>();
-  readonly #bySession = new Map<Session, Connection>();
-  /** The connected clients that have no session. */
-  readonly #identified = new Set<Connection>();
-  readonly #disconnectHistory = { mqtt: new DisconnectHistory(), amqp: new DisconnectHistory() };
+  readonly #table = new ConnectionTable();
   #clientsMax = 0;
   #isServing = false;
   /** Changes when the server starts or stops accepting clients. */
@@ -110,7 +104,7 @@ export class Connections {
       clock,
       drainPlugins: () => this.#plugins.flatMap((plugin) => plugin.drain?.() ?? []),
       stopAccepting: () => {
-        for (const connection of [...this.#connections]) connection.read();
+        for (const connection of [...this.#table.all]) connection.read();
         proposals.flushPending();
       },
       isSettled: () => this.#isSettled(),
@@ -121,21 +115,25 @@ export class Connections {
       proposals,
       options,
       isDraining: () => this.#drain.isDraining,
-      isDelivered: () => this.#deliveryQueue.isEmpty,
+      isDelivered: () => this.#delivery.isEmpty,
       isPluginThrottling: () => this.#throttlingPlugins.some((plugin) => plugin.isThrottling?.()),
     });
-    this.#readQueue = new WorkQueue({ clock, handle: (read) => read(), onEmpty: () => this.#drain.check() });
-    const byMember: ReadonlyMap<GroupMember, Connection> = this.#bySession;
-    const readers: ReadonlyMap<GroupMember, () => void> = this.#readers;
-    this.#deliveryQueue = new WorkQueue({
+    this.#readQueue = new WorkQueue({
       clock,
-      handle: (member) => {
-        const connection = byMember.get(member);
-        if (connection !== undefined) connection.deliver();
-        else (member.onReady ?? readers.get(member))?.();
-      },
+      handle: (read) => read(),
+      onEmpty: () => this.#drain.check(),
+      wasCostly: () => this.#backpressure.wereSelectorsCostly(),
+    });
+    this.#delivery = new DeliveryLoop({
+      broker,
+      clock,
+      mayPropose: deps.mayPropose,
+      bySession: this.#table.bySession,
+      now: () => this.#pairClock.now(),
+      isDraining: () => this.#drain.isDraining,
+      propose: this.#pending.propose,
+      onDelivered: () => this.#forEachPlugin((plugin) => plugin.delivered?.()),
       onEmpty: () => {
-        this.#deliverReady();
         this.checkBackpressure();
         this.#drain.check();
       },
@@ -144,8 +142,8 @@ export class Connections {
       access,
       broker,
       clock,
-      connections: () => [...this.#connections],
-      bySession: this.#bySession,
+      connections: () => [...this.#table.all],
+      bySession: this.#table.bySession,
       reviewProtocols: (warn) =>
         Array.from(this.#protocols.values(), ({ protocol }) => protocol.reviewAccess?.(warn) ?? []),
       isDraining: () => this.#drain.isDraining,
@@ -225,18 +223,15 @@ export class Connections {
     this.#isServing = false;
     this.#pending.close();
     this.#pairClock.end();
-    const clients = [...this.#connections].filter(({ isLeaving }) => !isLeaving).length;
+    const clients = [...this.#table.all].filter(({ isLeaving }) => !isLeaving).length;
     const reason = { type: successor === 'peer' ? 'movedToPeer' : 'serverStops' } as const;
-    for (const connection of [...this.#connections]) connection.close(reason);
+    for (const connection of [...this.#table.all]) connection.close(reason);
     this.#deps.broker.groupDispatch.reset();
     for (const { context } of this.#protocols.values()) context.clients.clear();
-    this.#bySession.clear();
-    for (const history of Object.values(this.#disconnectHistory)) history.clear();
+    this.#table.clear();
     this.#forEachPlugin((plugin) => plugin.end?.());
-    for (const reader of this.#readers.keys()) reader.isAttached = false;
-    this.#readers.clear();
+    this.#delivery.clear();
     this.#readQueue.clear();
-    this.#deliveryQueue.clear();
     this.#sweep.clear();
     this.#review.clear();
     this.#drain.end();
@@ -269,28 +264,13 @@ export class Connections {
 
   /** Returns when and why the client last disconnected; null if it is not known. */
   lastDisconnectOf(clientId: string, protocol: 'mqtt' | 'amqp' = 'mqtt'): LastDisconnect | null {
-    return this.#disconnectHistory[protocol].of(clientId);
+    return this.#table.lastDisconnectOf(clientId, protocol);
   }
 
-  /**
-   * Ends sessions with everything that is queued for them, and disconnects their clients. Calls `done` when
-   * this is committed, but not if this server stops being active first. Source: MQTT 5.0 §3.1.3.2.2: a will
-   * waits no longer than its session.
-   */
+  /** See `end-sessions.ts`. */
   endSessions(clientIds: readonly string[], done: () => void): void {
-    const at = this.#pairClock.now();
-    const term = this.#term;
-    for (const clientId of clientIds.slice(0, END_BATCH_MAX)) {
-      for (const { context } of this.#protocols.values())
-        context.clients.get(clientId)?.close({ type: 'sessionEnded' });
-      this.#pending.propose({ type: 'fireWill', clientId, at }, null);
-      this.#pending.propose({ type: 'closeSession', clientId, at, expirySeconds: 0 }, null);
-    }
-    const others = clientIds.slice(END_BATCH_MAX);
-    this.#pending.propose({ type: 'barrier' }, () => {
-      if (others.length === 0) done();
-      else if (term === this.#term) this.endSessions(others, done);
-    });
+    const registries = Array.from(this.#protocols.values(), ({ context }) => context.clients);
+    endSessions(clientIds, { registries, pairClock: this.#pairClock, propose: this.#pending.propose }, done);
   }
 
   /** Returns the clocks for the peer: see `pair-clock.ts`. */
@@ -327,7 +307,7 @@ export class Connections {
    */
   applied(): void {
     if (!this.#isServing) return;
-    this.#deliverReady();
+    this.#delivery.deliverReady();
     this.checkBackpressure();
     if (this.#backpressure.hasDiskRecovered()) this.#resumeReading();
     this.#review.check();
@@ -349,18 +329,17 @@ export class Connections {
   /** Returns all sessions that can have queued messages. Sessions can start and end during the iteration. */
   *sessions(): Iterable<Session> {
     yield* this.#deps.broker.sessions();
-    for (const session of this.#bySession.keys()) if (!session.isDurable) yield session;
+    for (const session of this.#table.bySession.keys()) if (!session.isDurable) yield session;
   }
 
   /** Returns the connections of accepted clients. They can open and close during the iteration. */
-  *connected(): Iterable<Connection> {
-    yield* this.#bySession.values();
-    yield* this.#identified;
+  connected(): Iterable<Connection> {
+    return this.#table.connected();
   }
 
   /** Returns the sessions of those that have one. */
   connectedSessions(): Iterable<Session> {
-    return this.#bySession.keys();
+    return this.#table.bySession.keys();
   }
 
   stats(): ConnectionsStats {
@@ -370,7 +349,7 @@ export class Connections {
       ...broker.stats(),
       droppedMessages: broker.droppedMessages,
       clients: this.#countClients().connected,
-      connections: this.#connections.size,
+      connections: this.#table.all.size,
       messagesIn,
       messagesOut,
       bytesIn,
@@ -380,7 +359,7 @@ export class Connections {
   }
 
   #countClients(): ReturnType<ConnectionContext['countClients']> {
-    let connected = this.#identified.size;
+    let connected = this.#table.identified.size;
     for (const { context } of this.#protocols.values()) connected += context.clients.size;
     this.#clientsMax = Math.max(this.#clientsMax, connected);
     return { connected, maximum: this.#clientsMax };
@@ -420,17 +399,17 @@ export class Connections {
       isDraining: () => this.#drain.isDraining,
       isDiskFull: () => this.#backpressure.isDiskFull(),
       attached: (session, connection) => {
-        this.#bySession.set(session, connection);
+        this.#table.bySession.set(session, connection);
         this.#countClients();
         this.#review.checkSession(session);
       },
       identified: (connection) => {
-        this.#identified.add(connection);
+        this.#table.identified.add(connection);
         this.#countClients();
       },
       countClients: () => this.#countClients(),
-      addReader: (reader, deliver) => void this.#readers.set(reader, deliver),
-      deliverReady: () => this.#deliverReady(),
+      addReader: (reader, deliver) => this.#delivery.addReader(reader, deliver),
+      deliverReady: () => this.#delivery.deliverReady(),
       warn: (connection, error) => this.#warn(connection, error),
       closed: (connection, reason, error) => this.#closed(connection, reason, error),
     };
@@ -449,15 +428,15 @@ export class Connections {
     const { protocol } = listener;
     const entry = required(this.#protocols.get(protocol), `the protocol ${protocol} of a listener`);
     const connection = new StreamConnection(stream, listener, entry);
-    this.#connections.add(connection);
+    this.#table.all.add(connection);
     return connection.events();
   }
 
   #resumeReading(): void {
     this.#backpressure.resumed();
     for (const { protocol } of this.#protocols.values()) protocol.resumed?.();
-    for (const connection of [...this.#connections]) connection.read();
-    for (const deliver of [...this.#readers.values()]) deliver();
+    for (const connection of [...this.#table.all]) connection.read();
+    this.#delivery.resumeReaders();
   }
 
   #closed(
@@ -465,19 +444,17 @@ export class Connections {
     reason: DisconnectReason['type'] | null,
     error: ConnectionError | null,
   ): void {
-    const { clientId, session } = connection;
-    this.#connections.delete(connection);
-    const protocol = this.#identified.delete(connection) ? 'amqp' : 'mqtt';
-    if (clientId !== null && this.#isServing)
-      this.#disconnectHistory[protocol].add(clientId, {
-        at: this.#pairClock.now(),
-        why: describeDisconnect(reason, error, protocol),
-      });
+    const { session } = connection;
+    this.#table.remove(
+      connection,
+      this.#isServing
+        ? (protocol) => ({ at: this.#pairClock.now(), why: describeDisconnect(reason, error, protocol) })
+        : null,
+    );
     if (session !== null) {
-      this.#bySession.delete(session);
       this.#deps.broker.detach(session, reason === 'lost');
       // Messages that a group had given to this client can now go to others.
-      if (this.#isServing) this.#deliverReady();
+      if (this.#isServing) this.#delivery.deliverReady();
     }
     if (error !== null) this.#warn(connection, error);
   }
@@ -486,30 +463,10 @@ export class Connections {
     this.#warnings.warn(code, `A client at ${remote} ${text}`);
   }
 
-  #deliverReady(): void {
-    const { broker } = this.#deps;
-    for (;;) {
-      // Propose nothing new during a drain.
-      if (!this.#drain.isDraining) {
-        broker.groupDispatch.dispatch(this.#pairClock.now());
-        this.#proposeDispatchOps();
-      }
-      const ready = broker.takeReady();
-      if (ready.length === 0) break;
-      this.#deliveryQueue.submitAll(ready);
-    }
-    this.#forEachPlugin((plugin) => plugin.delivered?.());
-  }
-
-  #proposeDispatchOps(): void {
-    const { broker, mayPropose } = this.#deps;
-    for (const op of broker.groupDispatch.takeOps(mayPropose)) this.#pending.propose(op, null);
-  }
-
   #isSettled(): boolean {
-    if (!this.#pending.isEmpty || !this.#readQueue.isEmpty || !this.#deliveryQueue.isEmpty) return false;
+    if (!this.#pending.isEmpty || !this.#readQueue.isEmpty || !this.#delivery.isEmpty) return false;
     // Messages that a group gave to a client that has left are in no replicated queue until they are returned.
-    this.#proposeDispatchOps();
+    this.#delivery.proposeOps();
     return this.#pending.isEmpty;
   }
 

@@ -87,6 +87,10 @@ export interface Destinations {
    * topic's, and it records the owner.
    */
   openTemporary(owner: DestinationOwner, previous: string | null, callbacks: OpenCallbacks): void;
+  /** Call this before `consume` and `consumeTopic`. Returns null if the selectors of the pair have space for this one. */
+  admitSelector(text: string | null): DestinationRefusal | null;
+  /** The same before `QueueConsumer.fail` with annotations of this size. */
+  admitAnnotations(bytes: number): DestinationRefusal | null;
   /** The owner of a temporary queue; null if there is no such queue. Only the owner may consume. */
   ownerOf(name: string): DestinationOwner | null;
   /**

@@ -21,6 +21,8 @@ export type WorkQueueDeps<T> = Readonly<{
   handle: (item: T) => void;
   /** Called when the queue is empty. */
   onEmpty?: () => void;
+  /** Returns true, once, after a step that may have taken much longer than most. The turn then ends. */
+  wasCostly?: () => boolean;
 }>;
 
 export type Lane = 'usual' | 'express';
@@ -48,6 +50,7 @@ export class WorkQueue<T> {
 
   /** True if the time for this turn is used up. The work in progress should then stop and be deferred. */
   get shouldYield(): boolean {
+    if (this.#isRunning && this.#deps.wasCostly?.() === true) this.#spentMs = TURN_MS_MAX;
     if (this.#spentMs >= TURN_MS_MAX) return true;
     this.#yieldChecks += 1;
     if (!this.#isRunning || this.#yieldChecks % CLOCK_READ_EACH !== 0) return false;

@@ -9,6 +9,8 @@ import {
   MESSAGE_GONE,
   OpenTransaction,
   queueAddress,
+  SELECTOR_STEPS_MAX,
+  selectorFrom,
   TRANSACTION_COPIES_MAX,
   type ConsumerOptions,
   type DeclaredQueueView,
@@ -47,6 +49,7 @@ import type { DropTotals } from './drop-totals.ts';
 import { destinationRefusals as refusals } from './errors.ts';
 import type { AutoQueueOptions } from './options.ts';
 import { QueueChanges } from './queue-changes.ts';
+import { TotalLimit } from './total-limit.ts';
 import { UnusedQueues } from './unused-queues.ts';
 
 /** The objects with the options get new values while the server runs. */
@@ -61,6 +64,8 @@ type Use = Readonly<{ keeps: boolean; isExclusive: boolean; onDeleted: () => voi
 
 const QUEUE_NAME = /^(?!forward\/)[^+#\p{Cc}]{1,200}$/u;
 const SUBSCRIPTION_NAME_MAX = 1_000;
+/** These are always in memory. See `GroupDispatch.sizeOf`. */
+const [SELECTORS_SIZE_MAX, ANNOTATIONS_MIB_MAX] = [5_000_000, 32] as const;
 
 const LIMITS = {
   automatic: ['queues that clients have created', 'countMax'],
@@ -69,13 +74,14 @@ const LIMITS = {
 } as const;
 
 const NOTHING_TO_COMMIT: SubmitOutcome = { type: 'accepted', duplicates: 0 };
-const TOO_MANY_COPIES: SubmitOutcome = { type: 'rejected', why: 'copies', address: '' };
 
 export class DestinationManager implements Destinations, BrokerPlugin {
   readonly #deps: DestinationManagerDeps;
   readonly #context: ConnectionContext;
   readonly #changes: QueueChanges;
   readonly #unused: UnusedQueues;
+  readonly #selectors: TotalLimit;
+  readonly #annotations: TotalLimit;
   /** By the name of the queue. */
   readonly #uses = new Map<string, Set<Use>>();
   /** The queues that the last entries have deleted, with the links that must be told. */
@@ -90,6 +96,13 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#deps = deps;
     this.#context = context;
     this.#changes = new QueueChanges(context);
+    const { broker, clock } = context;
+    this.#selectors = new TotalLimit(SELECTORS_SIZE_MAX, clock, () =>
+      broker.groupDispatch.sizeOf('selectors'),
+    );
+    this.#annotations = new TotalLimit(ANNOTATIONS_MIB_MAX * 2 ** 20, clock, () =>
+      broker.groupDispatch.sizeOf('annotations'),
+    );
     this.#unused = new UnusedQueues({
       ...deps,
       context,
@@ -131,6 +144,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#context.broker.queues.onEnded = null;
     this.#changes.clear();
     this.#unused.end();
+    this.#selectors.forget();
+    this.#annotations.forget();
     this.#uses.clear();
     this.#abandoned.clear();
     this.#deleted = [];
@@ -172,6 +187,15 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#open(name, use, callbacks);
   }
 
+  admitSelector(text: string | null): DestinationRefusal | null {
+    const selector = selectorFrom(text);
+    return selector === null || this.#selectors.admit(selector.size) ? null : refusals.selectors();
+  }
+
+  admitAnnotations(bytes: number): DestinationRefusal | null {
+    return this.#annotations.admit(bytes) ? null : refusals.annotations(ANNOTATIONS_MIB_MAX);
+  }
+
   ownerOf(name: string): DestinationOwner | null {
     const found = this.#queueOf(name);
     return found?.origin === 'temporary' ? (found.terms?.owner ?? null) : null;
@@ -195,7 +219,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
         found === null
           ? this.#whyNoMore('subscription')
           : (this.#whyNotOwner(found, subscription) ?? whyInUse(uses, isShared, isSame));
-      if (refusal !== null) return callbacks.done(refusal);
+      const whyNot = refusal ?? (isSame ? null : this.admitSelector(subscription.selector));
+      if (whyNot !== null) return callbacks.done(whyNot);
       if (
         !isSame ||
         !isSameQueue(found, wanted) ||
@@ -309,19 +334,22 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const work = open.prepare();
     if (work === null) return finish(MESSAGE_GONE);
     if (work.sends.length + work.settles.length + work.rejects.length === 0) return finish(NOTHING_TO_COMMIT);
-    if (this.#hasTooManyCopies(work.sends)) return finish(TOO_MANY_COPIES);
+    const why = this.#exceededLimit(work.sends);
+    if (why !== null) return finish({ type: 'rejected', why, address: '' });
     propose({ type: 'transact', sender, at: pairClock.now(), ...work }, (result) =>
       finish(submitOutcomeOf(result)),
     );
   }
 
-  #hasTooManyCopies(sends: readonly Submission[]): boolean {
-    let copies = 0;
-    return sends.some(({ content }) => {
-      const { sessions, groups } = this.#context.broker.recipientsOf(content.address);
-      copies += sessions.length + groups.length;
-      return copies > TRANSACTION_COPIES_MAX;
-    });
+  #exceededLimit(sends: readonly Submission[]): 'copies' | 'selectors' | null {
+    const { broker } = this.#context;
+    let [copies, steps] = [0, 0];
+    for (const { content } of sends) {
+      const { sessions, groups } = broker.recipientsOf(content.address);
+      if ((copies += sessions.length + groups.length) > TRANSACTION_COPIES_MAX) return 'copies';
+      if ((steps += broker.selectorStepsFor(content)) > SELECTOR_STEPS_MAX) return 'selectors';
+    }
+    return null;
   }
 
   #queueOf(name: string): DeclaredQueueView | null {

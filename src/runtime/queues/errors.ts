@@ -30,6 +30,13 @@ export const destinationRefusals = {
   noSubscription: () => refusal('unknown', 'there is no durable subscription of this name'),
   limit: (what: string, key: string, count: number) =>
     refusal('limit', `the pair already has ${count} ${what}. Delete some, or raise autoQueues.${key}`),
+  selectors: () =>
+    refusal(
+      'limit',
+      'the selectors of all consumers and subscriptions are too long together. Close or shorten some',
+    ),
+  annotations: (mib: number) =>
+    refusal('limit', `the pair already keeps ${mib} MiB of annotations. Consume the messages that have them`),
   inUse: () => refusal('inUse', 'another consumer is using the subscription. Close it first'),
   otherSelection: () =>
     refusal(

@@ -2,6 +2,7 @@
 import {
   queueAddress,
   isDeadLetterQueue,
+  SELECTOR_STEPS_MAX,
   type Broker,
   type MessageContent,
   type DeclaredQueue,
@@ -17,7 +18,10 @@ const isQueue = ({ name, settings }: DeclaredQueue): boolean =>
  * In a pair without queues, `$queue/…` is an ordinary topic. `usesQueues`: true if the pair counts as one with queues even
  * while none is declared.
  */
-export function queueRefusals(broker: Pick<Broker, 'queues' | 'hasRecipients'>, usesQueues: () => boolean) {
+export function queueRefusals(
+  broker: Pick<Broker, 'queues' | 'hasRecipients' | 'selectorStepsFor'>,
+  usesQueues: () => boolean,
+) {
   /** The queue that was found last, so that a refusal need not list all queues. */
   let known: string | undefined;
   const hasQueues = (): boolean => {
@@ -25,8 +29,10 @@ export function queueRefusals(broker: Pick<Broker, 'queues' | 'hasRecipients'>, 
       known = broker.queues.all().find(isQueue)?.name;
     return known !== undefined;
   };
-  return ({ address, payload, properties, isRetained }: MessageContent): QueueRefusal | null => {
+  return (content: MessageContent): QueueRefusal | null => {
+    const { address, payload, properties, isRetained } = content;
     if (broker.queues.isTooLarge(address, payload.length + properties.length)) return 'tooLarge';
+    if (broker.selectorStepsFor(content) > SELECTOR_STEPS_MAX) return 'selectors';
     // An empty retained message only deletes one.
     if (!address.startsWith(PREFIX) || (isRetained && payload.length === 0)) return null;
     return !broker.hasRecipients(address) && (usesQueues() || hasQueues()) ? 'unknown' : null;

@@ -113,6 +113,7 @@ test('a selector at each limit works, and one past it is refused', () => {
   const forms: readonly (readonly [(n: number) => string, number, string])[] = [
     [(n) => `a = '${'x'.repeat(n - 6)}'`, 4096, '4096 bytes'],
     [(n) => Array.from({ length: n }, () => 'a').join(' OR '), 200, '200 names and values'],
+    [(n) => Array.from({ length: n }, () => "a LIKE '%b'").join(' OR '), 64, '64 patterns'],
     [(n) => `${'('.repeat(n)}a${')'.repeat(n)}`, 200, '200 levels'],
     [(n) => `${'NOT '.repeat(n)}a`, 200, '200 levels'],
     [(n) => `${'-'.repeat(n)}a = 1`, 200, '200 levels'],
@@ -126,13 +127,29 @@ test('a selector at each limit works, and one past it is refused', () => {
   );
 });
 
-test('LIKE ends for a pattern that makes backtracking explode, and is unknown beyond its steps', () => {
+test('LIKE ends for a pattern that makes backtracking explode, and is exact for any length', () => {
   const explosive = `a LIKE '${'%a'.repeat(1_000)}b'`;
-  expect(truthOf(explosive, { a: 'a'.repeat(16_000) })).toBe(false);
-  expect(truthOf(explosive, { a: `${'a'.repeat(16_000)}b` })).toBe(true);
-  expect(truthOf(explosive, { a: 'a'.repeat(17_000) })).toBeNull();
-  expect(truthOf("a LIKE '%b'", { a: `${'a'.repeat(2 ** 20 - 1)}b` })).toBe(true);
-  expect(truthOf("a LIKE '%b' OR a LIKE '%c'", { a: 'b'.repeat(2 ** 19 + 1) })).toBeNull();
+  expect(truthOf(explosive, { a: 'a'.repeat(17_000) })).toBe(false);
+  expect(truthOf(explosive, { a: `${'a'.repeat(17_000)}b` })).toBe(true);
+  expect(truthOf("a LIKE '%c' OR a LIKE '%b'", { a: 'b'.repeat(2 ** 19 + 1) })).toBe(true);
+});
+
+test('a selector knows its work beforehand: only a search and a comparison of two fields depend on the length', () => {
+  const stepsFor = (text: string, length: number): number => {
+    const selector = parseSelector(text);
+    return 'why' in selector ? NaN : selector.stepsFor((name) => (name === 'a' ? 'a'.repeat(length) : 'b'));
+  };
+  const texts = [
+    "a = 'a'",
+    "a LIKE 'a_%'",
+    "b LIKE '%a'",
+    'a = a',
+    "a LIKE '%b%'",
+    `a LIKE '%${'b'.repeat(70)}'`,
+  ];
+  expect(texts.map((text) => stepsFor(text, 3_200) - stepsFor(text, 0))).toEqual([
+    0, 0, 0, 100, 3_200, 9_600,
+  ]);
 });
 
 /** The definition of LIKE, as a table of which starts of the text match the pattern so far. */

@@ -181,6 +181,7 @@ type TestPortOptions = Readonly<{
   /** The authority that has signed the certificate in `tls`. */
   authority?: TestAuthority;
   path?: string;
+  protocol?: string;
   handshakeTimeoutMs?: number;
   limits?: AcceptLimits;
 }>;
@@ -209,7 +210,7 @@ export async function portOf(kind: Kind, portOptions: TestPortOptions = {}): Pro
   const isWebSocket = kind.transport === 'ws' || kind.transport === 'wss';
   const listener = new ClientListener({
     name: kind.name,
-    protocol: 'mqtt',
+    protocol: portOptions.protocol ?? 'mqtt',
     topicPrefix: '',
     config: {
       host: portOptions.host ?? '127.0.0.1',

@@ -106,6 +106,17 @@ describe.each(KINDS.map((kind) => [kind.transport, kind] as const))('%s', (_, ki
     expect(warnings(port)).toEqual([expect.stringContaining('LS_WEBSOCKET')]);
   });
 
+  test('an AMQP client may send a long message only after its login', async () => {
+    const port = await openPort(kind, { protocol: 'amqp' });
+    const [stranger, user] = [await port.met(), await port.met()];
+    user.one.stream.admit?.();
+    for (const { client } of [stranger, user]) void client.send(Buffer.alloc(MESSAGE_BYTES_MAX));
+    expect(await stranger.client.closed).toBe(1009);
+    await until(() => stranger.one.closed === 1 && sizeOf(user.one.data) === MESSAGE_BYTES_MAX);
+    expect(sizeOf(stranger.one.data)).toBe(0);
+    expect(warnings(port)).toEqual([expect.stringContaining('262144 bytes before it had logged in')]);
+  });
+
   test('a higher limit for messages applies to the next connection', async () => {
     const port = await openPort(kind);
     await port.met();

@@ -60,9 +60,12 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     this.consumer = {
       selector,
       isBrowser: options.mode === 'browse',
-      hasCapacity: () => this.#untaken < options.credit() && this.#untakenBytes < UNTAKEN_BYTES_MAX,
+      hasCapacity: () =>
+        this.#untaken < options.credit() &&
+        this.#untakenBytes < UNTAKEN_BYTES_MAX &&
+        options.untaken?.isFull() !== true,
       fits: ({ message }) => options.fits(message),
-      onAssigned: ({ bytes }) => void (this.#untakenBytes += bytes),
+      onAssigned: ({ bytes }) => this.#addUntaken(bytes),
     };
     const { group } = membership;
     group.join(this, plainSubscription(group.names.filter, options.mode === 'presettled' ? 0 : 1), null);
@@ -82,7 +85,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     if (delivery === undefined) return null;
     if (unacked !== null) unacked.delivery = TAKEN;
     const { message, history } = delivery;
-    this.#untakenBytes -= message.bytes;
+    this.#addUntaken(-message.bytes);
     return {
       message,
       deliveryCount: history?.count ?? 0,
@@ -96,11 +99,11 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     const { groups, group } = this.#membership;
     if (this.groupDeliveries.waiting > 0)
       for (const unacked of this.groupDeliveries.takeExcess(this.#options.credit())) {
-        this.#untakenBytes -= unacked.delivery.message.bytes;
+        this.#addUntaken(-unacked.delivery.message.bytes);
         unacked.owner.requeue(unacked, null);
       }
     // A presettled message may have been purged before it arrived here.
-    if (this.#untaken === 0) this.#untakenBytes = 0;
+    if (this.#untaken === 0) this.#addUntaken(-this.#untakenBytes);
     this.#isDrained = false;
     groups.offer(this);
     groups.awaitDrain(
@@ -141,6 +144,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     if (!this.isAttached) return;
     const { groups, group, leave } = this.#membership;
     this.consumer = null;
+    this.#addUntaken(-this.#untakenBytes);
     groups.forget(this);
     // Those of a transaction that is being committed must not return: it may already have removed them.
     const returned = this.groupDeliveries
@@ -153,6 +157,11 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     if (!group.has(this)) return;
     if (this.#options.mode === 'presettled') for (const { message } of unsent) group.requeueUnsent(message);
     leave(this);
+  }
+
+  #addUntaken(bytes: number): void {
+    this.#untakenBytes += bytes;
+    this.#options.untaken?.add(bytes);
   }
 
   /** Number of messages that are assigned to the consumer and that it has not taken. */

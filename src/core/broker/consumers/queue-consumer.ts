@@ -21,6 +21,11 @@ export type ConsumerOptions = Readonly<{
   credit: () => number;
   /** False if the message is larger than the client accepts. It then waits for another consumer. */
   fits: (message: Message) => boolean;
+  /**
+   * A total for several consumers: the size of the messages that `take` has yet to return. While it is full, the consumer
+   * gets no more; call `offer` afterwards.
+   */
+  untaken?: Readonly<{ add: (bytes: number) => void; isFull: () => boolean }>;
   /** `take` has a message, or `isDrained` has become true. */
   onReady: () => void;
 }>;

@@ -36,6 +36,8 @@ export interface GroupDispatch {
   readonly wakeAt: number;
   /** Call this at most once in a turn of the event loop, and then `dispatch`. */
   wake(now: number): void;
+  /** Adds up `Selector.size` of all consumers and subscriptions, or the bytes of all annotations. Visits every group. */
+  sizeOf(what: 'selectors' | 'annotations'): number;
   /** Drops these expired messages of a declared queue, unless a reader has them. Call `takeOps` afterwards. */
   expire(name: string, numbers: readonly number[]): void;
   /** Returns the operations to propose after messages were dispatched or couldn't be. */

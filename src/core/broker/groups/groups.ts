@@ -15,7 +15,7 @@ import type { DropCounter } from '../queues/drops.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import type { ReadyMembers } from '../queues/ready-members.ts';
-import { type Selection, SKIPS_MAX } from '../queues/selections.ts';
+import { SKIPS_MAX } from '../queues/selections.ts';
 import type { GroupMember, UnackedDelivery } from '../queues/unacked-deliveries.ts';
 import { Session } from '../sessions/session.ts';
 import type { FilterTree } from '../topics/filter-tree.ts';
@@ -24,9 +24,6 @@ import { Group, type GroupContext, type TopicConsumers } from './group.ts';
 import type { GroupDispatch } from './group-dispatch.ts';
 
 const NO_OPS: readonly Op[] = [];
-
-/** Number of cursors that go on searching in one turn. */
-const RESUMED_MAX = 4;
 
 /** An entry in the tree of filters: a session with its subscriptions, or a group. */
 export type Subscriber = Session | Group;
@@ -40,6 +37,8 @@ export type GroupsDeps = Readonly<{
 }>;
 
 export class Groups implements GroupDispatch {
+  /** False until a group has a selector or no-local. */
+  mayHaveFilters = false;
   readonly #tree: GroupsDeps['tree'];
   readonly #byName = new Map<string, Group>();
   /** Groups with a durable queue, keyed by the queue's op ID. */
@@ -51,8 +50,8 @@ export class Groups implements GroupDispatch {
   readonly #withOps = new Set<Dispatcher>();
   /** Sessions that may now have capacity for the messages that owners are holding back. */
   readonly #withCapacity = new Set<GroupMember>();
-  /** The selections whose cursors must go on searching, with the one that has waited longest first. */
-  readonly #paused = new Map<Selection, Dispatcher>();
+  /** The dispatchers whose cursors must go on searching, with the one that has waited longest first. */
+  readonly #paused = new Set<Dispatcher>();
   /** When each dispatcher with delayed messages is due, and the earliest of these times. */
   readonly #delayed = new Map<Dispatcher, number>();
   #dueAt = Infinity;
@@ -77,7 +76,8 @@ export class Groups implements GroupDispatch {
         this.#withOps.add(dispatcher);
       },
       hasOps: (dispatcher) => void this.#withOps.add(dispatcher),
-      paused: (dispatcher, selection) => void this.#paused.set(selection, dispatcher),
+      search: { skipsLeft: SKIPS_MAX.shared },
+      paused: (dispatcher) => void this.#paused.add(dispatcher),
       delayed: (dispatcher, dueAt) => {
         this.#delayed.set(dispatcher, dueAt);
         this.#dueAt = Math.min(this.#dueAt, dueAt);
@@ -169,6 +169,7 @@ export class Groups implements GroupDispatch {
   /** Starts a group for consumers of a topic. The first one must join immediately. */
   openLocal(names: SharedFilter, consumers: TopicConsumers): Group {
     const group = new Group(names, this.#context, consumers);
+    this.mayHaveFilters ||= group.filter !== null;
     this.#byName.set(subscriptionKey(names), group);
     this.#tree.set(names.filter, group, null);
     return group;
@@ -272,19 +273,27 @@ export class Groups implements GroupDispatch {
   }
 
   wake(now: number): void {
-    let resumed = 0;
-    for (const [selection, dispatcher] of this.#paused) {
-      if ((resumed += 1) > RESUMED_MAX) break;
-      this.#paused.delete(selection);
-      selection.skipsLeft = SKIPS_MAX;
-      this.#context.busy(dispatcher);
-    }
+    // Only one, because it may use up the budget.
+    const [paused] = this.#paused;
+    this.#context.search.skipsLeft = SKIPS_MAX.shared;
+    if (paused !== undefined && this.#paused.delete(paused)) paused.resume();
     if (this.#dueAt > now) return;
     this.#dueAt = Infinity;
     for (const [dispatcher, dueAt] of this.#delayed) {
       if (dueAt > now) this.#dueAt = Math.min(this.#dueAt, dueAt);
       else if (this.#delayed.delete(dispatcher)) this.#context.busy(dispatcher);
     }
+  }
+
+  sizeOf(what: 'selectors' | 'annotations'): number {
+    let size = 0;
+    for (const { filter, dispatcher, durable, local } of this.#byName.values())
+      size +=
+        what === 'selectors'
+          ? (filter?.selector?.size ?? 0) + dispatcher.selectorSize
+          : local.annotationBytes +
+            Math.max(durable?.source.annotationBytes ?? 0, durable?.failures.annotationBytes ?? 0);
+    return size;
   }
 
   expire(name: string, numbers: readonly number[]): void {
@@ -329,6 +338,7 @@ export class Groups implements GroupDispatch {
   /** Lets the queue get the messages of its topics, and makes the subscribers of its address its members. */
   #subscribeFilters(group: Group, { settings, terms }: DeclaredQueue): void {
     const { filter: address } = group.names;
+    this.mayHaveFilters ||= group.filter !== null;
     const plain: Session[] = [];
     this.#tree.match(address, (subscriber, subscription) => {
       if (subscriber instanceof Session && subscription?.filter === address) plain.push(subscriber);
@@ -359,5 +369,6 @@ export class Groups implements GroupDispatch {
     this.#busy.delete(group.dispatcher);
     this.#withOps.delete(group.dispatcher);
     this.#delayed.delete(group.dispatcher);
+    this.#paused.delete(group.dispatcher);
   }
 }

@@ -13,7 +13,7 @@ export function selectorFrom(text: string | null): Selector | null {
 }
 
 export class MessageFilter {
-  readonly #selector: Selector | null;
+  readonly selector: Selector | null;
   readonly #noLocalFor: string | null;
 
   /** Returns null if the subscription gets all messages. `noLocalFor`: the container whose messages it does not get. */
@@ -24,13 +24,13 @@ export class MessageFilter {
   }
 
   private constructor(selector: Selector | null, noLocalFor: string | null) {
-    this.#selector = selector;
+    this.selector = selector;
     this.#noLocalFor = noLocalFor;
   }
 
   /** `container`: that of the sender; null for an MQTT client. */
   accepts(message: Message, container: string | null): boolean {
     if (container !== null && container === this.#noLocalFor) return false;
-    return this.#selector === null || isSelected(this.#selector, message);
+    return this.selector === null || isSelected(this.selector, message);
   }
 }

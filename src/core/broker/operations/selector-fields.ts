@@ -22,9 +22,16 @@ const PROPERTY_LIMITS = { count: Infinity, bytes: 256 * 1024 } as const;
 let last: Readonly<{ message: Message; fields: SelectorFields }> | null = null;
 
 /** Returns true if the message matches. Never throws, and depends on nothing but its arguments. */
-export function isSelected(selector: Selector, message: Message): boolean {
+export const isSelected = (selector: Selector, message: Message): boolean =>
+  selector.matches(cachedFieldsOf(message));
+
+/** Returns the work of `isSelected` without doing it: see `Selector.stepsFor`. */
+export const stepsToSelect = (selector: Selector, message: Message): number =>
+  selector.stepsFor(cachedFieldsOf(message));
+
+function cachedFieldsOf(message: Message): SelectorFields {
   if (last?.message !== message) last = { message, fields: fieldsOf(message) };
-  return selector.matches(last.fields);
+  return last.fields;
 }
 
 /** Returns the message-id of an MQTT message for AMQP consumers; null if the message is not in the journal. */

@@ -46,10 +46,14 @@ export type SubmitOutcome = Readonly<
   /**
    * Nothing was changed, and no ID is kept. `full`: a queue that refuses has no space. `tooLarge`: a queue could never
    * hold the message. `unknown`: the address names a queue that does not exist. `gone`: a message that the transaction
-   * acknowledges has left its queue or its consumer. `copies`: see `TRANSACTION_COPIES_MAX`. `address`: that of the
-   * message; empty for `gone` and `copies`.
+   * acknowledges has left its queue or its consumer. `copies`, `selectors`: see `TRANSACTION_COPIES_MAX` and
+   * `SELECTOR_STEPS_MAX`. `address`: that of the message; empty for the last three.
    */
-  | { type: 'rejected'; why: 'full' | 'tooLarge' | 'unknown' | 'gone' | 'copies'; address: string }
+  | {
+      type: 'rejected';
+      why: 'full' | 'tooLarge' | 'unknown' | 'gone' | 'copies' | 'selectors';
+      address: string;
+    }
 >;
 
 /** Messages of a declared queue. `queue`: its op ID. */

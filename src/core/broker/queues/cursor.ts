@@ -5,15 +5,22 @@
 import type { Selector } from '../../selector/index.ts';
 import type { QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
-import { isSelected } from '../operations/selector-fields.ts';
+import { isSelected, stepsToSelect } from '../operations/selector-fields.ts';
 import type { Delays } from './delays.ts';
 import { type MessageGroup, MessageGroups } from './message-groups.ts';
 import type { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
 import { UnreadNumbers } from './unread-numbers.ts';
 
-/** Skipping this many bytes costs as much as skipping one more message. */
-const SKIP_BYTES = 4096;
+/** Each of these costs as much as skipping one more message: bytes that are read, or decoded for a selector, and its steps. */
+const [SKIP_BYTES, DECODED_BYTES, SELECTOR_STEPS] = [4096, 256, 500] as const;
+/** A selector decodes no more than this of a message. */
+const DECODED_BYTES_MAX = 256 * 1024;
+/** The cost of a message that a member has. */
+const UNAVAILABLE_SKIPS = 1 / 8;
+
+/** How many more messages cursors may skip. At 0 they find nothing, until this is raised in a later turn. */
+export type SearchBudget = { skipsLeft: number };
 
 /** The consumers for which a cursor reads. */
 export interface CursorReader {
@@ -21,8 +28,9 @@ export interface CursorReader {
   readonly isBrowser: boolean;
   /** Those that may have capacity. */
   readonly candidates: ReadonlySet<object>;
-  /** How many more messages the cursor may skip. At 0 it finds nothing, until this is raised in a later turn. */
-  skipsLeft: number;
+  readonly budget: SearchBudget;
+  /** The cursor sets this when it stops because of the budget. */
+  isPaused: boolean;
 }
 
 /** The queue that a cursor reads. */
@@ -57,7 +65,7 @@ export class Cursor {
       const queued = this.#firstUnread(now);
       const groups = this.#groups;
       if (groups === null) return queued;
-      if (candidates.size === 0 || this.#reader.skipsLeft <= 0) return null;
+      if (candidates.size === 0 || this.#reader.isPaused) return null;
       const unread = this.#foundIn;
       const held = groups.hasHeld ? this.#firstHeld(groups) : null;
       if (queued === null || (held !== null && held.number <= queued.number)) return held;
@@ -99,8 +107,8 @@ export class Cursor {
   }
 
   /** Reads the numbers from `from` to before `to` again. A browser shows each message only once. */
-  reread(from: number, to: number): void {
-    if (!this.#reader.isBrowser) for (const unread of this.#unread) unread?.add(from, to);
+  reread(from: number, to: number, rangesMax: number): void {
+    if (!this.#reader.isBrowser) for (const unread of this.#unread) unread?.add(from, to, rangesMax);
   }
 
   /** Call this before the queue records a new message with a priority, so that the search for it skips all others. */
@@ -121,26 +129,31 @@ export class Cursor {
     const { queue } = source;
     const unread = this.#unreadOf(priority);
     const end = Math.min(queue.next, source.priorities.throughOf(priority));
-    for (let number = unread.first; number < end && this.#reader.skipsLeft > 0; number = unread.first) {
+    const reader = this.#reader;
+    for (let number = unread.first; number < end; number = unread.first) {
+      if (reader.budget.skipsLeft <= 0) {
+        reader.isPaused = true;
+        break;
+      }
       const queued = queue.from(number);
       if (queued?.number !== number) {
         unread.advance(queued?.number ?? queue.next);
         continue;
       }
-      if (source.isAvailable(number, this.#reader.isBrowser)) {
+      if (source.isAvailable(number, reader.isBrowser)) {
         if (this.#isWanted(queued, priority, now)) {
           this.#foundIn = unread;
           return queued;
         }
         this.#countSkipped(queued.message);
-      }
+      } else if (reader.selector !== null || reader.isBrowser) reader.budget.skipsLeft -= UNAVAILABLE_SKIPS;
       unread.advance(number + 1);
     }
     return null;
   }
 
   #isWanted({ number, message }: QueuedMessage, priority: number, now: number): boolean {
-    const { selector, isBrowser } = this.#reader;
+    const { selector, isBrowser, budget } = this.#reader;
     if (this.#source.isScheduled) {
       if (message.priority !== priority) return false;
       const { deliverAt } = message;
@@ -149,7 +162,11 @@ export class Cursor {
         return false;
       }
     }
-    return selector === null || isSelected(selector, message);
+    if (selector === null) return true;
+    budget.skipsLeft -=
+      Math.min(message.bytes, DECODED_BYTES_MAX) / DECODED_BYTES +
+      stepsToSelect(selector, message) / SELECTOR_STEPS;
+    return isSelected(selector, message);
   }
 
   #firstHeld(groups: MessageGroups): QueuedMessage | null {
@@ -171,6 +188,6 @@ export class Cursor {
   }
 
   #countSkipped({ bytes }: Message): void {
-    this.#reader.skipsLeft -= 1 + Math.floor(bytes / SKIP_BYTES);
+    this.#reader.budget.skipsLeft -= 1 + Math.floor(bytes / SKIP_BYTES);
   }
 }

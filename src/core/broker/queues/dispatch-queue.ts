@@ -11,6 +11,9 @@ import { Delays } from './delays.ts';
 import { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
 
+/** With more cursors, requeued messages are joined into one range, and each cursor keeps fewer ranges. */
+const [FEW_CURSORS, RANGES_MAX] = [16, 16_384] as const;
+
 type Dispatched = Readonly<{ number: number; member: object; stage: string }>;
 
 /** A message of `source` that no member has. `history`: null if it was never sent to a member. */
@@ -36,6 +39,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   readonly isScheduled: boolean;
   readonly priorities = new Priorities();
   readonly delays = new Delays();
+  /** Size of the annotations that consumers have left since this server became active. */
+  annotationBytes = 0;
   readonly #stored: StoredFailures | null;
   /** A message that was settled stays here until its removal is committed. */
   readonly #unacked = new IntMap<Unacked>();
@@ -45,6 +50,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** For each unacked message of a message group, the function that gives it up. */
   readonly #grouped = new Map<number, () => void>();
   readonly #cursors = new Map<CursorReader, Cursor>();
+  /** The numbers that the cursors must read again, and that they don't know of yet. */
+  #toReread: Readonly<{ from: number; to: number }> | null = null;
   /**
    * Messages with lower numbers may have been sent by a server that was active earlier, which may be this one. Null:
    * it is not known yet.
@@ -80,6 +87,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Returns the reader's next message; null if there is none. Call `shift` on its cursor to take it. */
   peek(reader: CursorReader, now: number): AvailableMessage<Unacked> | null {
     if (this.delays.dueAt <= now) this.delays.takeDue(now, (from, to) => this.reread(from, to));
+    if (this.#toReread !== null) this.#tellCursors(this.#toReread);
     let cursor = this.#cursors.get(reader);
     if (cursor === undefined) {
       // Most groups never use one of their two queues.
@@ -141,7 +149,9 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
 
   /** Makes all cursors read the numbers from `from` to before `to` again. */
   reread(from: number, to: number): void {
-    for (const cursor of this.#cursors.values()) cursor.reread(from, to);
+    const other = this.#toReread ?? { from, to };
+    this.#toReread = { from: Math.min(from, other.from), to: Math.max(to, other.to) };
+    if (this.#cursors.size <= FEW_CURSORS) this.#tellCursors(this.#toReread);
   }
 
   /** Counts a failure before it is committed, and returns how many the message has had. */
@@ -157,13 +167,18 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
 
   /** Sets the annotations of a message before they are committed. */
   annotate(number: number, annotations: Uint8Array): void {
-    this.#returnedOf(number).annotations = annotations;
+    const returned = this.#returnedOf(number);
+    this.annotationBytes += annotations.length - (returned.annotations?.length ?? 0);
+    returned.annotations = annotations;
   }
 
   /** Removes a message, even if a member has it. Returns null if it is not in the queue, which does no harm. */
   remove(number: number): QueuedMessage | null {
     this.#takeBack(number);
-    if (this.#returned.size > 0) this.#returned.delete(number);
+    if (this.#returned.size > 0) {
+      this.annotationBytes -= this.#returned.get(number)?.annotations?.length ?? 0;
+      this.#returned.delete(number);
+    }
     this.#stored?.onRemoved(number);
     return this.queue.remove(number);
   }
@@ -179,7 +194,14 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
       this.delays,
     ])
       records.clear();
-    this.#maybeSentThrough = null;
+    this.#maybeSentThrough = this.#toReread = null;
+    this.annotationBytes = 0;
+  }
+
+  #tellCursors({ from, to }: Readonly<{ from: number; to: number }>): void {
+    const rangesMax = RANGES_MAX * Math.min(FEW_CURSORS / this.#cursors.size, 1);
+    for (const cursor of this.#cursors.values()) cursor.reread(from, to, rangesMax);
+    this.#toReread = null;
   }
 
   #takeBack(number: number): void {

@@ -16,8 +16,9 @@ import { Message, type OpId } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
+import type { SearchBudget } from './cursor.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
-import { type Selection, Selections } from './selections.ts';
+import { type Selection, Selections, SKIPS_MAX } from './selections.ts';
 import { type DropContext, type SettledGroup, Settlements } from './settlements.ts';
 import {
   type DeliveryOwner,
@@ -65,8 +66,10 @@ export interface DispatcherContext extends DropContext {
   busy(dispatcher: Dispatcher): void;
   /** The dispatcher may have operations to propose. */
   hasOps(dispatcher: Dispatcher): void;
-  /** The selection's cursor has skipped enough for one turn, and must go on in a later one. */
-  paused(dispatcher: Dispatcher, selection: Selection): void;
+  /** For the cursors of all selectors and browsers. */
+  readonly search: SearchBudget;
+  /** A cursor of the dispatcher must go on in a later turn, after `resume`. */
+  paused(dispatcher: Dispatcher): void;
   /** The dispatcher has a delayed message that is due at this pair time (ms). */
   delayed(dispatcher: Dispatcher, dueAt: number): void;
 }
@@ -79,7 +82,7 @@ export class Dispatcher implements DeliveryOwner {
   readonly #context: DispatcherContext;
   /** Members connected to this server. The next in turn for QoS 0 comes first. */
   readonly #attached = new Map<GroupMember, Consumer>();
-  readonly #selections = new Selections();
+  readonly #selections: Selections;
   /** Messages that are too long for the members that have capacity, but perhaps not for others. */
   #oversized: AvailableMessage<UnackedDelivery>[] = [];
   readonly #settlements: Settlements;
@@ -92,12 +95,23 @@ export class Dispatcher implements DeliveryOwner {
   constructor(group: DispatchableGroup, context: DispatcherContext) {
     this.#group = group;
     this.#context = context;
+    this.#selections = new Selections(context.search);
     this.#settlements = new Settlements(group, context);
   }
 
   /** True if members are connected to this server. */
   get hasConnectedMembers(): boolean {
     return this.#attached.size > 0;
+  }
+
+  /** See `Selector.size`. */
+  get selectorSize(): number {
+    return [...this.#attached.values()].reduce((sum, { selector }) => sum + (selector?.size ?? 0), 0);
+  }
+
+  resume(): void {
+    this.#selections.plain.budget.skipsLeft = SKIPS_MAX.plain;
+    this.#context.busy(this);
   }
 
   /** Adds a member that has connected. */
@@ -275,7 +289,7 @@ export class Dispatcher implements DeliveryOwner {
 
   readonly #dispatchTo = (selection: Selection): boolean => {
     const { candidates } = selection;
-    selection.isExhausted = false;
+    selection.isExhausted = selection.isPaused = false;
     for (let available = this.#peek(selection); available !== null; available = this.#peek(selection)) {
       const { source, cursor, queued } = available;
       if (queued.message.hasExpired(this.#dispatchedAt) && !this.#settlements.isDeadLetterQueue) {
@@ -300,8 +314,9 @@ export class Dispatcher implements DeliveryOwner {
       cursor.shift(queued.number);
       if (!selection.isBrowser) this.#holdOversized(available);
     }
-    selection.isExhausted = selection.skipsLeft > 0;
-    if (!selection.isExhausted) this.#context.paused(this, selection);
+    selection.isExhausted = !selection.isPaused;
+    const needsBudget = selection === this.#selections.plain && selection.budget.skipsLeft <= 0;
+    if (selection.isPaused || needsBudget) this.#context.paused(this);
     return false;
   };
 

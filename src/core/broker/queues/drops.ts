@@ -25,8 +25,8 @@ export const DROP_REASONS = [
 export type DropReason = (typeof DROP_REASONS)[number];
 export type Drops = Readonly<Record<DropReason, number>>;
 
-/** Why a message is refused. `unknown`: its topic names a queue that does not exist. */
-export type QueueRefusal = 'unknown' | 'tooLarge';
+/** Why a message is refused. `unknown`: its topic names a queue that does not exist. `selectors`: see selector-budget.ts. */
+export type QueueRefusal = 'unknown' | 'tooLarge' | 'selectors';
 
 export const NO_DROPS: Drops = {
   full: 0,

@@ -11,6 +11,7 @@ import type { OpId } from '../operations/message.ts';
 const COUNT_MAX = 0xffff_ffff;
 
 export class FailureCounts {
+  annotationBytes = 0;
   readonly #queue: OpId;
   readonly #checkpoints: CheckpointTracker;
   /** By the number of the message. */
@@ -39,14 +40,16 @@ export class FailureCounts {
     const previous = this.#counts.get(number);
     const count = Math.min((previous?.count ?? 0) + failures, COUNT_MAX);
     const next = { count, annotations: annotations ?? previous?.annotations };
-    this.#counts.set(number, next);
+    this.annotationBytes -= previous?.annotations?.length ?? 0;
+    this.restore(number, next);
     this.#checkpoints.change(failuresKey(this.#queue, number), failuresValue(next), previous !== undefined);
   }
 
   /** Call this when the message has left the queue. */
   forget(number: number): void {
-    if (this.#counts.size > 0 && this.#counts.delete(number))
-      this.#checkpoints.change(failuresKey(this.#queue, number), null, true);
+    if (this.#counts.size === 0) return;
+    this.annotationBytes -= this.annotationsOf(number)?.length ?? 0;
+    if (this.#counts.delete(number)) this.#checkpoints.change(failuresKey(this.#queue, number), null, true);
   }
 
   clear(): void {
@@ -55,6 +58,7 @@ export class FailureCounts {
 
   restore(number: number, failures: MessageFailures): void {
     this.#counts.set(number, failures);
+    this.annotationBytes += failures.annotations?.length ?? 0;
   }
 
   /** Returns the keys and values with which the counts are stored. */

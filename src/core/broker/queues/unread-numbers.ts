@@ -1,8 +1,5 @@
 /** The numbers of a queue that a cursor has yet to read: all from some number on, and ranges before it. */
 
-/** With more ranges, everything is read again from the first. That limits the memory of a cursor that is not in use. */
-const RANGES_MAX = 16_384;
-
 /** The numbers from `from` to before `to`. */
 type Range = { from: number; to: number };
 
@@ -30,8 +27,11 @@ export class UnreadNumbers {
     if (this.#from >= from) this.#from = Math.max(this.#from, to);
   }
 
-  /** Marks the numbers from `from` to before `to` as unread. */
-  add(from: number, to: number): void {
+  /**
+   * Marks the numbers from `from` to before `to` as unread. With more than `rangesMax` ranges, everything is read again
+   * from the first. That limits the memory of a cursor that is not in use.
+   */
+  add(from: number, to: number, rangesMax: number): void {
     if (from >= this.#from) return;
     const ranges = this.#ranges;
     const merged = { from, to: Math.min(to, this.#from) };
@@ -51,7 +51,7 @@ export class UnreadNumbers {
       merged.to = Math.max(merged.to, range.to);
     }
     ranges.splice(start, end - start, merged);
-    if (ranges.length <= RANGES_MAX) return;
+    if (ranges.length <= rangesMax) return;
     this.#from = this.first;
     this.#ranges = [];
   }

@@ -37,6 +37,11 @@ const QUEUE_REFUSALS = {
     reason: REASON.quotaExceeded,
     reasonString: 'the message is larger than the size limit of a queue that would get it',
   },
+  selectors: {
+    code: 'LS_MQTT_SELECTORS',
+    reason: REASON.quotaExceeded,
+    reasonString: 'the properties of the message are too long for the selectors of its subscribers',
+  },
 } as const satisfies Record<QueueRefusal, unknown>;
 
 export type PublishHandlerDeps = Pick<
@@ -105,6 +110,7 @@ export class PublishHandler {
     if (!isAllowed) return this.#rejectUnauthorized(packet);
     if (isInvalidUtf8) return this.#rejectInvalidUtf8(packet);
     if (refusal !== null && qos !== 0) return this.#reject(qos, packetId, refusal);
+    if (refusal === 'selectors') this.#deps.warn('LS_MQTT_SELECTORS', mqttErrors.LS_MQTT_SELECTORS());
     if (refusal === 'unknown') {
       this.#deps.warn('LS_MQTT_NO_QUEUE', mqttErrors.LS_MQTT_NO_QUEUE());
       return { type: 'nothing' };

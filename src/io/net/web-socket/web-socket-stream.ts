@@ -11,7 +11,7 @@ import { WriteCoalescer } from '../write-coalescer.ts';
 import type { StreamClient } from '../socket-stream.ts';
 
 /** Source: RFC 6455 §7.4.1. */
-const CLOSE = { normal: 1000, unsupportedData: 1003 } as const;
+const CLOSE = { normal: 1000, unsupportedData: 1003, tooBig: 1009 } as const;
 
 export class WebSocketStream implements ByteStream {
   readonly transport: Transport;
@@ -22,6 +22,7 @@ export class WebSocketStream implements ByteStream {
   readonly #socket: Socket;
   readonly #coalescer: WriteCoalescer;
   readonly #violated: (why: string) => void;
+  #admit: () => void = () => undefined;
 
   /**
    * `socket` carries `webSocket`. `violated` is called with the rule that the client broke, while the
@@ -60,6 +61,27 @@ export class WebSocketStream implements ByteStream {
       this.#closeSoon();
     });
     webSocket.on('close', () => events.closed());
+  }
+
+  /** Limits all bytes until `admit`, because `ws` passes on nothing of a message until it has all of it. */
+  limitLogin(bytesMax: number): void {
+    const socket = this.#socket;
+    let bytes = 0;
+    const count = ({ length }: Buffer): void => {
+      if ((bytes += length) <= bytesMax) return;
+      this.#violated(`it sent more than ${bytesMax} bytes before it had logged in`);
+      this.#webSocket.close(CLOSE.tooBig);
+      // The rest is discarded, so that the client gets the answer and no reset.
+      socket.removeAllListeners('data').on('data', () => undefined);
+      socket.end();
+      this.#closeSoon();
+    };
+    socket.on('data', count);
+    this.#admit = () => void socket.off('data', count);
+  }
+
+  admit(): void {
+    this.#admit();
   }
 
   write(bytes: Uint8Array): void {

@@ -102,10 +102,12 @@ function consume(request: Request, node: LinkNode, deps: ConsumerDeps): boolean 
     container: host.owner.container,
     sharedAs,
   };
+  const destinations = host.context.destinations();
   const member =
-    isQueue(destination) && node.handle !== null
+    destinations.admitSelector(selector) ??
+    (isQueue(destination) && node.handle !== null
       ? node.handle.consume(consumer.options, selector)
-      : host.context.destinations().consumeTopic(selection, consumer.options);
+      : destinations.consumeTopic(selection, consumer.options));
   if (!('refusal' in member)) return consumer.accept(answerFor(request, node, isBrowser), member, selector);
   link.close(host.report(destinationRefusal(member)));
   return false;

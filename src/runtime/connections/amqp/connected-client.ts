@@ -52,6 +52,7 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   sender: Sender;
   consumers = 0;
   uncommitted = 0;
+  unsentBytes = 0;
   /** When the client last sent anything, on this process's clock. */
   heardAt: number;
   readonly #deps: ConnectedClientDeps;

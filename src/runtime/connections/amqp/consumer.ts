@@ -6,6 +6,7 @@ import {
   NO_FIELDS,
   RELEASED,
   type AmqpError,
+  type AmqpFields,
   type AmqpOutcome,
   type AmqpSource,
   type LinkEnd,
@@ -25,7 +26,7 @@ import {
 import { mergeAnnotations, mqttText, toAmqp } from '../../../core/translation/index.ts';
 import type { Transaction } from '../destinations.ts';
 import type { AmqpLinkView } from './amqp-service.ts';
-import { quoted, type Refusal } from './errors.ts';
+import { amqpConnectionErrors, quoted, type Refusal } from './errors.ts';
 import type { HostedLink, LinkHost } from './link-host.ts';
 import { detachNode, leaveNode, type LinkNode } from './link-node.ts';
 import { UNKNOWN_TRANSACTION, type Transactions } from './transactions.ts';
@@ -36,6 +37,13 @@ const UNSETTLED_MAX = 100_000;
 const EXPIRY_TOLERANCE_MS = 2_000;
 /** The largest header, for the size of a message that is not sent yet. */
 const DELIVERY_COUNT_MAX = 0xffff_ffff;
+
+/** The consumers of a connection get no further messages while those that are not sent completely have this size. */
+const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
+
+const ANNOTATIONS_TOO_LONG = `they would have more than ${ANNOTATIONS_BYTES_MAX} bytes. Shorten them`;
+/** The encoded size of the annotations of an outcome, which may be that of thousands of messages. */
+const sizesOfAdded = new WeakMap<AmqpFields, number>();
 
 const FAILED = 'its consumers could not process it';
 const REQUEUED: AmqpOutcome = {
@@ -78,6 +86,8 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   #shown: Pick<AmqpLinkView, 'address' | 'selector'> = { address: null, selector: null };
   #isAtUnsettledMax = false;
   #isTransacted = false;
+  /** Size of the message whose last frames wait for the client's window. */
+  #unfinishedBytes = 0;
 
   constructor(
     link: OutgoingLink<Sent>,
@@ -94,6 +104,14 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
       mode: isBrowser ? 'browse' : link.attach.senderSettleMode === 'settled' ? 'presettled' : 'acknowledge',
       credit: () => this.#credit(),
       fits: (message) => this.#fits(message),
+      untaken: {
+        add: (bytes) => void (host.unsentBytes += bytes),
+        isFull: () => {
+          if (host.unsentBytes < UNSENT_BYTES_MAX) return false;
+          host.schedule(this);
+          return true;
+        },
+      },
       onReady: () => {
         host.schedule(this);
         host.connection.deliver();
@@ -135,6 +153,10 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     this.deliver();
   }
 
+  sent(): void {
+    this.#setUnfinished(0);
+  }
+
   /** Sends what the broker has assigned, and asks for more. Call `deliverReady` afterwards. */
   deliver(): void {
     const consumer = this.#consumer;
@@ -144,6 +166,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
       const next = consumer.take();
       if (next === null) break;
       this.#send(next, now);
+      if (this.link.hasUnfinished) this.#setUnfinished(next.message.bytes);
     }
     if (consumer.isDrained || this.#isAtUnsettledMax) this.link.drained();
     consumer.offer(this.link.isDraining);
@@ -182,6 +205,12 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   #close(end: ConsumerEnd): void {
     this.#consumer?.close(end);
     this.#consumer = null;
+    this.#setUnfinished(0);
+  }
+
+  #setUnfinished(bytes: number): void {
+    this.#host.unsentBytes += bytes - this.#unfinishedBytes;
+    this.#unfinishedBytes = bytes;
   }
 
   #credit(): number {
@@ -234,9 +263,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const rejection = rejectionOf(outcome);
     if (rejection !== null) return consumer.reject(unacked, rejection);
     if (outcome.type !== 'modified') return consumer.release(unacked);
-    const merged =
-      outcome.annotations.size === 0 ? null : mergeAnnotations(acquired.annotations, outcome.annotations);
-    const annotations = merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX ? merged : undefined;
+    const annotations = this.#annotate(acquired.annotations, outcome.annotations);
     if (outcome.isFailed || annotations !== undefined)
       consumer.fail(unacked, outcome.isFailed ? FAILED : null, annotations);
     else consumer.release(unacked);
@@ -248,6 +275,23 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
    */
   #hasListenerThrown(outcome: AmqpOutcome | null, isOldest: boolean): boolean {
     return outcome?.type === 'released' && isOldest && this.#host.isQpidJms && !this.#isTransacted;
+  }
+
+  /** Returns the annotations to store. AMQP can't refuse an outcome, so at a limit it applies without them. */
+  #annotate(stored: Uint8Array | null, added: AmqpFields): Uint8Array | undefined {
+    if (added.size === 0) return undefined;
+    const size = sizesOfAdded.get(added) ?? mergeAnnotations(null, added)?.length ?? Infinity;
+    sizesOfAdded.set(added, size);
+    let why = ANNOTATIONS_TOO_LONG;
+    if (size <= ANNOTATIONS_BYTES_MAX) {
+      const refused = this.#host.context.destinations().admitAnnotations(size + (stored?.length ?? 0));
+      const merged = refused === null ? mergeAnnotations(stored, added) : null;
+      if (merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX) return merged;
+      if (refused !== null) why = refused.text;
+    }
+    const text = amqpConnectionErrors.LS_AMQP_ANNOTATIONS(why);
+    this.#host.context.warn(this.#host.connection, { code: 'LS_AMQP_ANNOTATIONS', text });
+    return undefined;
   }
 
   /** Qpid JMS reports an expired message in the same way as one that it can't read. */

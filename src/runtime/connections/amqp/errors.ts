@@ -25,6 +25,8 @@ export const amqpConnectionErrors = {
     `no rule allows it to ${action} to ${quoted(address)}. See \`lockstep rule list\``,
   LS_AMQP_DESTINATION: (why: string) => why,
   LS_AMQP_FULL: (why: string) => why,
+  LS_AMQP_ANNOTATIONS: (why: string) =>
+    `has added annotations to a message, which were not stored, because ${why}`,
   LS_AMQP_STOLEN: (name: string) =>
     `the link ${quoted(name)} was attached again with the same client ID. Give each client its own ID, and each link its own name`,
   LS_AMQP_TRANSACTION: (why: string) => `the transaction ${why}`,
@@ -70,6 +72,10 @@ export const DISK_FULL = overLimit(
   'a disk of the pair is nearly full. Consume messages or free some space, then send again',
 );
 
+export const SELECTORS_TOO_COSTLY = overLimit(
+  'the selectors of the subscribers would take too long. Shorten the properties that they search with LIKE, or commit more often',
+);
+
 export const DELETED = refusal('LS_AMQP_DESTINATION', CONDITION.resourceDeleted, 'its queue was deleted');
 
 const CONDITIONS: Readonly<Record<DestinationRefusal['refusal'], string>> = {
@@ -95,6 +101,8 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
       return overLimit(
         `its subscribers would get more than ${TRANSACTION_COPIES_MAX} messages in all. Commit more often`,
       );
+    case 'selectors':
+      return SELECTORS_TOO_COSTLY;
     case 'gone':
       return notFound('a message that it acknowledged has left its queue or its consumer');
   }

@@ -28,6 +28,8 @@ export interface LinkHost {
   readonly consumers: number;
   /** Number of the client's messages and transactions that are proposed and not committed yet. */
   uncommitted: number;
+  /** Size of the messages that its consumers have been given and have not sent completely. */
+  unsentBytes: number;
   add(link: HostedLink): void;
   remove(link: HostedLink): void;
   /** Logs the refusal, and returns it in the form for the client. */

@@ -13,7 +13,12 @@ import {
   type IncomingLink,
   type LinkEnd,
 } from '../../../core/amqp/index.ts';
-import type { DuplicateId, MessageContent, Submission } from '../../../core/broker/index.ts';
+import {
+  SELECTOR_STEPS_MAX,
+  type DuplicateId,
+  type MessageContent,
+  type Submission,
+} from '../../../core/broker/index.ts';
 import {
   addressText,
   contentAt,
@@ -25,7 +30,14 @@ import {
 } from '../../../core/translation/index.ts';
 import { isQueue, temporaryQueueOf } from './addressing.ts';
 import type { AmqpLinkView } from './amqp-service.ts';
-import { destinationRefusal, DISK_FULL, Refusal, submitRefusal, violationRefusal } from './errors.ts';
+import {
+  destinationRefusal,
+  DISK_FULL,
+  Refusal,
+  SELECTORS_TOO_COSTLY,
+  submitRefusal,
+  violationRefusal,
+} from './errors.ts';
 import type { HostedLink, LinkHost } from './link-host.ts';
 import {
   detachNode,
@@ -176,6 +188,7 @@ class Producer implements IncomingHandler, HostedLink {
     const lifetimeMs = context.options.messageExpiryMax * 1000;
     if (lifetimeMs > 0)
       content = { ...content, expiresAt: Math.min(content.expiresAt ?? Infinity, now + lifetimeMs) };
+    if (context.broker.selectorStepsFor(content) > SELECTOR_STEPS_MAX) return SELECTORS_TOO_COSTLY;
     // Qpid JMS sends a message again only if it waits for the outcome, and never into another transaction.
     return { content, duplicateId: duplicateIdOf(incoming, !isSettled && !isTransacted) };
   }

@@ -39,6 +39,7 @@ const QUEUE_REFUSALS: Readonly<Record<QueueRefusal, string>> = {
   unknown:
     'no queue has this name, and no client has subscribed to it. `lockstep queue list` shows all queues',
   tooLarge: 'it is larger than the sizeMax of a queue that would get it',
+  selectors: 'its properties are too long for the selectors of its subscribers',
 };
 const RETAINED_LIMITS = {
   messages: 'mqtt.retainedMessagesMax',

@@ -1,0 +1,26 @@
+/** Ends sessions for an operator, with everything that is queued for them, and disconnects their clients. */
+import type { ClientRegistry } from './client-registry.ts';
+import type { ConnectionContext } from './connection-context.ts';
+
+/** Maximum number of sessions that are ended at the same time. The others follow. */
+const END_BATCH_MAX = 200;
+
+/** `registries`: the clients of each protocol. */
+export type EndSessionsDeps = Pick<ConnectionContext, 'pairClock' | 'propose'> &
+  Readonly<{ registries: readonly ClientRegistry[] }>;
+
+/**
+ * Calls `done` when this is committed, but not if this server stops being active first. Source: MQTT 5.0 §3.1.3.2.2: a
+ * will waits no longer than its session.
+ */
+export function endSessions(clientIds: readonly string[], deps: EndSessionsDeps, done: () => void): void {
+  const { registries, pairClock, propose } = deps;
+  const at = pairClock.now();
+  for (const clientId of clientIds.slice(0, END_BATCH_MAX)) {
+    for (const clients of registries) clients.get(clientId)?.close({ type: 'sessionEnded' });
+    propose({ type: 'fireWill', clientId, at }, null);
+    propose({ type: 'closeSession', clientId, at, expirySeconds: 0 }, null);
+  }
+  const others = clientIds.slice(END_BATCH_MAX);
+  propose({ type: 'barrier' }, () => (others.length === 0 ? done() : endSessions(others, deps, done)));
+}
