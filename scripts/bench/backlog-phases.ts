@@ -155,9 +155,13 @@ export class BacklogPhases {
       shape,
       () => 'queue://backlog',
       async ({ counts }, waitUntil) => {
-        if (!(await waitUntil(() => counts.accepted === messages)))
-          throw new Error(`the server has accepted only ${counts.accepted} messages`);
-        told(messages);
+        let seen = 0;
+        const isDone = (): boolean => {
+          told(counts.accepted - seen);
+          seen = counts.accepted;
+          return seen === messages;
+        };
+        if (!(await waitUntil(isDone))) throw new Error(`the server has accepted only ${seen} messages`);
       },
     );
   }

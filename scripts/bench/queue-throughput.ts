@@ -25,6 +25,7 @@ const NAMES = {
 export const QUEUE_AIMS: readonly Aim[] = [
   { point: NAMES.amqp, figure: 'active CPU', max: 1.5, times: NAMES.mqtt },
   { point: NAMES.rabbitMq, figure: 'acknowledged', max: 0.2, times: NAMES.amqp },
+  { point: NAMES.rabbitMq, figure: 'delivered', max: 0.2, times: NAMES.amqp },
 ];
 
 /** Uses a pair of its own, because an AMQP listener raises the formats. `others`: the brokers that are running. */
