@@ -44,7 +44,10 @@ async function runPair(name: string, kind: string): Promise<number> {
     await load(),
     isListening,
   );
-  if (taken !== null) print(`This pair gets no AMQP listener, because another program uses port ${taken}.`);
+  if (taken !== null) {
+    print(`This pair gets no AMQP listener, because another program uses port ${taken}.`);
+    print('A later start does not add one. To get it, enable listeners.amqp in both profiles.');
+  }
   const profiles = await load();
   for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
   const pair = profiles.map((profile) => ({

@@ -68,7 +68,9 @@ export const contentAt = (
 ): MessageContent => ({ address, payload, qos, isRetained: false, properties, expiresAt, arrivedAt, header });
 
 function incomingOf(message: AmqpMessage, sent: SentFields, now: number, naming: Naming): IncomingMessage {
-  const { isDurable, priority, groupId, explicitId, messageId } = sent;
+  const { isDurable, priority, groupId, messageId } = sent;
+  // A program that sends a dead letter back does not repeat its first send.
+  const explicitId = sent.isDeadLetter ? null : sent.explicitId;
   checkLength('group-id', groupId);
   checkLength('_AMQ_DUPL_ID', explicitId);
   const isJmsId = messageId?.startsWith('ID:') === true && messageId.length <= ID_LENGTH_MAX;
@@ -125,6 +127,7 @@ class SentFields {
   priority = DEFAULT_PRIORITY;
   ttl = 0;
   isJms = false;
+  isDeadLetter = false;
   toKind: DestinationKind | null = null;
   replyKind: DestinationKind | null = null;
   deliveryTime = 0;
@@ -158,6 +161,9 @@ class SentFields {
     for (reader.openMap(); reader.left > 0;) {
       if (reader.skipIfText('x-opt-jms-msg-type')) {
         this.isJms = true;
+        reader.skip();
+      } else if (reader.skipIfText('x-opt-dead-letter-queue')) {
+        this.isDeadLetter = true;
         reader.skip();
       } else if (reader.skipIfText('x-opt-jms-dest')) this.toKind = kindFrom(reader);
       else if (reader.skipIfText('x-opt-jms-reply-to')) this.replyKind = kindFrom(reader);

@@ -2,6 +2,7 @@
  * Builds the bytes of a message for an AMQP consumer. An AMQP message gets a new header and keeps its bare message
  * byte for byte. An MQTT message becomes one `data` section. Source: AMQP 1.0 §3.2; docs/clients/amqp.md.
  */
+import { isUtf8 } from '../../base/index.ts';
 import {
   amqp,
   AmqpMessage,
@@ -160,6 +161,15 @@ const KIND_BYTES = new Map(
   DESTINATION_KINDS.map((kind, number) => [kind, encodeAmqpValue(amqp.byte(number))]),
 );
 
+/** The value of `x-opt-jms-msg-type` for a BytesMessage. */
+const BYTES_MESSAGE = encodeAmqpValue(amqp.byte(3));
+
+/** Returns true if Qpid JMS would decode the payload as UTF-8 and fail. It has acknowledged the message by then. */
+function isMalformedText({ contentType, isText }: NamedProperties, payload: Uint8Array): boolean {
+  const isTextType = contentType === null ? isText : /^text\/|json|xml|script/i.test(contentType);
+  return isTextType && !/charset="?(?!"|utf-?8)/i.test(contentType ?? '') && !isUtf8(bufferOf(payload));
+}
+
 /** Writes everything between the header and the bytes of the payload. */
 function writeMqttSections(
   message: Message,
@@ -176,6 +186,7 @@ function writeMqttSections(
   annotate('x-opt-jms-dest', KIND_BYTES.get(kindOfAddress(message.address)));
   if (properties.responseTopic !== null)
     annotate('x-opt-jms-reply-to', KIND_BYTES.get(kindOfAddress(properties.responseTopic)));
+  if (isMalformedText(properties, message.payload)) annotate('x-opt-jms-msg-type', BYTES_MESSAGE);
   if (first.size < user.length) annotate('x-opt-mqtt-user-properties', encodeAmqpValue(pairsOf(user)));
   writeAnnotations([], added);
   writeProperties(message, properties, naming);

@@ -107,6 +107,8 @@ export interface Destinations {
   unsubscribe(name: SubscriptionName, done: (refusal: DestinationRefusal | null) => void): void;
   /** Stops a durable subscription from collecting until it is opened again. It keeps its messages. */
   suspend(subscription: DeclaredQueueView): void;
+  /** The same as `QueueHandle.isFull`, by the name of the queue. */
+  isFull(name: string): boolean;
   /** Returns the pair time (ms) at which a link last had this subscription. Also for the standby, which knows less. */
   lastUseOf(queue: DeclaredQueueView): number;
   /** Deletes a temporary queue or a subscription by the name of its queue, even if it is in use. */

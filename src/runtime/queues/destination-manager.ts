@@ -266,6 +266,16 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     });
   }
 
+  isFull(name: string): boolean {
+    const found = this.#queueOf(name);
+    if (found?.settings.bounds.whenFull !== 'refuse') return false;
+    const { queue, settings } = found;
+    if (queue.length >= settings.bounds.messages) return true;
+    if (queue.length > 0 && queue.bytes >= (this.#refusedAt.get(found) ?? settings.bounds.bytes)) return true;
+    this.#refusedAt.delete(found);
+    return false;
+  }
+
   lastUseOf(queue: DeclaredQueueView): number {
     return this.#unused.usedAt(queue);
   }
@@ -402,7 +412,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   #handleOf(name: string, use: Use): QueueHandle {
-    const isFull = (): boolean => this.#isFull(name);
+    const isFull = (): boolean => this.isFull(name);
     return {
       name,
       get isFull() {
@@ -411,16 +421,6 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       consume: (options, selector) => this.#context.broker.consumers.ofQueue(name, selector, options),
       release: this.#addUse(name, use),
     };
-  }
-
-  #isFull(name: string): boolean {
-    const found = this.#queueOf(name);
-    if (found?.settings.bounds.whenFull !== 'refuse') return false;
-    const { queue, settings } = found;
-    if (queue.length >= settings.bounds.messages) return true;
-    if (queue.length > 0 && queue.bytes >= (this.#refusedAt.get(found) ?? settings.bounds.bytes)) return true;
-    this.#refusedAt.delete(found);
-    return false;
   }
 
   #noteRefusal(address: string): void {

@@ -154,7 +154,7 @@ test.each(['settled', 'unsettled'] as const)(
 
 test('a dynamic source or target gets an address of its own, and is deleted with its link [AMQP-3.5.3-1, AMQP-3.5.4-1]', async () => {
   const pair = await AmqpPair.start();
-  const client = await pair.connect();
+  const client = await pair.connect(NOT_JMS);
   client.attach(true, { source: amqpSource({ isDynamic: true }) });
   client.attach(false, { target: amqpTarget({ isDynamic: true }) });
   await client.answers();

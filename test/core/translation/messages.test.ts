@@ -17,7 +17,7 @@ import {
   type NamedProperties,
 } from '../../../src/core/broker/index.ts';
 import { parseSelector } from '../../../src/core/selector/index.ts';
-import { mergeAnnotations, readAmqpMessage, toMqtt } from '../../../src/core/translation/index.ts';
+import { mergeAnnotations, readAmqpMessage, toAmqp, toMqtt } from '../../../src/core/translation/index.ts';
 import { contentOf } from '../../support/memory/broker-harness.ts';
 import {
   amqpContent,
@@ -295,11 +295,7 @@ test('selectors see the header fields and properties of an AMQP message as JMS n
         "JMSMessageID = 'ID:a:1:1:1-1'",
         "JMSType = 'order'",
       ],
-      ...[
-        "JMSDeliveryMode = 'PERSISTENT'",
-        `JMSTimestamp = ${NOW - 9_000}`,
-        `JMSExpiration = ${NOW + 60_000}`,
-      ],
+      ...["JMSDeliveryMode = 'PERSISTENT'", `JMSTimestamp = ${NOW - 9_000}`, 'JMSExpiration = 5'],
       ...[
         "JMSXGroupID = 'a' AND JMSXGroupSeq = 3 AND JMSXUserID = 'ann'",
         'aByte = -1 AND aLong / 3 = 366503875925',
@@ -329,4 +325,32 @@ test('a malformed property is null, and hides no other', () => {
   const content = amqpContent(hex('005374 c10c04 a10161 a101ff a10162 5401'));
   expect(unmatched(content, ['a IS NULL AND b = 1'])).toEqual([]);
   expect(mqttView(toMqtt(content)).user).toEqual(['b=1']);
+});
+
+test('a dead letter that a program sends back is no duplicate of its first send', () => {
+  const idOf = (annotations: object) =>
+    incomingOf({ message_annotations: annotations, application_properties: { _AMQ_DUPL_ID: 'k' } })
+      .duplicateId;
+  expect([idOf(JMS), idOf({ 'x-opt-dead-letter-queue': 'q', ...JMS })]).toEqual(['k', null]);
+});
+
+test.each([
+  ['text/plain', 'latin1', true],
+  ['application/json; charset="UTF-8"', 'latin1', true],
+  ['text/plain', 'utf8', false],
+  ['text/plain;charset=iso-8859-1', 'latin1', false],
+  ['image/png', 'latin1', false],
+] as const)(
+  'an MQTT message with %s in %s is marked as a BytesMessage: %s',
+  (contentType, encoding, isMarked) => {
+    const message = messageOf(mqttContent({ contentType }, { payload: Buffer.from('21 °C', encoding) }));
+    const parts = toAmqp(message, { deliveryCount: 0, now: NOW, annotations: null, naming: NAMING });
+    expect(Buffer.concat(parts).includes('x-opt-jms-msg-typeQ\x03')).toBe(isMarked);
+  },
+);
+
+test('JMSExpiration in a selector is the time that the consumer sees', () => {
+  const content = amqpContent({ ttl: 1_000, absolute_expiry_time: new Date(NOW + 990) });
+  expect(unmatched(content, [`JMSExpiration = ${NOW + 990}`])).toEqual([]);
+  expect(unmatched(amqpContent({ ttl: 1_000 }), [`JMSExpiration = ${NOW + 1_000}`])).toEqual([]);
 });

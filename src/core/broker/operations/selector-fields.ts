@@ -74,7 +74,7 @@ function fieldsOf(message: Message): SelectorFields {
       case 'JMSDeliveryMode':
         return (message.header?.isDurable ?? message.qos > 0) ? 'PERSISTENT' : 'NON_PERSISTENT';
       case 'JMSExpiration':
-        return BigInt(message.expiresAt ?? 0);
+        return valueOf(standard().absoluteExpiryTime) ?? BigInt(message.expiresAt ?? 0);
       case 'JMSMessageID':
         return messageId();
       case 'JMSCorrelationID':

@@ -46,15 +46,22 @@ export class Addressing {
     this.#identity = identity;
   }
 
-  /** Parses and checks an address. `hint`: its kind if it has no prefix. */
-  resolve(written: string, hint: DestinationKind | null, use: AddressUse): Destination | Refusal {
+  /** Parses and checks an address. `hint`: its kind if it has no prefix. `mayBeGone`: if it is temporary. */
+  resolve(
+    written: string,
+    hint: DestinationKind | null,
+    use: AddressUse,
+    mayBeGone = false,
+  ): Destination | Refusal {
     const destination = parseAddress(written, hint, use, this.naming);
     if ('why' in destination) return new Refusal(destination.code, CONDITION.invalidField, destination.why);
     const { topicSizeMax: bytesMax, topicLevelsMax: levelsMax } = this.#context.options;
     const excess =
       destination.kind === 'topic' ? excessOf(destination.address, { bytesMax, levelsMax }) : null;
     if (excess !== null) return new Refusal('LS_MQTT_TOPIC', CONDITION.invalidField, `the client ${excess}`);
-    return this.check(destination, use) ?? destination;
+    const refused = this.check(destination, use);
+    const isGone = refused?.condition === CONDITION.notFound && destination.kind !== 'queue';
+    return refused === null || (isGone && mayBeGone) ? destination : refused;
   }
 
   /** Returns null if the client may read, empty or delete a subscription that somebody has made with this filter. */

@@ -15,6 +15,7 @@ import {
 } from '../../../core/amqp/index.ts';
 import {
   SELECTOR_STEPS_MAX,
+  queueAddress,
   type DuplicateId,
   type MessageContent,
   type Submission,
@@ -23,6 +24,7 @@ import {
   addressText,
   contentAt,
   DESTINATION_CAPABILITIES,
+  kindOfAddress,
   kindOfCapabilities,
   readAmqpMessage,
   type Destination,
@@ -64,10 +66,12 @@ export function attachProducer(link: IncomingLink, target: AmqpTarget | null, de
   if (target?.isDynamic === true) return openDynamic(host, link, target.capabilities, accept);
   if (target === null || target.address === null || target.address === '')
     return void accept({ destination: null, handle: null });
+  // Qpid JMS never completes a failover if one of its producers is refused, so only the messages are.
   const destination = host.addressing.resolve(
     target.address,
     kindOfCapabilities(target.capabilities),
     'send',
+    host.isQpidJms,
   );
   if (destination instanceof Refusal) return link.close(host.report(destination));
   // A producer must not keep another client's temporary queue alive.
@@ -89,6 +93,8 @@ class Producer implements IncomingHandler, HostedLink {
   #last: (Pick<IncomingMessage, 'to' | 'toKind'> & Readonly<{ destination: Destination }>) | null = null;
   #capacity = -1;
   #uncommitted = 0;
+  /** The client's last message, if it waits for space in a full queue. */
+  #blocked: Readonly<{ delivery: IncomingDelivery; queue: string; why: Refusal }> | null = null;
   /** Answers the client's detach when its messages have their outcomes. Reading resumes then, even if the link has ended. */
   #onIdle: (() => void) | null = null;
 
@@ -139,15 +145,21 @@ class Producer implements IncomingHandler, HostedLink {
     return destination === null ? null : this.#host.addressing.check(destination, 'send');
   }
 
-  /** Grants no credit under backpressure, or while the disk or the queue is full. A JMS producer then blocks. */
+  /** Grants no credit under backpressure, or while the disk or the queue is full. Retries a blocked message. */
   updateCredit(): void {
+    if (!this.link.isAttached) return;
     const { context } = this.#host;
     const isPaused = context.isThrottling() || context.isDiskFull() || this.#node.handle?.isFull === true;
     const capacity = isPaused ? 0 : context.amqp.credit;
-    if (capacity === this.#capacity || !this.link.isAttached) return;
+    const blocked = this.#blocked;
+    if (blocked !== null && !isPaused && !context.destinations().isFull(blocked.queue)) {
+      this.#unblock();
+      this.#receive(blocked.delivery);
+    }
+    if (isPaused || this.#blocked !== null) context.paused.add(this);
+    else if (context.paused.size > 0) context.paused.delete(this);
+    if (capacity === this.#capacity) return;
     this.#capacity = capacity;
-    if (isPaused) context.paused.add(this);
-    else context.paused.delete(this);
     this.link.setCapacity(capacity);
   }
 
@@ -155,22 +167,30 @@ class Producer implements IncomingHandler, HostedLink {
     const { traffic } = this.#host.context;
     traffic.messagesIn += 1;
     traffic.payloadIn += delivery.payload.length;
-    const submission = this.#submissionOf(delivery);
-    if (delivery.transactionId !== null) this.#transact(delivery, delivery.transactionId, submission);
-    else if (submission instanceof Refusal) this.#settle(delivery, submission);
-    else this.#submit(delivery, submission);
+    // The client does not wait for the blocked message, or has given up.
+    this.#rejectBlocked();
+    this.#receive(delivery);
   }
 
   detaching(isClosed: boolean): void {
+    this.#rejectBlocked();
     const answer = (): void => detachNode(this.#host, this.link, this.#node, isClosed);
     if (this.#uncommitted === 0) answer();
     else this.#onIdle = answer;
   }
 
   detached(end: LinkEnd): void {
+    this.#unblock();
     this.#host.context.paused.delete(this);
     this.#host.remove(this);
     leaveNode(this.#host, this.#node, end);
+  }
+
+  #receive(delivery: IncomingDelivery): void {
+    const submission = this.#submissionOf(delivery);
+    if (delivery.transactionId !== null) this.#transact(delivery, delivery.transactionId, submission);
+    else if (submission instanceof Refusal) this.#settle(delivery, submission);
+    else this.#submit(delivery, submission);
   }
 
   #submissionOf({ payload, isSettled, transactionId }: IncomingDelivery): Submission | Refusal {
@@ -232,9 +252,43 @@ class Producer implements IncomingHandler, HostedLink {
     context.destinations().submit(host.sender, submission, (outcome) => {
       this.#uncommitted -= 1;
       host.uncommitted -= 1;
-      this.#settle(delivery, outcome.type === 'accepted' ? null : submitRefusal(outcome));
+      if (outcome.type === 'accepted') this.#settle(delivery, null);
+      else if (outcome.why === 'full') this.#blockOrReject(delivery, outcome.address, submitRefusal(outcome));
+      else this.#settle(delivery, submitRefusal(outcome));
       if (this.#uncommitted === 0) this.#onIdle?.();
     });
+  }
+
+  /**
+   * A JMS `send` to a full queue must block, although its link still has credit. So the last message gets no outcome
+   * until the queue has space. Earlier ones are rejected, because later ones could overtake them. A responder must not
+   * wait for the owner of a temporary queue.
+   */
+  #blockOrReject(delivery: IncomingDelivery, address: string, why: Refusal): void {
+    const { context, budget, isQpidJms } = this.#host;
+    const queue = address.slice(queueAddress('').length);
+    const isAwaited =
+      isQpidJms &&
+      !delivery.isSettled &&
+      this.#uncommitted === 0 &&
+      this.#onIdle === null &&
+      this.link.isAttached;
+    const mayWait = isAwaited && kindOfAddress(address) === 'queue' && context.destinations().isFull(queue);
+    if (!mayWait || budget.take(delivery.payload.length) !== null) return this.#settle(delivery, why);
+    this.#blocked = { delivery, queue, why };
+    this.updateCredit();
+  }
+
+  #rejectBlocked(): void {
+    const blocked = this.#blocked;
+    if (blocked === null) return;
+    this.#unblock();
+    this.#settle(blocked.delivery, blocked.why);
+  }
+
+  #unblock(): void {
+    if (this.#blocked !== null) this.#host.budget.giveBack(this.#blocked.delivery.payload.length);
+    this.#blocked = null;
   }
 
   /** Returns true if the message needs no journal. It must not overtake the client's earlier ones. */

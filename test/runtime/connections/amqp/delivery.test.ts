@@ -191,7 +191,7 @@ test('a settlement in mode second, and a presettled message, wait until the remo
 
 test('a full queue rejects the sends in flight, and grants credit again when it has space', async () => {
   const pair = await AmqpPair.start({ queues: [SMALL], amqp: { credit: 3 } });
-  const client = await pair.connect();
+  const client = await pair.connect(NOT_JMS);
   const lines = await client.sendAll(await client.sender('queue://small'), ['1', '2', '3']);
   expect(lines).toEqual([
     'disposition #0 accepted',
@@ -202,6 +202,30 @@ test('a full queue rejects the sends in flight, and grants credit again when it 
   client.dispose(0);
   expect(await client.answers()).toEqual(['flow h0 count=3 credit=3']);
 });
+
+test.each(['queue://small', null])(
+  'a JMS send to a full queue waits for space, until the client sends another (target %s)',
+  async (target) => {
+    const pair = await AmqpPair.start({ queues: [SMALL] });
+    const client = await pair.connect();
+    const link = await client.sender(target);
+    const send = (text: string) => client.sendAll(link, [textMessage(text, { to: 'queue://small' })]);
+    for (const text of ['1', '2']) await send(text);
+    expect(await send('given up')).toEqual([]);
+    expect(await send('3')).toEqual(['disposition #2 rejected amqp:resource-limit-exceeded']);
+    const reader = await pair.connect();
+    await reader.consume('queue://small');
+    reader.dispose(0);
+    await reader.answers();
+    expect([await client.answers(), reader.bodies]).toEqual([['disposition #3 accepted'], ['1', '2', '3']]);
+    expect(await send('closed')).toEqual([]);
+    client.detach(link);
+    await client.answers();
+    reader.dispose(1);
+    await reader.answers();
+    expect(pair.lengthOf('small')).toBe(1);
+  },
+);
 
 test('under backpressure, a client gets no credit but its frames are still read', async () => {
   const pair = await AmqpPair.start({

@@ -323,6 +323,10 @@ describe('T6: temporary destinations, and unsubscribe', () => {
       expect(await responder.sendAll(relay, [textMessage('late', { to: address })])).toEqual([
         'disposition #1 rejected amqp:not-found',
       ]);
+      // After a failover, Qpid restores its producers, and reconnects for ever if one is refused.
+      expect(await responder.sendAll(await responder.sender(address), ['later'])).toEqual([
+        'disposition #2 rejected amqp:not-found',
+      ]);
     },
   );
 
