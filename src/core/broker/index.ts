@@ -54,7 +54,7 @@ export {
   type NamedProperties,
 } from './operations/message-properties.ts';
 export { selectorFrom } from './groups/message-filter.ts';
-export { SELECTOR_STEPS_MAX } from './groups/selector-budget.ts';
+export { SELECTOR_STEPS_MAX } from './selector-budget.ts';
 export { correlationIdOf, isSelected, mqttMessageId } from './operations/selector-fields.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
 export {

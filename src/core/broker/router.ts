@@ -12,7 +12,7 @@ import {
   SELECTOR_STEPS_MAX,
   SelectorBudget,
   selectorStepsOf,
-} from './groups/selector-budget.ts';
+} from './selector-budget.ts';
 import { NO_IDS, type TransientDelivery } from './operations/delivery.ts';
 import type { DeclaredQueue } from './operations/declared-queue.ts';
 import {

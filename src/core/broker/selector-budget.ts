@@ -4,10 +4,10 @@
  * began after that check. Durable subscriptions have their own, so that both servers decide alike. It is part of journal
  * format 4.
  */
-import type { Message } from '../operations/message.ts';
-import { stepsToSelect } from '../operations/selector-fields.ts';
-import type { Recipients } from '../route-cache.ts';
-import type { Group } from './group.ts';
+import type { Message } from './operations/message.ts';
+import { stepsToSelect } from './operations/selector-fields.ts';
+import type { Recipients } from './route-cache.ts';
+import type { Group } from './groups/group.ts';
 
 /** Maximum work of all selectors for one message or transaction: see `Selector.stepsFor`. */
 export const SELECTOR_STEPS_MAX = 30_000_000;
