@@ -314,11 +314,15 @@ export class Dispatcher implements DeliveryOwner {
       cursor.shift(queued.number);
       if (!selection.isBrowser) this.#holdOversized(available);
     }
+    this.#onNothingAvailable(selection);
+    return false;
+  };
+
+  #onNothingAvailable(selection: Selection): void {
     selection.isExhausted = !selection.isPaused;
     const needsBudget = selection === this.#selections.plain && selection.budget.skipsLeft <= 0;
     if (selection.isPaused || needsBudget) this.#context.paused(this);
-    return false;
-  };
+  }
 
   #dropExpired(source: DispatchQueue<UnackedDelivery>, number: number): void {
     if (!source.markLeaving(number)) return;
