@@ -30,7 +30,7 @@ const [TERM_STEPS, TERM_SIZE] = [16, 10] as const;
 const COMPARISON_STEPS = 1 / 32;
 
 /** Work that depends on the length of a text. */
-type Scan = Readonly<{ operand: Expression; stepsPerCharacter: number }>;
+type Scan = Readonly<{ operand: Expression; stepsPerCharacter: number; readMax?: number }>;
 
 export type Selector = Readonly<{
   /** As it was written. Store this, and parse it again. */
@@ -74,9 +74,9 @@ export function parseSelector(text: string): Selector | SelectorRefusal {
 
 function stepsOf(scans: readonly Scan[], fields: SelectorFields): number {
   let steps = 0;
-  for (const { operand, stepsPerCharacter } of scans) {
+  for (const { operand, stepsPerCharacter, readMax = Infinity } of scans) {
     const value = operand.evaluate(fields);
-    if (typeof value === 'string') steps += Math.ceil(value.length * stepsPerCharacter);
+    if (typeof value === 'string') steps += Math.ceil(Math.min(value.length, readMax) * stepsPerCharacter);
   }
   return steps;
 }
@@ -173,9 +173,11 @@ class Parser {
     const matcher = likeMatcher(pattern, escape);
     if (matcher === null) throw new SelectorSyntaxError(at, 'the pattern ends with its escape character');
     const { matches, stepsPerCharacter, readMax } = matcher;
-    this.patternSteps += TERM_STEPS + (readMax === Infinity ? pattern.length : readMax * stepsPerCharacter);
+    this.patternSteps += TERM_STEPS + pattern.length;
+    // That covers a short pattern which reads only the start of the text.
+    if (readMax === Infinity || stepsPerCharacter > 1)
+      this.scans.push({ operand, stepsPerCharacter, readMax });
     if (readMax !== Infinity) return matches;
-    this.scans.push({ operand, stepsPerCharacter });
     this.#searchSteps += stepsPerCharacter;
     if (this.#searchSteps > SEARCH_STEPS_MAX)
       throw new SelectorLimitError(

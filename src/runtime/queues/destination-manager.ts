@@ -314,7 +314,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const { propose, pairClock } = this.#context;
     propose({ type: 'submit', sender, at: pairClock.now(), content, duplicateId }, (result) => {
       const outcome = submitOutcomeOf(result);
-      if (outcome.type === 'rejected' && outcome.why === 'full') this.#noteRefusal(outcome.address);
+      if (outcome.type === 'rejected' && outcome.why === 'full')
+        this.#noteRefusal(outcome.address, content.payload.length + content.properties.length);
       done(outcome);
     });
   }
@@ -423,10 +424,12 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     };
   }
 
-  #noteRefusal(address: string): void {
+  /** Later operations of the same journal entry may have made space for these `bytes`. */
+  #noteRefusal(address: string, bytes: number): void {
     const prefix = queueAddress('');
     const found = address.startsWith(prefix) ? this.#queueOf(address.slice(prefix.length)) : null;
-    if (found !== null) this.#refusedAt.set(found, found.queue.bytes);
+    if (found !== null && found.queue.bytes + bytes > found.settings.bounds.bytes)
+      this.#refusedAt.set(found, found.queue.bytes);
   }
 }
 

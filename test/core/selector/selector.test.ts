@@ -214,3 +214,10 @@ test('any condition with only the necessary parentheses has the value of three-v
     SEEDED,
   );
 });
+
+test('a long pattern costs little for a short text', () => {
+  const selector = parseSelector(`a LIKE '${'b'.repeat(4_000)}'`);
+  const stepsFor = (text: string) => ('why' in selector ? NaN : selector.stepsFor(() => text));
+  expect(stepsFor('b')).toBeLessThan(5_000);
+  expect(stepsFor('b'.repeat(9_000))).toBe(stepsFor('b'.repeat(4_001)));
+});

@@ -186,11 +186,11 @@ class Producer implements IncomingHandler, HostedLink {
     leaveNode(this.#host, this.#node, end);
   }
 
-  #receive(delivery: IncomingDelivery): void {
+  #receive(delivery: IncomingDelivery, isRetry = false): void {
     const submission = this.#submissionOf(delivery);
     if (delivery.transactionId !== null) this.#transact(delivery, delivery.transactionId, submission);
     else if (submission instanceof Refusal) this.#settle(delivery, submission);
-    else this.#submit(delivery, submission);
+    else this.#submit(delivery, submission, isRetry);
   }
 
   #submissionOf({ payload, isSettled, transactionId }: IncomingDelivery): Submission | Refusal {
@@ -239,7 +239,7 @@ class Producer implements IncomingHandler, HostedLink {
     this.#settle(delivery, submission);
   }
 
-  #submit(delivery: IncomingDelivery, submission: Submission): void {
+  #submit(delivery: IncomingDelivery, submission: Submission, isRetry: boolean): void {
     const host = this.#host;
     const { context } = host;
     if (this.#mayPass(submission)) {
@@ -253,7 +253,8 @@ class Producer implements IncomingHandler, HostedLink {
       this.#uncommitted -= 1;
       host.uncommitted -= 1;
       if (outcome.type === 'accepted') this.#settle(delivery, null);
-      else if (outcome.why === 'full') this.#blockOrReject(delivery, outcome.address, submitRefusal(outcome));
+      else if (outcome.why === 'full')
+        this.#blockOrReject(delivery, outcome.address, submitRefusal(outcome), isRetry);
       else this.#settle(delivery, submitRefusal(outcome));
       if (this.#uncommitted === 0) this.#onIdle?.();
     });
@@ -264,7 +265,7 @@ class Producer implements IncomingHandler, HostedLink {
    * until the queue has space. Earlier ones are rejected, because later ones could overtake them. A responder must not
    * wait for the owner of a temporary queue.
    */
-  #blockOrReject(delivery: IncomingDelivery, address: string, why: Refusal): void {
+  #blockOrReject(delivery: IncomingDelivery, address: string, why: Refusal, isRetry: boolean): void {
     const { context, budget, isQpidJms } = this.#host;
     const queue = address.slice(queueAddress('').length);
     const isAwaited =
@@ -273,8 +274,12 @@ class Producer implements IncomingHandler, HostedLink {
       this.#uncommitted === 0 &&
       this.#onIdle === null &&
       this.link.isAttached;
-    const mayWait = isAwaited && kindOfAddress(address) === 'queue' && context.destinations().isFull(queue);
-    if (!mayWait || budget.take(delivery.payload.length) !== null) return this.#settle(delivery, why);
+    const mayWait = isAwaited && kindOfAddress(address) === 'queue';
+    const isFull = context.destinations().isFull(queue);
+    // Consumers may have made space since the refusal.
+    if (mayWait && !isFull && !isRetry) return this.#receive(delivery, true);
+    if (!mayWait || !isFull || budget.take(delivery.payload.length) !== null)
+      return this.#settle(delivery, why);
     this.#blocked = { delivery, queue, why };
     this.updateCredit();
   }

@@ -1,5 +1,5 @@
 /** Outcomes, credit and backpressure of AMQP links. The traps and faults are those of other brokers. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   ACCEPTED,
   amqp,
@@ -332,4 +332,21 @@ test('a client is read again if its queue is deleted while its detach waits for 
   client.detach(link);
   client.close();
   expect(await client.answers()).toEqual(['detach h0 closed amqp:resource-deleted', 'close']);
+});
+
+test('a JMS send is stored if the journal entry that refuses it also empties the queue', async () => {
+  const pair = await AmqpPair.start({ queues: [SMALL] });
+  const client = await pair.connect();
+  const link = await client.sender('queue://small');
+  await client.sendAll(link, ['1', '2']);
+  const { replication, broker } = pair.server;
+  const propose = replication.pipeline.propose.bind(replication.pipeline);
+  vi.spyOn(replication.pipeline, 'propose').mockImplementationOnce((...submit) => {
+    propose(...submit);
+    propose({ type: 'purgeQueue', queue: broker.queues.get('small')?.opId }, null);
+  });
+  expect([await client.sendAll(link, ['3']), pair.lengthOf('small')]).toEqual([
+    ['disposition #2 accepted'],
+    1,
+  ]);
 });
