@@ -114,7 +114,7 @@ test('an origin or an optional field of a later release is not misread', () => {
   ];
   expect(ending(1, 0)).toEqual([define()]);
   expect(() => ending(5, 0)).toThrow('origin');
-  expect(() => ending(1, 7)).toThrow('unknown tag');
+  expect(() => ending(1, 200)).toThrow('unknown tag');
 });
 
 test('salvage reads on past these operations', () => {

@@ -29,8 +29,16 @@ test.each([true, false])(
     // The last objects may still be referenced by their last user.
     server.connected('another');
     await turn();
-    collect();
-    expect(gone.filter((client) => client.deref() !== undefined)).toEqual([]);
+    // V8 also keeps objects while it optimises their functions in the background.
+    await expect
+      .poll(
+        () => {
+          collect();
+          return gone.filter((client) => client.deref() !== undefined);
+        },
+        { timeout: 10_000 },
+      )
+      .toEqual([]);
     expect(server.connections.stats().durableSessions).toBe(isDurable ? 10 : 0);
   },
 );
