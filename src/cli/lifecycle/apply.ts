@@ -36,8 +36,8 @@ export function addApplyCommand(program: Command): void {
     )
     .action(async (server: ServerName, options: ApplyOptions) => {
       const profile = await profileOf(server, options, 'look');
-      const request = async (hash?: string): Promise<Report | null> => {
-        const body = { hash, isAlone: options.alone, overwrites: options.overwrite };
+      const request = async (shown?: Pick<Report, 'hash' | 'servers'>): Promise<Report | null> => {
+        const body = { shown, isAlone: options.alone, overwrites: options.overwrite };
         const found = await clientsOf(profile).own.post('/apply', body, { ifOld: IF_OLD });
         if (found.kind === 'done') return found;
         const isInvalid = found.code === 'LS_PROFILE_REFUSED';
@@ -52,7 +52,7 @@ export function addApplyCommand(program: Command): void {
       if (options.dryRun) return;
       const restarts = await confirm(plan, options);
       if (plan.changes.length > 0) {
-        const result = await request(plan.hash);
+        const result = await request({ hash: plan.hash, servers: plan.servers });
         if (result === null) return;
         const later = result.changes.some(({ needsRestart }) => needsRestart);
         printLines([

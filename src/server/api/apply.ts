@@ -15,12 +15,17 @@ const change = z.object({
   on: listOf(serverNameSchema),
 });
 
+const planId = {
+  hash: z.string().describe('Identifies both files and the changes.'),
+  servers: listOf(serverNameSchema).describe('The servers that take part.'),
+};
+
 export const applyEndpoint = endpoint({
   role: 'decide',
   meaning: "Shows the edits of this server's profile, or applies them to both servers.",
   requestSchema: z.strictObject({
-    hash: z
-      .string()
+    shown: z
+      .strictObject(planId)
       .optional()
       .describe(
         'From an earlier response: applies the changes that it has shown. Without it, nothing is changed.',
@@ -34,9 +39,9 @@ export const applyEndpoint = endpoint({
       .optional()
       .describe("Replaces shared values in the other server's profile even if they may be newer."),
   }),
-  expectedBody: 'a JSON object with nothing but hash, isAlone and overwrites',
+  expectedBody: 'a JSON object with nothing but shown (with hash and servers), isAlone and overwrites',
   responseSchema: resultSchema({
-    hash: z.string().describe('Identifies both files and the changes.'),
+    ...planId,
     file: z.string().describe('The profile on the machine of this server.'),
     changes: listOf(change),
     warnings: listOf(z.string()),

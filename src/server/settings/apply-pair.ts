@@ -52,25 +52,28 @@ export class PeerMissingError extends Error {
   }
 }
 
+/** Identifies a plan. `servers`: those that take part. */
+type PlanId = Readonly<{ hash: string; servers: readonly ServerName[] }>;
+
 export type ApplyRequest = ApplyTicket &
   Readonly<{
-    /** The hash of the plan that the operator has seen. Without it, nothing is changed. */
-    hash?: string | undefined;
+    /** The plan that the operator has seen. Without it, nothing is changed. */
+    shown?: PlanId | undefined;
     isAlone?: boolean | undefined;
     overwrites?: boolean | undefined;
   }>;
 
 type PairChange = Omit<PlannedChange, 'path'> & Readonly<{ key: string; on: readonly ServerName[] }>;
 
-export type ApplyReport = Readonly<{
-  kind: 'done';
-  hash: string;
-  file: string;
-  changes: readonly PairChange[];
-  warnings: readonly string[];
-  /** The servers that need a restart afterwards, the standby first. */
-  restart: readonly ServerName[];
-}>;
+export type ApplyReport = PlanId &
+  Readonly<{
+    kind: 'done';
+    file: string;
+    changes: readonly PairChange[];
+    warnings: readonly string[];
+    /** The servers that need a restart afterwards, the standby first. */
+    restart: readonly ServerName[];
+  }>;
 
 export type ApplyPair = Readonly<{
   me: ServerName;
@@ -85,9 +88,10 @@ type Checked = Readonly<{ server: ServerName }> & CheckedPart;
 export async function applyPair(pair: ApplyPair, request: ApplyRequest): Promise<ApplyReport | ApiRefusal> {
   try {
     const { members, warnings, whyAway, ...plan } = await planOf(pair, request);
-    if (request.hash !== undefined && request.hash !== plan.hash)
-      throw outdatedError(request.hash, otherServer(pair.me), whyAway);
-    const checked = await (request.hash === undefined
+    const { shown } = request;
+    if (shown !== undefined && shown.hash !== plan.hash)
+      throw outdatedError(shown, otherServer(pair.me), whyAway);
+    const checked = await (shown === undefined
       ? Promise.all(members.map(({ server, steps, part }) => checkOn(server, steps.check(part))))
       : commit(pair, members, { id: request.id, by: request.by }));
     return {
@@ -137,16 +141,16 @@ async function planOf({ me, steps }: ApplyPair, { isAlone = false, overwrites = 
     return part === null ? [] : [{ server, steps: steps[server], part }];
   });
   const shown = members.map(({ part }) => [part.hash, part.keys, Object.keys(part.values)]);
-  const digest = createHash('sha256').update(JSON.stringify(shown)).digest('hex');
+  const hash = createHash('sha256').update(JSON.stringify(shown)).digest('hex');
   const whyAway = found instanceof PeerMissingError ? found.message : null;
-  // The first digit is the number of servers that take part.
-  return { hash: `${members.length}${digest.slice(1)}`, file: mine.file, members, warnings, whyAway };
+  return { hash, servers: members.map(({ server }) => server), file: mine.file, members, warnings, whyAway };
 }
 
-/** Says why the plan with the hash `shown` no longer holds. `whyAway`: null if the other server takes part now. */
-function outdatedError(shown: string, other: ServerName, whyAway: string | null): SaveError {
-  if (whyAway !== null && shown.startsWith('2')) return applyError('LS_APPLY_AWAY', other, '', whyAway);
-  return applyError('LS_APPLY_CHANGED', whyAway === null && shown.startsWith('1') ? other : undefined);
+/** Says why the plan that was shown no longer holds. `whyAway`: null if the other server takes part now. */
+function outdatedError(shown: PlanId, other: ServerName, whyAway: string | null): SaveError {
+  const tookPart = shown.servers.includes(other);
+  if (whyAway !== null && tookPart) return applyError('LS_APPLY_AWAY', other, '', whyAway);
+  return applyError('LS_APPLY_CHANGED', whyAway === null && !tookPart ? other : undefined);
 }
 
 async function commit(pair: ApplyPair, members: readonly Member[], ticket: ApplyTicket): Promise<Checked[]> {

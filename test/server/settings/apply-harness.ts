@@ -10,6 +10,7 @@ import {
   type Profile,
   type ProfileRequest,
 } from '../../../src/profile/index.ts';
+import { applyEndpoint } from '../../../src/server/api/apply.ts';
 import type { ApplyRequest } from '../../../src/server/settings/apply-pair.ts';
 import {
   openSettings,
@@ -93,12 +94,21 @@ export class ApplyHarness {
   plan = (server: ServerName, flags: Flags = {}) =>
     this.server(server).settings.apply({ by: 'ann', ...flags });
 
+  /** Applies a plan that was shown before. */
+  confirm(server: ServerName, plan: Awaited<ReturnType<ApplyHarness['plan']>>, flags: Flags = {}) {
+    if (plan.kind !== 'done') throw new Error(plan.why);
+    const body = applyEndpoint.requestSchema.parse({
+      shown: { hash: plan.hash, servers: plan.servers },
+      ...flags,
+    });
+    return this.server(server).settings.apply({ by: 'ann', ...body });
+  }
+
   /** Does what `lockstep apply --yes` does. Returns the warnings of both requests. */
   async apply(server: ServerName, flags: Flags = {}) {
-    const { settings } = this.server(server);
     const plan = await this.plan(server, flags);
     if (plan.kind !== 'done') return plan;
-    const result = await settings.apply({ by: 'ann', hash: plan.hash, ...flags });
+    const result = await this.confirm(server, plan, flags);
     return result.kind === 'done'
       ? { ...result, warnings: [...new Set([...plan.warnings, ...result.warnings])] }
       : result;

@@ -199,9 +199,9 @@ test('an edit after the plan, an invalid file and a new secret of the pair are r
   await pair.edit('primary', QUEUE);
   const plan = await pair.plan('primary');
   await pair.edit('primary', 'services: { x: { command: /bin/true } }\n');
-  const hash = plan.kind === 'done' ? plan.hash : '';
-  expect(await pair.server('primary').settings.apply({ by: 'ann', hash })).toMatchObject({
+  expect(await pair.confirm('primary', plan)).toMatchObject({
     code: 'LS_APPLY_CHANGED',
+    why: expect.stringContaining('a profile was edited'),
   });
   await pair.edit('primary', 'another-secret', 'a-secret');
   expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_STOP_BOTH' });
@@ -398,16 +398,17 @@ for (const editor of SERVERS)
 test('a server that goes away or comes back after the plan is named as the cause', async () => {
   const pair = await ApplyHarness.start();
   await pair.edit('primary', 'log: { level: warn }\n');
-  const confirmAfter = async (event: () => unknown) => {
+  const confirmAfter = async (servers: readonly string[], event: () => unknown) => {
     const plan = await pair.plan('primary');
+    expect(plan).toMatchObject({ servers });
     await event();
-    return pair.server('primary').settings.apply({ by: 'ann', hash: plan.kind === 'done' ? plan.hash : '' });
+    return pair.confirm('primary', plan);
   };
-  expect(await confirmAfter(() => pair.kill('secondary'))).toMatchObject({
+  expect(await confirmAfter(['primary', 'secondary'], () => pair.kill('secondary'))).toMatchObject({
     code: 'LS_APPLY_AWAY',
     why: expect.stringContaining('the secondary has gone away'),
   });
-  expect(await confirmAfter(() => pair.restart('secondary'))).toMatchObject({
+  expect(await confirmAfter(['primary'], () => pair.restart('secondary'))).toMatchObject({
     code: 'LS_APPLY_CHANGED',
     why: expect.stringContaining('the secondary came back'),
   });
