@@ -18,6 +18,7 @@ import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { SearchBudget } from './cursor.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
+import { OversizedMessages } from './oversized-messages.ts';
 import { type Selection, Selections, SKIPS_MAX } from './selections.ts';
 import { type DropContext, type SettledGroup, Settlements } from './settlements.ts';
 import {
@@ -37,12 +38,6 @@ const MIGRATING_MAX = 64;
  * Maximum number of expired messages settled with one proposal. The next ones follow when it is committed.
  */
 const EXPIRED_MAX = 1024;
-
-/**
- * Maximum number of messages set aside as too long for the members that have capacity. Above it, later messages wait
- * too, because those set aside are checked again and again.
- */
-const OVERSIZED_MAX = 64;
 
 /** Where a dispatcher gets messages from and whom it gives them to: a group or a declared queue. */
 export interface DispatchableGroup extends SettledGroup {
@@ -83,9 +78,8 @@ export class Dispatcher implements DeliveryOwner {
   /** Members connected to this server. The next in turn for QoS 0 comes first. */
   readonly #attached = new Map<GroupMember, Consumer>();
   readonly #selections: Selections;
-  /** Messages that are too long for the members that have capacity, but perhaps not for others. */
-  #oversized: AvailableMessage<UnackedDelivery>[] = [];
   readonly #settlements: Settlements;
+  readonly #oversized: OversizedMessages;
   #transfers = new Map<GroupMember, number[]>();
   /** The pair time at which messages were last dispatched. */
   #dispatchedAt = 0;
@@ -97,6 +91,13 @@ export class Dispatcher implements DeliveryOwner {
     this.#context = context;
     this.#selections = new Selections(context.search);
     this.#settlements = new Settlements(group, context);
+    this.#oversized = new OversizedMessages({
+      group,
+      attached: this.#attached,
+      deliveryFor: (member, queued) => this.#deliveryFor(member, queued),
+      settlements: this.#settlements,
+      context,
+    });
   }
 
   /** True if members are connected to this server. */
@@ -121,7 +122,7 @@ export class Dispatcher implements DeliveryOwner {
     if (!this.#attached.has(member)) this.#selections.add(consumer);
     this.#attached.set(member, consumer);
     this.#group.durable?.source.begin();
-    this.#requeueOversized();
+    this.#oversized.requeue();
     this.offer(member);
     // It may need reserved numbers before it can get anything.
     this.#context.ready(member);
@@ -150,7 +151,7 @@ export class Dispatcher implements DeliveryOwner {
   onMemberLeft(member: GroupMember): void {
     this.detach(member);
     // Messages set aside for another member may have waited for this one.
-    this.#requeueOversized();
+    this.#oversized.requeue();
     this.onMessageAdded();
   }
 
@@ -170,8 +171,7 @@ export class Dispatcher implements DeliveryOwner {
     if (consumer === undefined) return;
     this.#selections.of(consumer).candidates.add(member);
     member.groupDeliveries?.removeBlocked(this);
-    if (this.#oversized.some(({ queued }) => consumer.fits(this.#deliveryFor(member, queued))))
-      this.#requeueOversized();
+    this.#oversized.offer(member, consumer);
     this.#context.busy(this);
   }
 
@@ -271,12 +271,12 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Call this when the durable queue starts to take new messages. */
   onDurableQueueStarted(): void {
-    this.#requeueOversized();
+    this.#oversized.requeue();
   }
 
   /** Call this when the durable queue has ended. Messages that were being moved there are requeued. */
   onDurableQueueEnded(source: DispatchQueue<UnackedDelivery>): void {
-    this.#requeueOversized();
+    this.#oversized.requeue();
     this.#group.local.requeue(this.#migrating.map((number) => ({ number, isRedelivery: false })));
     this.#resetSource(source);
   }
@@ -310,9 +310,9 @@ export class Dispatcher implements DeliveryOwner {
       if (owner !== null && !selection.hasCandidate(owner)) continue;
       // The message is too long for its owner, so its group moves.
       if (owner !== null && cursor.freeGroupOf(queued.message)) continue;
-      if (this.#oversized.length === OVERSIZED_MAX) break;
+      if (this.#oversized.isFull) break;
       cursor.shift(queued.number);
-      if (!selection.isBrowser) this.#holdOversized(available);
+      if (!selection.isBrowser) this.#oversized.add(available);
     }
     this.#onNothingAvailable(selection);
     return false;
@@ -334,7 +334,7 @@ export class Dispatcher implements DeliveryOwner {
   #resetSource(source: DispatchQueue<UnackedDelivery>): void {
     for (const unacked of source.allUnacked()) unacked.endPending();
     source.reset();
-    this.#oversized = [];
+    this.#oversized.clear();
     this.#settlements.clear();
     this.#transfers = new Map();
     this.#migrating = [];
@@ -427,29 +427,6 @@ export class Dispatcher implements DeliveryOwner {
     if (qos === 0) member.pendingQos0.push(delivery);
     else member.queue.add(message, { ...delivery, qos });
     this.#context.ready(member);
-  }
-
-  /**
-   * Handles a message that is too long for all members that have capacity. If it may fit a member that has none or
-   * is disconnected, the message waits. Otherwise it is dropped. Source: MQTT 5.0 §3.1.2.11.4.
-   */
-  #holdOversized(available: AvailableMessage<UnackedDelivery>): void {
-    const { source, queued } = available;
-    let mayFit = this.#group.memberCount > this.#attached.size;
-    for (const [member, consumer] of this.#attached)
-      mayFit ||= consumer.fits(this.#deliveryFor(member, queued));
-    if (mayFit) this.#oversized.push(available);
-    else if (source.markLeaving(queued.number)) {
-      this.#settlements.remove(source, queued.number);
-      // Only MQTT says that such a message counts as delivered.
-      if (source.isScheduled) this.#context.dropped(1);
-    }
-  }
-
-  #requeueOversized(): void {
-    if (this.#oversized.length === 0) return;
-    for (const { source, queued } of this.#oversized) source.reread(queued.number, queued.number + 1);
-    this.#oversized = [];
   }
 
   /** Returns the selection's next message. Those of a retired queue come first. */

@@ -1,0 +1,68 @@
+/**
+ * Oversized messages: those that are too long for all members of a group that have capacity. Such a message is set aside
+ * if it may fit a member that has none or is disconnected. Otherwise it is dropped. Source: MQTT 5.0 §3.1.2.11.4.
+ */
+import type { Delivery, QueuedMessage } from '../operations/delivery.ts';
+import type { Consumer } from './consumer-capacity.ts';
+import type { AvailableMessage } from './dispatch-queue.ts';
+import type { DropContext, Settlements } from './settlements.ts';
+import type { GroupMember, UnackedDelivery } from './unacked-deliveries.ts';
+
+/**
+ * Maximum number of messages that are set aside. Above it, later messages wait too, because those set aside are checked
+ * again and again.
+ */
+const OVERSIZED_MAX = 64;
+
+export type OversizedDeps = Readonly<{
+  /** `memberCount` includes the members that are not connected. */
+  group: Readonly<{ memberCount: number }>;
+  attached: ReadonlyMap<GroupMember, Consumer>;
+  deliveryFor: (member: GroupMember, queued: QueuedMessage) => Delivery;
+  settlements: Settlements;
+  context: DropContext;
+}>;
+
+export class OversizedMessages {
+  readonly #deps: OversizedDeps;
+  #setAside: AvailableMessage<UnackedDelivery>[] = [];
+
+  constructor(deps: OversizedDeps) {
+    this.#deps = deps;
+  }
+
+  get isFull(): boolean {
+    return this.#setAside.length === OVERSIZED_MAX;
+  }
+
+  /** Sets the message aside, or drops it. */
+  add(available: AvailableMessage<UnackedDelivery>): void {
+    const { group, attached, deliveryFor, settlements, context } = this.#deps;
+    const { source, queued } = available;
+    let mayFit = group.memberCount > attached.size;
+    for (const [member, consumer] of attached) mayFit ||= consumer.fits(deliveryFor(member, queued));
+    if (mayFit) this.#setAside.push(available);
+    else if (source.markLeaving(queued.number)) {
+      settlements.remove(source, queued.number);
+      // Only MQTT says that such a message counts as delivered.
+      if (source.isScheduled) context.dropped(1);
+    }
+  }
+
+  /** Call this when a member may have capacity. Requeues the messages if one of them fits it. */
+  offer(member: GroupMember, consumer: Consumer): void {
+    const { deliveryFor } = this.#deps;
+    if (this.#setAside.some(({ queued }) => consumer.fits(deliveryFor(member, queued)))) this.requeue();
+  }
+
+  /** Makes the cursors read the messages again. */
+  requeue(): void {
+    if (this.#setAside.length === 0) return;
+    for (const { source, queued } of this.#setAside) source.reread(queued.number, queued.number + 1);
+    this.clear();
+  }
+
+  clear(): void {
+    this.#setAside = [];
+  }
+}
