@@ -307,7 +307,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       // Only this server knows the queue, so it can't refuse.
       bounds: { ...boundsOf(this.#deps.mqtt), whenFull: 'dropOldest' },
     } as const;
-    return this.#context.broker.consumers.ofTopic(subscription, options) ?? refusals.otherSelection();
+    return (
+      this.#context.broker.consumers.ofTopic(subscription, { ...options, isExclusive: sharedAs === null }) ??
+      refusals.otherSelection()
+    );
   }
 
   submit(sender: Sender, { content, duplicateId }: Submission, done: (outcome: SubmitOutcome) => void): void {
@@ -419,7 +422,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       get isFull() {
         return isFull();
       },
-      consume: (options, selector) => this.#context.broker.consumers.ofQueue(name, selector, options),
+      consume: (options, selector) =>
+        this.#context.broker.consumers.ofQueue(name, selector, { ...options, isExclusive: use.isExclusive }),
       release: this.#addUse(name, use),
     };
   }

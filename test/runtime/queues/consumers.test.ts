@@ -1,6 +1,6 @@
 /** Consumers without a session: outcomes, selectors, browsers, priority, delay and groups. Source: docs/QUEUES.md. */
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
 import { fromDeadLetter, PAGING, type Message } from '../../../src/core/broker/index.ts';
 import { LastOwners } from '../../../src/core/broker/queues/last-owners.ts';
@@ -360,6 +360,35 @@ describe('message groups', () => {
     expect(worked(server, one)).toEqual(['a1']);
     sendGrouped(server, 'a2, long', 'a3');
     expect(two.texts()).toEqual(['a2, long', 'a3']);
+  });
+
+  test.each([
+    { isDurable: true, isShared: false },
+    { isDurable: false, isShared: false },
+    { isDurable: true, isShared: true },
+    { isDurable: false, isShared: true },
+  ])('a subscription remembers groups only if it is shared: %o', async ({ isDurable, isShared }) => {
+    const server = await DestinationServer.start();
+    const { destinations } = server;
+    const remember = vi.spyOn(LastOwners.prototype, 'set');
+    onTestFinished(() => remember.mockRestore());
+    const name = { owner: { container: 'c', user: null }, name: 's', isGlobal: false };
+    const selection = { filter: 't', selector: null, isNoLocal: false };
+    const local = { ...selection, container: 'c', sharedAs: isShared ? name : null };
+    const reader = isDurable
+      ? server.receiver(
+          server.handle((callbacks) =>
+            destinations.openSubscription({ ...name, ...selection, isShared }, callbacks),
+          ),
+          { credit: 1 },
+        )
+      : new Receiver(server, (options) => destinations.consumeTopic(local, options), { credit: 1 });
+    server.submit(
+      ['a1', 'b1', 'a2'].map((text) => submission('t', text, { amqp: { groupId: text.charAt(0) } })),
+    );
+    expect(worked(server, reader)).toEqual(['a1']);
+    reader.flow(2);
+    expect([worked(server, reader), remember.mock.calls.length]).toEqual([['b1', 'a2'], isShared ? 3 : 0]);
   });
 
   test('the consumers of the last 10,000 groups are remembered, and never more than 20,000', () => {

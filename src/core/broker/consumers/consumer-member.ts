@@ -36,6 +36,7 @@ export type Membership = Readonly<{ groups: Groups; group: Group; leave: (member
 export class ConsumerMember implements QueueConsumer, GroupMember {
   readonly clientId: string;
   readonly isDurable = false;
+  readonly isExclusive: boolean;
   readonly groupDeliveries = new MemberDeliveries();
   /** Messages for a browser, and presettled ones whose removal is committed. */
   readonly pendingQos0: TransientDelivery[] = [];
@@ -52,6 +53,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
 
   constructor(options: ConsumerOptions, selector: Selector | null, membership: Membership) {
     this.clientId = options.clientId;
+    this.isExclusive = options.isExclusive ?? false;
     this.#options = options;
     this.#membership = membership;
     this.onReady = () => {

@@ -17,6 +17,8 @@ export type ConsumerOptions = Readonly<{
    * committed. `browse`: it gets each message once and removes none.
    */
   mode: 'acknowledge' | 'presettled' | 'browse';
+  /** True if the queue can have no other consumer meanwhile, so that its message groups need not be remembered. */
+  isExclusive?: boolean;
   /** Number of further messages that could be sent now; 0 while the socket or the session window takes none. */
   credit: () => number;
   /** False if the message is larger than the client accepts. It then waits for another consumer. */

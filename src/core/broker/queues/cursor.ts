@@ -7,7 +7,7 @@ import type { QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 import { isSelected, stepsToSelect } from '../operations/selector-fields.ts';
 import type { Delays } from './delays.ts';
-import { type MessageGroup, MessageGroups } from './message-groups.ts';
+import { type MessageGroup, MessageGroups, type Owner } from './message-groups.ts';
 import type { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
 import { UnreadNumbers } from './unread-numbers.ts';
@@ -91,7 +91,7 @@ export class Cursor {
   }
 
   /** See `MessageGroups.assign`. */
-  assign(groupId: string, owner: object): () => void {
+  assign(groupId: string, owner: Owner): () => void {
     return (this.#groups ??= new MessageGroups()).assign(groupId, owner);
   }
 

@@ -8,13 +8,14 @@ import { type DeliveryHistory, NO_IDS, type QueuedMessage, type QueuedQos } from
 import { DEFAULT_PRIORITY, type Message } from '../operations/message.ts';
 import { Cursor, type CursorReader, type CursorSource } from './cursor.ts';
 import { Delays } from './delays.ts';
+import type { Owner } from './message-groups.ts';
 import { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
 
 /** With more cursors, requeued messages are joined into one range, and each cursor keeps fewer ranges. */
 const [FEW_CURSORS, RANGES_MAX] = [16, 16_384] as const;
 
-type Dispatched = Readonly<{ number: number; member: object; stage: string }>;
+type Dispatched = Readonly<{ number: number; member: Owner; stage: string }>;
 
 /** A message of `source` that no member has. `history`: null if it was never sent to a member. */
 export type AvailableMessage<Unacked extends Dispatched> = Readonly<{

@@ -8,8 +8,8 @@ import { LastOwners } from './last-owners.ts';
 /** Maximum number of messages that are held back. Later messages of all groups wait behind them. */
 const HELD_MAX = 10_000;
 
-/** A consumer. */
-type Owner = object;
+/** A consumer. `isExclusive`: see `ConsumerOptions`. */
+export type Owner = Readonly<{ isExclusive?: boolean }>;
 
 export type MessageGroup = {
   readonly id: string;
@@ -23,7 +23,7 @@ export type MessageGroup = {
 export class MessageGroups {
   /** The groups with messages that are unacked or held back. */
   readonly #byId = new Map<string, MessageGroup>();
-  /** Only owners that are attached. */
+  /** Only owners that are attached, and that may have to share the queue. */
   readonly #lastOwners = new LastOwners<Owner>();
   /** The groups with messages that are held back, by their owner. */
   readonly #holding = new Map<Owner | null, Set<MessageGroup>>();
@@ -77,7 +77,7 @@ export class MessageGroups {
     const group = this.#groupOf(id);
     group.unacked += 1;
     this.#setOwner(group, owner);
-    this.#lastOwners.set(id, owner);
+    if (owner.isExclusive !== true) this.#lastOwners.set(id, owner);
     return () => {
       group.unacked -= 1;
       if (group.unacked > 0) return;

@@ -18,6 +18,8 @@ export interface GroupMember {
   readonly clientId: string;
   /** True if both servers know the member, so that an operation can move messages to it permanently. */
   readonly isDurable: boolean;
+  /** See `ConsumerOptions`. */
+  readonly isExclusive?: boolean;
   /** The connection that receives the messages; null if there is none. */
   consumer: Consumer | null;
   /** The messages it has; null if it was never in a group. */
