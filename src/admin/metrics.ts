@@ -3,7 +3,7 @@
  * dashboard and the alerts are made from it. Labels never contain a client, a topic or a user, so that their number
  * does not grow with the plant.
  */
-import { DROP_REASONS } from '../core/broker/index.ts';
+import { DROP_REASONS, SUBSCRIPTION_DROPS } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type { ServerStatus } from './status.ts';
 import { collectsNothing, verdict, type DropReport } from '../core/verdict/index.ts';
@@ -98,9 +98,11 @@ const perRow =
     (serves(status.state) ? (rowsOf(status) ?? []) : []).flatMap((row): Sample[] => {
       const [found, labels] = [value(row, now), { [label]: row.name }];
       if (typeof found === 'number') return [[labels, found]];
-      // Only the rows of `dropAccounts` can have the last two reasons.
-      const reasons = DROP_REASONS.filter(
-        (reason) => (reason !== 'abandoned' && reason !== 'deleted') || row.name.endsWith('#'),
+      // Only subscriptions have selectors, and only the rows of `dropAccounts` count the end of a queue.
+      const reasons = DROP_REASONS.filter((reason) =>
+        reason === 'selectors'
+          ? row.name.startsWith(SUBSCRIPTION_DROPS)
+          : (reason !== 'abandoned' && reason !== 'deleted') || row.name.endsWith('#'),
       );
       return found === null ? [] : reasons.map((reason) => [{ ...labels, reason }, found[reason] ?? 0]);
     });
@@ -146,7 +148,7 @@ function queueMetrics(): readonly Metric[] {
     ),
     counter(
       'queue_drops',
-      'Messages dropped since the queue was created, by reason. The queue `temp/#` stands for all temporary queues, and `subscription#` for the durable subscriptions that have ended.',
+      'Messages dropped since the queue was created, by reason. The queue `temp/#` stands for all temporary queues, and `subscription#` for the subscriptions that have ended or are not durable.',
       perRow('queue', ({ queues = [], dropAccounts = [] }) => [...queues, ...dropAccounts])(
         ({ drops }) => drops ?? null,
       ),
@@ -296,7 +298,7 @@ export const METRICS: readonly Metric[] = [
   counter('client_connects', 'Accepted client connections.', ({ counts }) => counts.connects),
   counter(
     'dropped',
-    'Messages dropped because a queue was full, or that expired in a declared queue or were purged from it, or that ended with a durable subscription or a temporary queue of AMQP. Does not include the queues of forwards.',
+    'Messages dropped because a queue was full, or that expired in a declared queue or were purged from it, or that ended with a durable subscription or a temporary queue of AMQP, or that were too much work for selectors. Does not include the queues of forwards.',
     ({ counts }) => counts.droppedMessages,
   ),
   ...queueMetrics(),

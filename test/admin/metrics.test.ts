@@ -133,15 +133,20 @@ test('drops are counted by reason', () => {
     ...active,
     forwards: [{ ...CONNECTED, ...both }],
     queues: [{ ...ORDERS, ...both }],
-    dropAccounts: [{ name: 'temp/#', origin: 'temporary', drops: dropped({ abandoned: 4 }, 1) } as const],
+    dropAccounts: [
+      { name: 'temp/#', origin: 'temporary', drops: dropped({ abandoned: 4 }, 1) },
+      { name: 'subscription#', origin: 'subscription', drops: dropped({ selectors: 5 }, 1) },
+    ] as const,
   };
   expect(metricsText(measured(status)).match(/^.*reason=.* [1-9]$/gm)).toEqual([
     'lockstep_queue_drops_total{queue="orders",reason="expired"} 2',
     'lockstep_queue_drops_total{queue="temp/#",reason="abandoned"} 4',
+    'lockstep_queue_drops_total{queue="subscription#",reason="selectors"} 5',
     'lockstep_queue_dead_letter_drops_total{queue="orders",reason="disk"} 3',
     'lockstep_forward_drops_total{forward="cloud",reason="expired"} 2',
     'lockstep_forward_dead_letter_drops_total{forward="cloud",reason="disk"} 3',
   ]);
+  expect(metricsText(measured(status)).match(/reason="selectors"/g)).toHaveLength(1);
 });
 
 test('queues have metrics on the active server', () => {

@@ -73,6 +73,7 @@ export { type RetainedBounds, type RetainedCandidate } from './retained/retained
 export {
   DROP_REASONS,
   NO_DROPS,
+  SUBSCRIPTION_DROPS,
   totalOf,
   type DropReason,
   type Drops,

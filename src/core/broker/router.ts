@@ -25,7 +25,7 @@ import {
 } from './operations/message.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
-import type { DropCounter } from './queues/drops.ts';
+import { type DropCounter, SUBSCRIPTION_DROPS } from './queues/drops.ts';
 import type { LocalQueues } from './queues/local-queues.ts';
 import type { ReadyMembers } from './queues/ready-members.ts';
 import { dropReason, isFullFor, makeSpace, type PlannedSpace } from './queues/overflow.ts';
@@ -272,7 +272,9 @@ export class Router {
       this.#deliver(session, message, { granted: qos, isRetained: isAsPublished && message.isRetained, ids });
     }
     for (const group of groups) group.route(message);
-    if (undecided !== undefined) for (const group of undecided) group.countDropped(message, 1);
+    if (undecided !== undefined)
+      for (const { declared } of undecided)
+        this.#drops.count(declared?.name ?? SUBSCRIPTION_DROPS, 'selectors', 1);
     this.#steps += sessions.length + groups.length;
     this.#locals.trim();
     return sessions.length + groups.length === 0 ? 'unmatched' : 'matched';

@@ -26,9 +26,10 @@ const DROP_TEXTS = {
   disk: 'a disk was nearly full',
   abandoned: 'the client did not come back',
   deleted: 'deleted with the queue',
+  selectors: 'too much work for the selectors',
 } as const;
 type DropReason = keyof typeof DROP_TEXTS;
-type LaterReason = 'abandoned' | 'deleted';
+type LaterReason = 'abandoned' | 'deleted' | 'selectors';
 /** Older releases don't have the later reasons. */
 type Drops = Readonly<
   Record<Exclude<DropReason, LaterReason>, number> & { [Reason in LaterReason]?: number | undefined }
@@ -39,7 +40,7 @@ type Drops = Readonly<
  */
 export type DropReport = Drops & Readonly<{ purged?: number | undefined; at: number | null }>;
 
-/** The drops of all temporary queues, or the messages that have ended with their subscription. */
+/** The drops of all temporary queues, or those of subscriptions that have ended or are not durable. */
 export type DropAccount = Readonly<{ name: string; origin: 'subscription' | 'temporary'; drops: DropReport }>;
 
 /** What queues and forwards have in common. Absent in older releases. */
@@ -102,7 +103,7 @@ const SUSPENDED_TEXT = 'collects nothing until the rules allow its topic and its
 
 /** For example `temporary queues: 3 messages dropped (expired), the last at 2026-12-18 02:10`. */
 export const dropAccountText = ({ origin, drops }: DropAccount): string =>
-  `${origin === 'temporary' ? 'temporary queues' : 'ended subscriptions'}: ${droppedText(drops, 'message').join('')}`;
+  `${origin === 'temporary' ? 'temporary queues' : 'ended or non-durable subscriptions'}: ${droppedText(drops, 'message').join('')}`;
 
 const leftOverText = ({ name, mayBeInOtherProfile = false }: QueueReport): string =>
   mayBeInOtherProfile

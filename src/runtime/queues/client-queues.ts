@@ -4,6 +4,7 @@ import {
   DEAD_LETTER_SETTINGS,
   deadLetterQueueOf,
   isDeadLetterQueue,
+  SUBSCRIPTION_DROPS,
   type Broker,
   type DeclaredQueue,
   type QueueBounds,
@@ -19,10 +20,10 @@ export type ClientQueue = DeclaredQueue & Readonly<{ origin: QueueOrigin }>;
 export const TEMPORARY_PREFIX = 'temp/';
 
 /**
- * The names under which drops are counted that no listed queue can show: those of all temporary queues, and the messages
- * that have ended with their subscription. No queue can have these names.
+ * The names under which drops are counted that no listed queue can show: those of all temporary queues, and those of
+ * subscriptions that have ended or are not durable. No queue can have these names.
  */
-export const DROP_ACCOUNTS = { subscription: 'subscription#', temporary: 'temp/#' } as const;
+export const DROP_ACCOUNTS = { subscription: SUBSCRIPTION_DROPS, temporary: 'temp/#' } as const;
 
 /** Returns the account of a subscription, a temporary queue or their dead letters, even after their end; otherwise null. */
 export function dropAccountOf(queue: string, queues: Pick<Broker['queues'], 'get'>): string | null {

@@ -21,6 +21,10 @@ const dropTotal = z.object({
     .number()
     .optional()
     .describe('Only in `dropAccounts`: a client or an operator deleted or replaced its queue.'),
+  selectors: z
+    .number()
+    .optional()
+    .describe('Only for subscriptions: their selectors would have taken too long.'),
   at: timestamp.nullable().describe('When the last one was dropped, other than by an operator.'),
 });
 

@@ -132,7 +132,7 @@ export const statusEndpoint = endpoint({
     dropAccounts: listOf(dropAccountSchema)
       .optional()
       .describe(
-        'The drops of all temporary queues, and the messages that have ended with their durable subscription.',
+        'The drops of all temporary queues, the messages that have ended with their durable subscription, and those that were too much work for the selectors of subscriptions that are not durable.',
       ),
     amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z

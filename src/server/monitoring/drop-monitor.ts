@@ -190,6 +190,8 @@ function remediesFor(queue: string, drops: Drops, origin: QueueOrigin = 'profile
         ? 'Use a named queue for replies that must wait longer'
         : 'Raise mqtt.sessionExpiryMax',
     deleted: 'If these messages matter, read them before the queue or subscription is deleted or changed',
+    selectors:
+      'Shorten the properties that selectors search with LIKE, or use fewer such selectors on the topic',
   };
   return DROP_REASONS.flatMap((reason) => (drops[reason] > 0 ? (remedies[reason] ?? []) : [])).join('. ');
 }

@@ -58,7 +58,8 @@ test('past that check, both servers refuse or count a message alike, whatever co
   const receivers = Array.from({ length: 20 }, () => topicReceiver(server, COSTLY));
   const long = submission('t', 'long', { set: { p: LONG } });
   expect(server.submit([long])).toEqual(['accepted']);
-  expect([server.textsIn(name), server.broker.droppedMessages]).toEqual([['long'], 20]);
+  expect([server.textsIn(name), server.broker.droppedMessages]).toEqual([['long'], 0]);
+  expect(server.drops.of('subscription#')).toMatchObject({ selectors: 20, full: 0 });
   for (const receiver of receivers) receiver.close();
 
   for (const other of numbered(19)) subscribe(server, other, COSTLY);
@@ -71,11 +72,12 @@ test('past that check, both servers refuse or count a message alike, whatever co
     content: { ...long.content, qos: 0 },
   };
   server.commit(unanswered);
-  expect(Object.values(server.drops.of(name))).toContain(1);
+  expect(server.drops.of(name)).toMatchObject({ selectors: 1, full: 0 });
   expect(server.broker.selectorSteps).toBeLessThan(SELECTOR_STEPS_MAX / 5);
   expect(server.submit([submission('t', 'short', { set: { p: 'a' } })])).toEqual(['accepted']);
+  await server.run(200);
   await server.failOver();
-  expect(server.textsIn(name)).toEqual(['long', 'short']);
+  expect([server.textsIn(name), server.drops.of(name).selectors]).toEqual([['long', 'short'], 1]);
 });
 
 /** Dispatches like `DispatchTimer`. Returns the number of turns. */

@@ -99,3 +99,16 @@ test("a purge raises no alert, and the remedy for an operator's queue is a comma
   expect(events).toEqual(['dropped 1 message from queue "made": the queue was full']);
   expect(lines).toEqual([expect.stringMatching(/Raise its limits with `lockstep queue set`$/)]);
 });
+
+test('drops because of selectors have their own reason and remedy', async () => {
+  const { clock, totals, events, lines, active } = watched();
+  active();
+  totals.set('subscription#shop#news', { selectors: 2 });
+  await clock.run(MINUTE);
+  expect(events).toEqual([
+    'dropped 2 messages from queue "subscription#shop#news": too much work for the selectors',
+  ]);
+  expect(lines).toEqual([
+    expect.stringMatching(/\(too much work for the selectors\)\. Shorten the properties/),
+  ]);
+});

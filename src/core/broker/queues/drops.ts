@@ -11,6 +11,7 @@
  *     purged     an operator has deleted it
  *     abandoned  its subscription or temporary queue has ended, because the client did not come back
  *     deleted    a client or an operator has deleted or replaced its subscription or temporary queue
+ *     selectors  the selectors of its topic's subscribers would have taken too long: see selector-budget.ts
  */
 export const DROP_REASONS = [
   'full',
@@ -21,9 +22,13 @@ export const DROP_REASONS = [
   'purged',
   'abandoned',
   'deleted',
+  'selectors',
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 export type Drops = Readonly<Record<DropReason, number>>;
+
+/** The name under which drops are counted for subscriptions that have no declared queue. No queue can have it. */
+export const SUBSCRIPTION_DROPS = 'subscription#';
 
 /** Why a message is refused. `unknown`: its topic names a queue that does not exist. `selectors`: see selector-budget.ts. */
 export type QueueRefusal = 'unknown' | 'tooLarge' | 'selectors';
@@ -37,6 +42,7 @@ export const NO_DROPS: Drops = {
   purged: 0,
   abandoned: 0,
   deleted: 0,
+  selectors: 0,
 };
 
 export const totalOf = (drops: Drops): number => DROP_REASONS.reduce((sum, reason) => sum + drops[reason], 0);
