@@ -234,7 +234,9 @@ describe.runIf(mayBoot)('by the manual alone', { timeout: 600_000 }, () => {
     for (const number of [6, 3]) await follow(secondary, number);
     const [password = ''] = /^[a-z0-9]{20,}$/m.exec(await follow(primary, 7)) ?? [];
 
-    expect(await primary.runOrThrow('docker exec lockstep lockstep web')).toContain('https://srv-a:8380/');
+    // The certificate of `init` names the address, not the machine.
+    const link = await primary.runOrThrow('docker exec lockstep lockstep web');
+    expect(link).toContain(`https://${HOSTS.primary}:8380/`);
     await primary.runOrThrow('docker exec lockstep lockstep backup --output /var/lib/lockstep/today.backup');
     const health = "docker inspect -f '{{.State.Health.Status}}' lockstep";
     await expect.poll(() => secondary.runOrThrow(health)).toBe('healthy\n');

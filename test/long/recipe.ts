@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, onTestFinished } from 'vitest';
-import { otherServer, type ServerName } from '../../src/base/index.ts';
+import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
 import type { DebianMachine } from '../support/machines/debian.ts';
 import { TwoMachines } from '../support/machines/two-machines.ts';
 import { ManualPage } from '../support/manual-page.ts';
@@ -80,7 +80,8 @@ export class Recipe {
 
   /** Adds the lines of a step to the profile, and applies them. The primary is active afterwards. */
   async apply(step: number): Promise<void> {
-    await this.both.change(this.code(step).join('\n'));
+    const isForEach = PAGE.step(this.#heading, step).includes('**each** server');
+    await this.both.change(this.code(step).join('\n'), isForEach ? SERVERS : ['primary']);
     await this.both.primary.runOrThrow('lockstep wait protected --for 5m');
     if ((await this.both.active()) !== 'primary')
       await this.both.primary.runOrThrow('lockstep switchover && lockstep wait protected --for 5m');

@@ -35,6 +35,9 @@ export type ApplyPlan = Readonly<{ own: ApplyPart; other: ApplyPart | null; warn
 /** With different values, the servers would not form a pair, or would use two locks. */
 const PAIR_KEYS: readonly string[] = ['pair.name', 'pair.secret', 'lock.kind', 'lock.at', 'lock.file'];
 
+/** Each server has its own interfaces and paths there, so the other one does not get the values. */
+const NEEDED_ON_BOTH: readonly string[] = ['addresses', 'repositories'];
+
 /** Returns the keys that both running servers must have alike. */
 export const sharedKeys = (): ReturnType<typeof profileKeys> =>
   profileKeys().filter(({ key, option }) => isShared(option) && !PAIR_KEYS.includes(key));
@@ -70,6 +73,13 @@ export function planApply(
   }
   planMail(own, other);
   planMail(other, own);
+  const missing = NEEDED_ON_BOTH.filter((key) => own.keys.has(key)).flatMap((key) =>
+    entriesOf(mine, key).filter((entry) => !entriesOf(theirs, key).includes(entry)),
+  );
+  if (missing.length > 0)
+    warnings.push(
+      `The ${otherServer(me)} would take over without ${missing.join(', ')}. Edit its profile too, and run lockstep apply there.`,
+    );
   const left = Object.keys(theirs.keys).filter((key) => theirs.keys[key]?.isEdited && !other.keys.has(key));
   if (left.length > 0)
     warnings.push(
@@ -77,6 +87,11 @@ export function planApply(
     );
   return { own: partOf(own, other), other: partOf(other, own), warnings };
 }
+
+/** Returns the named entries of a section in a server's file, for example `addresses.site`. */
+const entriesOf = ({ keys }: Inspection, key: string): string[] => [
+  ...new Set(keys[key]?.leaves?.map(({ path }) => path.slice(0, 2).join('.'))),
+];
 
 /** Returns warnings. */
 function planSharedKeys(me: ServerName, own: Side, other: Side, overwrites: boolean): string[] {

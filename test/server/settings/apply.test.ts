@@ -173,6 +173,20 @@ test('a key that waits for a restart can be changed again, and changed back', as
   expect(SERVERS.map(pair.report)).toEqual([null, null]);
 });
 
+test('apply warns if the other server lacks a new floating address or repository', async () => {
+  const pair = await ApplyHarness.start();
+  const entries = (device: string): string =>
+    `addresses:\n  site: { address: 10.0.0.10/24, interface: ${device} }\nrepositories:\n  flows: { path: flows }\n`;
+  await pair.edit('primary', entries('eth0'));
+  expect(await pair.apply('primary')).toMatchObject({
+    warnings: [
+      expect.stringContaining('secondary would take over without addresses.site, repositories.flows'),
+    ],
+  });
+  await pair.edit('secondary', entries('ens3'));
+  expect(await pair.apply('secondary')).toMatchObject({ kind: 'done', warnings: [] });
+});
+
 test("the other server's edits are neither applied nor overwritten unless the operator says so", async () => {
   const pair = await ApplyHarness.start();
   await pair.edit('secondary', 'queues: { theirs: {} }\n');

@@ -100,9 +100,10 @@ export class TwoMachines {
     await primary.runOrThrow('lockstep wait protected --for 5m');
   }
 
-  /** Adds lines to the primary's profile and applies them, with restarts if they need any. */
-  async change(more: string): Promise<void> {
-    await this.primary.runOrThrow(`cat >>/etc/lockstep/primary/peer.yaml <<'END'\n${more}\nEND`);
+  /** Adds lines to the own profile of these servers, and applies them on the primary, with restarts if they need any. */
+  async change(more: string, servers: readonly ServerName[]): Promise<void> {
+    for (const server of servers)
+      await this[server].runOrThrow(`cat >>/etc/lockstep/${server}/peer.yaml <<'END'\n${more}\nEND`);
     await this.primary.runOrThrow('lockstep apply --yes --restart');
   }
 
