@@ -94,15 +94,17 @@ export interface Destinations {
   /** The owner of a temporary queue; null if there is no such queue. Only the owner may consume. */
   ownerOf(name: string): DestinationOwner | null;
   /**
-   * Finds or creates a durable subscription. Another selection empties it. It is `inUse` if it has handles and the
-   * selection differs, or if one of them is not shared.
+   * Finds or creates a durable subscription. Another selection empties it. It is `inUse` if `isShared` differs, and
+   * if it has handles and is not shared or the selection differs.
    */
   openSubscription(
     subscription: SubscriptionName & TopicSelection & Readonly<{ isShared: boolean }>,
     callbacks: OpenCallbacks,
   ): void;
   /** Returns a durable subscription with the name of its queue; null if there is none. */
-  findSubscription(name: SubscriptionName): (TopicSelection & Pick<DeclaredQueueView, 'name'>) | null;
+  findSubscription(
+    name: SubscriptionName,
+  ): (TopicSelection & Readonly<{ name: string; isShared: boolean }>) | null;
   /** Deletes a durable subscription. Release the link's own handle first: with any handle, it is `inUse`. */
   unsubscribe(name: SubscriptionName, done: (refusal: DestinationRefusal | null) => void): void;
   /** Stops a durable subscription from collecting until it is opened again. It keeps its messages. */

@@ -60,10 +60,10 @@ export const temporaryQueue = (name: string, owner: DestinationOwner, bounds: Qu
 });
 
 export function subscriptionQueue(
-  subscription: SubscriptionName & TopicSelection,
+  subscription: SubscriptionName & TopicSelection & Readonly<{ isShared: boolean }>,
   bounds: QueueBounds,
 ): ClientQueue {
-  const { owner, name, isGlobal, filter, selector, isNoLocal } = subscription;
+  const { owner, name, isGlobal, filter, selector, isNoLocal, isShared } = subscription;
   return {
     name: subscriptionQueueName(subscription),
     origin: 'subscription',
@@ -73,6 +73,7 @@ export function subscriptionQueue(
       subscription: { name, isGlobal },
       selector: selectorOf(selector) ?? undefined,
       isNoLocal,
+      isShared: isShared && !isGlobal,
     },
   };
 }

@@ -218,7 +218,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const refusal =
         found === null
           ? this.#whyNoMore('subscription')
-          : (this.#whyNotOwner(found, subscription) ?? whyInUse(uses, isShared, isSame));
+          : (this.#whyNotOwner(found, subscription) ??
+            whyOtherKind(found, isShared) ??
+            whyInUse(uses, isShared, isSame));
       const whyNot = refusal ?? (isSame ? null : this.admitSelector(subscription.selector));
       if (whyNot !== null) return callbacks.done(whyNot);
       if (
@@ -232,7 +234,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     });
   }
 
-  findSubscription(name: SubscriptionName): (TopicSelection & Pick<DeclaredQueueView, 'name'>) | null {
+  findSubscription(name: SubscriptionName): ReturnType<Destinations['findSubscription']> {
     const found = this.#queueOf(subscriptionQueueName(name));
     if (found === null) return null;
     const { settings, terms } = found;
@@ -242,6 +244,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       filter,
       selector: terms?.selector ?? null,
       isNoLocal: terms?.isNoLocal === true,
+      isShared: isSharedSubscription(found),
     };
   }
 
@@ -440,9 +443,16 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 const isSubscribable = (filter: string): boolean =>
   isTopicFilter(filter) && !/^\$(queue|share)(\/|$)/.test(filter);
 
+const isSharedSubscription = ({ terms }: DeclaredQueueView): boolean =>
+  terms?.isShared === true || terms?.subscription?.isGlobal === true;
+
+/** Source: Jakarta Messaging 3.1 §8.3.3, §8.3.4. */
+const whyOtherKind = (found: DeclaredQueueView, isShared: boolean): DestinationRefusal | null =>
+  isSharedSubscription(found) === isShared ? null : refusals.otherKind(!isShared);
+
 function whyInUse(uses: readonly Use[], isShared: boolean, isSame: boolean): DestinationRefusal | null {
   if (uses.length === 0) return null;
-  if (!isShared || uses.some(({ isExclusive }) => isExclusive)) return refusals.inUse();
+  if (!isShared) return refusals.inUse();
   return isSame ? null : refusals.otherSelection();
 }
 

@@ -43,6 +43,11 @@ export const destinationRefusals = {
       'inUse',
       'other consumers are using the subscription with another topic or selector. Use the same ones, or another name',
     ),
+  otherKind: (isShared: boolean) =>
+    refusal(
+      'inUse',
+      `${isShared ? 'a shared' : 'an unshared'} durable subscription has this name and client ID. Unsubscribe it first, or use another name`,
+    ),
   notOwner: () =>
     refusal('notOwner', 'the subscription belongs to another user. Use another client ID or name'),
 } as const;

@@ -151,7 +151,12 @@ describe('durable subscriptions', () => {
       other,
     );
     const handle = server.handle(subscribing(server, selection));
-    expect(server.destinations.findSubscription(NAME)).toEqual({ name: QUEUE, filter: 't/#', ...selection });
+    expect(server.destinations.findSubscription(NAME)).toEqual({
+      name: QUEUE,
+      filter: 't/#',
+      isShared: false,
+      ...selection,
+    });
     const reader = server.receiver(handle);
     expect(reader.texts()).toEqual(['a']);
     reader.close();

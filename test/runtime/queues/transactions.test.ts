@@ -206,6 +206,15 @@ describe('duplicate detection', () => {
     expect(sent.findIndex((one) => ids.has(SECOND, one))).toBe(201);
   });
 
+  test('an explicit ID is kept for a day', () => {
+    const ids = new DuplicateIds({} as CheckpointTracker); // It is not used without a checkpoint.
+    const known = [0, 24, 25].map((hours, n) => {
+      ids.add(SENDER, submission('t', 'm', explicit(`${n}`)), { seq: n + 1, index: 0 }, hours * 3_600_000);
+      return ids.has(SECOND, submission('t', 'm', explicit('0')));
+    });
+    expect(known).toEqual([true, true, false]);
+  });
+
   test('a container keeps as many IDs as its window, and loses them after ten minutes', async () => {
     const server = await DestinationServer.start({ paging: PAGING });
     const storedIds = (): number => {

@@ -29,6 +29,8 @@ export type QueueTerms = Readonly<{
   unusedSince?: number | undefined;
   /** The subscription keeps its messages, but collects no more, because the rules did not allow its topic. */
   isSuspended?: boolean | undefined;
+  /** Several consumers of the owner may share the subscription. A global one is shared without this. */
+  isShared?: boolean | undefined;
 }>;
 
 const FLAG = new Uint8Array(0);
@@ -36,10 +38,11 @@ const FLAG = new Uint8Array(0);
 /**
  * Writes u8 origin, then optional fields (see optional-fields.ts): 1 container, user (empty: none); 2 name of the
  * subscription, u8 1: global; 3 the selector in UTF-8; 4 no-local; 5 keeps expired messages; 6 u64 unusedSince; 7
- * suspended.
+ * suspended; 8 shared.
  */
 export function encodeTerms(writer: ByteWriter, origin: QueueOrigin, terms: QueueTerms = {}): void {
-  const { owner, subscription, selector, isNoLocal, keepsExpired, unusedSince, isSuspended } = terms;
+  const { owner, subscription, selector, isNoLocal, keepsExpired, unusedSince, isSuspended, isShared } =
+    terms;
   const field = (): ByteWriter => new ByteWriter(64);
   encodeOptionalFields(writer.u8(ORIGINS.indexOf(origin)), [
     owner &&
@@ -57,14 +60,15 @@ export function encodeTerms(writer: ByteWriter, origin: QueueOrigin, terms: Queu
     keepsExpired === true ? FLAG : undefined,
     unusedSince === undefined ? undefined : field().u64(unusedSince).take(),
     isSuspended === true ? FLAG : undefined,
+    isShared === true ? FLAG : undefined,
   ]);
 }
 
 export function decodeTerms(reader: ByteReader): Readonly<{ origin: QueueOrigin; terms?: QueueTerms }> {
   const origin = required(ORIGINS[reader.u8()], 'a known origin of a queue');
-  const fields = decodeOptionalFields(reader, 7);
+  const fields = decodeOptionalFields(reader, 8);
   if (fields.length === 0) return { origin };
-  const [owner, subscription, selector, isNoLocal, keepsExpired, unusedSince, isSuspended] = fields;
+  const [owner, subscription, selector, isNoLocal, keepsExpired, unusedSince, isSuspended, isShared] = fields;
   const terms: QueueTerms = {
     owner: read(owner, (field) => ({ container: field.text(), user: field.text() || null })),
     subscription: read(subscription, (field) => ({ name: field.text(), isGlobal: field.u8() === 1 })),
@@ -73,6 +77,7 @@ export function decodeTerms(reader: ByteReader): Readonly<{ origin: QueueOrigin;
     keepsExpired: read(keepsExpired, () => true),
     unusedSince: read(unusedSince, (field) => field.u64()),
     isSuspended: read(isSuspended, () => true),
+    isShared: read(isShared, () => true),
   };
   return { origin, terms };
 }

@@ -78,7 +78,8 @@ function open(request: Request, { durable, expiryPolicy }: AmqpSource, deps: Con
   const { link, destination } = request;
   const { host } = deps;
   if (destination.kind === 'topic') {
-    if (durable > 0 || expiryPolicy === 'never') subscribe(request, deps);
+    if (durable > 0 || expiryPolicy === 'never')
+      subscribe(request, subscriptionName(link, request.sharing, deps), deps);
     else consume(request, { destination, handle: null }, deps);
     return;
   }
@@ -114,11 +115,15 @@ function consume(request: Request, node: LinkNode, deps: ConsumerDeps): boolean 
 }
 
 /** `whenInUse`: replaces the refusal if other consumers have the subscription. */
-function subscribe(request: Request, deps: ConsumerDeps, whenInUse?: (why: Refusal) => void): void {
+function subscribe(
+  request: Request,
+  subscription: SubscriptionName,
+  deps: ConsumerDeps,
+  whenInUse?: (why: Refusal) => void,
+): void {
   const { link, destination, filters, sharing } = request;
   const { host } = deps;
   const { selector, isNoLocal } = filters;
-  const subscription = subscriptionName(link, sharing, deps);
   // All users share a global subscription, and another topic would empty it.
   const stored = host.context.destinations().findSubscription(subscription);
   const denied = stored === null ? null : host.addressing.checkStored(stored.filter);
@@ -154,17 +159,17 @@ function subscribe(request: Request, deps: ConsumerDeps, whenInUse?: (why: Refus
 /** A link without a source asks for the durable subscription of its name, mostly in order to close it. */
 function resumeSubscription(link: OutgoingLink<Sent>, deps: ConsumerDeps): void {
   const { host } = deps;
-  const sharing = sharingIn(link.attach.desired);
-  const subscription = subscriptionName(link, sharing, deps);
+  const subscription = subscriptionName(link, sharingIn(link.attach.desired), deps);
   const stored = host.context.destinations().findSubscription(subscription);
   if (stored === null)
     return link.close(notFound(`there is no durable subscription ${quoted(subscription.name)}`).toError());
   const destination = topicAt(stored.filter);
   const address = addressText(stored.filter, host.addressing.naming);
+  const sharing = subscription.isGlobal ? ['shared', 'global'] : stored.isShared ? ['shared'] : [];
   const request = { link, destination, address, filters: filtersOf(stored), sharing };
   const node = { destination, handle: null, subscription };
   // Clients expect the refusal in the answer to their detach.
-  subscribe(request, deps, (why) =>
+  subscribe(request, subscription, deps, (why) =>
     link.accept(
       { source: answerFor(request, node, false) },
       {

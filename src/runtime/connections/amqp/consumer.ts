@@ -261,7 +261,11 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     if (outcome.type === 'accepted') return consumer.acknowledge(unacked);
     if (this.#hasExpired(acquired, outcome)) return consumer.expire(unacked);
     const rejection = rejectionOf(outcome);
-    if (rejection !== null) return consumer.reject(unacked, rejection);
+    if (rejection !== null) {
+      if (hasAnnotations(outcome))
+        this.#warnOfAnnotations('it has become a dead letter. Use the error of `rejected`');
+      return consumer.reject(unacked, rejection);
+    }
     if (outcome.type !== 'modified') return consumer.release(unacked);
     const annotations = this.#annotate(acquired.annotations, outcome.annotations);
     if (outcome.isFailed || annotations !== undefined)
@@ -289,9 +293,13 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
       if (merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX) return merged;
       if (refused !== null) why = refused.text;
     }
+    this.#warnOfAnnotations(why);
+    return undefined;
+  }
+
+  #warnOfAnnotations(why: string): void {
     const text = amqpConnectionErrors.LS_AMQP_ANNOTATIONS(why);
     this.#host.context.warn(this.#host.connection, { code: 'LS_AMQP_ANNOTATIONS', text });
-    return undefined;
   }
 
   /** Qpid JMS reports an expired message in the same way as one that it can't read. */
@@ -305,6 +313,8 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     this.#isTransacted = true;
     const transaction = this.#transactions.find(id);
     if (transaction === null) return link.close(this.#host.report(UNKNOWN_TRANSACTION));
+    if (hasAnnotations(outcome))
+      this.#warnOfAnnotations('the outcome is part of a transaction. Send it outside');
     const addTo = (work: Transaction): void => {
       const rejection = rejectionOf(outcome);
       if (outcome.type === 'accepted') work.acknowledge(unacked);
@@ -321,6 +331,9 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
 }
 
 const sizeOf = (parts: readonly Buffer[]): number => parts.reduce((sum, { length }) => sum + length, 0);
+
+const hasAnnotations = (outcome: AmqpOutcome): boolean =>
+  outcome.type === 'modified' && outcome.annotations.size > 0;
 
 /** Returns why the outcome makes the message a dead letter; null if it does not. */
 function rejectionOf(outcome: AmqpOutcome): string | null {

@@ -94,7 +94,8 @@ class Producer implements IncomingHandler, HostedLink {
   #capacity = -1;
   #uncommitted = 0;
   /** The client's last message, if it waits for space in a full queue. */
-  #blocked: Readonly<{ delivery: IncomingDelivery; queue: string; why: Refusal }> | null = null;
+  #blocked: Readonly<{ delivery: IncomingDelivery; sentAt: number; queue: string; why: Refusal }> | null =
+    null;
   /** Answers the client's detach when its messages have their outcomes. Reading resumes then, even if the link has ended. */
   #onIdle: (() => void) | null = null;
 
@@ -154,7 +155,7 @@ class Producer implements IncomingHandler, HostedLink {
     const blocked = this.#blocked;
     if (blocked !== null && !isPaused && !context.destinations().isFull(blocked.queue)) {
       this.#unblock();
-      this.#receive(blocked.delivery);
+      this.#receive(blocked.delivery, blocked.sentAt);
     }
     if (isPaused || this.#blocked !== null) context.paused.add(this);
     else if (context.paused.size > 0) context.paused.delete(this);
@@ -164,12 +165,12 @@ class Producer implements IncomingHandler, HostedLink {
   }
 
   message(delivery: IncomingDelivery): void {
-    const { traffic } = this.#host.context;
+    const { traffic, pairClock } = this.#host.context;
     traffic.messagesIn += 1;
     traffic.payloadIn += delivery.payload.length;
     // The client does not wait for the blocked message, or has given up.
     this.#rejectBlocked();
-    this.#receive(delivery);
+    this.#receive(delivery, pairClock.now());
   }
 
   detaching(isClosed: boolean): void {
@@ -186,17 +187,20 @@ class Producer implements IncomingHandler, HostedLink {
     leaveNode(this.#host, this.#node, end);
   }
 
-  #receive(delivery: IncomingDelivery, isRetry = false): void {
-    const submission = this.#submissionOf(delivery);
+  /** `sentAt`: the pair time from which its ttl and delay count, even if it has waited for space since. */
+  #receive(delivery: IncomingDelivery, sentAt: number, isRetry = false): void {
+    const submission = this.#submissionOf(delivery, sentAt);
     if (delivery.transactionId !== null) this.#transact(delivery, delivery.transactionId, submission);
     else if (submission instanceof Refusal) this.#settle(delivery, submission);
-    else this.#submit(delivery, submission, isRetry);
+    else this.#submit(delivery, sentAt, submission, isRetry);
   }
 
-  #submissionOf({ payload, isSettled, transactionId }: IncomingDelivery): Submission | Refusal {
+  #submissionOf(
+    { payload, isSettled, transactionId }: IncomingDelivery,
+    sentAt: number,
+  ): Submission | Refusal {
     const { context, addressing } = this.#host;
-    const now = context.pairClock.now();
-    const incoming = readAmqpMessage(payload, now, addressing.naming, this.#node.destination === null);
+    const incoming = readAmqpMessage(payload, sentAt, addressing.naming, this.#node.destination === null);
     if (incoming instanceof AmqpViolation) return violationRefusal(incoming);
     const destination = this.#destinationOf(incoming);
     if (destination instanceof Refusal) return destination;
@@ -204,10 +208,10 @@ class Producer implements IncomingHandler, HostedLink {
     const isTransacted = transactionId !== null;
     const mayBeLost = isSettled && !isTransacted && !incoming.header.isDurable && !isQueue(destination);
     const isQueued = isQueue(destination) || context.broker.isRoutedToQueue(address);
-    let content = contentAt(incoming, address, mayBeLost ? 0 : 1, isQueued ? now : undefined);
+    let content = contentAt(incoming, address, mayBeLost ? 0 : 1, isQueued ? sentAt : undefined);
     const lifetimeMs = context.options.messageExpiryMax * 1000;
     if (lifetimeMs > 0)
-      content = { ...content, expiresAt: Math.min(content.expiresAt ?? Infinity, now + lifetimeMs) };
+      content = { ...content, expiresAt: Math.min(content.expiresAt ?? Infinity, sentAt + lifetimeMs) };
     if (context.broker.selectorStepsFor(content) > SELECTOR_STEPS_MAX) return SELECTORS_TOO_COSTLY;
     // Qpid JMS sends a message again only if it waits for the outcome, and never into another transaction.
     return { content, duplicateId: duplicateIdOf(incoming, !isSettled && !isTransacted) };
@@ -239,7 +243,7 @@ class Producer implements IncomingHandler, HostedLink {
     this.#settle(delivery, submission);
   }
 
-  #submit(delivery: IncomingDelivery, submission: Submission, isRetry: boolean): void {
+  #submit(delivery: IncomingDelivery, sentAt: number, submission: Submission, isRetry: boolean): void {
     const host = this.#host;
     const { context } = host;
     if (this.#mayPass(submission)) {
@@ -254,7 +258,7 @@ class Producer implements IncomingHandler, HostedLink {
       host.uncommitted -= 1;
       if (outcome.type === 'accepted') this.#settle(delivery, null);
       else if (outcome.why === 'full')
-        this.#blockOrReject(delivery, outcome.address, submitRefusal(outcome), isRetry);
+        this.#blockOrReject(delivery, sentAt, outcome.address, submitRefusal(outcome), isRetry);
       else this.#settle(delivery, submitRefusal(outcome));
       if (this.#uncommitted === 0) this.#onIdle?.();
     });
@@ -265,7 +269,13 @@ class Producer implements IncomingHandler, HostedLink {
    * until the queue has space. Earlier ones are rejected, because later ones could overtake them. A responder must not
    * wait for the owner of a temporary queue.
    */
-  #blockOrReject(delivery: IncomingDelivery, address: string, why: Refusal, isRetry: boolean): void {
+  #blockOrReject(
+    delivery: IncomingDelivery,
+    sentAt: number,
+    address: string,
+    why: Refusal,
+    isRetry: boolean,
+  ): void {
     const { context, budget, isQpidJms } = this.#host;
     const queue = address.slice(queueAddress('').length);
     const isAwaited =
@@ -277,10 +287,10 @@ class Producer implements IncomingHandler, HostedLink {
     const mayWait = isAwaited && kindOfAddress(address) === 'queue';
     const isFull = context.destinations().isFull(queue);
     // Consumers may have made space since the refusal.
-    if (mayWait && !isFull && !isRetry) return this.#receive(delivery, true);
+    if (mayWait && !isFull && !isRetry) return this.#receive(delivery, sentAt, true);
     if (!mayWait || !isFull || budget.take(delivery.payload.length) !== null)
       return this.#settle(delivery, why);
-    this.#blocked = { delivery, queue, why };
+    this.#blocked = { delivery, sentAt, queue, why };
     this.updateCredit();
   }
 

@@ -4,6 +4,7 @@ import { AMQP_FORMATS } from '../../../../src/core/pair/index.ts';
 import { amqp, amqpSource } from '../../../../src/core/amqp/index.ts';
 import { adviceFor } from '../../../../src/core/verdict/index.ts';
 import { profileOptions, type Profile } from '../../../../src/profile/index.ts';
+import { partingFor } from '../../../../src/runtime/connections/amqp/parting.ts';
 import { serverOpen } from '../../../../src/runtime/connections/amqp/server-open.ts';
 import { peerReference } from '../../../../src/server/clients/peer-reference.ts';
 import { defaultsOf } from '../../../../src/verify/simulator/pair/sim-pair.ts';
@@ -25,6 +26,33 @@ test.each<[string, (pair: AmqpPair) => unknown]>([
   client.isSilent = true;
   await act(pair);
   expect(await client.answers(2_000)).toEqual(['close amqp:connection:forced']);
+});
+
+test('trap 1: a client that is replaced, or does not read, is told to reconnect too', () => {
+  const stalled = { type: 'stalled', error: { code: 'LS_STALLED', text: 'does not read' } } as const;
+  for (const reason of [{ type: 'takenOver' }, { type: 'sessionEnded' }, stalled] as const)
+    expect(partingFor(reason, true).told.condition).toBe('amqp:connection:forced');
+});
+
+test('a silent client is closed after twice the announced time-out, and not before', async () => {
+  const client = await (await AmqpPair.start()).connect();
+  client.isSilent = true;
+  expect(await client.answers(19_000)).toEqual([]);
+  expect(await client.answers(2_000)).toEqual(['close amqp:connection:forced']);
+});
+
+test('a lost socket fails only the oldest message of each consumer, and a switchover none', async () => {
+  const pair = await AmqpPair.start();
+  for (const queue of ['a', 'b']) await pair.fill(queue, '1', '2');
+  const counts: unknown[] = [];
+  for (const end of ['cut', 'cut', 'switchover', 'cut']) {
+    const client = await pair.connect();
+    for (const queue of ['a', 'b']) await client.consume(queue);
+    counts.push(client.received.map(({ message }) => message['delivery_count'] ?? 0).join(' '));
+    if (end === 'cut') client.cut();
+    else await pair.takeOver('switchover');
+  }
+  expect(counts).toEqual(['0 0 0 0', '1 1 1 1', '2 1 2 1', '2 1 2 1']);
 });
 
 test('a switchover answers the messages that were accepted before it closes', async () => {

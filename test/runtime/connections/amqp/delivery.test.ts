@@ -6,6 +6,7 @@ import {
   amqpError,
   amqpSource,
   amqpTarget,
+  encodeTransactionRequest,
   RELEASED,
   type AmqpOutcome,
 } from '../../../../src/core/amqp/index.ts';
@@ -189,6 +190,48 @@ test('a settlement in mode second, and a presettled message, wait until the remo
   expect(pair.lengthOf('q')).toBe(0);
 });
 
+test('only answers that depend on a commit wait for it (Ack)', async () => {
+  const pair = await AmqpPair.start({ amqp: { credit: 2 } });
+  const [creator, deleter, client] = [await pair.connect(), await pair.connect(), await pair.connect()];
+  const temporary = await deleter.sender(null, { target: amqpTarget({ isDynamic: true }) });
+  const [earlier, producer] = [await client.declare(), await client.sender('q')];
+  pair.secondary.freeze('process');
+  creator.attach(true, { source: amqpSource({ address: 'new' }) });
+  deleter.detach(temporary);
+  const consumer = client.attach(true, { source: amqpSource({ address: 'q' }) });
+  client.send(producer, 'transacted', { transactionId: earlier });
+  client.send(producer, 'alone');
+  // Qpid JMS declares the next transaction without waiting for the commit.
+  client.discharge(earlier, 'commit');
+  client.send(0, encodeTransactionRequest({ type: 'declare', globalId: null }));
+  client.flow(consumer, 5, true);
+  expect([(await client.answers()).sort(), await creator.answers(0), await deleter.answers(0)]).toEqual([
+    [
+      'attach h2',
+      'disposition #1 txn accepted',
+      'disposition #4 declared',
+      'flow h1 count=1 credit=2',
+      'flow h2 count=5 credit=0 drain',
+    ],
+    [],
+    [],
+  ]);
+  client.flow(consumer, 10);
+  expect(await client.answers(50)).toEqual([]);
+  pair.secondary.thaw();
+  expect([(await client.answers()).sort(), await creator.answers(0), await deleter.answers(0)]).toEqual([
+    [
+      'disposition #2 accepted',
+      'disposition #3 accepted',
+      'flow h1 count=2 credit=2',
+      'transfer h2 #0 "alone"',
+      'transfer h2 #1 "transacted"',
+    ],
+    ['attach h0'],
+    ['detach h0 closed'],
+  ]);
+});
+
 test('a full queue rejects the sends in flight, and grants credit again when it has space', async () => {
   const pair = await AmqpPair.start({ queues: [SMALL], amqp: { credit: 3 } });
   const client = await pair.connect(NOT_JMS);
@@ -226,6 +269,33 @@ test.each(['queue://small', null])(
     expect(pair.lengthOf('small')).toBe(1);
   },
 );
+
+test('the ttl of a JMS send runs while it waits for space', async () => {
+  const pair = await AmqpPair.start({ queues: [SMALL] });
+  const client = await pair.connect();
+  const link = await client.sender('queue://small');
+  await client.sendAll(link, ['1', '2', textMessage('brief', { ttl: 2_000 })]);
+  await pair.run(2_000);
+  await client.consume('queue://small');
+  client.dispose(0);
+  expect(await client.answers()).toEqual(['disposition #2 accepted']);
+  expect([client.bodies, pair.server.drops.of('small').expired]).toEqual([['1', '2'], 1]);
+});
+
+test('an anonymous producer keeps its link at a full queue, unless it would not learn of a rejection', async () => {
+  const pair = await AmqpPair.start({ queues: [SMALL] });
+  await pair.fill('small', '1', '2');
+  const client = await pair.connect(NOT_JMS);
+  const sent = ['small', 'other'].map((to) => textMessage('x', { to }));
+  expect(await client.sendAll(await client.sender(null), sent)).toEqual([
+    'disposition #0 rejected amqp:resource-limit-exceeded',
+    'disposition #1 accepted',
+  ]);
+  expect(await client.sendAll(await client.sender(null, { source: amqpSource() }), sent.slice(0, 1))).toEqual(
+    ['detach h1 closed amqp:resource-limit-exceeded'],
+  );
+  expect(client.last('detach').error?.info.get('delivery-tag')).toEqual(amqp.binary(Buffer.of(0)));
+});
 
 test('under backpressure, a client gets no credit but its frames are still read', async () => {
   const pair = await AmqpPair.start({

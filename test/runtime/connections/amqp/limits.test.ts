@@ -1,14 +1,92 @@
-/** What an AMQP client notices of the limits for selectors, annotations and messages that it does not read. */
+/** What an AMQP client notices of the limits, such as those for selectors, annotations and messages that it does not read. */
 import { expect, test } from 'vitest';
 import { amqp, DESCRIPTOR, encodeAmqpFrame, encodeAmqpValue } from '../../../../src/core/amqp/index.ts';
 import type { ConnectedClient } from '../../../../src/runtime/connections/amqp/connected-client.ts';
-import { AmqpPair, modified, selectorFilter, textMessage } from '../../../support/memory/amqp-pair.ts';
+import { defaultAmqp, defaultMqtt } from '../../../../src/verify/simulator/pair/sim-pair.ts';
+import {
+  AmqpPair,
+  inTransaction,
+  modified,
+  selectorFilter,
+  textMessage,
+} from '../../../support/memory/amqp-pair.ts';
 
 const MIB = 1024 * 1024;
 /** Takes 60 steps for each character of `p`. */
 const filters = selectorFilter(`p NOT LIKE '%${'b'.repeat(1_900)}'`);
 const withProperty = (length: number, durable = true): Record<string, unknown> =>
   textMessage(String(length), { durable, application_properties: { p: 'a'.repeat(length) } });
+
+test('a client is told the default limits', async () => {
+  const client = await (await AmqpPair.start()).connect();
+  const link = await client.sender('q');
+  expect([
+    client.last('open'),
+    client.last('begin'),
+    client.answerTo(link),
+    client.last('flow'),
+  ]).toMatchObject([
+    { frameSizeMax: MIB, channelMax: 1023, idleTimeout: 10_000 },
+    { handleMax: 1023 },
+    { messageSizeMax: 16 * MIB },
+    { credit: 500 },
+  ]);
+  expect(defaultAmqp).toMatchObject({
+    transactionTimeout: 300_000,
+    transactionMessagesMax: 10_000,
+    transactionSizeMax: 32 * MIB,
+    unfinishedSizeMax: 256 * MIB,
+  });
+});
+
+test('a quota ends only the link that passes it, and the error names the option', async () => {
+  const pair = await AmqpPair.start({
+    mqtt: { ...defaultMqtt, subscriptionsMax: 1 },
+    amqp: { messageSizeMax: 1024 },
+  });
+  const client = await pair.connect();
+  await client.consume('q');
+  await client.receiver('q');
+  await client.sendAll(await client.sender('q'), ['x'.repeat(1024)]);
+  await client.sendAll(await client.sender('q'), ['small']);
+  expect(client.frames.filter(({ type }) => type === 'detach')).toMatchObject([
+    {
+      error: {
+        condition: 'amqp:resource-limit-exceeded',
+        description: expect.stringContaining('mqtt.subscriptionsMax'),
+      },
+    },
+    {
+      error: {
+        condition: 'amqp:link:message-size-exceeded',
+        description: expect.stringContaining('amqp.messageSizeMax'),
+      },
+    },
+  ]);
+  expect(client.bodies).toEqual(['small']);
+});
+
+test('unfinished messages and transactions share one limit for a connection, and one for all', async () => {
+  const pair = await AmqpPair.start({
+    amqp: { transactionSizeMax: 4_000, messageSizeMax: 4_000, unfinishedSizeMax: 6_000 },
+  });
+  const begin = async (transacted: number, unfinished: number): Promise<unknown> => {
+    const client = await pair.connect();
+    const [transactionId, handle] = [await client.declare(), await client.sender('q')];
+    client.send(handle, 'x'.repeat(transacted), { transactionId });
+    client.write(
+      { type: 'transfer', handle, deliveryId: 2, tag: Buffer.of(2), hasMore: true },
+      Buffer.alloc(unfinished),
+    );
+    expect(await client.answers()).toEqual([
+      'disposition #1 txn accepted',
+      'detach h1 closed amqp:resource-limit-exceeded',
+    ]);
+    return client.last('detach').error?.description;
+  };
+  expect(await begin(3_000, 1_500)).toContain('amqp.transactionSizeMax is 4000');
+  expect(await begin(2_000, 1_500)).toContain('amqp.unfinishedSizeMax is 6000');
+});
 
 test('a message that is too long for the selectors of its subscribers is rejected with the remedy', async () => {
   const pair = await AmqpPair.start();
@@ -53,6 +131,26 @@ test('above a limit for annotations, a message returns without them, and the log
   expect(await annotate(0, 'kept')).toMatchObject({ 'x-opt-note': 'kept' });
   expect(await annotate(1, 'n'.repeat(4_096))).toMatchObject({ 'x-opt-note': 'kept' });
   expect(pair.said('were not stored, because they would have more than 4096 bytes')).toBe(true);
+});
+
+test('in a transaction and for a dead letter, an outcome applies without its annotations, and the log shows why', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('q', 'm');
+  const client = await pair.connect();
+  await client.consume('q');
+  const [transactionId, note] = [await client.declare(), new Map([['x-opt-note', 'why']])];
+  client.dispose(0, inTransaction(transactionId, modified(true, false, note)));
+  client.discharge(transactionId, 'commit');
+  expect(await client.answers()).toContain('transfer h0 #1 "m" delivery-count=1');
+  expect(pair.said('not stored, because the outcome is part of a transaction')).toBe(true);
+  // The log shows one line for each code in this time.
+  await pair.run(60_000);
+  client.dispose(1, modified(true, true, note));
+  await client.answers();
+  expect([pair.lengthOf('DLQ.q'), pair.said('not stored, because it has become a dead letter')]).toEqual([
+    1,
+    true,
+  ]);
 });
 
 test('the consumers of a client that does not read hold 64 MiB, and get the rest when it reads', async () => {

@@ -1,4 +1,4 @@
-/** What a message and a subscription's selector keep when another server takes over, and when both start again. */
+/** What messages, duplicate IDs and a subscription's selector keep when another server takes over, and when both start again. */
 import { expect, test } from 'vitest';
 import { decoded, encoded, FULL } from '../../../core/translation/samples.ts';
 import { AmqpPair, selectorFilter, textMessage } from '../../../support/memory/amqp-pair.ts';
@@ -39,4 +39,26 @@ test('the standby selects the same messages of both protocols for a durable subs
   expect(await sensor.hasAck(sensor.publish('21.5', 't'), LONG_MS)).toBe(true);
   await pair.takeOver('crash');
   expect((await subscribe()).bodies).toMatchObject(['red', { content: Buffer.from('21.5') }]);
+});
+
+test('after a failover, the IDs of Qpid JMS are known for the credit of all its producers, and those of other clients are not', async () => {
+  const pair = await AmqpPair.start({ amqp: { credit: 2 } });
+  const sendAll = async (): Promise<unknown> => {
+    const client = await pair.connect({ containerId: 'app' });
+    const links = [await client.sender('jms'), await client.sender('jms'), await client.sender('other')];
+    for (const [n, link] of links.entries()) {
+      const fields = (id: number) => ({
+        message_id: `ID:${n}-${id}`,
+        ...(n === 2 ? { message_annotations: {} } : {}),
+      });
+      await client.sendAll(
+        link,
+        [1, 2].map((id) => textMessage('x', fields(id))),
+      );
+    }
+    return [pair.lengthOf('jms'), pair.lengthOf('other')];
+  };
+  expect(await sendAll()).toEqual([4, 2]);
+  await pair.takeOver('crash');
+  expect(await sendAll()).toEqual([4, 4]);
 });
