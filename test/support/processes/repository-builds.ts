@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { contents, directoryOf, pairWithRepository, repositoriesOn } from './repository-pair.ts';
-import { waitForCopyLine, waitWhileCopying } from './repository-progress.ts';
+import { waitWhileCopying } from './repository-progress.ts';
 import type { PairUnderTest } from './pair.ts';
 
 export type Builds = Readonly<{
@@ -61,9 +61,15 @@ export async function killedInBuilds({
   };
 
   const copied = async (): Promise<void> => {
-    const from = pair.server(active).lines.length;
-    await built();
-    await waitForCopyLine(pair, active, new RegExp(`is on both servers \\(${files} files`), { from });
+    const { names } = await built();
+    // On a busy machine, one build can become several generations.
+    const last = join(directoryOf(pair, otherServer(active)), names.at(-1) ?? '');
+    await waitWhileCopying(pair, `build ${build} on both servers`, async () =>
+      (await readFile(last, 'utf8').catch(() => '')) === `${build}` &&
+      (await repositoriesOn(pair, active))[0]?.state === 'alike'
+        ? true
+        : null,
+    );
   };
   await copied();
   // The first time takes longer than all others.
