@@ -2,12 +2,16 @@
  * Reads the messages that journal entries published, as far as the entries alone show what the broker would do. It
  * misses wills that were registered before the first entry.
  */
+import { crc32 } from 'node:zlib';
 import {
   decodeOps,
+  DuplicateIds,
   isInternalAddress,
+  NO_OP_ID,
   type MessageContent,
   type Op,
   type OpId,
+  type Submission,
   type Will,
 } from '../core/broker/index.ts';
 import type { Entry } from '../core/replication/index.ts';
@@ -26,6 +30,8 @@ export class JournalMessageReader {
   /** QoS 2 messages that may be sent again, by client ID and packet ID. */
   readonly #received = new Set<string>();
   readonly #wills = new Map<string, Will>();
+  readonly #duplicateIds = new DuplicateIds({ push: () => undefined, drop: () => undefined });
+  #submissions = 0;
   #after: number | null = null;
   /** Number of entries that contain an operation from a newer release. */
   unreadable = 0;
@@ -42,7 +48,9 @@ export class JournalMessageReader {
         index += 1;
         if ('at' in op) this.#recordTime(op.at);
         const contents =
-          op.type === 'transact' ? op.sends.map(({ content }) => content) : [this.#contentOf(op)];
+          op.type === 'transact'
+            ? op.sends.map((send) => this.#unlessRepeated(send, op))
+            : [this.#contentOf(op)];
         for (const [n, content] of contents.entries())
           if (content !== null && !isInternalAddress(content.address))
             found.push({ place: { seq, index: index + n }, content, after: this.#after });
@@ -59,7 +67,7 @@ export class JournalMessageReader {
       case 'publish':
         return op;
       case 'submit':
-        return op.content;
+        return this.#unlessRepeated(op, op);
       case 'receive': {
         const name = `${op.packetId} ${op.clientId}`;
         if (this.#received.has(name)) return null;
@@ -86,6 +94,21 @@ export class JournalMessageReader {
       default:
         return null;
     }
+  }
+
+  /**
+   * A send that waits for space in a queue is in the journal once for each attempt. So unlike in the broker, a message ID
+   * is also a repeat on the same connection, but only with the same bytes.
+   */
+  #unlessRepeated(
+    { content, duplicateId: id }: Submission,
+    op: Extract<Op, { type: 'submit' | 'transact' }>,
+  ): MessageContent | null {
+    const duplicateId = id?.kind === 'resend' ? { ...id, text: `${id.text} ${crc32(content.payload)}` } : id;
+    const sender = { ...op.sender, connection: (this.#submissions += 1) };
+    if (this.#duplicateIds.has(sender, { content, duplicateId })) return null;
+    this.#duplicateIds.add(sender, { content, duplicateId }, NO_OP_ID, op.at);
+    return content;
   }
 
   #recordTime(at: number): void {

@@ -10,6 +10,7 @@ import type { OpId } from './operations/message.ts';
 import type { DuplicateId, Sender, Submission } from './operations/submission.ts';
 
 type Kind = DuplicateId['kind'];
+type Checkpoints = Pick<CheckpointTracker, 'push' | 'drop'>;
 
 const KEPT_MS = { resend: 10 * 60_000, explicit: 24 * 3_600_000 } as const;
 /** Maximum number of explicit IDs for one address. */
@@ -46,7 +47,7 @@ const lengthOf = ({ text, scope, address }: Entry): number =>
 export class DuplicateIds {
   readonly #lists: Readonly<Record<Kind, IdList>>;
 
-  constructor(checkpoints: CheckpointTracker) {
+  constructor(checkpoints: Checkpoints) {
     this.#lists = {
       resend: new IdList('resend', checkpoints),
       explicit: new IdList('explicit', checkpoints),
@@ -93,7 +94,7 @@ export class DuplicateIds {
 /** The IDs of one kind. The oldest entry of all is also the oldest of its scope. */
 class IdList {
   readonly #kind: Kind;
-  readonly #checkpoints: CheckpointTracker;
+  readonly #checkpoints: Checkpoints;
   readonly #writer = new ByteWriter();
   readonly #scopes = new Map<string, Scope>();
   #oldest: Entry | null = null;
@@ -101,7 +102,7 @@ class IdList {
   #size = 0;
   #length = 0;
 
-  constructor(kind: Kind, checkpoints: CheckpointTracker) {
+  constructor(kind: Kind, checkpoints: Checkpoints) {
     this.#kind = kind;
     this.#checkpoints = checkpoints;
   }

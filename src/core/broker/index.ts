@@ -42,6 +42,7 @@ export {
 export {
   DEFAULT_PRIORITY,
   Message,
+  NO_OP_ID,
   NO_PROPERTIES,
   type MessageContent,
   type MessageHeader,
@@ -81,6 +82,7 @@ export {
 } from './queues/drops.ts';
 export { isFullFor } from './queues/overflow.ts';
 export { type StateReader, type StoredPair } from './checkpoint/state-reader.ts';
+export { DuplicateIds } from './duplicate-ids.ts';
 export { storedMessages } from './stored-messages.ts';
 export { type Session } from './sessions/session.ts';
 export { type KeyChange } from './checkpoint/keys.ts';

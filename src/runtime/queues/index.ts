@@ -1,6 +1,6 @@
 /** The queues that operators declare, in the profile or with a command, and those that clients create. */
 export { QueueDeclarer } from './queue-declarer.ts';
-export { DROP_ACCOUNTS } from './client-queues.ts';
+export { DROP_ACCOUNTS, dropAccountOf } from './client-queues.ts';
 export { DropTotals } from './drop-totals.ts';
 export { MessageExpirySweep, createExpirySweep, type SweptQueue } from './message-expiry.ts';
 export { queueRefusals } from './refusal.ts';

@@ -5,10 +5,11 @@
 import * as z from 'zod';
 import { pluralText } from '../../base/index.ts';
 import { listOf, opIdSchema, resultSchema, type ApiRefusal } from '../../admin/index.ts';
-import type { Op, OpOutcome, OpId } from '../../core/broker/index.ts';
+import { queueAddress, type Op, type OpOutcome, type OpId } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { toMqtt } from '../../core/translation/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import { dropAccountOf } from '../../runtime/queues/index.ts';
 import { withCommitTimeout } from '../commit-timeout.ts';
 import { salvageErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
@@ -17,6 +18,7 @@ import { endpoint, recordCommand, refusedResult } from './admin-endpoint.ts';
 /** Maximum number of refused messages in the stored progress, which must stay short. */
 const MISSED_MAX = 2_000;
 const TOPIC_BYTES_MAX = 65_535;
+const QUEUE_PREFIX = queueAddress('');
 
 type SalvageProgress = Readonly<{ through: OpId | null; missed: readonly OpId[]; published: number }>;
 const NOTHING: SalvageProgress = { through: null, missed: [], published: 0 };
@@ -106,6 +108,12 @@ async function published(
     return refusedResult('LS_SALVAGE_ROOM', salvageErrors.LS_SALVAGE_ROOM());
   const progress = readProgress(metadata, claimId);
   const wanted = messages.filter((one) => isWanted(one.place, progress));
+  // The request may have waited for another one, and only the active server may create queues.
+  if (!server.pair.takesClients) return unconfirmed();
+  for (const one of wanted) {
+    const refusal = ensureQueue(server, one);
+    if (refusal !== null) return refusal;
+  }
   const now: SalvageProgress = {
     through: wanted.reduce((last, one) => laterOf(last, one.place), progress.through),
     missed: progress.missed.filter((missed) => !wanted.some((one) => isSame(one.place, missed))),
@@ -118,6 +126,11 @@ async function published(
   if (outcomes === 'unconfirmed') return unconfirmed();
   // The first outcome belongs to the progress.
   const lost = wanted.filter((_, n) => outcomes[n + 1]?.type === 'refused').map((one) => one.place);
+  for (const [n, { topic }] of wanted.entries()) {
+    const outcome = outcomes[n + 1];
+    const account = outcome?.type === 'published' && !outcome.isMatched ? dropAccountAt(server, topic) : null;
+    if (account !== null) server.broker.drops.count(account, 'deleted', 1);
+  }
   if (lost.length > 0) {
     const missed = [...now.missed, ...lost].slice(-MISSED_MAX);
     const corrected = progressOp({ ...now, missed, published: now.published - lost.length });
@@ -125,6 +138,25 @@ async function published(
   }
   return { kind: 'done', published: wanted.length - lost.length, refused: lost.length };
 }
+
+/**
+ * Creates the message's queue, because the entry that created it may have been set aside too. A temporary queue can't
+ * return. Before format 4, only the profile creates queues, and `$queue/…` may be an ordinary topic of MQTT.
+ */
+function ensureQueue(server: ServerContext, { topic, header }: z.infer<typeof message>): ApiRefusal | null {
+  if (!topic.startsWith(QUEUE_PREFIX) || dropAccountAt(server, topic) !== null) return null;
+  const name = topic.slice(QUEUE_PREFIX.length);
+  const { broker, destinations, replication } = server;
+  const hasPlace = replication.formats.mayPropose('defineQueue')
+    ? (header === undefined && broker.hasRecipients(topic)) || destinations.ensureQueue(name) === null
+    : header === undefined || broker.hasRecipients(topic);
+  return hasPlace
+    ? null
+    : refusedResult('LS_SALVAGE_QUEUE', salvageErrors.LS_SALVAGE_QUEUE(JSON.stringify(name)));
+}
+
+const dropAccountAt = ({ broker }: ServerContext, topic: string): string | null =>
+  topic.startsWith(QUEUE_PREFIX) ? dropAccountOf(topic.slice(QUEUE_PREFIX.length), broker.queues) : null;
 
 function reportCompletion(server: ServerContext, claimId: string, by: string): void {
   const count = readProgress(server.metadata, claimId).published;

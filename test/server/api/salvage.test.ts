@@ -1,63 +1,117 @@
 /** Messages that a server has set aside are published again as a client would publish them. */
 import { expect, test } from 'vitest';
-import { Broker, type Op, type OpOutcome } from '../../../src/core/broker/index.ts';
-import { ReplicatedMetadata } from '../../../src/runtime/metadata/index.ts';
+import { required } from '../../../src/base/index.ts';
+import type { Op } from '../../../src/core/broker/index.ts';
+import type { Entry } from '../../../src/core/replication/index.ts';
+import { JournalMessageReader } from '../../../src/rescue/journal-message-reader.ts';
 import { queuesFrom } from '../../../src/runtime/queues/index.ts';
-import { ManualProposals } from '../../support/memory/connection-harness.ts';
-import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
+import { defaultAmqp, defaultMqtt } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { amqpContent } from '../../core/translation/samples.ts';
+import { SENDER, submission } from '../../runtime/queues/destination-harness.ts';
+import { AmqpPair } from '../../support/memory/amqp-pair.ts';
+import { bodyOf } from '../../support/memory/broker-harness.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
+import { TERMS } from './queue-operator.ts';
 
-function salvager(knowsHeaders = true) {
-  const [broker, clock] = [new Broker(), new SimClock()];
-  const proposals = new ManualProposals(broker);
-  const proposeTogether = (ops: readonly Op[], done: (outcomes: readonly OpOutcome[]) => void): void => {
-    const outcomes: OpOutcome[] = [];
-    for (const op of ops) proposals.propose(op, (outcome) => outcomes.push(outcome));
-    proposals.commitOnce();
-    done(outcomes);
-  };
-  const [queue] = queuesFrom({
-    orders: { from: [], messagesMax: 5, sizeMax: 1e6, whenFull: 'refuse', failuresMax: 3 },
-  });
-  if (queue !== undefined) proposals.propose({ type: 'declareQueue', ...queue }, null);
+const { payload, header } = amqpContent({ body: 'text', priority: 7 });
+const AMQP = { payload, header };
+
+function salvager(pair: TestPair) {
+  const { broker, metadata, replication, destinations } = required(pair.primary.server, 'the primary');
+  const profile = { mqtt: defaultMqtt, amqp: defaultAmqp };
   const operator = new EndpointHarness({
-    ...{ broker, clock, profile: { mqtt: { packetSizeMax: 1_000 }, amqp: { messageSizeMax: 1_024 } } },
-    metadata: new ReplicatedMetadata({ broker, proposals, clock, now: () => 1 }),
-    changes: { serialised: (_: string, act: () => unknown) => act() },
-    replication: {
-      pipeline: { isDiskFull: () => false, proposeTogether },
-      formats: { mayPropose: () => knowsHeaders },
-    },
+    broker,
+    metadata,
+    replication,
+    destinations,
+    profile,
+    clock: pair.clock,
   });
-  const sent = (topic: string, more = {}) =>
-    operator.request('POST /salvage', {
+  const send = async (seq: number, topic: string, more = {}) => {
+    const answer = operator.request('POST /salvage', {
       claimId: 'c',
       endedBy: null,
       messages: [
         {
-          ...{ place: { seq: 1, index: 0 }, topic, payload: Buffer.from('m'), qos: 1, isRetained: false },
+          ...{ place: { seq, index: 0 }, topic, payload: Buffer.from('m'), qos: 1, isRetained: false },
           ...{ properties: Buffer.alloc(0), expiresAt: null },
           ...more,
         },
       ],
     });
-  return { broker, sent };
+    await new Promise((resolve) => setImmediate(resolve));
+    await pair.run(400);
+    return answer;
+  };
+  return { send, firstIn: (name: string) => broker.queues.get(name)?.queue.from(0)?.message.content };
 }
 
+async function withOrders(): Promise<TestPair> {
+  const pair = await TestPair.startProtected({ queues: queuesFrom({ orders: TERMS }) });
+  await pair.until(() => pair.primary.server?.broker.hasRecipients('$queue/orders') === true, LONG_MS);
+  return pair;
+}
+
+const PUBLISHED = { kind: 'done', published: 1, refused: 0 };
+
 test('a message for a queue returns to the queue, and one below $SYS is refused', async () => {
-  const { broker, sent } = salvager();
-  expect(await sent('$SYS/broker/x')).toMatchObject({ kind: 'refused', code: 'LS_SALVAGE_TOPIC' });
-  expect(await sent('$queue/orders')).toEqual({ kind: 'done', published: 1, refused: 0 });
-  expect(broker.queues.get('orders')?.queue.length).toBe(1);
+  const { send, firstIn } = salvager(await withOrders());
+  expect(await send(1, '$SYS/broker/x')).toMatchObject({ kind: 'refused', code: 'LS_SALVAGE_TOPIC' });
+  expect(await send(1, '$queue/orders')).toEqual(PUBLISHED);
+  expect(firstIn('orders')).toMatchObject({ payload: Buffer.from('m') });
 });
 
-test('an AMQP message keeps its format, or is translated if the pair does not use that format', async () => {
-  const { payload, header } = amqpContent({ body: 'text', priority: 7 });
-  const storedBy = async ({ broker, sent }: ReturnType<typeof salvager>) => {
-    await sent('$queue/orders', { payload, header });
-    return broker.queues.get('orders')?.queue.from(0)?.message.content;
-  };
-  expect(await storedBy(salvager(true))).toMatchObject({ payload, header });
-  expect(await storedBy(salvager(false))).toMatchObject({ payload: Buffer.from('text'), header: undefined });
+test('an AMQP message is translated if the pair does not use its format, and needs its queue there', async () => {
+  const { send, firstIn } = salvager(await withOrders());
+  expect(await send(1, '$queue/other', AMQP)).toMatchObject({ kind: 'refused', code: 'LS_SALVAGE_QUEUE' });
+  expect(await send(1, '$queue/orders', AMQP)).toEqual(PUBLISHED);
+  expect(firstIn('orders')).toMatchObject({ payload: Buffer.from('text'), header: undefined });
+  expect(await send(2, '$queue/other')).toEqual(PUBLISHED);
+});
+
+test('a queue whose creation was set aside too is created again, and an AMQP message keeps its format', async () => {
+  const pair = await AmqpPair.start();
+  const { send, firstIn } = salvager(pair);
+  expect([await send(1, '$queue/a', AMQP), await send(2, '$queue/b')]).toEqual([PUBLISHED, PUBLISHED]);
+  expect([firstIn('a'), firstIn('b')]).toMatchObject([AMQP, { payload: Buffer.from('m') }]);
+  expect(await send(3, `$queue/${'c'.repeat(201)}`)).toMatchObject({ code: 'LS_SALVAGE_QUEUE' });
+  await pair.takeOver('crash');
+  const client = await pair.connect();
+  await client.consume('a');
+  expect(client.received).toMatchObject([{ message: { body: 'text', priority: 7 } }]);
+});
+
+test('a message for a temporary queue that has ended is dropped and counted', async () => {
+  const pair = await AmqpPair.start();
+  expect(await salvager(pair).send(1, '$queue/temp/7', AMQP)).toEqual(PUBLISHED);
+  expect([pair.lengthOf('temp/7'), pair.server.drops.of('temp/#').deleted]).toEqual([null, 1]);
+});
+
+test('a message that the journal has several times under one duplicate ID is found once', () => {
+  const resend = { id: { kind: 'resend', text: 'ID:1' } } as const;
+  const explicit = { id: { kind: 'explicit', text: 'order-1' } } as const;
+  const submit = (text: string, more: object, sender = {}): Op => ({
+    ...{ type: 'submit', sender: { ...SENDER, ...sender }, at: 1 },
+    ...submission('$queue/q', text, more),
+  });
+  const sends = [submission('$queue/q', 'repeated', explicit), submission('$queue/q', 'last')];
+  const body = bodyOf(
+    submit('first', resend),
+    // It has waited for space, and was then sent again after a lost connection.
+    submit('first', resend),
+    submit('first', resend, { connection: 2 }),
+    submit('other bytes', resend),
+    submit('first', resend, { container: 'other' }),
+    submit('order', explicit),
+    { type: 'transact', sender: SENDER, at: 1, sends, settles: [], rejects: [] },
+  );
+  const found = new JournalMessageReader().read({ kind: 'batch', body, seq: 1 } as Entry);
+  expect(found.map(({ place, content }) => `${place.index} ${String(content.payload)}`)).toEqual([
+    '0 first',
+    '3 other bytes',
+    '4 first',
+    '5 order',
+    '7 last',
+  ]);
 });
