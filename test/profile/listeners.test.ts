@@ -4,7 +4,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { enabledListeners } from '../../src/io/net/index.ts';
 import { loadProfile, pairIssues, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
+import { inFlightBytesOf } from '../../src/server/adapters.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 type Server = 'primary' | 'secondary';
@@ -96,5 +98,15 @@ test('both servers have the same names, kinds and prefixes; addresses and ports 
   ]);
   expect(await misfits(office('port: 1883'), '{}')).toEqual([
     expect.stringMatching(/^listeners\.more: found "office", expected "none"/),
+  ]);
+});
+
+test('AMQP is off by default, and with it the disk reserve has space for the largest transaction', async () => {
+  const [without, withAmqp] = [await load('{}'), await load('{ jms: { kind: amqp, port: 5672 } }')];
+  expect(enabledListeners(without.listeners).map(({ name }) => name)).toEqual(['mqtt']);
+  const { mqtt, amqp } = withAmqp;
+  expect([without, withAmqp].map(inFlightBytesOf)).toEqual([
+    mqtt.pendingSizeMax + mqtt.packetSizeMax,
+    2 * mqtt.pendingSizeMax + amqp.transactionSizeMax,
   ]);
 });

@@ -12,7 +12,7 @@ import {
   type DestinationKind,
   type Naming,
 } from '../../../src/core/translation/index.ts';
-import { NAMING } from './samples.ts';
+import { incomingOf, NAMING, types } from './samples.ts';
 
 type Setting = Partial<Naming> & Readonly<{ hint?: DestinationKind; use?: 'send' }>;
 
@@ -30,6 +30,8 @@ test.each<readonly [string, Setting, string]>([
   ['$queue/A', { plainAddress: 'topic' }, 'queue $queue/A'],
   ['/topic/a/+', { topicPrefix: 'office/' }, 'topic office/a/+'],
   ['topic://$SYS/#', { topicPrefix: 'office/' }, 'topic $SYS/#'],
+  ['7', { hint: 'temporaryQueue' }, 'temporaryQueue $queue/temp/7'],
+  ['7', { hint: 'temporaryTopic' }, 'temporaryTopic $temp/7'],
   ['temp-queue://7', {}, 'temporaryQueue $queue/temp/7'],
   ['temp-topic://7', { topicPrefix: 'office/' }, 'temporaryTopic $temp/7'],
   ['queue://temp-queue://7', { hint: 'queue' }, 'temporaryQueue $queue/temp/7'],
@@ -68,6 +70,11 @@ test.each<readonly [string, Setting, string]>([
 
 test('capabilities name a kind, and a temporary destination has an address for its client', () => {
   expect([kindOfCapabilities(['shared', 'topic']), kindOfCapabilities(['global'])]).toEqual(['topic', null]);
+  const kinds = ['queue', 'topic', 'temporaryQueue', 'temporaryTopic'];
+  const capabilities = ['queue', 'topic', 'temporary-queue', 'temporary-topic'];
+  expect(capabilities.map((one) => kindOfCapabilities([one]))).toEqual(kinds);
+  const annotated = (byte: number) => ({ message_annotations: { 'x-opt-jms-dest': types.wrap_byte(byte) } });
+  expect([0, 1, 2, 3].map((byte) => incomingOf(annotated(byte)).toKind)).toEqual(kinds);
   const { address, name } = temporaryDestination('temporaryQueue', '7');
   expect([name, addressText(address, NAMING)]).toEqual(['temp/7', 'temp-queue://7']);
 });

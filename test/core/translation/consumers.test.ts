@@ -197,3 +197,23 @@ test('operators see the translation, the protocol and the delay', async () => {
   expect(page.kind === 'done' && page.messages.flatMap(messageFacts)).toContainEqual(['protocol', 'AMQP']);
   expect(await api.request('POST /payload', { ...where, number: 0 })).toMatchObject({ payload });
 });
+
+test('a forward with MQTT 3.1.1 sends the translated payload', async () => {
+  const { clock, remote, pair } = await forwardHarness({ mqtt: { version: '3.1.1' } });
+  for (const body of [{ a: 1 }, 'text']) pair.publish('plant/a', '', amqpContent({ body }, 'plant/a'));
+  await clock.run(2_000);
+  expect(remote.packets.map(mqttView)).toMatchObject([
+    { payload: '{"a":1}', user: [] },
+    { payload: 'text', user: [] },
+  ]);
+});
+
+test('operators see the translation of a dead letter, and it returns as it was sent', async () => {
+  const { broker, send, fail, list, command } = await queueOperator({ queues: { q: TERMS } });
+  const { payload, header } = amqpContent({ body: { a: 1 }, priority: 7 });
+  send('q', [''], { payload, header });
+  fail('q', 0);
+  expect(await list('q')).toMatchObject({ details: { deadLetters: [{ payload: '{"a":1}', bytes: 7 }] } });
+  await command({ type: 'return', name: 'q' });
+  expect(broker.queues.get('q')?.queue.from(0)?.message.content).toMatchObject({ payload, header });
+});

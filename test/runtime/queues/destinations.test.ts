@@ -125,6 +125,17 @@ describe('automatic queues', () => {
     await server.failOver();
   });
 
+  test('are created again for a link that attaches while their deletion is not committed', async () => {
+    const server = await DestinationServer.start({ autoQueues: { deleteAfter: 60 } });
+    server.handle('q').release();
+    await server.run(59_000);
+    await server.clock.run(1000);
+    expect(server.serving.proposals.ops.at(-1)).toBe('endIdleQueue');
+    const reader = server.receiver('q');
+    server.send('q', ['m']);
+    expect([reader.texts(), server.deleted]).toEqual([['m'], []]);
+  });
+
   test('tell their links when an operator deletes them, and leave nothing of their consumers', async () => {
     const server = await DestinationServer.start();
     const reader = server.receiver('q');

@@ -311,6 +311,38 @@ describe('the operations', () => {
     `);
   });
 
+  test('change the digest with terms, failures, annotations and duplicate IDs', async () => {
+    const digestWith = async ({ keepsExpired = false, isCounted = false, note = 'a', id = '1' }) => {
+      const server = await DestinationServer.start({
+        autoQueues: limitsFor('*', { whenExpired: keepsExpired ? 'deadLetter' : 'drop' }),
+      });
+      server.send('q', ['m'], explicit(id));
+      const { opId = queue } = server.broker.queues.get('q') ?? {};
+      const failure = { numbers: [0], why: '', isCounted, isFinal: false, annotations: Buffer.from(note) };
+      server.commit({ type: 'requeue', queue: opId, at: 1, ...failure });
+      return server.broker.digest();
+    };
+    const changes = [{}, {}, { keepsExpired: true }, { isCounted: true }, { note: 'b' }, { id: '2' }];
+    expect(new Set(await Promise.all(changes.map(digestWith))).size).toBe(5);
+  });
+
+  test('count each send of a transaction and its recipients in their cost', async () => {
+    const server = await DestinationServer.start();
+    server.handle('q');
+    const costOf = (count: number): number => {
+      const all = numbered(count).map((text) => submission('$queue/q', text));
+      return server.broker.costOf({
+        type: 'transact',
+        sender: SENDER,
+        at: 0,
+        sends: all,
+        settles: [],
+        rejects: [],
+      });
+    };
+    expect(costOf(101) - costOf(1)).toBe(200);
+  });
+
   test('show their messages to salvage', () => {
     const found = new JournalMessageReader().read({
       kind: 'batch',

@@ -1,17 +1,28 @@
 /** How operators see, disconnect and end AMQP clients and their durable subscriptions. */
+import { Command } from 'commander';
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
-import { expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
+import * as activeServer from '../../../src/cli/access/active-server.ts';
+import { addClientsCommand } from '../../../src/cli/access/clients.ts';
+import * as targetOptions from '../../../src/cli/target-options.ts';
 import type { BodyOf, ResponseOf } from '../../../src/cli/target-options.ts';
+import * as status from '../../../src/server/api/status.ts';
 import { ClientWaits, type ClientWaitsDeps } from '../../../src/server/clients/client-waits.ts';
 import { defaultAmqp, defaultMqtt, defaultTiming } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { AmqpPair, selectorFilter, type FrameClient } from '../../support/memory/amqp-pair.ts';
+import { active } from '../../support/samples/server-status.ts';
 import { inBrowser } from '../../web/browser.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
 
 inBrowser();
 const { DurablesCard, LinksCard } = await import('../../../src/web/pages/amqp-client.tsx');
+const { ClientsPage } = await import('../../../src/web/pages/clients.tsx');
+const { route } = await import('../../../src/web/state.ts');
+const polling = await import('../../../src/web/use-polling.ts');
+
+afterEach(() => void vi.restoreAllMocks());
 
 const DURABLE = { durable: 2, expiryPolicy: 'never' };
 const profile = {
@@ -177,4 +188,66 @@ test('$SYS counts AMQP clients', async () => {
   await pair.connect();
   await pair.run(2_000);
   expect((watcher.bodies.at(-1) as { content: Buffer }).content.toString()).toBe('2'); // A data section of rhea.
+});
+
+test('`lockstep clients` shows an AMQP client with its links and subscriptions', async () => {
+  const pair = await AmqpPair.start();
+  await (await subscriber(pair, 'shop', 'news')).receiver('queue://q', { filters: selectorFilter('a = 1') });
+  await pair.fill('topic://t', '1');
+  const lines: string[] = [];
+  vi.spyOn(console, 'log').mockImplementation((line: string) => void lines.push(line));
+  vi.spyOn(targetOptions, 'profileOf').mockResolvedValue(profile as never);
+  const client = { get: (_: string, query: Record<string, string>) => list(pair, query) };
+  vi.spyOn(activeServer, 'readFromActive').mockImplementation((_, read) => read(client as never));
+  const program = new Command().exitOverride();
+  addClientsCommand(program, async () => []);
+  for (const args of [
+    ['list', 'primary'],
+    ['show', 'primary', 'shop', '--amqp'],
+  ])
+    await program.parseAsync(['clients', ...args], { from: 'user' });
+  expect(lines[0]).toMatch(/^shop {2}AMQP, .*2 subscriptions, 1 queued message/);
+  expect(lines.slice(-3)).toEqual([
+    'consumer       topic://t, credit 0, 0 unsettled',
+    'consumer       queue://q where a = 1, credit 0, 0 unsettled',
+    "durable        news: t, in use, 1 message in queue 'subscription#shop#news'",
+  ]);
+});
+
+test('the web console gives an AMQP client and an MQTT client of one name a page each', async () => {
+  const pair = await AmqpPair.start();
+  await mqttSession(pair, 'shop');
+  await subscriber(pair, 'shop', 'news');
+  const shown = (address: string, data: object): string => {
+    route.value = address;
+    // The page asks first, and then its cards.
+    vi.spyOn(polling, 'usePolling')
+      .mockReturnValue({ data: null } as never)
+      .mockReturnValueOnce({ data } as never);
+    return renderToString(h(ClientsPage, {}));
+  };
+  expect(shown('clients', await list(pair)).match(/(?<=href="#)clients\/[^"]*shop/g)).toEqual([
+    'clients/shop',
+    'clients//amqp/shop',
+  ]);
+  const details = await list(pair, { clientId: 'shop', protocol: 'amqp' });
+  expect(shown('clients//amqp/shop', details)).toMatch(/AMQP 1\.0.*topic:\/\/t.*>news</);
+});
+
+test('the metrics count AMQP connections, durable subscriptions and temporary queues', async () => {
+  const pair = await AmqpPair.start();
+  await subscriber(pair, 'shop', 'a', 'b', 'c');
+  await (await pair.connect()).receiver('', { address: null, isDynamic: true });
+  vi.spyOn(status, 'serverStatusOf').mockReturnValue(active);
+  const { broker, connections, amqp } = pair.server;
+  const harness = new EndpointHarness({
+    ...{ broker, connections, amqp, clock: pair.clock },
+    ...{ dropMonitor: { dropped: 0 }, takeovers: { counts: { failover: 0, switchover: 0 } } },
+  });
+  expect(String(await harness.request('GET /metrics', {})).match(/^lockstep_amqp.*/gm)).toEqual([
+    'lockstep_amqp_connections 2',
+    'lockstep_amqp_durable_subscriptions 3',
+    'lockstep_amqp_temporary_destinations 1',
+    'lockstep_amqp_waiting 0',
+  ]);
 });

@@ -9,6 +9,8 @@ import {
   type ForwardPosition,
   type ForwardFailure,
 } from '../../../../src/features/forwards/core/index.ts';
+import { httpContentOf } from '../../../../src/features/forwards/io/http-body.ts';
+import { PayloadEncoder } from '../../../../src/features/forwards/io/payload-encoder.ts';
 import type {
   DestinationPosition,
   BatchDestination,
@@ -20,7 +22,7 @@ import { MessageRetryPolicy } from '../../../../src/features/forwards/runtime/me
 import type { ForwardLink } from '../../../../src/features/forwards/runtime/forward-link.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../../src/verify/simulator/time/sim-random.ts';
-import { amqpContent } from '../../../core/translation/samples.ts';
+import { amqpContent, data } from '../../../core/translation/samples.ts';
 import { Committer, publish, capacityFor } from '../../../support/memory/broker-harness.ts';
 import { targetAt } from '../../../support/samples/forward-options.ts';
 
@@ -30,6 +32,7 @@ const START: ForwardPosition = { epoch: 0, seq: 0, index: 0 };
 /** What a database keeps. Several connections can use it. */
 class FarStore {
   readonly rows: string[] = [];
+  readonly messages: OutboundMessage[] = [];
   readonly batches: number[] = [];
   /** Time of each batch. */
   readonly times: number[] = [];
@@ -65,6 +68,7 @@ class FarStore {
         if (this.#hasMarks && after !== null && comparePositions(after, this.through) !== 0)
           return { kind: 'moved' };
         this.rows.push(...batch.map(textOf));
+        this.messages.push(...batch);
         for (const { position } of batch)
           if (comparePositions(position, this.through) > 0) this.through = position;
         this.refused = refused;
@@ -449,11 +453,29 @@ test('a database that was restored from a backup is reported once, and gets the 
   expect(harness.far.rows).toEqual(['m0', 'm1', 'm2', 'new']);
 });
 
-test('an AMQP message is sent as MQTT clients get it', async () => {
-  const harness = pair();
-  for (const body of [{ a: 1 }, 'text'])
-    harness.commit(publish('plant/a', '', amqpContent({ body }, 'plant/a')));
+test('a database, an HTTP service and Kafka get an AMQP message as MQTT clients do', async () => {
+  const harness = pair({ sql: { table: 't', columns: { v: 'text', floor: 'property.floor' } } });
+  for (const body of [{ a: 1 }, 'text', data(Buffer.of(255))]) {
+    const sent = { body, application_properties: { floor: 7, other: 1 } };
+    harness.commit(publish('plant/a', '', amqpContent(sent, 'plant/a')));
+  }
   harness.server();
   await harness.clock.run(1_000);
-  expect(harness.far.rows).toEqual(['{"a":1}', 'text']);
+  const { messages } = harness.far;
+  expect(messages.map(({ payload, properties }) => [Buffer.from(payload), properties])).toEqual(
+    ['{"a":1}', 'text', '\xff'].map((text) => [Buffer.from(text, 'latin1'), [['floor', '7']]]),
+  );
+  const requestOf = async (form: 'batch' | 'kafka'): Promise<unknown> => {
+    const { body } = await httpContentOf(messages, form, new PayloadEncoder());
+    const parts: Uint8Array[] = [];
+    await body.writeTo({ write: (bytes, written) => (parts.push(bytes), written()) });
+    return JSON.parse(Buffer.concat(parts).toString());
+  };
+  const values = [
+    { format: 'json', payload: { a: 1 } },
+    { format: 'text', payload: 'text' },
+    { format: 'base64', payload: '/w==' },
+  ];
+  expect(await requestOf('batch')).toMatchObject(values);
+  expect(await requestOf('kafka')).toMatchObject({ records: values.map((value) => ({ value })) });
 });
