@@ -8,8 +8,8 @@ import { okFinding, warningFinding, type Finding } from './finding.ts';
 export type WaitingClient = Readonly<{
   /** As agreed, so `mqtt.keepAliveMax` is applied. For AMQP, the client's own idle time-out. 0: none. */
   keepAliveSeconds: number;
-  /** Maximum time for which the client sends nothing, if that is not its keep-alive. */
-  pingSeconds?: number;
+  /** Only for AMQP: the server's idle time-out, which determines how often the client pings. */
+  serverIdleMs?: number;
   /** The address of this server to which the client or its load balancer connected. */
   localAddress: string;
   /** The connection started with a PROXY header. */
@@ -51,13 +51,22 @@ export function clientWait(client: WaitingClient, pair: WaitingPair): ClientWait
   const cause = causeOf(client, pair);
   if (cause === 'local') return { cause, minMs: 0, maxMs: null, isSlow: false };
   if (cause === 'reset') return { cause, minMs: takeoverMs, maxMs: takeoverMs + pair.resetMs, isSlow: false };
-  const { keepAliveSeconds, pingSeconds = keepAliveSeconds } = client;
-  const keepAliveMs = (cause === 'notReset' ? pingSeconds : keepAliveSeconds) * 1_000;
-  // At a floating address, the new server resets the connection when the next ping arrives. Elsewhere, the client
-  // also waits for the answer to that ping: Paho and Mosquitto for another keep-alive, MQTT.js for half of one.
-  const maxMs = keepAliveMs === 0 ? null : Math.max(takeoverMs, keepAliveMs * (cause === 'notReset' ? 1 : 2));
+  const keepAliveMs = client.keepAliveSeconds * 1_000;
+  // At a floating address, the new server resets the connection when the next ping arrives.
+  const noticeMs = cause === 'notReset' ? (client.serverIdleMs ?? keepAliveMs) : silenceMs(client);
+  const maxMs = noticeMs === 0 ? null : Math.max(takeoverMs, noticeMs);
   const minMs = Math.max(takeoverMs, canBeClosedEarly(cause) ? 0 : keepAliveMs);
   return { cause, minMs, maxMs, isSlow: maxMs === null || maxMs > Math.max(takeoverMs, SLOW_MS) };
+}
+
+/**
+ * The longest time that a client waits for a dead server; 0 for no limit. An MQTT client pings, and waits for the answer:
+ * Paho and Mosquitto for another keep-alive, MQTT.js for half of one. An AMQP client waits twice as long as it has
+ * announced. Qpid JMS starts that time late, because it checks for input only when it pings or when the time is over.
+ */
+function silenceMs({ keepAliveSeconds, serverIdleMs = 0 }: WaitingClient): number {
+  const ms = 2 * keepAliveSeconds * 1_000;
+  return ms + Math.min(ms, serverIdleMs / 2);
 }
 
 const canBeClosedEarly = (cause: WaitCause): boolean => cause === 'notReset' || cause === 'balancer';
@@ -191,10 +200,9 @@ const limitHint = ({ cause, mqtt5 }: Group): string[] =>
     ? []
     : [`For those with MQTT 5 (${countText(mqtt5)}), mqtt.keepAliveMax can limit the keep-alive.`];
 
-/** Qpid JMS announces half of its setting. */
 const amqpHint = ({ cause, amqp }: Group): string[] =>
   amqp === 0 || cause === 'notReset'
     ? []
     : [
-        `For those with AMQP (${countText(amqp)}), set the client's idle time-out: in Qpid JMS, amqp.idleTimeout=${SLOW_MS}.`,
+        `For those with AMQP (${countText(amqp)}), set the client's idle time-out: in Qpid JMS, failover.nested.amqp.idleTimeout=${SLOW_MS / 2}.`,
       ];

@@ -79,8 +79,8 @@ export class ClientWaits {
     if (connection?.info == null) return null;
     const { localAddress = '', isProxied = false, isLocal = false } = connection.route ?? {};
     const { keepAliveSeconds } = connection.info;
-    const pingSeconds = isAmqp(connection) ? this.#deps.profile.amqp.idleTimeout / 1000 : keepAliveSeconds;
-    return clientWait({ keepAliveSeconds, pingSeconds, localAddress, isProxied, isLocal }, pair);
+    const amqp = isAmqp(connection) ? { serverIdleMs: this.#deps.profile.amqp.idleTimeout } : {};
+    return clientWait({ keepAliveSeconds, localAddress, isProxied, isLocal, ...amqp }, pair);
   }
 
   async #pair(): Promise<WaitingPair> {

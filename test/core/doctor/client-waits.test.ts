@@ -11,6 +11,7 @@ const PAIR: WaitingPair = {
 };
 const OWN = { keepAliveSeconds: 60, localAddress: '10.0.0.1', isProxied: false, isLocal: false };
 const FLOATING = { localAddress: '10.0.0.10' };
+const AMQP = { serverIdleMs: 10_000 };
 const NO_RESET = { whyNoReset: 'Upgrade it.' };
 
 test.each([
@@ -30,6 +31,11 @@ test.each([
   [{ ...FLOATING, isProxied: true, isLocal: true }, {}, 'localBalancer', '60 to 120 s', true],
   [{ ...FLOATING, isLocal: true }, {}, 'local', 'loses power too', false],
   [{ isLocal: true }, { isTrial: true }, 'ownAddress', '60 to 120 s', true],
+  [{ ...AMQP, keepAliveSeconds: 5 }, {}, 'ownAddress', '5 to 15 s', true],
+  [{ ...AMQP, keepAliveSeconds: 2.5 }, {}, 'ownAddress', '3.6 to 10 s', false],
+  [{ ...AMQP, keepAliveSeconds: 2 }, {}, 'ownAddress', '3.6 to 8 s', false],
+  [{ ...AMQP, keepAliveSeconds: 0 }, {}, 'ownAddress', 'no limit', true],
+  [{ ...AMQP, ...FLOATING, keepAliveSeconds: 0 }, NO_RESET, 'notReset', '3.6 to 10 s', false],
 ])('a client %j of a pair %j: %s, %s', (client, pair, cause, text, isSlow) => {
   const wait = clientWait({ ...OWN, ...client }, { ...PAIR, ...pair });
   expect([wait.cause, waitText(wait), wait.isSlow]).toEqual([cause, text, isSlow]);

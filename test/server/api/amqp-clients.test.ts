@@ -90,7 +90,7 @@ test('AMQP clients are listed between MQTT sessions, with their links and subscr
   await mqttSession(pair, 'last');
   await billing.receiver('queue://q', { filters: selectorFilter('a = 1') });
   await billing.sender(null);
-  await pair.connect({ containerId: 'plain', idleTimeout: 5_000 });
+  await pair.connect({ containerId: 'plain', idleTimeout: 2_500 });
   await pair.fill('topic://t', '1', '2');
   expect(await names(pair)).toEqual(['mqtt first', 'amqp billing', 'mqtt last']);
   expect(await names(pair, { all: 'yes', search: 'IN' })).toEqual(['amqp billing', 'amqp plain']);
@@ -98,8 +98,8 @@ test('AMQP clients are listed between MQTT sessions, with their links and subscr
   expect(await names(pair, { slowFailover: 'yes' })).toEqual(['amqp billing']);
   const { findings } = await ask(pair, (harness) => harness.request('GET /client-waits', {}));
   expect(findings[0]).toMatchObject({
-    text: expect.stringMatching(/^1 of 2 clients .* 30 to 60 s/),
-    remedy: expect.stringContaining('amqp.idleTimeout=10000'),
+    text: expect.stringMatching(/^1 of 2 clients .* 30 to 65 s/),
+    remedy: expect.stringContaining('failover.nested.amqp.idleTimeout=5000'),
   });
 
   const { clients, details } = await list(pair, { clientId: 'billing' });
