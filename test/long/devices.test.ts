@@ -11,7 +11,16 @@ import { newAuthority, serverCertificate } from '../../src/io/certificates/index
 import { scaledTimeout } from '../support/timeout-scale.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 import { ConnectedClients, type Device } from '../support/clients/client-waits.ts';
-import { BOTH_ROLES, mosquitto, mqttJs, paho, usedBlocks } from '../support/clients/device-snippets.ts';
+import {
+  AMQP_LISTENER,
+  BOTH_ROLES,
+  mosquitto,
+  mqttJs,
+  paho,
+  proton,
+  rhea,
+  usedBlocks,
+} from '../support/clients/device-snippets.ts';
 import { durableSubscribers } from '../support/clients/manual-clients.ts';
 import { FLOATING, PowerCutSite } from '../support/machines/power-cut.ts';
 import { freshPair } from '../support/processes/traffic.ts';
@@ -47,12 +56,12 @@ const ELSEWHERE = durableSubscribers().map(({ page, line }): Device => ({
     'run.sh': `PASSWORD=${PASSWORD}\n${line.replace(/-t '[^']+'/, "-t 'down/#'")}`,
   }),
 }));
-const WITH_BOTH = [mqttJs, paho, pahoC, oneMessage, bridge, nodeRed];
+const WITH_BOTH = [mqttJs, paho, pahoC, oneMessage, bridge, nodeRed, rhea];
 const GROUPS = [
   {
     name: 'a floating address',
     devices: [
-      ...[...WITH_BOTH, mosquitto].map((device) => device('floating address')),
+      ...[...WITH_BOTH, mosquitto, proton].map((device) => device('floating address')),
       browser,
       collectd,
       ...ELSEWHERE,
@@ -67,10 +76,10 @@ const GROUPS = [
     ],
     msMax: AFTER_KEEP_ALIVE_MS,
   },
-  // Alone, because its setting of the kernel would hide a missing connect timeout in other clients.
+  // Alone, because their setting of the kernel would hide a missing connect timeout in other clients.
   {
     name: 'two addresses and no connect timeout',
-    devices: [mosquitto('two addresses')],
+    devices: [mosquitto('two addresses'), proton('two addresses')],
     msMax: AFTER_KEEP_ALIVE_MS,
   },
 ];
@@ -82,6 +91,7 @@ async function startedSite(): Promise<PowerCutSite> {
   await writeFile(join(directory, 'key'), key, { mode: 0o600 });
   const pair = await freshPair([
     ...defaultTiming,
+    ...AMQP_LISTENER,
     ...[`tls.certificateFile=${directory}/crt`, `tls.keyFile=${directory}/key`],
     ...['mqtts', 'wss'].flatMap((name) => [`listeners.${name}.enabled=true`, `listeners.${name}.host=::`]),
     ...['listeners.mqtts.port=8883', 'peer.clientMqttsPort=8883'],

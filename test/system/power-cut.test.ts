@@ -1,13 +1,13 @@
 /**
- * The machine of the active server loses power while idle clients are connected to the floating addresses. Source:
- * docs/features/floating-addresses.md.
+ * The machine of the active server loses power while idle MQTT clients and rhea are connected to the floating
+ * addresses. Source: docs/features/floating-addresses.md.
  *
  * @module-tag integration
  */
-import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { forms } from '../support/forms.ts';
-import { LIST_MS } from '../support/clients/client-waits.ts';
+import { ConnectedClients } from '../support/clients/client-waits.ts';
+import { AMQP_LISTENER, rhea } from '../support/clients/device-snippets.ts';
 import { FLOATING, PowerCutSite } from '../support/machines/power-cut.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
@@ -32,10 +32,14 @@ while (started < 50) connect(started++);`;
 
 for (const { count, tags } of forms(100, 10_000))
   test.runIf(process.getuid?.() === 0)(
-    `the new active server resets ${count} dead connections`,
+    `the new active server resets ${count} dead connections, and those of AMQP clients`,
     { tags },
     async () => {
-      const pair = await freshPair(['mqtt.connectionsMax=20000', 'mqtt.connectionRateMax=0']);
+      const pair = await freshPair([
+        'mqtt.connectionsMax=20000',
+        'mqtt.connectionRateMax=0',
+        ...AMQP_LISTENER,
+      ]);
       const site = await PowerCutSite.start(pair, 'witness');
       const addresses = Object.values(FLOATING);
       const clients = site.run(site.machines.clients, [
@@ -45,14 +49,14 @@ for (const { count, tags } of forms(100, 10_000))
         String(count),
         ...addresses,
       ]);
+      const amqp = new ConnectedClients(site, [rhea('floating address')]);
       await clients.waitForLine('all connected');
-      await pause(LIST_MS);
-      await site.cut();
+      const { clients: returned } = await amqp.throughPowerCut();
       await clients.waitForLine('all closed');
       console.log(clients.lines.at(-1));
       for (const address of addresses)
         expect(
           await pair.server(site.active).line(new RegExp(`Reset \\d+ connections .* at ${address}`)),
-        ).toContain(` ${count / 2} `);
+        ).toContain(` ${count / 2 + (address === FLOATING.four ? returned.length : 0)} `);
     },
   );

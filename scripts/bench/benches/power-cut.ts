@@ -1,7 +1,15 @@
 /** Measures how long connected clients wait when the machine of the active server loses power. */
 import { SHORT_TIMEOUTS } from '../../../src/core/pair/options.ts';
 import { ConnectedClients, type Device } from '../../../test/support/clients/client-waits.ts';
-import { BOTH_ROLES, mosquitto, mqttJs, paho } from '../../../test/support/clients/device-snippets.ts';
+import {
+  AMQP_LISTENER,
+  BOTH_ROLES,
+  mosquitto,
+  mqttJs,
+  paho,
+  proton,
+  rhea,
+} from '../../../test/support/clients/device-snippets.ts';
 import { PowerCutSite } from '../../../test/support/machines/power-cut.ts';
 import type { Bench } from '../bench.ts';
 import { unstartedPair } from '../brokers.ts';
@@ -17,6 +25,8 @@ type SetUp = Readonly<{
 }>;
 
 const ALL = [mosquitto('floating address'), mqttJs('floating address'), paho('floating address')];
+/** They run in every set-up, but only with this checkout, because releases up to 0.3.0 have no AMQP. */
+const AMQP = [rhea, proton];
 const SHORT = Object.entries(SHORT_TIMEOUTS).map(([key, ms]) => `timing.${key}=${ms}`);
 const SET_UPS: readonly SetUp[] = [
   { name: 'witness, default timeouts', lock: 'witness', sets: [], floating: ALL, secondsMax: 5 },
@@ -30,14 +40,14 @@ export const powerCut: Bench = {
   name: 'power-cut',
   question: 'How long do connected clients wait when the machine of the active server loses power?',
   setup:
-    'Needs root, and the packages of `npm run test:integration`. The servers and the clients are in network namespaces on one switch. The clients are the snippets of docs/clients/devices.md, each as an idle subscriber and as a publisher of ten messages per second. At a random moment, the benchmark freezes the processes of the active server and pulls its cable. A probe connects to the floating address as early as it can ("new connection"). A subscriber waits until it gets a message from the probe, and a publisher until the probe gets its message. The machine then returns as the standby. The set-ups run one after the other.',
+    'Needs root, and the packages of `npm run test:integration`. The servers and the clients are in network namespaces on one switch. The clients are MQTT and AMQP snippets of docs/clients/devices.md, each as an idle subscriber and as a publisher of ten messages per second. At a random moment, the benchmark freezes the processes of the active server and pulls its cable. A probe connects to the floating address as early as it can ("new connection"). A subscriber waits until it gets a message from the probe, and a publisher until the probe gets its message. The machine then returns as the standby. The set-ups run one after the other.',
   unit: 'seconds after the power cut',
   columns: { subscriber: 's', publisher: 's', CONNACK: 's' },
   needsBuild: true,
   takesOthers: false,
   runs: 10,
   aims: SET_UPS.flatMap(({ name, floating, secondsMax: max }) =>
-    floating.flatMap((device) =>
+    [...floating, ...AMQP.map((device) => device('floating address'))].flatMap((device) =>
       max === undefined
         ? []
         : BOTH_ROLES.map((figure) => ({ point: `${name}: ${device.name}`, figure, max })),
@@ -54,9 +64,14 @@ export const powerCut: Bench = {
 };
 
 async function measure(session: Session, { name, lock, sets, floating }: SetUp): Promise<void> {
-  const { pair } = await unstartedPair(session, sets);
+  const amqp = session.program === null ? AMQP : [];
+  const { pair } = await unstartedPair(session, amqp.length === 0 ? sets : [...sets, ...AMQP_LISTENER]);
   const site = await PowerCutSite.start(pair, lock, (end) => session.closeLater(end));
-  const devices = [...floating, mqttJs('two addresses')];
+  const devices = [
+    ...floating,
+    ...amqp.map((device) => device('floating address')),
+    ...[mqttJs, ...amqp].map((device) => device('two addresses')),
+  ];
   const connected = new ConnectedClients(site, devices);
   for (let run = 1; run <= session.options.runs && !session.isClosing; run += 1) {
     session.progress(`${name}, run ${run} of ${session.options.runs}`);

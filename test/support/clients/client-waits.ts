@@ -35,7 +35,7 @@ type Client = Readonly<{ name: string; role: Role; id: string; program: ClientPr
 const PUBLISH_MS = 100;
 const WAIT_MS_MAX = scaledTimeout(60_000);
 /** The time that the standby has to learn of connections. Nothing shows when it knows them. */
-export const LIST_MS = 1_500;
+const LIST_MS = 1_500;
 
 /**
  * For each line of input, it connects to the floating address again, and publishes that line repeatedly. An empty line

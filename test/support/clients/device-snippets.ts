@@ -4,12 +4,13 @@
  */
 import { ManualPage } from '../manual-page.ts';
 import type { Device, Role } from './client-waits.ts';
-import { pythonWithPaho } from '../machines/tools.ts';
+import { pythonWithPaho, pythonWithProton } from '../machines/tools.ts';
 
 export type Addresses = 'floating address' | 'two addresses';
 
 export const BOTH_ROLES: readonly Role[] = ['subscriber', 'publisher'];
 const PAGE = new ManualPage('clients/devices.md');
+const MOSQUITTO = 'mosquitto_sub and mosquitto_pub';
 /** The blocks of the page that have been read. */
 export const usedBlocks = new Set<string>();
 
@@ -30,6 +31,12 @@ export function withLine(text: string, lines: string): string {
   return text.replace(line, () => lines);
 }
 
+/** Returns the snippet with these words. For two addresses, the manual replaces one of its lines. */
+function snippetFor(addresses: Addresses, heading: string, words: string, id: string): string {
+  const floating = snippet(heading, words, id);
+  return addresses === 'two addresses' ? withLine(floating, snippet(heading, '10.77.0.3', id)) : floating;
+}
+
 /** For clients that take only one address. */
 export const hostFor = (addresses: Addresses, text: string): string =>
   addresses === 'two addresses' ? text.replace('10.77.0.10', 'lockstep.example.org') : text;
@@ -39,9 +46,7 @@ export const mqttJs = (addresses: Addresses, change = (text: string): string => 
   name: `MQTT.js, ${addresses}`,
   roles: BOTH_ROLES,
   files(role, id) {
-    const floating = snippet('MQTT.js', 'mqtt.connect', id);
-    const connect =
-      addresses === 'two addresses' ? withLine(floating, snippet('MQTT.js', '10.77.0.3', id)) : floating;
+    const connect = snippetFor(addresses, 'MQTT.js', 'mqtt.connect', id);
     const work =
       role === 'subscriber'
         ? `client.subscribe('down/#', { qos: 1 }).on('message', (_, payload) => console.log(String(payload)));`
@@ -83,10 +88,60 @@ export const mosquitto = (addresses: Addresses): Device => ({
   name: `mosquitto_sub and mosquitto_pub, ${addresses}`,
   roles: BOTH_ROLES,
   files(role, id) {
-    const heading = 'mosquitto_sub and mosquitto_pub';
-    const lines = snippet(heading, 'readings', id).split('\n');
+    const lines = snippet(MOSQUITTO, 'readings', id).split('\n');
     const line = lines[role === 'subscriber' ? 0 : 1] ?? '';
-    const before = addresses === 'two addresses' ? snippet(heading, 'sysctl', id) : '';
+    const before = addresses === 'two addresses' ? snippet(MOSQUITTO, 'sysctl', id) : '';
     return { 'run.sh': `${before}\n${hostFor(addresses, line.replace('< readings', ''))}` };
+  },
+});
+
+/** The settings of a pair for the clients below. */
+export const AMQP_LISTENER = [
+  'listeners.amqp.enabled=true',
+  'listeners.amqp.host=::',
+  'listeners.amqp.port=5672',
+];
+
+export const rhea = (addresses: Addresses): Device => ({
+  name: `rhea (AMQP), ${addresses}`,
+  roles: BOTH_ROLES,
+  files(role, id) {
+    const work =
+      role === 'subscriber'
+        ? `connection.open_receiver({ name: 'down', source: { address: 'topic://down/#', durable: 2 } })
+             .on('message', ({ message }) => console.log(String(message.body.content)));`
+        : `const sender = connection.open_sender('topic://up/${id}');
+           require('node:readline').createInterface({ input: process.stdin })
+             .on('line', (body) => sender.sendable() && sender.send({ body, durable: true }));`;
+    const imports = `const [net, rhea] = [require('node:net'), require('rhea')];`;
+    const lines = [imports, snippetFor(addresses, 'rhea', 'rhea.connect', id), work];
+    return { 'client.cjs': lines.join('\n'), 'run.sh': '"$NODE" client.cjs' };
+  },
+});
+
+export const proton = (addresses: Addresses): Device => ({
+  name: `Proton for Python (AMQP), ${addresses}`,
+  roles: BOTH_ROLES,
+  files(role, id) {
+    const handler = `import proton.handlers, proton.reactor
+class Handler(proton.handlers.MessagingHandler):
+    def on_message(self, event):
+        print(bytes(event.message.body).decode())
+    def on_timer_task(self, event):
+        if sender.credit > 0:
+            sender.send(proton.Message(body="21.5", durable=True))
+        container.schedule(0.1, self)
+handler = Handler()`;
+    const work =
+      role === 'subscriber'
+        ? `container.create_receiver(connection, "topic://down/#", name="down", options=proton.reactor.DurableSubscription())`
+        : `sender = container.create_sender(connection, "topic://up/${id}")\ncontainer.schedule(0, handler)`;
+    const connect = snippetFor(addresses, 'Qpid Proton for Python', 'Backoff', id);
+    const before = addresses === 'two addresses' ? snippet(MOSQUITTO, 'sysctl', id) : '';
+    return {
+      'client.py': [handler, connect, work, 'container.run()'].join('\n'),
+      // It sends messages of its own, so its input must not fill up.
+      'run.sh': `${before}\n${pythonWithProton()} -u client.py &\ncat > /dev/null`,
+    };
   },
 });

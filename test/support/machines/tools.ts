@@ -19,14 +19,17 @@ export function needPrograms(...programs: readonly string[]): void {
   for (const program of programs) if (spawnSync(program, ['-v']).error !== undefined) throw missing(program);
 }
 
-/** Returns a Python with Eclipse Paho: Debian's own, if the first one in the PATH has none. */
-export function pythonWithPaho(): string {
+/** Returns a Python with this module: Debian's own, if the first one in the PATH does not have it. */
+function pythonWith(module: string, name: string): string {
   const found = ['python3', '/usr/bin/python3'].find(
-    (python) => spawnSync(python, ['-c', 'import paho.mqtt.client']).status === 0,
+    (python) => spawnSync(python, ['-c', `import ${module}`]).status === 0,
   );
-  if (found === undefined) throw missing('Eclipse Paho for Python');
+  if (found === undefined) throw missing(name);
   return found;
 }
+
+export const pythonWithPaho = (): string => pythonWith('paho.mqtt.client', 'Eclipse Paho for Python');
+export const pythonWithProton = (): string => pythonWith('proton', 'Qpid Proton for Python');
 
 /** The library with which a program can have its own hosts file. */
 export function nssWrapper(): string {
