@@ -108,7 +108,7 @@ test(
     for (let n = 0; n < 8; n += 1) await publisher.publishAsync('scans', 'page', { qos: 1 });
     await pair.until('an e-mail', async () => (mail.mails.length > 0 ? true : null));
     expect(mail.mails[0]?.text).toContain(
-      `has 8 messages (32 bytes) queued for client ${JSON.stringify(clientId)}`,
+      `has 8 messages (32 B) queued for client ${JSON.stringify(clientId)}`,
     );
     expect(mail.mails[0]?.to).toMatchObject({ text: 'ops@example.org' });
     expect((await pair.run('log --on', active)).output).toContain('which has been disconnected since');
@@ -118,6 +118,6 @@ test(
     scanner.reconnect();
     await pair.until('the end', async () => (mail.mails.length > 1 ? true : null));
     expect(mail.mails[1]?.subject).toContain('over: ');
-    expect(mail.mails[1]?.text).toContain('has 0 messages (0 bytes) queued for client');
+    expect(mail.mails[1]?.text).toContain('has 0 messages (0 B) queued for client');
   },
 );
