@@ -158,7 +158,8 @@ export class AmqpHandler implements ProtocolHandler {
     };
   }
 
-  #open(open: AmqpOpen): void {
+  /** `isConfirmed`: this server has committed something since the open arrived. */
+  #open(open: AmqpOpen, isConfirmed = false): void {
     const { context, containers } = this.#deps;
     const connection = this.#connection;
     if (!connection.isOpen) return;
@@ -170,6 +171,8 @@ export class AmqpHandler implements ProtocolHandler {
     const admitted = this.#admit(containerId);
     if (admitted.type === 'refused')
       return connection.end(this.#part(partingAfter(CONDITION.unauthorizedAccess, admitted)));
+    // A server that was replaced without noticing can't commit. It would deliver unmarked what the client has seen.
+    if (!isConfirmed) return context.propose({ type: 'barrier' }, () => this.#resumeOpen(open));
     if (!this.#takeContainer(open, containerId, admitted)) return;
     const { identity } = admitted;
     const siblings = (): readonly ConnectedClient[] => containers.of(containerId);
@@ -183,6 +186,11 @@ export class AmqpHandler implements ProtocolHandler {
     context.traffic.connects += 1;
     this.#engine.open(serverOpen(this.#deps.version, this.#deps.peerReference(connection)));
     this.#scheduleHeartbeat();
+  }
+
+  #resumeOpen(open: AmqpOpen): void {
+    this.#open(open, true);
+    this.#connection.read();
   }
 
   /** A client without SASL is anonymous, or has the name of its certificate. Neither check takes time. */
@@ -206,12 +214,8 @@ export class AmqpHandler implements ProtocolHandler {
     findRival()?.connection.readFirst();
     for (let rival = findRival(); rival !== null; rival = findRival()) {
       if (rival.connection.isLeaving) {
-        const retry = (): void => {
-          this.#open(open);
-          this.#connection.read();
-        };
         // By the next turn it is known whether the server is closing all connections.
-        rival.connection.afterClose(() => context.clock.soon(retry));
+        rival.connection.afterClose(() => context.clock.soon(() => this.#resumeOpen(open)));
         return false;
       }
       const isSilent = context.clock.now() - rival.heardAt > context.amqp.idleTimeout;

@@ -41,6 +41,21 @@ test('a silent client is closed after twice the announced time-out, and not befo
   expect(await client.answers(2_000)).toEqual(['close amqp:connection:forced']);
 });
 
+test('a server that may have been replaced answers no open, and so delivers nothing, until it can commit', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('q', 'one');
+  pair.secondary.freeze('process');
+  const client = pair.dial();
+  client.login('ANONYMOUS');
+  client.open({ containerId: 'till' });
+  client.begin();
+  client.flow(client.attach(true, { source: amqpSource({ address: 'q' }) }), 1);
+  expect((await client.answers()).filter((line) => /^(open|transfer)/.test(line))).toEqual([]);
+  pair.secondary.thaw();
+  await client.answers();
+  expect(client.received).toHaveLength(1);
+});
+
 test('a lost socket fails only the oldest message of each consumer, and a switchover none', async () => {
   const pair = await AmqpPair.start();
   for (const queue of ['a', 'b']) await pair.fill(queue, '1', '2');
