@@ -9,6 +9,7 @@ import {
   DEAD_LETTER_SETTINGS,
   type DeadLetter,
   deadLetterQueueOf,
+  type FailedMessage,
   isDeadLetterQueue,
 } from './operations/dead-letters.ts';
 import { type DeclaredQueue, readerClientId } from './operations/declared-queue.ts';
@@ -204,15 +205,16 @@ export class DeclaredQueues {
     return true;
   }
 
-  #addDeadLetters(deadLetters: readonly Message[], letter: DeadLetter, opId: OpId): void {
+  #addDeadLetters(deadLetters: readonly FailedMessage[], letter: DeadLetter, opId: OpId): void {
     if (deadLetters.length === 0) return;
     const deadLetterQueue = deadLetterQueueOf(letter.queue);
     if (this.get(deadLetterQueue) === null)
       this.declare({ name: deadLetterQueue, settings: DEAD_LETTER_SETTINGS }, opId);
-    for (const [n, message] of deadLetters.entries())
+    for (const [n, { message, annotations }] of deadLetters.entries())
       this.#add(
         deadLetterQueue,
         new Message({ seq: opId.seq, index: opId.index + n }, asDeadLetter(message.content, letter)),
+        annotations,
       );
   }
 
@@ -253,22 +255,22 @@ export class DeclaredQueues {
     this.#sorted = null;
   }
 
-  #add(name: string, message: Message): void {
+  #add(name: string, message: Message, annotations: Uint8Array | null = null): void {
     const reader = this.#readerOf(name);
     if (reader !== null) this.#state.router.send(reader, message);
-    else this.#state.groups.queue(name)?.route(message);
+    else this.#state.groups.queue(name)?.route(message, annotations);
   }
 
   /**
    * Takes a message out of a queue that the server reads. If the other system may have it with QoS 2, its packet
    * identifier must still be released.
    */
-  #removeForDeadLetter(reader: Session, number: number): readonly Message[] {
+  #removeForDeadLetter(reader: Session, number: number): readonly FailedMessage[] {
     const queued = reader.queue.get(number);
     if (queued === null) return [];
     if (number < reader.qos2.assignedThrough) this.#state.sessions.settle(reader, number);
     else reader.queue.remove(number);
-    return [queued.message];
+    return [{ message: queued.message, annotations: null }];
   }
 
   #subscribeFilters(reader: Session, { settings }: DeclaredQueue): void {

@@ -61,9 +61,9 @@ export interface Transaction {
   send(submission: Submission): void;
   /** These are like the methods of `QueueConsumer`, but take effect with the commit. */
   acknowledge(unacked: UnackedDelivery): void;
-  reject(unacked: UnackedDelivery, why: string): void;
+  reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void;
   /** `why`: as in `QueueConsumer.fail`. Null is also for a release. */
-  fail(unacked: UnackedDelivery, why: string | null): void;
+  fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void;
   /**
    * Proposes one operation. If it is rejected, the transaction is rolled back. `done` is immediate if nothing
    * must be replicated; call `deliverReady` then.
@@ -89,7 +89,7 @@ export interface Destinations {
   openTemporary(owner: DestinationOwner, previous: string | null, callbacks: OpenCallbacks): void;
   /** Call this before `consume` and `consumeTopic`. Returns null if the selectors of the pair have space for this one. */
   admitSelector(text: string | null): DestinationRefusal | null;
-  /** The same before `QueueConsumer.fail` with annotations of this size. */
+  /** The same before an outcome with annotations of this size. */
   admitAnnotations(bytes: number): DestinationRefusal | null;
   /** The owner of a temporary queue; null if there is no such queue. Only the owner may consume. */
   ownerOf(name: string): DestinationOwner | null;

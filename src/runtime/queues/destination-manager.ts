@@ -334,8 +334,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       },
       send: (submission) => open.send(submission),
       acknowledge: (unacked) => open.acknowledge(unacked),
-      reject: (unacked, why) => open.reject(unacked, why),
-      fail: (unacked, why) => open.fail(unacked, why),
+      reject: (...outcome) => open.reject(...outcome),
+      fail: (...outcome) => open.fail(...outcome),
       commit: (sender, done) => this.#commit(open, sender, done),
       rollback: () => open.rollback(),
     };

@@ -130,12 +130,11 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void {
-    if (unacked.stage === 'lent')
-      unacked.owner.requeue(unacked, why, annotations && Buffer.from(annotations));
+    if (unacked.stage === 'lent') unacked.owner.requeue(unacked, why, annotations);
   }
 
-  reject(unacked: UnackedDelivery, why: string): void {
-    if (unacked.stage === 'lent') unacked.owner.refuse(unacked, why);
+  reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
+    if (unacked.stage === 'lent') unacked.owner.refuse(unacked, why, annotations);
   }
 
   expire(unacked: UnackedDelivery): void {

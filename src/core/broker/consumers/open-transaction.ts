@@ -7,7 +7,9 @@ import { DurableQueue } from '../queues/durable-queue.ts';
 import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
 type Outcome = Readonly<
-  { type: 'acknowledge' } | { type: 'reject'; why: string } | { type: 'fail'; why: string | null }
+  | { type: 'acknowledge' }
+  | { type: 'reject'; why: string; annotations: Uint8Array | undefined }
+  | { type: 'fail'; why: string | null; annotations: Uint8Array | undefined }
 >;
 
 const ACKNOWLEDGE: Outcome = { type: 'acknowledge' };
@@ -28,12 +30,12 @@ export class OpenTransaction {
     this.#add(unacked, ACKNOWLEDGE);
   }
 
-  reject(unacked: UnackedDelivery, why: string): void {
-    this.#add(unacked, { type: 'reject', why });
+  reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
+    this.#add(unacked, { type: 'reject', why, annotations });
   }
 
-  fail(unacked: UnackedDelivery, why: string | null): void {
-    this.#add(unacked, { type: 'fail', why });
+  fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void {
+    this.#add(unacked, { type: 'fail', why, annotations });
   }
 
   /**
@@ -51,7 +53,13 @@ export class OpenTransaction {
         source: { queue },
       } = unacked;
       if (!(queue instanceof DurableQueue)) continue;
-      if (outcome.type === 'reject') rejects.push({ queue: queue.opId, numbers: [number], why: outcome.why });
+      if (outcome.type === 'reject')
+        rejects.push({
+          queue: queue.opId,
+          numbers: [number],
+          why: outcome.why,
+          annotations: outcome.annotations,
+        });
       if (outcome.type !== 'acknowledge') continue;
       const numbers = settled.get(queue) ?? [];
       numbers.push(number);
@@ -72,11 +80,11 @@ export class OpenTransaction {
       const { owner } = unacked;
       if (!unacked.isQueued) unacked.finish();
       else if (outcome.type === 'acknowledge') owner.settle(unacked);
-      else if (outcome.type === 'fail') owner.requeue(unacked, outcome.why);
+      else if (outcome.type === 'fail') owner.requeue(unacked, outcome.why, outcome.annotations);
       else if (unacked.member.isAttached || !(unacked.source.queue instanceof DurableQueue))
-        owner.refuse(unacked, outcome.why);
+        owner.refuse(unacked, outcome.why, outcome.annotations);
       // A rejected dead letter stays with its consumer only until that closes.
-      else owner.requeue(unacked, null);
+      else owner.requeue(unacked, null, outcome.annotations);
     }
   }
 

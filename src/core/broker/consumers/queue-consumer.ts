@@ -37,13 +37,13 @@ export type ConsumedMessage = Readonly<{
   message: Message;
   /** Its failures, including uncommitted ones; at least 1 if it may have been delivered before. */
   deliveryCount: number;
-  /** The bytes that were last given to `fail`; null if none were. */
+  /** The bytes that were last given to `fail` or `reject`; null if none were. */
   annotations: Uint8Array | null;
   /** Names the delivery in its outcome; null unless the mode is `acknowledge`. */
   unacked: UnackedDelivery | null;
 }>;
 
-/** Maximum size of the annotations that `fail` stores. */
+/** Maximum size of the annotations that `fail` and `reject` store. */
 export const ANNOTATIONS_BYTES_MAX = 4096;
 
 /**
@@ -77,10 +77,11 @@ export interface QueueConsumer {
   /**
    * Requeues the message. `why`: how it failed, which is counted and may make it a dead letter; null: it did not fail.
    * `annotations` replace those of the message on both servers, so merge them with `ConsumedMessage.annotations` first.
+   * They stay with it as a dead letter. The bytes must not change afterwards.
    */
   fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void;
-  /** Makes the message a dead letter. A dead letter stays with the consumer until it closes. */
-  reject(unacked: UnackedDelivery, why: string): void;
+  /** Makes the message a dead letter; `annotations` as for `fail`. A dead letter stays with the consumer until it closes. */
+  reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void;
   /** Drops a message that has expired at the client, and counts it. A dead letter stays, as with `reject`. */
   expire(unacked: UnackedDelivery): void;
   /** Can be repeated. When a connection ends, close its consumers before you roll back its transactions. */

@@ -19,7 +19,7 @@
 import { assert, required } from '../../../base/index.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { StoredQueue } from '../checkpoint/keys.ts';
-import { isDeadLetterQueue } from '../operations/dead-letters.ts';
+import { isDeadLetterQueue, type FailedMessage } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { deliveryOf } from '../operations/delivery.ts';
 import { type Message, NO_OP_ID, type OpId } from '../operations/message.ts';
@@ -184,12 +184,17 @@ export class Group implements DispatchableGroup {
    * Handles messages that a reader could not process. Returns those that no reader may get any more, which have
    * left the queue. Called when the operation is committed.
    */
-  applyFail(numbers: readonly number[], isFinal: boolean): Message[] {
+  applyFail(numbers: readonly number[], isFinal: boolean): FailedMessage[] {
     return this.#removeFailed(numbers, (durable, number) => isFinal || durable.recordFailure(number));
   }
 
   /** The same for the operation `requeue`. */
-  applyRequeue({ numbers, isCounted, isFinal, annotations }: Extract<Op, { type: 'requeue' }>): Message[] {
+  applyRequeue({
+    numbers,
+    isCounted,
+    isFinal,
+    annotations,
+  }: Extract<Op, { type: 'requeue' }>): FailedMessage[] {
     const declared = required(this.declared, 'the settings of the queue whose messages have failed');
     return this.#removeFailed(numbers, (durable, number) => {
       if (isCounted || annotations !== undefined)
@@ -222,8 +227,8 @@ export class Group implements DispatchableGroup {
     return durable !== null && message.qos !== 0 && isFullFor(durable.queue, durable.bounds, message);
   }
 
-  /** Queues or passes on a message for one of the members. */
-  route(message: Message): void {
+  /** Queues or passes on a message for one of the members. `annotations`: those that a dead letter brings along. */
+  route(message: Message, annotations: Uint8Array | null = null): void {
     const { declared } = this;
     const qos = declared?.settings.qos ?? (this.#isForConsumers ? 1 : message.qos);
     const isWanted =
@@ -245,6 +250,7 @@ export class Group implements DispatchableGroup {
     const { hasSpace, dropped } = makeSpace(message, target, (number) => discard(source, number));
     if (dropped > 0) this.countDropped(message, dropped);
     if (hasSpace) (durable ?? source).add(message, qos);
+    if (hasSpace && annotations !== null) durable?.failures.add(durable.queue.next - 1, 0, annotations);
     this.dispatcher.onMessageAdded();
   }
 
@@ -348,14 +354,14 @@ export class Group implements DispatchableGroup {
   #removeFailed(
     numbers: readonly number[],
     isLast: (durable: DurableGroup, number: number) => boolean,
-  ): Message[] {
+  ): FailedMessage[] {
     const durable = required(this.#durable, 'the queue whose messages have failed');
-    const deadLetters: Message[] = [];
+    const deadLetters: FailedMessage[] = [];
     for (const number of numbers) {
       const queued = durable.queue.get(number);
       if (queued === null || !isLast(durable, number)) continue;
+      deadLetters.push({ message: queued.message, annotations: durable.annotationsOf(number) });
       discard(durable.source, number);
-      deadLetters.push(queued.message);
     }
     this.dispatcher.onMessageAdded();
     return deadLetters;

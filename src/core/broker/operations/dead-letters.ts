@@ -4,7 +4,7 @@
  * `DeclaredQueues` moves it there.
  */
 import type { QueueSettings } from './declared-queue.ts';
-import type { MessageContent } from './message.ts';
+import type { Message, MessageContent } from './message.ts';
 import { userProperty, withUserProperties } from './user-properties.ts';
 
 /** The queue for messages of the queue `name` that could not be processed. */
@@ -19,6 +19,9 @@ export const DEAD_LETTER_SETTINGS: QueueSettings = {
   bounds: { messages: 1_000_000, bytes: 1024 ** 3, whenFull: 'dropOldest' },
   failuresMax: 0,
 };
+
+/** A message that has left its queue to become a dead letter, with the annotations that consumers have added. */
+export type FailedMessage = Readonly<{ message: Message; annotations: Uint8Array | null }>;
 
 export type DeadLetter = Readonly<{ queue: string; why: string; at: number }>;
 

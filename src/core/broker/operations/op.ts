@@ -181,7 +181,7 @@ export type Op = Readonly<
    * A reader has given these messages back to a declared queue that clients read. `queue`: its `opId`. They keep their
    * position; the active server makes them available without waiting for this operation. `isCounted`: each has failed
    * once more, and becomes a dead letter if that is too often. `isFinal`: they become dead letters now. Messages that
-   * are dead letters already stay. `annotations`: replace those that are kept with each message.
+   * are dead letters already stay. `annotations`: replace those that are kept with each message, also as a dead letter.
    */
   | {
       type: 'requeue';

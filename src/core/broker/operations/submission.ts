@@ -11,6 +11,7 @@ import {
   writeNumbers,
 } from './content-codec.ts';
 import type { MessageContent, OpId } from './message.ts';
+import { decodeOptionalFields, encodeOptionalFields } from './optional-fields.ts';
 
 /** The connection that sends messages. */
 export type Sender = Readonly<{
@@ -59,11 +60,11 @@ export type SubmitOutcome = Readonly<
 /** Messages of a declared queue. `queue`: its op ID. */
 export type QueuedNumbers = Readonly<{ queue: OpId; numbers: readonly number[] }>;
 
-/** `settles`: messages to remove. `rejects`: messages that become dead letters. */
+/** `settles`: messages to remove. `rejects`: messages that become dead letters, as with the operation `requeue`. */
 export type TransactedWork = Readonly<{
   sends: readonly Submission[];
   settles: readonly QueuedNumbers[];
-  rejects: readonly (QueuedNumbers & Readonly<{ why: string }>)[];
+  rejects: readonly (QueuedNumbers & Readonly<{ why: string; annotations?: Uint8Array | undefined }>)[];
 }>;
 
 /** Writes container, u64 connection, u32 window. */
@@ -92,7 +93,10 @@ export function decodeSubmission(reader: ByteReader): Submission {
   return { content, duplicateId: { kind: kind === RESEND ? 'resend' : 'explicit', text: reader.text() } };
 }
 
-/** Writes the lists of submissions, of settles (op ID, list of u64 numbers), and of rejects (the same, why). */
+/**
+ * Writes the lists of submissions, of settles (op ID, list of u64 numbers), and of rejects (the same, why, optional
+ * fields; 1: annotations).
+ */
 export function encodeWork(writer: ByteWriter, { sends, settles, rejects }: TransactedWork): void {
   const writeQueued = ({ queue, numbers }: QueuedNumbers): void => {
     encodeOpId(writer, queue);
@@ -102,7 +106,7 @@ export function encodeWork(writer: ByteWriter, { sends, settles, rejects }: Tran
   writeList(writer, settles, writeQueued);
   writeList(writer, rejects, (reject) => {
     writeQueued(reject);
-    writer.text(reject.why);
+    encodeOptionalFields(writer.text(reject.why), [reject.annotations]);
   });
 }
 
@@ -111,7 +115,11 @@ export function decodeWork(reader: ByteReader): TransactedWork {
   return {
     sends: readList(reader, () => decodeSubmission(reader)),
     settles: readList(reader, readQueued),
-    rejects: readList(reader, () => ({ ...readQueued(), why: reader.text() })),
+    rejects: readList(reader, () => ({
+      ...readQueued(),
+      why: reader.text(),
+      annotations: decodeOptionalFields(reader, 1)[0],
+    })),
   };
 }
 

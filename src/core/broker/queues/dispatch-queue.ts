@@ -17,7 +17,7 @@ const [FEW_CURSORS, RANGES_MAX] = [16, 16_384] as const;
 
 type Dispatched = Readonly<{ number: number; member: Owner; stage: string }>;
 
-/** A message of `source` that no member has. `history`: null if it was never sent to a member. */
+/** A message of `source` that no member has. `history`: null if no member has had it, even before it was a dead letter. */
 export type AvailableMessage<Unacked extends Dispatched> = Readonly<{
   source: DispatchQueue<Unacked>;
   cursor: Cursor;
@@ -227,11 +227,12 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   #historyOf(number: number): DeliveryHistory | null {
     const returned = this.#returned.size === 0 ? undefined : this.#returned.get(number);
     const wasSent = number < (this.#maybeSentThrough ?? 0);
-    if (returned === undefined && !wasSent) return null;
+    const annotations = returned?.annotations ?? this.#stored?.annotationsOf(number) ?? null;
+    if (returned === undefined && !wasSent && annotations === null) return null;
     const least = wasSent || returned?.isRedelivery === true ? 1 : 0;
     return {
       count: Math.max(least, returned?.failures ?? 0, this.#stored?.failuresOf(number) ?? 0),
-      annotations: returned?.annotations ?? this.#stored?.annotationsOf(number) ?? null,
+      annotations,
     };
   }
 }

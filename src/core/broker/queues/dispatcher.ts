@@ -182,8 +182,8 @@ export class Dispatcher implements DeliveryOwner {
     else this.#context.hasOps(this);
   }
 
-  refuse(unacked: UnackedDelivery, why: string): void {
-    this.#settlements.refuse(unacked, why);
+  refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
+    this.#settlements.refuse(unacked, why, annotations);
     this.#context.busy(this);
   }
 

@@ -73,8 +73,9 @@ export class Settlements {
   }
 
   /** See `DeliveryOwner.refuse`. */
-  refuse(unacked: UnackedDelivery, why: string): void {
+  refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
     if (!this.#isDeclared(unacked)) return this.settle(unacked);
+    this.#annotate(unacked, annotations);
     if (!this.isDeadLetterQueue && unacked.finish())
       this.#failures.add(unacked.number, { why, isCounted: true, isFinal: true });
   }
@@ -89,10 +90,8 @@ export class Settlements {
   requeue(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void {
     if (!unacked.finish() || !unacked.isQueued) return;
     const { source, number } = unacked;
-    if (annotations !== undefined) source.annotate(number, annotations);
-    if (why !== null && this.#reportFailure(unacked, why, annotations)) return;
-    if (why === null && annotations !== undefined && this.#isDeclared(unacked))
-      this.#failures.add(number, { why: '', isCounted: false, isFinal: false, annotations });
+    this.#annotate(unacked, annotations);
+    if (why !== null && this.#reportFailure(unacked, why)) return;
     source.requeue([{ number, isRedelivery: why !== null }]);
   }
 
@@ -124,15 +123,22 @@ export class Settlements {
     return this.#group.declared !== null && source === this.#group.durable?.source;
   }
 
+  #annotate(unacked: UnackedDelivery, annotations: Uint8Array | undefined): void {
+    if (annotations === undefined || !unacked.isQueued) return;
+    unacked.source.annotate(unacked.number, annotations);
+    if (this.#isDeclared(unacked))
+      this.#failures.add(unacked.number, { why: '', isCounted: false, isFinal: false, annotations });
+  }
+
   /** Returns true if the message has failed for the last time. It then stays unacked until it is a dead letter. */
-  #reportFailure(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): boolean {
+  #reportFailure(unacked: UnackedDelivery, why: string): boolean {
     const { source, number } = unacked;
     if (!unacked.isQueued || !source.isScheduled) return false;
     const failures = source.countFailure(number);
     const { declared } = this.#group;
     if (declared !== null) {
       const isFinal = hasFailedTooOften(declared, failures);
-      this.#failures.add(number, { why, isCounted: true, isFinal, annotations });
+      this.#failures.add(number, { why, isCounted: true, isFinal });
       return isFinal;
     }
     if (failures < LOCAL_FAILURES_MAX) return false;

@@ -54,7 +54,7 @@ export interface DeliveryOwner {
    * Settles a message that the member has refused. A declared queue keeps it as a dead letter. If it is one already,
    * it stays with the member until the connection ends.
    */
-  refuse(unacked: UnackedDelivery, why: string): void;
+  refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void;
   /** Settles a message that has expired at the member. A dead letter stays, as with `refuse`. */
   expire(unacked: UnackedDelivery): void;
   /**

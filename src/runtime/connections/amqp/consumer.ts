@@ -45,7 +45,6 @@ const ANNOTATIONS_TOO_LONG = `they would have more than ${ANNOTATIONS_BYTES_MAX}
 /** The encoded size of the annotations of an outcome, which may be that of thousands of messages. */
 const sizesOfAdded = new WeakMap<AmqpFields, number>();
 
-const FAILED = 'its consumers could not process it';
 const REQUEUED: AmqpOutcome = {
   type: 'modified',
   isFailed: true,
@@ -260,16 +259,10 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     if (consumer === null) return;
     if (outcome.type === 'accepted') return consumer.acknowledge(unacked);
     if (this.#hasExpired(acquired, outcome)) return consumer.expire(unacked);
-    const rejection = rejectionOf(outcome);
-    if (rejection !== null) {
-      if (hasAnnotations(outcome))
-        this.#warnOfAnnotations('it has become a dead letter. Use the error of `rejected`');
-      return consumer.reject(unacked, rejection);
-    }
-    if (outcome.type !== 'modified') return consumer.release(unacked);
-    const annotations = this.#annotate(acquired.annotations, outcome.annotations);
-    if (outcome.isFailed || annotations !== undefined)
-      consumer.fail(unacked, outcome.isFailed ? FAILED : null, annotations);
+    const [rejection, failure] = [rejectionOf(outcome), failureOf(outcome)];
+    const annotations = this.#annotate(acquired, outcome);
+    if (rejection !== null) consumer.reject(unacked, rejection, annotations);
+    else if (failure !== null || annotations !== undefined) consumer.fail(unacked, failure, annotations);
     else consumer.release(unacked);
   }
 
@@ -282,24 +275,21 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   }
 
   /** Returns the annotations to store. AMQP can't refuse an outcome, so at a limit it applies without them. */
-  #annotate(stored: Uint8Array | null, added: AmqpFields): Uint8Array | undefined {
-    if (added.size === 0) return undefined;
+  #annotate({ annotations: stored }: Acquired, outcome: AmqpOutcome): Uint8Array | undefined {
+    if (outcome.type !== 'modified' || outcome.annotations.size === 0) return undefined;
+    const added = outcome.annotations;
     const size = sizesOfAdded.get(added) ?? mergeAnnotations(null, added)?.length ?? Infinity;
     sizesOfAdded.set(added, size);
     let why = ANNOTATIONS_TOO_LONG;
     if (size <= ANNOTATIONS_BYTES_MAX) {
       const refused = this.#host.context.destinations().admitAnnotations(size + (stored?.length ?? 0));
       const merged = refused === null ? mergeAnnotations(stored, added) : null;
-      if (merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX) return merged;
+      if (merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX) return Buffer.from(merged);
       if (refused !== null) why = refused.text;
     }
-    this.#warnOfAnnotations(why);
-    return undefined;
-  }
-
-  #warnOfAnnotations(why: string): void {
     const text = amqpConnectionErrors.LS_AMQP_ANNOTATIONS(why);
     this.#host.context.warn(this.#host.connection, { code: 'LS_AMQP_ANNOTATIONS', text });
+    return undefined;
   }
 
   /** Qpid JMS reports an expired message in the same way as one that it can't read. */
@@ -308,18 +298,19 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     return expiresAt <= this.#host.context.pairClock.now() + EXPIRY_TOLERANCE_MS;
   }
 
-  #transact(delivery: OutgoingDelivery<Sent>, { unacked }: Acquired, outcome: AmqpOutcome, id: Buffer): void {
+  #transact(delivery: OutgoingDelivery<Sent>, acquired: Acquired, outcome: AmqpOutcome, id: Buffer): void {
     const { link } = this;
+    const { unacked } = acquired;
     this.#isTransacted = true;
     const transaction = this.#transactions.find(id);
     if (transaction === null) return link.close(this.#host.report(UNKNOWN_TRANSACTION));
-    if (hasAnnotations(outcome))
-      this.#warnOfAnnotations('the outcome is part of a transaction. Send it outside');
+    const [rejection, failure] = [rejectionOf(outcome), failureOf(outcome)];
+    const merged = this.#annotate(acquired, outcome);
+    const annotations = merged !== undefined && transaction.reserve(merged.length) ? merged : undefined;
     const addTo = (work: Transaction): void => {
-      const rejection = rejectionOf(outcome);
       if (outcome.type === 'accepted') work.acknowledge(unacked);
-      else if (rejection !== null) work.reject(unacked, rejection);
-      else work.fail(unacked, outcome.type === 'modified' && outcome.isFailed ? FAILED : null);
+      else if (rejection !== null) work.reject(unacked, rejection, annotations);
+      else work.fail(unacked, failure, annotations);
     };
     if (delivery.isSettled) return transaction.addSettled(addTo);
     transaction.addUnsettled({
@@ -332,8 +323,9 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
 
 const sizeOf = (parts: readonly Buffer[]): number => parts.reduce((sum, { length }) => sum + length, 0);
 
-const hasAnnotations = (outcome: AmqpOutcome): boolean =>
-  outcome.type === 'modified' && outcome.annotations.size > 0;
+/** Returns why the outcome counts as a failure; null if it does not. */
+const failureOf = (outcome: AmqpOutcome): string | null =>
+  outcome.type === 'modified' && outcome.isFailed ? 'its consumers could not process it' : null;
 
 /** Returns why the outcome makes the message a dead letter; null if it does not. */
 function rejectionOf(outcome: AmqpOutcome): string | null {

@@ -48,15 +48,10 @@ export class ClientTransaction {
   /** Returns null if the message is part of the transaction, otherwise why that has failed. */
   send({ content, duplicateId }: Submission): Refusal | null {
     if (!this.#admit()) return this.#failure;
-    const { budget, context } = this.#host;
     const { payload, properties, address, header } = content;
     const texts = address + (duplicateId?.text ?? '') + (header?.groupId ?? '');
     const bytes = payload.length + properties.length + Buffer.byteLength(texts) + MESSAGE_BYTES;
-    const max = context.amqp.transactionSizeMax;
-    const limit = this.#bytes + bytes > max ? `amqp.transactionSizeMax is ${max}` : budget.take(bytes);
-    if (limit !== null)
-      return this.fail(overLimit(`its messages have too many bytes: ${limit}. Commit more often`));
-    this.#bytes += bytes;
+    if (!this.reserve(bytes)) return this.#failure;
     // A view would keep all bytes that arrived with it in memory.
     const isView = payload.length * 2 < payload.buffer.byteLength;
     this.#work.send({
@@ -64,6 +59,17 @@ export class ClientTransaction {
       duplicateId,
     });
     return null;
+  }
+
+  /** Counts the memory for a message or for annotations. Returns false if the transaction has failed. */
+  reserve(bytes: number): boolean {
+    if (this.#failure !== null) return false;
+    const { budget, context } = this.#host;
+    const max = context.amqp.transactionSizeMax;
+    const limit = this.#bytes + bytes > max ? `amqp.transactionSizeMax is ${max}` : budget.take(bytes);
+    if (limit === null) this.#bytes += bytes;
+    else this.fail(overLimit(`its messages have too many bytes: ${limit}. Commit more often`));
+    return limit === null;
   }
 
   /** Adds an outcome that the client has settled. */

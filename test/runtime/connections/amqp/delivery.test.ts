@@ -8,6 +8,7 @@ import {
   amqpTarget,
   encodeTransactionRequest,
   RELEASED,
+  type AmqpFields,
   type AmqpOutcome,
 } from '../../../../src/core/amqp/index.ts';
 import type { DeclaredQueue } from '../../../../src/core/broker/index.ts';
@@ -159,20 +160,54 @@ test('trap 6: a message that a client releases again and again becomes a dead le
   expect(client.bodies).toHaveLength(39);
 });
 
-test('annotations of `modified` stay with the message through a failover', async () => {
-  const pair = await AmqpPair.start();
-  await pair.fill('queue://q', '1');
-  const before = await pair.connect();
-  await before.consume('queue://q');
-  before.dispose(0, modified(true, false, new Map([['x-opt-step', amqp.int(2)]])));
-  await before.answers();
+const step = (number: number): AmqpFields => new Map([[`x-opt-step-${number}`, amqp.int(number)]]);
+
+/** Returns the numbers of the steps in the annotations of the first message, as a new client gets it after a takeover. */
+async function stepsAfterTakeover(pair: AmqpPair, address: string): Promise<unknown[]> {
   await pair.takeOver('switchover');
   const client = await pair.connect();
-  await client.consume('queue://q');
-  expect(client.received[0]?.message['message_annotations']).toEqual({
-    'x-opt-jms-msg-type': 5,
-    'x-opt-step': 2,
-  });
+  await client.consume(address);
+  const annotations = Object.entries(client.received[0]?.message['message_annotations'] as object);
+  expect(annotations).toContainEqual(['x-opt-jms-msg-type', 5]);
+  return annotations.filter(([key]) => key.startsWith('x-opt-step')).map(([, value]): unknown => value);
+}
+
+test.each([
+  ['outside a transaction', null, false, 'q', [1, 2]],
+  ['in a transaction', 'commit', false, 'q', [1, 2]],
+  ['in a transaction that is rolled back', 'rollback', false, 'q', [1]],
+  ['with undeliverable-here', null, true, 'DLQ.q', [1, 2]],
+  ['with undeliverable-here in a transaction', 'commit', true, 'DLQ.q', [1, 2]],
+  ['with undeliverable-here in a transaction that is rolled back', 'rollback', true, 'q', [1]],
+] as const)(
+  'the other server has the annotations of `modified`: %s',
+  async (_, end, isUndeliverable, queue, steps) => {
+    const pair = await AmqpPair.start();
+    await pair.fill('q', 'm');
+    const client = await pair.connect();
+    await client.consume('q');
+    client.dispose(0, modified(true, false, step(1)));
+    const [transactionId, outcome] = [await client.declare(), modified(true, isUndeliverable, step(2))];
+    client.dispose(1, end === null ? outcome : inTransaction(transactionId, outcome));
+    client.discharge(transactionId, end ?? 'commit');
+    await client.answers();
+    expect(await stepsAfterTakeover(pair, queue)).toEqual(steps);
+  },
+);
+
+test('a message that has failed too often keeps its annotations, and as a dead letter it takes more', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('q', 'm');
+  const client = await pair.connect();
+  client.onMessage = ({ id }) => client.dispose(id, modified(true, false, step(1)));
+  await client.consume('q');
+  await pair.until(() => pair.lengthOf('DLQ.q') === 1, 10_000);
+  client.onMessage = ({ id }) => client.dispose(id, modified(true, true, step(2)));
+  await client.consume('DLQ.q');
+  expect(await stepsAfterTakeover(pair, 'DLQ.q')).toEqual([1, 2]);
+  expect(pair.server.broker.groupDispatch.sizeOf('annotations')).toBeGreaterThan(0);
+  await pair.commit({ type: 'endQueue', name: 'DLQ.q' });
+  expect(pair.server.broker.groupDispatch.sizeOf('annotations')).toBe(0);
 });
 
 test('a settlement in mode second, and a presettled message, wait until the removal is committed (Ack)', async () => {

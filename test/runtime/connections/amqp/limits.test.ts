@@ -133,24 +133,16 @@ test('above a limit for annotations, a message returns without them, and the log
   expect(pair.said('were not stored, because they would have more than 4096 bytes')).toBe(true);
 });
 
-test('in a transaction and for a dead letter, an outcome applies without its annotations, and the log shows why', async () => {
-  const pair = await AmqpPair.start();
-  await pair.fill('q', 'm');
+test('annotations count towards the size of a transaction', async () => {
+  const pair = await AmqpPair.start({ amqp: { transactionSizeMax: 5_000 } });
+  await pair.fill('q', '1', '2');
   const client = await pair.connect();
   await client.consume('q');
-  const [transactionId, note] = [await client.declare(), new Map([['x-opt-note', 'why']])];
-  client.dispose(0, inTransaction(transactionId, modified(true, false, note)));
+  const [transactionId, note] = [await client.declare(), new Map([['x-opt-note', 'n'.repeat(3_000)]])];
+  for (const id of [0, 1]) client.dispose(id, inTransaction(transactionId, modified(false, true, note)));
   client.discharge(transactionId, 'commit');
-  expect(await client.answers()).toContain('transfer h0 #1 "m" delivery-count=1');
-  expect(pair.said('not stored, because the outcome is part of a transaction')).toBe(true);
-  // The log shows one line for each code in this time.
-  await pair.run(60_000);
-  client.dispose(1, modified(true, true, note));
-  await client.answers();
-  expect([pair.lengthOf('DLQ.q'), pair.said('not stored, because it has become a dead letter')]).toEqual([
-    1,
-    true,
-  ]);
+  expect((await client.answers()).join()).toContain('rejected');
+  expect([pair.said('amqp.transactionSizeMax is 5000'), pair.lengthOf('q')]).toEqual([true, 2]);
 });
 
 test('the consumers of a client that does not read hold 64 MiB, and get the rest when it reads', async () => {
