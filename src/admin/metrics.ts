@@ -3,7 +3,7 @@
  * dashboard and the alerts are made from it. Labels never contain a client, a topic or a user, so that their number
  * does not grow with the plant.
  */
-import { DROP_REASONS, SUBSCRIPTION_DROPS } from '../core/broker/index.ts';
+import { dropReasonsOf } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type { ServerStatus } from './status.ts';
 import { collectsNothing, verdict, type DropReport } from '../core/verdict/index.ts';
@@ -98,13 +98,9 @@ const perRow =
     (serves(status.state) ? (rowsOf(status) ?? []) : []).flatMap((row): Sample[] => {
       const [found, labels] = [value(row, now), { [label]: row.name }];
       if (typeof found === 'number') return [[labels, found]];
-      // Only subscriptions have selectors, and only the rows of `dropAccounts` count the end of a queue.
-      const reasons = DROP_REASONS.filter((reason) =>
-        reason === 'selectors'
-          ? row.name.startsWith(SUBSCRIPTION_DROPS)
-          : (reason !== 'abandoned' && reason !== 'deleted') || row.name.endsWith('#'),
-      );
-      return found === null ? [] : reasons.map((reason) => [{ ...labels, reason }, found[reason] ?? 0]);
+      return found === null
+        ? []
+        : dropReasonsOf(row.name).map((reason) => [{ ...labels, reason }, found[reason] ?? 0]);
     });
 
 /** Metrics of each queue that clients share. */

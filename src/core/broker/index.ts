@@ -73,6 +73,7 @@ export { isPartOfReplay, type RetainedReplay } from './retained/retained-replays
 export { type RetainedBounds, type RetainedCandidate } from './retained/retained-store.ts';
 export {
   DROP_REASONS,
+  dropReasonsOf,
   NO_DROPS,
   SUBSCRIPTION_DROPS,
   totalOf,

@@ -1,20 +1,15 @@
 /** Implements `Destinations` on the active server, and knows which links use which queue. */
-import { assert, isTopicFilter } from '../../base/index.ts';
+import { isTopicFilter } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isDeadLetterQueue,
   isInternalAddress,
   isSameQueue,
   isSameSelection,
-  MESSAGE_GONE,
-  OpenTransaction,
   queueAddress,
-  SELECTOR_STEPS_MAX,
   selectorFrom,
-  TRANSACTION_COPIES_MAX,
   type ConsumerOptions,
   type DeclaredQueueView,
-  type OpOutcome,
   type QueueConsumer,
   type Sender,
   type Submission,
@@ -34,6 +29,7 @@ import {
   type TopicSelection,
   type Transaction,
 } from '../connections/index.ts';
+import { BrokerTransaction, submitOutcomeOf } from './broker-transaction.ts';
 import {
   automaticQueue,
   dropAccountOf,
@@ -72,8 +68,6 @@ const LIMITS = {
   subscription: ['durable subscriptions', 'subscriptionsMax'],
   temporary: ['temporary queues and topics', 'temporaryMax'],
 } as const;
-
-const NOTHING_TO_COMMIT: SubmitOutcome = { type: 'accepted', duplicates: 0 };
 
 export class DestinationManager implements Destinations, BrokerPlugin {
   readonly #deps: DestinationManagerDeps;
@@ -327,46 +321,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   beginTransaction(): Transaction {
-    const open = new OpenTransaction();
-    return {
-      get size() {
-        return open.size;
-      },
-      send: (submission) => open.send(submission),
-      acknowledge: (unacked) => open.acknowledge(unacked),
-      reject: (...outcome) => open.reject(...outcome),
-      fail: (...outcome) => open.fail(...outcome),
-      commit: (sender, done) => this.#commit(open, sender, done),
-      rollback: () => open.rollback(),
-    };
-  }
-
-  #commit(open: OpenTransaction, sender: Sender, done: (outcome: SubmitOutcome) => void): void {
-    const { propose, pairClock } = this.#context;
-    const finish = (outcome: SubmitOutcome): void => {
-      if (outcome.type === 'accepted') open.committed();
-      else open.rollback();
-      done(outcome);
-    };
-    const work = open.prepare();
-    if (work === null) return finish(MESSAGE_GONE);
-    if (work.sends.length + work.settles.length + work.rejects.length === 0) return finish(NOTHING_TO_COMMIT);
-    const why = this.#exceededLimit(work.sends);
-    if (why !== null) return finish({ type: 'rejected', why, address: '' });
-    propose({ type: 'transact', sender, at: pairClock.now(), ...work }, (result) =>
-      finish(submitOutcomeOf(result)),
-    );
-  }
-
-  #exceededLimit(sends: readonly Submission[]): 'copies' | 'selectors' | null {
-    const { broker } = this.#context;
-    let [copies, steps] = [0, 0];
-    for (const { content } of sends) {
-      const { sessions, groups } = broker.recipientsOf(content.address);
-      if ((copies += sessions.length + groups.length) > TRANSACTION_COPIES_MAX) return 'copies';
-      if ((steps += broker.selectorStepsFor(content)) > SELECTOR_STEPS_MAX) return 'selectors';
-    }
-    return null;
+    return new BrokerTransaction(this.#context);
   }
 
   #queueOf(name: string): DeclaredQueueView | null {
@@ -454,9 +409,4 @@ function whyInUse(uses: readonly Use[], isShared: boolean, isSame: boolean): Des
   if (uses.length === 0) return null;
   if (!isShared) return refusals.inUse();
   return isSame ? null : refusals.otherSelection();
-}
-
-function submitOutcomeOf(outcome: OpOutcome): SubmitOutcome {
-  assert(outcome.type === 'accepted' || outcome.type === 'rejected', 'the outcome of a submission');
-  return outcome;
 }

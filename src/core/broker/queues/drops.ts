@@ -30,6 +30,17 @@ export type Drops = Readonly<Record<DropReason, number>>;
 /** The name under which drops are counted for subscriptions that have no declared queue. No queue can have it. */
 export const SUBSCRIPTION_DROPS = 'subscription#';
 
+/** The reasons that only some names can have. The end of a queue is counted under a name that ends with `#`. */
+const APPLIES_TO: Partial<Record<DropReason, (name: string) => boolean>> = {
+  abandoned: (name) => name.endsWith('#'),
+  deleted: (name) => name.endsWith('#'),
+  selectors: (name) => name.startsWith(SUBSCRIPTION_DROPS),
+};
+
+/** Returns the reasons that can be counted under this name. */
+export const dropReasonsOf = (name: string): DropReason[] =>
+  DROP_REASONS.filter((reason) => APPLIES_TO[reason]?.(name) ?? true);
+
 /** Why a message is refused. `unknown`: its topic names a queue that does not exist. `selectors`: see selector-budget.ts. */
 export type QueueRefusal = 'unknown' | 'tooLarge' | 'selectors';
 
