@@ -145,7 +145,7 @@ export class Subscriber {
   readonly client: MqttClient;
   /** By publisher, the numbers in the order of their arrival. */
   readonly received = new Map<string, number[]>();
-  readonly #watchers = new Set<() => void>();
+  readonly #watchers = new Set<(message: string) => void>();
 
   constructor(pair: PairUnderTest, clientId: string, options: IClientOptions = {}) {
     this.client = connect(pair, { ...options, clientId, clean: false, resubscribe: false });
@@ -154,7 +154,7 @@ export class Subscriber {
       const numbers = this.received.get(id) ?? [];
       numbers.push(Number(number));
       this.received.set(id, numbers);
-      for (const watcher of this.#watchers) watcher();
+      for (const watcher of this.#watchers) watcher(`${id}:${number}`);
     });
   }
 
@@ -176,42 +176,34 @@ export class Subscriber {
   }
 
   /**
-   * Resolves when everything that was acknowledged has arrived. Otherwise rejects with the missing messages.
+   * Resolves when everything that was acknowledged has arrived. Rejects with the missing messages if none of them
+   * arrives for `ms`.
    */
-  async drained(publishers: readonly Publisher[], ms = 30_000): Promise<void> {
-    const missing = (): number[] =>
+  async drained(publishers: readonly Publisher[], ms = SILENCE_MS): Promise<void> {
+    const missing = new Set(
       publishers.flatMap(({ id, acked }) => {
         const had = new Set(this.received.get(id));
-        return [...acked.keys()].filter((number) => !had.has(number));
-      });
+        return [...acked.keys()].filter((number) => !had.has(number)).map((number) => `${id}:${number}`);
+      }),
+    );
+    if (missing.size === 0) return;
     await new Promise<void>((resolve, reject) => {
-      const timer = setTimeout(
-        () =>
-          reject(
-            new Error(
-              `lost: ${missing().length} acknowledged messages, the first ${missing().slice(0, 5).join(', ')}`,
-            ),
-          ),
-        ms,
-      );
-      const check = (): void => {
-        if (missing().length > 0) return;
+      const timer = setTimeout(() => {
+        this.#watchers.delete(watcher);
+        const first = [...missing].slice(0, 5).join(', ');
+        reject(new Error(`lost: ${missing.size} acknowledged messages, the first ${first}`));
+      }, ms);
+      const watcher = (message: string): void => {
+        if (missing.delete(message)) timer.refresh();
+        if (missing.size > 0) return;
         clearTimeout(timer);
-        this.#watchers.delete(check);
+        this.#watchers.delete(watcher);
         resolve();
       };
-      // A check goes through all messages, so one per burst is enough.
-      let isDue = false;
-      this.#watchers.add(() => {
-        if (isDue) return;
-        isDue = true;
-        setImmediate(() => {
-          isDue = false;
-          check();
-        });
-      });
-      check();
+      this.#watchers.add(watcher);
     });
+    // More may have been acknowledged meanwhile.
+    await this.drained(publishers, ms);
   }
 
   async end(): Promise<void> {
