@@ -13,12 +13,14 @@ import { openProject } from './tidy/project.ts';
 import { proofNames } from './tidy/proof.ts';
 import { citedRules } from './tidy/rules.ts';
 import { statementLedger } from './tidy/statements.ts';
+import { restrictedSyntax } from './tidy/syntax.ts';
 import { takenThreads } from './tidy/threads.ts';
 
 const project = openProject(projectDirectory);
 const findings = [
   ...(await forbiddenImports(project)),
   ...takenThreads(project),
+  ...restrictedSyntax(project),
   ...bannedIdioms(project),
   ...citedRules(project),
   ...proofNames(project),

@@ -63,7 +63,13 @@ export interface NamedOption<T = OptionTree | AnyOption> extends Common {
 }
 
 export type AnyOption =
-  NumberOption | TextOption | ChoiceOption | FlagOption | ListOption | ConditionOption | NamedOption;
+  | NumberOption
+  | TextOption
+  | ChoiceOption
+  | FlagOption
+  | ListOption
+  | ConditionOption
+  | NamedOption;
 
 /** Options of one directory, keyed by their names within its section of the profile. */
 type OptionSet = Readonly<Record<string, AnyOption>>;

@@ -32,7 +32,8 @@ export type CoercionIssue = Readonly<{ at: number; found: string; wanted: string
  * warning with which `profiles check` still succeeds.
  */
 export type CoercedValue =
-  Readonly<{ value: unknown; warning?: CoercionIssue; remark?: CoercionIssue }> | CoercionIssue;
+  | Readonly<{ value: unknown; warning?: CoercionIssue; remark?: CoercionIssue }>
+  | CoercionIssue;
 
 /** Returns values that are impossible for this option unchanged, so that the schema reports them. */
 export function coerceValue(option: AnyOption, raw: RawValue): CoercedValue {

@@ -12,7 +12,17 @@ const STEP = 10;
 export const PORT_OFFSET_MAX = 20_000;
 
 type Use =
-  'mqtt' | 'mqtts' | 'ws' | 'wss' | 'amqp' | 'amqps' | 'amqpws' | 'amqpwss' | 'backchannel' | 'admin' | 'web';
+  | 'mqtt'
+  | 'mqtts'
+  | 'ws'
+  | 'wss'
+  | 'amqp'
+  | 'amqps'
+  | 'amqpws'
+  | 'amqpwss'
+  | 'backchannel'
+  | 'admin'
+  | 'web';
 
 export function portsAt(offset: number): Readonly<Record<Use, number>> {
   const { listeners, backchannel, admin, web } = profileOptions;

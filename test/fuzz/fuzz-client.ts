@@ -97,7 +97,8 @@ export class FuzzClient {
 
   #leave(): void {
     const random = this.#random;
-    if (random.chance(0.3)) this.#send(this.#generator.disconnect());
+    const isOrderly = random.chance(0.3);
+    if (isOrderly) this.#send(this.#generator.disconnect());
     else if (random.chance(0.3)) {
       const last = this.#next();
       this.#send(last.subarray(0, random.below(last.length + 1)));

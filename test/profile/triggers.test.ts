@@ -86,7 +86,7 @@ test.each([
   [
     'an unknown field',
     'a: { when: { wrd: x }, script: /x }',
-    /^9:21 triggers\.a\.when\.wrd: found \"x\", expected a field of the event verdict: word, former/,
+    /^9:21 triggers\.a\.when\.wrd: found "x", expected a field of the event verdict: word, former/,
   ],
   [
     'no condition',

@@ -2,10 +2,9 @@
  * Each check of scripts/tidy.ts finds its error in a small project with one error of each kind, and none in a
  * correct project.
  */
+import { spawnSync } from 'node:child_process';
 import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
-import { ESLint } from 'eslint';
-import tseslint from 'typescript-eslint';
 import { expect, test } from 'vitest';
 import { bannedIdioms } from '../../scripts/tidy/idioms.ts';
 import { forbiddenImports } from '../../scripts/tidy/imports.ts';
@@ -15,6 +14,7 @@ import { openProject, type Finding, type Project } from '../../scripts/tidy/proj
 import { proofNames, SCENARIOS } from '../../scripts/tidy/proof.ts';
 import { citedRules, rulesIn } from '../../scripts/tidy/rules.ts';
 import { statementLedger } from '../../scripts/tidy/statements.ts';
+import { restrictedSyntax } from '../../scripts/tidy/syntax.ts';
 import { takenThreads } from '../../scripts/tidy/threads.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import type { StatementCoverage } from '../conformance/coverage.ts';
@@ -149,14 +149,15 @@ test.each<[string, Files, string]>([
   );
 });
 
-/** Without the rules that need types, so that the file need not exist. */
-const eslint = new ESLint({ cwd: projectDirectory, overrideConfig: tseslint.configs.disableTypeChecked });
-
-async function restricted(path: string, code: string): Promise<number> {
-  const [result] = await eslint.lintText(code, { filePath: join(projectDirectory, 'src', path) });
-  return (
-    result?.messages.filter(({ ruleId }) => /^no-restricted|^id-denylist/.test(ruleId ?? '')).length ?? NaN
-  );
+/** Returns the paths below src/ in which oxlint or tidy forbids this code. */
+async function forbiddenIn(paths: readonly string[], code: string): Promise<string[]> {
+  const found = await project(Object.fromEntries(paths.map((path) => [`src/${path}`, code])));
+  await cp(join(projectDirectory, '.oxlintrc.jsonc'), join(found.root, '.oxlintrc.jsonc'));
+  const oxlint = [join(projectDirectory, 'node_modules/oxlint/bin/oxlint'), '--format', 'unix'];
+  const { stdout } = spawnSync(process.execPath, oxlint, { cwd: found.root, encoding: 'utf8' });
+  const lines = stdout.split('\n').filter((line) => /no-restricted|id-denylist/.test(line));
+  lines.push(...words(restrictedSyntax(found)));
+  return paths.filter((path) => lines.some((line) => line.startsWith(`src/${path}:`)));
 }
 
 test.each([
@@ -166,26 +167,22 @@ test.each([
   'process.pid',
   'setTimeout(() => 1, 2)',
   'performance.now()',
-])('ESLint allows %s in no core and no runtime', async (code) => {
-  const text = `export const x = ${code};`;
-  for (const path of [
+])('the linters allow %s in no core and no runtime', async (code) => {
+  const paths = [
     'base/a.ts',
     'core/pair/a.ts',
     'runtime/a.ts',
     'features/a/core/a.ts',
     'features/a/runtime/a.ts',
-  ])
-    expect(await restricted(path, text), path).toBe(1);
-  expect(await restricted('io/a.ts', text)).toBe(0);
+  ];
+  expect(await forbiddenIn([...paths, 'io/a.ts'], `export const x = ${code};`)).toEqual(paths);
 });
 
-test('ESLint allows no waiting in a core, no export *, and no retired name', async () => {
-  const waiting = 'export const x = async () => new Date(1);';
-  expect(await restricted('features/a/core/a.ts', waiting)).toBe(1);
-  expect(await restricted('runtime/a.ts', waiting)).toBe(0);
-  for (const path of ['core/pair/index.ts', 'runtime/index.ts', 'io/index.ts'])
-    expect(await restricted(path, "export * from './a.ts';"), path).toBe(1);
-  expect(await restricted('io/a.ts', 'export const Dealer = 1;')).toBe(1);
+test('the linters allow no waiting in a core, no export *, and no retired name', async () => {
+  const paths = ['features/a/core/a.ts', 'runtime/a.ts', 'io/a.ts'];
+  expect(await forbiddenIn(paths, 'export const x = async () => new Date(1);')).toEqual(paths.slice(0, 1));
+  expect(await forbiddenIn(paths, "export * from './b.ts';")).toEqual(paths);
+  expect(await forbiddenIn(paths, 'export const Dealer = 1;')).toEqual(paths);
 });
 
 test('the check of threads reports a path of its own lists that does not exist', async () => {

@@ -44,10 +44,7 @@ type PurgeOptions = TargetOptions & Readonly<{ unusedFor: number; yes: boolean }
 const AMQP_FLAG = ['--amqp', 'the AMQP client, if an MQTT client has the same ID', false] as const;
 
 /** An older release refuses the field `protocol`. */
-const named = (
-  clientId: string,
-  { amqp }: NamedOptions,
-): Readonly<{ clientId: string; protocol?: 'amqp' }> =>
+const named = (clientId: string, { amqp }: NamedOptions): Readonly<{ clientId: string; protocol?: 'amqp' }> =>
   amqp ? { clientId, protocol: 'amqp' } : { clientId };
 
 /** `otherLines`: returns lines for the end of the list, about queued messages that belong to no client. */

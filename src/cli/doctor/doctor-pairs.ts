@@ -9,8 +9,8 @@ import { configDirectories } from '../server-env.ts';
 
 /** `file`: the file of `profile`. Returns nothing if that is not a server of this machine. */
 export async function conflictFindings(profile: Profile, file: string): Promise<ServerFinding[]> {
-  const servers = (await localPairs(configDirectories(process.env))).flatMap(
-    ({ name, server, requestFor }) => (server === 'member' ? [] : [{ name, request: requestFor(server) }]),
+  const servers = (await localPairs(configDirectories(process.env))).flatMap(({ name, server, requestFor }) =>
+    server === 'member' ? [] : [{ name, request: requestFor(server) }],
   );
   const others = servers.filter(({ request }) => request.file !== file);
   if (others.length === servers.length) return [];

@@ -103,7 +103,7 @@ export function statusScreen({ primary, secondary }: PairStatus): string {
   const verdictRow = ['verdict', verdict(primary, secondary).text, verdict(secondary, primary).text] as const;
   const [state, ...rest] = cells;
   const rows = [['', ...SERVERS] as const, verdictRow, ...(state === undefined ? [] : [state]), ...rest];
-  return rows.flatMap(([label = '', left = '', right = '']) => rowLines(label, left, right)).join('\n');
+  return rows.flatMap(([label, left = '', right = '']) => rowLines(label, left, right)).join('\n');
 }
 
 function rowLines(label: string, left: string, right: string): string[] {

@@ -35,7 +35,15 @@ export const PROPERTY = {
 
 /** `flag`: a byte that is 0 or 1. `some…`: a number that is not 0. */
 export type PropertyForm =
-  'flag' | 'u16' | 'u32' | 'someU16' | 'someU32' | 'someVarint' | 'text' | 'bytes' | 'pair';
+  | 'flag'
+  | 'u16'
+  | 'u32'
+  | 'someU16'
+  | 'someU32'
+  | 'someVarint'
+  | 'text'
+  | 'bytes'
+  | 'pair';
 
 /**
  * The types of a client's properties. Those that are passed on with a message are in `property-reader.ts`.

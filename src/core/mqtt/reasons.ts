@@ -55,7 +55,15 @@ export type Reason = (typeof REASON)[keyof typeof REASON];
 export const isFailure = (reason: Reason): boolean => reason >= 0x80;
 
 type Carrier =
-  'connack' | 'puback' | 'pubrec' | 'pubrel' | 'pubcomp' | 'suback' | 'unsuback' | 'disconnect' | 'auth';
+  | 'connack'
+  | 'puback'
+  | 'pubrec'
+  | 'pubrel'
+  | 'pubcomp'
+  | 'suback'
+  | 'unsuback'
+  | 'disconnect'
+  | 'auth';
 
 const ACKS = ['puback', 'pubrec'] as const;
 

@@ -10,7 +10,15 @@
  * services that the profile requires (`whenFailed`).
  */
 export type Need =
-  'gateway' | 'share' | 'ports' | 'cable' | 'networks' | 'clients' | 'room' | 'services' | 'descriptors';
+  | 'gateway'
+  | 'share'
+  | 'ports'
+  | 'cable'
+  | 'networks'
+  | 'clients'
+  | 'room'
+  | 'services'
+  | 'descriptors';
 
 /** Without these a server can't claim (rule Claim). */
 export const NEEDED_TO_CLAIM: readonly string[] = ['share', 'ports'];

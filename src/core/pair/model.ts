@@ -124,7 +124,13 @@ export type StoreView = Readonly<{
 }>;
 
 export type StateName =
-  'STOPPED' | 'WAITING' | 'ACTIVE_SYNC' | 'PASSIVE_SYNC' | 'ACTIVE' | 'PASSIVE' | 'STANDALONE';
+  | 'STOPPED'
+  | 'WAITING'
+  | 'ACTIVE_SYNC'
+  | 'PASSIVE_SYNC'
+  | 'ACTIVE'
+  | 'PASSIVE'
+  | 'STANDALONE';
 
 export const serves = (state: StateName): boolean =>
   state === 'ACTIVE' || state === 'ACTIVE_SYNC' || state === 'STANDALONE';

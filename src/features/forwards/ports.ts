@@ -47,7 +47,8 @@ export type DestinationPosition = Readonly<{
  * it has confirmed nevertheless.
  */
 export type PutResult =
-  Readonly<{ kind: 'taken' | 'moved' }> | (ForwardFailure & Readonly<{ stored?: readonly number[] }>);
+  | Readonly<{ kind: 'taken' | 'moved' }>
+  | (ForwardFailure & Readonly<{ stored?: readonly number[] }>);
 
 /** `warnings`: sentences about things that work, but may not do what the operator expects. */
 export type ConnectionTestResult = Readonly<{ kind: 'works'; warnings: readonly string[] }> | ForwardFailure;

@@ -31,7 +31,8 @@ export type BackendCheck = Readonly<{ reading: ShareReading; unwritable: string 
 
 /** The outcome of one attempt to take the lock. The keeper adds the number of the hold. */
 export type LockAttempt =
-  Omit<Extract<LockOutcome, { kind: 'held' }>, 'hold'> | Extract<LockOutcome, { kind: 'refused' }>;
+  | Omit<Extract<LockOutcome, { kind: 'held' }>, 'hold'>
+  | Extract<LockOutcome, { kind: 'refused' }>;
 
 export interface LockBackend {
   /** Does what must precede an attempt to take the lock. Safe to repeat. */

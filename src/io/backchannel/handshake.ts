@@ -117,7 +117,8 @@ export function respondToChallenge(
 }
 
 export type HandshakeResult =
-  { kind: 'proven'; welcome: string } | { kind: 'refused'; refusal: HandshakeRefusal };
+  | { kind: 'proven'; welcome: string }
+  | { kind: 'refused'; refusal: HandshakeRefusal };
 
 /** Checks the dialer's answer to the challenge with `nonce`, for the listener. */
 export function verifyResponse(response: string, self: PairCredentials, nonce: string): HandshakeResult {

@@ -71,7 +71,7 @@ export function openServerLog(options: ServerLogOptions): ServerLog {
     level: options.level,
     format,
     // winston types its transports as interfaces, in which the rule can't see the class that they are.
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment
+    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
     transports,
   });
   return {

@@ -34,10 +34,8 @@ export const switchoverEndpoint = endpoint({
   },
 });
 
-const isActive = (
-  { profile, pair }: Pick<SwitchoverDeps, 'profile' | 'pair'>,
-  server: ServerName,
-): boolean => (server === profile.server ? pair.takesClients : (pair.peerTakesClients ?? pair.peerServes));
+const isActive = ({ profile, pair }: Pick<SwitchoverDeps, 'profile' | 'pair'>, server: ServerName): boolean =>
+  server === profile.server ? pair.takesClients : (pair.peerTakesClients ?? pair.peerServes);
 
 /**
  * How long the other server may be active without accepting clients. Applies if it does not report whether it

@@ -180,7 +180,7 @@ test('what a client calls itself moves no cursor', async () => {
   watch.update(true);
   waits(`\u001b[2J";id #\r\nBcc: x\u202e${'x'.repeat(60_000)}`, 12_000);
   await clock.run(30_000);
-  const { client } = events[0]?.fields as { client: string };
+  const { client } = (events[0]?.fields ?? {}) as { client?: string };
   expect(client).toMatch(/^ \[2J";id # {2}Bcc: x x+$/);
   expect(client).toHaveLength(100);
 });

@@ -91,8 +91,7 @@ export class RoleServices {
     const response = await rpc.request(SUBJECT, { token }, leaseMs / 3);
     this.#isRenewing = false;
     const request = { token, at };
-    if (response.kind === 'answered')
-      this.#lease.onResponse(response.value as LeaseResponse, request, now()); // Made by the other server.
+    if (response.kind === 'answered') this.#lease.onResponse(response.value as LeaseResponse, request, now()); // Made by the other server.
     else if (response.kind === 'unknown') this.#lease.onResponse(NO_SERVICES, request, now());
     else return;
     changed();
