@@ -18,8 +18,9 @@ const tags = [
 
 /** Files that replace modules or globals, or otherwise need a process of their own. */
 const ISOLATED = [
-  'test/{web,cli,features/*/cli}/**/*.test.ts',
-  'test/server/{operators,warm-up,web}/*.test.ts',
+  'test/web/*.test.ts',
+  'test/cli/{commands,demo-amqp,queue-texts}.test.ts',
+  'test/server/{operators/access-batch,warm-up/warm-up,web/addresses,web/web-server}.test.ts',
 ];
 
 /** The timeouts only stop tests that are stuck. They are generous, so that no test fails on a busy machine. */
@@ -64,7 +65,7 @@ export default defineConfig({
   test: {
     tags,
     projects: [
-      // Without files, networks or databases. The files share their processes, which then load the sources only once.
+      // Without real servers or databases. The files share their processes, which then load the sources only once.
       project('pure', {
         include: ['test/*/**/*.test.ts'],
         exclude: [...configDefaults.exclude, ...ISOLATED, 'test/{io,features/*/io,system,long}/**'],
@@ -83,8 +84,8 @@ export default defineConfig({
         ? [project('long', { include: ['test/long/**/*.test.ts'], testTimeout: 3_600_000 })]
         : []),
     ],
-    // test/support/free-ports.ts has ports for four workers.
-    maxWorkers: availableParallelism() >= 6 ? 4 : 2,
+    // test/support/free-ports.ts has ports for four workers. Many tests of `npm test` wait more than they compute.
+    maxWorkers: availableParallelism() >= 6 ? 4 : process.env['TEST_SUITE'] === 'standard' ? 3 : 2,
     sequence: { sequencer: SlowestFirst },
     slowTestThreshold: 5_000,
     reporters: ['./test/support/reporters/summary.ts', './test/support/reporters/watchdog.ts'],

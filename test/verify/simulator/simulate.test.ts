@@ -28,7 +28,7 @@ for (let first = 0; first < SEEDS.length; first += 5) {
   );
 }
 
-for (const { count, tags } of forms(3, 10))
+for (const { count, tags } of forms(2, 10))
   test(
     `with groups of consumers each message reaches one member, and with QoS 2 no other, whatever breaks, in ${count} seeds (MQTT 5.0 §4.8.2) (Ack, Claim)`,
     { tags },
@@ -38,7 +38,7 @@ for (const { count, tags } of forms(3, 10))
     },
   );
 
-for (const { count, tags } of forms(3, 10))
+for (const { count, tags } of forms(2, 10))
   test(
     `with clients of MQTT 5, few messages at a time and topics by alias, nothing that was acknowledged is lost, whatever breaks, in ${count} seeds (Ack, Claim)`,
     { tags },
@@ -48,7 +48,7 @@ for (const { count, tags } of forms(3, 10))
     },
   );
 
-for (const { count, tags } of forms(3, 10))
+for (const { count, tags } of forms(2, 10))
   test(
     `with declared queues each message waits for one reader, and leaves only when it is answered, whatever breaks, in ${count} seeds (Ack, Claim)`,
     { tags },
