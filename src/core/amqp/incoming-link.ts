@@ -10,7 +10,7 @@ import {
   type AmqpError,
   type AmqpOutcome,
 } from './delivery-state.ts';
-import { CONDITION, overAmqpLimit, unexpectedAmqp, unsupportedAmqp } from './errors.ts';
+import { CONDITION, overAmqpLimit, unexpectedAmqp, unsupportedAmqp, type AmqpViolation } from './errors.ts';
 import { AmqpLink, type LinkAnswer, type LinkEnd, type LinkHandler } from './link.ts';
 import type { AmqpAttach, AmqpFlow, AmqpTransfer } from './performatives.ts';
 import { amqp } from './value.ts';
@@ -34,6 +34,8 @@ export type IncomingDelivery = Readonly<{
 export interface IncomingHandler extends LinkHandler {
   /** Call `settle` or `reject` once for each delivery, now or later, even if it is settled. That renews its credit. */
   message(delivery: IncomingDelivery): void;
+  /** The link has refused a message, and ends when the others are settled. Settle those that could wait for long. */
+  closing?(): void;
   /** Called once, when the link has ended for any reason. An unfinished message is discarded. */
   detached(end: LinkEnd): void;
 }
@@ -51,6 +53,12 @@ export class IncomingLink extends AmqpLink {
   /** Number of messages that have used credit and are not settled yet. */
   #inProgress = 0;
   #unfinished: Unfinished | null = null;
+  /** The error that ends the link as soon as no message is in progress. Clients take a message without an outcome for refused. */
+  #closing: AmqpError | null = null;
+
+  get takesMessages(): boolean {
+    return this.isAttached && this.#closing === null;
+  }
 
   /** Number of messages that the client may still send. */
   get credit(): number {
@@ -97,14 +105,23 @@ export class IncomingLink extends AmqpLink {
 
   /**
    * Refuses a message with the outcome `rejected`. If the client would not learn of that, because the delivery is
-   * settled or its source doesn't list the outcome, it closes the link with the error and the delivery's tag.
+   * settled or its source doesn't list the outcome, it closes the link with the error and the delivery's tag, after the
+   * outcomes of the other messages in progress.
    */
   reject(delivery: IncomingDelivery, error: AmqpError): void {
     if (!delivery.isSettled && this.attach.source?.outcomes.includes(OUTCOME_SYMBOLS.rejected) === true)
       return this.settle(delivery, { type: 'rejected', error });
     // The handler's own answer to a detach must not be replaced.
     if (!this.isAttached) return;
-    this.close({ ...error, info: new Map([...error.info, ['delivery-tag', amqp.binary(delivery.tag)]]) });
+    if (this.#unfinished !== null) this.#inProgress -= 1;
+    this.#closeForMessage({
+      ...error,
+      info: new Map([...error.info, ['delivery-tag', amqp.binary(delivery.tag)]]),
+    });
+  }
+
+  override close(error: AmqpError | null): void {
+    super.close(error ?? this.#closing);
   }
 
   override onFlow({ deliveryCount, echo }: AmqpFlow): void {
@@ -117,7 +134,7 @@ export class IncomingLink extends AmqpLink {
     if (!this.#renew() && echo) this.#sendFlow();
   }
 
-  /** For the session: a transfer has arrived, and the link is attached. Throws if it is malformed. */
+  /** For the session: a transfer has arrived, and the link takes messages. Throws if it is malformed. */
   onTransfer(transfer: AmqpTransfer, payload: Buffer): void {
     if (this.#unfinished !== null) return this.#continue(this.#unfinished, transfer, payload);
     const { deliveryId: id, tag, isSettled, state } = transfer;
@@ -155,10 +172,16 @@ export class IncomingLink extends AmqpLink {
   }
 
   protected override release(end: LinkEnd): void {
-    const { unfinishedTransaction } = this;
-    this.#dropUnfinished();
-    this.session.breakTransaction(unfinishedTransaction);
+    this.#discardUnfinished();
     this.#handler?.detached(end);
+  }
+
+  /** Finishes a refused message, and takes no further ones. */
+  #closeForMessage(error: AmqpError): void {
+    this.#closing ??= error;
+    this.#discardUnfinished();
+    this.#handler?.closing?.();
+    this.#finish();
   }
 
   #continue(unfinished: Unfinished, transfer: AmqpTransfer, payload: Buffer): void {
@@ -180,7 +203,7 @@ export class IncomingLink extends AmqpLink {
     const limit = this.session.budget.take(payload.length);
     if (limit !== null) {
       const remedy = 'Send fewer large messages at a time, or raise the limit';
-      return this.fail(
+      return this.#refuse(
         overAmqpLimit(CONDITION.resourceLimitExceeded, 'sent a part of a message', limit, remedy),
       );
     }
@@ -210,10 +233,22 @@ export class IncomingLink extends AmqpLink {
     const max = this.session.limits.messageSizeMax;
     if (size <= max) return true;
     const [what, limit] = [`sent a message of at least ${size} bytes`, `amqp.messageSizeMax is ${max}`];
-    this.fail(
+    this.#refuse(
       overAmqpLimit(CONDITION.messageSizeExceeded, what, limit, 'Send smaller messages, or raise the limit'),
     );
     return false;
+  }
+
+  /** Refuses the message whose frame has just arrived. */
+  #refuse(violation: AmqpViolation): void {
+    this.session.report(violation);
+    this.#closeForMessage(violationError(violation));
+  }
+
+  #discardUnfinished(): void {
+    const { unfinishedTransaction } = this;
+    this.#dropUnfinished();
+    this.session.breakTransaction(unfinishedTransaction);
   }
 
   #dropUnfinished(): void {
@@ -223,13 +258,14 @@ export class IncomingLink extends AmqpLink {
 
   #finish(): void {
     this.#inProgress -= 1;
-    this.#renew();
+    if (this.#closing === null) this.#renew();
+    else if (this.#inProgress === 0 && this.isAttached) this.close(this.#closing);
   }
 
   /** Returns true if it has granted credit. */
   #renew(): boolean {
     const free = this.#capacity - this.#credit - this.#inProgress;
-    if (free <= 0 || free * 2 < this.#capacity || !this.isAttached) return false;
+    if (free <= 0 || free * 2 < this.#capacity || !this.takesMessages) return false;
     this.#credit += free;
     this.#sendFlow();
     return true;

@@ -31,7 +31,7 @@ export {
   encodeTransactionRequest,
   type TransactionRequest,
 } from './transaction-request.ts';
-export { DESCRIPTOR, descriptorCode } from './descriptors.ts';
+export { DESCRIPTOR } from './descriptors.ts';
 export { AmqpViolation, CONDITION, overAmqpLimit } from './errors.ts';
 export { AmqpReader, decodeAmqpValue } from './reader.ts';
 export {

@@ -222,11 +222,11 @@ export class AmqpSession implements SendingSession {
     if (this.#incomingWindow * 2 <= INCOMING_WINDOW) this.sendFlow(null, null, null, false);
     const link = this.#linkOf(transfer.handle);
     // The client may have sent the frame before it saw the server's detach.
-    if (link?.isAttached === true) {
-      if (link instanceof IncomingLink) link.onTransfer(transfer, payload);
-      else link.fail(unexpectedAmqp('2.7.5', 'a transfer from the receiver of a link', CONDITION.notAllowed));
-    }
-    if (link?.isAttached !== true) this.breakTransaction(transactionOf(transfer.state));
+    const incoming = link instanceof IncomingLink ? link : null;
+    if (incoming?.takesMessages === true) incoming.onTransfer(transfer, payload);
+    else if (incoming === null && link?.isAttached === true)
+      link.fail(unexpectedAmqp('2.7.5', 'a transfer from the receiver of a link', CONDITION.notAllowed));
+    if (incoming?.takesMessages !== true) this.breakTransaction(transactionOf(transfer.state));
   }
 
   #onFlow(flow: AmqpFlow): void {

@@ -85,6 +85,8 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   #shown: Pick<AmqpLinkView, 'address' | 'selector'> = { address: null, selector: null };
   #isAtUnsettledMax = false;
   #isTransacted = false;
+  /** True if a message was too large for the link. */
+  #hasSkipped = false;
   /** Size of the message whose last frames wait for the client's window. */
   #unfinishedBytes = 0;
 
@@ -190,9 +192,10 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     });
   }
 
+  /** A library that can't read a message closes the link with an error. Its program does not want to unsubscribe. */
   detaching(isClosed: boolean, error: AmqpError | null): void {
-    this.#close(error === null ? 'clean' : 'interrupted');
-    detachNode(this.#host, this.link, this.#node, isClosed);
+    this.#close(error === null ? 'clean' : 'lost');
+    detachNode(this.#host, this.link, this.#node, isClosed && error === null);
   }
 
   detached(end: LinkEnd): void {
@@ -202,6 +205,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   }
 
   #close(end: ConsumerEnd): void {
+    if (end === 'clean' && this.#isTransacted) this.#transactions.settleOutcomesOf(this.link);
     this.#consumer?.close(end);
     this.#consumer = null;
     this.#setUnfinished(0);
@@ -226,9 +230,13 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const max = this.link.messageSizeMax;
     if (max === Infinity) return true;
     const now = this.#host.context.pairClock.now();
-    return (
-      sizeOf(this.#encode({ message, deliveryCount: DELIVERY_COUNT_MAX, annotations: null }, now)) <= max
-    );
+    const size = sizeOf(this.#encode({ message, deliveryCount: DELIVERY_COUNT_MAX, annotations: null }, now));
+    if (size > max && !this.#hasSkipped) {
+      this.#hasSkipped = true;
+      const text = amqpConnectionErrors.LS_AMQP_TOO_LARGE(message.address, size, max);
+      this.#host.context.warn(this.#host.connection, { code: 'LS_AMQP_TOO_LARGE', text });
+    }
+    return size <= max;
   }
 
   #encode(
@@ -314,6 +322,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     };
     if (delivery.isSettled) return transaction.addSettled(addTo);
     transaction.addUnsettled({
+      link,
       addTo,
       committed: (isAccepted) => link.settle(delivery, isAccepted ? outcome : REQUEUED),
       reopen: () => link.reopen(delivery),

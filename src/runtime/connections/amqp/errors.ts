@@ -27,6 +27,8 @@ export const amqpConnectionErrors = {
   LS_AMQP_FULL: (why: string) => why,
   LS_AMQP_ANNOTATIONS: (why: string) =>
     `has added annotations to a message, which were not stored, because ${why}`,
+  LS_AMQP_TOO_LARGE: (address: string, size: number, max: number) =>
+    `does not get a message of ${size} bytes from ${quoted(address)}, because the max-message-size of its link is ${max}. Raise it in the client`,
   LS_AMQP_STOLEN: (name: string) =>
     `the link ${quoted(name)} was attached again with the same client ID. Give each client its own ID, and each link its own name`,
   LS_AMQP_TRANSACTION: (why: string) => `the transaction ${why}`,

@@ -1,6 +1,7 @@
 /**
  * The node of a link: the queue or topic that it uses, and what its end does to that. A temporary destination ends with
- * the link that has created it, unless the connection is lost. A durable subscription ends if its link is closed.
+ * the link that has created it, unless the connection is lost. A durable subscription ends if its link is closed
+ * without an error.
  * Source: AMQP 1.0 §2.6.6, §3.5.3, §3.5.10.
  */
 import {
@@ -70,11 +71,11 @@ export function openDynamic(
 }
 
 /** Answers the client's detach, after the deletion that it causes is committed. Close the node's consumer first. */
-export function detachNode(host: LinkHost, link: AmqpLink, node: LinkNode, isClosed: boolean): void {
+export function detachNode(host: LinkHost, link: AmqpLink, node: LinkNode, isUnsubscribing: boolean): void {
   const { handle, isDynamic, subscription } = node;
   const destinations = host.context.destinations();
   handle?.release();
-  if (isClosed && subscription !== undefined)
+  if (isUnsubscribing && subscription !== undefined)
     return destinations.unsubscribe(subscription, (refused) => {
       link.close(refused && host.report(destinationRefusal(refused)));
       host.answered();

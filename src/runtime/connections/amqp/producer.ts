@@ -173,6 +173,10 @@ class Producer implements IncomingHandler, HostedLink {
     this.#receive(delivery, pairClock.now());
   }
 
+  closing(): void {
+    this.#rejectBlocked();
+  }
+
   detaching(isClosed: boolean): void {
     this.#rejectBlocked();
     const answer = (): void => detachNode(this.#host, this.link, this.#node, isClosed);
@@ -283,7 +287,7 @@ class Producer implements IncomingHandler, HostedLink {
       !delivery.isSettled &&
       this.#uncommitted === 0 &&
       this.#onIdle === null &&
-      this.link.isAttached;
+      this.link.takesMessages;
     const mayWait = isAwaited && kindOfAddress(address) === 'queue';
     const isFull = context.destinations().isFull(queue);
     // Consumers may have made space since the refusal.

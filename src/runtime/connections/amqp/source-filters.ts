@@ -4,9 +4,9 @@
  */
 import {
   amqp,
+  amqpNumber,
   amqpText,
   CONDITION,
-  descriptorCode,
   type AmqpDescribed,
   type AmqpFields,
   type AmqpValue,
@@ -35,10 +35,12 @@ function find(
   kind: typeof SELECTOR | typeof NO_LOCAL,
 ): readonly [string, AmqpDescribed] | null {
   for (const [key, filter] of filters) {
+    // If these common mistakes were ignored, the consumer would take messages that are meant for others.
+    if (typeof filter === 'string' && kind === SELECTOR && /^(?:apache\.org:|jms-)?selector/.test(key))
+      return [key, amqp.described(kind.code, filter)];
     if (typeof filter !== 'object' || filter?.type !== 'described') continue;
     const { descriptor } = filter;
-    if (descriptorCode(descriptor) === kind.code || amqpText(descriptor) === kind.symbol)
-      return [key, filter];
+    if (amqpNumber(descriptor) === kind.code || amqpText(descriptor) === kind.symbol) return [key, filter];
   }
   return null;
 }

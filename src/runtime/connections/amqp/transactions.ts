@@ -3,7 +3,7 @@
  * is rolled back immediately, and its commit is refused. Source: AMQP 1.0 §4.3, §4.4.
  */
 import type { Cancel } from '../../../base/index.ts';
-import { CONDITION } from '../../../core/amqp/index.ts';
+import { CONDITION, type AmqpLink } from '../../../core/amqp/index.ts';
 import type { Submission } from '../../../core/broker/index.ts';
 import type { Transaction } from '../destinations.ts';
 import { DISK_FULL, overLimit, refusal, submitRefusal, type Refusal } from './errors.ts';
@@ -22,6 +22,7 @@ export const UNKNOWN_TRANSACTION = refusal(
 
 /** An outcome that the client has not settled. After a rollback, the client keeps the message. */
 export type UnsettledOutcome = Readonly<{
+  link: AmqpLink;
   addTo: (work: Transaction) => void;
   /** Settles the delivery when the commit has an outcome. */
   committed: (isAccepted: boolean) => void;
@@ -81,6 +82,12 @@ export class ClientTransaction {
   addUnsettled(outcome: UnsettledOutcome): void {
     this.#admit();
     this.#unsettled.push(outcome);
+  }
+
+  /** Call this before a consumer closes cleanly, so that its messages stay in the transaction. */
+  settleOutcomesOf(link: AmqpLink): void {
+    for (const outcome of this.#unsettled) if (outcome.link === link) outcome.addTo(this.#work);
+    this.#unsettled = this.#unsettled.filter((outcome) => outcome.link !== link);
   }
 
   /** Undoes the work so far, and returns the first reason. Call `deliverReady` afterwards. */
@@ -181,6 +188,11 @@ export class Transactions {
     const isOwn =
       id.length === 2 * NUMBER_BYTES && id.readUIntBE(0, NUMBER_BYTES) === this.#host.sender.connection;
     return (isOwn ? this.#open.get(id.readUIntBE(NUMBER_BYTES, NUMBER_BYTES)) : undefined) ?? null;
+  }
+
+  /** See `ClientTransaction.settleOutcomesOf`. */
+  settleOutcomesOf(link: AmqpLink): void {
+    for (const transaction of this.#open.values()) transaction.settleOutcomesOf(link);
   }
 
   /** From now on, the transaction takes no more work. Returns false if it was closed before. */

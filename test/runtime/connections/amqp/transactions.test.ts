@@ -77,10 +77,22 @@ test.each(['cut', 'close', 'coordinator'] as const)(
   },
 );
 
-test('a consumer that closes leaves its acknowledgements in the transaction', async () => {
-  const { client, commit, lengths } = await moving();
+test.each([true, false])(
+  'a consumer that closes leaves its acknowledgements in the transaction; settled: %s',
+  async (isSettled) => {
+    const { client, commit, lengths } = await moving({}, 'other', isSettled);
+    client.detach(1);
+    expect([await commit(), lengths()]).toEqual(['accepted', [0, 1]]);
+  },
+);
+
+test('a rollback returns the unsettled messages of a consumer that has closed', async () => {
+  const { pair, client, transactionId } = await moving({}, 'other', false);
   client.detach(1);
-  expect([await commit(), lengths()]).toEqual(['accepted', [0, 1]]);
+  const other = await pair.connect();
+  expect(await other.consume('from')).toEqual([]);
+  client.discharge(transactionId, 'rollback');
+  expect(await other.answers()).toEqual(['transfer h0 #0 "1" delivery-count=1']);
 });
 
 test('an unsettled outcome is settled by the commit [AMQP-4.4.4-4]', async () => {
