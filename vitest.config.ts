@@ -13,7 +13,11 @@ const tags = [
     description:
       'Needs root or other programs, or tests a further feature with real servers. `npm run test:integration` runs it.',
   },
-  { name: 'long', description: 'The long form of another test. `npm run test:long` runs it.' },
+  {
+    name: 'long',
+    description: 'The long form of another test. `npm run test:long` runs it.',
+    timeout: 3_600_000,
+  },
 ];
 
 /** Files that replace modules or globals, or otherwise need a process of their own. */
@@ -81,7 +85,7 @@ export default defineConfig({
         env: { LOCKSTEP_WARM_UP: 'no' },
       }),
       ...(process.env['TEST_SUITE'] === 'long'
-        ? [project('long', { include: ['test/long/**/*.test.ts'], testTimeout: 3_600_000 })]
+        ? [project('long', { include: ['test/long/**/*.test.ts'] })]
         : []),
     ],
     // test/support/free-ports.ts has ports for four workers. Many tests of `npm test` wait more than they compute.
