@@ -53,7 +53,7 @@ export class IncomingLink extends AmqpLink {
   /** Number of messages that have used credit and are not settled yet. */
   #inProgress = 0;
   #unfinished: Unfinished | null = null;
-  /** The error that ends the link as soon as no message is in progress. Clients take a message without an outcome for refused. */
+  /** The error that ends the link as soon as no message is in progress. Clients treat a message without an outcome as refused. */
   #closing: AmqpError | null = null;
 
   get takesMessages(): boolean {
@@ -228,7 +228,7 @@ export class IncomingLink extends AmqpLink {
     this.reject(delivery, violationError(violation));
   }
 
-  /** Ends the link if a message is too long. */
+  /** Refuses a message that is too long. */
   #fits(size: number): boolean {
     const max = this.session.limits.messageSizeMax;
     if (size <= max) return true;

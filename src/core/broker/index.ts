@@ -81,6 +81,7 @@ export {
   type Drops,
   type QueueRefusal,
 } from './queues/drops.ts';
+export { annotationsCost } from './queues/failure-counts.ts';
 export { isFullFor } from './queues/overflow.ts';
 export { type StateReader, type StoredPair } from './checkpoint/state-reader.ts';
 export { DuplicateIds } from './duplicate-ids.ts';

@@ -1,6 +1,7 @@
 /** Implements `Destinations` on the active server, and knows which links use which queue. */
 import { isTopicFilter } from '../../base/index.ts';
 import {
+  annotationsCost,
   deadLetterQueueOf,
   isDeadLetterQueue,
   isInternalAddress,
@@ -187,7 +188,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   admitAnnotations(bytes: number): DestinationRefusal | null {
-    return this.#annotations.admit(bytes) ? null : refusals.annotations(ANNOTATIONS_MIB_MAX);
+    return this.#annotations.admit(annotationsCost(bytes)) ? null : refusals.annotations(ANNOTATIONS_MIB_MAX);
   }
 
   ownerOf(name: string): DestinationOwner | null {

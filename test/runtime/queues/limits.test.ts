@@ -154,7 +154,7 @@ test('annotations have a total size, even after a failover, and it is freed with
   const first = server.receiver('q', { credit: 8_200 });
   await server.run(0);
   const admitted = first.take().filter(isAdmitted);
-  expect(admitted).toHaveLength(8_192);
+  expect(admitted).toHaveLength(Math.floor(2 ** 25 / (ANNOTATIONS_BYTES_MAX + 256)));
   for (const { unacked } of admitted) first.consumer.fail(unacked, null, annotations);
   server.commit();
   await server.run(100);

@@ -8,6 +8,7 @@ import { type DeliveryHistory, NO_IDS, type QueuedMessage, type QueuedQos } from
 import { DEFAULT_PRIORITY, type Message } from '../operations/message.ts';
 import { Cursor, type CursorReader, type CursorSource } from './cursor.ts';
 import { Delays } from './delays.ts';
+import { annotationsCost } from './failure-counts.ts';
 import type { Owner } from './message-groups.ts';
 import { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
@@ -17,7 +18,7 @@ const [FEW_CURSORS, RANGES_MAX] = [16, 16_384] as const;
 
 type Dispatched = Readonly<{ number: number; member: Owner; stage: string }>;
 
-/** A message of `source` that no member has. `history`: null if no member has had it, even before it was a dead letter. */
+/** A message of `source` that no member has. `history`: null if it was never sent and has no annotations. */
 export type AvailableMessage<Unacked extends Dispatched> = Readonly<{
   source: DispatchQueue<Unacked>;
   cursor: Cursor;
@@ -169,7 +170,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Sets the annotations of a message before they are committed. */
   annotate(number: number, annotations: Uint8Array): void {
     const returned = this.#returnedOf(number);
-    this.annotationBytes += annotations.length - (returned.annotations?.length ?? 0);
+    this.annotationBytes +=
+      annotationsCost(annotations.length) - annotationsCost(returned.annotations?.length);
     returned.annotations = annotations;
   }
 
@@ -177,7 +179,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   remove(number: number): QueuedMessage | null {
     this.#takeBack(number);
     if (this.#returned.size > 0) {
-      this.annotationBytes -= this.#returned.get(number)?.annotations?.length ?? 0;
+      this.annotationBytes -= annotationsCost(this.#returned.get(number)?.annotations?.length);
       this.#returned.delete(number);
     }
     this.#stored?.onRemoved(number);

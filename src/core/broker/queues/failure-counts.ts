@@ -10,6 +10,9 @@ import type { OpId } from '../operations/message.ts';
 
 const COUNT_MAX = 0xffff_ffff;
 
+/** The memory that the annotations of one message take, with their entry in a map. */
+export const annotationsCost = (bytes: number | undefined): number => (bytes === undefined ? 0 : bytes + 256);
+
 export class FailureCounts {
   annotationBytes = 0;
   readonly #queue: OpId;
@@ -40,7 +43,7 @@ export class FailureCounts {
     const previous = this.#counts.get(number);
     const count = Math.min((previous?.count ?? 0) + failures, COUNT_MAX);
     const next = { count, annotations: annotations ?? previous?.annotations };
-    this.annotationBytes -= previous?.annotations?.length ?? 0;
+    this.annotationBytes -= annotationsCost(previous?.annotations?.length);
     this.restore(number, next);
     this.#checkpoints.change(failuresKey(this.#queue, number), failuresValue(next), previous !== undefined);
   }
@@ -48,7 +51,7 @@ export class FailureCounts {
   /** Call this when the message has left the queue. */
   forget(number: number): void {
     if (this.#counts.size === 0) return;
-    this.annotationBytes -= this.annotationsOf(number)?.length ?? 0;
+    this.annotationBytes -= annotationsCost(this.annotationsOf(number)?.length);
     if (this.#counts.delete(number)) this.#checkpoints.change(failuresKey(this.#queue, number), null, true);
   }
 
@@ -58,7 +61,7 @@ export class FailureCounts {
 
   restore(number: number, failures: MessageFailures): void {
     this.#counts.set(number, failures);
-    this.annotationBytes += failures.annotations?.length ?? 0;
+    this.annotationBytes += annotationsCost(failures.annotations?.length);
   }
 
   /** Returns the keys and values with which the counts are stored. */

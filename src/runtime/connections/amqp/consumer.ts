@@ -205,7 +205,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   }
 
   #close(end: ConsumerEnd): void {
-    if (end === 'clean' && this.#isTransacted) this.#transactions.settleOutcomesOf(this.link);
+    if (end === 'clean' && this.#isTransacted) this.#transactions.keepOutcomesOf(this.link);
     this.#consumer?.close(end);
     this.#consumer = null;
     this.#setUnfinished(0);

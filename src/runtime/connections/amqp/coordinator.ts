@@ -58,10 +58,7 @@ export class Coordinator implements IncomingHandler {
   }
 
   detached(): void {
-    const { host, transactions } = this.#deps;
-    // The consumers of the same session must close first.
-    for (const transaction of this.#declared)
-      if (transactions.close(transaction)) host.afterRead(() => transaction.rollback());
+    for (const transaction of this.#declared) this.#deps.transactions.abandon(transaction);
   }
 
   #discharge(

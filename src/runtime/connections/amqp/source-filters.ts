@@ -35,9 +35,6 @@ function find(
   kind: typeof SELECTOR | typeof NO_LOCAL,
 ): readonly [string, AmqpDescribed] | null {
   for (const [key, filter] of filters) {
-    // If these common mistakes were ignored, the consumer would take messages that are meant for others.
-    if (typeof filter === 'string' && kind === SELECTOR && /^(?:apache\.org:|jms-)?selector/.test(key))
-      return [key, amqp.described(kind.code, filter)];
     if (typeof filter !== 'object' || filter?.type !== 'described') continue;
     const { descriptor } = filter;
     if (amqpNumber(descriptor) === kind.code || amqpText(descriptor) === kind.symbol) return [key, filter];
@@ -45,9 +42,19 @@ function find(
   return null;
 }
 
+/** Finds a selector by its key alone. If it were ignored, the consumer would take messages that are meant for others. */
+function findWithoutDescriptor(filters: AmqpFields): readonly [string, AmqpDescribed] | null {
+  for (const key of [SELECTOR.symbol, SELECTOR.key, 'selector']) {
+    const filter = filters.get(key);
+    const text = amqpText(typeof filter === 'object' && filter?.type === 'described' ? filter.value : filter);
+    if (text !== null) return [key, amqp.described(SELECTOR.code, text)];
+  }
+  return null;
+}
+
 /** `isTopic`: no-local applies only to topics. */
 export function readFilters(filters: AmqpFields, isTopic: boolean): SourceFilters | Refusal {
-  const selector = find(filters, SELECTOR);
+  const selector = find(filters, SELECTOR) ?? findWithoutDescriptor(filters);
   const noLocal = isTopic ? find(filters, NO_LOCAL) : null;
   const text = selector === null ? '' : amqpText(selector[1].value);
   if (text === null)

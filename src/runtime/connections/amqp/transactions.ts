@@ -36,6 +36,7 @@ export class ClientTransaction {
   #work: Transaction;
   #unsettled: UnsettledOutcome[] = [];
   #bytes = 0;
+  #hasSends = false;
   #failure: Refusal | null = null;
   #workedAt = 0;
   #timer: Cancel | null = null;
@@ -53,6 +54,7 @@ export class ClientTransaction {
     const texts = address + (duplicateId?.text ?? '') + (header?.groupId ?? '');
     const bytes = payload.length + properties.length + Buffer.byteLength(texts) + MESSAGE_BYTES;
     if (!this.reserve(bytes)) return this.#failure;
+    this.#hasSends = true;
     // A view would keep all bytes that arrived with it in memory.
     const isView = payload.length * 2 < payload.buffer.byteLength;
     this.#work.send({
@@ -85,7 +87,7 @@ export class ClientTransaction {
   }
 
   /** Call this before a consumer closes cleanly, so that its messages stay in the transaction. */
-  settleOutcomesOf(link: AmqpLink): void {
+  keepOutcomesOf(link: AmqpLink): void {
     for (const outcome of this.#unsettled) if (outcome.link === link) outcome.addTo(this.#work);
     this.#unsettled = this.#unsettled.filter((outcome) => outcome.link !== link);
   }
@@ -101,7 +103,7 @@ export class ClientTransaction {
   /** `done` gets null if the transaction was committed, otherwise why it was rolled back. */
   commit(done: (failure: Refusal | null) => void): void {
     const host = this.#host;
-    if (this.#bytes > 0 && host.context.isDiskFull()) this.fail(DISK_FULL);
+    if (this.#hasSends && host.context.isDiskFull()) this.fail(DISK_FULL);
     if (this.#failure !== null) {
       this.rollback();
       return done(this.#failure);
@@ -164,6 +166,8 @@ export class ClientTransaction {
 export class Transactions {
   readonly #host: LinkHost;
   readonly #open = new Map<number, ClientTransaction>();
+  /** Those that are closed and wait for their rollback. */
+  readonly #abandoned = new Set<ClientTransaction>();
   #next = 0;
 
   constructor(host: LinkHost) {
@@ -190,9 +194,19 @@ export class Transactions {
     return (isOwn ? this.#open.get(id.readUIntBE(NUMBER_BYTES, NUMBER_BYTES)) : undefined) ?? null;
   }
 
-  /** See `ClientTransaction.settleOutcomesOf`. */
-  settleOutcomesOf(link: AmqpLink): void {
-    for (const transaction of this.#open.values()) transaction.settleOutcomesOf(link);
+  /** See `ClientTransaction.keepOutcomesOf`. */
+  keepOutcomesOf(link: AmqpLink): void {
+    for (const transaction of [...this.#open.values(), ...this.#abandoned]) transaction.keepOutcomesOf(link);
+  }
+
+  /** Closes the transaction. It is rolled back later, because the consumers of the same session must close first. */
+  abandon(transaction: ClientTransaction): void {
+    if (!this.close(transaction)) return;
+    this.#abandoned.add(transaction);
+    this.#host.afterRead(() => {
+      this.#abandoned.delete(transaction);
+      transaction.rollback();
+    });
   }
 
   /** From now on, the transaction takes no more work. Returns false if it was closed before. */

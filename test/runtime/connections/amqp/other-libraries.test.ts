@@ -84,6 +84,7 @@ test('a link that is closed with an error keeps its durable subscription', async
 test.each<[string, AmqpValue]>([
   [SELECTOR, 'n = 2'],
   ['selector', 'n = 2'],
+  ['jms-selector', amqp.described('jms-selector', 'n = 2')],
   ['mine', { type: 'described', descriptor: amqp.long(0x468c_0000_0004), value: 'n = 2' }],
 ])('a selector in a wrong form is not ignored: %s', async (key, filter) => {
   const pair = await AmqpPair.start();

@@ -1,8 +1,8 @@
 /** AMQP transactions are all or nothing, whatever fails and whichever limit they reach. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { amqp, encodeTransactionRequest, RELEASED } from '../../../../src/core/amqp/index.ts';
 import type { AmqpOptions } from '../../../../src/runtime/connections/index.ts';
-import { AmqpPair, inTransaction, textMessage } from '../../../support/memory/amqp-pair.ts';
+import { AmqpPair, inTransaction, modified, textMessage } from '../../../support/memory/amqp-pair.ts';
 
 /** A client has received `1` from one queue and sent it to another, in a transaction that is still open. */
 async function moving(options: Partial<AmqpOptions> = {}, product = 'other', isSettled = true) {
@@ -86,6 +86,12 @@ test.each([true, false])(
   },
 );
 
+test('a message with an unsettled outcome returns marked if its connection closes before the commit', async () => {
+  const { pair, client } = await moving({}, 'other', false);
+  client.close();
+  expect(await (await pair.connect()).consume('from')).toEqual(['transfer h0 #0 "1" delivery-count=1']);
+});
+
 test('a rollback returns the unsettled messages of a consumer that has closed', async () => {
   const { pair, client, transactionId } = await moving({}, 'other', false);
   client.detach(1);
@@ -121,6 +127,20 @@ test('a discharge in the middle of a message ends the coordinator [AMQP-4.4.1-2]
     Buffer.of(0),
   );
   expect([await commit(), lengths()]).toEqual(['detach h0 closed amqp:transaction:rollback', [1, 0]]);
+});
+
+test('on a full disk, a transaction that only consumes is committed, even with annotations', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('q', '1', '2');
+  const client = await pair.connect();
+  await client.consume('q');
+  const transactionId = await client.declare();
+  vi.spyOn(pair.server.replication.pipeline, 'isDiskFull').mockReturnValue(true);
+  client.dispose(0, inTransaction(transactionId));
+  client.dispose(1, inTransaction(transactionId, modified(true, false, new Map([['x-opt-note', 'why']]))));
+  const commit = client.discharge(transactionId, 'commit');
+  expect(await client.answers()).toContain(`disposition #${commit} accepted`);
+  expect(pair.lengthOf('q')).toBe(1);
 });
 
 test('XA is refused', async () => {
