@@ -10,7 +10,7 @@ import { ClientProcess } from '../support/processes/client-process.ts';
 const ROUND_MS_MAX = 1_500_000;
 const QUICK_STATES_MAX = 300_000;
 
-for (const { name, title, size, settings, checksLiveness } of rounds.filter((one) => one.size !== 'large'))
+for (const { name, title, size, checksLiveness } of rounds.filter((one) => one.size !== 'large'))
   test(
     `${title}: in every run all that must hold holds, and there is a way back (§2, §3)`,
     { tags: size === 'long' ? ['long'] : [], timeout: ROUND_MS_MAX },
@@ -22,9 +22,7 @@ for (const { name, title, size, settings, checksLiveness } of rounds.filter((one
       expect(await program.ended, program.lines.join('\n')).toBe(0);
       const [result = ''] = program.lines;
       expect(result).toContain('all there are');
-      expect(result.includes('can always recover'), result).toBe(
-        checksLiveness && settings.bounds.claims > 0,
-      );
+      expect(result.includes('can always recover'), result).toBe(checksLiveness);
       expect(program.lines.at(-1)).toBe('Everything holds.');
     },
   );

@@ -14,7 +14,7 @@ export type LivenessResult = Readonly<{
 }>;
 
 /** One claim, and one that fails. */
-const CLAIMS_TO_SPARE = 2;
+export const CLAIMS_TO_SPARE = 2;
 
 export function checkLiveness(explorer: Explorer): LivenessResult {
   assert(explorer.expanded === explorer.states, 'the search for the way back needs a complete exploration');

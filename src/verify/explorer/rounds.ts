@@ -3,6 +3,7 @@
  * happens. `quick` rounds take seconds, and run with every change. `long` rounds take minutes. `large` rounds
  * take hours and much memory. Some of them are not completed, and report this.
  */
+import { CLAIMS_TO_SPARE } from './liveness.ts';
 import { noBounds, type Bounds, type ExplorerSettings } from './settings.ts';
 
 export type Round = Readonly<{
@@ -13,7 +14,7 @@ export type Round = Readonly<{
   settings: ExplorerSettings;
   /**
    * Also checks liveness. This makes no sense if locks don't exclude or are never freed, or if
-   * stores are wiped, because the pair may then need an operator.
+   * stores are wiped, because the pair may then need an operator. It also needs claims to spare.
    */
   checksLiveness: boolean;
 }>;
@@ -41,7 +42,10 @@ const round = (
     without: new Set(),
   },
   checksLiveness:
-    size !== 'large' && (lock === 'exclusive' || lock === 'witness') && bounds.wipes === undefined,
+    size !== 'large' &&
+    (lock === 'exclusive' || lock === 'witness') &&
+    bounds.wipes === undefined &&
+    (bounds.claims ?? 0) >= CLAIMS_TO_SPARE,
 });
 
 /** Crashes and failures that can happen any number of times. */
