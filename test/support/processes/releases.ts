@@ -72,6 +72,9 @@ function buildOf(directory: string): string[][] {
   return has('scripts/build-web.mjs') ? [compile, ['scripts/build-web.mjs']] : [compile];
 }
 
+/** A release needs these neither to build nor to run. */
+const LINTERS = /^(?:eslint|typescript-eslint|prettier)@/;
+
 /**
  * The dependencies of the release. Uses those of this checkout if it has all of them in the same versions.
  */
@@ -82,7 +85,9 @@ async function needs(directory: string): Promise<void> {
     return new Set(groups.flatMap((group) => Object.entries(group ?? {}).map((pair) => pair.join('@'))));
   };
   const ours = await dependencies(projectDirectory);
-  if ([...(await dependencies(directory))].every((one) => ours.has(one)))
-    await symlink(join(projectDirectory, 'node_modules'), join(directory, 'node_modules'));
-  else await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd: directory });
+  if ([...(await dependencies(directory))].every((one) => ours.has(one) || LINTERS.test(one)))
+    return symlink(join(projectDirectory, 'node_modules'), join(directory, 'node_modules'));
+  // `buildOf` builds it.
+  await run('npm', ['pkg', 'delete', 'scripts.prepare'], { cwd: directory });
+  await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd: directory });
 }
