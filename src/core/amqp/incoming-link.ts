@@ -53,7 +53,10 @@ export class IncomingLink extends AmqpLink {
   /** Number of messages that have used credit and are not settled yet. */
   #inProgress = 0;
   #unfinished: Unfinished | null = null;
-  /** The error that ends the link as soon as no message is in progress. Clients treat a message without an outcome as refused. */
+  /**
+   * The error that ends the link as soon as no message is in progress. An earlier end would leave stored messages
+   * without an outcome, and clients would send them again.
+   */
   #closing: AmqpError | null = null;
 
   get takesMessages(): boolean {
@@ -113,6 +116,7 @@ export class IncomingLink extends AmqpLink {
       return this.settle(delivery, { type: 'rejected', error });
     // The handler's own answer to a detach must not be replaced.
     if (!this.isAttached) return;
+    // A later message that has arrived in part is discarded, so the link must not wait for its outcome.
     if (this.#unfinished !== null) this.#inProgress -= 1;
     this.#closeForMessage({
       ...error,

@@ -49,7 +49,8 @@ export const ANNOTATIONS_BYTES_MAX = 4096;
 /**
  * What happens to the messages that a consumer has when it closes. All keep their position. `clean`: they return
  * unmarked; those that an open transaction has acknowledged stay with it. `interrupted` (silence, switchover): all
- * return as redeliveries. `lost` (a lost socket, or a link that the client ends with an error): the same, and the oldest has failed once more.
+ * return as redeliveries. `lost` (a lost socket, or a link that the client ends with an error): the same, and the
+ * oldest has failed once more.
  */
 export type ConsumerEnd = 'clean' | 'interrupted' | 'lost';
 

@@ -227,7 +227,7 @@ export class Group implements DispatchableGroup {
     return durable !== null && message.qos !== 0 && isFullFor(durable.queue, durable.bounds, message);
   }
 
-  /** Queues or passes on a message for one of the members. `annotations`: those that a dead letter brings along. */
+  /** Queues or passes on a message for one of the members. `annotations`: those of a new dead letter. */
   route(message: Message, annotations: Uint8Array | null = null): void {
     const { declared } = this;
     const qos = declared?.settings.qos ?? (this.#isForConsumers ? 1 : message.qos);

@@ -2,7 +2,8 @@
  * Counts how often readers have failed to process each message of a declared queue, and keeps the annotations that
  * they have left with it. Each count has a key of its own, which goes with its message.
  * All are in memory: a requeued message keeps its position, so there are about as many as
- * readers have in flight. A dead letter has an entry only for its annotations, whose total is limited. Source: PROTOCOL.md §1 (state).
+ * readers have in flight. A dead letter has an entry only for its annotations, whose total is limited.
+ * Source: PROTOCOL.md §1 (state).
  */
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { failuresKey, failuresValue, type MessageFailures } from '../checkpoint/keys.ts';
