@@ -5,7 +5,13 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
-import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
+import {
+  FIRST,
+  RELEASE_0_2,
+  RELEASE_0_3,
+  RELEASE_0_4,
+  releasedProgram,
+} from '../support/processes/releases.ts';
 import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 type Death = Readonly<{ pair: PairUnderTest; traffic: Traffic; freeLock: () => void }>;
@@ -59,7 +65,8 @@ test('the standby takes over from a dead machine with this release under its rel
 
 for (const [release, commit, tag] of [
   ['0.2.0', RELEASE_0_2, 'long'],
-  ['0.3.0', RELEASE_0_3, 'integration'],
+  ['0.3.0', RELEASE_0_3, 'long'],
+  ['0.4.0', RELEASE_0_4, 'integration'],
 ] as const)
   test(
     `the standby takes over from a dead machine with release ${release} under its relief file`,

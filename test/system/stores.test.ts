@@ -6,7 +6,7 @@ import { RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
 import {
   FIRST,
   FOURTH,
-  FOURTH_WITH_AMQP,
+  RELEASE_0_4,
   journalOf,
   RELEASE_0_2,
   RELEASE_0_3,
@@ -33,7 +33,7 @@ import { freshPair } from '../support/processes/traffic.ts';
 
 /** These are no releases. Later stores have the same formats, and more in them. */
 const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH];
-const STORES = [FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH, FOURTH_WITH_AMQP];
+const STORES = [FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH, RELEASE_0_4];
 
 describe.each(STORES)('the stores of %s', (release) => {
   test(
@@ -41,7 +41,7 @@ describe.each(STORES)('the stores of %s', (release) => {
     { tags: BETWEEN_RELEASES.includes(release) ? ['long'] : [] },
     async () => {
       const pair = await pairOfStores(release);
-      const amqp = release === FOURTH_WITH_AMQP ? await addAmqpListeners(pair) : null;
+      const amqp = release === RELEASE_0_4 ? await addAmqpListeners(pair) : null;
       const { active } = await pair.startBoth();
       for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
         const client = newClient(pair, active, clientId);
@@ -84,7 +84,7 @@ describe.each(STORES)('the stores of %s', (release) => {
   );
 });
 
-test.each([RELEASE_0_3])(
+test.each([RELEASE_0_3, RELEASE_0_4])(
   "a forward's backlog in the stores of %s reaches its destination, in order",
   async (release) => {
     const office = await freshPair();

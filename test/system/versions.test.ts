@@ -9,7 +9,13 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
 import { connect } from '../support/clients/mqtt-js.ts';
 import type { PairUnderTest, HostOptions } from '../support/processes/pair.ts';
-import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
+import {
+  FIRST,
+  RELEASE_0_2,
+  RELEASE_0_3,
+  RELEASE_0_4,
+  releasedProgram,
+} from '../support/processes/releases.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
 import { RemoteMosquitto, RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
@@ -18,7 +24,8 @@ import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 const released = await releasedProgram(FIRST);
 const previous = await releasedProgram(RELEASE_0_2);
-const latest = await releasedProgram(RELEASE_0_3);
+const third = await releasedProgram(RELEASE_0_3);
+const latest = await releasedProgram(RELEASE_0_4);
 
 const SERVERS = ['primary', 'secondary'] as const;
 
@@ -36,8 +43,10 @@ describe.skipIf(released === null)('beside an older release', () => {
     ['0.1.0', 'secondary', main, ['long']],
     ['0.2.0', 'primary', previous ?? '', ['long']],
     ['0.2.0', 'secondary', previous ?? '', []],
-    ['0.3.0', 'primary', latest ?? '', []],
-    ['0.3.0', 'secondary', latest ?? '', ['long']],
+    ['0.3.0', 'primary', third ?? '', []],
+    ['0.3.0', 'secondary', third ?? '', ['long']],
+    ['0.4.0', 'primary', latest ?? '', ['long']],
+    ['0.4.0', 'secondary', latest ?? '', []],
   ] as const)
     test(
       `with release ${release} as the ${name} the pair protects in both roles, and nothing is lost`,
@@ -157,7 +166,7 @@ describe.skipIf(released === null)('beside an older release', () => {
 
     await rm(store, { recursive: true });
     const from = primary.lines.length;
-    const remedy = /upgrade the secondary to release 0\.4\.0.*LS_PAIR_RELEASES/;
+    const remedy = /upgrade the secondary to release 0\.5\.0.*LS_PAIR_RELEASES/;
     const empty = pair.start('secondary');
     await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
     expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);

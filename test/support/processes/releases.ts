@@ -23,12 +23,14 @@ export const THIRD = 'd32beca';
 export const RELEASE_0_3 = '3be50bc';
 /** Names the stores of format 4 with queues of operators, which a program without AMQP made. */
 export const FOURTH = 'format-4';
-/** Names the stores that also have what AMQP clients leave. The program of the working tree made them. */
-export const FOURTH_WITH_AMQP = 'format-4-amqp';
+/** Release 0.4.0. Journal and store have number 4: queues of operators, and AMQP. */
+export const RELEASE_0_4 = '5bef3e4';
 
 /** Returns the journal format that the commit knows. */
-export const journalOf = (commit: string): 1 | 2 | 3 | 4 =>
-  commit === FIRST ? 1 : commit === SECOND || commit === RELEASE_0_2 ? 2 : commit.startsWith(FOURTH) ? 4 : 3;
+export const journalOf = (commit: string): number =>
+  [[FIRST], [SECOND, RELEASE_0_2], [THIRD, RELEASE_0_3], [FOURTH, RELEASE_0_4]].findIndex((commits) =>
+    commits.includes(commit),
+  ) + 1;
 
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;
 

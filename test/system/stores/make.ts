@@ -1,23 +1,17 @@
 /**
  * Creates the stores of a released commit: `npx tsx test/system/stores/make.ts 432f819` writes
- * `432f819.tar.gz` next to this file. With `format-4-amqp` in place of a commit, the built program of the
- * working tree creates them.
+ * `432f819.tar.gz` next to this file.
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { freePort } from '../../support/free-ports.ts';
 import { PairUnderTest } from '../../support/processes/pair.ts';
-import {
-  FOURTH_WITH_AMQP,
-  hasForwards,
-  journalOf,
-  releasedProgram,
-} from '../../support/processes/releases.ts';
+import { hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
 import { addAmqpListeners, fillAmqp } from './amqp-contents.ts';
 import { fill, FORWARD, QUEUE, SETTINGS } from './contents.ts';
 
 const [commit = ''] = process.argv.slice(2);
-const main = commit === FOURTH_WITH_AMQP ? undefined : await releasedProgram(commit);
+const main = await releasedProgram(commit);
 if (main === null) throw new Error(`no commit ${commit} here`);
 const journal = journalOf(commit);
 const pair = await PairUnderTest.create([
@@ -26,8 +20,7 @@ const pair = await PairUnderTest.create([
   ...(hasForwards(commit) ? [FORWARD.setting(await freePort())] : []),
 ]);
 try {
-  if (main !== undefined)
-    for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };
+  for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };
   const amqp = journal >= 4 ? await addAmqpListeners(pair) : null;
   const { active, passive } = await pair.startBoth();
   await fill(pair, active, journal);

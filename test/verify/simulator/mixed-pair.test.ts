@@ -40,18 +40,38 @@ for (const { count, tags } of forms(2, 10))
     },
   );
 
+/** Returns seeds in which that server has the release with this journal format. */
+const seedsWith = (older: 'primary' | 'secondary', journal: number): number[] =>
+  Array.from({ length: 100 }, (_, n) => n + 1).filter(
+    (seed) => drawRunPlan(seed, new SimRandom(seed), { ...BY_SEED, older }).older?.journal === journal,
+  );
+
 for (const { count, tags } of forms(1, 10))
   test.each(['primary', 'secondary'] as const)(
     `beside a %s of 0.3.0, MQTT is served, and JMS programs wait for its upgrade, in ${count} seeds (Formats)`,
     { tags },
     async (older) => {
-      const isThird = (seed: number): boolean =>
-        drawRunPlan(seed, new SimRandom(seed), { ...BY_SEED, older }).older?.journal === 3;
-      const seeds = Array.from({ length: 100 }, (_, n) => n + 1).filter(isThird);
-      for (const seed of seeds.slice(0, count)) {
+      for (const seed of seedsWith(older, 3).slice(0, count)) {
         const { broken, story, jms } = await simulate(seed, { safetyMs: 40_000, older, hasJms: true });
         expect(broken, `seed ${seed}`).toBe(null);
         expect(story.join('\n')).toContain(`an operator upgrades the ${older}`);
+        expect(jms['runs']).toBe(1);
+      }
+    },
+  );
+
+for (const { count, tags } of forms(1, 10))
+  test(
+    `beside a server of 0.4.0, JMS programs and operators' queues work without an upgrade, in ${count} seeds (Formats)`,
+    { tags },
+    async () => {
+      const older = 'secondary';
+      for (const seed of seedsWith(older, 4).slice(0, count)) {
+        const choices = { safetyMs: 40_000, older, hasJms: true, hasOperator: true } as const;
+        const { broken, story, jms } = await simulate(seed, choices);
+        expect(broken, `seed ${seed}`).toBe(null);
+        expect(story.join('\n')).toContain('has a release with journal format 4');
+        expect(story.join('\n')).not.toContain('an operator upgrades');
         expect(jms['runs']).toBe(1);
       }
     },

@@ -88,6 +88,15 @@ const THIRD: ReleaseFeatures = {
   hasRelief: true,
 };
 
+const FOURTH: ReleaseFeatures = {
+  ...THIRD,
+  formats: { backchannel: 1, journal: 4, store: 4 },
+  operations: [
+    ...THIRD.operations,
+    ...['defineQueue', 'purgeQueue', 'requeue', 'endIdleQueue', 'markUnused', 'submit', 'transact'],
+  ],
+};
+
 /**
  * Creates the first release. `without`: further things that it does not know, if a test plants something new.
  */
@@ -98,6 +107,9 @@ export const secondRelease = (): SimRelease => earlierRelease(SECOND, []);
 
 /** Creates release 0.3.0, which also knows declared queues and the witness, but no operation of format 4. */
 export const thirdRelease = (): SimRelease => earlierRelease(THIRD, []);
+
+/** Creates release 0.4.0, which also knows the queues of operators, and AMQP. */
+export const fourthRelease = (): SimRelease => earlierRelease(FOURTH, []);
 
 function earlierRelease(features: ReleaseFeatures, without: readonly string[]): SimRelease {
   const { formats, isCorruptedByKeys } = features;

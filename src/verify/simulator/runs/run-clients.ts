@@ -17,7 +17,7 @@ import { JmsClients, type JmsPlan } from '../jms/jms-clients.ts';
 import type { JmsDeliveryEvent } from '../jms/jms-log.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import { SimRandom } from '../time/sim-random.ts';
-import { knowsQueuesAndWitness, type RunPlan } from './run-plan.ts';
+import { knowsAmqpAndOperators, knowsQueuesAndWitness, type RunPlan } from './run-plan.ts';
 import type { Trace } from './trace.ts';
 
 /** Minimum average time between two messages of a publisher. The maximum is fifty times as long. */
@@ -233,7 +233,7 @@ export class RunClients {
   #createJms({ random }: JmsPlan): JmsClients {
     const { pair, plan, trace, options, onJmsDelivery, onViolation } = this.#deps;
     return new JmsClients({
-      ...{ pair, random, older: plan.older?.server ?? null },
+      ...{ pair, random, older: knowsAmqpAndOperators(plan.older) ? null : (plan.older?.server ?? null) },
       client: (clientId) => this.#client(clientId, false, random),
       report: (text) => trace.addToStory(text),
       events: {

@@ -8,6 +8,7 @@ import {
   firstRelease,
   secondRelease,
   thirdRelease,
+  fourthRelease,
   CURRENT_RELEASE,
   type SimRelease,
 } from '../pair/sim-release.ts';
@@ -35,7 +36,7 @@ export type RunChoices = Readonly<{
   faults: readonly FaultName[] | null;
   /** True to add declared queues; null to let the seed decide. */
   hasQueues: boolean | null;
-  /** True to add an operator who manages a queue; null to let the seed decide. Beside an older release, there is none. */
+  /** True to add an operator who manages a queue; null to let the seed decide. Beside a release before 0.4.0, there is none. */
   hasOperator: boolean | null;
   /** True to add JMS programs; null to let the seed decide. Beside a release before 0.3.0, there are none. */
   hasJms: boolean | null;
@@ -58,7 +59,7 @@ export const BY_SEED: RunChoices = {
 };
 
 /** The server with an earlier release, and the journal format that this release knows. */
-type OlderServer = Readonly<{ server: ServerName; journal: 1 | 2 | 3 }>;
+type OlderServer = Readonly<{ server: ServerName; journal: 1 | 2 | 3 | 4 }>;
 
 export type RunPlan = Readonly<{
   settings: SimSettings;
@@ -83,24 +84,29 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
   const drawn = drawOlder(seed, choices.older);
   const older = lock === 'share' || knowsQueuesAndWitness(drawn) ? drawn : null;
   const queueRandom = drawPart(seed + 0x90e0e, QUEUES_PART, choices.hasQueues);
-  const operatorRandom = older === null ? drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator) : null;
+  const operatorRandom = knowsAmqpAndOperators(older)
+    ? drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator)
+    : null;
   const forwards = knowsQueuesAndWitness(older) ? drawForwards(seed, choices.forwards) : null;
   const jmsRandom = knowsQueuesAndWitness(older) ? drawPart(seed + 0xa3c9, JMS_PART, choices.hasJms) : null;
   const jms = jmsRandom === null ? null : drawJmsPlan(jmsRandom);
   return { settings, lock, older, releases: releasesWith(older), queueRandom, operatorRandom, forwards, jms };
 }
 
-const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease } as const;
+const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease, 4: fourthRelease } as const;
 
 /** Chosen with its own random numbers, so that a run has the same faults with and without an older server. */
 function drawOlder(seed: number, given: ServerName | null): OlderServer | null {
   const random = new SimRandom(seed + 0x5eed);
   const server = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
-  return server === null ? null : { server, journal: random.oneOf([1, 2, 3]) };
+  return server === null ? null : { server, journal: random.oneOf([1, 2, 3, 4]) };
 }
 
 export const knowsQueuesAndWitness = (older: OlderServer | null): boolean =>
   older === null || older.journal >= 3;
+
+export const knowsAmqpAndOperators = (older: OlderServer | null): boolean =>
+  older === null || older.journal >= 4;
 
 /** Chosen with its own random numbers, so that the choice changes nothing in a run with a share. */
 function drawLock(seed: number, { lock, faults, older }: RunChoices): LockKind {
