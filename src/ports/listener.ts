@@ -41,8 +41,6 @@ export interface ByteStream {
    */
   pause(): void;
   resume(): void;
-  /** Ends the limit that some streams have for what a client sends before it has logged in. */
-  admit?(): void;
   /** Sends what is queued, then closes. */
   end(): void;
   /** Closes immediately. Queued bytes are lost. */

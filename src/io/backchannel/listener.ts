@@ -9,6 +9,7 @@ import type { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
 import type { Clock, Random } from '../../base/index.ts';
 import { ChannelError, channelErrors } from './errors.ts';
+import { onUpgrade } from '../net/index.ts';
 import { isSecure, keyedServer, TlsPort } from '../tls-port/index.ts';
 import {
   challengeText,
@@ -94,10 +95,15 @@ export class BackchannelListener {
     this.#server.on('clientError', ({ code }: NodeJS.ErrnoException, stream) =>
       this.#failed(code, this.#port.carrierOf(stream)),
     );
-    this.#server.on('upgrade', (request, _, head) => {
-      this.#upgrader.handleUpgrade(request, request.socket, head, (socket) =>
-        this.#challenge(socket, request.socket),
-      );
+    onUpgrade(this.#server, {
+      upgrade: (request, head) =>
+        this.#upgrader.handleUpgrade(request, request.socket, head, (socket) =>
+          this.#challenge(socket, request.socket),
+        ),
+      hasBody: ({ socket }) => {
+        events.onStranger(remoteOf(socket), 'sent an upgrade request with a body');
+        socket.destroy();
+      },
     });
   }
 

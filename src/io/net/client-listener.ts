@@ -60,9 +60,6 @@ export type ClientListenerDeps = Readonly<{
 
 type Stream = ByteStream & Readonly<{ setHandlers: (events: StreamEvents) => void }>;
 
-/** A WebSocket message of an AMQP client may be as long as its largest message, but only after its login. */
-const AMQP_LOGIN_BYTES_MAX = 256 * 1024;
-
 export class ClientListener implements Listener {
   readonly #deps: ClientListenerDeps;
   readonly #transport: Transport;
@@ -99,11 +96,10 @@ export class ClientListener implements Listener {
     this.#warnings = new ThrottledWarnings(clock, log);
   }
 
-  /** Replaces these limits for later connections. */
-  setLimits(limits: Readonly<{ handshakeTimeoutMs: number; messageBytesMax: number }>): void {
-    this.#handshakeTimeoutMs = limits.handshakeTimeoutMs;
-    this.#tls?.setHandshakeTimeout(limits.handshakeTimeoutMs);
-    this.#webSockets?.setMessageBytesMax(limits.messageBytesMax);
+  /** Applies to later connections. */
+  setHandshakeTimeout(ms: number): void {
+    this.#handshakeTimeoutMs = ms;
+    this.#tls?.setHandshakeTimeout(ms);
   }
 
   get name(): string {
@@ -322,19 +318,18 @@ export class ClientListener implements Listener {
   #acceptWebSocket(pending: PendingConnection, carrier: Socket, events: ListenerEvents): void {
     const { remote, certificateName } = pending;
     const client = { transport: this.#transport, remote, certificateName, route: pending };
-    if (this.#webSockets === null) {
+    const open = (): SocketStream => {
       // A socket that was paused before may hold the first bytes. They arrive after this turn.
       carrier.resume();
-      return this.#startStream(pending, new SocketStream(carrier, client), events);
-    }
+      return new SocketStream(carrier, client);
+    };
+    if (this.#webSockets === null) return this.#startStream(pending, open(), events);
     const error = (why: string) =>
       ({ code: 'LS_WEBSOCKET', text: handshakeErrors.LS_WEBSOCKET(this.#key, why, this.protocol) }) as const;
     this.#webSockets.accept(carrier, {
-      accepted: (webSocket) => {
+      accepted: () => {
         const violated = (why: string): void => this.#warn(remote, error(why));
-        const stream = new WebSocketStream(webSocket, carrier, client, violated);
-        if (this.protocol === 'amqp') stream.limitLogin(AMQP_LOGIN_BYTES_MAX);
-        this.#startStream(pending, stream, events);
+        this.#startStream(pending, new WebSocketStream(open(), violated), events);
       },
       proxied: () => pending.fail(this.#unexpectedProxy),
       refused: (why) => pending.report(error(why)),

@@ -11,6 +11,7 @@ const LINGER_MS = 2_000;
  * prolong that.
  */
 export function closeWhenFlushed(socket: Duplex, backlog: () => number): void {
+  if (socket.destroyed) return;
   let left = backlog();
   const timer = setInterval(() => {
     const now = backlog();

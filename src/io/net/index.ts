@@ -8,6 +8,7 @@ export { AcceptLimits } from './accept-limits.ts';
 export { Certificates } from './tls/certificates.ts';
 export { pemFile } from './tls/pem-file.ts';
 export { SocketStream } from './socket-stream.ts';
+export { onUpgrade } from './web-socket/upgrade.ts';
 export { ClientListener } from './client-listener.ts';
 export { NetError, netErrors } from './errors.ts';
 export {

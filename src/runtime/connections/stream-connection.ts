@@ -217,7 +217,6 @@ export class StreamConnection implements Connection {
   identify(clientId: string, info: ConnectionInfo): void {
     this.#clientId = clientId;
     this.#info = { since: this.#context.pairClock.now(), ...info };
-    this.#stream.admit?.();
     this.#context.identified(this);
   }
 

@@ -16,12 +16,6 @@ import {
 } from '../../io/net/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
-/**
- * Allows for WebSocket messages with more than one packet, because clients that combine packets don't know our
- * limits.
- */
-const FRAMING_BYTES = 64 * 1024;
-
 /** MQTT 3.1 uses `mqttv3.1`. */
 const SUB_PROTOCOLS = { mqtt: ['mqtt', 'mqttv3.1'], amqp: ['amqp'] } as const;
 
@@ -32,8 +26,6 @@ export type ListenerSet = Readonly<{
   /** Empty if no listener uses TLS. */
   certificates: readonly Certificates[];
 }>;
-
-type Limits = Pick<Profile, 'mqtt' | 'amqp'>;
 
 export type ListenerSetDeps = Readonly<{ profile: Profile; clock: Clock; log: Log }>;
 
@@ -72,7 +64,6 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
   const listenerAt = (config: ListenerConfig): ClientListener => {
     const { name, topicPrefix, path } = config;
     const { protocol } = LISTENER_KINDS[config.kind];
-    const { messageBytesMax, handshakeTimeoutMs } = connectionLimitsOf(profile, protocol);
     const subProtocols = SUB_PROTOCOLS[protocol];
     return new ClientListener({
       name,
@@ -80,8 +71,8 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
       topicPrefix,
       config,
       certificates: certificates.get(name) ?? null,
-      webSocket: isWebSocket(config) ? { path, subProtocols, messageBytesMax } : null,
-      handshakeTimeoutMs,
+      webSocket: isWebSocket(config) ? { path, subProtocols } : null,
+      handshakeTimeoutMs: profile.mqtt.connectTimeout,
       limits,
       connections,
       clock,
@@ -94,22 +85,13 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
 }
 
 /** Gives the listeners the limits of a changed profile. They apply to later connections. */
-export function setListenerLimits({ listeners, limits }: ListenerSet, profile: Limits): void {
-  limits.bounds = acceptBoundsOf(profile.mqtt);
-  for (const listener of listeners) listener.setLimits(connectionLimitsOf(profile, listener.protocol));
+export function setListenerLimits({ listeners, limits }: ListenerSet, { mqtt }: Pick<Profile, 'mqtt'>): void {
+  limits.bounds = acceptBoundsOf(mqtt);
+  for (const listener of listeners) listener.setHandshakeTimeout(mqtt.connectTimeout);
 }
 
 const acceptBoundsOf = (mqtt: Profile['mqtt']): AcceptLimits['bounds'] => ({
   connectionsMax: mqtt.connectionsMax,
   ratePerAddressMax: mqtt.connectionRateMax,
   rushMs: mqtt.connectionRushTime,
-});
-
-const connectionLimitsOf = (
-  { mqtt, amqp }: Limits,
-  protocol: string,
-): Parameters<ClientListener['setLimits']>[0] => ({
-  handshakeTimeoutMs: mqtt.connectTimeout,
-  messageBytesMax:
-    (protocol === 'amqp' ? amqp.messageSizeMax + amqp.frameSizeMax : mqtt.packetSizeMax) + FRAMING_BYTES,
 });

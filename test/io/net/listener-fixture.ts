@@ -39,7 +39,6 @@ export type AcceptedStream = {
   closed: number;
 };
 
-export const MESSAGE_BYTES_MAX = 1024 * 1024;
 export const NO_TLS: TlsOptions = {
   certificateFile: '',
   keyFile: '',
@@ -222,7 +221,6 @@ export async function portOf(kind: Kind, portOptions: TestPortOptions = {}): Pro
       ? {
           path: portOptions.path ?? '/mqtt',
           subProtocols: ['mqtt', 'mqttv3.1'],
-          messageBytesMax: MESSAGE_BYTES_MAX,
         }
       : null,
     handshakeTimeoutMs: portOptions.handshakeTimeoutMs ?? 10_000,

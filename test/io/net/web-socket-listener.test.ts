@@ -5,15 +5,7 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';
-import {
-  closed,
-  MESSAGE_BYTES_MAX,
-  openPort,
-  sizeOf,
-  until,
-  type Kind,
-  type PortUnderTest,
-} from './listener-fixture.ts';
+import { closed, openPort, sizeOf, until, type Kind, type PortUnderTest } from './listener-fixture.ts';
 
 const KINDS: readonly Kind[] = [
   { name: 'ws', transport: 'ws', isProxied: false },
@@ -94,38 +86,29 @@ describe.each(KINDS.map((kind) => [kind.transport, kind] as const))('%s', (_, ki
     ]);
   });
 
-  test('a message longer than the bound closes the connection, and is not waited for', async () => {
+  test('the bytes of a message arrive before its end, however long it is', async () => {
+    const port = await openPort(kind);
+    const accepted = port.next();
+    const { carrier } = await port.webSocket();
+    const { data } = await accepted;
+    // The header of a binary frame of 1 TiB, with mask 0.
+    carrier.write(Buffer.from('82ff000001000000000000000000', 'hex'));
+    carrier.write(Buffer.alloc(LONG, 'x'));
+    await until(() => sizeOf(data) === LONG);
+    expect(Buffer.concat(data).equals(Buffer.alloc(LONG, 'x'))).toBe(true);
+    expect(warnings(port)).toEqual([]);
+  });
+
+  test('a close frame is answered with its code, and what came before it arrives', async () => {
     const port = await openPort(kind);
     const accepted = port.next();
     const client = await port.webSocket();
     const one = await accepted;
-    client.webSocket.send(Buffer.alloc(MESSAGE_BYTES_MAX + 1));
-    expect(await client.closed).toBe(1009);
+    client.webSocket.send(Buffer.from('last'));
+    client.webSocket.close(4001);
+    expect(await client.closed).toBe(4001);
     await until(() => one.closed === 1);
-    expect(sizeOf(one.data)).toBe(0);
-    expect(warnings(port)).toEqual([expect.stringContaining('LS_WEBSOCKET')]);
-  });
-
-  test('an AMQP client may send a long message only after its login', async () => {
-    const port = await openPort(kind, { protocol: 'amqp' });
-    const [stranger, user] = [await port.met(), await port.met()];
-    user.one.stream.admit?.();
-    for (const { client } of [stranger, user]) void client.send(Buffer.alloc(MESSAGE_BYTES_MAX));
-    expect(await stranger.client.closed).toBe(1009);
-    await until(() => stranger.one.closed === 1 && sizeOf(user.one.data) === MESSAGE_BYTES_MAX);
-    expect(sizeOf(stranger.one.data)).toBe(0);
-    expect(warnings(port)).toEqual([expect.stringContaining('262144 bytes before it had logged in')]);
-  });
-
-  test('a higher limit for messages applies to the next connection', async () => {
-    const port = await openPort(kind);
-    await port.met();
-    port.listener.setLimits({ handshakeTimeoutMs: 9_000, messageBytesMax: MESSAGE_BYTES_MAX + 1 });
-    const accepted = port.next();
-    const client = await port.webSocket();
-    const one = await accepted;
-    client.webSocket.send(Buffer.alloc(MESSAGE_BYTES_MAX + 1));
-    await until(() => sizeOf(one.data) === MESSAGE_BYTES_MAX + 1);
+    expect(String(Buffer.concat(one.data))).toBe('last');
     expect(warnings(port)).toEqual([]);
   });
 
@@ -198,6 +181,13 @@ describe('what is refused has its answer, and costs its connection', () => {
     ],
     ['a WebSocket of another version', upgrade({ 'Sec-WebSocket-Version': '7' }), '400 Bad Request'],
     ['a WebSocket without its key', upgrade().replace(/Sec-WebSocket-Key.*\r\n/, ''), '400 Bad Request'],
+    ['a WebSocket with a body', upgrade({ 'Content-Length': '100' }), '400 Bad Request'],
+    ['a WebSocket with chunks', upgrade({ 'Transfer-Encoding': 'chunked' }), '400 Bad Request'],
+    [
+      'a WebSocket behind another request',
+      `GET / HTTP/1.1\r\nHost: a\r\n\r\n${upgrade()}`,
+      '426 Upgrade Required',
+    ],
     ['another upgrade', upgrade({ Upgrade: 'h2c' }), '400 Bad Request'],
   ])('%s, without a line', async (_, request, status) => {
     const port = await openPort(WS);
@@ -222,6 +212,7 @@ test.each([
   ['headers without end', 'GET /mqtt HTTP/1.1\r\nX: ', '431'],
   ['another sub-protocol', upgrade({ 'Sec-WebSocket-Protocol': 'chat' }), '400'],
   ['a long body', `POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${LONG}\r\n\r\n`, '426'],
+  ['an upgrade with a long body', upgrade({ Upgrade: 'h2c', 'Content-Length': `${LONG}` }), '400'],
   ['no HTTP', 'never heard of it\r\n', '400'],
 ])('the answer to %s comes whole, however much the client sends meanwhile', async (_, request, status) => {
   const port = await openPort(WS);
@@ -277,21 +268,20 @@ test.each([
   expect(warnings(port)).toEqual([expect.stringContaining('LS_WEBSOCKET')]);
 });
 
-test('a client that pings and never reads is cut off, before what it is owed fills the memory', async () => {
+test('pings of a client that does not read take bounded memory, and the latest is answered when it reads again', async () => {
   const port = await openPort(WS);
   const accepted = port.next();
   const client = await port.webSocket();
-  const { stream } = await accepted;
-  client.carrier.pause();
+  const { stream, data } = await accepted;
+  client.pause();
   const ping = Buffer.concat([Buffer.from([0x89, 0xfd, 0, 0, 0, 0]), Buffer.alloc(125)]);
-  const many = Buffer.concat(Array.from({ length: 512 }, () => ping));
-  let highest = 0;
-  const isStopped = (): boolean => port.heard[0]?.closed === 1;
-  const send = (): void => {
-    highest = Math.max(highest, stream.backlog());
-    if (!isStopped()) client.carrier.write(many, () => setImmediate(send));
-  };
-  send();
-  await until(isStopped);
-  expect(highest).toBeLessThan(1024 * 1024);
+  client.carrier.write(Buffer.alloc(Math.ceil(LONG / ping.length) * ping.length, ping));
+  client.webSocket.ping('latest');
+  client.webSocket.send(Buffer.from('end'));
+  await until(() => data.length > 0);
+  expect(stream.backlog()).toBeLessThan(1024 * 1024);
+  let answer = '';
+  client.webSocket.on('pong', (payload) => (answer = String(payload)));
+  client.resume();
+  await until(() => answer === 'latest');
 });

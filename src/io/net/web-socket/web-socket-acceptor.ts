@@ -3,21 +3,26 @@
  * and closed. It does not check origins, because nothing here relies on a browser's cookies.
  * Source: RFC 6455 §4.2; MQTT-6.0.0-3, MQTT-6.0.0-4.
  */
+import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { WebSocketServer, type WebSocket } from 'ws';
-import { closeWhenFlushed } from '../close-socket.ts';
 import { acceptsAnyPath } from '../options.ts';
 import { beginsWithProxyHeader } from '../proxy/proxy-header.ts';
+import { onUpgrade, respondAndClose } from './upgrade.ts';
 
 /** The HTTP parser refuses longer headers (431). */
 const HEADER_BYTES_MAX = 16 * 1024;
 /** The first byte of a client that uses TLS. */
 const TLS_HANDSHAKE = 0x16;
+/** A client's key is 16 bytes in base64. The answer has the hash of the key and this suffix. */
+const [KEY, KEY_SUFFIX] = [/^[\d+/A-Za-z]{22}==$/, '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'];
+/** Version 8 is a late draft with the same frames. */
+const VERSIONS = ['13', '8'];
 
 export type WebSocketEvents = Readonly<{
-  accepted: (webSocket: WebSocket) => void;
+  /** The answer was written. The next bytes of the socket are frames. */
+  accepted: () => void;
   /** The connection starts with a load balancer's header instead of a request. It is still open. */
   proxied: () => void;
   /** The client was sent an answer, and its connection is being closed. */
@@ -28,48 +33,33 @@ export type WebSocketAcceptorOptions = Readonly<{
   path: string;
   /** Sub-protocols of which clients must name one, in order of preference. */
   subProtocols: readonly string[];
-  /** Longer messages end the connection. */
-  messageBytesMax: number;
 }>;
 
 export class WebSocketAcceptor {
   readonly #path: string;
   readonly #subProtocols: readonly string[];
   readonly #http: Server;
-  readonly #upgrader: WebSocketServer;
   readonly #pending = new WeakMap<Duplex, WebSocketEvents>();
 
-  constructor({ path, subProtocols, messageBytesMax }: WebSocketAcceptorOptions) {
+  constructor({ path, subProtocols }: WebSocketAcceptorOptions) {
     this.#path = path;
     this.#subProtocols = subProtocols;
-    this.#upgrader = new WebSocketServer({
-      noServer: true,
-      clientTracking: false,
-      perMessageDeflate: false,
-      maxPayload: messageBytesMax,
-      handleProtocols: (offered) => subProtocols.find((name) => offered.has(name)) ?? false,
-    });
     // Node's own time limits work only while the server listens, which this one never does. The caller has
     // one limit for everything.
     this.#http = createServer({ maxHeaderSize: HEADER_BYTES_MAX }, (request) => {
       // Otherwise the request's body would stay unread and block the connection.
       request.resume();
-      const head = ['426 Upgrade Required', 'Upgrade: websocket'];
-      respondAndClose(request.socket, head, `This port is for ${this.#protocolName} over WebSocket.`);
+      this.#requireWebSocket(request.socket, '426 Upgrade Required');
     });
     this.#http.on('clientError', (error: NodeJS.ErrnoException, socket) => this.#noHttp(error, socket));
-    this.#http.on('upgrade', (request: IncomingMessage, socket, head: Buffer) =>
-      this.#upgrade(request, socket, head),
-    );
+    onUpgrade(this.#http, {
+      upgrade: (request, head) => this.#upgrade(request, head),
+      hasBody: ({ socket }) => this.#requireWebSocket(socket, '400 Bad Request'),
+    });
   }
 
   get #protocolName(): string {
     return this.#subProtocols[0]?.toUpperCase() ?? '';
-  }
-
-  /** Applies to later connections. */
-  setMessageBytesMax(bytes: number): void {
-    this.#upgrader.options.maxPayload = bytes;
   }
 
   accept(socket: Socket, events: WebSocketEvents): void {
@@ -80,20 +70,40 @@ export class WebSocketAcceptor {
     socket.resume();
   }
 
-  #upgrade(request: IncomingMessage, duplex: Duplex, head: Buffer): void {
-    const { socket } = request;
-    const events = this.#pending.get(duplex);
-    const [path] = (request.url ?? '').split('?');
-    const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
+  #upgrade({ socket, method, url = '', headers }: IncomingMessage, head: Buffer): void {
+    // An earlier request of this connection was refused.
+    if (!socket.writable) return;
+    const [path] = url.split('?');
     if (path !== this.#path && !acceptsAnyPath(this.#path))
       return this.#refuse(socket, '404 Not Found', `the path is ${this.#path}, not ${this.#shown(path)}`);
-    if (!this.#subProtocols.some((name) => offered.includes(name)))
+    const offered = (headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
+    const subProtocol = this.#subProtocols.find((name) => offered.includes(name));
+    if (subProtocol === undefined)
       return this.#refuse(
         socket,
         '400 Bad Request',
         `it did not offer the sub-protocol ${this.#subProtocols.join(' or ')}${this.#protocolName === 'MQTT' ? ' [MQTT-6.0.0-3]' : ''}`,
       );
-    this.#upgrader.handleUpgrade(request, socket, head, (webSocket) => events?.accepted(webSocket));
+    const { upgrade = '', 'sec-websocket-key': key = '', 'sec-websocket-version': version = '' } = headers;
+    if (method !== 'GET') return this.#requireWebSocket(socket, '405 Method Not Allowed');
+    if (upgrade.toLowerCase() !== 'websocket' || !KEY.test(key) || !VERSIONS.includes(version))
+      return this.#requireWebSocket(socket, '400 Bad Request');
+    const answer = [
+      'HTTP/1.1 101 Switching Protocols',
+      'Upgrade: websocket',
+      'Connection: Upgrade',
+      `Sec-WebSocket-Accept: ${createHash('sha1').update(`${key}${KEY_SUFFIX}`).digest('base64')}`,
+      `Sec-WebSocket-Protocol: ${subProtocol}`,
+    ];
+    socket.write(`${answer.join('\r\n')}\r\n\r\n`);
+    if (head.length > 0) socket.unshift(head);
+    this.#pending.get(socket)?.accepted();
+  }
+
+  /** Answers a request that is not a WebSocket's. It is not logged, because scanners and health checks send many. */
+  #requireWebSocket(socket: Duplex, status: string): void {
+    const head = [status, 'Upgrade: websocket', `Sec-WebSocket-Version: ${VERSIONS.join(', ')}`];
+    respondAndClose(socket, head, `This port is for ${this.#protocolName} over WebSocket.`);
   }
 
   /** Makes text from strangers safe for a log line: short, and without control characters. */
@@ -123,25 +133,4 @@ export class WebSocketAcceptor {
     this.#pending.get(socket)?.refused(why);
     respondAndClose(socket, [status], why);
   }
-}
-
-/**
- * Sends a last answer and discards everything that follows. If the socket were closed with unread bytes, the
- * kernel would reset the connection, and the answer would be lost.
- */
-function respondAndClose(socket: Duplex, head: readonly string[], why: string): void {
-  const body = `${why}\n`;
-  const fields = [
-    'Connection: close',
-    'Content-Type: text/plain',
-    `Content-Length: ${Buffer.byteLength(body)}`,
-  ];
-  socket.on('error', () => undefined);
-  // Otherwise Node's parser would continue, and report an error for each piece.
-  socket
-    .removeAllListeners('data')
-    .on('data', () => undefined)
-    .resume();
-  socket.end([`HTTP/1.1 ${head.join('\r\n')}`, ...fields, '', body].join('\r\n'));
-  closeWhenFlushed(socket, () => socket.writableLength);
 }
