@@ -6,7 +6,7 @@
 // - This script installs the build tools.
 // - after-install.mjs removes the link.
 // - `bundleDependencies` in package.json makes the first npm unpack this package before its dependencies, which the
-//   second npm would otherwise delete. It names a library that is bundled into dist/ anyway, so it adds no files.
+//   second npm would otherwise delete. It names a tool for development, which npm never packs, so it adds no files.
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 

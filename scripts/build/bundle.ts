@@ -6,7 +6,9 @@ import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { build, type BuildOptions } from 'esbuild';
 import { directImports } from './direct-imports.ts';
+import { UNBUNDLED } from './libraries.ts';
 import { licences } from './licences.ts';
+import { silentYaml } from './silent-yaml.ts';
 
 export type Output = Readonly<{ path: string; contents: Uint8Array | string }>;
 
@@ -21,10 +23,9 @@ const COMMON = {
 
 /** `processes`: the entry points of child processes and threads. Returns the files of dist/. */
 export async function bundle(processes: readonly string[]): Promise<Output[]> {
-  const { dependencies, optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as Record<
-    string,
-    object
-  >;
+  const { optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as {
+    optionalDependencies: object;
+  };
   // All files are in one directory, so that the code finds the others, and package.json two levels up.
   const program = {
     ...COMMON,
@@ -33,8 +34,8 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     outdir: 'dist/cli',
     entryNames: '[name]',
     // ws uses utf-8-validate only if it is installed.
-    external: [...Object.keys({ ...dependencies, ...optionalDependencies }), 'utf-8-validate'],
-    plugins: [directImports],
+    external: [...UNBUNDLED, ...Object.keys(optionalDependencies), 'utf-8-validate'],
+    plugins: [directImports, silentYaml],
     // CommonJS libraries load the modules of Node with `require`.
     banner: {
       js: "import { createRequire as newRequire } from 'node:module';\nconst require = newRequire(import.meta.url);",

@@ -43,19 +43,20 @@ const SETTINGS = '/usr/lib/lockstep/none';
 /** Returns its directory, with `bin/node`, `lib`, `licenses` and `include/node`. */
 export function nodeInside(): string {
   const sum = createHash('sha256').update(JSON.stringify(PARTS)).digest('hex');
-  const place = join(
-    projectDirectory,
-    'node_modules/.cache/lockstep',
-    `node-${PARTS.nodejs[0]}-${sum.slice(0, 12)}`,
+  const wanted = Object.entries(PARTS).map(
+    ([name, [version, sha256]]) => `${name}[version=${version},sha256=${sha256}]`,
   );
+  return condaNode(`${NODE_VERSION}-${sum.slice(0, 12)}`, ['--no-deps', ...wanted]);
+}
+
+/** Returns the directory of any Node from conda-forge. `wanted`: its packages, as arguments of micromamba. */
+export function condaNode(label: string, wanted: readonly string[]): string {
+  const place = join(projectDirectory, 'node_modules/.cache/lockstep', `node-${label}`);
   if (existsSync(place)) return place;
   mkdirSync(join(place, '..'), { recursive: true });
   const making = mkdtempSync(`${place}-`);
   const [fetched, made] = [join(making, 'fetched'), join(making, 'made')];
-  const wanted = Object.entries(PARTS).map(
-    ([name, [version, sha256]]) => `${name}[version=${version},sha256=${sha256}]`,
-  );
-  const from = ['--override-channels', '-c', 'conda-forge', '--platform', 'linux-64', '--no-deps'];
+  const from = ['--override-channels', '-c', 'conda-forge', '--platform', 'linux-64'];
   const to = ['-r', fetched, '-p', made, '--relocate-prefix', SETTINGS];
   run('micromamba', ['create', '--yes', '--no-rc', ...from, ...to, ...wanted]);
   // Removes `openssl`, so that it can't replace the system's if this directory is in the PATH.

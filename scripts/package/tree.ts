@@ -11,9 +11,11 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
+import { UNBUNDLED } from '../build/libraries.ts';
 import { CROSS_COMPILER, type ArchitectureName } from './architecture.ts';
 import { armNode } from './arm-node.ts';
 import { nodeInside } from './node.ts';
@@ -51,6 +53,10 @@ export function stageTree(
   rmSync(join(tree, 'scripts'), { recursive: true });
 
   copyFileSync(join(projectDirectory, 'package-lock.json'), join(tree, 'package-lock.json'));
+  // npm gets a list without the libraries that are bundled into dist/. The package then gets the whole list back.
+  const manifestFile = join(tree, 'package.json');
+  const manifest = readFileSync(manifestFile, 'utf8');
+  writeFileSync(manifestFile, withoutBundled(manifest));
   // The included Node.js runs npm, so that add-ons are built for it and with its headers.
   const environment = {
     PATH: `${join(node, 'bin')}:${process.env['PATH'] ?? ''}`,
@@ -70,6 +76,7 @@ export function stageTree(
   if (isArm) rmSync(join(tree, 'node_modules/bufferutil/prebuilds'), { recursive: true });
   npm('rebuild', 'fs-ext', ...(isArm ? ['bufferutil'] : []), `--nodedir=${isArm ? armNode() : node}`);
   rmSync(join(tree, 'package-lock.json'));
+  writeFileSync(manifestFile, manifest);
   for (const entry of readdirSync(join(tree, 'node_modules'), { recursive: true, withFileTypes: true }))
     if (IDLE.test(entry.name)) rmSync(join(entry.parentPath, entry.name), { recursive: true, force: true });
 
@@ -79,6 +86,12 @@ export function stageTree(
   chmodSync(join(tree, 'bin/lockstep'), 0o755);
   // Sets permissions independently of the umask, because the service runs as its own user.
   run('chmod', ['-R', 'u=rwX,go=rX', tree]);
+}
+
+function withoutBundled(manifest: string): string {
+  const about = JSON.parse(manifest) as { dependencies: Record<string, string> };
+  const kept = Object.entries(about.dependencies).filter(([name]) => UNBUNDLED.includes(name));
+  return JSON.stringify({ ...about, dependencies: Object.fromEntries(kept) });
 }
 
 /** Copies the program, its libraries to the directory where it finds them, and all licences. */

@@ -3,8 +3,11 @@
  * and options go to vitest: `npm test -- takeover -t SIGSTOP`. `--install` only installs what the suite needs.
  */
 import { join } from 'node:path';
-import { installMissing, isInstalled, isRoot, missingText, requirementsIn } from './requirements.ts';
-import { build, check, runOnPackagedNode, runTests } from './steps.ts';
+import { errorText } from '../../src/base/index.ts';
+import { fileLocks } from '../../src/io/system/index.ts';
+import { chosenNode, nodeNamed, OTHER_VERSIONS, whyOnlyOwnNode } from '../node/versions.ts';
+import { installMissing, isRoot, missingText, requirementsIn } from './requirements.ts';
+import { build, check, runTests } from './steps.ts';
 import { isSuite, SUITES, type Suite } from './suites.ts';
 
 const [name, ...args] = process.argv.slice(2);
@@ -16,17 +19,12 @@ if (name !== 'standard') process.env['PATH'] = `${process.env['PATH'] ?? ''}:/us
 
 console.log(`${SUITES[name].command}: ${SUITES[name].contents}.`);
 const missing = installMissing(SUITES[name].packageLists.flatMap(requirementsIn));
-const hasPackagedNode = name !== 'standard' && isInstalled('micromamba');
 if (missing.length > 0) console.error(missingText(missing));
 if (name !== 'standard' && !isRoot)
   console.error('Without root, the tests with mounts, networks of their own and systemd are skipped.');
-if (name !== 'standard' && !hasPackagedNode)
-  console.error(
-    'Without micromamba (https://mamba.readthedocs.io), the packages are tested with this Node instead of their own.',
-  );
 if (args.includes('--install') || (isFullRun && missing.length > 0)) process.exit(missing.length > 0 ? 1 : 0);
 
-const hasPassed = (await build()) && (await run(name));
+const hasPassed = hasFileLocks() && (await build()) && (await run(name));
 const seconds = Math.round(process.uptime());
 console.log(
   `\n${SUITES[name].command} ${hasPassed ? 'passed' : 'FAILED'} after ${Math.floor(seconds / 60)} min ${seconds % 60} s. The other test commands:`,
@@ -35,12 +33,30 @@ for (const [other, { command, contents }] of Object.entries(SUITES))
   if (other !== name) console.log(`  ${command.padEnd(26)}${contents}`);
 process.exitCode = hasPassed ? 0 : 1;
 
-async function run(suite: Suite): Promise<boolean> {
-  if (!isFullRun) return runTests(suite, args);
-  if (suite === 'standard') {
-    console.log('Checking types and lint while the tests run. Tests with real servers come first.');
-    return (await Promise.all([check(), runTests(suite, [])])).every(Boolean);
+/** Without the add-on, hundreds of tests would fail. */
+function hasFileLocks(): boolean {
+  try {
+    fileLocks();
+    return true;
+  } catch (error) {
+    console.error(`No test was run: ${errorText(error)}`);
+    return false;
   }
-  const onPackagedNode = !hasPackagedNode || (await runOnPackagedNode(suite === 'long'));
-  return (await runTests(suite, [])) && onPackagedNode;
+}
+
+async function run(suite: Suite): Promise<boolean> {
+  const node = chosenNode(suite === 'standard' ? 'own' : 'packages');
+  if (!isFullRun || suite === 'integration') return runTests(suite, args, node);
+  if (suite === 'long') return [await runOnOtherVersions(), await runTests(suite, [], node)].every(Boolean);
+  console.log('Checking types and lint while the tests run. Tests with real servers come first.');
+  return (await Promise.all([check(), runTests(suite, [], node)])).every(Boolean);
+}
+
+async function runOnOtherVersions(): Promise<boolean> {
+  const why = whyOnlyOwnNode();
+  if (why !== null) console.error(`Node ${OTHER_VERSIONS.join(', ')} are not tested, because ${why}.`);
+  const results: boolean[] = [];
+  for (const major of why === null ? OTHER_VERSIONS : [])
+    results.push(await runTests('standard', [], nodeNamed(major)));
+  return results.every(Boolean);
 }

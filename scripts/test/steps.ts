@@ -1,7 +1,7 @@
 /** The steps of a test run. Each fulfils with true if it has passed. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { nodeInside } from '../package/node.ts';
+import type { TestNode } from '../node/versions.ts';
 import { filesOf, SUITES, type Suite } from './suites.ts';
 
 async function passes(
@@ -25,11 +25,8 @@ export async function check(): Promise<boolean> {
 }
 
 /** `args`: parts of the paths of the wanted files, then options for vitest. */
-export async function runTests(
-  suite: Suite,
-  args: readonly string[],
-  more: NodeJS.ProcessEnv = {},
-): Promise<boolean> {
+export async function runTests(suite: Suite, args: readonly string[], node: TestNode): Promise<boolean> {
+  console.log(`The tests of \`${SUITES[suite].command}\` run on ${node.text}.`);
   const firstOption = args.findIndex((word) => word.startsWith('-'));
   const [parts, options] =
     firstOption === -1 ? [args, []] : [args.slice(0, firstOption), args.slice(firstOption)];
@@ -38,31 +35,14 @@ export async function runTests(
   );
   if (files.length === 0)
     console.error(`No file of \`${SUITES[suite].command}\` matches ${parts.join(' or ')}.`);
-  const vitest = ['node', 'node_modules/vitest/vitest.mjs', 'run', '--tags-filter', SUITES[suite].tagsFilter];
-  return files.length > 0 && passes([...vitest, ...files, ...options], { ...more, TEST_SUITE: suite });
-}
-
-/** Tests of sockets and bytes. */
-const WITHOUT_LOCKS = [
-  'test/base/',
-  'test/conformance/wire',
-  'io/net/socket-fast-path',
-  'io/backchannel/channel.test',
-];
-const WITH_LOCKS = ['test/runtime/connections/', 'arbiter', 'file-store', 'listener', 'channel'];
-
-/** Repeats some tests with the Node that the packages contain. The long form needs a lock add-on that is built for it. */
-export async function runOnPackagedNode(isLong: boolean): Promise<boolean> {
-  const node = nodeInside();
-  const path = { PATH: `${node}/bin:${process.env['PATH'] ?? ''}` };
-  console.log('Repeating the tests of sockets, files and bytes with the Node of the packages.');
-  if (!isLong) return runTests('standard', WITHOUT_LOCKS, path);
-  try {
-    return (
-      (await passes(['npm', 'rebuild', 'fs-ext', `--nodedir=${node}`], path)) &&
-      (await runTests('standard', [...WITHOUT_LOCKS, ...WITH_LOCKS], path))
-    );
-  } finally {
-    await passes(['npm', 'rebuild', 'fs-ext']);
-  }
+  const vitest = [
+    node.program,
+    'node_modules/vitest/vitest.mjs',
+    'run',
+    '--tags-filter',
+    SUITES[suite].tagsFilter,
+  ];
+  return (
+    files.length > 0 && passes([...vitest, ...files, ...options], { ...node.environment, TEST_SUITE: suite })
+  );
 }

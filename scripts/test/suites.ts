@@ -21,7 +21,7 @@ export const SUITES = {
   },
   long: {
     command: 'npm run test:long',
-    contents: 'the long forms of the tests, which take more than an hour',
+    contents: 'the main tests on each other version of Node, and the long forms, which take hours',
     tagsFilter: 'long',
     packageLists: ['integration-packages.txt', 'long-packages.txt'],
   },

@@ -14,6 +14,7 @@ import { readJsonBody, CLIENT_BYTES_MAX } from './request-body.ts';
 import { AdminError, adminErrors, type AdminErrorCode } from './errors.ts';
 import type { ApiRoute, ApiRoutes, StreamedResponse } from './endpoint-schema.ts';
 import { IdleConnectionLimiter } from './idle-connection-limiter.ts';
+import { oneAtATime } from './pipelining.ts';
 import { hasRole, type Principal } from './roles.ts';
 
 const REQUEST_MS_MAX = 10_000;
@@ -58,9 +59,9 @@ export function openApiPort(options: ApiPortOptions): Promise<ApiPort> {
   const server = createServer(
     // The URL can contain a client ID, in which each byte takes up to three.
     { connectionsCheckingInterval: TIMEOUT_CHECK_MS, keepAlive: true, maxHeaderSize: CLIENT_BYTES_MAX },
-    (request, response) => {
-      void handleRequest({ ...options, keepOpen }, request, response);
-    },
+    oneAtATime((request, response) => {
+      handleRequest({ ...options, keepOpen }, request, response).catch(() => response.destroy());
+    }),
   );
   const port = new TlsPort(server, {
     options: options.tls,
@@ -75,7 +76,8 @@ export function openApiPort(options: ApiPortOptions): Promise<ApiPort> {
   server.headersTimeout = REQUEST_MS_MAX;
   server.keepAliveTimeout = KEEP_ALIVE_MS;
   return new Promise((settle, reject) => {
-    server.once('error', reject);
+    // Later errors are those of connections that can't be accepted, for example because too many files are open.
+    server.on('error', reject);
     server.listen(options.port, options.host, () => {
       const close = (): Promise<void> => {
         const isClosed = closeServer(server);

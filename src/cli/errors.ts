@@ -59,8 +59,6 @@ export const cliErrors = {
     `${file} was not written, because a file with that name exists and does not come from this command. Choose another name, or move the file`,
   LS_CLI_RUNS: (server: string) =>
     `nothing was changed, because the ${server} is running. Stop both servers first: lockstep stop primary, lockstep stop secondary`,
-  LS_CLI_ADDON: () =>
-    'the file-lock add-on (fs-ext) was not built. Install a compiler (Debian: apt-get install -y python3 make g++). Then run npm rebuild --global --allow-scripts=fs-ext fs-ext or, for a local installation, npm rebuild fs-ext',
   LS_CLI_OWNER: (home: string) =>
     `the server was not started: its data in ${home} belongs to another user, who could not read files written by root. Start the service (systemctl start lockstep), or run lockstep serve as that user`,
   LS_CLI_NO_PROFILE: (directory: string) =>

@@ -16,6 +16,7 @@ import {
   type Document,
 } from 'yaml';
 import { findSuspiciousCharacter, required } from '../base/index.ts';
+import { aliasTargets, excessiveAlias } from './yaml-aliases.ts';
 import { yamlIssue, type YamlIssue } from './yaml-errors.ts';
 
 export type Yaml = Readonly<{
@@ -59,16 +60,16 @@ function parseStrictly(text: string, example: string): Yaml {
   // Later errors are usually consequences of the first.
   if (error !== undefined) return { ...read, broken: yamlIssue(text, error) };
   try {
-    const broken = unintendedSyntax(document);
+    const broken = unintendedSyntax(document) ?? excessiveAlias(document);
     if (broken !== null) return { ...read, broken };
-    const tree: unknown = document.toJS();
+    const tree: unknown = document.toJS({ maxAliasCount: -1 });
     if (tree === null || isRecord(tree))
       return { ...read, tree, duplicates: duplicateKeys(document, counter), broken: null };
     const at = document.contents?.range[0] ?? 0;
     const message = `expected keys and values, for example ${example}`;
     return { ...read, broken: yamlIssue(text, { code: 'IMPOSSIBLE', pos: [at], message }) };
   } catch {
-    return { ...read, broken: { at: 0, why: 'it contains too many aliases (`*`)' } };
+    return { ...read, broken: { at: 0, why: "its aliases (`*`) or merge keys (`<<`) can't be resolved" } };
   }
 }
 
@@ -112,7 +113,7 @@ function unintendedSyntax(document: Document.Parsed): YamlIssue | null {
       }
     },
     Alias: (_, node) => {
-      if (node.resolve(document) !== undefined) return;
+      if (aliasTargets(document).get(node) !== undefined) return;
       // The value is not shown, because it may be a password.
       const why = '`*` has a special meaning in YAML; put the value in quotes';
       found.push({ at: node.range?.[0] ?? 0, why });
@@ -174,16 +175,16 @@ export function otherKeysAt(document: Document.Parsed, path: readonly string[]):
 function nodeAt(document: Document.Parsed, path: readonly string[]): unknown {
   let node: unknown = document.contents;
   for (const name of path) {
-    if (isAlias(node)) node = node.resolve(document);
+    if (isAlias(node)) node = aliasTargets(document).get(node);
     if (!isMap(node)) return null;
     // If a key occurs twice, the last one applies.
     node = node.items.findLast(({ key }) => isScalar(key) && String(key.value) === name)?.value;
   }
-  return isAlias(node) ? node.resolve(document) : node;
+  return isAlias(node) ? aliasTargets(document).get(node) : node;
 }
 
 function scalarOf(document: Document.Parsed, found: unknown): Scalar | null {
-  const node = isAlias(found) ? found.resolve(document) : found;
+  const node = isAlias(found) ? aliasTargets(document).get(found) : found;
   if (!isScalar(node) || node.range === null || node.range === undefined) return null;
   return { value: node.value, range: node.range };
 }

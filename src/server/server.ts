@@ -59,6 +59,8 @@ export type ServerRequest = Readonly<{
   newPair: boolean;
   /** Gets each changed profile, before any part of the server does. */
   onChange?: (next: Profile) => void;
+  /** Called when the server has to stop to protect the messages, even if it is stopping already. */
+  onFatalError?: () => void;
 }>;
 
 export type RunningServer = Readonly<{
@@ -240,6 +242,7 @@ class ServerProcess {
    * is.
    */
   #stopOnFatalError(why: string, over: Promise<void>): void {
+    this.#request.onFatalError?.();
     this.#request.log.write({
       level: 'error',
       code: 'LS_SERVER_STOPPED',

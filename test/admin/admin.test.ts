@@ -288,3 +288,28 @@ test('a session is shown and ended, however long its client identifier is, and w
     expect(seen.splice(0).map((found) => found === clientId)).toEqual([true, true]);
   }
 });
+
+test('pipelined requests are answered one at a time and in order, and a connection with too many is closed', async () => {
+  let [running, most] = [0, 0];
+  const { admin, token } = await rig({
+    'GET /access': async () => {
+      most = Math.max(most, (running += 1));
+      await new Promise(setImmediate);
+      running -= 1;
+      return { isServing: true, users: [], rules: [] };
+    },
+  });
+  const get = (path: string, more = ''): string =>
+    `GET ${path} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${token}\r\n${more}\r\n`;
+  const statusesAfter = async (count: number): Promise<string[]> => {
+    const socket = connect(admin.port, '127.0.0.1').on('error', () => undefined);
+    let answers = '';
+    socket.on('data', (bytes) => (answers += String(bytes)));
+    socket.write(get('/access').repeat(count) + get('/none', 'Connection: close\r\n'));
+    await new Promise((resolve) => socket.on('close', resolve));
+    return answers.match(/(?<=HTTP\/1\.1 )\d+/g) ?? [];
+  };
+  expect(await statusesAfter(100)).toEqual([...Array<string>(100).fill('200'), '404']);
+  expect(most).toBe(1);
+  expect((await statusesAfter(300)).length).toBeLessThan(100);
+});

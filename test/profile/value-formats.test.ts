@@ -313,14 +313,27 @@ test('ten times as many unknown keys, and some of the same, take ten times as lo
   expect(many.faults.length).toBeLessThan(30);
 });
 
+test('as many queues as a profile may have can share their settings through aliases', async () => {
+  const queues = Array.from({ length: 998 }, (_, n) =>
+    n % 2 === 0 ? `  line${n}: *usual\n` : `  line${n}: { sizeMax: *size }\n`,
+  );
+  const text = `${GOOD}queues:\n  first: &usual { sizeMax: &size 1 MiB }\n${queues.join('')}`;
+  const sizes = Object.values((await load(text)).queues).map(({ sizeMax }) => sizeMax);
+  expect(sizes).toEqual(Array(999).fill(1024 ** 2));
+});
+
 test('aliases that grow without end, and lists in lists, are refused in a sentence', async () => {
   const bomb = Array.from({ length: 12 }, (_, n) => {
     const below = n === 0 ? 'x' : `*a${n - 1}`;
     return `k${n}: &a${n} [${Array(10).fill(below).join(', ')}]\n`;
   });
   expect(await faultsOf(`${GOOD}${bomb.join('')}`)).toEqual([
-    '1:1 invalid YAML: it contains too many aliases (`*`)',
+    expect.stringMatching(
+      /^24:45 invalid YAML: it contains too many aliases \(`\*`\)\. A file may have 20000/,
+    ),
   ]);
+  for (const aliases of ['k: &a [*a]', `k: [&a x${', *a'.repeat(20_001)}]`])
+    expect(await faultsOf(`${GOOD}${aliases}\n`)).toEqual([expect.stringContaining('too many aliases')]);
   for (const depth of [500, 4_000, 50_000])
     for (const lists of [`${'['.repeat(depth)}${']'.repeat(depth)}`, `\n  ${'- '.repeat(depth)}x`])
       expect(await faultsOf(`pair: ${lists}\n`)).toEqual([

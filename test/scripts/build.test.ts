@@ -3,7 +3,11 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { UNBUNDLED } from '../../scripts/build/libraries.ts';
 import { builtFile } from '../support/built-files.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+
+const IMPORTED_PACKAGE = /(?:^import .*from |^\} from |import\()'(?!\.|node:)((?:@[\w-]+\/)?[\w-]+)/gm;
 
 /** Returns the source files and packages that Node loads with these files of dist/cli. */
 function loadedWith(...commands: readonly string[]): string {
@@ -62,4 +66,33 @@ test('the package has the changelog and the licences, and no maps, declarations 
     expect.arrayContaining(['CHANGELOG.md', 'dist/THIRD-PARTY-LICENSES.txt', 'dist/cli/main.js']),
   );
   expect(files.filter((path) => /\.(map|tsx?)$|node_modules|\/\./.test(path))).toEqual([]);
+});
+
+test('package.json has every library that the program imports under dependencies, the bundled ones with their versions', () => {
+  const manifestIn = (directory: string) => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
+  const { dependencies, optionalDependencies } = manifestIn('.');
+  const imported = readdirSync('src', { recursive: true, encoding: 'utf8' })
+    .filter((file) => /\.tsx?$/.test(file))
+    .flatMap((file) => [...readFileSync(join('src', file), 'utf8').matchAll(IMPORTED_PACKAGE)])
+    .map(([, name = '']) => name);
+  const listed = Object.keys({ ...dependencies, ...optionalDependencies });
+  // Only ws loads bufferutil.
+  expect(new Set([...imported, 'bufferutil'])).toEqual(new Set(listed));
+  const licences = readFileSync('dist/THIRD-PARTY-LICENSES.txt', 'utf8');
+  for (const [name, version] of Object.entries<string>(dependencies))
+    expect(licences.includes(`==== ${name} ${version} (`), name).toBe(!UNBUNDLED.includes(name));
+});
+
+test('after a change of Node, a server says how to rebuild the add-on', async () => {
+  const otherNode = `data:text/javascript,const { dlopen } = process; process.dlopen = (...args) => {
+    if (!args[1].includes('fs-ext')) return dlopen(...args);
+    throw Object.assign(new Error('was compiled against a different Node.js version'), { code: 'ERR_DLOPEN_FAILED' });
+  }`;
+  const pair = await freshPair();
+  pair.hosts.primary = { ...pair.hosts.primary, flags: ['--import', otherNode] };
+  const server = pair.start('primary');
+  expect(await server.ended).toBe(1);
+  expect(server.lines).toEqual([
+    expect.stringMatching(/another version of Node than this one \(\d.*npm rebuild fs-ext \[LS_CLI_ADDON\]$/),
+  ]);
 });

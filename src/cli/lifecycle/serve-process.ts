@@ -5,7 +5,7 @@
 import { errorText, type LogLine } from '../../base/index.ts';
 import { setNonBlocking, openServerLog, type ServerLog } from '../../io/log/index.ts';
 import { sideProcessErrors, stopWaiting, useSideProcess } from '../../io/side-process/index.ts';
-import { stackOf } from '../../io/system/index.ts';
+import { closeAllOnExec, stackOf } from '../../io/system/index.ts';
 import type { Profile, ProfileRequest } from '../../profile/index.ts';
 import { runMember } from '../../features/services/server/member/index.ts';
 import { runServer, type RunningServer } from '../../server/index.ts';
@@ -20,9 +20,13 @@ type ServeRequest = Readonly<{
   newPair: boolean;
 }>;
 
-/** Runs a server until it ends, and returns the exit code. `startupLines`: lines from before the log was open. */
+/**
+ * Runs a server until it ends, and returns the code with which the process must then exit. `startupLines`: lines from
+ * before the log was open.
+ */
 export async function serve(request: ServeRequest, startupLines: readonly LogLine[] = []): Promise<number> {
   const { profile } = request;
+  closeAllOnExec();
   const restoreBlocking = setNonBlocking([process.stdout, process.stderr]);
   const side = useSideProcess();
   const log = openServerLog({
@@ -30,6 +34,12 @@ export async function serve(request: ServeRequest, startupLines: readonly LogLin
     ...profile.log,
     secrets: secretsOf(profile),
     output: process.stdout,
+  });
+  // The server's state is unknown after such an error, so nothing more may run.
+  process.on('uncaughtException', (error) => {
+    if (lockstepCodeOf(error) === 'LS_STORE_STATE') fixExitCode();
+    log.writeLast(errorLine(error));
+    process.exit(exitCode('fault'));
   });
   side.unresponsivePaths.setListener(({ what }, isResolved) =>
     log.write(
@@ -42,16 +52,27 @@ export async function serve(request: ServeRequest, startupLines: readonly LogLin
   try {
     return await runUntilStopped(request, log);
   } catch (error) {
-    const text = errorText(error);
-    const code = lockstepCodeOf(error);
-    if (code !== null) log.write({ level: 'error', text, code });
-    else log.write({ level: 'error', text: cliErrors.LS_CLI_FAULT(stackOf(error)), code: 'LS_CLI_FAULT' });
+    log.write(errorLine(error));
     return exitCodeOf(error);
   } finally {
     await log.close();
     restoreBlocking();
     side.end();
   }
+}
+
+function errorLine(error: unknown): LogLine {
+  const code = lockstepCodeOf(error);
+  if (code !== null) return { level: 'error', text: errorText(error), code };
+  return { level: 'error', text: cliErrors.LS_CLI_FAULT(stackOf(error)), code: 'LS_CLI_FAULT' };
+}
+
+/**
+ * Makes the process exit as one that has stopped to protect the messages, whatever else happens first: a signal, an
+ * error, or a restart. With any other code, systemd would start it again on the same disk.
+ */
+function fixExitCode(): void {
+  process.on('exit', () => (process.exitCode = exitCode('stopped')));
 }
 
 const secretsOf = (profile: Profile): string[] => [
@@ -72,34 +93,29 @@ async function runUntilStopped(request: ServeRequest, log: ServerLog): Promise<n
     stopWaiting();
     if (state.server !== null) void stopServer(state.server, why, log);
   };
-  const removeStopHandlers = onSignals(
+  // The handlers stay until the process exits, because a signal without one would replace the exit code.
+  onSignals(
     stopSignals(),
     (signal) => requestStop(`${signal} received`),
     () => process.exit(exitCode('interrupted')),
   );
   // A server that is still starting reads its files anyway.
-  const removeReloadHandler = onReloadSignal((signal) => {
+  onReloadSignal((signal) => {
     log.reopenFile();
     void reloadServer(state.server, `${signal} received`, log);
   });
-  const onParentExit = (): void => requestStop('the process that started this server has ended');
-  process.on('disconnect', onParentExit);
+  process.on('disconnect', () => requestStop('the process that started this server has ended'));
   // The server continues if nothing reads its log any more.
   process.stdout.on('error', () => undefined);
   process.stderr.on('error', () => undefined);
-  try {
-    const { profile } = request;
-    const isMember = profile.kind === 'member';
-    const onChange = (next: Profile): void => log.change({ level: next.log.level, secrets: secretsOf(next) });
-    const server = await (isMember ? runMember({ profile, log }) : runServer({ ...request, log, onChange }));
-    state.server = server;
-    if (state.why !== null) void stopServer(server, state.why, log);
-    return await server.done;
-  } finally {
-    process.off('disconnect', onParentExit);
-    removeStopHandlers();
-    removeReloadHandler();
-  }
+  const { profile } = request;
+  const onChange = (next: Profile): void => log.change({ level: next.log.level, secrets: secretsOf(next) });
+  const server = await (profile.kind === 'member'
+    ? runMember({ profile, log })
+    : runServer({ ...request, log, onChange, onFatalError: fixExitCode }));
+  state.server = server;
+  if (state.why !== null) void stopServer(server, state.why, log);
+  return server.done;
 }
 
 async function stopServer(server: RunningServer, why: string, log: ServerLog): Promise<void> {
@@ -107,7 +123,7 @@ async function stopServer(server: RunningServer, why: string, log: ServerLog): P
   try {
     await server.stop(why);
   } catch (error) {
-    log.write({ level: 'error', text: cliErrors.LS_CLI_STOP(String(error)), code: 'LS_CLI_STOP' });
+    log.writeLast({ level: 'error', text: cliErrors.LS_CLI_STOP(String(error)), code: 'LS_CLI_STOP' });
     process.exit(exitCode('fault'));
   }
 }

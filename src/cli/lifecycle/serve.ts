@@ -1,5 +1,4 @@
 /** Runs one server in the foreground. Loads the server's code only here, so that other commands start quickly. */
-import { createRequire } from 'node:module';
 import type { Command } from 'commander';
 import type { LogLine, ServerName } from '../../base/index.ts';
 import {
@@ -29,7 +28,6 @@ export function addServeCommand(program: Command): void {
       const checked = await validateProfile(request);
       const profile = profileIn(checked, request.home);
       const startupLines = [...configured, ...warningsIn(checked.issues)];
-      requireAddon();
       const { serve } = await import('./serve-process.ts');
       const securityLines = await securityWarningLines(profile, profileFile(server, options));
       const code = await serve({ profile, source: request, newPair: options.newPair }, [
@@ -56,13 +54,4 @@ export function refuseWrongUser(): void {
   const home = homeDirectory(process.env);
   if (ownsItsData(process.env, home)) return;
   throw new CliError('LS_CLI_OWNER', cliErrors.LS_CLI_OWNER(home), exitCode('refused'));
-}
-
-/** Checks the add-on before the server loads it, which would end the process with only a stack trace. */
-function requireAddon(): void {
-  try {
-    createRequire(import.meta.url)('fs-ext');
-  } catch {
-    throw new CliError('LS_CLI_ADDON', cliErrors.LS_CLI_ADDON(), exitCode('fault'));
-  }
 }

@@ -30,12 +30,10 @@ export function onSignals(
 
 /**
  * Calls `reload` on SIGHUP, as is usual for daemons. In a terminal, SIGHUP means that the terminal was closed, so
- * it stops the process instead. Returns a function that removes the handler.
+ * it stops the process instead.
  */
-export function onReloadSignal(reload: (signal: string) => void): () => void {
-  if (isInTerminal()) return () => undefined;
-  process.on('SIGHUP', reload);
-  return () => void process.off('SIGHUP', reload);
+export function onReloadSignal(reload: (signal: string) => void): void {
+  if (!isInTerminal()) process.on('SIGHUP', reload);
 }
 
 /** Returns the signals that stop a server. */

@@ -8,6 +8,7 @@ import { Writable } from 'node:stream';
 import winston from 'winston';
 import { errorText, type Log, type LogLevel, type LogLine } from '../../base/index.ts';
 import { withOwnInstanceHints } from '../system/index.ts';
+import { appendNow } from './append-now.ts';
 import { logErrors } from './errors.ts';
 import { jsonLine, textLine, type LineStyle } from './line.ts';
 import { nonBlockingOutput } from './non-blocking-output.ts';
@@ -42,8 +43,13 @@ export interface ServerLog extends Log {
   /** Sets the level. These secrets are hidden too, and the earlier ones still are. */
   change(options: Pick<ServerLogOptions, 'level' | 'secrets'>): void;
   /**
-   * Fulfils when the output and the file have taken every line, or if nothing reads the output. Log nothing
-   * afterwards.
+   * Writes a last line, for a process that exits right afterwards. When it returns, the file has this line and those
+   * that were still waiting.
+   */
+  writeLast(line: LogLine): void;
+  /**
+   * Fulfils when the output and the file have taken every line, or if nothing reads the output. Later lines are
+   * dropped.
    */
   close(): Promise<void>;
 }
@@ -64,7 +70,7 @@ export function openServerLog(options: ServerLogOptions): ServerLog {
     const text = logErrors.LS_CONSOLE_HELD(count);
     return `${form({ level: 'warn', code: 'LS_CONSOLE_HELD', text }, new Date(), style)}\n`;
   });
-  const streams = file === null ? [output] : [output, bounded(file.stream, options)];
+  const streams = file === null ? [output] : [output, bounded(file, options)];
   const transports = streams.map((stream) => new winston.transports.Stream({ stream }));
   const logger = winston.createLogger({
     levels: { error: 0, warn: 1, info: 2, debug: 3 },
@@ -74,20 +80,35 @@ export function openServerLog(options: ServerLogOptions): ServerLog {
     // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
     transports,
   });
+  let isClosed = false;
   return {
     write: (line) => {
+      // winston would report an error, which ends the process.
+      if (isClosed) return;
       logger.log({
         level: line.level,
         message: line.text,
         line: { ...line, text: withOwnInstanceHints(line.text) },
       });
     },
-    reopenFile: () => void file?.stream.write(''),
+    writeLast: (line) => {
+      const text = `${form({ ...line, text: withOwnInstanceHints(line.text) }, new Date(), style)}\n`;
+      options.output.write(text);
+      try {
+        if (file !== null) appendNow(options.file, Buffer.concat([...file.waiting, Buffer.from(text)]));
+      } catch (error) {
+        reportFileError(options, error);
+      }
+    },
+    reopenFile: () => {
+      if (!isClosed) file?.stream.write('');
+    },
     change: ({ level, secrets }) => {
       logger.level = level;
       style = { ...style, secrets: [...new Set([...secrets, ...style.secrets])].filter((one) => one !== '') };
     },
     close: async () => {
+      isClosed = true;
       const flushed = Promise.all(transports.map((transport) => once(transport, 'finish')));
       logger.end();
       await flushed;
@@ -99,8 +120,8 @@ export function openServerLog(options: ServerLogOptions): ServerLog {
   };
 }
 
-/** `refused`: number of lines that the disk has refused. */
-type LogFile = Readonly<{ stream: Writable; refused: () => number }>;
+/** `waiting`: lines that are not written yet. `refused`: number of lines that the disk has refused. */
+type LogFile = Readonly<{ stream: Writable; waiting: Set<Buffer>; refused: () => number }>;
 
 function openFile(options: ServerLogOptions): LogFile {
   let refused = 0;
@@ -110,16 +131,22 @@ function openFile(options: ServerLogOptions): LogFile {
     report(error);
   };
   const { file: path, fileSizeMax: sizeMax, filesMax } = options;
-  return { stream: rotatingFile({ path, sizeMax, filesMax, failed }), refused: () => refused };
+  return {
+    stream: rotatingFile({ path, sizeMax, filesMax, failed }),
+    waiting: new Set(),
+    refused: () => refused,
+  };
 }
 
 /** Drops lines while too many are waiting for the disk. */
-function bounded(file: Writable, options: ServerLogOptions): Writable {
+function bounded({ stream, waiting }: LogFile, options: ServerLogOptions): Writable {
   const lost = onlyOnce(() => reportFileError(options, new Error('the disk is not responding')));
   return new Writable({
     write: (line: Buffer, _encoding, next) => {
-      if (file.writableLength < WAITING_BYTES_MAX) file.write(line);
-      else lost();
+      if (stream.writableLength < WAITING_BYTES_MAX) {
+        waiting.add(line);
+        stream.write(line, () => waiting.delete(line));
+      } else lost();
       next();
     },
   });

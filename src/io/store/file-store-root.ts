@@ -10,7 +10,7 @@
  */
 import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { assert, type Log, type Random } from '../../base/index.ts';
+import { assert, CodedError, type Log, type Random } from '../../base/index.ts';
 import { storeId, type PairId } from '../../core/pair/index.ts';
 import { journalStart } from '../../core/replication/index.ts';
 import type { StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
@@ -228,7 +228,7 @@ class FileStoreRoot implements StoreRoot {
       this.#lock ??= await ServerLock.take(this.#path);
       await restrictStorePermissions(this.#path, this.#deps.log);
     } catch (error) {
-      throw error instanceof StoreError ? error : this.#unusable(this.#path, error);
+      throw error instanceof CodedError ? error : this.#unusable(this.#path, error);
     }
   }
 

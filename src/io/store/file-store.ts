@@ -98,6 +98,11 @@ export class FileStore implements Store {
       const opening = isMade ? await openJournal(paths, appliedOf(identity, state)) : null;
       if (opening?.kind === 'opened') {
         const { torn, journal } = opening;
+        if (identity.isComplete && journal.firstSeq > state.appliedSeq + 1) {
+          await journal.close();
+          const why = `it is missing or outdated: it ends with entry ${state.appliedSeq}, but the journal begins with entry ${journal.firstSeq}`;
+          throw new StoreError('LS_STORE_STATE', storeErrors.LS_STORE_STATE(join(directory, 'state'), why));
+        }
         if (torn !== null)
           log.write({
             level: 'info',

@@ -2,13 +2,14 @@
  * The state's store on LMDB: one database that maps bytes to bytes. A checkpoint writes its changes and
  * `appliedSeq` in one transaction, and reports success only after the sync. LMDB reads from the system's page
  * cache, so a store of any size opens immediately. If a value can't be read or is not what was written,
- * `LS_STORE_STATE` is thrown and ends the process, and the peer takes over. (If the disk returns nothing at
- * all, the kernel ends the process with SIGBUS.) Pages that were read stay mapped, and count as memory of the
+ * `LS_STORE_STATE` is thrown and ends the process, and the peer takes over. After a failed write, every later one
+ * fails too. (If the disk returns nothing at all, the kernel ends the process with SIGBUS.)
+ * Pages that were read stay mapped, and count as memory of the
  * process, until the database is closed. If they take too much, the database is closed after a checkpoint and
  * opened again. The same happens to change the length of its free list (see free-list.ts).
  * Source: PROTOCOL.md §1 (state), §5.
  */
-import { chmodSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
 import { assert } from '../../base/index.ts';
@@ -16,9 +17,10 @@ import type { Seq } from '../../core/pair/index.ts';
 import { keyValuesIn } from '../../core/replication/index.ts';
 import type { StateChange, Snapshot, StateStore } from '../../ports/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
-import { PRIVATE_DIRECTORY, PRIVATE_FILE } from '../system/index.ts';
+import { closeAllOnExec, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../system/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
 import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
+import { checkLmdbFiles, DATA_FILE, LOCK_FILE, truncated, type Unsynced } from './lmdb-file.ts';
 import { LmdbSnapshot } from './lmdb-snapshot.ts';
 import { usedBytesIn, diskFreeAt, fileBytes, freeBytesIn, pageBytesOf, treeBytes } from './lmdb-space.ts';
 import {
@@ -58,35 +60,38 @@ const CHANGE_COST = 512;
 const MAPPED_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * Makes LMDB start from its last synced state. Until the machine is restarted, it would otherwise continue
- * from its last commit, synced or not, because the system still has it in memory. After a failed sync, that
- * commit may be on no disk, and no later sync reports it. LMDB's types don't include the option.
- * Source: REASONS.md E9.
- */
-const FROM_WHAT_WAS_SYNCED = { safeRestore: true };
-
-/**
  * Opens the state in the directory `path`, and creates it if it is missing. `mappedBytesMax`: limit for pages
  * that stay mapped from one checkpoint to the next, except for snapshots. Rejects with `LS_STORE_STATE`.
  */
-export function openLmdbState(path: string, mappedBytesMax = MAPPED_BYTES_MAX): Promise<StateStore> {
-  return Promise.resolve().then(() => {
-    try {
-      return new LmdbState(path, openPrivateDatabase(path), mappedBytesMax);
-    } catch (error) {
-      throw stateError(path, error);
-    }
-  });
+export async function openLmdbState(path: string, mappedBytesMax = MAPPED_BYTES_MAX): Promise<StateStore> {
+  try {
+    mkdirSync(path, { recursive: true, mode: PRIVATE_DIRECTORY });
+    await discardUnsynced(path, checkLmdbFiles(path));
+    return new LmdbState(path, openPrivateDatabase(path), mappedBytesMax);
+  } catch (error) {
+    throw stateError(path, error);
+  }
 }
 
 /**
- * Opens the database and closes its files to other users, because LMDB creates files that the user's group
- * may read.
+ * Releases up to 0.4.0 let LMDB sync after its commit, so their last transaction may be on no disk. Only in that mode
+ * does LMDB go back to the last one that it has synced. Its types don't include `safeRestore`.
+ */
+async function discardUnsynced(path: string, unsynced: Unsynced): Promise<void> {
+  const fromLastSync = { overlappingSync: true, safeRestore: true };
+  if (unsynced === 'last') await open({ path, ...fromLastSync }).close();
+  // LMDB would go back to a transaction with the number -1.
+  if (unsynced === 'only') truncateSync(join(path, DATA_FILE));
+}
+
+/**
+ * Opens the database and closes its files to other users and programs. LMDB creates files that the user's group
+ * may read, and leaves its descriptor to child processes.
  */
 function openPrivateDatabase(path: string, hasShortList = false): Database {
-  mkdirSync(path, { recursive: true, mode: PRIVATE_DIRECTORY });
   const database = openDatabase(path, hasShortList);
-  for (const name of ['data.mdb', 'lock.mdb']) {
+  closeAllOnExec();
+  for (const name of [DATA_FILE, LOCK_FILE]) {
     const file = join(path, name);
     if (((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o077) !== 0) {
       try {
@@ -112,7 +117,9 @@ const openDatabase = (path: string, hasShortList: boolean): Database =>
     // turn of the event loop would do the same, but with a promise that nothing handles: if its commit
     // failed, for example on a full disk, the rejection would end the process.
     eventTurnBatching: false,
-    ...FROM_WHAT_WAS_SYNCED,
+    // A transaction is committed only after its pages are synced. Otherwise LMDB would sync again when it closes, and
+    // then take a failed transaction for stored, because Linux reports a lost write only once. Source: REASONS.md E9.
+    overlappingSync: false,
     ...(hasShortList ? SHORT_FREE_LIST : {}),
     // Not `remapChunks`, which would unmap pages after reading: a transaction that removes much fails with it
     // (MDB_TXN_FULL, 3.5.6).
@@ -132,6 +139,10 @@ class LmdbState implements StateStore {
   #usedBytes: number;
   #readBytes = 0;
   #isClosed = false;
+  /** The error of a write. Later ones would be missing its changes. */
+  #failure: StoreError | null = null;
+  /** The greatest length that the file has had. LMDB never shortens it. */
+  #fileBytes = 0;
   /** Settles when the last write has settled. */
   #writing: Promise<unknown> = Promise.resolve();
 
@@ -140,6 +151,7 @@ class LmdbState implements StateStore {
     this.#mappedBytesMax = mappedBytesMax;
     this.#pageBytes = pageBytesOf({ ...database.getStats() });
     this.#database = database;
+    this.#checkLength();
     this.#usedBytes = usedBytesIn(database);
     this.#appliedSeq = appliedSeqIn(database.get(META_KEY));
   }
@@ -228,8 +240,10 @@ class LmdbState implements StateStore {
    */
   #write(changes: Iterable<StateChange>, appliedSeq: Seq | null): Promise<number> {
     if (this.#isClosed) return Promise.reject(this.#closedError());
+    if (this.#failure !== null) return Promise.reject(this.#failure);
     const written = this.#batch(changes, appliedSeq).catch((error: unknown) => {
-      throw stateError(this.#path, error);
+      this.#failure = stateError(this.#path, error);
+      throw this.#failure;
     });
     this.#writing = written;
     return written;
@@ -237,10 +251,18 @@ class LmdbState implements StateStore {
 
   #read<T>(read: () => T): T {
     try {
+      this.#checkLength();
       return read();
     } catch (error) {
       throw stateError(this.#path, error);
     }
+  }
+
+  /** Throws if another program has truncated the file. Reading a page beyond its end would be a SIGBUS. */
+  #checkLength(): void {
+    const { size } = statSync(join(this.#path, DATA_FILE));
+    if (size < this.#fileBytes) throw truncated(size);
+    this.#fileBytes = size;
   }
 
   #countRead(pair: KeyValue): KeyValue {
@@ -266,6 +288,7 @@ class LmdbState implements StateStore {
 
   async #batch(changes: Iterable<StateChange>, appliedSeq: Seq | null): Promise<number> {
     const stored = await storedPairs(changes);
+    this.#checkLength();
     const mayBeShort = this.#freeList.mayBeShort(diskFreeAt(this.#path));
     if (mayBeShort !== this.#hasShortList) await this.#reopen(mayBeShort);
     const parts = new Set<PromiseLike<boolean>>();
@@ -279,6 +302,7 @@ class LmdbState implements StateStore {
     // Each part may have a promise of its own. All of them succeed or fail with the transaction, and every
     // rejection must be handled.
     await Promise.all([transaction, ...parts]).catch(causeOfFailure);
+    this.#checkLength();
     // Later reads must see what was just written.
     this.#database.resetReadTxn();
     const stats = { ...this.#database.getStats() };
@@ -295,7 +319,6 @@ class LmdbState implements StateStore {
    * Does nothing while a snapshot is open.
    */
   async #reopen(hasShortList: boolean): Promise<void> {
-    await this.#database.flushed;
     await new Promise<void>((resolve, reject) => {
       setImmediate(() => {
         if (this.#snapshots.size > 0) return resolve();

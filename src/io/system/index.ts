@@ -12,5 +12,6 @@ export { writeWithIncrementalSync } from './incremental-sync.ts';
 export { SystemClock } from './system-clock.ts';
 export { SystemRandom } from './system-random.ts';
 export { fileLocks } from './file-locks.ts';
+export { closeAllOnExec } from './close-on-exec.ts';
 export { extendSystemdTimeout } from './systemd-timeout.ts';
 export { isWarmUpEnabled } from './warm-up.ts';

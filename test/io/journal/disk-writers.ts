@@ -5,9 +5,11 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { open } from 'lmdb';
 import { FORMATS, seq } from '../../../src/core/pair/index.ts';
 import { journalStart } from '../../../src/core/replication/index.ts';
 import { createJournal } from '../../../src/io/journal/index.ts';
+import { encodedSeq, META_KEY } from '../../../src/io/store/stored-key.ts';
 import { openLmdbState, openStoreRoot } from '../../../src/io/store/index.ts';
 import { SystemRandom } from '../../../src/io/system/index.ts';
 import { SampleEntries } from '../../support/samples/entries.ts';
@@ -49,7 +51,7 @@ async function fillState(): Promise<void> {
 }
 
 /**
- * Writes a checkpoint that is synced, and one whose sync fails (`failing-sync.c`). Then ends without closing
+ * Writes a checkpoint that is synced, one whose sync fails (`failing-sync.c`), and a third. Then ends without closing
  * the database, as a server does.
  */
 async function failStateSync(): Promise<void> {
@@ -57,8 +59,25 @@ async function failStateSync(): Promise<void> {
   const at = (n: number) => [{ key: Buffer.from('key'), value: Buffer.from(`at ${n}`) }];
   await state.checkpoint(at(1), seq(1));
   writeFileSync(process.env['FAILING_SYNC'] ?? '', '');
-  const failed = await state.checkpoint(at(2), seq(2)).then(() => null, failure);
+  const failed = [];
+  for (const n of [2, 3]) failed.push(await state.checkpoint(at(n), seq(n)).then(() => null, failure));
   writeSync(1, JSON.stringify(failed));
+}
+
+/** Leaves a state as releases up to 0.4.0 do if they are killed between a commit and its sync. */
+async function leaveUnsynced(syncedCount: number): Promise<void> {
+  const database = open({
+    path: directory,
+    encoding: 'binary',
+    keyEncoding: 'binary',
+    overlappingSync: true,
+  });
+  process.on('unhandledRejection', () => undefined);
+  for (let n = 1; n <= syncedCount + 1; n += 1) {
+    if (n > syncedCount) writeFileSync(process.env['FAILING_SYNC'] ?? '', '');
+    await database.put(META_KEY, encodedSeq(seq(n))).catch(() => undefined);
+  }
+  process.kill(process.pid, 'SIGKILL');
 }
 
 const place = {
@@ -137,6 +156,8 @@ const programs: Readonly<Record<string, () => Promise<void>>> = {
   'write-state': writeState,
   'fill-state': fillState,
   'fail-state-sync': failStateSync,
+  'leave-unsynced-0': () => leaveUnsynced(0),
+  'leave-unsynced-3': () => leaveUnsynced(3),
   'claim-on-full-disk': claimOnFullDisk,
   'write-journal': () => writeJournal(Infinity),
   'write-journal-letting-go': () => writeJournal(30),

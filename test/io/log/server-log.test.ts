@@ -3,10 +3,11 @@
  * other effects.
  */
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { describeEvent } from '../../../src/core/events/index.ts';
 import { openServerLog, type ServerLogOptions } from '../../../src/io/log/index.ts';
 import { jsonLine, textLine } from '../../../src/io/log/line.ts';
@@ -220,4 +221,37 @@ test('the level changes while the log is open, and new secrets are hidden beside
   log.write({ level: 'info', text: 'third' });
   await log.close();
   expect(written()).toMatch(/^[^\n]* second \(secret\) \(secret\)\n$/);
+});
+
+test('a line or a reopening after the close is dropped without an error', async () => {
+  const { output, written } = sink();
+  const log = openServerLog(options({ output, file: join(await scratchDirectory('log'), 'server.log') }));
+  const closed = log.close();
+  log.write({ level: 'info', text: 'late' });
+  await closed;
+  log.write({ level: 'info', text: 'later' });
+  log.reopenFile();
+  await new Promise(setImmediate);
+  expect(written()).toBe('');
+});
+
+test('the last line is in the file at once, after those that were waiting', async () => {
+  const file = join(await scratchDirectory('log'), 'server.log');
+  const log = openServerLog(options({ file }));
+  await new Promise(setImmediate);
+  for (const text of ['first', 'second']) log.write({ level: 'info', text });
+  log.writeLast({ level: 'error', text: 'last hush' });
+  expect(readFileSync(file, 'utf8')).toMatch(/^.* first\n.* second\n.* last (?!hush).*\n$/);
+  await log.close();
+});
+
+test('a log file that blocks does not keep the last line from returning', async () => {
+  const file = join(await scratchDirectory('log'), 'pipe');
+  execFileSync('mkfifo', [file]);
+  const { output, written } = sink();
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => stderr.mockRestore());
+  openServerLog(options({ output, file })).writeLast({ level: 'error', text: 'last' });
+  expect(written()).toContain('last');
+  expect(stderr).toHaveBeenCalledWith(expect.stringContaining('LS_LOG_FILE'));
 });

@@ -1,5 +1,5 @@
-/* Loaded before the C library (LD_PRELOAD): while the file that FAILING_SYNC names is there, every sync of a data.mdb fails, as on a disk that
-   has lost pages. What was written stays readable. */
+/* Loaded before the C library (LD_PRELOAD): if the file that FAILING_SYNC names is there, the next sync of a data.mdb fails and
+   removes it. Linux also reports lost pages only once. What was written stays readable. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -16,7 +16,7 @@ static int fails(int fd) {
   ssize_t length = readlink(link, path, sizeof path - 1);
   if (length < 0) return 0;
   path[length] = 0;
-  return strstr(path, "data.mdb") != NULL;
+  return strstr(path, "data.mdb") != NULL && unlink(mark) == 0;
 }
 
 static int call(const char *name, int fd) {

@@ -1,11 +1,13 @@
 /** Runs the same tests for LMDB and for the simulated disk, and others for real disks only. */
-import { execFile, spawn } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { open } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
+import { checkLmdbFiles } from '../../../src/io/store/lmdb-file.ts';
+import { failingSync } from './failing-sync.ts';
 import { openLmdbState } from '../../../src/io/store/index.ts';
 import { seq } from '../../../src/core/pair/index.ts';
 import type { StateStore } from '../../../src/ports/index.ts';
@@ -165,16 +167,33 @@ test('LMDB: after kill -9 the state is that of a whole checkpoint, and not of an
   expect(entriesOf(state)).toHaveLength(1000);
 });
 
-test('LMDB: what was written by a checkpoint whose sync failed is not taken for stored at the next start, though it can be read (§5; E9)', async () => {
-  const directory = await freshDirectory();
-  const run = promisify(execFile);
-  const [shim, mark] = [join(directory, 'failing-sync.so'), join(directory, 'fails')];
-  await run('cc', ['-shared', '-fPIC', '-o', shim, join(import.meta.dirname, 'failing-sync.c'), '-ldl']);
-  const { stdout } = await run(process.execPath, writer('fail-state-sync', join(directory, 'state')), {
-    env: { ...process.env, LD_PRELOAD: shim, FAILING_SYNC: mark },
-  });
-  expect(JSON.parse(stdout)).toMatchObject({ code: 'LS_STORE_STATE' });
-  const state = await lmdbIn(join(directory, 'state'));
+/** Runs a program of disk-writers.ts on a disk that fails one sync. Returns its output, and its state's directory. */
+async function withFailingSync(program: string): Promise<Readonly<{ stdout: string; directory: string }>> {
+  const home = await freshDirectory();
+  const directory = join(home, 'state');
+  const env = { ...process.env, ...(await failingSync(home)).environment };
+  const { stdout } = spawnSync(process.execPath, writer(program, directory), { env, encoding: 'utf8' });
+  return { stdout, directory };
+}
+
+test('LMDB: a checkpoint whose sync failed is not taken for stored, though it can be read and later syncs succeed (§5; E9)', async () => {
+  const { stdout, directory } = await withFailingSync('fail-state-sync');
+  expect(JSON.parse(stdout)).toMatchObject([{ code: 'LS_STORE_STATE' }, { code: 'LS_STORE_STATE' }]);
+  const state = await lmdbIn(directory);
   expect(state.appliedSeq).toBe(1);
   expect(state.get(Buffer.from('key'))?.toString()).toBe('at 1');
 });
+
+test.each([0, 3])(
+  'LMDB: of a state that an earlier release has left, only the %i synced transactions count (E9)',
+  async (count) => {
+    const { directory } = await withFailingSync(`leave-unsynced-${count}`);
+    expect(checkLmdbFiles(directory)).toBe(count === 0 ? 'only' : 'last');
+    for (const expected of [count, count + 1, count + 2]) {
+      const state = await lmdbIn(directory);
+      expect(state.appliedSeq).toBe(expected);
+      await state.checkpoint([], seq(expected + 1));
+      await state.close();
+    }
+  },
+);

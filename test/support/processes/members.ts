@@ -16,6 +16,7 @@ export class Members {
   readonly #pair: PairUnderTest;
   readonly #inside: (name: string) => readonly string[];
   readonly #processes = new Map<string, ChildProcess>();
+  readonly #ports = new Map<string, number>();
   /** The output of all of them, for a test that fails. */
   readonly lines: string[] = [];
 
@@ -37,6 +38,7 @@ export class Members {
     const members = new Members(pair, inside);
     const port = await freePorts(names.length);
     for (const [number, name] of names.entries()) {
+      members.#ports.set(name, port + number);
       await mkdir(members.#home(name));
       await writeFile(
         join(members.#home(name), 'member.yaml'),
@@ -53,6 +55,10 @@ export class Members {
     for (const stream of [child.stdout, child.stderr])
       stream?.setEncoding('utf8').on('data', (text: string) => this.lines.push(`${name}: ${text.trimEnd()}`));
   }
+
+  portOf = (name: string): number => this.#ports.get(name) ?? 0;
+
+  pidOf = (name: string): number => this.#processes.get(name)?.pid ?? 0;
 
   signal(name: string, signal: NodeJS.Signals): void {
     this.#processes.get(name)?.kill(signal);

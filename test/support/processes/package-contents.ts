@@ -14,6 +14,7 @@ import { projectDirectory } from '../../../src/profile/index.ts';
 const CACHE = join(projectDirectory, 'node_modules/.cache/lockstep');
 const MADE_BY = [
   'package-lock.json',
+  'scripts/build/libraries.ts',
   ...['tree.ts', 'node.ts', 'system/lockstep.sh'].map((name) => `scripts/package/${name}`),
 ];
 /** Parts of the tree that don't belong to the program itself. */

@@ -39,7 +39,12 @@ export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 &
  * example in a shallow clone, and reports that the tests that need it are skipped.
  */
 export async function releasedProgram(commit: string): Promise<string | null> {
-  const built = join(projectDirectory, 'node_modules', '.cache', 'lockstep', commit);
+  // Its own dependencies, if it has some, are built for one version of Node.
+  const built = join(
+    projectDirectory,
+    'node_modules/.cache/lockstep',
+    `${commit}-abi-${process.versions.modules}`,
+  );
   const main = join(built, 'dist', 'cli', 'main.js');
   if (existsSync(main)) return main;
   const isThere = await run('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: projectDirectory }).then(
@@ -84,7 +89,10 @@ async function needs(directory: string): Promise<void> {
   const dependencies = async (of: string): Promise<ReadonlySet<string>> => {
     const read = JSON.parse(await readFile(join(of, 'package.json'), 'utf8')) as Record<string, unknown>;
     const groups = [read['dependencies'], read['optionalDependencies'], read['devDependencies']];
-    return new Set(groups.flatMap((group) => Object.entries(group ?? {}).map((pair) => pair.join('@'))));
+    // A release names a range where this checkout has the exact version.
+    return new Set(
+      groups.flatMap((group) => Object.entries(group ?? {}).map((pair) => pair.join('@').replace('@^', '@'))),
+    );
   };
   const ours = await dependencies(projectDirectory);
   if ([...(await dependencies(directory))].every((one) => ours.has(one) || LINTERS.test(one)))

@@ -25,13 +25,19 @@ export class WitnessedPair {
     this.witness = new WitnessUnderTest(pair, port);
   }
 
-  static async start(perSecond = 100, sets: readonly string[] = []): Promise<WitnessedPair> {
+  /** `prepare` is called before the servers start. */
+  static async start(
+    perSecond = 100,
+    sets: readonly string[] = [],
+    prepare?: (pair: PairUnderTest) => void,
+  ): Promise<WitnessedPair> {
     const port = await freePorts(1);
     const site = new WitnessedPair(await freshPair([...witnessSettings(port), ...sets]), port);
     onTestFinished(() => {
       site.#isStopped = true;
       return site.witness.end('SIGKILL');
     });
+    prepare?.(site.pair);
     await site.witness.startEmpty();
     await site.pair.startBoth();
     void site.#watch();

@@ -24,6 +24,8 @@ const property = (id: number, text: string): number[] => [
 /** Returns the bytes that the broker sends; null for the usual answer. */
 type Answer = (heard: Packet) => number[] | null;
 
+const CLOSE: number[] = [];
+
 function usual(heard: Packet): number[] {
   if (heard.type === 'connect') return packet(CONNACK, 0, 0, 0);
   if (heard.type === 'subscribe') return packet(SUBACK, heard.packetId >> 8, heard.packetId & 0xff, 0, 1);
@@ -31,7 +33,7 @@ function usual(heard: Packet): number[] {
 }
 
 /** Returns everything that operators can read: the status in each second, the log, `testConnection`, and dead letters. */
-async function shownAfter(answer: Answer): Promise<string> {
+async function shownAfter(answer: Answer, mqtt = {}): Promise<string> {
   const clock = new SimClock();
   const dial: Forwarding['dial'] = async (_, events) =>
     MemoryStream.connect(clock, events, (far) => {
@@ -39,13 +41,14 @@ async function shownAfter(answer: Answer): Promise<string> {
       const data = (bytes: Buffer): void => {
         decoder.push(bytes);
         for (let heard = decoder.next(); heard !== null; heard = decoder.next())
-          far.write(Buffer.from(answer(heard) ?? usual(heard)));
+          if (answer(heard) === CLOSE) far.destroy();
+          else far.write(Buffer.from(answer(heard) ?? usual(heard)));
       };
       return { data, drained: () => undefined, ended: () => undefined, closed: () => undefined };
     });
   const pair = await MemoryPair.begin({
     ...{ clock, dial },
-    forwards: { far: { from: ['plant/#'], to: ['mqtt://far'], back: { from: ['cmd/#'] } } },
+    forwards: { far: { from: ['plant/#'], to: ['mqtt://far'], back: { from: ['cmd/#'] }, mqtt } },
     forwarding: { credentials: async () => ({ user: 'u', password: PASSWORD, expiresAt: null }) },
   });
   publishAll(pair, ['plant/bad=1', 'plant/good=2', 'plant/bad=3']);
@@ -105,3 +108,14 @@ test('a packet that breaks the protocol or is too large is described in one sent
   );
   expect(await sending([0x10, 0])).toContain('"far violated MQTT 5: packet type 1');
 });
+
+test.each([
+  ['5', packet(CONNACK, 0, 0x9a, 0)],
+  ['3.1.1', CLOSE],
+])(
+  'if a broker without retained messages refuses the will in MQTT %s, the advice names mqtt.status',
+  async (version, refusal) => {
+    const shown = await shownAfter(() => refusal, { version, status: 'site/online' });
+    expect(shown).toContain('mqtt.status needs retained messages');
+  },
+);

@@ -15,7 +15,7 @@ import {
 } from '../../../../core/mqtt/index.ts';
 import type { Forwarding } from '../../ports.ts';
 import type { ForwardLink, ForwardLinkDeps, LinkOpener } from '../forward-link.ts';
-import { disconnectFailure, whyNotAccepted } from './reason-codes.ts';
+import { disconnectFailure, STATUS_ADVICE, whyNotAccepted } from './reason-codes.ts';
 import { BrokerConnection, forwardClientId, hostOf } from './broker-connection.ts';
 import { RemoteCapabilities } from './remote-capabilities.ts';
 import { PublishEncoder } from './publish-encoder.ts';
@@ -298,9 +298,10 @@ class MqttForwardLink implements ForwardLink {
     if (this.#sender !== null) return this.#end(this.#sender.onClosed(failure));
     if (this.#encoder !== null) return this.#end(failure);
     // It is not clear whether MQTT 5 is the reason. The older version can't show which pairs a message has passed.
-    const todo =
-      this.#broker.level === 5 ? 'If that broker does not know MQTT 5, set mqtt.version: 3.1.1.' : '';
-    this.#end({ ...failure, todo });
+    if (this.#broker.level === 5)
+      return this.#end({ ...failure, todo: 'If that broker does not know MQTT 5, set mqtt.version: 3.1.1.' });
+    // MQTT 3.1.1 has no code with which a broker could refuse a retained will.
+    this.#end({ ...failure, todo: this.#deps.target.forward.mqtt.status === '' ? '' : STATUS_ADVICE });
   }
 
   /** Publishes at the other broker whether this forward is connected. */

@@ -47,10 +47,15 @@ const connectReason = (code: number): number =>
 export const refusesVersion = ({ code }: Connack): boolean =>
   connectReason(code) === REASON.unsupportedProtocolVersion;
 
+/** The will of a forward with `mqtt.status` is retained. */
+export const STATUS_ADVICE =
+  'mqtt.status needs retained messages at the other broker. Allow them there, or remove this key.';
+
 const ADVICE: Readonly<Record<number, string>> = {
   [REASON.badUserNameOrPassword]: 'Check user and passwordFile.',
   [REASON.notAuthorized]: 'Check user, passwordFile and the permissions at the other broker.',
   [REASON.clientIdentifierNotValid]: 'Set mqtt.clientId to a client ID that the other broker accepts.',
+  [REASON.retainNotSupported]: STATUS_ADVICE,
   [REASON.banned]: 'Ask the operator of the other broker.',
   [REASON.useAnotherServer]: 'Add the address of the other server to `to`.',
   [REASON.serverMoved]: 'Enter the new address in `to`.',
