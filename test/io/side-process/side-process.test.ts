@@ -39,7 +39,10 @@ test('files, names and refusals come as Node gives them', async () => {
   const { folder } = rig();
   const file = join(folder, 'file');
   writeFileSync(file, 'text');
-  expect(await door.lstat(file)).toEqual(await fs.lstat(file));
+  const [sent, own] = [await door.lstat(file), await fs.lstat(file)];
+  // Later versions of Node also have private fields, which are not sent.
+  expect(Object.entries(sent)).toEqual(Object.entries(own));
+  expect(sent.mtime).toEqual(own.mtime);
   expect((await door.lstat(file, { bigint: true })).isFile()).toBe(true);
   expect((await door.stat(folder)).isDirectory()).toBe(true);
   expect(await door.readFile(file)).toEqual(Buffer.from('text'));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Forward } from '../../../../src/features/forwards/options.ts';
 import { REASON, type Connect, type Publish } from '../../../../src/core/mqtt/index.ts';
-import { openForwarding } from '../../../../src/features/forwards/io/index.ts';
+import { credentialsFor } from '../../../../src/features/forwards/io/credentials.ts';
 import { loadProfile, projectDirectory } from '../../../../src/profile/index.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { scratchDirectory } from '../../../support/scratch-directory.ts';
@@ -93,11 +93,11 @@ test.each(Object.entries(RULES))(
       const isAllowed = qos === 1 && payload.length <= rules.payloadMax && rules.topic.test(topic);
       return isAllowed && recent <= rules.perSecondMax ? REASON.success : rules.otherwise;
     };
-    const { credentials } = openForwarding({ pairId: () => 'pair' });
     const pair = await MemoryPair.begin({
       clock,
       dial: far.dial,
-      forwarding: { credentials },
+      // By the real clock, a token would have expired in the simulated one.
+      forwarding: { credentials: (target) => credentialsFor(target, clock.wall()) },
       forwards: { far: { ...forward, passwordFile: forward.passwordFile === '' ? '' : join(home, 'key') } },
     });
     // Files are read in real time. The first connection only makes the service forget earlier sessions.
