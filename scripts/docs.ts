@@ -1,7 +1,6 @@
 /**
  * Generates parts of the manual:
- * - docs/reference/options.md and the comments of every profile under profiles/, from the options; values in
- *   profiles stay unchanged
+ * - docs/reference/options.md, from the options
  * - the tables of docs/reference/conformance.md, from the statements of the specifications and the titles of
  *   the tests that cite them
  * - docs/internals/benchmarks.md, from the benchmarks
@@ -12,15 +11,14 @@
  * `--check` writes nothing, and fails if something is out of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { eventTypes, type EventField } from '../src/core/events/index.ts';
-import { optionsManual, profileText, projectDirectory } from '../src/profile/index.ts';
+import { optionsManual, projectDirectory } from '../src/profile/index.ts';
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
 import { monitoringPage } from './monitoring-page.ts';
 import { conformancePage } from './conformance-page.ts';
 import { importsList } from './tidy/import-rules.ts';
-import { filesBelow } from './tidy/project.ts';
 
 const EVENTS_SECTION = /(<!-- events -->\n\n)[^]*?<!-- end -->/;
 const IMPORTS_SECTION = /(<!-- imports -->\n\n)[^]*?<!-- end -->/;
@@ -28,15 +26,6 @@ const IMPORTS_SECTION = /(<!-- imports -->\n\n)[^]*?<!-- end -->/;
 /** Returns every generated file with its current content. */
 export function generatedFiles(root: string): Map<string, string> {
   const made = new Map([[join(root, 'docs/reference/options.md'), optionsManual()]]);
-  for (const file of filesBelow(join(root, 'profiles'), '.yaml')) {
-    const [pair = '', server = '', kind = ''] = relative(join(root, 'profiles'), file)
-      .replace(/\.yaml$/, '')
-      .split('/');
-    made.set(
-      file,
-      profileText(`The ${kind} server "${server}" of the pair ${pair}.`, readFileSync(file, 'utf8')),
-    );
-  }
   const conformance = join(root, 'docs/reference/conformance.md');
   const page = contentOf(conformance);
   if (page !== null) made.set(conformance, conformancePage(root, page));

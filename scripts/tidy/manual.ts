@@ -31,7 +31,7 @@ export function errorCodes({ sources, read }: Project): Finding[] {
   return [...[...used].filter(([code]) => !explained.has(code)).map(([, finding]) => finding), ...stale];
 }
 
-/** Checks the generated parts of the manual and the comments of the profiles. */
+/** Checks the generated parts of the manual. */
 export const madeTexts = ({ root }: Project): Finding[] =>
   [...generatedFiles(root)]
     .filter(([file, text]) => contentOf(file) !== text)

@@ -3,8 +3,7 @@
  * everything that doesn't match between them, each with its place.
  */
 import { resolve } from 'node:path';
-import { SERVERS, type AnyOption, type ServerName } from '../base/index.ts';
-import { enabledListeners } from '../io/net/options.ts';
+import { type AnyOption, type ServerName } from '../base/index.ts';
 import { isLoopbackHost } from './host.ts';
 import { valueAt } from './parse-yaml.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
@@ -17,10 +16,22 @@ import {
   type PairMismatch,
   type EffectiveValues,
 } from './pair-rules.ts';
-import { profileKeys, type Profile } from './sections.ts';
+import { profileKeys } from './sections.ts';
 
-type Side = ValidatedSource & Readonly<{ home: string }>;
-type NamedSide = Side & Readonly<{ server: ServerName }>;
+export type Side = ValidatedSource & Readonly<{ home: string; server: ServerName }>;
+
+/** Reads both profiles, even if they have errors. Rejects with `InvalidProfileError` if a file is missing. */
+export async function bothSides(
+  fileOf: (server: ServerName) => string,
+  more: Pick<ProfileRequest, 'home' | 'purpose'>,
+): Promise<readonly [primary: Side, secondary: Side]> {
+  const sideOf = async (server: ServerName): Promise<Side> => ({
+    ...(await validateProfile({ file: fileOf(server), server, sets: [], ...more })),
+    server,
+    home: more.home,
+  });
+  return [await sideOf('primary'), await sideOf('secondary')];
+}
 
 /**
  * Returns all errors in both profiles, each with its place. Rejects with `InvalidProfileError` if a file is
@@ -30,13 +41,7 @@ export async function pairIssues(
   fileOf: (server: ServerName) => string,
   more: Pick<ProfileRequest, 'home' | 'purpose'>,
 ): Promise<ProfileIssue[]> {
-  const sideOf = async (server: ServerName): Promise<NamedSide> => ({
-    ...(await validateProfile({ file: fileOf(server), server, sets: [], ...more })),
-    server,
-    home: more.home,
-  });
-  const primary = await sideOf('primary');
-  const secondary = await sideOf('secondary');
+  const [primary, secondary] = await bothSides(fileOf, more);
   const own = [...primary.issues, ...secondary.issues];
   if (!primary.source.isReadable || !secondary.source.isReadable) return own;
   const [first, second] = [effectiveValuesIn(primary), effectiveValuesIn(secondary)];
@@ -50,28 +55,11 @@ export async function pairIssues(
   ];
 }
 
-/**
- * Returns warnings about settings that are valid but usually a mistake: a pair on two machines that accepts
- * clients only from its own machines.
- */
-export function pairWarnings(primary: Profile, secondary: Profile): string[] {
-  if (isLoopbackHost(primary.peer.host)) return [];
-  return [primary, secondary].flatMap(({ server, listeners }) => {
-    const open = enabledListeners(listeners);
-    if (open.some(({ host }) => !isLoopbackHost(host))) return [];
-    const keys = open.map(({ name }) => `listeners.${name}.host`).join(', ');
-    return [
-      `clients on other machines can't reach the ${server}, because ${keys} is a loopback address. To listen on all addresses, use "0.0.0.0"`,
-    ];
-  });
-}
-
-function mismatchIssue(
-  { leaf, there, mine, theirs }: PairMismatch,
-  side: Side,
-  other: NamedSide,
-): ProfileIssue {
+function mismatchIssue({ leaf, there, mine, theirs }: PairMismatch, side: Side, other: Side): ProfileIssue {
   const { key, path, option } = leaf;
+  // If only one of the two hosts is still a loopback address, that one must change.
+  if (key === 'peer.host' && isLoopbackHost(theirs) && !isLoopbackHost(mine))
+    return mismatchIssue({ leaf: there, there: leaf, mine: theirs, theirs: mine }, other, side);
   // Secrets and whole lists are not shown.
   const shown = (value: unknown): string =>
     isCollection(option) ? 'others' : isSecret(option) ? 'a text' : JSON.stringify(value);
@@ -85,10 +73,14 @@ function mismatchIssue(
 }
 
 /** Contains secrets. */
-export const effectiveValuesIn = (side: Side): EffectiveValues =>
+export const effectiveValuesIn = (side: Omit<Side, 'server'>): EffectiveValues =>
   Object.fromEntries(profileKeys().map(({ key, path, option }) => [key, valueIn(side, path, option)]));
 
-function valueIn({ source, home }: Side, path: readonly string[], option: AnyOption): unknown {
+function valueIn(
+  { source, home }: Omit<Side, 'server'>,
+  path: readonly string[],
+  option: AnyOption,
+): unknown {
   const given = valueAt(source.values, path) ?? (option.isRequired ? undefined : option.default);
   // A missing lock.file or lock.at has its own error, and so has a different lock.kind.
   if (given === undefined || (path[0] === 'lock' && given === '')) return undefined;
@@ -116,13 +108,7 @@ export async function pairDifferences(
   fileOf: (server: ServerName) => string,
   home: string,
 ): Promise<ProfileDifference[]> {
-  const sides = await Promise.all(
-    SERVERS.map(async (server): Promise<NamedSide> => ({
-      ...(await validateProfile({ file: fileOf(server), server, sets: [], home, purpose: 'look' })),
-      server,
-      home,
-    })),
-  );
+  const sides = await bothSides(fileOf, { home, purpose: 'look' });
   const effective = sides.map(effectiveValuesIn);
   return profileKeys()
     .filter(({ key }) => effective[0]?.[key] !== effective[1]?.[key])

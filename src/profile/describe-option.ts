@@ -3,7 +3,7 @@
  * stand for.
  */
 import { profileSizeText, unreachable, type AnyOption, type Relation } from '../base/index.ts';
-import { timeText } from './value-text.ts';
+import { optionValueText, timeText } from './value-text.ts';
 
 /** Returns for example `a time from 100 ms to 10 min (without a unit: milliseconds)`. */
 export function expectedText(option: AnyOption): string {
@@ -57,8 +57,7 @@ const rangeText = (minMs: number, maxMs: number): string =>
 export function defaultOf(option: AnyOption): string | null {
   if (option.isRequired) return null;
   if (option.kind === 'list' || option.kind === 'condition' || option.kind === 'named') return '';
-  if (option.kind === 'number' && option.unit === 'bytes') return profileSizeText(option.default);
-  return String(option.default);
+  return optionValueText(option, option.default);
 }
 
 /** Returns the key of the other server's profile that must have the same value; null if there is none. */

@@ -27,9 +27,16 @@ export {
   type ValidatedSource,
 } from './load.ts';
 export { readProfileSummary, type ProfileSummary } from './profile-summary.ts';
-export { pairDifferences, pairWarnings, pairIssues } from './compare-pair.ts';
+export { pairDifferences, pairIssues } from './compare-pair.ts';
+export { hostsToChange } from './hosts-to-change.ts';
 export { homeDirectory, installPaths, projectDirectory } from './install-paths.ts';
-export { optionsManual, optionsText, profileText, shortProfileText } from './print-options.ts';
+export {
+  fullProfileText,
+  optionsManual,
+  optionsText,
+  shortProfileText,
+  withoutSecrets,
+} from './print-options.ts';
 export { storePermissionWarnings, securityWarnings } from './security-warnings.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';

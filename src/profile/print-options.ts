@@ -2,10 +2,11 @@
  * Prints the options for the manual's page, for `lockstep options`, and for profiles with a comment above
  * every key. All three use the same definitions.
  */
-import { parseDocument, stringify } from 'yaml';
+import { stringify } from 'yaml';
 import {
   isOption,
   profileKeys,
+  profileKeysOf,
   keysBelow,
   profileOptions,
   sectionDescriptions,
@@ -14,7 +15,12 @@ import {
 import { defaultOf, expectedText } from './describe-option.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
 import { isLivePath, nodeAt } from './key-tree.ts';
-import { valueAt } from './parse-yaml.ts';
+import { isRecord, valueAt } from './parse-yaml.ts';
+import { SHIPPED_SECRET } from './cross-key-rules.ts';
+import { isSecret } from './pair-rules.ts';
+import { redactCredentials } from './redact.ts';
+import { put } from './source.ts';
+import { optionValueText } from './value-text.ts';
 import { foreignKind } from './lock.ts';
 
 const WIDTH = 100;
@@ -65,17 +71,13 @@ export const optionsText = (): string =>
     })
     .join('\n\n');
 
-/**
- * Returns a profile with regenerated comments: the values in `source` as written there, and defaults for the
- * rest. If nothing has changed, the result equals the source. `source` must be a profile that loads.
- */
-export function profileText(title: string, source: string): string {
-  const given: unknown = parseDocument(source).toJS();
+/** Returns a profile with every key and its comment: the checked values in `given`, and defaults for the rest. */
+export function fullProfileText(title: string, given: unknown): string {
   const head = wrap(
-    `${title} Each key has a comment that explains it; \`lockstep options\` lists all keys. Relative paths start at LOCKSTEP_HOME (default: run/ in the project directory). Edit only the values: scripts/docs.ts generates the comments.`,
+    `${title} Relative paths start at LOCKSTEP_HOME (default: run/ in the project directory).`,
     '# ',
   );
-  return `${[...head, ...sectionLines(profileOptions, [], given)].join('\n')}\n`;
+  return `${[...head, ...sectionLines(profileOptions, [], withUnits(given))].join('\n')}\n`;
 }
 
 /**
@@ -87,7 +89,36 @@ export function shortProfileText(title: string, given: unknown): string {
     `${title} All other keys have their defaults; \`lockstep options\` lists them. Relative paths start at LOCKSTEP_HOME, which is set in server.env.`,
     '# ',
   );
-  return `${[...head, ...sectionLines(profileOptions, [], given, true)].join('\n')}\n`;
+  return `${[...head, ...sectionLines(profileOptions, [], withUnits(given), true)].join('\n')}\n`;
+}
+
+/** Returns a copy in which times and sizes have a unit. */
+const withUnits = (given: unknown): unknown =>
+  mapValues(given, ({ option }, value) =>
+    option.kind === 'number' &&
+    typeof value === 'number' &&
+    value !== 0 &&
+    option.unit !== 'port' &&
+    option.unit !== 'count'
+      ? optionValueText(option, value)
+      : value,
+  );
+
+/** Returns a copy without secrets. Each is replaced by a list, so that no server starts with the placeholder. */
+export const withoutSecrets = (given: unknown): unknown =>
+  mapValues(given, ({ path, option }, value) => {
+    if (typeof value !== 'string' || value === '' || value === SHIPPED_SECRET) return value;
+    const grantsAccess = path[0] === 'forwards' && redactCredentials(value) !== value;
+    return isSecret(option) || grantsAccess ? ['hidden'] : value;
+  });
+
+function mapValues(given: unknown, change: (leaf: ProfileKey, value: unknown) => unknown): unknown {
+  const copy = structuredClone(given);
+  for (const leaf of profileKeysOf(copy)) {
+    const value = valueAt(copy, leaf.path);
+    if (value !== undefined && isRecord(copy)) put(copy, leaf.path, change(leaf, value));
+  }
+  return copy;
 }
 
 /**
@@ -117,9 +148,7 @@ function sectionLines(tree: OptionTree, above: readonly string[], given: unknown
       ];
     }
     if (isOption(node)) {
-      const value = scalarOf(valueAt(given, path)) ?? defaultOf(node) ?? '';
-      const written =
-        node.kind === 'text' || value === '' ? stringify(value, { lineWidth: 0 }).trim() : String(value);
+      const written = oneLine(node, valueAt(given, path) ?? defaultOf(node) ?? '');
       const gap = above.length === 0 ? [''] : [];
       return [...gap, ...wrap(describeOption(node), `${indent}# `), `${indent}${name}: ${written}`];
     }
@@ -128,9 +157,11 @@ function sectionLines(tree: OptionTree, above: readonly string[], given: unknown
   });
 }
 
-/** Values of a profile that loads are texts, numbers and flags. */
-const scalarOf = (value: unknown): string | number | boolean | null =>
-  typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? value : null;
+function oneLine(option: AnyOption, value: unknown): string {
+  if (Array.isArray(value)) return `[${value.join(', ')}]`;
+  if (typeof value !== 'string' || /\p{Cc}/u.test(value)) return JSON.stringify(value);
+  return option.kind === 'text' || value === '' ? stringify(value, { lineWidth: 0 }).trim() : value;
+}
 
 /**
  * Describes an option in one paragraph: its meaning, unit and range, its default, and its relation to the

@@ -105,8 +105,7 @@ test('the tables of the registry are those of the database that the profile name
   const directory = await scratchDirectory('registry');
   await mkdir(join(directory, 'primary'));
   const profile = await readFile('profiles/haprofile1/primary/peer.yaml', 'utf8');
-  const over = (kind: string, url: string): string =>
-    profile.replace(/^registry:[^]*? url: ""/m, `registry:\n  kind: ${kind}\n  url: ${url}`);
+  const over = (kind: string, url: string): string => `${profile}registry:\n  kind: ${kind}\n  url: ${url}\n`;
   const printed = async (words: readonly string[]): Promise<string> => {
     const told: string[] = [];
     const write = vi.spyOn(process.stdout, 'write').mockImplementation((text) => told.push(String(text)) > 0);

@@ -4,13 +4,8 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import {
-  profileKeys,
-  loadProfile,
-  pairWarnings,
-  pairIssues,
-  projectDirectory,
-} from '../../src/profile/index.ts';
+import { parseDocument } from 'yaml';
+import { profileKeys, hostsToChange, pairIssues, projectDirectory } from '../../src/profile/index.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 type Server = 'primary' | 'secondary';
@@ -43,8 +38,8 @@ const APART: Changes = [
   { server: 'secondary', from: /secret: .*/, to: 'secret: mine-and-nobody-elses' },
   { server: 'primary', from: 'host: 127.0.0.1\n', to: 'host: 10.0.0.2\n' },
   { server: 'secondary', from: 'host: 127.0.0.1\n', to: 'host: 10.0.0.1\n' },
-  { server: 'primary', from: /(backchannel:(?:\n +#.*)+\n {2}host: )127.0.0.1/, to: '$110.0.0.1' },
-  { server: 'secondary', from: /(backchannel:(?:\n +#.*)+\n {2}host: )127.0.0.1/, to: '$110.0.0.2' },
+  { server: 'primary', from: /(backchannel:.*\n {2}host: )127.0.0.1/, to: '$110.0.0.1' },
+  { server: 'secondary', from: /(backchannel:.*\n {2}host: )127.0.0.1/, to: '$110.0.0.2' },
 ];
 
 test('the shipped profiles fit together', async () => expect(await faultsOf([])).toEqual([]));
@@ -78,7 +73,7 @@ test('ports of listeners that are off, and sizes written in two ways, are no fau
   expect(
     await faultsOf([
       { server: 'secondary', from: 'clientWsPort: 8083', to: 'clientWsPort: 9999' },
-      { server: 'primary', from: 'packetSizeMax: 1 MiB', to: 'packetSizeMax: 1024 KiB' },
+      { server: 'primary', from: /$/, to: 'mqtt: { packetSizeMax: 1024 KiB }' },
     ]),
   ).toEqual([]);
 });
@@ -99,19 +94,60 @@ test('faults of either file come too', async () => {
   ]);
 });
 
-test('a pair on two machines whose clients must be on one of them is doubted', async () => {
-  const { home, fileOf } = await changed(APART);
-  const [primary, secondary] = await Promise.all(
-    (['primary', 'secondary'] as const).map((server) =>
-      loadProfile({ file: fileOf(server), server, home, sets: [], purpose: 'look' }),
-    ),
-  );
-  if (primary === undefined || secondary === undefined) throw new Error('two were asked for');
-  expect(pairWarnings(primary, secondary)).toEqual([
-    expect.stringMatching(/can't reach the primary, because listeners\.mqtt\.host is a loopback address/),
-    expect.stringMatching(/can't reach the secondary/),
+const hostsOf = async (changes: Changes) => {
+  const { home, fileOf } = await changed(changes);
+  const { isForTwoMachines, hosts } = await hostsToChange(fileOf, home);
+  const of = (server: Server): string[] =>
+    hosts.filter(({ where }) => where.startsWith(fileOf(server))).map(({ key }) => key);
+  return { isForTwoMachines, primary: of('primary'), secondary: of('secondary') };
+};
+const OTHERS = ['gateway.host', 'listeners.mqtt.host', 'admin.host', 'web.host', 'lock.file'];
+
+test('after the first edit for two machines, every other host is named, although the profiles have errors', async () => {
+  const all = ['peer.host', 'backchannel.host', ...OTHERS];
+  expect(await hostsOf([])).toEqual({ isForTwoMachines: false, primary: all, secondary: all });
+  const first = { server: 'primary', from: 'host: 127.0.0.1\n', to: 'host: 10.0.0.2\n' } as const;
+  expect(await hostsOf([first])).toEqual({ isForTwoMachines: true, primary: all.slice(1), secondary: all });
+  expect((await faultsOf([first])).filter((fault) => fault.includes('.host'))).toEqual([
+    expect.stringMatching(/^secondary\.yaml:\S+ backchannel\.host: found "127.0.0.1", expected "10.0.0.2"/),
   ]);
-  expect(pairWarnings({ ...primary, peer: { ...primary.peer, host: '127.0.0.1' } }, secondary)).toEqual([]);
+  expect(await hostsOf(APART)).toEqual({ isForTwoMachines: true, primary: OTHERS, secondary: OTHERS });
+});
+
+test.each([
+  [
+    'mqtts: { enabled: false, host: 127.0.0.1',
+    'mqtts: { enabled: true, host: 0.0.0.0',
+    { gone: 'listeners.mqtt.host' },
+  ],
+  ['amqp: { enabled: false', 'amqp: { enabled: yes', { added: 'listeners.amqp.host' }],
+  ['listeners:', 'listeners:\n  more: { a: { kind: amqp, port: 9 } }', { added: 'listeners.more.a.host' }],
+  ['clientHost: ""', 'clientHost: localhost', { added: 'peer.clientHost' }],
+  ['file: share/lock.lck', 'kind: witness\n  at: "[::1]:8303"', { gone: 'lock.file', added: 'lock.at' }],
+  [/^admin:.*\n.*/m, 'admin:', {}],
+  ['port: 8381', 'port: 0', { gone: 'web.host' }],
+] as const)('%s as %s: %j', async (from, to, { gone, added }: { gone?: string; added?: string }) => {
+  const { primary } = await hostsOf([...APART, { server: 'primary', from, to }]);
+  expect(new Set(primary)).toEqual(
+    new Set([...OTHERS.filter((key) => key !== gone), ...(added ? [added] : [])]),
+  );
+});
+
+test("the manual's table for two machines leaves no error and no host to change", async () => {
+  const page = await readFile(join(projectDirectory, 'docs/setup/two-machines.md'), 'utf8');
+  const { home, fileOf } = await changed([]);
+  for (const [n, server] of (['primary', 'secondary'] as const).entries()) {
+    const profile = parseDocument(await readFile(fileOf(server), 'utf8'));
+    for (const [, keys = '', ...values] of page.matchAll(/^ +\| (`.+?) \| (.+) \| (.+) \|$/gm))
+      for (const key of keys.match(/(?<=`)[\w.]+(?=`)/g) ?? [])
+        profile.setIn(
+          key.split('.'),
+          key === 'pair.secret' ? 'a-secret-of-our-own' : values[n]?.slice(1, -1),
+        );
+    await writeFile(fileOf(server), profile.toString());
+  }
+  expect(await pairIssues(fileOf, { home, purpose: 'look' })).toEqual([]);
+  expect(await hostsToChange(fileOf, home)).toEqual({ isForTwoMachines: true, hosts: [] });
 });
 
 test('whatever crosses names an option that there is, of the same kind', () => {

@@ -1,5 +1,5 @@
 /**
- * Text that is generated from the options: the page of the manual, and the comments of the shipped profiles.
+ * Text that is generated from the options: the page of the manual, and the profile with all keys.
  */
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
@@ -9,9 +9,13 @@ import {
   profileKeys,
   optionsManual,
   optionsText,
-  profileText,
+  fullProfileText,
+  loadProfile,
+  validateProfile,
+  withoutSecrets,
   projectDirectory,
 } from '../../src/profile/index.ts';
+import { shippedProfile } from '../support/shipped-profiles.ts';
 import { nearestKey } from '../../src/profile/describe-option.ts';
 
 const made = [...generatedFiles(projectDirectory)].map(
@@ -33,12 +37,37 @@ test('every option is in the manual and in `lockstep options`, with a meaning', 
   }
 });
 
-test('a profile made anew keeps the values that were given, and comes out the same again', () => {
-  const text = profileText('A test.', 'server: secondary\njournal: { retain: 3 MiB }\npair: { name: "1" }\n');
-  expect(text).toContain('\nserver: secondary\n');
-  expect(text).toContain('\n  retain: 3 MiB\n');
-  expect(text).toContain('\n  name: "1"\n');
-  expect(profileText('A test.', text)).toBe(text);
+const EDITS = `
+journal: { retain: 3072 KiB }
+mqtt: { sessionExpiryMax: 86400 }
+tls: { keyPassphrase: "hush: #1" }
+mail: { user: "007", from: "two\\nlines" }
+queues: { orders.new: { sizeMax: 5 GiB, from: ["plant/#"] } }
+triggers: { chat: { for: 90000, webhook: { url: "https://chat.example.org/hush" } } }
+forwards: { office: { from: "#", to: "https://example.org/hush" } }
+`;
+const edited = async (text?: string) =>
+  ({
+    ...{ file: 'peer.yaml', server: 'primary', home: '/home', sets: [], purpose: 'look' },
+    text: text ?? (await shippedProfile('primary')) + EDITS,
+  }) as const;
+
+test('the full form of a profile has every key, units, and the same settings', async () => {
+  const { values } = (await validateProfile(await edited())).source;
+  const text = fullProfileText('A test.', values);
+  for (const line of ['retain: 3 MiB', 'sessionExpiryMax: 1 d', 'for: 90 s', 'peerTimeout: 3 s'])
+    expect(text).toContain(` ${line}\n`);
+  expect(await loadProfile(await edited(text))).toEqual(await loadProfile(await edited()));
+});
+
+test('a profile without its secrets shows none, and no server starts with it', async () => {
+  const { values } = (await validateProfile(await edited())).source;
+  const text = fullProfileText('A test.', withoutSecrets(values));
+  expect(text).not.toContain('hush');
+  const { issues } = await validateProfile(await edited(text));
+  expect(issues.map(({ key }) => key)).toEqual(
+    expect.arrayContaining(['tls.keyPassphrase', 'triggers.chat.webhook.url', 'forwards.office.to']),
+  );
 });
 
 test('sizes are written in whole units', () => {

@@ -15,6 +15,7 @@ const MADE = shortProfileText('The profile of the primary.', {
   access: { anonymous: 'deny' },
 });
 const SHIPPED = readFileSync(new URL('../../profiles/haprofile1/primary/peer.yaml', import.meta.url), 'utf8');
+const LONG = readFileSync(new URL('released/long-profile.txt', import.meta.url), 'utf8');
 
 const changed = (text: string, ...changes: ProfileChange[]): string => {
   const found = applyChanges('peer.yaml', text, changes);
@@ -33,18 +34,18 @@ function differences(before: string, after: string): string[] {
 }
 
 test('a value in a shipped profile is replaced, and nothing else', () => {
-  expect(differences(SHIPPED, one(SHIPPED, 'mqtt.sessionExpiryMax', '30 d'))).toEqual([
-    '-  sessionExpiryMax: 4294967295',
-    '+  sessionExpiryMax: 30 d',
+  expect(differences(SHIPPED, one(SHIPPED, 'timing.pingInterval', '1 s'))).toEqual([
+    '-  pingInterval: 500 ms',
+    '+  pingInterval: 1 s',
   ]);
 });
 
-test('each option of the console can be written into a shipped profile and into one that init made', () => {
+test('each option of the console can be written into a shipped profile, a long one, and one that init made', () => {
   const keys = profileKeysOf(parse(SHIPPED)).filter(({ option }) => option.isChangeable);
   expect(keys.length).toBeGreaterThan(70);
   for (const { key, path, option } of keys) {
     const value = option.kind === 'text' ? 'a: b # c, {d}' : '7';
-    for (const text of [SHIPPED, MADE]) {
+    for (const text of [SHIPPED, LONG, MADE]) {
       const tree: unknown = parse(one(text, key, value));
       expect(path.reduce<unknown>((node, name) => Reflect.get(Object(node), name), tree)).toBe(
         option.kind === 'text' ? value : 7,

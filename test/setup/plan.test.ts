@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
   loadProfile,
-  pairWarnings,
+  hostsToChange,
   pairIssues,
   securityWarnings,
   type Profile,
@@ -62,7 +62,7 @@ test.each(['yes', 'no'])(
     const fileOf = (server: string): string => join(at.directory, server, 'peer.yaml');
     expect(await pairIssues(fileOf, { home: at.home, purpose: 'run' })).toEqual([]);
     const { primary, secondary } = await profilesIn(at);
-    expect(pairWarnings(primary, secondary)).toEqual([]);
+    expect((await hostsToChange(fileOf, at.home)).hosts).toEqual([]);
     expect(await securityWarnings(primary, fileOf('primary'))).toEqual([]);
     expect(primary.peer).toMatchObject({ host: 'fd00::2', clientHost: '192.168.1.12' });
     expect(secondary.peer).toMatchObject({ host: '10.0.0.1', clientHost: 'srv-a.example.org' });

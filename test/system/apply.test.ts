@@ -4,17 +4,17 @@
  * @module-tag integration
  */
 import { watch } from 'node:fs';
-import { cp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
-import { projectDirectory } from '../../src/profile/index.ts';
 import { checkDelivery, connect, connected, Publisher, Subscriber } from '../support/clients/mqtt-js.ts';
 import { forms } from '../support/forms.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { HttpReceiver } from './forwarding/http-receiver.ts';
+import { writeFullProfiles } from '../support/shipped-profiles.ts';
 
 /** Each server has its own directory with both profiles, as on two machines. */
 class Site {
@@ -28,7 +28,7 @@ class Site {
   static async create(): Promise<Site> {
     const site = new Site(await freshPair());
     for (const name of SERVERS) {
-      await cp(join(projectDirectory, 'profiles/haprofile1'), site.#directory(name), { recursive: true });
+      await writeFullProfiles(site.#directory(name));
       site.#shipped[name] = await readFile(site.file(name), 'utf8');
       const environment = { LOCKSTEP_PROFILE: site.#directory(name), LOCKSTEP_RESTARTS: 'yes' };
       site.pair.hosts[name] = { ...site.pair.hosts[name], environment };

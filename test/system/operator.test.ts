@@ -5,7 +5,7 @@
  * @module-tag integration
  */
 import { spawn } from 'node:child_process';
-import { cp, mkdir, readdir, readFile, watch, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, watch, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ServerStatus } from '../../src/admin/index.ts';
@@ -15,6 +15,7 @@ import { projectDirectory } from '../../src/profile/index.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 import { SECRET, ServerUnderTest, type PairUnderTest } from '../support/processes/pair.ts';
 import { freshPair, protectedPair, standalone, Traffic } from '../support/processes/traffic.ts';
+import { writeFullProfiles } from '../support/shipped-profiles.ts';
 
 type Report = Record<ServerName, { verdict: ServerVerdict; status: ServerStatus | null }>;
 
@@ -202,7 +203,7 @@ describe('a start is refused', () => {
   test('with a wrong profile: exit code 3, all faults at once, each with file, line and column', async () => {
     const pair = await freshPair();
     const directory = await scratchDirectory('profile');
-    await cp(join(projectDirectory, 'profiles/haprofile1'), directory, { recursive: true });
+    await writeFullProfiles(directory);
     const file = join(directory, 'primary/peer.yaml');
     const lines = (await readFile(file, 'utf8')).split('\n');
     const place = (key: string, value: string): string => {

@@ -3,7 +3,7 @@
  *
  * @module-tag integration
  */
-import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -16,6 +16,7 @@ import { axeViolations } from '../support/browser/axe.ts';
 import { closeBrowser, emptyPage, pageAddress, picture, signedIn } from '../support/browser/pages.ts';
 import { measureFirstLoad, fillEventLog } from '../support/browser/first-load.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
+import { writeFullProfiles } from '../support/shipped-profiles.ts';
 
 afterAll(closeBrowser);
 
@@ -180,9 +181,7 @@ test(
   async () => {
     const pair = await freshPair();
     const profiles = join(pair.home, 'profiles');
-    await cp(fileURLToPath(new URL('../../profiles/haprofile1', import.meta.url)), profiles, {
-      recursive: true,
-    });
+    await writeFullProfiles(profiles);
     // As editors on Windows save them.
     const fileOf = (name: string): string => join(profiles, name, 'peer.yaml');
     const texts = {

@@ -1,24 +1,37 @@
-/** Checks and compares the two profiles of a pair. Starts and writes nothing. */
+/** Checks, compares and prints the two profiles of a pair. Starts and writes nothing. */
 import type { Command } from 'commander';
 import type { ServerName } from '../../base/index.ts';
 import {
+  fullProfileText,
   homeDirectory,
+  hostsToChange,
   isFatalIssue,
   loadProfile,
   pairDifferences,
-  pairWarnings,
   pairIssues,
   InvalidProfileError,
+  profileIn,
   securityWarnings,
+  validateProfile,
+  withoutSecrets,
   type Profile,
 } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import { addProfilesSetCommand } from './profiles-set.ts';
-import { clientsOf, profileFile, withProfiles, type TargetOptions } from '../target-options.ts';
+import {
+  clientsOf,
+  parseServerName,
+  profileFile,
+  requestFor,
+  withProfiles,
+  type TargetOptions,
+} from '../target-options.ts';
 
 export function addProfilesCommand(program: Command): void {
-  const profiles = program.command('profiles').description('check or compare the two profiles of a pair');
+  const profiles = program
+    .command('profiles')
+    .description('check, compare, print or change the two profiles of a pair');
   withProfiles(
     profiles.command('check').description('find errors in both profiles, and values that do not match'),
   ).action(async (options: TargetOptions) => {
@@ -44,7 +57,45 @@ export function addProfilesCommand(program: Command): void {
     }
     if (found.length === 0) console.log('The two profiles are identical.');
   });
+  withProfiles(
+    profiles
+      .command('show')
+      .description('print a profile in full: every key with its value and an explanation')
+      .argument('[server]', 'primary or secondary; default: the server on this machine', parseServerName)
+      .option('--on <server>', 'the same as the argument', parseServerName)
+      .option('--secrets', 'print the secrets too, so that a server can use the output as its profile'),
+  ).action(show);
   addProfilesSetCommand(profiles);
+}
+
+async function show(
+  named: ServerName | undefined,
+  options: TargetOptions & Readonly<{ on?: ServerName; secrets?: true }>,
+): Promise<void> {
+  const here = process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary';
+  const request = requestFor(named ?? options.on ?? here, { ...options, set: [] }, 'look');
+  const validated = await validateProfile(request);
+  const { kind, server, pair } = profileIn(validated, request.home);
+  const { values } = validated.source;
+  const title = `The ${kind} server "${server}" of the pair ${pair.name}, with all keys.`;
+  const text = fullProfileText(title, options.secrets === true ? values : withoutSecrets(values));
+  process.stdout.write(text);
+  if (text !== fullProfileText(title, values))
+    console.error('Secrets are hidden. To print them, add --secrets.');
+}
+
+/** Names each host that is left to edit for two machines. */
+async function printHostsToChange(fileOf: (server: ServerName) => string, home: string): Promise<void> {
+  const { isForTwoMachines, hosts } = await hostsToChange(fileOf, home);
+  if (hosts.length === 0) return;
+  const keys = [...new Set(hosts.map(({ key }) => key))].join(', ');
+  const lines = isForTwoMachines
+    ? [
+        'Worth checking: the servers are on two machines, but these settings are still for one:',
+        ...hosts.map(({ where, text }) => `${where}: ${text}.`),
+      ]
+    : [`Both servers are on one machine. For two, change ${keys} (docs/setup/two-machines.md).`];
+  console.log(lines.join('\n'));
 }
 
 async function check(fileOf: (server: ServerName) => string, home: string): Promise<boolean> {
@@ -63,8 +114,9 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
       ? 'With these errors, the servers would not start or not form a pair:'
       : 'The servers start with these settings and log warnings, because the settings do not have their usual effect:';
     console.error(`${head}\n${new InvalidProfileError(issues).message}`);
-    if (issues.some(({ code }) => code !== 'LS_PROFILE_MEANING')) return false;
   }
+  await printHostsToChange(fileOf, home);
+  if (issues.some(({ code }) => code !== 'LS_PROFILE_MEANING')) return false;
   const profiles = [await profileOf('primary'), await profileOf('secondary')] as const;
   const { checkCertificates } = await import('../../server/index.ts');
   // Each machine has only the certificates and keys of its own server.
@@ -73,7 +125,7 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
   const open = await Promise.all(
     profiles.map((profile) => securityWarnings(profile, fileOf(profile.server))),
   );
-  const warnings = [...pairWarnings(...profiles), ...new Set(open.flat().map(({ text }) => text))];
+  const warnings = new Set(open.flat().map(({ text }) => text));
   for (const warning of warnings) console.log(`Worth checking: ${warning}.`);
   console.log(`${fileOf('primary')} and ${fileOf('secondary')} are valid and match.`);
   return true;

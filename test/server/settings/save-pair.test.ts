@@ -11,7 +11,6 @@ import {
   hashOf,
   loadProfile,
   pairDifferences,
-  projectDirectory,
   type Profile,
   type ProfileRequest,
 } from '../../../src/profile/index.ts';
@@ -27,10 +26,11 @@ import { adminOptions, type Acts } from '../../support/admin-options.ts';
 import { scratchDirectory } from '../../support/scratch-directory.ts';
 import { EndpointHarness } from '../api/endpoint-harness.ts';
 import { builtFile } from '../../support/built-files.ts';
+import { fullProfile } from '../../support/shipped-profiles.ts';
 
 type Server = 'primary' | 'secondary';
 
-/** The shipped profiles, each with a store. */
+/** The shipped profiles with all keys, each with a store. */
 class Pair {
   readonly home: string;
   readonly sides: Record<Server, ProfileEditor>;
@@ -64,12 +64,8 @@ async function newPair(): Promise<Pair> {
   const pair = new Pair(home);
   await mkdir(join(home, 'share'));
   for (const server of ['primary', 'secondary'] as const) {
-    const shipped = await readFile(
-      join(projectDirectory, 'profiles/haprofile1', server, 'peer.yaml'),
-      'utf8',
-    );
     await mkdir(dirname(pair.path(server)), { recursive: true });
-    await writeFile(pair.path(server), shipped, { mode: 0o640 });
+    await writeFile(pair.path(server), await fullProfile(server), { mode: 0o640 });
     const { store } = await loadProfile({ ...pair.request(server), purpose: 'look' });
     await mkdir(store.path, { recursive: true });
     await writeFile(join(store.path, 'journal'), '');
