@@ -147,7 +147,9 @@ test('the page browses, watches, publishes and deletes, shows hostile messages a
   await terminal.line(new RegExp(`^Watching .*:${pair.ports[passive].admin}`));
   await form.getByLabel('Topic', { exact: true }).fill(`hostile/after${CODES}`);
   await form.getByLabel('Payload', { exact: true }).fill(MARKUP);
+  const sent = page.waitForRequest(/\/publish/);
   await form.getByRole('button', { name: 'Publish' }).click();
+  expect((await sent).postDataJSON()).toMatchObject({ properties: { isText: true } });
   await watching.getByRole('button', { name: 'hostile/after\\u001b' }).click();
   expect(await watching.getByRole('group', { name: 'Payload' }).textContent()).toBe(MARKUP);
   await terminal.line(/hostile\/after\\u001b/);

@@ -258,7 +258,9 @@ test('hostile names and payloads stay text, have an address, and fit a phone', a
   await page.reload();
   await button(page, 'Send a message …').click();
   await dialog.getByLabel('Payload').fill(MARKUP);
+  const sent = page.waitForRequest(/\/publish/);
   await button(dialog, 'Send the message').click();
+  expect((await sent).postDataJSON()).toMatchObject({ properties: { isText: true } });
   await page.getByText('The message was queued.').waitFor();
   const payloads = ['\u001b[2J\u202eevil', Buffer.from([0, 255, 60, 98, 62]), `${'x'.repeat(9_000)}END`];
   for (const payload of payloads) await publish(`$queue/${HOSTILE_NAME}`, payload);

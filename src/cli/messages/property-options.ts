@@ -7,6 +7,7 @@ import { mqttText } from './client-options.ts';
 /** `expiry`: in seconds. */
 export type PropertyFlags = Readonly<{
   property: NamedProperties['user'];
+  text: boolean;
   contentType?: string;
   responseTopic?: string;
   correlation?: string;
@@ -15,6 +16,7 @@ export type PropertyFlags = Readonly<{
 
 export const addPropertyOptions = (command: Command): Command =>
   command
+    .option('--text', 'mark the message as UTF-8 text, so that JMS programs get a TextMessage', false)
     .option('--property <name=value>', 'user property; repeatable', addUserProperty, [])
     .option('--content-type <type>', 'content type, for example application/json', mqttText)
     .option('--response-topic <topic>', 'topic for the response to this message', parseResponseTopic)
@@ -26,12 +28,13 @@ export const addPropertyOptions = (command: Command): Command =>
     );
 
 export const propertiesOf = ({
+  text,
   property,
   contentType,
   responseTopic,
   correlation,
 }: PropertyFlags): NamedProperties => ({
-  isText: false,
+  isText: text,
   contentType: contentType ?? null,
   responseTopic: responseTopic ?? null,
   correlationData: correlation === undefined ? null : Buffer.from(correlation),

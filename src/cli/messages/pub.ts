@@ -1,4 +1,5 @@
 /** `lockstep pub`: publishes messages, and ends when the pair has acknowledged all of them. */
+import { isUtf8 } from 'node:buffer';
 import { fstatSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -123,7 +124,7 @@ function checkedTopic(topic: string | undefined): string {
 type Payloads = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 async function payloadsFor(
-  { file, count, every, operator }: PubFlags,
+  { file, count, every, operator, text: isText }: PubFlags,
   text: string | undefined,
 ): Promise<Payloads> {
   if (file !== undefined && text !== undefined) throw usageError('--file', 'there is already a message');
@@ -131,6 +132,11 @@ async function payloadsFor(
   if (file !== undefined) {
     const contents = await asUsageError('--file', () => readFile(file));
     if (contents.length > MESSAGE_BYTES_MAX) throw usageError('--file', 'MQTT allows less than 256 MiB');
+    if (isText && !isUtf8(contents))
+      throw usageError(
+        '--file',
+        'it is not UTF-8, which --text needs. Save it as UTF-8, or leave out --text',
+      );
     return repeated(times, () => contents);
   }
   if (text !== undefined) {
@@ -160,7 +166,7 @@ async function publishAsOperator(topic: string, payloads: Payloads, flags: PubFl
     property: user,
   } = flags;
   const correlationData = correlation === undefined ? undefined : Buffer.from(correlation).toString('base64');
-  const properties = { contentType, responseTopic, correlationData, user };
+  const properties = { isText: flags.text, contentType, responseTopic, correlationData, user };
   const profile = await profileOf(flags.on, flags, 'look');
   for await (const bytes of payloads) {
     const body = {

@@ -23,7 +23,10 @@ const requestSchema = z
     expirySeconds: z.int().min(0).max(0xffff_ffff).optional(),
     properties: z
       .strictObject({
-        isText: z.boolean().optional().describe('Marks the payload as UTF-8.'),
+        isText: z
+          .boolean()
+          .optional()
+          .describe('Marks the payload as UTF-8, so that JMS programs get a TextMessage.'),
         contentType: z.string().optional(),
         responseTopic: z.string().optional(),
         correlationData: z.base64().optional(),

@@ -19,14 +19,17 @@ export function SendButton({
       act="Send the message"
       isForm
       run={() =>
-        outcome.of(post('/publish', { topic: `$queue/${name}`, text: text.value }), () => {
-          changed();
-          return 'The message was queued.';
-        })
+        outcome.of(
+          post('/publish', { topic: `$queue/${name}`, text: text.value, properties: { isText: true } }),
+          () => {
+            changed();
+            return 'The message was queued.';
+          },
+        )
       }
     >
       <TextArea name="Payload" value={text.value} set={(value) => (text.value = value)} />
-      <p>A reader gets it like any other message.</p>
+      <p>A consumer gets it like any other message. In JMS, it is a TextMessage.</p>
     </CommandButton>
   );
 }

@@ -110,6 +110,7 @@ function bodyOf(fields: Fields, isRetained: boolean): Body | string {
     ...(expiry === '' ? {} : { expirySeconds: Number(expiry) }),
     properties: {
       user,
+      isText: encoding === 'text',
       ...(contentType === '' ? {} : { contentType }),
       ...(responseTopic === '' ? {} : { responseTopic }),
       ...(correlation === '' ? {} : { correlationData: base64Of(new TextEncoder().encode(correlation)) }),
