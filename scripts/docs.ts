@@ -6,6 +6,7 @@
  * - docs/internals/benchmarks.md, from the benchmarks
  * - the tables of docs/operate/monitoring.md, from the metrics
  * - the imports in docs/internals/architecture.md, from their rules
+ * - the lists of sections in docs/operate/apply.md, from the options
  * - the routes of docs/reference/api.md, from the schemas of the admin API
  *
  * `--check` writes nothing, and fails if something is out of date.
@@ -13,15 +14,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventTypes, type EventField } from '../src/core/events/index.ts';
-import { optionsManual, projectDirectory } from '../src/profile/index.ts';
+import { optionsManual, profileKeys, projectDirectory } from '../src/profile/index.ts';
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
 import { monitoringPage } from './monitoring-page.ts';
 import { conformancePage } from './conformance-page.ts';
 import { importsList } from './tidy/import-rules.ts';
-
-const EVENTS_SECTION = /(<!-- events -->\n\n)[^]*?<!-- end -->/;
-const IMPORTS_SECTION = /(<!-- imports -->\n\n)[^]*?<!-- end -->/;
 
 /** Returns every generated file with its current content. */
 export function generatedFiles(root: string): Map<string, string> {
@@ -37,22 +35,38 @@ export function generatedFiles(root: string): Map<string, string> {
   const api = join(root, 'docs/reference/api.md');
   const routes = contentOf(api);
   if (routes !== null) made.set(api, apiPage(routes));
-  const alarms = join(root, 'docs/operate/alerts.md');
-  const manual = contentOf(alarms);
-  if (manual !== null)
-    made.set(
-      alarms,
-      manual.replace(EVENTS_SECTION, (_, begin: string) => `${begin}${eventsPage()}\n\n<!-- end -->`),
-    );
-  const architecture = join(root, 'docs/internals/architecture.md');
-  const directories = contentOf(architecture);
-  if (directories !== null)
-    made.set(
-      architecture,
-      directories.replace(IMPORTS_SECTION, (_, begin: string) => `${begin}${importsList()}\n\n<!-- end -->`),
-    );
+  const fill = (path: string, parts: Readonly<Record<string, () => string>>): void => {
+    const text = contentOf(join(root, path));
+    if (text !== null) made.set(join(root, path), withParts(text, parts));
+  };
+  fill('docs/operate/alerts.md', { events: eventsPage });
+  fill('docs/internals/architecture.md', { imports: importsList });
+  fill('docs/operate/apply.md', { live: liveList, editable: editableList });
   return made;
 }
+
+/** Replaces the text between `<!-- name -->` and `<!-- end -->`. */
+const withParts = (text: string, parts: Readonly<Record<string, () => string>>): string =>
+  text.replace(/(<!-- (\w+) -->\n\n)[^]*?<!-- end -->/g, (old, begin: string, name: string) => {
+    const part = parts[name];
+    return part === undefined ? old : `${begin}${part()}\n\n<!-- end -->`;
+  });
+
+const namesText = (names: readonly string[]): string =>
+  [...new Set(names)].map((name) => `\`${name}\``).join(', ');
+
+/** Names a section instead of its keys if none of them needs a restart. */
+function liveList(): string {
+  const live = profileKeys().filter(({ option }) => option.isLive === true);
+  const isWhole = (section: string): boolean =>
+    profileKeys().every((leaf) => leaf.path[0] !== section || live.includes(leaf));
+  return namesText(live.map(({ key, path: [section = ''] }) => (isWhole(section) ? section : key)));
+}
+
+const editableList = (): string =>
+  namesText(
+    profileKeys().flatMap(({ path, option }) => (option.isChangeable === true ? path.slice(0, 1) : [])),
+  );
 
 /** Returns the table of events, for the conditions of triggers. */
 function eventsPage(): string {

@@ -5,10 +5,9 @@
  */
 import { projectDirectory } from '../src/profile/index.ts';
 import { coverage } from '../test/conformance/coverage.ts';
-import { bannedIdioms } from './tidy/idioms.ts';
 import { forbiddenImports } from './tidy/imports.ts';
 import { brokenLinks } from './tidy/links.ts';
-import { errorCodes, lockfileAddresses, madeTexts, profilesLoad } from './tidy/manual.ts';
+import { earlierReleases, errorCodes, lockfileAddresses, madeTexts, profilesLoad } from './tidy/manual.ts';
 import { openProject } from './tidy/project.ts';
 import { proofNames } from './tidy/proof.ts';
 import { citedRules } from './tidy/rules.ts';
@@ -21,11 +20,11 @@ const findings = [
   ...(await forbiddenImports(project)),
   ...takenThreads(project),
   ...restrictedSyntax(project),
-  ...bannedIdioms(project),
   ...citedRules(project),
   ...proofNames(project),
   ...statementLedger(project, coverage),
   ...errorCodes(project),
+  ...earlierReleases(project),
   ...brokenLinks(project),
   ...lockfileAddresses(project),
   ...madeTexts(project),

@@ -16,7 +16,12 @@ const WITH_EXAMPLES = ['scripts/tidy/links.ts', 'test/scripts/tidy.test.ts'];
 export function brokenLinks(project: Project): Finding[] {
   const below = (directory: string, ending: string): string[] =>
     filesBelow(join(project.root, directory), ending).map((file) => relative(project.root, file));
-  const pages = ['README.md', 'CHANGELOG.md', ...['docs', 'src', 'test'].flatMap((one) => below(one, '.md'))];
+  const pages = [
+    'README.md',
+    'CHANGELOG.md',
+    'CONTRIBUTING.md',
+    ...['docs', 'examples', 'src', 'test'].flatMap((one) => below(one, '.md')),
+  ];
   const others = [
     ...project.sources.map(({ path }) => path).filter((path) => !WITH_EXAMPLES.includes(path)),
     ...below('profiles', '.yaml'),

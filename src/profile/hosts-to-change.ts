@@ -9,7 +9,7 @@ import { isLoopbackHost } from './host.ts';
 import { valueAt } from './parse-yaml.ts';
 import { profileKeysOf } from './sections.ts';
 
-export type HostToChange = Readonly<{ key: string; where: string; text: string }>;
+type HostToChange = Readonly<{ key: string; where: string; text: string }>;
 
 export type HostsToChange = Readonly<{
   /** False while the addresses between the two servers are all on one machine. */

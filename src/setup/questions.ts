@@ -217,7 +217,7 @@ export const questions: readonly InitQuestion[] = [
   },
   {
     flag: 'amqp',
-    text: 'Port for AMQP 1.0 clients, such as JMS programs: yes or no. It has TLS if the one for MQTT has. Both machines need release 0.4.0 or later. You can turn it on later.',
+    text: 'Port for AMQP 1.0 clients, such as JMS programs: yes or no. It has TLS if the one for MQTT has. You can turn it on later.',
     defaultAnswer: () => 'no',
     isAlwaysAsked: true,
     isExtra: true,

@@ -45,7 +45,7 @@ const COLUMNS: readonly TableColumn<QueueRow>[] = [
       </>
     ),
   },
-  { name: 'readers', kind: 'n', cell: ({ readers }) => countText(readers) },
+  { name: 'consumers', kind: 'n', cell: ({ readers }) => countText(readers) },
   {
     name: 'dead letters',
     kind: 'n',

@@ -39,7 +39,10 @@ test('a new pair gets the listener, keeps it, and prints the URL', async () => {
   const hints = profiles.map((active) =>
     pairHints(active, { name: 'haprofile1', page: null, pid: 1, profiles }).join('\n'),
   );
-  for (const text of hints) expect(text).toContain('failover:(amqp://127.0.0.1:5672,amqp://127.0.0.1:5673)');
+  for (const text of hints)
+    expect(text).toContain(
+      'failover:(amqp://127.0.0.1:5672,amqp://127.0.0.1:5673)?failover.maxReconnectDelay=200',
+    );
 });
 
 test('a new pair gets none if a port is taken', async () => {

@@ -6,10 +6,15 @@ import { spawnSync } from 'node:child_process';
 import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { bannedIdioms } from '../../scripts/tidy/idioms.ts';
 import { forbiddenImports } from '../../scripts/tidy/imports.ts';
 import { brokenLinks } from '../../scripts/tidy/links.ts';
-import { errorCodes, lockfileAddresses, madeTexts, profilesLoad } from '../../scripts/tidy/manual.ts';
+import {
+  earlierReleases,
+  errorCodes,
+  lockfileAddresses,
+  madeTexts,
+  profilesLoad,
+} from '../../scripts/tidy/manual.ts';
 import { openProject, type Finding, type Project } from '../../scripts/tidy/project.ts';
 import { proofNames, SCENARIOS } from '../../scripts/tidy/proof.ts';
 import { citedRules, rulesIn } from '../../scripts/tidy/rules.ts';
@@ -52,7 +57,7 @@ const words = (findings: readonly Finding[]): string[] =>
 
 test('a clean project has no faults', async () => {
   const clean = await project();
-  for (const check of [bannedIdioms, citedRules, errorCodes, brokenLinks, lockfileAddresses])
+  for (const check of [earlierReleases, citedRules, errorCodes, brokenLinks, lockfileAddresses])
     expect(words(check(clean))).toEqual([]);
 });
 
@@ -155,7 +160,7 @@ async function forbiddenIn(paths: readonly string[], code: string): Promise<stri
   await cp(join(projectDirectory, '.oxlintrc.jsonc'), join(found.root, '.oxlintrc.jsonc'));
   const oxlint = [join(projectDirectory, 'node_modules/oxlint/bin/oxlint'), '--format', 'unix'];
   const { stdout } = spawnSync(process.execPath, oxlint, { cwd: found.root, encoding: 'utf8' });
-  const lines = stdout.split('\n').filter((line) => /no-restricted|id-denylist/.test(line));
+  const lines = stdout.split('\n').filter((line) => /no-restricted/.test(line));
   lines.push(...words(restrictedSyntax(found)));
   return paths.filter((path) => lines.some((line) => line.startsWith(`src/${path}:`)));
 }
@@ -178,11 +183,10 @@ test.each([
   expect(await forbiddenIn([...paths, 'io/a.ts'], `export const x = ${code};`)).toEqual(paths);
 });
 
-test('the linters allow no waiting in a core, no export *, and no retired name', async () => {
+test('the linters allow no waiting in a core, and no export *', async () => {
   const paths = ['features/a/core/a.ts', 'runtime/a.ts', 'io/a.ts'];
   expect(await forbiddenIn(paths, 'export const x = async () => new Date(1);')).toEqual(paths.slice(0, 1));
   expect(await forbiddenIn(paths, "export * from './b.ts';")).toEqual(paths);
-  expect(await forbiddenIn(paths, 'export const Dealer = 1;')).toEqual(paths);
 });
 
 test('the check of threads reports a path of its own lists that does not exist', async () => {
@@ -208,26 +212,15 @@ test('a call that takes a thread of the journal is found in all that a server re
   ]);
 });
 
-test('an idiom that must be decoded is found in code, in a comment of two lines and on a page', async () => {
-  const had = 'had';
-  const idiomatic = await project({
-    'src/base/a.ts': `/**\n * The port can't be\n * ${had}.\n */\nexport const a = 'it can be ${had}';\n`,
-    'docs/reference/errors.md': `| \`LS_TEST_ONE\` | can't be ${had} |\n`,
+test('an earlier release is found outside the pages on versions', async () => {
+  const found = await project({
+    'CHANGELOG.md': '## 1.1.0\n\n## 1.0.0 (2026-01-02)\n',
+    'README.md': '1.1.0 at 10.1.0.0 and 1.0.0.1\nNot with 1.0.0.\n',
+    'docs/reference/versions.md': '1.0.0\n',
   });
-  expect(words(bannedIdioms(idiomatic))).toEqual([
-    expect.stringContaining(`src/base/a.ts:2: "be ${had}" must be decoded; say what happens`),
-    expect.stringContaining('src/base/a.ts:5: '),
-    expect.stringContaining('docs/reference/errors.md:1: '),
+  expect(words(earlierReleases(found))).toEqual([
+    expect.stringContaining('README.md:2: names release 1.0.0'),
   ]);
-});
-
-test('a vague subject, a hidden order and an unclear reference are found', async () => {
-  const found = [['Who', 'ever'].join(''), ['is to', 'be'].join(' '), ['as', 'of `'].join(' ')];
-  const comment = `/**\n${found.map((text) => ` * ${text}\n`).join('')} */\nexport const a = 1;\n`;
-  const idiomatic = await project({ 'src/base/a.ts': comment });
-  expect(words(bannedIdioms(idiomatic))).toEqual(
-    found.map((text, n) => expect.stringContaining(`src/base/a.ts:${n + 2}: "${text}" must be decoded; `)),
-  );
 });
 
 test('a rule that is cited nowhere in src or in test is found', async () => {

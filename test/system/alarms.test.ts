@@ -208,9 +208,9 @@ test('what is owed is seen by no client, whatever it subscribes to', async () =>
 test(
   'a server of the first release keeps what is owed, and goes on; it tells nobody itself',
   { tags: ['long'] },
-  async () => {
+  async (context) => {
     const program = await releasedProgram(FIRST);
-    if (program === null) return;
+    if (program === null) return context.skip();
     const mail = await mailServer();
     mail.refuse(true);
     const pair = await freshPair();

@@ -5,7 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
+import { appendFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connectAsync } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
@@ -38,10 +38,14 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   const first = start(`bin/lockstep pair --profile ${folder.profile}`);
   const pid = /kill -9 (\d+)/.exec(await first.line(/kill -9/))?.[1] ?? '';
   expect(await lockstep('queue add orders')).toMatch(/^5 .*back to release 0\.3\.0.*add --yes/s);
+  // The shipped pair does not ask, because it has an AMQP listener.
+  for (const words of ['create', 'delete'])
+    expect(await lockstep(`queue ${words} first --yes`)).toMatch(/^0 /);
   const outputs = [];
-  for (const line of new ManualPage('../README.md').block('Lockstep', 'queue create'))
+  for (const line of new ManualPage('../README.md').block('Try a queue', 'queue create'))
     outputs.push(await type(line.replace('PID', pid)));
-  const message = /^0 number +0\ntopic +\$queue\/orders\ntime .*\npayload +three pumps\n\n1 message$/s;
+  const message =
+    /^0 number +0\ntopic +\$queue\/orders\ntime .*\nformat +UTF-8 text\npayload +three pumps\n\n1 message$/s;
   expect(outputs).toEqual(
     [/^0 .*created orders/s, /^0 /, message, /^0 /, /^0 /, message].map((pattern) =>
       expect.stringMatching(pattern),
@@ -56,7 +60,7 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   const second = start(`bin/lockstep pair --profile ${folder.profile}`);
   await waitUntilUp(second);
   expect(await lockstep('queue show orders')).toMatch(
-    /^0 orders {2}0 messages; 0 readers; 1 message purged\norigin +created by an operator\ntopics +'plant\/#'/,
+    /^0 orders {2}0 messages; 0 consumers; 1 message purged\norigin +created by an operator\ntopics +'plant\/#'/,
   );
 
   const port = Number(/clients on port (\d+)/.exec(await second.line(/clients on port/))?.[1]);
@@ -82,10 +86,7 @@ test('by the README a message in a new queue survives a kill -9; the queue survi
   expect(await lockstep('clients browse worker')).toBe('0 0 messages');
 
   const profile = join(folder.profile, 'primary', 'peer.yaml');
-  await writeFile(
-    profile,
-    (await readFile(profile, 'utf8')).replace(/^queues: \{\}/m, 'queues: { jobs: {} }'),
-  );
+  await appendFile(profile, 'queues: { jobs: {} }\n');
   expect(await lockstep('apply --yes --on primary')).toMatch(/^0 /);
   await client.publishAsync('$queue/jobs', 'weld', { qos: 1 });
   expect(await lockstep('queue delete jobs --yes')).toMatch(/^5 .*LS_QUEUE_IN_PROFILE/);

@@ -59,15 +59,15 @@ test('two consumers share a queue: nothing is lost when the active server is kil
   expect([...new Set(workers.flatMap(({ done }) => [...done]))].sort()).toEqual([...orders].sort());
   for (const { done } of workers) expect(done.size).toBeGreaterThan(0);
   const { output } = await pair.run('queue show orders --on', passive);
-  expect(output).toMatch(/^orders {2}0 messages; 2 readers; 1 dead letter$/m);
+  expect(output).toMatch(/^orders {2}0 messages; 2 consumers; 1 dead letter$/m);
   expect(output).toMatch(
     /^dead letter .* '\$queue\/orders' {2}the connections of its readers were lost {2}poison$/m,
   );
   expect((await pair.run('status', passive)).output).toMatch(
-    /1 queue with 0 messages and 1 dead letter|orders: 0 messages; 2 readers/,
+    /1 queue with 0 messages and 1 dead letter|orders: 0 messages; 2 consumers/,
   );
   expect((await pair.run('clients list', passive)).output).toMatch(
-    /^queue orders: 0 messages; 2 readers; 1 dead/m,
+    /^queue orders: 0 messages; 2 consumers; 1 dead/m,
   );
 
   // Once the workers can process the message, it returns to the queue.

@@ -215,9 +215,9 @@ test(
 test(
   'beside a server of the first release services run on the newer one alone, and its loss does not interrupt them',
   { tags: ['long'] },
-  async () => {
+  async (context) => {
     const program = await releasedProgram(FIRST);
-    if (program === null) return;
+    if (program === null) return context.skip();
     const pair = await freshPair();
     const diary = await TestService.open(pair);
     pair.serverSettings.primary.push(`services={ report: { command: [${diary.program}, ${diary.file}] } }`);

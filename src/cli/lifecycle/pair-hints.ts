@@ -32,7 +32,7 @@ export function pairHints(active: Profile, { name, pid, page, profiles }: PairFa
     `  switch over    ${typed('switchover')}`,
     ...(listeners.amqp.enabled
       ? [
-          `  JMS and AMQP   failover:(${amqpUrls.join(',')})`,
+          `  JMS and AMQP   failover:(${amqpUrls.join(',')})?failover.maxReconnectDelay=200`,
           '                 This is the URL for Qpid JMS. docs/clients/jms.md has a program to try.',
         ]
       : []),

@@ -31,7 +31,7 @@ export function addQueueCommand(program: Command): void {
   const group = program
     .command('queue')
     .description('create, browse and purge queues, whose messages clients share');
-  ownServerCommand(group, 'list', 'list the queues with their messages, readers and dead letters')
+  ownServerCommand(group, 'list', 'list the queues with their messages, consumers and dead letters')
     .option('--json', 'print JSON', false)
     .action(async (flags: Json) => {
       const page = await fetchQueues(flags);
@@ -47,7 +47,11 @@ export function addQueueCommand(program: Command): void {
         );
       }
     });
-  ownServerCommand(group, 'show <name>', 'show a queue, its readers, and its dead letters with their reasons')
+  ownServerCommand(
+    group,
+    'show <name>',
+    'show a queue, its consumers, and its dead letters with their reasons',
+  )
     .option('--json', 'print JSON', false)
     .action(async (name: string, flags: Json) => {
       const page = await fetchQueues(flags, name);
@@ -119,7 +123,7 @@ function detailLines(details: Details, { deadLetters, origin }: Row): string[] {
     `failures     ${failuresMax === 0 ? 'unlimited' : `${failuresMax}, then a message becomes a dead letter`}`,
     ...readers.map(
       ({ clientId, isConnected }) =>
-        `reader       ${quoteClientId(clientId)}${isConnected ? '' : ', not connected'}`,
+        `consumer     ${quoteClientId(clientId)}${isConnected ? '' : ', not connected'}`,
     ),
     ...details.deadLetters.map((letter) => `dead letter  ${deadLetterLine(letter)}`),
     ...(more > 0 ? [`             and ${countWithNoun(more, 'newer dead letter')}`] : []),

@@ -437,7 +437,7 @@ export const eventTypes = {
     'This server has started, is stopping, or stopped unexpectedly, as its next start detected.',
     {
       what: choice('started, stopping or ended.', 'started', ['started', 'stopping', 'ended']),
-      version: text('Its release.', '0.1.0'),
+      version: text('Its release.', '1.2.3'),
       why: text('Why it is stopping; empty at a start.', 'SIGTERM received'),
     },
     ({ what, version, why }) =>

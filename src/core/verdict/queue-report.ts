@@ -84,14 +84,14 @@ export const queueOriginText = ({ origin = 'profile' }: Pick<QueueReport, 'origi
 
 export const isQueueReportFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
 
-/** For example `12 messages, the oldest since 2026-12-18 02:10; 2 readers; 1 dead letter`. */
+/** For example `12 messages, the oldest since 2026-12-18 02:10; 2 consumers; 1 dead letter`. */
 export function queueText(queue: QueueReport): string {
   if (queue.state === 'waits') return notCollectedText(queue.whyNot);
   const oldest = queue.oldestAt === null ? '' : `, the oldest since ${minuteText(queue.oldestAt)}`;
   return [
     `${countWithNoun(queue.messages, 'message')}${oldest}`,
     ...(isQueueReportFull(queue) ? ['full'] : []),
-    countWithNoun(queue.readers, 'reader'),
+    countWithNoun(queue.readers, 'consumer'),
     ...(queue.deadLetters === 0 ? [] : [countWithNoun(queue.deadLetters, 'dead letter')]),
     ...queueNotes(queue, true),
     ...(queue.isSuspended === true ? [SUSPENDED_TEXT] : []),

@@ -67,7 +67,7 @@ const amqpListenerOptions = (transport: string, port: number) =>
   ({
     enabled: flag(
       false,
-      `Listener for AMQP 1.0 clients, such as JMS programs, over ${transport}. Once it was used, the pair can't go back to release 0.3.0.`,
+      `Listener for AMQP 1.0 clients, such as JMS programs, over ${transport}. Its first use changes the format of the stores (docs/reference/versions.md).`,
       { relation: 'same' },
     ),
     host: text('127.0.0.1', `Address on which this server listens for these clients. ${EVERYWHERE}`),

@@ -42,7 +42,7 @@ const queueOptions = {
   ),
   failuresMax: count(
     20,
-    'Number of failures after which a message becomes a dead letter. A failure is a reader that lost its connection while it had the message, or an AMQP client that reports one or rolls back. 0: never.',
+    'Number of failures after which a message becomes a dead letter. A failure is a consumer that lost its connection while it had the message, or an AMQP client that reports one or rolls back. 0: never.',
     { min: 0, max: 65_535 },
   ),
 } as const;

@@ -10,7 +10,7 @@ export const topicErrors = {
   LS_TOPIC_UNCONFIRMED: (what: string) =>
     `${what}, because this server is no longer active, or is waiting for its disk or the other server. Check the result, and try again if necessary`,
   LS_WATCH_LIMIT: (max: number, seconds: number) =>
-    `${max} filters are being watched, which is the limit. Stop one of them. A watch whose reader is gone ends within ${seconds} s`,
+    `${max} filters are being watched, which is the limit. Stop one of them. A watch whose command or page has gone ends within ${seconds} s`,
   LS_WATCH_ENDED: (seconds: number) =>
     `the watch has ended, because it was stopped or not read for ${seconds} s, or after a takeover. Start a new one`,
 } as const;

@@ -27,7 +27,7 @@ const raiseFormat = z
   .boolean()
   .optional()
   .describe(
-    "True: the pair may start to use format 4, which ends the way back to release 0.3.0. Without it, the pair's first `create`, `set` or `purge` is refused with LS_QUEUE_FORMAT.",
+    "True: the pair may start to use format 4, which is permanent. Without it, the pair's first `create`, `set` or `purge` is refused with LS_QUEUE_FORMAT.",
   );
 
 export const queueCommandSchema = z.discriminatedUnion('type', [

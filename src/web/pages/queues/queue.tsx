@@ -116,7 +116,7 @@ function ExistingQueue({
 const numbersOf = ({ messages, bytes, readers, deadLetters }: QueueRow) => [
   { name: 'queued', value: countText(messages) },
   { name: 'size', value: sizeText(bytes) },
-  { name: 'readers', value: countText(readers) },
+  { name: 'consumers', value: countText(readers) },
   { name: 'dead letters', value: countText(deadLetters) },
 ];
 
@@ -178,7 +178,7 @@ const READERS: readonly TableColumn<QueueDetails['readers'][number]>[] = [
 
 const ReadersCard = ({ queue, details }: QueueProps): JSX.Element => (
   <Card
-    title="Readers"
+    title="Consumers"
     aside={details !== null && details.readers.length >= 100 ? `the first ${details.readers.length}` : null}
     isStale={isStale.value}
   >
@@ -186,7 +186,8 @@ const ReadersCard = ({ queue, details }: QueueProps): JSX.Element => (
       <p class="soft">Not known yet.</p>
     ) : details.readers.length === 0 ? (
       <p>
-        None. A reader subscribes to <code>{nameText(`$queue/${queue.name}`)}</code> with QoS 1.
+        None. A JMS or AMQP consumer uses the queue's name. An MQTT client subscribes to{' '}
+        <code>{nameText(`$queue/${queue.name}`)}</code> with QoS 1.
       </p>
     ) : (
       <DataTable columns={READERS} rows={details.readers} keyOf={({ clientId }) => clientId} />
@@ -246,7 +247,7 @@ const DeleteButton = ({ queue }: Readonly<{ queue: QueueRow }>): JSX.Element => 
       This deletes the queue with {countWithNoun(queue.messages, 'message')} and{' '}
       {countWithNoun(queue.deadLetters, 'dead letter')} permanently. Messages that arrive meanwhile are
       deleted too.
-      {queue.readers === 0 ? '' : ` It has ${countWithNoun(queue.readers, 'connected reader')}.`}
+      {queue.readers === 0 ? '' : ` It has ${countWithNoun(queue.readers, 'connected consumer')}.`}
     </p>
   </CommandButton>
 );

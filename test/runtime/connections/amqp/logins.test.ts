@@ -204,7 +204,7 @@ test('a removed rule ends links and suspends durable subscriptions, which keep t
   expect(back.last('detach').error?.condition).toBe('amqp:unauthorized-access');
   expect(reportsOf(pair).map(queueText)).toEqual([
     expect.stringMatching(/^1 message.*collects nothing until the rules allow its topic/),
-    '0 messages; 0 readers',
+    '0 messages; 0 consumers',
   ]);
   await pair.commit(rule('both', 'a'));
   await back.consume('topic://a', DURABLE, { name: 'away' });
