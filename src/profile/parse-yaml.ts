@@ -115,7 +115,8 @@ function unintendedSyntax(document: Document.Parsed): YamlIssue | null {
     Alias: (_, node) => {
       if (aliasTargets(document).get(node) !== undefined) return;
       // The value is not shown, because it may be a password.
-      const why = '`*` has a special meaning in YAML; put the value in quotes';
+      const why =
+        '`*` has a special meaning in YAML; put the value in quotes, or name an anchor (`&`) that stands above it';
       found.push({ at: node.range?.[0] ?? 0, why });
     },
   });

@@ -46,9 +46,11 @@ export function excessiveAlias(document: Document): Readonly<{ at: number; why: 
   let [count, values] = [0, 0];
   for (const alias of targets.keys()) {
     [count, values] = [count + 1, values + sizeOf(alias)];
+    const at = alias.range?.[0] ?? 0;
+    if (values === Infinity) return { at, why: 'this alias (`*`) stands within its own anchor' };
     if (count > ALIASES_MAX || values > REPEATED_VALUES_MAX) {
       const why = `it contains too many aliases (\`*\`). A file may have ${ALIASES_MAX}, which repeat up to ${REPEATED_VALUES_MAX} keys and values`;
-      return { at: alias.range?.[0] ?? 0, why };
+      return { at, why };
     }
   }
   return null;

@@ -198,7 +198,7 @@ test.each([
   [
     'host: 10.77.0.1',
     'host: *any',
-    '10:9 invalid YAML: `*` has a special meaning in YAML; put the value in quotes',
+    '10:9 invalid YAML: `*` has a special meaning in YAML; put the value in quotes, or name an anchor (`&`) that stands above it',
   ],
   ['kP3', '!kP3', '5:11 invalid YAML: `!` has a special meaning in YAML; put the value in quotes'],
   ['port: 7302', 'port:7302', '8:8 invalid YAML: a space is missing after the colon of `port`'],
@@ -332,8 +332,9 @@ test('aliases that grow without end, and lists in lists, are refused in a senten
       /^24:45 invalid YAML: it contains too many aliases \(`\*`\)\. A file may have 20000/,
     ),
   ]);
-  for (const aliases of ['k: &a [*a]', `k: [&a x${', *a'.repeat(20_001)}]`])
-    expect(await faultsOf(`${GOOD}${aliases}\n`)).toEqual([expect.stringContaining('too many aliases')]);
+  expect(await faultsOf(`${GOOD}k: &a [*a]\n`)).toEqual([expect.stringContaining('within its own anchor')]);
+  const many = `${GOOD}k: [&a x${', *a'.repeat(20_001)}]\n`;
+  expect(await faultsOf(many)).toEqual([expect.stringContaining('too many aliases')]);
   for (const depth of [500, 4_000, 50_000])
     for (const lists of [`${'['.repeat(depth)}${']'.repeat(depth)}`, `\n  ${'- '.repeat(depth)}x`])
       expect(await faultsOf(`pair: ${lists}\n`)).toEqual([

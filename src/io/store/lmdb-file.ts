@@ -9,6 +9,7 @@ import {
   constants,
   existsSync,
   fstatSync,
+  lstatSync,
   openSync,
   readSync,
   statSync,
@@ -56,7 +57,8 @@ export function checkLmdbFiles(directory: string): Unsynced {
   const [data, lock] = [join(directory, DATA_FILE), join(directory, LOCK_FILE)];
   // If `open` of lmdb fails for any reason, it uses memory that it has freed.
   for (const file of [data, lock]) {
-    const isThere = existsSync(file);
+    // A link that leads nowhere is there too.
+    const isThere = lstatSync(file, { throwIfNoEntry: false }) !== undefined;
     accessSync(isThere ? file : directory, constants.R_OK | constants.W_OK);
     if (isThere && !statSync(file).isFile()) throw new Error(`${file} is not a file`);
   }

@@ -11,6 +11,7 @@ import {
   leafChanges,
   leavesOf,
   nextRunning,
+  parseYaml,
   profileErrors,
   profileIn,
   profileKeys,
@@ -142,6 +143,8 @@ export async function withValues(
   const { file } = request;
   const old = decodeText(bytes);
   const { text, wanted } = writeLeaves(old, before.snapshot, values);
+  if (parseYaml(text, '').broken !== null)
+    throw applyError('LS_APPLY_READ_ONLY', file, 'the change removes an anchor (&) that an alias (*) needs');
   const after = await checkText(request, text);
   for (const key of profileKeys()) {
     const [found, leaves = []] = [leavesOf(after.snapshot, key), wanted[key.key]];

@@ -1,5 +1,5 @@
 /** A damaged state file gets an error, and a sound one never does. A signal would end the process of these tests. */
-import { chmod, mkdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readFile, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { errorCode } from '../../../src/base/index.ts';
@@ -116,6 +116,9 @@ test.each(['data.mdb', 'lock.mdb'])("a %s that can't be opened is refused", asyn
   const directory = await usedState();
   await chmod(join(directory, name), 0o400);
   if (process.getuid?.() !== 0) await expect(openLmdbState(directory)).rejects.toMatchObject(REFUSED);
+  await rm(join(directory, name));
+  await symlink('/no/such/file', join(directory, name));
+  await expect(openLmdbState(directory)).rejects.toMatchObject(REFUSED);
   await rm(join(directory, name));
   await mkdir(join(directory, name));
   await expect(openLmdbState(directory)).rejects.toMatchObject(REFUSED);

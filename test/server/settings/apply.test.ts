@@ -244,6 +244,12 @@ test('without the other server, only own keys are applied, unless the operator s
   expect(await pair.text('primary', 'secondary')).toContain('orders');
 });
 
+test('the other server refuses to remove an anchor that an alias needs, and says so', async () => {
+  const pair = await ApplyHarness.start('queues: { a: &usual { messagesMax: 5 }, b: *usual }\n');
+  await pair.edit('primary', '{ b: { messagesMax: 5 } }', '{ a: &usual { messagesMax: 5 }, b: *usual }');
+  expect(await pair.apply('primary')).toMatchObject({ why: expect.stringContaining('removes an anchor') });
+});
+
 test('values from --set, the environment and an anchor are not overwritten', async () => {
   const pair = await ApplyHarness.start('mqtt: { qosMax: &n 2, topicLevelsMax: *n }\n');
   await pair.edit('primary', 'qosMax: 1, topicLevelsMax: 2', 'qosMax: &n 2, topicLevelsMax: *n');

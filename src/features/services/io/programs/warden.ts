@@ -14,6 +14,8 @@ import { UndoRecords } from './undo-records.ts';
 const POLL_MS = 100;
 /** Pause before the next attempt to undo something. */
 const UNDO_RETRY_MS = 5_000;
+/** Node runs a longer timer at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
 const UNDO_MS_MAX = 10_000;
 const LINES_PER_SECOND_MAX = 100;
 
@@ -159,7 +161,8 @@ export class Warden {
   async #undo(supervised: SupervisedProgram, isEnough: (code: number | null) => boolean): Promise<void> {
     const { name, undo } = supervised.program;
     // A program that was killed may only need more time.
-    for (let timeoutMs = Math.max(supervised.timeoutMs, UNDO_MS_MAX); ; timeoutMs *= 2) {
+    const firstMs = Math.max(supervised.timeoutMs, UNDO_MS_MAX);
+    for (let timeoutMs = firstMs; ; timeoutMs = Math.min(2 * timeoutMs, TIMER_MS_MAX)) {
       const tree = this.#tree({ ...supervised.program, command: undo ?? [] }, NO_ISOLATION);
       const timer = setTimeout(() => tree.stop(KILL_AFTER_MS), timeoutMs);
       const { code, why } = await tree.exited;
