@@ -70,6 +70,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     restore: async () => (await import('./rescue/restore.ts')).addRestoreCommand,
     drill: async () => (await import('./drill/drill.ts')).addDrillCommand,
     report: async () => (await import('./status/report.ts')).addReportCommand,
+    replace: async () => (await import('./setup/replace.ts')).addReplaceCommand,
     'force-active': async () => (await import('./rescue/force-active.ts')).addForceActiveCommand,
     salvage: async () => (await import('./rescue/salvage.ts')).addSalvageCommand,
     tails: async () => (await import('./rescue/tails.ts')).addTailsCommand,

@@ -32,6 +32,7 @@ export const cliErrors = {
     `can't connect to this member (${why}). Start it first, and run the command as root or as the user that runs the member`,
   LS_CLI_FORCE: (server: string, other: string) =>
     `the ${server} was not made active, because it is not responding. Start it first. If the ${server} is the server that is lost, make the ${other} active: lockstep force-active ${other} (see docs/EMERGENCY.md)`,
+  LS_CLI_REPLACE: (why: string) => `nothing was changed, because ${why}`,
   LS_CLI_STOP: (why: string) => `the server did not stop cleanly: ${why}`,
   LS_CLI_RESTART: (cost: string) =>
     `the server was not restarted: ${cost}. Clients would be disconnected until the restart is complete. Add --anyway to restart regardless`,
@@ -95,9 +96,19 @@ export class CliError extends CodedError<keyof typeof cliErrors> {
   }
 }
 
+/** A server's refusal of a command, with the server's code. */
+export class ServerRefusal extends CodedError<string> {
+  override name = 'ServerRefusal';
+
+  constructor({ code, why }: Readonly<{ code: string; why: string }>) {
+    super(code, why);
+  }
+}
+
 /** Returns the exit code for an error, from its `LS_…` code. */
 export function exitCodeOf(error: unknown): number {
   if (error instanceof CliError) return error.exitCode;
+  if (error instanceof ServerRefusal) return exitCode('refused');
   const code = lockstepCodeOf(error);
   if (code === null) return exitCode('fault');
   if (/^LS_(PROFILE|TLS)_/.test(code)) return exitCode('profile');

@@ -49,13 +49,13 @@ export {
 } from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
 export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
-export { type ProfileChange } from './write.ts';
-export { isRecord, parseYaml } from './parse-yaml.ts';
+export { applyChanges, type ProfileChange } from './write.ts';
+export { isRecord, parseYaml, valueAt } from './parse-yaml.ts';
 export { parseQueue } from './parse-queue.ts';
 export { coerceValue } from './coerce.ts';
 export { redactCredentials } from './redact.ts';
 export { nearestKey } from './describe-option.ts';
-export { profileKeys, profileOptions, type Profile, type ProfileKey } from './sections.ts';
+export { profileKeys, profileKeysOf, profileOptions, type Profile, type ProfileKey } from './sections.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';
 export { EDIT_LOCK_STALE_MS, withEditLock } from './edit-lock.ts';
@@ -65,3 +65,4 @@ export { allChanges, settingChanges, type SettingChange } from './setting-change
 export { nextRunning, profileOfSnapshot, snapshotOf, withKeys, type ProfileSnapshot } from './snapshot.ts';
 export { writeLeaves, type LeavesByKey } from './write-leaves.ts';
 export { RunningProfile } from './running-profile.ts';
+export { generationFileOf } from './generation.ts';

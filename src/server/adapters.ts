@@ -16,6 +16,7 @@ import { queuesFrom } from '../runtime/queues/index.ts';
 import { DISK_RESERVE } from '../runtime/replication/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
 import type { PauseMonitor } from './doctor/index.ts';
+import type { Machines } from './replacement/machines.ts';
 import { clientAddressesOf, clientNetworkOf, gatewayAt } from './clients/client-network.ts';
 
 /** Maximum time and number of applied bytes between two checkpoints. */
@@ -25,16 +26,18 @@ type AdapterContext = Readonly<{ profile: Profile; clock: Clock; random: Random;
 
 export function channelOf({
   profile,
+  machines,
   ...deps
-}: AdapterContext & Readonly<{ rpc: HttpPeerRpc }> & Pick<ServerSettings, 'incarnation'>): WsChannel {
-  const { server, pair, backchannel, peer } = profile;
+}: AdapterContext & Readonly<{ rpc: HttpPeerRpc; machines: Machines }> & Pick<ServerSettings, 'incarnation'>): WsChannel {
+  const { server, pair, backchannel } = profile;
   return new WsChannel({
     ...deps,
     server,
     pairName: pair.name,
     secret: pair.secret,
     listen: { host: backchannel.host, port: backchannel.port },
-    peer: { host: peer.host, port: peer.port },
+    peer: machines.peerAddress,
+    generations: machines,
     options: backchannel,
   });
 }
@@ -43,10 +46,11 @@ export function channelOf({
 export function portsOf({
   profile,
   pauses,
+  generation = 0,
   ...deps
 }: AdapterContext &
   Pick<ServerPorts, 'channel' | 'listeners'> &
-  Readonly<{ pauses?: PauseMonitor }>): ServerPorts {
+  Readonly<{ pauses?: PauseMonitor; generation?: number }>): ServerPorts {
   const { server, store, journal, timing, gateway } = profile;
   const { random, log } = deps;
   return {
@@ -62,7 +66,7 @@ export function portsOf({
     arbiter: (events) =>
       new KeeperArbiter({
         server,
-        lock: lockOf(profile),
+        lock: lockOf(profile, generation),
         storeDirectory: store.path,
         timing,
         program: keeperProgram(),
@@ -75,11 +79,11 @@ export function portsOf({
   };
 }
 
-function lockOf({ lock, pair, timing }: Profile): LockSettings {
+function lockOf({ lock, pair, timing }: Profile, generation: number): LockSettings {
   const { kind } = lock;
   switch (kind) {
     case 'share':
-      return { kind, file: lock.file };
+      return { kind, file: lock.file, generation };
     case 'witness':
       return {
         kind,

@@ -40,6 +40,7 @@ import { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
 import { createInternalPublish } from './internal-publish.ts';
 import { fileWatcher, openSettings } from './settings/open-settings.ts';
 import { ProfileThread } from './settings/profile-thread.ts';
+import { CaKey } from './replacement/ca-key.ts';
 import { TakeoverTimer } from './monitoring/takeover-timer.ts';
 import { Trends } from './monitoring/trends.ts';
 import { serverStatusOf } from './api/status.ts';
@@ -65,6 +66,8 @@ export type AssemblyDeps = Readonly<{
   /** Bytes that wait to be sent to the other server. */
   backlog: () => number;
   stop: ServerContext['stop'];
+  machines: ServerContext['machines'];
+  dropPeer: ServerContext['dropPeer'];
   /** Registers what must be closed when the server stops. That happens in reverse order. */
   closeLater: (close: () => void | Promise<void>) => void;
   clock: Clock;
@@ -135,8 +138,10 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(forwarding.close);
   const triggers = openTriggers({ ...common, replication });
   closeLater(() => triggers.close());
+  const caKey = new CaKey({ ...common, profileFile: deps.source.file });
   const doctor = openDoctor({
     ...common,
+    caKey: () => caKey.state(),
     version,
     healthChecks: () => pair.health.all(),
     addresses: () => services.addresses,
@@ -248,6 +253,9 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     }),
     isStartedAgain: isStartedAgain(),
     stop: deps.stop,
+    caKey,
+    machines: deps.machines,
+    dropPeer: deps.dropPeer,
   };
   return late.server;
 }

@@ -11,6 +11,8 @@ import type { AwayTimes } from './clients/away-times.ts';
 import type { ClientWaits } from './clients/client-waits.ts';
 import type { UserRemoval } from './clients/user-removal.ts';
 import type { OpenDoctor } from './doctor/index.ts';
+import type { CaKey } from './replacement/ca-key.ts';
+import type { Machines } from './replacement/machines.ts';
 import type { MetadataUpdates } from './metadata-updates.ts';
 import type { AccessBatches } from './operators/access-batches.ts';
 import type { OperatorAccounts } from './operators/operator-accounts.ts';
@@ -68,6 +70,10 @@ export type ServerContext = Pick<
     userRemoval: UserRemoval;
     batches: AccessBatches;
     doctor: OpenDoctor;
+    caKey: CaKey;
+    machines: Machines;
+    /** Ends the connection to the other server, if there is one. */
+    dropPeer: (why: string) => void;
     /** Empty if no listener uses TLS. */
     certificates: readonly Certificates[];
     /**

@@ -40,6 +40,22 @@ export class MemberError extends CodedError<keyof typeof memberErrors> {
   override name = 'MemberError';
 }
 
+export const replacementErrors = {
+  LS_PROFILE_GENERATION: (file: string, why: string) =>
+    `the server was not started, because ${file} can't be used: ${why}. Correct or delete it (docs/operate/replace.md)`,
+  LS_REPLACE_STATE: (me: ServerName, state: StateName) =>
+    `nothing was changed, because the ${me} is ${state}. It must be STANDALONE, and the other server must be away. Run lockstep to see what to do`,
+  LS_REPLACE_FAILED: (why: string) => `the replacement was not completed: ${why}. Run the command again`,
+  LS_CA_KEY_MISSING: (file: string) =>
+    `ca.key was not copied, because the server can't read ${file}. Put the key there, for the server's user, and run lockstep certificates --copy-key`,
+  LS_CA_KEY_COPY: (why: string) =>
+    `ca.key was not copied: ${why}. Fix that, then run lockstep certificates --copy-key`,
+} as const;
+
+export class GenerationError extends CodedError<'LS_PROFILE_GENERATION'> {
+  override name = 'GenerationError';
+}
+
 export const serviceApiErrors = {
   LS_SERVICE_ELSEWHERE: (me: string, name: string) =>
     `${name} is not running on ${me}, or always runs on the active server. To move such a service, use \`lockstep switchover\``,

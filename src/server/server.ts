@@ -37,6 +37,7 @@ import { peerReference } from './clients/peer-reference.ts';
 import { channelOf, inFlightBytesOf, portsOf, settingsOf } from './adapters.ts';
 import { warmUpServer } from './warm-up/index.ts';
 import { startCrashMarker } from './monitoring/crash-marker.ts';
+import { Machines } from './replacement/machines.ts';
 import { autoSwitchover } from './auto-switchover.ts';
 
 /**
@@ -95,6 +96,7 @@ class ServerProcess {
   readonly #clock = new SystemClock();
   readonly #random = new SystemRandom();
   readonly #incarnation = incarnation(this.#random.id());
+  readonly #machines: Machines;
   readonly #rpc: HttpPeerRpc;
   readonly #channel: WsChannel;
   readonly #opened: (() => Promise<void>)[] = [];
@@ -110,12 +112,13 @@ class ServerProcess {
     this.#request = request;
     this.#running = new RunningProfile(request.profile);
     if (request.onChange !== undefined) this.#running.onChange(request.onChange);
-    const { pair, peer } = request.profile;
+    const { pair } = request.profile;
+    this.#machines = new Machines(request.profile, request.source.file);
     this.#rpc = new HttpPeerRpc({
       incarnation: this.#incarnation,
       pairName: pair.name,
       secret: pair.secret,
-      peer: { host: peer.host, port: peer.port },
+      peer: this.#machines.peerAddress,
       peerInfo: () => {
         const hello = this.#context?.pair.peerHello ?? null;
         return hello === null ? null : { incarnation: hello.incarnation, answers: hello.answers ?? [] };
@@ -124,6 +127,7 @@ class ServerProcess {
     this.#channel = channelOf({
       profile: request.profile,
       rpc: this.#rpc,
+      machines: this.#machines,
       incarnation: this.#incarnation,
       clock: this.#clock,
       random: this.#random,
@@ -156,11 +160,12 @@ class ServerProcess {
         access: (users) => this.#access(users),
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },
       }),
-      portsOf({ profile, clock, random, log, channel: this.#channel, listeners, pauses }),
+      portsOf({ profile, clock, random, log, channel: this.#channel, listeners, pauses, generation: this.#machines.own }),
       {
         onTransition: () => {
           this.#context?.services.onTransition();
           this.#context?.status.onTransition();
+          this.#context?.caKey.onTransition();
           takeoverWarmUp?.();
         },
         yields: (why) => {
@@ -182,11 +187,14 @@ class ServerProcess {
       forwards: forwards.admin,
       rpc: this.#rpc,
       semaphore: this.#semaphore,
+      machines: this.#machines,
+      dropPeer: (why) => this.#channel.drop(why),
       backlog: () => this.#channel.backlog(),
       stop: (why, again) => this.stop(why, again),
       closeLater: (close) => this.#closeLater(close),
     });
     this.#context = context;
+    this.#machines.load();
     const { recorder } = context;
     this.#closeLater(await startCrashMarker({ directory: profile.store.path, version, clock, recorder }));
     for (const port of await openAdminPorts(context)) this.#closeLater(() => port.close());

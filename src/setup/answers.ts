@@ -2,7 +2,7 @@
  * Collects the answers from flags and a terminal. Without a terminal, all missing or wrong answers are
  * reported at once.
  */
-import { errorText, trimmedText, typedTextIssue } from '../base/index.ts';
+import { errorText, trimmedText, typedTextIssue, type ServerName } from '../base/index.ts';
 import type { ProfileSummary } from '../profile/index.ts';
 import type { SuggestedDefaults } from './suggested-defaults.ts';
 import { setupErrors, SetupError } from './errors.ts';
@@ -86,7 +86,7 @@ export async function collectAnswers({
   throw answersError([...issues].map(([flag, message]) => `--${flag}: ${message}`));
 }
 
-const answersError = (issues: readonly string[]): SetupError =>
+export const answersError = (issues: readonly string[]): SetupError =>
   new SetupError('LS_SETUP_ANSWERS', setupErrors.LS_SETUP_ANSWERS(issues));
 
 /**
@@ -98,13 +98,8 @@ export async function checkSeed(
   machine: Machine,
 ): Promise<string | undefined> {
   const issues: string[] = [];
-  const host = answers[server];
-  const why = await serverFrom(host, machine).then(() => null, errorText);
+  const why = await whyNotHere(answers[server], server, machine);
   if (why !== null) issues.push(why);
-  else if (!(await isHere(host, machine)))
-    issues.push(
-      `${host}, the address of the ${server}, is not an address of this machine. Its addresses are ${machine.addresses.join(', ')}`,
-    );
   const lockIssue =
     answers.witness === undefined
       ? await whyNoShare(answers.share, machine)
@@ -120,6 +115,13 @@ export async function checkSeed(
   });
 }
 
+/** Returns null if `host` is an address of this machine. */
+export async function whyNotHere(host: string, server: ServerName, machine: Machine): Promise<string | null> {
+  const why = await serverFrom(host, machine).then(() => null, errorText);
+  if (why !== null || (await isHere(host, machine))) return why;
+  return `${host}, the address of the ${server}, is not an address of this machine. Its addresses are ${machine.addresses.join(', ')}`;
+}
+
 /** Throws a `SetupError` if another pair of this machine has one of the floating addresses. */
 export function checkFloatingFree({ floating }: Answers, pairs: readonly ProfileSummary[]): void {
   for (const { address } of floatingIn(floating)) {
@@ -131,7 +133,7 @@ export function checkFloatingFree({ floating }: Answers, pairs: readonly Profile
   }
 }
 
-async function whyNoShare(share: string, machine: Machine): Promise<string | null> {
+export async function whyNoShare(share: string, machine: Machine): Promise<string | null> {
   const missing = await machine.whyNoDirectory(share);
   if (missing !== null) return `the share: ${share} ${missing}. Mount it as on the other machine`;
   const closed = await machine.whyNotWritable(share);

@@ -11,8 +11,8 @@ export const setupErrors = {
     `nothing was written, because ports of the new pair are taken on this machine:\n${taken.map((line) => `  ${line}\n`).join('')}${remedy}`,
   LS_SETUP_NEIGHBOUR: (directory: string) =>
     `nothing was written, because the profile of the pair in ${directory} can't be read, so its ports are unknown. To see why, run lockstep pairs`,
-  LS_SETUP_AUTHORITY: (file: string) =>
-    `${file} can't be read. This key signs new certificates. Run the command on the machine where \`lockstep init\` asked its questions`,
+  LS_SETUP_AUTHORITY: (file: string, why: string) =>
+    `no certificate was created, because ${file} ${why}. If the other server has ca.key, run lockstep certificates --copy-key first. If you keep it elsewhere, add --ca-key <file>. If it is lost, see docs/operate/replace.md`,
   LS_SETUP_FOREIGN: (files: readonly string[]) =>
     `no certificate was created, because ${files.join(', ')} would be overwritten and did not come from this pair's authority. Get new ones from their issuer, then run: lockstep reload. To use certificates from the pair's own authority instead, move these files away first`,
   LS_SETUP_NO_TLS: () =>

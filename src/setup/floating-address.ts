@@ -30,13 +30,15 @@ export async function floatingFrom(typed: string, before: Answers, machine: Mach
 
 /** Does the same on the second machine, whose interfaces may have other names. */
 export async function floatingHere(answers: Answers, machine: Machine): Promise<string> {
-  const addresses = parseAddresses(answers.floating ?? '').map(({ interface: there, ...one }) => {
-    const names = machine.networks.filter((own) => contains(own, one.address)).map((own) => own.interface);
-    return there === undefined || (names.length > 0 && !names.includes(there))
-      ? one
-      : { ...one, interface: there };
-  });
+  const addresses = parseAddresses(answers.floating ?? '').map(({ interface: there, ...one }) =>
+    there !== undefined && interfaceFor(one.address, there, machine) === there ? { ...one, interface: there } : one);
   return textOf(await Promise.all(addresses.map((one) => resolveFloating(one, answers, machine))));
+}
+
+/** Returns `known`, unless this machine has the network of the address only on other interfaces. */
+export function interfaceFor(address: string, known: string, { networks }: Machine): string {
+  const names = networks.filter((own) => contains(own, address)).map((own) => own.interface);
+  return names.includes(known) ? known : (names[0] ?? known);
 }
 
 /** Returns the addresses of an answer that `floatingFrom` has returned. */

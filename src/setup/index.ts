@@ -26,7 +26,10 @@ export {
   type PairDirectories,
 } from './plan.ts';
 export { checkPorts, freeOffset, listeningAt, PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
-export { renewedCertificateFiles } from './renew-certificates.ts';
+export { authorityFiles } from '../io/certificates/index.ts';
+export { keyElsewhereFile, newAuthorityFiles, renewedCertificateFiles, sendKeyFile } from './renew-certificates.ts';
+export { planNewMachine, planReplacement, profilesOfReplacement } from './replacement.ts';
+export { parseReplacementFile, replacementFileText, type Replacement } from './replacement-file.ts';
 export { importedProfileText, importMosquittoConf } from './mosquitto/index.ts';
 export { FLAGS, questions, type Answers, type Flag, type InitQuestion } from './questions.ts';
 export { WITNESS_FILE, witnessFile, witnessPairIn } from './witness-file.ts';

@@ -39,8 +39,8 @@ const pairSeedSchema = z.strictObject({
 export type PairSeed = Readonly<z.infer<typeof pairSeedSchema>>;
 
 /**
- * Returns the `PairSeed` of each machine. `authority`: null without TLS. Its key stays where the pair was
- * set up.
+ * Returns the `PairSeed` of each machine. `authority`: null without TLS. Its key is in neither, because it must
+ * travel encrypted.
  */
 export function newPair(
   answers: Answers,
@@ -79,8 +79,8 @@ export const certificateHosts = (clients: readonly string[], servers: readonly s
 export type PlannedFile = Readonly<{ path: string; text: string; mode: number }>;
 export type PairDirectories = Readonly<{ directory: string; home: string }>;
 
-const SECRET = 0o600;
-const OPEN = 0o644;
+export const SECRET = 0o600;
+export const OPEN = 0o644;
 
 /**
  * Returns all files for one machine. server.env is the last, because it makes the machine a member of the
@@ -111,7 +111,7 @@ export function filesFor(
   return [
     ...profiles,
     ...certificates,
-    { path: join(directory, 'server.env'), text: serverEnvText(server, { directory, home }), mode: OPEN },
+    serverEnvFile(server, { directory, home }),
   ];
 }
 
@@ -129,14 +129,14 @@ export const certificateFiles = (
   { path: keyFile, text: key, mode: SECRET },
 ];
 
-const serverEnvText = (server: ServerName, { directory, home }: PairDirectories): string =>
-  [
+export const serverEnvFile = (server: ServerName, { directory, home }: PairDirectories): PlannedFile => ({
+ path: join(directory, 'server.env'), mode: OPEN, text: [
     '# The server on this machine, and the directories of its profiles and data. The service and every lockstep command read this file.',
     `LOCKSTEP_SERVER=${server}`,
     `LOCKSTEP_PROFILE="${directory}"`,
     `LOCKSTEP_HOME="${home}"`,
     '',
-  ].join('\n');
+  ].join('\n')});
 
 /** Returns only values that were asked for or differ from the defaults. */
 function profileOf(

@@ -2,14 +2,21 @@
  * Renews the certificates of both servers of a pair, signed by the pair's own authority. Needed before the old ones
  * expire, or when addresses have changed.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { errorCode } from '../base/index.ts';
-import { webAddressHosts, type Profile } from '../profile/index.ts';
-import { serverCertificate } from '../io/certificates/index.ts';
+import { errorCode, errorText } from '../base/index.ts';
+import { readTextFile, webAddressHosts, type Profile } from '../profile/index.ts';
+import {
+  authorityFiles,
+  isKeyOf,
+  isSignedBy,
+  newAuthority,
+  serverCertificate,
+  type IssuedCertificate,
+} from '../io/certificates/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
-import { certificateFiles, certificateHosts, type PlannedFile } from './plan.ts';
+import { certificateFiles, certificateHosts, OPEN, SECRET, type PlannedFile } from './plan.ts';
+
+export type PairProfiles = Readonly<Record<Profile['server'], Profile>>;
 
 /**
  * Returns the files at the paths in the profiles. `directory`: contains the authority. Rejects if an existing
@@ -17,17 +24,64 @@ import { certificateFiles, certificateHosts, type PlannedFile } from './plan.ts'
  */
 export async function renewedCertificateFiles(
   directory: string,
-  { primary, secondary }: Readonly<Record<Profile['server'], Profile>>,
+  profiles: PairProfiles,
+  keyFile = authorityFiles(directory).key,
 ): Promise<PlannedFile[]> {
-  const [certificate, key] = await Promise.all([
-    contentOf(join(directory, 'ca.crt')),
-    contentOf(join(directory, 'ca.key')),
-  ]);
-  const named = [primary, secondary].filter(({ tls }) => tls.certificateFile !== '' && tls.keyFile !== '');
-  if (named.length === 0) throw new SetupError('LS_SETUP_NO_TLS', setupErrors.LS_SETUP_NO_TLS());
-  const foreign = await Promise.all(named.map(({ tls }) => foreignFiles(tls, certificate)));
-  if (foreign.flat().length > 0)
-    throw new SetupError('LS_SETUP_FOREIGN', setupErrors.LS_SETUP_FOREIGN([...new Set(foreign.flat())]));
+  const authority = await readAuthority(directory, keyFile);
+  const named = await renewable(profiles, authority.certificate);
+  return named.flatMap((profile) => issuedFiles(authority, profile, profiles));
+}
+
+/** Returns the files of a new authority and its certificates, after copies of the present authority. */
+export async function newAuthorityFiles(directory: string, profiles: PairProfiles): Promise<PlannedFile[]> {
+  const files = authorityFiles(directory);
+  const [certificate, key] = await Promise.all([textOf(files.certificate), textOf(files.key)]);
+  const named = await renewable(profiles, certificate ?? '');
+  const now = new Date().toISOString().replaceAll(/\D/g, '').slice(0, 14);
+  // Clients can trust both authorities for a while only if their names differ.
+  const authority = newAuthority(`${profiles.primary.pair.name} servers ${now}`);
+  return [
+    ...(certificate ? [{ path: `${files.certificate}.before-${now}`, text: certificate, mode: OPEN }] : []),
+    ...(key ? [{ path: `${files.key}.before-${now}`, text: key, mode: SECRET }] : []),
+    ...certificateFiles({ certificateFile: files.certificate, keyFile: files.key }, authority),
+    ...named.flatMap((profile) => issuedFiles(authority, profile, profiles)),
+  ];
+}
+
+/** The file that makes the server send ca.key once the other one is in sync. */
+export const sendKeyFile = (directory: string): PlannedFile => ({
+  path: authorityFiles(directory).send,
+  text: 'The server sends ca.key to the other server, encrypted, and then deletes this file.\n',
+  mode: OPEN,
+});
+
+export const keyElsewhereFile = (directory: string): PlannedFile => ({
+  path: authorityFiles(directory).elsewhere,
+  text: 'ca.key is kept away from the servers. While this file exists, this server neither sends nor accepts it.\n',
+  mode: OPEN,
+});
+
+export async function readAuthority(
+  directory: string,
+  keyFile = authorityFiles(directory).key,
+): Promise<IssuedCertificate> {
+  const refusal = (file: string, why: string): SetupError =>
+    new SetupError('LS_SETUP_AUTHORITY', setupErrors.LS_SETUP_AUTHORITY(file, why));
+  const read = (file: string): Promise<string> =>
+    readTextFile(file).catch((error: unknown) => {
+      throw refusal(file, `can't be read (${errorText(error)})`);
+    });
+  const certificateFile = authorityFiles(directory).certificate;
+  const [certificate, key] = [await read(certificateFile), await read(keyFile)];
+  if (!isKeyOf(certificate, key)) throw refusal(keyFile, `is not the unencrypted key of ${certificateFile}`);
+  return { certificate, key };
+}
+
+export function issuedFiles(
+  authority: IssuedCertificate,
+  { server, pair, tls }: Profile,
+  { primary, secondary }: PairProfiles,
+): PlannedFile[] {
   // Each profile has the addresses under which clients and operators reach the other server.
   const peers = [secondary.peer, primary.peer];
   // Addresses that move with the active server lead to either server.
@@ -42,53 +96,37 @@ export async function renewedCertificateFiles(
       ...peers.flatMap(({ webAddress }) => webAddressHosts(webAddress)),
     ],
   );
-  return named.flatMap(({ server, pair, tls }) =>
-    certificateFiles(tls, serverCertificate({ certificate, key }, `${pair.name} ${server}`, hosts)),
-  );
+  return certificateFiles(tls, serverCertificate(authority, `${pair.name} ${server}`, hosts));
+}
+
+export const hasCertificate = ({ tls }: Profile): boolean => tls.certificateFile !== '' && tls.keyFile !== '';
+
+/** Returns the profiles that name a certificate. Rejects if there is none, or if a file must not be replaced. */
+async function renewable({ primary, secondary }: PairProfiles, authority: string): Promise<Profile[]> {
+  const named = [primary, secondary].filter(hasCertificate);
+  if (named.length === 0) throw new SetupError('LS_SETUP_NO_TLS', setupErrors.LS_SETUP_NO_TLS());
+  const foreign = (await Promise.all(named.map(({ tls }) => foreignFiles(tls, authority)))).flat();
+  if (foreign.length > 0)
+    throw new SetupError('LS_SETUP_FOREIGN', setupErrors.LS_SETUP_FOREIGN([...new Set(foreign)]));
+  return named;
 }
 
 /**
  * Returns the certificate if the authority has not signed it, and the key if it doesn't match the certificate.
  * Missing files are not returned.
  */
-async function foreignFiles(
+export async function foreignFiles(
   { certificateFile, keyFile }: Profile['tls'],
   authority: string,
 ): Promise<string[]> {
   const [certificate, key] = await Promise.all([textOf(certificateFile), textOf(keyFile)]);
-  const own = certificate === null ? null : signedBy(authority, certificate);
+  const isOwn = certificate !== null && isSignedBy(authority, certificate);
   return [
-    ...(certificate !== null && own === null ? [certificateFile] : []),
-    ...(key !== null && !isKeyOf(own, key) ? [keyFile] : []),
+    ...(certificate !== null && !isOwn ? [certificateFile] : []),
+    ...(key !== null && !(isOwn && isKeyOf(certificate, key)) ? [keyFile] : []),
   ];
 }
 
-/** Returns null if another authority has signed it or it is not a certificate. */
-function signedBy(authority: string, text: string): X509Certificate | null {
-  try {
-    const certificate = new X509Certificate(text);
-    return certificate.verify(new X509Certificate(authority).publicKey) ? certificate : null;
-  } catch {
-    return null;
-  }
-}
-
-function isKeyOf(certificate: X509Certificate | null, key: string): boolean {
-  try {
-    return certificate?.checkPrivateKey(createPrivateKey(key)) === true;
-  } catch {
-    return false;
-  }
-}
-
-/** Returns null if there is no such file. An unreadable file counts as foreign. */
-const textOf = (file: string): Promise<string | null> =>
+/** Returns null if there is no such file, and an empty text if it can't be read. */
+export const textOf = (file: string): Promise<string | null> =>
   readFile(file, 'utf8').catch((error: unknown) => (errorCode(error) === 'ENOENT' ? null : ''));
-
-async function contentOf(file: string): Promise<string> {
-  try {
-    return await readFile(file, 'utf8');
-  } catch {
-    throw new SetupError('LS_SETUP_AUTHORITY', setupErrors.LS_SETUP_AUTHORITY(file));
-  }
-}

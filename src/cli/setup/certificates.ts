@@ -1,28 +1,94 @@
-/** Creates new certificates for a pair that `lockstep init` has set up with TLS. */
-import { dirname } from 'node:path';
-import type { Command } from 'commander';
-import { renewedCertificateFiles, overwriteFiles } from '../../setup/index.ts';
-import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target-options.ts';
+/** Creates new certificates for a pair that `lockstep init` has set up with TLS, and manages the key that signs them. */
+import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { Option, type Command } from 'commander';
+import { otherServer } from '../../base/index.ts';
+import {
+  authorityFiles,
+  keyElsewhereFile,
+  newAuthorityFiles,
+  overwriteFiles,
+  renewedCertificateFiles,
+} from '../../setup/index.ts';
+import { ServerRefusal } from '../errors.ts';
+import { clientsOf, profileFile, profileOf, withProfiles, type TargetOptions } from '../target-options.ts';
+import { requireConfirmation } from '../terminal/confirm.ts';
+
+type CertificatesOptions = TargetOptions &
+  Readonly<{ caKey?: string; copyKey?: true; keyElsewhere?: true; newAuthority?: true; yes: boolean }>;
+
+const MODES = {
+  caKey: ['--ca-key <file>', 'sign with this key, if you keep ca.key away from the servers'],
+  copyKey: ['--copy-key', 'only copy ca.key, encrypted, to the server that does not have it'],
+  keyElsewhere: ['--key-elsewhere', 'only record that you keep ca.key away from the servers'],
+  newAuthority: ['--new-authority', 'create a new CA too, if ca.key is lost or stolen; clients need its ca.crt'],
+} as const;
 
 export function addCertificatesCommand(program: Command): void {
-  withProfiles(
-    program
-      .command('certificates')
-      .description('create new certificates for both servers, signed by the CA from `lockstep init`'),
-  ).action(async (options: TargetOptions) => {
-    const target = { ...options, set: [] };
-    const profiles = {
-      primary: await profileOf('primary', target, 'look'),
-      secondary: await profileOf('secondary', target, 'look'),
-    };
-    const files = await renewedCertificateFiles(dirname(dirname(profileFile('primary', options))), profiles);
-    await overwriteFiles(files);
-    console.log(
-      [
-        'Created new certificates in these files:',
-        ...files.map(({ path }) => `  ${path}`),
-        "Copy the other server's files to the same paths on its machine. Then run lockstep reload on both machines.",
-      ].join('\n'),
-    );
+  const command = withProfiles(program.command('certificates')).description(
+    'create new certificates for both servers, signed by the CA from `lockstep init`',
+  );
+  for (const [name, [flags, meaning]] of Object.entries(MODES))
+    command.addOption(new Option(flags, meaning).conflicts(Object.keys(MODES).filter((one) => one !== name)));
+  command.option('--yes', 'do not ask', false).action(async (options: CertificatesOptions) => {
+    const run = options.copyKey ? copyKey : options.keyElsewhere ? keepKeyElsewhere : renew;
+    console.log((await run({ ...options, set: [] })).join('\n'));
   });
+}
+
+const directoryOf = (options: TargetOptions): string => dirname(dirname(profileFile('primary', options)));
+
+async function renew(options: CertificatesOptions): Promise<string[]> {
+  const { caKey, newAuthority, yes } = options;
+  const directory = directoryOf(options);
+  const profiles = {
+    primary: await profileOf('primary', options, 'look'),
+    secondary: await profileOf('secondary', options, 'look'),
+  };
+  const files = await (newAuthority
+    ? newAuthorityFiles(directory, profiles)
+    : renewedCertificateFiles(directory, profiles, caKey === undefined ? undefined : resolve(caKey)));
+  if (newAuthority)
+    await requireConfirmation(
+      'Once a server has reloaded its certificates, clients can connect to it only with the new ca.crt.',
+      'the new authority',
+      { flag: '--yes', isConfirmed: yes },
+    );
+  await overwriteFiles(files);
+  const paths = files.map(({ path }) => path).filter((path) => !path.includes('.before-'));
+  return [
+    'Created new certificates in these files:',
+    ...paths.map((path) => `  ${path}`),
+    ...(newAuthority
+      ? [
+          "Give ca.crt to all clients. Copy it and both servers' files to the same paths on the other machine.",
+          'Then run lockstep reload on both machines, and lockstep certificates --copy-key here.',
+        ]
+      : [
+          "Copy the other server's files to the same paths on its machine, or run this command there too.",
+          'Then run lockstep reload on both machines.',
+        ]),
+  ];
+}
+
+async function copyKey(options: TargetOptions): Promise<string[]> {
+  const me = process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary';
+  const { own, peer } = clientsOf(await profileOf(me, options, 'look'));
+  const request = { why: 'ca.key is copied to the other server' };
+  const first = await own.post('/ca-key', request);
+  const isThere = first.kind !== 'done' && first.code === 'LS_CA_KEY_MISSING';
+  const result = isThere ? await peer.post('/ca-key', request) : first;
+  if (result.kind !== 'done') throw new ServerRefusal(result);
+  return [`The ${isThere ? me : otherServer(me)} has ca.key now, so either server can renew the certificates.`];
+}
+
+async function keepKeyElsewhere(options: TargetOptions): Promise<string[]> {
+  const directory = directoryOf(options);
+  const { key, elsewhere } = authorityFiles(directory);
+  await overwriteFiles([keyElsewhereFile(directory)]);
+  return [
+    `This server no longer sends or accepts ca.key. To undo that, delete ${elsewhere}.`,
+    ...(existsSync(key) ? [`Move ${key} to a safe place.`] : []),
+    'Run this command on the other machine too. To renew the certificates, use lockstep certificates --ca-key <file>.',
+  ];
 }

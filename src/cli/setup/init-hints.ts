@@ -1,7 +1,7 @@
 /** Lists the next steps after `lockstep init`, with the names of this pair. */
 import { basename, join } from 'node:path';
 import { addInstanceToHints, otherServer } from '../../base/index.ts';
-import { hostAndPortText, witnessAddress, WITNESS_PORT } from '../../profile/index.ts';
+import { hostAndPortText, witnessAddress, WITNESS_PORT, type Profile } from '../../profile/index.ts';
 import { clientHosts, floatingIn, WITNESS_FILE, portsAt, type PairSeed } from '../../setup/index.ts';
 import type { NewInstance } from './instance-planner.ts';
 
@@ -67,6 +67,28 @@ export function stepsAfterJoin(
   ]);
 }
 
+/** `missing`: paths that the profile names, and that this machine does not have. */
+export function stepsAfterReplacement(
+  { server, kind, addresses, services, triggers }: Profile,
+  { directory, instance }: NewInstance,
+  { file, missing }: Readonly<{ file: string; missing: readonly string[] }>,
+  start: string,
+): string[] {
+  const hasPrograms =
+    Object.keys(services).length > 0 || Object.values(triggers).some(({ script }) => script.length > 0);
+  const flag = kind === 'enterprise' ? ' --kind enterprise' : '';
+  const steps = [
+    [`Delete ${file} here and on the other machine, because it contains the pair's secret.`],
+    missing.length === 0 ? [] : ['Provide these files, which the profile names:', ...missing.map((one) => `  ${one}`)],
+    hasPrograms ? ['Install the programs that the services and triggers of the profile run.'] : [],
+    Object.keys(addresses).length === 0 ? [] : permissionStep(instance, start.startsWith('systemctl'), 'this machine'),
+    [`Start the server, which copies everything from the ${otherServer(server)}:   ${flag === '' ? start : `lockstep serve${flag}`}`],
+    [`Wait until the pair is protected:   lockstep wait protected --for 1h${flag}`],
+    [`Check both machines:   lockstep doctor${flag}`],
+  ].filter((step) => step.length > 0);
+  return [`This machine is the new ${server}. Its files are in ${directory}.`, '', ...numbered(steps, instance)];
+}
+
 /** `at`: the address of the witness. `isNew`: false if it may already be running for another pair. */
 function witnessStep(file: string, at: string, isNew: boolean): Step {
   const { host, port } = witnessAddress({ at });
@@ -83,12 +105,12 @@ function witnessStep(file: string, at: string, isNew: boolean): Step {
 }
 
 /** `isPackage`: the server runs as the package's service. */
-function permissionStep(instance: string | undefined, isPackage: boolean): Step {
+function permissionStep(instance: string | undefined, isPackage: boolean, on = 'both machines'): Step {
   const tools = '  apt-get install -y iproute2 iputils-arping';
   const line = 'AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW';
   if (!isPackage)
     return [
-      'On both machines, install ip and arping for the floating address. On Debian:',
+      `On ${on}, install ip and arping for the floating address. On Debian:`,
       tools,
       'The server needs permission to set the address. Run it as root, or add this',
       'to the section [Service] of its systemd unit:',
@@ -96,7 +118,7 @@ function permissionStep(instance: string | undefined, isPackage: boolean): Step 
     ];
   const directory = `/etc/systemd/system/lockstep${instance === undefined ? '' : `@${instance}`}.service.d`;
   return [
-    'On both machines, let the server set the floating address. Run as root:',
+    `On ${on}, let the server set the floating address. Run as root:`,
     `  mkdir -p ${directory}`,
     `  printf '[Service]\\n${line}\\n' >${directory}/floating.conf`,
     '  systemctl daemon-reload',
@@ -113,10 +135,13 @@ const numberedSteps = (
   `This machine is the ${seed.server}. Its files are in ${directory}.`,
   ...instanceNotes(seed, instance),
   '',
-  ...steps
-    .flatMap((lines, n) => lines.map((line, at) => `${at === 0 ? `${n + 1}.` : '  '} ${line}`))
-    .map((line) => addInstanceToHints(instance, line)),
+  ...numbered(steps, instance),
 ];
+
+const numbered = (steps: readonly Step[], instance: string | undefined): string[] =>
+  steps
+    .flatMap((lines, n) => lines.map((line, at) => `${at === 0 ? `${n + 1}.` : '  '} ${line}`))
+    .map((line) => addInstanceToHints(instance, line));
 
 /** Shows what was chosen without a question, if either machine may have other pairs. */
 function instanceNotes({ answers, portOffset = 0, tls }: PairSeed, instance: string | undefined): string[] {

@@ -10,7 +10,11 @@ import {
   checkSeed,
   checkFloatingFree,
   checkPorts,
+  parseReplacementFile,
   parseSeedFile,
+  planNewMachine,
+  profilesOfReplacement,
+  sendKeyFile,
   seedFileText,
   filesFor,
   FLAGS,
@@ -27,10 +31,11 @@ import {
   writeNewFiles,
   type Answers,
   type Flag,
+  type Replacement,
 } from '../../setup/index.ts';
 import { readTextFile } from '../../profile/index.ts';
 import { InstancePlanner } from './instance-planner.ts';
-import { stepsAfterInit, stepsAfterJoin } from './init-hints.ts';
+import { stepsAfterInit, stepsAfterJoin, stepsAfterReplacement } from './init-hints.ts';
 import { terminalPrompter } from './prompt.ts';
 import { startCommand, defaultDirectories } from '../server-env.ts';
 
@@ -45,7 +50,7 @@ export function addInitCommand(program: Command): void {
   for (const flag of FLAGS)
     command.option(`--${flag} <answer>`, questions.find((question) => question.flag === flag)?.text);
   command
-    .option('--from <file>', 'on the second machine: use the file that the first one wrote, without asking')
+    .option('--from <file>', 'on the second or a new machine: use the file that the other one wrote, without asking')
     .addOption(
       new Option(
         '--port-offset <number>',
@@ -121,7 +126,7 @@ async function createPair(
               secret: pair.for[server].secret,
             }),
           ]),
-      ...(key === undefined ? [] : [{ path: join(newInstance.directory, 'ca.key'), text: key, mode: 0o600 }]),
+      ...(key === undefined ? [] : [{ path: join(newInstance.directory, 'ca.key'), text: key, mode: 0o600 }, sendKeyFile(newInstance.directory)]),
       ...filesFor(pair.for[server], newInstance),
     ],
     newInstance,
@@ -136,6 +141,8 @@ async function initSecondMachine(file: string, planner: InstancePlanner): Promis
     const why = `can't be read (${errorText(error)})`;
     throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
   });
+  const replacement = parseReplacementFile(file, text);
+  if (replacement !== null) return initNewMachine(file, replacement, planner);
   const seed = parseSeedFile(file, text);
   const { server, answers, portOffset: offset = 0, tls } = seed;
   planner.checkName(answers.name);
@@ -154,5 +161,16 @@ async function initSecondMachine(file: string, planner: InstancePlanner): Promis
         '\n',
       ),
     );
+  });
+}
+
+async function initNewMachine(file: string, replacement: Replacement, planner: InstancePlanner): Promise<void> {
+  const profile = (await profilesOfReplacement(replacement))[replacement.server];
+  await planner.exclusively(async (now) => {
+    const newInstance = now.instanceFor(profile.pair.name);
+    const { files, missing } = await planNewMachine(replacement, newInstance, thisMachine);
+    await writeNewFiles(files, newInstance);
+    const start = startCommand(now.first.directory);
+    console.log(stepsAfterReplacement(profile, newInstance, { file, missing }, start).join('\n'));
   });
 }

@@ -1,4 +1,5 @@
 /** Evaluates measurements of the machines and the share, and returns findings with a remedy. Measures nothing itself. */
+export { caKeyFinding, type CaKeyState } from './ca-key.ts';
 export {
   clientWait,
   WAIT_CAUSES,

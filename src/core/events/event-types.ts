@@ -74,6 +74,8 @@ const COMMANDS = [
   'restart',
   'reload',
   'force-active',
+  'replace',
+  'certificates',
   'access',
   'operators',
   'profile',
@@ -251,7 +253,7 @@ export const eventTypes = {
     'This server got a command from an operator.',
     {
       order: choice(
-        'switchover, stop, restart, reload, force-active, access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again), retained (retained messages were deleted), watch (a filter was watched), publish (a test message), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted), queue (one was created, changed, purged or deleted, or its dead letters were returned or deleted), browse (queued or retained messages were shown) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
+        'switchover, stop, restart, reload, force-active, replace (the machine of the other server), certificates (ca.key was copied), access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again), retained (retained messages were deleted), watch (a filter was watched), publish (a test message), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted), queue (one was created, changed, purged or deleted, or its dead letters were returned or deleted), browse (queued or retained messages were shown) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
         'switchover',
         COMMANDS,
       ),

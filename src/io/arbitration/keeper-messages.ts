@@ -12,8 +12,8 @@ import type { ArbitrationErrorCode } from './errors.ts';
 
 export type WitnessLock = Readonly<{ kind: 'witness' }> & WitnessAccess & HoldTimes;
 
-/** Where the lock and the record are. */
-export type LockSettings = Readonly<{ kind: 'share'; file: string }> | WitnessLock;
+/** Where the lock and the record are. `generation`: that of this machine (rule Replace). */
+export type LockSettings = Readonly<{ kind: 'share'; file: string; generation?: number }> | WitnessLock;
 
 /** Names the location of the lock in the log. It contains no key. */
 export const lockText = (lock: LockSettings): string =>

@@ -348,7 +348,7 @@ function createBackend(settings: KeeperSettings, keeper: BackendCallbacks): Lock
   const { server, lock } = settings;
   switch (lock.kind) {
     case 'share':
-      return new ShareBackend(server, lock.file, keeper);
+      return new ShareBackend(server, lock.file, keeper, lock.generation);
     case 'witness':
       return new WitnessBackend(settings, lock, keeper);
     default:

@@ -31,11 +31,11 @@ export class ShareBackend implements LockBackend {
   readonly #lock: ShareLock;
   #hasWarned = false;
 
-  constructor(server: ServerName, lockFile: string, keeper: BackendCallbacks) {
+  constructor(server: ServerName, lockFile: string, keeper: BackendCallbacks, generation?: number) {
     this.#server = server;
     this.#lockFile = lockFile;
     this.#keeper = keeper;
-    this.#files = new ShareFiles(server, lockFile);
+    this.#files = new ShareFiles(server, lockFile, generation);
     this.#lock = new ShareLock({ files: this.#files, reading: () => this.reading(), moved: keeper.moved });
   }
 

@@ -26,6 +26,7 @@ import {
   NOTE_BYTES,
   type StopNote,
 } from '../../core/pair/index.ts';
+import { arbitrationErrors, ShareError } from './errors.ts';
 import { LockFile } from './lock-file.ts';
 import type { Mount } from './mount.ts';
 import { asPermissionError, ShareDirectory, writeAllAt } from './share-directory.ts';
@@ -39,17 +40,20 @@ export type Blocks = Readonly<Record<ServerName, BlockReading>>;
 const DAMAGE_ATTEMPTS = 4;
 const DAMAGE_PAUSE_MS = 5;
 const RELIEF = '.after-';
+const GENERATION = '.generation-';
 
 export class ShareFiles {
   readonly #server: ServerName;
   readonly #lockFile: string;
+  readonly #generation: number;
   readonly #directory: ShareDirectory;
   /** Device and inode of the block file that this process started with. */
   #ownFile: string | null = null;
   /** The lock file while this process holds the lock. */
   #locked: LockFile | null = null;
 
-  constructor(server: ServerName, lockFile: string) {
+  constructor(server: ServerName, lockFile: string, generation = 0) {
+    this.#generation = generation;
     this.#server = server;
     this.#lockFile = lockFile;
     this.#directory = new ShareDirectory(dirname(lockFile));
@@ -121,11 +125,7 @@ export class ShareFiles {
 
   /** Returns the epochs that have a relief file. */
   async reliefs(): Promise<readonly Epoch[]> {
-    const start = `${basename(this.#lockFile)}${RELIEF}`;
-    return (await readdir(this.#directory.path))
-      .map((name) => (name.startsWith(start) ? name.slice(start.length) : ''))
-      .filter((number) => /^[1-9]\d{0,14}$/.test(number))
-      .map((number) => epoch(Number(number)));
+    return (await this.#numbersAfter(`${this.#lockFile}${RELIEF}`)).map((number) => epoch(number));
   }
 
   removeRelief(of: Epoch): Promise<void> {
@@ -142,6 +142,8 @@ export class ShareFiles {
     const path = this.#blockPath(this.#server);
     if (this.#ownFile !== null && this.#ownFile === (await identityAt(path))) return;
     await this.#directory.detectMount();
+    if ((await this.#newestGeneration()) < this.#generation)
+      await this.#makeLock(`${path}${GENERATION}${this.#generation}`);
     await this.#removeLeftovers();
     await this.#directory.fixPermissions(this.#lockFile);
     const bytes = await this.#directory.read(path, SHARE_BLOCK_BYTES);
@@ -190,6 +192,25 @@ export class ShareFiles {
     } finally {
       await file.close();
     }
+  }
+
+  /**
+   * Returns the newest generation of this server that has used the share. Rejects if that is not this machine, because
+   * a block must have one writer (rule Replace).
+   */
+  async #newestGeneration(): Promise<number> {
+    const newest = Math.max(0, ...(await this.#numbersAfter(this.#blockPath(this.#server) + GENERATION)));
+    if (newest <= this.#generation) return newest;
+    throw new ShareError('LS_LOCK_OLD_MACHINE', arbitrationErrors.LS_LOCK_OLD_MACHINE(newest));
+  }
+
+  /** Returns the numbers of the files whose names are `path` and a number. */
+  async #numbersAfter(path: string): Promise<number[]> {
+    const start = basename(path);
+    return (await readdir(this.#directory.path))
+      .map((name) => (name.startsWith(start) ? name.slice(start.length) : ''))
+      .filter((number) => /^[1-9]\d{0,14}$/.test(number))
+      .map(Number);
   }
 
   /** Older releases ignore this file. */
@@ -254,6 +275,8 @@ export class ShareFiles {
     } finally {
       await file.close();
     }
+    // A replacement that has started since then has either been seen here, or removes `fresh`.
+    await this.#newestGeneration();
     await rename(fresh, path).catch((error: unknown) => {
       throw asPermissionError(error, path, 'replace');
     });

@@ -17,13 +17,16 @@ import {
   type PairCredentials,
   type HandshakeRefusal,
 } from './handshake.ts';
+import { generationIn, withGeneration, type Generations } from './generation.ts';
 import { HANDSHAKE_TIMEOUT_MS, UNAUTHENTICATED_BYTES_MAX } from './unauthenticated-sockets.ts';
 import { nonceWith, tlsIn, negotiateEncryption, type TlsMode, type Encryption } from './encryption.ts';
 import { isLoopbackIp, webSocketText, webSocketOptions, type BackchannelAddress } from './web-socket.ts';
 
 export type DialResult = Readonly<
   /** The welcome has arrived, and frames may follow it. The receiver owns the socket from now on. */
-  | { kind: 'proven'; socket: WebSocket; encryption: Encryption }
+  | { kind: 'proven'; socket: WebSocket; encryption: Encryption; generation: number }
+  /** The machine at the peer's address has been replaced. */
+  | { kind: 'oldMachine' }
   /** One server refused the other. */
   | { kind: 'refused'; refusal: HandshakeRefusal }
   /** The machine answers, but nothing is listening on the port, or not yet. */
@@ -34,7 +37,7 @@ export type DialResult = Readonly<
   | { kind: 'notLockstep' }
 >;
 
-export type DialDeps = PairCredentials & Readonly<{ peer: BackchannelAddress; clock: Clock; random: Random }>;
+export type DialDeps = PairCredentials & Readonly<{ peer: BackchannelAddress; generations: Generations; clock: Clock; random: Random }>;
 
 export class Dial {
   readonly #deps: DialDeps;
@@ -102,15 +105,22 @@ export class Dial {
 
   #onChallenge(challenge: string): void {
     const isLocal = isLoopbackIp(this.#tcp.remoteAddress);
-    const response = respondToChallenge(challenge, this.#deps, nonceWith(this.#deps.random.id(), this.#tls));
+    const nonce = nonceWith(withGeneration(this.#deps.random.id(), this.#deps.generations), this.#tls);
+    const response = respondToChallenge(challenge, this.#deps, nonce);
     if (response.kind === 'refused') {
       this.#refuse(response.refusal);
       return;
     }
+    const generation = generationIn(nonceIn(challenge));
     const encryption = negotiateEncryption(this.#tls, tlsIn(nonceIn(challenge)), isLocal);
     if (encryption === 'none') this.#refuse('tls');
+    else if (this.#isOld(generation)) this.#fail({ kind: 'oldMachine' });
     else if (encryption === 'tls' && this.#encryption === 'plain') this.#redialWithTls();
-    else this.#prove(response);
+    else this.#prove(response, generation);
+  }
+
+  #isOld(generation: number): boolean {
+    return generation < this.#deps.generations.peer;
   }
 
   #redialWithTls(): void {
@@ -123,7 +133,7 @@ export class Dial {
     previous.terminate();
   }
 
-  #prove(response: Extract<ChallengeResponse, { kind: 'answer' }>): void {
+  #prove(response: Extract<ChallengeResponse, { kind: 'answer' }>, generation: number): void {
     this.#isProving = true;
     this.#socket.once('message', (welcome, isBinary) => {
       if (this.#isStopped) return;
@@ -131,10 +141,12 @@ export class Dial {
         this.#refuse('secret');
         return;
       }
+      // The machine may have been replaced since its challenge.
+      if (this.#isOld(generation)) return this.#fail({ kind: 'oldMachine' });
       this.#tcp.off('data', this.#count);
       this.#cancelDeadline();
       this.#isStopped = true;
-      this.#ended({ kind: 'proven', socket: this.#socket, encryption: this.#encryption });
+      this.#ended({ kind: 'proven', socket: this.#socket, encryption: this.#encryption, generation });
     });
     this.#socket.send(response.text);
   }

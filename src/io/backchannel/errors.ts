@@ -16,6 +16,10 @@ export const channelErrors = {
     `${peer} uses an incompatible version of the backchannel. Run the same release of Lockstep on both servers`,
   LS_CHANNEL_TLS: (peer: string) =>
     `this server and ${peer} can't connect, because one of them requires encryption (backchannel.tls: required) and the other doesn't use it. Upgrade the server with the older release, or set backchannel.tls: offered on both`,
+  LS_CHANNEL_REPLACED: (peer: string, server: string) =>
+    `${peer} refuses this machine, because another one has replaced it as the ${server}. Stop this server and keep it off (docs/operate/replace.md)`,
+  LS_CHANNEL_OLD_MACHINE: (peer: string, generation: number) =>
+    `${peer} was refused, because that machine has been replaced. Switch it off. This server accepts only the machine of generation ${generation} (docs/operate/replace.md)`,
   LS_CHANNEL_STRANGER: (peer: string, did: string) =>
     `${peer} connected to the backchannel and ${did}, so it was disconnected. Keep other programs away from this port`,
   LS_CHANNEL_NOT_LOCKSTEP: (peer: string) =>

@@ -15,6 +15,7 @@
 import { createHmac } from 'node:crypto';
 import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import type { Incarnation } from '../../core/pair/index.ts';
+import { generationIn } from './generation.ts';
 import { isSameSecret } from '../tls-port/index.ts';
 import { is, isObject, isString, isUnsignedInteger, shape } from './validate.ts';
 
@@ -33,6 +34,8 @@ export const REFUSALS = {
   secret: 4006,
   /** One server requires TLS, and the other does not support it or has it turned off. */
   tls: 4007,
+  /** The machine that gets this code has been replaced. */
+  replaced: 4008,
 } as const;
 export type HandshakeRefusal = keyof typeof REFUSALS;
 
@@ -117,7 +120,7 @@ export function respondToChallenge(
 }
 
 export type HandshakeResult =
-  | { kind: 'proven'; welcome: string }
+  | { kind: 'proven'; welcome: string; generation: number }
   | { kind: 'refused'; refusal: HandshakeRefusal };
 
 /** Checks the dialer's answer to the challenge with `nonce`, for the listener. */
@@ -132,7 +135,7 @@ export function verifyResponse(response: string, self: PairCredentials, nonce: s
   if (!isSameSecret(read.proof, proofOf('dialer', fields, self.secret)))
     return { kind: 'refused', refusal: 'secret' };
   const welcome: Welcome = { proof: proofOf('listener', fields, self.secret) };
-  return { kind: 'proven', welcome: JSON.stringify(welcome) };
+  return { kind: 'proven', welcome: JSON.stringify(welcome), generation: generationIn(read.nonce) };
 }
 
 /** The values that both proofs cover. `server` and `incarnation` are the dialer's; the listener is the other server. */

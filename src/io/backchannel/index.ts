@@ -6,3 +6,4 @@ export { ChannelError } from './errors.ts';
 export { frameBytes, frameFrom } from './frame-codec.ts';
 export { HttpPeerRpc } from './http-peer-rpc.ts';
 export { WsChannel, type WsChannelDeps } from './ws-channel.ts';
+export type { Generations } from './generation.ts';

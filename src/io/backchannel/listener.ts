@@ -18,6 +18,7 @@ import {
   type PairCredentials,
   type HandshakeRefusal,
 } from './handshake.ts';
+import { withGeneration, type Generations } from './generation.ts';
 import { UnauthenticatedSockets } from './unauthenticated-sockets.ts';
 import { nonceWith, type TlsMode, type Encryption } from './encryption.ts';
 import {
@@ -34,8 +35,9 @@ export type BackchannelListenerEvents = Readonly<{
    */
   shouldAccept: () => boolean;
   /** The welcome has been sent, and frames may follow it. */
-  accepted: (socket: WebSocket, encryption: Encryption) => void;
+  accepted: (socket: WebSocket, encryption: Encryption, generation: number) => void;
   refused: (refusal: HandshakeRefusal, remote: string) => void;
+  onOldMachine: (remote: string) => void;
   onStranger: (remote: string, did: string) => void;
   /** False if this is not one of the peer's requests. */
   onRequest: (request: IncomingMessage, response: ServerResponse, authenticated: () => void) => boolean;
@@ -56,7 +58,7 @@ const HTTP_HEADER_BYTES_MAX = 4 * 1024;
 const BROKEN_OFF = ['ECONNRESET', 'EPIPE', 'HPE_INVALID_EOF_STATE'];
 
 export type BackchannelListenerDeps = PairCredentials &
-  Readonly<{ listen: BackchannelAddress; clock: Clock; random: Random }>;
+  Readonly<{ listen: BackchannelAddress; generations: Generations; clock: Clock; random: Random }>;
 
 export class BackchannelListener {
   readonly #deps: BackchannelListenerDeps;
@@ -178,7 +180,7 @@ export class BackchannelListener {
     const carrier = this.#port.carrierOf(tcp);
     // A client that got through the TLS handshake knows the secret.
     if (!isSecure(tcp)) this.#unauthenticated.count(tcp);
-    const nonce = nonceWith(this.#deps.random.id(), this.#tls);
+    const nonce = nonceWith(withGeneration(this.#deps.random.id(), this.#deps.generations), this.#tls);
     const remote = remoteOf(tcp);
     // The client broke the rules of WebSocket. `ws` closes the connection itself.
     socket.on('error', () => this.#unauthenticated.reject(carrier, 'violated the WebSocket protocol'));
@@ -195,10 +197,13 @@ export class BackchannelListener {
         // Only a server of the first release answers this challenge without TLS, and it understands this refusal.
         socket.close(REFUSALS.version);
         this.#events.refused('tls', remote);
+      } else if (result.generation < this.#deps.generations.peer) {
+        socket.close(REFUSALS.replaced);
+        this.#events.onOldMachine(remote);
       } else if (this.#events.shouldAccept()) {
         this.#unauthenticated.authenticated(carrier);
         socket.send(result.welcome);
-        this.#events.accepted(socket, isSecure(tcp) ? 'tls' : 'plain');
+        this.#events.accepted(socket, isSecure(tcp) ? 'tls' : 'plain', result.generation);
       } else socket.close(REFUSALS.crossed);
     });
     socket.send(challengeText(nonce));

@@ -28,6 +28,7 @@ import type { Channel, ChannelEvents } from '../../ports/index.ts';
 import { Dial, type DialResult } from './dialer.ts';
 import { channelErrors, type ChannelErrorCode } from './errors.ts';
 import { frameBytes, frameFrom } from './frame-codec.ts';
+import { NO_REPLACEMENTS, type Generations } from './generation.ts';
 import { BackchannelListener } from './listener.ts';
 import type { BackchannelOptions } from './options.ts';
 import type { HttpPeerRpc } from './http-peer-rpc.ts';
@@ -49,6 +50,7 @@ const ERROR_CODE_OF = {
   sameServer: 'LS_CHANNEL_SAME_SERVER',
   secret: 'LS_CHANNEL_SECRET',
   tls: 'LS_CHANNEL_TLS',
+  replaced: 'LS_CHANNEL_REPLACED',
 } as const satisfies Record<Exclude<HandshakeRefusal, 'crossed'>, ChannelErrorCode>;
 
 export type WsChannelDeps = PairCredentials &
@@ -56,6 +58,7 @@ export type WsChannelDeps = PairCredentials &
     listen: BackchannelAddress;
     peer: BackchannelAddress;
     options: Pick<BackchannelOptions, 'dialInterval' | 'tls'>;
+    generations?: Generations;
     /** Takes the peer's requests that do not come as frames. */
     rpc?: Pick<HttpPeerRpc, 'accept' | 'setEncryption'>;
     clock: Clock;
@@ -64,7 +67,7 @@ export type WsChannelDeps = PairCredentials &
   }>;
 
 export class WsChannel implements Channel {
-  readonly #deps: WsChannelDeps;
+  readonly #deps: WsChannelDeps & Readonly<{ generations: Generations }>;
   readonly #warnings: ThrottledWarnings;
   readonly #listener: BackchannelListener;
   /** Null before `open` and from `close` on. */
@@ -76,12 +79,13 @@ export class WsChannel implements Channel {
   #cancelDialling: Cancel = () => undefined;
 
   constructor(deps: WsChannelDeps) {
-    this.#deps = deps;
+    this.#deps = { generations: NO_REPLACEMENTS, ...deps };
     this.#warnings = new ThrottledWarnings(deps.clock, deps.log);
-    this.#listener = new BackchannelListener(deps, deps.options.tls, {
+    this.#listener = new BackchannelListener(this.#deps, deps.options.tls, {
       shouldAccept: () =>
         this.#events !== null && !(deps.server === 'primary' && this.#dial?.isProving === true),
-      accepted: (socket, encryption) => this.#adopt(socket, encryption),
+      accepted: (socket, encryption, generation) => this.#adopt(socket, encryption, generation),
+      onOldMachine: (remote) => this.#warnOfOldMachine(remote),
       refused: (refusal, remote) => this.#warnOf(refusal, remote),
       onStranger: (remote, did) =>
         this.#warnings.warn('LS_CHANNEL_STRANGER', channelErrors.LS_CHANNEL_STRANGER(remote, did)),
@@ -134,7 +138,8 @@ export class WsChannel implements Channel {
     await this.#listener.close();
   }
 
-  #adopt(socket: WebSocket, encryption: Encryption): void {
+  #adopt(socket: WebSocket, encryption: Encryption, generation: number): void {
+    this.#deps.generations.met(generation);
     if (this.#current !== null) this.#lose(this.#current, 'the other server connected again');
     // The listener that was told of the loss may have closed the channel.
     if (this.#events === null) {
@@ -202,12 +207,13 @@ export class WsChannel implements Channel {
   #dialled(result: DialResult): void {
     this.#dial = null;
     if (result.kind === 'proven') {
-      this.#adopt(result.socket, result.encryption);
+      this.#adopt(result.socket, result.encryption, result.generation);
       return;
     }
     const { host, port } = this.#deps.peer;
     const peer = backchannelAddressText({ host, port });
     if (result.kind === 'refused') this.#warnOf(result.refusal, peer);
+    if (result.kind === 'oldMachine') this.#warnOfOldMachine(peer);
     if (result.kind === 'notLockstep')
       this.#warnings.warn('LS_CHANNEL_NOT_LOCKSTEP', channelErrors.LS_CHANNEL_NOT_LOCKSTEP(peer));
     if (result.kind === 'unknownHost')
@@ -220,6 +226,11 @@ export class WsChannel implements Channel {
     if (refusal === 'crossed') return;
     const code = ERROR_CODE_OF[refusal];
     this.#warnings.warn(code, channelErrors[code](peer, this.#deps.server));
+  }
+
+  #warnOfOldMachine(peer: string): void {
+    const code = 'LS_CHANNEL_OLD_MACHINE';
+    this.#warnings.warn(code, channelErrors[code](peer, this.#deps.generations.peer));
   }
 
   #warnOfFrame(why: string): void {

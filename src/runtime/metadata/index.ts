@@ -1,2 +1,2 @@
 /** Replicated metadata: short texts that both servers keep. */
-export { isMetadataMessage, ReplicatedMetadata } from './replicated-metadata.ts';
+export { isMetadataMessage, replacementNote, ReplicatedMetadata } from './replicated-metadata.ts';

@@ -4,7 +4,7 @@
  * client can name, so every release keeps, replicates and removes them.
  * Source: docs/reference/versions.md.
  */
-import type { Cancel, Clock } from '../../base/index.ts';
+import type { Cancel, Clock, ServerName } from '../../base/index.ts';
 import { NO_PROPERTIES, type Broker, type Op } from '../../core/broker/index.ts';
 import type { Proposals } from '../proposals.ts';
 
@@ -86,6 +86,10 @@ export class ReplicatedMetadata {
 const PREFIX = '$\u0000lockstep/';
 const addressOf = (name: string): string => `${PREFIX}${name}`;
 
-/** True if a published message is a note and not a client's message. */
+const REPLACED = 'replaced/';
+/** The name of the note with the generation of a server's newest machine. Source: PROTOCOL.md §2 Replace. */
+export const replacementNote = (server: ServerName): string => REPLACED + server;
+
+/** True if a published message is a note that the servers wrote for themselves. That of a replacement is not. */
 export const isMetadataMessage = ({ address }: Readonly<{ address: string }>): boolean =>
-  address.startsWith(PREFIX);
+  address.startsWith(PREFIX) && !address.startsWith(addressOf(REPLACED));

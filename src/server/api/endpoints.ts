@@ -35,6 +35,7 @@ import { registryEndpoint } from '../../features/services/server/registry-endpoi
 import { publishEndpoint } from './publish.ts';
 import { retainedDeletionEndpoint, retainedEndpoint } from './retained.ts';
 import { watchesEndpoint } from './watches.ts';
+import { caKeyEndpoint, replaceEndpoint } from './replace.ts';
 import { reloadEndpoint } from './reload.ts';
 import {
   repositoriesEndpoint,
@@ -85,6 +86,8 @@ export const endpoints = {
   'POST /drill': drillEndpoint,
   'POST /stop': stopEndpoint,
   'POST /force-active': forceActiveEndpoint,
+  'POST /replace': replaceEndpoint,
+  'POST /ca-key': caKeyEndpoint,
   'POST /access': accessChangeEndpoint,
   'POST /clients': clientCommandEndpoint,
   'POST /declared-queues': queueCommandEndpoint,

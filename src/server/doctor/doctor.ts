@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';
 import { otherServer, type Clock, type ServerName } from '../../base/index.ts';
 import {
+  caKeyFinding,
   clockFinding,
   okFinding,
   lockFinding,
@@ -16,6 +17,7 @@ import {
   warningFinding,
   timeoutsFinding,
   estimateFailovers,
+  type CaKeyState,
   type CertificateExpiry,
   type DoctorReport,
   type Finding,
@@ -52,6 +54,7 @@ export type DoctorDeps = Readonly<{
   rpc: PeerRpc;
   healthChecks: () => readonly HealthCheck[];
   certificates: () => readonly CertificateExpiry[];
+  caKey: () => Promise<CaKeyState>;
   addresses: () => readonly FloatingAddressStatus[];
   pauses: () => Pauses;
   clock: Clock;
@@ -85,6 +88,7 @@ export class Doctor {
           findings: [...findings, await this.#checkAdminReach()],
           witness,
           pauses: pauses(),
+          caKey: await this.#deps.caKey(),
         };
       }
       case 'hold':
@@ -129,6 +133,9 @@ export class Doctor {
         ? sameWitnessFinding(machine.witness ?? null, typeof other === 'string' ? other : null)
         : lockFinding(lockTest, dirname(lock.file)),
       ...theirs.pairFindings,
+      response.kind === 'answered'
+        ? caKeyFinding(server, await this.#deps.caKey(), fieldOf(response.value, 'caKey'))
+        : null,
     ];
     // If the other server is not responding, that finding is enough.
     const adminReach = response.kind === 'silent' ? [] : [await this.#checkAdminReach()];

@@ -18,6 +18,8 @@ import type { ServerContext } from '../context.ts';
 const BLOCKED_ROUTES = [
   'POST /stop',
   'POST /force-active',
+  'POST /replace',
+  'POST /ca-key',
   'POST /backup',
   'POST /salvage',
   'POST /drill',

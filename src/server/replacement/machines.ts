@@ -1,0 +1,56 @@
+/**
+ * Knows which machines form the pair: the generation of this one, and the generation and address of the other.
+ * Source: PROTOCOL.md §2 Replace.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { decodeText, errorCode, errorText } from '../../base/index.ts';
+import type { Generations } from '../../io/backchannel/index.ts';
+import { writeDurably } from '../../io/side-process/index.ts';
+import { generationFileOf, type Profile } from '../../profile/index.ts';
+import { GenerationError, replacementErrors } from '../errors.ts';
+
+export class Machines implements Generations {
+  readonly own: number;
+  peer = 0;
+  /** The backchannel reads it for each new connection. */
+  readonly peerAddress: { host: string; port: number };
+  readonly #peerFile: string;
+  #saved: Promise<unknown> = Promise.resolve();
+
+  constructor({ peer, store }: Profile, profileFile: string) {
+    this.peerAddress = { host: peer.host, port: peer.port };
+    this.own = numberIn(generationFileOf(profileFile));
+    this.#peerFile = join(store.path, 'other.generation');
+  }
+
+  /** Must be called when the store is open, and before the pair starts. */
+  load(): void {
+    this.peer = numberIn(this.#peerFile);
+  }
+
+  met(generation: number): void {
+    // After a write error the number holds for this run, and the next run learns it again.
+    if (generation > this.peer) this.refuseBelow(generation).catch(() => undefined);
+  }
+
+  /** Takes effect immediately, and is durable when it fulfils. */
+  refuseBelow(generation: number): Promise<void> {
+    this.peer = generation;
+    const saved = this.#saved.then(() => writeDurably(this.#peerFile, `${generation}\n`));
+    this.#saved = saved.catch(() => undefined);
+    return saved;
+  }
+}
+
+function numberIn(file: string): number {
+  try {
+    const text = decodeText(readFileSync(file)).trim();
+    if (!/^\d{1,9}$/.test(text)) throw new Error('it must contain only a number');
+    return Number(text);
+  } catch (error) {
+    if (errorCode(error) === 'ENOENT') return 0;
+    const code = 'LS_PROFILE_GENERATION';
+    throw new GenerationError(code, replacementErrors[code](file, errorText(error)));
+  }
+}
