@@ -20,7 +20,6 @@ import { UserEnvironment } from '../support/processes/user-environment.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const manual = new ManualPage('operate/replace.md');
-const PASSWORD = 'a password for ann';
 const ACTIVE = /Server switched to (?:ACTIVE|STANDALONE) \(/;
 
 /** The arguments of each line that runs `lockstep`. */
@@ -65,11 +64,10 @@ async function setUp(number: number, lock: 'witness' | 'share') {
   }
   const servers = { primary: machines.primary.serve('primary'), secondary: machines.secondary.serve('secondary') };
   await servers.primary.line(/Copied ca\.key to the secondary/);
-  await writeFile(join(root, 'password'), PASSWORD);
-  await machines.primary.lockstep('user', 'add', 'ann', '--password-file', join(root, 'password'));
+  const password = (await machines.primary.lockstep('user', 'add', 'ann', '--generate')).split('\n').at(-1) ?? '';
   const connect = async (last: number, from: UserEnvironment, more: IClientOptions = {}): Promise<MqttClient> => {
     const ca = await readFile(join(from.directory, 'ca.crt'));
-    const login = { username: 'ann', password: PASSWORD, reconnectPeriod: 0 };
+    const login = { username: 'ann', password, reconnectPeriod: 0 };
     const client = mqtt.connect(`mqtts://${host(last)}:8883`, { ca, ...login, ...more });
     onTestFinished(() => client.endAsync(true));
     return client;
@@ -90,10 +88,6 @@ const connected = (client: MqttClient): Promise<MqttClient> =>
 
 const serialOf = async (machine: UserEnvironment, server: ServerName): Promise<string> =>
   new X509Certificate(await readFile(join(machine.directory, server, 'server.crt'))).serialNumber;
-
-/** Settings with which a server listens on another address. */
-const listeningAt = (host: string): string[] =>
-  ['backchannel', 'admin', 'listeners.mqtts'].flatMap((key) => ['--set', `${key}.host=${host}`]);
 
 test('a destroyed primary is replaced by the manual, and the new machine has every message and audit entry', async () => {
   const { root, machines, servers, connect, setUpNew } = await setUp(1, 'witness');
@@ -190,10 +184,10 @@ for (const lock of ['share', 'witness'] as const)
         lock === 'share' ? stat(join(third, 'plant-a.lck.secondary')).then(({ ino }) => ino) : Promise.resolve(null);
       const [from, own, ownBlock] = [restarted.lines.length, replacement.lines.length, await block()];
       await destroy(returned);
-      const again = old.serve('secondary', '--set', 'timing.startupWait=0', ...listeningAt(host(5)));
+      const again = old.serve('secondary', '--set', 'timing.startupWait=0');
       await again.line(/LS_CHANNEL_REPLACED/);
       await again.line(/does not name this store/);
-      if (lock === 'share') await again.line(/no longer writes to the share/);
+      if (lock === 'share') expect(await old.runFailing('status', '--json')).toContain('no longer writes to the share');
       expect([restarted.states(from), replacement.states(own), await block()]).toEqual([[], [], ownBlock]);
 
       await destroy(restarted);

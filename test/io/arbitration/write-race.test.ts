@@ -3,6 +3,7 @@
  * test/core/pair/write.test.ts explores every order of accesses, and this test uses a real kernel. Source:
  * PROTOCOL.md §2 Write; REASONS.md A5.
  */
+import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../../src/base/index.ts';
@@ -77,4 +78,21 @@ test('two writers that race on real files without any lock never both get writte
   // Both the collisions and the progress must be real.
   expect(ends.written).toBeGreaterThan(0);
   expect(ends.movedOn + ends.unresolved).toBeGreaterThan(0);
+});
+
+test('a replaced machine leaves the block to its replacement, whenever either starts (§2 Replace)', async () => {
+  const fixture = await ShareFixture.create();
+  onTestFinished(() => fixture.close());
+  const machine = (generation: number): ShareFiles => new ShareFiles('primary', fixture.lockFile, generation);
+  const block = async (): Promise<number> => (await stat(`${fixture.lockFile}.primary`)).ino;
+  for (let generation = 0; generation < 20; generation += 1) {
+    const [old, fresh] = [machine(generation), machine(generation + 1)];
+    const racing = old.renewOwnBlock().catch(() => undefined);
+    await fresh.renewOwnBlock();
+    const own = await block();
+    await racing;
+    await expect(machine(generation).renewOwnBlock()).rejects.toMatchObject({ code: 'LS_LOCK_OLD_MACHINE' });
+    expect(await block()).toBe(own);
+  }
+  await new ShareFiles('secondary', fixture.lockFile).renewOwnBlock();
 });

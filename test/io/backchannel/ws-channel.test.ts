@@ -447,3 +447,26 @@ test('the clock of the machine never runs a timer early, and a timer taken back 
   expect(early).toEqual([]);
   expect(ran).toBe(false);
 });
+
+// ---- Rule Replace
+
+for (const survivor of ['primary', 'secondary'] as const)
+  for (const tls of ['off', 'required'] as const)
+    test(`the ${survivor} refuses a replaced machine at any address, and keeps the new one (tls: ${tls})`, async () => {
+      const [pair, lost, options] = [await freshPair(), otherServer(survivor), { dialInterval: 40, tls }];
+      const met: number[] = [];
+      const generations = { own: 0, peer: 2, met: (generation: number) => void met.push(generation) };
+      const stays = await pair.start(survivor, { options, generations });
+      const elsewhere = async () => ({ host: '127.0.0.1', port: await freePort() });
+      // This one is at the address that the survivor dials, and can't dial itself.
+      const dialled = await pair.start(lost, { options, peer: await elsewhere() });
+      await pair.until(() => codes(stays).includes('LS_CHANNEL_OLD_MACHINE'));
+      const machine = async (own: number): Promise<WsSide> =>
+        pair.start(lost, { options, listen: await elsewhere(), generations: { own, peer: 0, met: () => undefined } });
+      const fresh = await machine(2);
+      await pair.until(() => stays.seen.isUp && fresh.seen.isUp);
+      const old = await machine(1);
+      await pair.until(() => codes(old).includes('LS_CHANNEL_REPLACED') || old.seen.isUp);
+      expect([met, dialled.seen.isUp, old.seen.isUp]).toEqual([[2], false, false]);
+      await talk(pair, stays, fresh);
+    });
