@@ -28,7 +28,9 @@ export function channelOf({
   profile,
   machines,
   ...deps
-}: AdapterContext & Readonly<{ rpc: HttpPeerRpc; machines: Machines }> & Pick<ServerSettings, 'incarnation'>): WsChannel {
+}: AdapterContext &
+  Readonly<{ rpc: HttpPeerRpc; machines: Machines }> &
+  Pick<ServerSettings, 'incarnation'>): WsChannel {
   const { server, pair, backchannel } = profile;
   return new WsChannel({
     ...deps,

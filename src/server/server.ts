@@ -160,7 +160,16 @@ class ServerProcess {
         access: (users) => this.#access(users),
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },
       }),
-      portsOf({ profile, clock, random, log, channel: this.#channel, listeners, pauses, generation: this.#machines.own }),
+      portsOf({
+        profile,
+        clock,
+        random,
+        log,
+        channel: this.#channel,
+        listeners,
+        pauses,
+        generation: this.#machines.own,
+      }),
       {
         onTransition: () => {
           this.#context?.services.onTransition();

@@ -31,7 +31,10 @@ export async function floatingFrom(typed: string, before: Answers, machine: Mach
 /** Does the same on the second machine, whose interfaces may have other names. */
 export async function floatingHere(answers: Answers, machine: Machine): Promise<string> {
   const addresses = parseAddresses(answers.floating ?? '').map(({ interface: there, ...one }) =>
-    there !== undefined && interfaceFor(one.address, there, machine) === there ? { ...one, interface: there } : one);
+    there !== undefined && interfaceFor(one.address, there, machine) === there
+      ? { ...one, interface: there }
+      : one,
+  );
   return textOf(await Promise.all(addresses.map((one) => resolveFloating(one, answers, machine))));
 }
 

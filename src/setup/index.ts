@@ -27,7 +27,12 @@ export {
 } from './plan.ts';
 export { checkPorts, freeOffset, listeningAt, PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
 export { authorityFiles } from '../io/certificates/index.ts';
-export { keyElsewhereFile, newAuthorityFiles, renewedCertificateFiles, sendKeyFile } from './renew-certificates.ts';
+export {
+  keyElsewhereFile,
+  newAuthorityFiles,
+  renewedCertificateFiles,
+  sendKeyFile,
+} from './renew-certificates.ts';
 export { planNewMachine, planReplacement, profilesOfReplacement } from './replacement.ts';
 export { parseReplacementFile, replacementFileText, type Replacement } from './replacement-file.ts';
 export { importedProfileText, importMosquittoConf } from './mosquitto/index.ts';

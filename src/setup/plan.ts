@@ -108,11 +108,7 @@ export function filesFor(
           ...certificateFiles(certificatePaths(server, directory), tls.own),
           { path: join(directory, 'ca.crt'), text: tls.authority, mode: OPEN },
         ];
-  return [
-    ...profiles,
-    ...certificates,
-    serverEnvFile(server, { directory, home }),
-  ];
+  return [...profiles, ...certificates, serverEnvFile(server, { directory, home })];
 }
 
 type CertificatePaths = Pick<Profile['tls'], 'certificateFile' | 'keyFile'>;
@@ -130,13 +126,16 @@ export const certificateFiles = (
 ];
 
 export const serverEnvFile = (server: ServerName, { directory, home }: PairDirectories): PlannedFile => ({
- path: join(directory, 'server.env'), mode: OPEN, text: [
+  path: join(directory, 'server.env'),
+  mode: OPEN,
+  text: [
     '# The server on this machine, and the directories of its profiles and data. The service and every lockstep command read this file.',
     `LOCKSTEP_SERVER=${server}`,
     `LOCKSTEP_PROFILE="${directory}"`,
     `LOCKSTEP_HOME="${home}"`,
     '',
-  ].join('\n')});
+  ].join('\n'),
+});
 
 /** Returns only values that were asked for or differ from the defaults. */
 function profileOf(

@@ -113,7 +113,10 @@ function addressChanges(
   for (const [flag, value] of Object.entries({ address, 'client-address': clientAddress }))
     if (value !== undefined && value !== host && taken.includes(value))
       throw answersError([`--${flag}: ${value} is the address of the ${otherServer(server)}`]);
-  const next = { host: address ?? host, clientHost: clientAddress ?? (clientHost === host ? address : undefined) };
+  const next = {
+    host: address ?? host,
+    clientHost: clientAddress ?? (clientHost === host ? address : undefined),
+  };
   const changed = (key: string, old: string, value = old): ProfileChange[] =>
     value === old ? [] : [{ key, value }];
   const own = textsOf(profiles[server], OWN_HOSTS).flatMap(({ key, value }) => {
@@ -151,7 +154,11 @@ async function certificateFor(
       { path: tls.certificateFile, text: certificate },
       { path: tls.keyFile, text: key },
     ];
-    return { ...nothing, files, notes: [`The new machine gets a copy of ${source.certificateFile} and its key.`] };
+    return {
+      ...nothing,
+      files,
+      notes: [`The new machine gets a copy of ${source.certificateFile} and its key.`],
+    };
   }
   const note = `This machine has no certificate for ${host}, and can't issue one. Get one for the new machine before you start it (docs/operate/replace.md).`;
   return { ...nothing, notes: [note] };
@@ -210,7 +217,8 @@ export async function planNewMachine(
     serverEnvFile(server, directories),
   ];
   const named = textsOf(profile, /File$|\.sniDirectory$/).map(({ value }) => value);
-  const isMissing = (path: string): boolean => !files.some((file) => file.path === path) && !machine.exists(path);
+  const isMissing = (path: string): boolean =>
+    !files.some((file) => file.path === path) && !machine.exists(path);
   return { files, missing: [...new Set(named)].filter(isMissing) };
 }
 

@@ -31,10 +31,16 @@ async function survivor({ hasKey = true, clients = '10.0.0.1 10.0.0.2' } = {}) {
   const key = pair.authority?.key ?? '';
   if (hasKey) await writeFile(join(old.directory, 'ca.key'), key);
   const plan = async (more: Partial<ReplacementRequest> = {}) => {
-    const { replacement, ...rest } = await planReplacement({ ...old, server: 'primary', kind: 'peer', ...more });
+    const { replacement, ...rest } = await planReplacement({
+      ...old,
+      server: 'primary',
+      kind: 'peer',
+      ...more,
+    });
     return { ...rest, replacement: { ...replacement, generation: 1 } };
   };
-  const certificate = async () => new X509Certificate(await readFile(join(fresh.directory, 'primary/server.crt')));
+  const certificate = async () =>
+    new X509Certificate(await readFile(join(fresh.directory, 'primary/server.crt')));
   return { old, fresh, key, plan, certificate };
 }
 
@@ -45,20 +51,28 @@ test('a new machine gets its addresses, its interface, a certificate and the fil
   await appendFile(join(old.directory, 'primary/peer.yaml'), mail);
   const { replacement, sendsKey } = await plan({ address: '10.0.0.3', clientAddress: '192.168.1.13' });
   expect([sendsKey, JSON.stringify(replacement).includes(key.split('\n')[1] ?? '')]).toEqual([true, false]);
-  await expect(planNewMachine(replacement, fresh, machineAt('10.0.0.1'))).rejects.toThrow(/10\.0\.0\.3.*--address/);
+  await expect(planNewMachine(replacement, fresh, machineAt('10.0.0.1'))).rejects.toThrow(
+    /10\.0\.0\.3.*--address/,
+  );
   const { files, missing } = await planNewMachine(replacement, fresh, machineAt('10.0.0.3', 'ens3'));
   await writeNewFiles(files, fresh);
   const fileOf = (server: string): string => join(fresh.directory, server, 'peer.yaml');
   const request = { home: fresh.home, purpose: 'look' } as const;
   expect(await pairIssues(fileOf, request)).toEqual([]);
-  expect(await loadProfile({ ...request, file: fileOf('primary'), server: 'primary', sets: [] })).toMatchObject({
+  expect(
+    await loadProfile({ ...request, file: fileOf('primary'), server: 'primary', sets: [] }),
+  ).toMatchObject({
     backchannel: { host: '10.0.0.3' },
     admin: { host: '10.0.0.3' },
     addresses: { site: { interface: 'ens3' } },
     mail: { passwordFile: join(fresh.directory, 'mail.password') },
   });
   expect(await readFile(fileOf('primary'), 'utf8')).toContain('# kept');
-  expect(files).toContainEqual({ path: join(fresh.directory, 'mail.password'), text: 'for mail', mode: 0o600 });
+  expect(files).toContainEqual({
+    path: join(fresh.directory, 'mail.password'),
+    text: 'for mail',
+    mode: 0o600,
+  });
   expect(missing).toEqual(['/nowhere/mail.crt']);
   const issued = await certificate();
   for (const host of ['10.0.0.3', '192.168.1.13', '10.0.0.10']) expect(issued.checkIP(host)).toBe(host);
@@ -70,7 +84,10 @@ test("without ca.key, the new machine gets the survivor's certificate if that co
   const { replacement, sendsKey } = await plan();
   await writeNewFiles((await planNewMachine(replacement, fresh, machineAt('10.0.0.1'))).files, fresh);
   const own = await readFile(join(old.directory, 'secondary/server.crt'));
-  expect([sendsKey, (await certificate()).serialNumber]).toEqual([false, new X509Certificate(own).serialNumber]);
+  expect([sendsKey, (await certificate()).serialNumber]).toEqual([
+    false,
+    new X509Certificate(own).serialNumber,
+  ]);
   const moved = await plan({ address: '10.0.0.3' });
   expect(moved.notes.join()).toContain('no certificate for 10.0.0.3');
   expect(moved.replacement.files.map(({ path }) => path)).toEqual(['ca.crt']);
@@ -79,7 +96,11 @@ test("without ca.key, the new machine gets the survivor's certificate if that co
 test('the file survives an e-mail, and is refused if it is cut off or names a path outside its directory', async () => {
   const { replacement } = await (await survivor()).plan();
   const text = replacementFileText(replacement, 'plant-a');
-  for (const copy of [text, text.replaceAll('\n', '\r\n\r\n\u00a0 '), text.replaceAll(/(?<=^ .{60})/gm, '\n')])
+  for (const copy of [
+    text,
+    text.replaceAll('\n', '\r\n\r\n\u00a0 '),
+    text.replaceAll(/(?<=^ .{60})/gm, '\n'),
+  ])
     expect(parseReplacementFile('f', copy)).toEqual(replacement);
   const outside = { ...replacement, files: [{ path: '../x', text: '', isPublic: true }] };
   for (const copy of [text.slice(0, -20), replacementFileText(outside, 'plant-a')])

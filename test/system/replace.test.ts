@@ -62,10 +62,18 @@ async function setUp(number: number, lock: 'witness' | 'share') {
     onTestFinished(async () => void (child.kill('SIGKILL'), await ended));
     await once(child.stdout, 'data');
   }
-  const servers = { primary: machines.primary.serve('primary'), secondary: machines.secondary.serve('secondary') };
+  const servers = {
+    primary: machines.primary.serve('primary'),
+    secondary: machines.secondary.serve('secondary'),
+  };
   await servers.primary.line(/Copied ca\.key to the secondary/);
-  const password = (await machines.primary.lockstep('user', 'add', 'ann', '--generate')).split('\n').at(-1) ?? '';
-  const connect = async (last: number, from: UserEnvironment, more: IClientOptions = {}): Promise<MqttClient> => {
+  const password =
+    (await machines.primary.lockstep('user', 'add', 'ann', '--generate')).split('\n').at(-1) ?? '';
+  const connect = async (
+    last: number,
+    from: UserEnvironment,
+    more: IClientOptions = {},
+  ): Promise<MqttClient> => {
     const ca = await readFile(join(from.directory, 'ca.crt'));
     const login = { username: 'ann', password, reconnectPeriod: 0 };
     const client = mqtt.connect(`mqtts://${host(last)}:8883`, { ca, ...login, ...more });
@@ -73,7 +81,11 @@ async function setUp(number: number, lock: 'witness' | 'share') {
     return client;
   };
   /** Carries the file of `lockstep replace` to a new machine, and runs step 3 there. */
-  const setUpNew = async (survivor: UserEnvironment, lost: ServerName, name = 'new'): Promise<UserEnvironment> => {
+  const setUpNew = async (
+    survivor: UserEnvironment,
+    lost: ServerName,
+    name = 'new',
+  ): Promise<UserEnvironment> => {
     const [fresh, carried] = [machine(name), join(root, `for-${lost}.yaml`)];
     await copyFile(join(survivor.directory, `for-${lost}.yaml`), carried);
     expect(manual.code('Replace a machine', 3)).toEqual(['lockstep init --from for-primary.yaml']);
@@ -156,7 +168,10 @@ for (const lock of ['share', 'witness'] as const)
     `an old machine that comes back neither serves nor displaces its replacement (${lock})`,
     { tags: lock === 'share' ? ['integration'] : ['long'] },
     async () => {
-      const { third, host, machines, servers, connect, setUpNew } = await setUp(lock === 'share' ? 2 : 3, lock);
+      const { third, host, machines, servers, connect, setUpNew } = await setUp(
+        lock === 'share' ? 2 : 3,
+        lock,
+      );
       const [survivor, old] = [machines.primary, machines.secondary];
       expect(await survivor.runFailing('replace', 'secondary')).toMatch(/^5 .*the secondary is connected/);
       expect(await survivor.runFailing('replace', 'primary')).toMatch(/^5 .*this machine is the primary/);
@@ -181,13 +196,16 @@ for (const lock of ['share', 'witness'] as const)
       await restarted.line(/Copied ca\.key/);
       expect(await survivor.lockstep('profiles', 'check')).toMatch(/valid and match\.$/);
       const block = (): Promise<number | null> =>
-        lock === 'share' ? stat(join(third, 'plant-a.lck.secondary')).then(({ ino }) => ino) : Promise.resolve(null);
+        lock === 'share'
+          ? stat(join(third, 'plant-a.lck.secondary')).then(({ ino }) => ino)
+          : Promise.resolve(null);
       const [from, own, ownBlock] = [restarted.lines.length, replacement.lines.length, await block()];
       await destroy(returned);
       const again = old.serve('secondary', '--set', 'timing.startupWait=0');
       await again.line(/LS_CHANNEL_REPLACED/);
       await again.line(/does not name this store/);
-      if (lock === 'share') expect(await old.runFailing('status', '--json')).toContain('no longer writes to the share');
+      if (lock === 'share')
+        expect(await old.runFailing('status', '--json')).toContain('no longer writes to the share');
       expect([restarted.states(from), replacement.states(own), await block()]).toEqual([[], [], ownBlock]);
 
       await destroy(restarted);
@@ -198,47 +216,62 @@ for (const lock of ['share', 'witness'] as const)
     },
   );
 
-test('the doctor says how a pair gets ca.key onto both machines, or keeps it elsewhere', { tags: ['integration'] }, async () => {
-  const { root, machines } = await setUp(4, 'share');
-  const { primary, secondary } = machines;
-  const keyOf = ({ directory }: UserEnvironment): string => join(directory, 'ca.key');
-  await rm(keyOf(secondary));
-  expect(await secondary.runFailing('certificates')).toMatch(/^5 .*--copy-key/);
-  expect(await secondary.runFailing('doctor', '--json')).toMatch(/Only the primary has ca\.key.*--copy-key/s);
-  expect(await secondary.lockstep('certificates', '--copy-key')).toContain('The secondary has ca.key now');
-  await secondary.lockstep('certificates');
+test(
+  'the doctor says how a pair gets ca.key onto both machines, or keeps it elsewhere',
+  { tags: ['integration'] },
+  async () => {
+    const { root, machines } = await setUp(4, 'share');
+    const { primary, secondary } = machines;
+    const keyOf = ({ directory }: UserEnvironment): string => join(directory, 'ca.key');
+    await rm(keyOf(secondary));
+    expect(await secondary.runFailing('certificates')).toMatch(/^5 .*--copy-key/);
+    expect(await secondary.runFailing('doctor', '--json')).toMatch(
+      /Only the primary has ca\.key.*--copy-key/s,
+    );
+    expect(await secondary.lockstep('certificates', '--copy-key')).toContain('The secondary has ca.key now');
+    await secondary.lockstep('certificates');
 
-  await secondary.lockstep('certificates', '--key-elsewhere');
-  await rename(keyOf(secondary), join(root, 'safe.key'));
-  expect(await primary.runFailing('certificates', '--copy-key')).toMatch(/^5 .*keeps it away/);
-  expect(await readdir(secondary.directory)).not.toContain('ca.key');
-  await secondary.lockstep('certificates', '--ca-key', join(root, 'safe.key'));
-  const wrong = join(secondary.directory, 'secondary/server.key');
-  expect(await secondary.runFailing('certificates', '--ca-key', wrong)).toMatch(/^5 .*is not the unencrypted key/);
-});
+    await secondary.lockstep('certificates', '--key-elsewhere');
+    await rename(keyOf(secondary), join(root, 'safe.key'));
+    expect(await primary.runFailing('certificates', '--copy-key')).toMatch(/^5 .*keeps it away/);
+    expect(await readdir(secondary.directory)).not.toContain('ca.key');
+    await secondary.lockstep('certificates', '--ca-key', join(root, 'safe.key'));
+    const wrong = join(secondary.directory, 'secondary/server.key');
+    expect(await secondary.runFailing('certificates', '--ca-key', wrong)).toMatch(
+      /^5 .*is not the unencrypted key/,
+    );
+  },
+);
 
-test('after a theft, the steps of the manual lock out the stolen secret and authority', { tags: ['long'] }, async () => {
-  const { root, third, machines, witness, servers, connect, setUpNew } = await setUp(5, 'witness');
-  const [stolen, survivor] = [machines.primary, machines.secondary];
-  await destroy(servers.primary);
-  await servers.secondary.line(/Secondary Server switched to STANDALONE/);
-  await survivor.lockstep('stop');
-  for (const server of ['primary', 'secondary']) {
-    const file = join(survivor.directory, server, 'peer.yaml');
-    await writeFile(file, (await readFile(file, 'utf8')).replace(/^( +secret:).*/m, '$1 0f3a9c1be27d4c58a6f10b93'));
-  }
-  await type(survivor, manual.code('After a theft', 3));
-  const [write = [], add = []] = commandsIn(manual.code('After a theft', 4));
-  await survivor.lockstep(...write, join(root, 'for-witness.yaml'));
-  await witness.lockstep(...add.with(-1, join(root, 'for-witness.yaml')), '--directory', third);
-  const restarted = survivor.serve('secondary');
-  await restarted.line(ACTIVE);
-  await type(survivor, manual.code('Replace a machine', 2));
-  const fresh = await setUpNew(survivor, 'primary');
-  fresh.serve('primary');
-  await restarted.line(/Copied ca\.key/);
-  await fresh.lockstep('switchover');
-  await connected(await connect(1, survivor));
-  await expect(connected(await connect(1, stolen))).rejects.toThrow(/certificate/);
-  expect(await stolen.runFailing('switchover')).toMatch(/^5 /);
-});
+test(
+  'after a theft, the steps of the manual lock out the stolen secret and authority',
+  { tags: ['long'] },
+  async () => {
+    const { root, third, machines, witness, servers, connect, setUpNew } = await setUp(5, 'witness');
+    const [stolen, survivor] = [machines.primary, machines.secondary];
+    await destroy(servers.primary);
+    await servers.secondary.line(/Secondary Server switched to STANDALONE/);
+    await survivor.lockstep('stop');
+    for (const server of ['primary', 'secondary']) {
+      const file = join(survivor.directory, server, 'peer.yaml');
+      await writeFile(
+        file,
+        (await readFile(file, 'utf8')).replace(/^( +secret:).*/m, '$1 0f3a9c1be27d4c58a6f10b93'),
+      );
+    }
+    await type(survivor, manual.code('After a theft', 3));
+    const [write = [], add = []] = commandsIn(manual.code('After a theft', 4));
+    await survivor.lockstep(...write, join(root, 'for-witness.yaml'));
+    await witness.lockstep(...add.with(-1, join(root, 'for-witness.yaml')), '--directory', third);
+    const restarted = survivor.serve('secondary');
+    await restarted.line(ACTIVE);
+    await type(survivor, manual.code('Replace a machine', 2));
+    const fresh = await setUpNew(survivor, 'primary');
+    fresh.serve('primary');
+    await restarted.line(/Copied ca\.key/);
+    await fresh.lockstep('switchover');
+    await connected(await connect(1, survivor));
+    await expect(connected(await connect(1, stolen))).rejects.toThrow(/certificate/);
+    expect(await stolen.runFailing('switchover')).toMatch(/^5 /);
+  },
+);

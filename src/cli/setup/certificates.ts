@@ -21,7 +21,10 @@ const MODES = {
   caKey: ['--ca-key <file>', 'sign with this key, if you keep ca.key away from the servers'],
   copyKey: ['--copy-key', 'only copy ca.key, encrypted, to the server that does not have it'],
   keyElsewhere: ['--key-elsewhere', 'only record that you keep ca.key away from the servers'],
-  newAuthority: ['--new-authority', 'create a new CA too, if ca.key is lost or stolen; clients need its ca.crt'],
+  newAuthority: [
+    '--new-authority',
+    'create a new CA too, if ca.key is lost or stolen; clients need its ca.crt',
+  ],
 } as const;
 
 export function addCertificatesCommand(program: Command): void {
@@ -79,7 +82,9 @@ async function copyKey(options: TargetOptions): Promise<string[]> {
   const isThere = first.kind !== 'done' && first.code === 'LS_CA_KEY_MISSING';
   const result = isThere ? await peer.post('/ca-key', request) : first;
   if (result.kind !== 'done') throw new ServerRefusal(result);
-  return [`The ${isThere ? me : otherServer(me)} has ca.key now, so either server can renew the certificates.`];
+  return [
+    `The ${isThere ? me : otherServer(me)} has ca.key now, so either server can renew the certificates.`,
+  ];
 }
 
 async function keepKeyElsewhere(options: TargetOptions): Promise<string[]> {

@@ -79,14 +79,24 @@ export function stepsAfterReplacement(
   const flag = kind === 'enterprise' ? ' --kind enterprise' : '';
   const steps = [
     [`Delete ${file} here and on the other machine, because it contains the pair's secret.`],
-    missing.length === 0 ? [] : ['Provide these files, which the profile names:', ...missing.map((one) => `  ${one}`)],
+    missing.length === 0
+      ? []
+      : ['Provide these files, which the profile names:', ...missing.map((one) => `  ${one}`)],
     hasPrograms ? ['Install the programs that the services and triggers of the profile run.'] : [],
-    Object.keys(addresses).length === 0 ? [] : permissionStep(instance, start.startsWith('systemctl'), 'this machine'),
-    [`Start the server, which copies everything from the ${otherServer(server)}:   ${flag === '' ? start : `lockstep serve${flag}`}`],
+    Object.keys(addresses).length === 0
+      ? []
+      : permissionStep(instance, start.startsWith('systemctl'), 'this machine'),
+    [
+      `Start the server, which copies everything from the ${otherServer(server)}:   ${flag === '' ? start : `lockstep serve${flag}`}`,
+    ],
     [`Wait until the pair is protected:   lockstep wait protected --for 1h${flag}`],
     [`Check both machines:   lockstep doctor${flag}`],
   ].filter((step) => step.length > 0);
-  return [`This machine is the new ${server}. Its files are in ${directory}.`, '', ...numbered(steps, instance)];
+  return [
+    `This machine is the new ${server}. Its files are in ${directory}.`,
+    '',
+    ...numbered(steps, instance),
+  ];
 }
 
 /** `at`: the address of the witness. `isNew`: false if it may already be running for another pair. */

@@ -50,7 +50,10 @@ export function addInitCommand(program: Command): void {
   for (const flag of FLAGS)
     command.option(`--${flag} <answer>`, questions.find((question) => question.flag === flag)?.text);
   command
-    .option('--from <file>', 'on the second or a new machine: use the file that the other one wrote, without asking')
+    .option(
+      '--from <file>',
+      'on the second or a new machine: use the file that the other one wrote, without asking',
+    )
     .addOption(
       new Option(
         '--port-offset <number>',
@@ -126,7 +129,12 @@ async function createPair(
               secret: pair.for[server].secret,
             }),
           ]),
-      ...(key === undefined ? [] : [{ path: join(newInstance.directory, 'ca.key'), text: key, mode: 0o600 }, sendKeyFile(newInstance.directory)]),
+      ...(key === undefined
+        ? []
+        : [
+            { path: join(newInstance.directory, 'ca.key'), text: key, mode: 0o600 },
+            sendKeyFile(newInstance.directory),
+          ]),
       ...filesFor(pair.for[server], newInstance),
     ],
     newInstance,
@@ -164,7 +172,11 @@ async function initSecondMachine(file: string, planner: InstancePlanner): Promis
   });
 }
 
-async function initNewMachine(file: string, replacement: Replacement, planner: InstancePlanner): Promise<void> {
+async function initNewMachine(
+  file: string,
+  replacement: Replacement,
+  planner: InstancePlanner,
+): Promise<void> {
   const profile = (await profilesOfReplacement(replacement))[replacement.server];
   await planner.exclusively(async (now) => {
     const newInstance = now.instanceFor(profile.pair.name);

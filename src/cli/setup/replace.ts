@@ -5,7 +5,14 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { InvalidArgumentError, type Command } from 'commander';
-import { decodeText, encodeTextLike, errorText, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
+import {
+  decodeText,
+  encodeTextLike,
+  errorText,
+  otherServer,
+  SERVERS,
+  type ServerName,
+} from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import {
   homeDirectory,
@@ -35,7 +42,11 @@ export function addReplaceCommand(program: Command): void {
   withProfiles(program.command('replace'))
     .description('on the active server: replace the lost machine of the other one')
     .argument('<lost>', 'the server that is lost: primary or secondary', parseServerName)
-    .option('--address <host>', "the new machine's address for the other server; default: the old one", hostFrom)
+    .option(
+      '--address <host>',
+      "the new machine's address for the other server; default: the old one",
+      hostFrom,
+    )
     .option('--client-address <host>', "the new machine's address for clients, if they use another", hostFrom)
     .action((lost: ServerName, options: ReplaceOptions) => replace(lost, { ...options, set: [] }));
 }
@@ -54,7 +65,9 @@ const refusal = (why: string): CliError =>
 async function replace(lost: ServerName, options: ReplaceOptions): Promise<void> {
   const survivor = otherServer(lost);
   if (process.env['LOCKSTEP_SERVER'] === lost)
-    throw refusal(`this machine is the ${lost}. Name the server that is lost, and run the command on the other one`);
+    throw refusal(
+      `this machine is the ${lost}. Name the server that is lost, and run the command on the other one`,
+    );
   const profile = await profileOf(survivor, options, 'look');
   const { own } = clientsOf(profile);
   await requireAlone(own, survivor);
@@ -75,7 +88,10 @@ async function replace(lost: ServerName, options: ReplaceOptions): Promise<void>
     for (const server of SERVERS) undo.push(await rewrite(fileOf(server), plan.replacement.profiles[server]));
     const result = await own.post('/replace', { why: `the ${lost} gets a new machine` });
     if (result.kind !== 'done') throw new ServerRefusal(result);
-    const text = replacementFileText({ ...plan.replacement, generation: result.generation }, profile.pair.name);
+    const text = replacementFileText(
+      { ...plan.replacement, generation: result.generation },
+      profile.pair.name,
+    );
     await overwriteFiles([{ path, text, mode: 0o600 }, ...(plan.sendsKey ? [sendKeyFile(directory)] : [])]);
   } catch (error) {
     for (const step of undo) await step();

@@ -11,7 +11,10 @@ const ELSEWHERE = 'If you keep it in another place, run lockstep certificates --
 export function caKeyFinding(me: ServerName, own: CaKeyState, theirs: unknown): Finding | null {
   const states = [own, theirs];
   if (states.includes('elsewhere'))
-    return okFinding('certificates', 'You keep ca.key, which renews the certificates, away from the servers.');
+    return okFinding(
+      'certificates',
+      'You keep ca.key, which renews the certificates, away from the servers.',
+    );
   if (own === 'here' && theirs === 'here')
     return okFinding('certificates', 'Both servers have ca.key, so either can renew the certificates.');
   if (!states.includes('missing') || theirs === undefined) return null;

@@ -37,7 +37,8 @@ export type DialResult = Readonly<
   | { kind: 'notLockstep' }
 >;
 
-export type DialDeps = PairCredentials & Readonly<{ peer: BackchannelAddress; generations: Generations; clock: Clock; random: Random }>;
+export type DialDeps = PairCredentials &
+  Readonly<{ peer: BackchannelAddress; generations: Generations; clock: Clock; random: Random }>;
 
 export class Dial {
   readonly #deps: DialDeps;

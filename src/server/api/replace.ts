@@ -21,7 +21,10 @@ export const replaceEndpoint = endpoint({
     const edited = await profileFile.read().catch(() => null);
     // Nothing is awaited from this check to the drop, so the old machine can't join in between.
     if (pair.state !== 'STANDALONE' || pair.peerHello !== null)
-      return refusedResult('LS_REPLACE_STATE', replacementErrors.LS_REPLACE_STATE(profile.server, pair.state));
+      return refusedResult(
+        'LS_REPLACE_STATE',
+        replacementErrors.LS_REPLACE_STATE(profile.server, pair.state),
+      );
     const note = replacementNote(lost);
     // A store from a backup has only the note.
     const generation = Math.max(machines.peer, Number(metadata.read(note))) + 1;

@@ -86,7 +86,10 @@ export class CaKey {
     const response = await rpc.request(SUBJECT, key);
     if (response.kind !== 'answered') return refused('LS_CA_KEY_COPY', response.why);
     await forget();
-    log.write({ level: 'info', text: `Copied ca.key to the ${other}, so either server can renew certificates` });
+    log.write({
+      level: 'info',
+      text: `Copied ca.key to the ${other}, so either server can renew certificates`,
+    });
     return null;
   }
 
@@ -101,7 +104,9 @@ export class CaKey {
       if (before !== key) await writeDurably(file, key);
     } catch (error) {
       const me = this.#deps.profile.server;
-      throw new Error(`the ${me} can't write ${file} (${errorCode(error) ?? errorText(error)})`, { cause: error });
+      throw new Error(`the ${me} can't write ${file} (${errorCode(error) ?? errorText(error)})`, {
+        cause: error,
+      });
     }
   }
 

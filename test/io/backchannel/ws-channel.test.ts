@@ -462,7 +462,11 @@ for (const survivor of ['primary', 'secondary'] as const)
       const dialled = await pair.start(lost, { options, peer: await elsewhere() });
       await pair.until(() => codes(stays).includes('LS_CHANNEL_OLD_MACHINE'));
       const machine = async (own: number): Promise<WsSide> =>
-        pair.start(lost, { options, listen: await elsewhere(), generations: { own, peer: 0, met: () => undefined } });
+        pair.start(lost, {
+          options,
+          listen: await elsewhere(),
+          generations: { own, peer: 0, met: () => undefined },
+        });
       const fresh = await machine(2);
       await pair.until(() => stays.seen.isUp && fresh.seen.isUp);
       const old = await machine(1);
