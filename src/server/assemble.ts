@@ -141,6 +141,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const caKey = new CaKey({ ...common, profileFile: deps.source.file });
   const doctor = openDoctor({
     ...common,
+    peerHost: () => deps.machines.peerAddress.host,
     caKey: () => caKey.state(),
     version,
     healthChecks: () => pair.health.all(),

@@ -195,6 +195,7 @@ for (const lock of ['share', 'witness'] as const)
       const replacement = fresh.serve('secondary');
       await restarted.line(/Copied ca\.key/);
       expect(await survivor.lockstep('profiles', 'check')).toMatch(/valid and match\.$/);
+      expect(await fresh.runFailing('doctor', '--json')).not.toMatch(/peer\.host|do not reach/);
       const block = (): Promise<number | null> =>
         lock === 'share'
           ? stat(join(third, 'plant-a.lck.secondary')).then(({ ino }) => ino)
@@ -273,5 +274,27 @@ test(
     await connected(await connect(1, survivor));
     await expect(connected(await connect(1, stolen))).rejects.toThrow(/certificate/);
     expect(await stolen.runFailing('switchover')).toMatch(/^5 /);
+  },
+);
+
+test(
+  'with --no-file, a machine joins once it has the number that the command prints',
+  { tags: ['long'] },
+  async () => {
+    const { machines, servers } = await setUp(6, 'share');
+    await destroy(servers.primary);
+    await servers.secondary.line(/Secondary Server switched to STANDALONE/);
+    await rm(join(machines.secondary.directory, 'primary'), { recursive: true });
+    expect(await machines.secondary.runFailing('replace', 'primary')).toMatch(/^5 .*is missing.*--no-file/);
+    const said = await type(machines.secondary, manual.block('With a profile from elsewhere', '--no-file'));
+    expect(said).toContain('the number 1 to primary/peer.generation');
+    const refused = machines.primary.serve('primary');
+    await refused.line(/LS_CHANNEL_REPLACED/);
+    await destroy(refused);
+    const file = join(machines.primary.directory, 'primary/peer.generation');
+    await writeFile(file, 'one');
+    expect(await machines.primary.runFailing('serve')).toMatch(/^3 .*LS_PROFILE_GENERATION/);
+    await writeFile(file, '\ufeff1\r\n');
+    await machines.primary.serve('primary').line(/Primary Server switched to PASSIVE \(/);
   },
 );

@@ -2,9 +2,10 @@
  * On the survivor: shuts the lost machine out of the pair, and writes the file that sets up the new one. Source:
  * docs/operate/replace.md.
  */
+import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { InvalidArgumentError, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import {
   decodeText,
   encodeTextLike,
@@ -15,6 +16,7 @@ import {
 } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import {
+  generationFileOf,
   homeDirectory,
   InvalidProfileError,
   isFatalIssue,
@@ -36,7 +38,7 @@ import {
 } from '../target-options.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
 
-type ReplaceOptions = TargetOptions & Readonly<{ address?: string; clientAddress?: string }>;
+type ReplaceOptions = TargetOptions & Readonly<{ address?: string; clientAddress?: string; file: boolean }>;
 
 export function addReplaceCommand(program: Command): void {
   withProfiles(program.command('replace'))
@@ -48,6 +50,12 @@ export function addReplaceCommand(program: Command): void {
       hostFrom,
     )
     .option('--client-address <host>', "the new machine's address for clients, if they use another", hostFrom)
+    .addOption(
+      new Option(
+        '--no-file',
+        'only refuse the old machine; you provide the profile of the new one',
+      ).conflicts(['address', 'clientAddress']),
+    )
     .action((lost: ServerName, options: ReplaceOptions) => replace(lost, { ...options, set: [] }));
 }
 
@@ -72,6 +80,14 @@ async function replace(lost: ServerName, options: ReplaceOptions): Promise<void>
   const { own } = clientsOf(profile);
   await requireAlone(own, survivor);
   const fileOf = (server: ServerName): string => profileFile(server, options);
+  if (!options.file) {
+    const generation = await refuseOldMachine(own, lost);
+    const file = generationFileOf(join(lost, basename(fileOf(lost))));
+    const todo = `Set up the new machine with the profile of the ${lost} and an empty store. Before you start it, write the number ${generation} to ${file}, beside that profile.`;
+    return console.log(`${refusedText(lost)}\n${todo}`);
+  }
+  if (!existsSync(fileOf(lost)))
+    throw refusal(`${fileOf(lost)} is missing. Put the profile of the ${lost} there, or add --no-file`);
   const [directory, home] = [dirname(dirname(fileOf(lost))), homeDirectory(process.env)];
   const issues = (await pairIssues(fileOf, { home, purpose: 'look' })).filter(isFatalIssue);
   if (issues.length > 0) throw new InvalidProfileError(issues);
@@ -86,12 +102,8 @@ async function replace(lost: ServerName, options: ReplaceOptions): Promise<void>
   const undo: (() => Promise<unknown>)[] = [];
   try {
     for (const server of SERVERS) undo.push(await rewrite(fileOf(server), plan.replacement.profiles[server]));
-    const result = await own.post('/replace', { why: `the ${lost} gets a new machine` });
-    if (result.kind !== 'done') throw new ServerRefusal(result);
-    const text = replacementFileText(
-      { ...plan.replacement, generation: result.generation },
-      profile.pair.name,
-    );
+    const generation = await refuseOldMachine(own, lost);
+    const text = replacementFileText({ ...plan.replacement, generation }, profile.pair.name);
     await overwriteFiles([{ path, text, mode: 0o600 }, ...(plan.sendsKey ? [sendKeyFile(directory)] : [])]);
   } catch (error) {
     for (const step of undo) await step();
@@ -100,7 +112,7 @@ async function replace(lost: ServerName, options: ReplaceOptions): Promise<void>
   const { host, clientHost } = plan.profiles[survivor].peer;
   const hasMoved = host !== profile.peer.host || clientHost !== profile.peer.clientHost;
   const lines = [
-    `The ${survivor} stays active, and refuses the old machine of the ${lost} from now on.`,
+    refusedText(lost),
     ...plan.notes,
     '',
     `1. Copy ${path}`,
@@ -116,6 +128,16 @@ async function replace(lost: ServerName, options: ReplaceOptions): Promise<void>
   ];
   console.log(lines.join('\n'));
 }
+
+/** Returns the generation of the new machine. */
+async function refuseOldMachine(own: ServerClient, lost: ServerName): Promise<number> {
+  const result = await own.post('/replace', { why: `the ${lost} gets a new machine` });
+  if (result.kind !== 'done') throw new ServerRefusal(result);
+  return result.generation;
+}
+
+const refusedText = (lost: ServerName): string =>
+  `The ${otherServer(lost)} stays active, and refuses the old machine of the ${lost} from now on.`;
 
 /** The server checks this again when it gets the command. */
 async function requireAlone(own: ServerClient, survivor: ServerName): Promise<void> {

@@ -82,7 +82,7 @@ function activeVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVe
       : `the ${name} ${isStopped ? 'was stopped' : 'is not responding'}`,
     todo: isPeerThere
       ? `This is not urgent. Check the log of the ${name}, which shows why it is not joining.`
-      : `This is not urgent. Start the ${name}${isStopped ? ', unless it is restarting' : ', or check its network'}. It then catches up automatically.`,
+      : `This is not urgent. Start the ${name}${isStopped ? ', unless it is restarting' : ', or check its network'}. It then catches up automatically.${isStopped ? '' : ' If its machine is lost, see docs/operate/replace.md.'}`,
   };
 }
 

@@ -54,6 +54,8 @@ export type DoctorDeps = Readonly<{
   rpc: PeerRpc;
   healthChecks: () => readonly HealthCheck[];
   certificates: () => readonly CertificateExpiry[];
+  /** Differs from `peer.host` until a restart if the other server has a new machine. */
+  peerHost: () => string;
   caKey: () => Promise<CaKeyState>;
   addresses: () => readonly FloatingAddressStatus[];
   pauses: () => Pauses;
@@ -76,7 +78,7 @@ export class Doctor {
   }
 
   async #handle(request: DoctorRequest): Promise<unknown> {
-    const { profile, running, version, clock, pauses } = this.#deps;
+    const { profile, version, clock, pauses } = this.#deps;
     switch (request.about) {
       case 'clock':
         return { at: clock.wall() };
@@ -84,7 +86,7 @@ export class Doctor {
         const { findings, witness } = await this.#checkMachine(false);
         return {
           version,
-          says: effectiveValuesOf(running.current),
+          says: effectiveValuesOf(this.#inEffect()),
           findings: [...findings, await this.#checkAdminReach()],
           witness,
           pauses: pauses(),
@@ -157,8 +159,13 @@ export class Doctor {
     return examineMachine({ profile, running, isQuick });
   }
 
+  #inEffect(): Profile {
+    const { current } = this.#deps.running;
+    return { ...current, peer: { ...current.peer, host: this.#deps.peerHost() } };
+  }
+
   #peerStatus(): Promise<ServerStatus | null> {
-    return peerAdminClient(this.#deps.profile).status();
+    return peerAdminClient(this.#inEffect()).status();
   }
 
   /** Returns true if the other server is running with another secret. */
@@ -179,7 +186,7 @@ export class Doctor {
 
   /** Checks whether commands on this machine reach the other server, as `lockstep status` requires. */
   async #checkAdminReach(): Promise<Finding> {
-    const { peer } = this.#deps.profile;
+    const { peer } = this.#inEffect();
     const status = await this.#peerStatus().catch(() => null);
     return status !== null
       ? okFinding('peer', 'Commands on this machine reach the other server.')
@@ -249,7 +256,7 @@ export class Doctor {
   }
 
   #compareProfiles(theirs: EffectiveValues): Finding[] {
-    const profile = this.#deps.running.current;
+    const profile = this.#inEffect();
     const mine = effectiveValuesOf(profile);
     const wrong = [
       ...pairMismatches(mine, theirs).map((mismatch) => ({
