@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { required, type Clock, type Log, type Random } from '../base/index.ts';
 import type { EventPayload } from '../core/events/index.ts';
 import { isStartedAgain } from '../io/arbitration/index.ts';
-import { openEventFile } from '../io/events/index.ts';
+import { openEventFile, PairLogFile } from '../io/events/index.ts';
 import { enabledListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import {
@@ -24,10 +24,11 @@ import { MetadataUpdates } from './metadata-updates.ts';
 import { AccessBatches } from './operators/access-batches.ts';
 import { OperatorAccounts } from './operators/operator-accounts.ts';
 import { openTrustedAddresses } from './operators/trusted-addresses.ts';
-import { latestEvents } from './api/events.ts';
+import { latestEvents, withCopies } from './api/events.ts';
 import { peerAdminClient } from './peer-client.ts';
 import type { ServerContext } from './context.ts';
 import { EventRecorder } from './monitoring/event-recorder.ts';
+import { EventReplication } from './monitoring/event-replication.ts';
 import { DeadConnections } from './clients/dead-connections.ts';
 import type { ListenerSet } from './clients/listeners.ts';
 import { openDoctor, PauseMonitor, whyNoResets } from './doctor/index.ts';
@@ -50,8 +51,11 @@ import { otherPageOf } from './web-addresses.ts';
 import { ServerServices } from '../features/services/server/index.ts';
 import { openRepositories, updateRepositoryRole } from '../features/repositories/server/index.ts';
 import { openTriggers, reportingRole } from '../features/alerts/server/index.ts';
-import type { PeerRpc } from '../ports/index.ts';
+import { withTimeout, type PeerRpc } from '../ports/index.ts';
 import { openForwards } from '../features/forwards/server/index.ts';
+
+/** A stop waits this long for a disk that does not take the last events. */
+const CLOSE_MS_MAX = 1_000;
 
 export type AssemblyDeps = Readonly<{
   /** The profile at the start. Only for keys that need a restart. */
@@ -85,10 +89,17 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => replication.close());
   const eventFile = openEventFile(profile.store.path, log);
   closeLater(() => eventFile.close());
+  const pairLog = new PairLogFile({ directory: profile.store.path, clock, log });
+  closeLater(() => withTimeout(clock, CLOSE_MS_MAX, pairLog.add([])));
+  const eventReplication = new EventReplication({ file: pairLog, rpc, clock });
+  closeLater(() => eventReplication.update(null));
   const recorder = new EventRecorder({
     server: profile.server,
     clock,
-    onRecorded: (event) => eventFile.add(event),
+    onRecorded: (event) => {
+ eventFile.add(event);
+ eventReplication.add(event);
+},
     onEvent: (event) => {
       late.server?.triggers.onEvent(event);
       late.server?.statusFeed.onEvent(event);
@@ -162,7 +173,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const takeovers = new TakeoverTimer({
     server: profile.server,
     site: lockLocation(profile.lock),
-    events: async () => (await late.server?.events.latest())?.events ?? [],
+    events: async () => (await late.server?.events.latest()) ?? { events: [] },
     emit: (payload, at) => void recorder.emit(payload, at),
   });
   const awayTimes = new AwayTimes({
@@ -210,7 +221,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   late.server = {
     ...{ broker, replication, connections, declarations, drops, forwards, pair },
     ...{ running, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },
-    ...{ dropMonitor, takeovers, trends, batches, certificates, clock, log },
+    ...{ dropMonitor, takeovers, trends, batches, certificates, pairLog, eventReplication, clock, log },
     amqp: opened.amqp,
     destinations: opened.destinations,
     publisher: opened.publisher,
@@ -226,6 +237,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         // Updates the role first, because the server that is active now reports everything from here on.
         triggers.updateRole(reportingRole(pair, status));
         updateRepositoryRole(repositories, pair);
+        eventReplication.update(pair.peerHello?.incarnation ?? null);
         recorder.update(status);
         queueMonitor.update(pair.takesClients);
         for (const one of [declaredQueueMonitor, dropMonitor, forwarding.monitor])
@@ -249,7 +261,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     userRemoval: new UserRemoval({ broker, connections, options: profile.access, clock }),
     events: new PairEvents({
       server: profile.server,
-      own: (bytesMax) => latestEvents({ profile, recorder, pair }, bytesMax),
+      own: async (bytesMax) => withCopies({ pairLog }, await latestEvents({ profile, recorder, pair }, bytesMax), bytesMax),
       other: (bytesMax) => other.events(bytesMax),
     }),
     isStartedAgain: isStartedAgain(),

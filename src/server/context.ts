@@ -1,5 +1,6 @@
 /** Lists the parts of a running server that operators' orders use. */
 import type { Clock, Log } from '../base/index.ts';
+import type { PairLogFile } from '../io/events/index.ts';
 import type { Certificates } from '../io/net/index.ts';
 import type { Profile, RunningProfile } from '../profile/index.ts';
 import type { ForwardAdmin } from '../features/forwards/runtime/index.ts';
@@ -20,6 +21,7 @@ import type { OpenSettings } from './settings/open-settings.ts';
 import type { ProfileCall, ProfileThread } from './settings/profile-thread.ts';
 import type { ServerServices } from '../features/services/server/index.ts';
 import type { EventRecorder } from './monitoring/event-recorder.ts';
+import type { EventReplication } from './monitoring/event-replication.ts';
 import type { StatusCollector } from './monitoring/status-collector.ts';
 import type { PairEvents } from './monitoring/pair-events.ts';
 import type { DropMonitor } from './monitoring/drop-monitor.ts';
@@ -52,6 +54,8 @@ export type ServerContext = Pick<
     status: StatusCollector;
     takeovers: TakeoverTimer;
     events: PairEvents;
+    pairLog: Pick<PairLogFile, 'read'>;
+    eventReplication: Pick<EventReplication, 'recorded' | 'flush'>;
     trends: Trends;
     metadata: ReplicatedMetadata;
     changes: MetadataUpdates;

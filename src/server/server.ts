@@ -241,7 +241,7 @@ class ServerProcess {
     this.#context?.recorder.emit({ type: 'server', fields: { what: 'stopping', version, why } });
     const endMs = this.#context?.services.stopMsMax ?? 0;
     if (endMs > 0) extendSystemdTimeout(endMs + STOP_MS_MAX * 2);
-    await this.#context?.services.stopAll();
+    await Promise.all([this.#context?.services.stopAll(), this.#context?.eventReplication.flush()]);
     const clean = (async () => {
       await this.#context?.pair.stop(why);
       await this.closeAll();

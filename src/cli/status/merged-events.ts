@@ -1,16 +1,15 @@
 /**
  * Merges the events of both servers in the order in which they happened. If a server is stopped, reads its file if it
- * is on this machine.
+ * is on this machine. Each server also has copies of the other's events, and of those of replaced machines.
  */
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { clientsOf, profileOf, type TargetOptions, type ServerClient } from '../target-options.ts';
 import { AdminError } from '../../admin/index.ts';
-import { parseEvents, type PairEvent } from '../../core/events/index.ts';
-import { readEventFile } from '../../io/events/index.ts';
+import { mergeEvents, parseEvents, type RecordedEvents } from '../../core/events/index.ts';
+import { readEventFile, readPairLog, textOfLines } from '../../io/events/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
-export type MergedEvents = Readonly<{
-  events: readonly PairEvent[];
+export type MergedEvents = Required<RecordedEvents> & Readonly<{
   /** A sentence for each server whose events can't be read. */
   missing: readonly string[];
 }>;
@@ -31,7 +30,8 @@ export async function readMergedEvents(
     eventsOf(other, peer, () => profileOf(other, { ...options, set: [] }, 'look'), bounds),
   ]);
   return {
-    events: found.flatMap(({ events }) => events).sort((a, b) => a.at - b.at),
+    events: mergeEvents(...found.map(({ events }) => events)),
+    unreachable: found.flatMap(({ unreachable }) => unreachable),
     missing: found.flatMap(({ missing }) => missing),
   };
 }
@@ -43,21 +43,23 @@ async function eventsOf(
   { bytesMax, timeoutMs }: Bounds,
 ): Promise<MergedEvents> {
   try {
-    const events = await client.events(bytesMax, timeoutMs);
-    if (events !== null) return { events, missing: [] };
+    const events = await client.events(bytesMax, timeoutMs, true);
+    if (events !== null) return { events, unreachable: [], missing: [] };
   } catch (error) {
     if (!(error instanceof AdminError)) throw error;
-    return { events: [], missing: [`can't get the events of the ${server}: ${error.message}`] };
+    return { events: [], unreachable: [server], missing: [`can't get the events of the ${server}: ${error.message}`] };
   }
   try {
-    const text = (await readEventFile((await profile()).store.path, bytesMax)).toString('utf8');
-    const events = parseEvents(text).filter((event) => event.server === server);
-    if (events.length > 0) return { events, missing: [] };
+    const { path } = (await profile()).store;
+    // Both profiles may name the same directory, each on its own machine.
+    if (parseEvents((await readEventFile(path, bytesMax)).toString('utf8')).some((event) => event.server === server))
+      return { events: parseEvents(textOfLines((await readPairLog(path)).lines(bytesMax))), unreachable: [], missing: [] };
   } catch {
     // The events are not on this machine, or this user has no permission to read them.
   }
   return {
     events: [],
+    unreachable: [server],
     missing: [
       `the ${server} is not responding, and its events can't be read here, so events that only it has recorded are missing`,
     ],

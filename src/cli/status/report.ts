@@ -3,11 +3,11 @@
  * interruption, takeover, drill and command. Uses the event logs of both servers.
  */
 import type { Command } from 'commander';
-import { SERVERS, type ServerName } from '../../base/index.ts';
-import { historyOf, observedStates, type PairEvent } from '../../core/events/index.ts';
+import type { ServerName } from '../../base/index.ts';
+import { historyOf, type PairEvent } from '../../core/events/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { readMergedEvents } from './merged-events.ts';
+import { readMergedEvents, type MergedEvents } from './merged-events.ts';
 import { parseSince } from '../terminal/since.ts';
 import { writeOutput } from '../terminal/output-file.ts';
 import { reportPage, type AvailabilityReport } from './report-page.ts';
@@ -32,8 +32,9 @@ export function addReportCommand(program: Command): void {
     .option('--json', 'write JSON instead of Markdown', false)
     .action(async ({ on, since, output, json, ...options }: ReportOptions) => {
       const profile = await profileOf(on, options, 'look');
-      const { events, missing } = await readMergedEvents(profile, options);
-      const report = reportOf(profile.pair.name, { events, missing }, { from: since, to: Date.now() });
+      const merged = await readMergedEvents(profile, options);
+      const { missing } = merged;
+      const report = reportOf(profile.pair.name, merged, { from: since, to: Date.now() });
       const text = json ? `${jsonText(report)}\n` : reportPage(report);
       if (output === undefined) process.stdout.write(text);
       else await writeOutput(output, text, REPORT_START);
@@ -44,21 +45,15 @@ export function addReportCommand(program: Command): void {
 
 export function reportOf(
   pair: string,
-  { events, missing }: Readonly<{ events: readonly PairEvent[]; missing: readonly string[] }>,
+  { events, unreachable, missing }: MergedEvents,
   { from, to }: Readonly<{ from: number; to: number }>,
 ): AvailabilityReport {
   const of = (type: PairEvent['type']): PairEvent[] =>
     events.filter((event) => event.type === type && event.at >= from && event.at < to);
-  const observed = SERVERS.filter((name) => !events.some(({ server }) => server === name)).flatMap((name) =>
-    observedStates(events, name),
-  );
   return {
     pair,
     madeAt: new Date(to).toISOString(),
-    history: historyOf(
-      [...events, ...observed].sort((a, b) => a.at - b.at),
-      { from, to },
-    ),
+    history: historyOf({ events, unreachable }, { from, to }),
     drills: of('drill'),
     orders: of('order'),
     missing,

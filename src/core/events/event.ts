@@ -66,7 +66,7 @@ export function parseEvents(text: string): PairEvent[] {
   });
 }
 
-function parseJson(line: string): unknown {
+export function parseJson(line: string): unknown {
   try {
     return JSON.parse(line) as unknown;
   } catch {

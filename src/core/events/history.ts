@@ -2,13 +2,15 @@
  * Evaluates a period of the event log: how long clients were served, how long the pair was protected, and
  * what interrupted the service. It uses the events of both servers, so it is only as exact as their clocks
  * agree. A server that fails can't record its end, so the time at which the other server lost it counts. If
- * there is none, that period is unknown.
+ * there is none, that period is unknown. So is a period in which a server whose events are missing may have been
+ * active.
  */
 import type { PairEvent } from './event.ts';
 import { isTakeoverCause, type TakeoverCause } from './event-types.ts';
+import { CLOCKS_MS_MAX, completeEvents, type RecordedEvents } from './missing-events.ts';
+import { joinRanges, rangesWithin, subtractRanges, totalDuration, type TimeRange } from './ranges.ts';
 
 type ServerName = PairEvent['server'];
-export type TimeRange = Readonly<{ from: number; to: number }>;
 /** `cause`: that of the takeover with which it began, if an event has it. */
 export type ActivePeriod = TimeRange & Readonly<{ server: ServerName; why: string; cause?: TakeoverCause }>;
 
@@ -32,36 +34,26 @@ export type PairHistory = TimeRange &
   }>;
 
 const SERVING: readonly string[] = ['ACTIVE', 'ACTIVE_SYNC', 'STANDALONE'];
-/** The servers warn if their clocks differ by more than this. */
-const CLOCKS_MS_MAX = 5_000;
 /** Maximum age of a sign of life. */
 const ALIVE_MARK_MS = 10_000;
 
 /**
- * Returns null if no server was active in this period, as far as the events show. `events`: those of both
- * servers, sorted by time, if possible from before `from`.
+ * Returns null if no server was active in this period, as far as the events show. If possible, they
+ * start before `from`.
  */
-export function historyOf(events: readonly PairEvent[], { from, to }: TimeRange): PairHistory | null {
-  const { periods, unknown } = activePeriodsIn(events, to);
+export function historyOf(recorded: RecordedEvents, { from, to }: TimeRange): PairHistory | null {
+  const { events, periods, unknown } = activePeriodsIn(recorded, to);
   const [first] = periods;
   if (first === undefined || first.from >= to) return null;
   // The history starts when the pair is active for the first time.
   const covered = { from: Math.max(from, first.from), to };
-  const within = <T extends TimeRange>(ranges: readonly T[]): T[] =>
-    ranges.flatMap((one) => {
-      const cut = { ...one, from: Math.max(one.from, covered.from), to: Math.min(one.to, covered.to) };
-      return cut.from < cut.to ? [cut] : [];
-    });
+  const within = <T extends TimeRange>(ranges: readonly T[]): T[] => rangesWithin(ranges, covered);
   const holes = within(subtractRanges(unknown, periods));
-  const interruptions = periods.slice(1).map((period, n) => ({
-    from: periods[n]?.to ?? period.from,
-    to: period.from,
-    next: period.server,
-    why: period.why,
+  const interruptions = gapsAfter(periods, to).map(({ before, after, ...range }) => ({
+    ...range,
+    next: (after ?? before).server,
+    why: after?.why ?? 'no server is active yet',
   }));
-  const last = periods.at(-1);
-  if (last !== undefined && last.to < to)
-    interruptions.push({ from: last.to, to, next: last.server, why: 'no server is active yet' });
   return {
     ...covered,
     servedMs: totalDuration(within(periods)),
@@ -74,17 +66,15 @@ export function historyOf(events: readonly PairEvent[], { from, to }: TimeRange)
   };
 }
 
-export const totalDuration = (ranges: readonly TimeRange[]): number =>
-  ranges.reduce((sum, { from, to }) => sum + to - from, 0);
-
 /**
  * Returns which server was active when. Two are never active at the same time: if the events suggest otherwise,
  * the server that became active later had already lost contact with the other.
  */
 export function activePeriodsIn(
-  events: readonly PairEvent[],
+  recorded: RecordedEvents,
   end: number,
-): { periods: ActivePeriod[]; unknown: TimeRange[] } {
+): { events: readonly PairEvent[]; periods: ActivePeriod[]; unknown: TimeRange[] } {
+  const { events, unseen } = completeEvents(recorded);
   const periods: ActivePeriod[] = [];
   const unknown: TimeRange[] = [];
   const now: { period: Omit<ActivePeriod, 'to'> | null } = { period: null };
@@ -95,11 +85,6 @@ export function activePeriodsIn(
   const close = (to: number): void => {
     if (now.period !== null) periods.push({ ...now.period, to: Math.max(now.period.from, to) });
     now.period = null;
-  };
-  const unknownUntil = (to: number): void => {
-    const from = periods.at(-1)?.to ?? to;
-    if (unknown.at(-1)?.from === from) unknown.pop();
-    if (from < to) unknown.push({ from, to });
   };
   const lostSince = (server: ServerName, since: number): number | null => {
     const at = lost.get(server) ?? 0;
@@ -123,8 +108,6 @@ export function activePeriodsIn(
       const serves = SERVING.includes(event.fields.present);
       if (serves && period?.server !== server) {
         if (period !== null) close(lostSince(period.server, period.from) ?? at);
-        // Only the other server's view has this step. It doesn't show when this server became active.
-        if (event.fields.previous === 'DEAD') unknownUntil(at);
         now.period = { server, from: at, why: event.fields.why };
       } else if (!serves && period?.server === server) close(at);
     }
@@ -133,8 +116,29 @@ export function activePeriodsIn(
     lastEventAt.set(server, at);
   }
   close(end);
-  return { periods, unknown };
+  for (const gap of gapsAfter(periods, end))
+    unknown.push(...rangesWithin(unseen, gap).filter(({ server }) => mayHaveServed(server, gap)));
+  return { events, periods, unknown: joinRanges(unknown) };
 }
+
+/** `after`: null if no server has become active again. */
+type Gap = TimeRange & Readonly<{ before: ActivePeriod; after: ActivePeriod | null }>;
+
+const gapsAfter = (periods: readonly ActivePeriod[], end: number): Gap[] =>
+  periods.map((before, n) => {
+    const after = periods[n + 1] ?? null;
+    return { from: before.to, to: after?.from ?? end, before, after };
+  });
+
+/**
+ * If the other server ended the gap, the record still named its store, so `server` has not continued alone. This does not
+ * follow if the other one was forced, or if `server` let it in when it stopped, some time later.
+ */
+const mayHaveServed = (server: ServerName, { from, to, after }: Gap): boolean =>
+  after === null ||
+  after.server === server ||
+  after.cause === 'force-active' ||
+  (after.cause === 'stop' && to - from > CLOCKS_MS_MAX);
 
 const causeIn = ({ type, fields }: PairEvent): TakeoverCause | null =>
   type === 'takeover' && isTakeoverCause(fields.cause) ? fields.cause : null;
@@ -193,8 +197,8 @@ function takeoversIn(events: readonly PairEvent[], periods: readonly ActivePerio
 }
 
 /** Returns why `server`, which has just become active, took over. For a server that did not see the other one leave. */
-export function lastTakeoverCause(events: readonly PairEvent[], server: ServerName): TakeoverCause {
-  const { periods } = activePeriodsIn(events, Infinity);
+export function lastTakeoverCause(recorded: RecordedEvents, server: ServerName): TakeoverCause {
+  const { events, periods } = activePeriodsIn(recorded, Infinity);
   const [last] = takeoversIn(events, periods).filter(({ at }) => at === periods.at(-1)?.from);
   return last?.to === server ? last.cause : 'failure';
 }
@@ -228,20 +232,4 @@ function causeByStates(
   // If `next` began without the other server, that one failed in the middle of the switchover.
   const isLost = /^channel lost|no peer$/.test(next.why);
   return switchoverReason(end.fields.why) === null || isLost ? 'failure' : 'switchover';
-}
-
-/** Removes the periods in `others` from these. */
-function subtractRanges<T extends TimeRange>(ranges: readonly T[], others: readonly TimeRange[]): T[] {
-  return others.reduce<T[]>(
-    (left, { from, to }) =>
-      left.flatMap((one) =>
-        to <= one.from || from >= one.to
-          ? [one]
-          : [
-              ...(one.from < from ? [{ ...one, to: from }] : []),
-              ...(to < one.to ? [{ ...one, from: to }] : []),
-            ],
-      ),
-    [...ranges],
-  );
 }

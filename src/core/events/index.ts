@@ -19,14 +19,15 @@ export {
   type EventType,
   type EventField,
 } from './event-types.ts';
-export { observedStates, withoutRepeatedVerdicts } from './merge.ts';
+export { mergeEvents, withoutRepeatedVerdicts } from './merge.ts';
+export { NEW_EVENT_LOG, type RecordedEvents } from './missing-events.ts';
+export { PairLog } from './pair-log.ts';
+export { totalDuration, type TimeRange } from './ranges.ts';
 export { timelineOf } from './timeline.ts';
 export {
   historyOf,
   takeoverKind,
   lastTakeoverCause,
-  totalDuration,
   switchoverReason,
   type PairHistory,
-  type TimeRange,
 } from './history.ts';

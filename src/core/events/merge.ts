@@ -1,13 +1,9 @@
-/** Merges the events of both servers: replaces those that can't be read, and removes those that both report. */
+/** Merges the events of both servers, and removes those that both have or both report. */
 import type { PairEvent } from './event.ts';
 
-/** The states of `server` as the other one saw them. They show when it was active if its own events are missing. */
-export const observedStates = (events: readonly PairEvent[], server: PairEvent['server']): PairEvent[] =>
-  events.flatMap((event) =>
-    event.type === 'peer' && event.server !== server && event.fields.present !== 'DEAD'
-      ? [{ at: event.at, server, type: 'state', fields: { ...event.fields, why: '' } }]
-      : [],
-  );
+/** Returns each event once, sorted by time. */
+export const mergeEvents = (...logs: readonly (readonly PairEvent[])[]): PairEvent[] =>
+  [...new Map(logs.flat().map((event) => [JSON.stringify(event), event])).values()].sort((a, b) => a.at - b.at);
 
 /** Keeps the first of several equal verdicts in a row. `events`: sorted by time. */
 export function withoutRepeatedVerdicts(events: readonly PairEvent[]): readonly PairEvent[] {

@@ -3,7 +3,9 @@
  * Uses the events of both servers, like the history.
  */
 import type { PairEvent } from './event.ts';
-import { activePeriodsIn, type TimeRange } from './history.ts';
+import { activePeriodsIn } from './history.ts';
+import type { RecordedEvents } from './missing-events.ts';
+import { rangesWithin, type TimeRange } from './ranges.ts';
 import type { PAIR_CONDITIONS } from './event-types.ts';
 
 type Condition = (typeof PAIR_CONDITIONS)[number] | 'NO ANSWER';
@@ -19,9 +21,9 @@ export type TimelineSegment = TimeRange &
 /** A verdict can follow the state that it is about by this much. */
 const LATE_MS = 1_000;
 
-/** `events`: sorted by time, if possible from before the period. */
-export function timelineOf(events: readonly PairEvent[], period: TimeRange): TimelineSegment[] {
-  const { periods, unknown } = activePeriodsIn(events, period.to);
+/** If possible, the events start before the period. */
+export function timelineOf(recorded: RecordedEvents, period: TimeRange): TimelineSegment[] {
+  const { events, periods, unknown } = activePeriodsIn(recorded, period.to);
   const verdicts = events.flatMap(({ type, at, server, fields }) =>
     // The table of events lists the same words.
     type === 'verdict' && 'word' in fields ? [{ at, server, word: fields.word as Condition }] : [],
@@ -37,9 +39,12 @@ export function timelineOf(events: readonly PairEvent[], period: TimeRange): Tim
   };
   /** No server was active. */
   const addGap = (from: number, to: number): void => {
-    const hole = unknown.find((one) => one.from <= from && one.to > from);
-    const known = Math.min(hole?.to ?? from, to);
-    add({ from, to: known, word: 'NO ANSWER', active: null });
+    let known = from;
+    for (const hole of rangesWithin(unknown, { from, to })) {
+      add({ from: known, to: hole.from, word: 'DOWN', active: null });
+      add({ ...hole, word: 'NO ANSWER', active: null });
+      known = hole.to;
+    }
     add({ from: known, to, word: 'DOWN', active: null });
   };
   let end: number | null = null;

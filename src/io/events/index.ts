@@ -1,2 +1,3 @@
 /** The events that a server keeps, in a file beside its stores. */
 export { readEventFile, lastAliveAt, openEventFile, touchEventFile } from './event-file.ts';
+export { PairLogFile, readPairLog, textOfLines } from './pair-log-file.ts';

@@ -94,17 +94,20 @@ const keysOf = (body: z.ZodType | null): string =>
     : 'another one';
 
 async function execute<T extends z.ZodType | null, A extends z.ZodType | string, Q extends string>(
-  { needsActive, event, handle }: EndpointDefinition<T, A, Q>,
+  { role, needsActive, event, handle }: EndpointDefinition<T, A, Q>,
   server: ServerContext,
   body: ApiRequestBody<T>,
   context: RequestContext,
 ): Promise<unknown> {
   const refusal = needsActive?.(body) === true ? await refuseUnlessActive(server) : null;
   if (refusal !== null) return refusal;
+  const recorded = server.eventReplication.recorded;
   const result = await handle(server, body, context);
   const entry = event?.(body, context) ?? null;
   // An endpoint with an event returns a result with `kind`.
   if (entry !== null) recordCommand(server, entry, context.principal.name, result as CommandOutcome);
+  // Once an operator has the result, the audit entry no longer depends on this machine.
+  if (role !== 'look' && server.eventReplication.recorded > recorded) await server.eventReplication.flush();
   return result;
 }
 

@@ -9,6 +9,7 @@ import {
   withoutRepeatedVerdicts,
   PAIR_CONDITIONS,
   type PairEvent,
+  type RecordedEvents,
   type TimeRange,
 } from '../../core/events/index.ts';
 import { endpoint } from './admin-endpoint.ts';
@@ -61,24 +62,23 @@ export const historyEndpoint = endpoint({
     const from = Math.min(to, Number(query.get('since') ?? to - DAY_MS));
     if (Number.isNaN(from))
       throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('since=, in milliseconds since 1970'));
-    const { events, missing } = await both.latest();
+    const { missing, ...recorded } = await both.latest();
     const wanted = { search: query.get('search') ?? '', hasDetails: query.get('details') === 'yes' };
-    return { ...summariseHistory(events, { from, to }, wanted), missing };
+    return { ...summariseHistory(recorded, { from, to }, wanted), missing };
   },
 });
 
-/** `events`: sorted by time. */
 export function summariseHistory(
-  events: readonly PairEvent[],
+  recorded: RecordedEvents,
   period: TimeRange,
   { search, hasDetails }: Readonly<{ search: string; hasDetails: boolean }>,
 ): Omit<z.infer<typeof responseSchema>, 'missing'> {
-  const history = historyOf(events, period);
+  const history = historyOf(recorded, period);
   const { from, to } = history ?? period;
   const { interruptions = [], takeovers = [] } = history ?? {};
   const switchovers = takeovers.filter(({ isOrdered }) => isOrdered).length;
   const rows = [
-    ...withoutRepeatedVerdicts(events)
+    ...withoutRepeatedVerdicts(recorded.events)
       .filter(({ at, type }) => at >= period.from && (hasDetails || !DETAILS.includes(type)))
       .map(rowOf),
     ...interruptions.map((gap) => ({
@@ -101,7 +101,7 @@ export function summariseHistory(
       failovers: takeovers.length - switchovers,
       switchovers,
     },
-    parts: timelineOf(events, { from, to }).slice(-SEGMENTS_MAX),
+    parts: timelineOf(recorded, { from, to }).slice(-SEGMENTS_MAX),
     events: rows.sort((a, b) => b.at - a.at).slice(0, EVENTS_MAX),
   };
 }

@@ -4,7 +4,7 @@
  * outages.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { parseEvents, type PairEvent } from '../../core/events/index.ts';
+import { NEW_EVENT_LOG, parseEvents, type PairEvent } from '../../core/events/index.ts';
 import { readEventFile, lastAliveAt, touchEventFile } from '../../io/events/index.ts';
 import type { EventRecorder } from './event-recorder.ts';
 
@@ -32,7 +32,8 @@ export async function startCrashMarker({
   const endedAt = await crashTime(directory);
   if (endedAt !== null)
     recorder.emit({ type: 'server', fields: { what: 'ended', version, why: 'unexpectedly' } }, endedAt);
-  recorder.emit({ type: 'server', fields: { what: 'started', version, why: '' } });
+  const why = (await lastAliveAt(directory)) === null ? NEW_EVENT_LOG : '';
+  recorder.emit({ type: 'server', fields: { what: 'started', version, why } });
   let cancel: Cancel = () => undefined;
   const touch = (): void => {
     touchEventFile(directory);

@@ -1,7 +1,7 @@
 /** Reads the latest events of both servers. Every open page asks for them after each event, and all share one answer. */
 import { AdminError } from '../../admin/index.ts';
 import { otherServer } from '../../base/index.ts';
-import { parseEvents, observedStates, type PairEvent } from '../../core/events/index.ts';
+import { mergeEvents, parseEvents, type PairEvent, type RecordedEvents } from '../../core/events/index.ts';
 
 /**
  * Limits the events that are read from each server. These are more than a thousand, which takes a few milliseconds.
@@ -10,14 +10,14 @@ const EVENTS_BYTES = 256 * 1024;
 
 export type PairEventsDeps = Readonly<{
   server: PairEvent['server'];
-  /** The events as lines of text. */
+  /** The events that this server has of both, as lines of text. */
   own: (bytesMax: number) => Promise<Uint8Array>;
   /** Resolves with null if the other server is not responding. */
   other: (bytesMax: number) => Promise<readonly PairEvent[] | null>;
 }>;
 
-/** `events`: sorted by time. `missing`: why some are missing; null if all are there. */
-type LatestEvents = Readonly<{ events: readonly PairEvent[]; missing: string | null }>;
+/** `missing`: why some are missing; null if all are there. */
+type LatestEvents = RecordedEvents & Readonly<{ missing: string | null }>;
 
 export class PairEvents {
   readonly #deps: PairEventsDeps;
@@ -46,13 +46,12 @@ export class PairEvents {
       }),
     ]);
     this.#others = others ?? this.#others;
-    const knownUntil = this.#others.at(-1)?.at ?? -Infinity;
-    const observed = others === null ? observedStates(own, other).filter(({ at }) => at > knownUntil) : [];
-    const isStopped = own.findLast((event) => event.type === 'peer')?.fields.previous === 'STOPPED';
+    const isStopped = own.filter((event) => event.server === server).findLast((event) => event.type === 'peer')?.fields.previous === 'STOPPED';
     const why = isStopped ? 'was stopped' : 'is not responding';
     return {
-      events: [...own, ...this.#others, ...observed].sort((a, b) => a.at - b.at),
-      missing: others === null ? `The ${other} ${why}, so some of its events are missing.` : null,
+      events: mergeEvents(own, this.#others),
+      unreachable: others === null ? [other] : [],
+      missing: others === null ? `The ${other} ${why}, so some of its events may be missing.` : null,
     };
   }
 }

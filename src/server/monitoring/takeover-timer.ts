@@ -10,7 +10,7 @@ import {
   switchoverReason,
   type TakeoverCause,
   type EventPayload,
-  type PairEvent,
+  type RecordedEvents,
 } from '../../core/events/index.ts';
 import { withLockLabels, serves, type LockLocation } from '../../core/pair/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
@@ -30,7 +30,7 @@ export type TakeoverTimerDeps = Readonly<{
   server: ServerName;
   site?: LockLocation;
   /** Reads the latest events of both servers. */
-  events: () => Promise<readonly PairEvent[]>;
+  events: () => Promise<RecordedEvents>;
   emit: (event: EventPayload, at: number) => void;
 }>;
 
@@ -102,7 +102,7 @@ export class TakeoverTimer {
   }
 
   async #recordFromLog(pair: Pair, at: number): Promise<void> {
-    const events = await this.#deps.events().catch(() => []);
+    const events = await this.#deps.events().catch(() => ({ events: [] }));
     // The event file may be closed by now.
     if (pair.state !== 'STOPPED')
       this.#record({ cause: lastTakeoverCause(events, this.#deps.server), why: '' }, at);

@@ -17,6 +17,7 @@ export class EndpointHarness {
       pair: { state, takesClients: serves(state) },
       status: { waitUntil: async (isSo: () => boolean) => isSo() },
       recorder: { emit: (event: EventPayload) => void this.events.push(event) },
+      eventReplication: { recorded: 0, flush: async () => undefined },
       declarations: { whyNot: null },
       drops: { of: () => dropped({}, null), forget: () => undefined, countPurged: () => undefined },
       changes: { serialised: (_: string, change: () => Promise<unknown>) => change() },

@@ -1,0 +1,112 @@
+/**
+ * The latest events of both servers, including those of machines that were replaced. It is a set of lines, so
+ * two servers can exchange theirs in any order and any number of times. Lines of later releases are kept too.
+ */
+import { SERVERS, type ServerName } from '../../base/index.ts';
+import { parseEvent, parseJson, subjectOf } from './event.ts';
+
+/** For each server: at least as much as its own event log holds. */
+const SIZE_MAX = 3_000_000;
+/** Lines are dropped in portions of this share of the maximum. */
+const SLACK = 0.2;
+const HOUR_MS = 3_600_000;
+/** The history needs the last event of these types, however old it is. */
+const LASTING_TYPES: readonly string[] = ['server', 'state', 'peer', 'need', 'verdict'];
+
+type Entry = Readonly<{
+  /** Without its line feed. */
+  line: string;
+  at: number;
+  server: ServerName;
+  /** Null unless it is one of `LASTING_TYPES`. */
+  subject: string | null;
+}>;
+
+/** A checksum of the lines of each server and hour. */
+export type LogDigests = Readonly<Record<string, number>>;
+
+export class PairLog {
+  readonly #sizeMax: number;
+  #entries = new Map<string, Entry>();
+  #sizes = { primary: 0, secondary: 0 };
+  #digests: Record<string, number> = {};
+
+  constructor(sizeMax = SIZE_MAX) {
+    this.#sizeMax = sizeMax;
+  }
+
+  get digests(): LogDigests {
+    return this.#digests;
+  }
+
+  /** Returns the lines that were new. Skips those that are not events. */
+  add(lines: readonly string[]): string[] {
+    return lines.filter((line) => {
+      const entry = this.#entries.has(line) ? null : entryOf(line);
+      if (entry !== null) this.#insert(entry);
+      return entry !== null;
+    });
+  }
+
+  /** Drops the oldest lines if there are too many. Returns true if it did. */
+  trim(): boolean {
+    if (SERVERS.every((server) => this.#sizes[server] <= this.#sizeMax * (1 + SLACK))) return false;
+    const kept = this.#latest(this.#sizeMax);
+    [this.#entries, this.#sizes, this.#digests] = [new Map(), { primary: 0, secondary: 0 }, {}];
+    for (const entry of kept) this.#insert(entry);
+    return true;
+  }
+
+  /** Returns about `sizeMax` characters of each server's latest lines, sorted by time. */
+  lines(sizeMax = Infinity): string[] {
+    return this.#latest(sizeMax).map(({ line }) => line);
+  }
+
+  /** Returns the lines of each hour for which a log with these digests has other lines, sorted by time. */
+  differingFrom(digests: LogDigests): string[] {
+    return this.#latest(Infinity)
+      .filter((entry) => digests[hourOf(entry)] !== this.#digests[hourOf(entry)])
+      .map(({ line }) => line);
+  }
+
+  #insert(entry: Entry): void {
+    const hour = hourOf(entry);
+    this.#entries.set(entry.line, entry);
+    this.#sizes[entry.server] += entry.line.length;
+    this.#digests[hour] = ((this.#digests[hour] ?? 0) + hashOf(entry.line)) | 0;
+  }
+
+  #latest(sizeMax: number): Entry[] {
+    const sizes = { primary: 0, secondary: 0 };
+    const subjects = new Set<string>();
+    const newestFirst = [...this.#entries.values()].sort((a, b) => a.at - b.at).reverse();
+    return newestFirst
+      .filter(({ line, server, subject }) => {
+        const fits = sizes[server] < sizeMax;
+        sizes[server] += line.length;
+        if (subject === null || (!fits && subjects.has(subject))) return fits;
+        // The conditions that applied before the first line that fits stay too.
+        if (!fits) subjects.add(subject);
+        return true;
+      })
+      .reverse();
+  }
+}
+
+function entryOf(line: string): Entry | null {
+  const value = parseJson(line);
+  const { at, server } = (value ?? {}) as Readonly<{ at?: unknown; server?: unknown }>;
+  if (typeof at !== 'number' || (server !== 'primary' && server !== 'secondary')) return null;
+  const event = parseEvent(value);
+  const isLasting = event !== null && LASTING_TYPES.includes(event.type);
+  return { line, at, server, subject: isLasting ? `${server} ${subjectOf(event)}` : null };
+}
+
+const hourOf = ({ server, at }: Entry): string => `${server} ${Math.floor(at / HOUR_MS)}`;
+
+/** FNV-1a. */
+function hashOf(line: string): number {
+  let hash = 0x811c9dc5;
+  for (let n = 0; n < line.length; n += 1) hash = Math.imul(hash ^ line.charCodeAt(n), 0x01000193);
+  return hash;
+}
