@@ -6,6 +6,7 @@
 import { appendFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { AvailabilityReport } from '../../src/cli/status/report-page.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 test('both servers tell what has happened in its order, each still after it has died, and an order with its reason', async () => {
@@ -63,3 +64,32 @@ test(
     await pair.waitUntilProtected();
   },
 );
+
+test('the commands and the report outlive both machines, one after the other', async () => {
+  const pair = await freshPair();
+  const { active, passive } = await pair.startBoth();
+  const reasons: string[] = [];
+  for (const [lost, survivor] of [
+    [active, passive],
+    [passive, active],
+  ] as const) {
+    const why = `the last command of the ${lost}`;
+    reasons.push(why);
+    await pair.client(lost, 'ann').post('/reload', { why });
+    pair.server(lost).kill('SIGKILL');
+    await pair.server(lost).ended;
+    await rm(pair.storePath(lost), { recursive: true, maxRetries: 5 });
+    await pair.waitForState(survivor, 'STANDALONE');
+    expect((await pair.run('log --on', survivor, ['--orders'])).output).toContain(why);
+    pair.start(lost);
+    await pair.waitUntilProtected();
+  }
+  const { output } = await pair.run('report --on', active, ['--json']);
+  const { orders, history } = JSON.parse(output) as AvailabilityReport;
+  expect(orders).toMatchObject(reasons.map((why) => ({ fields: { why, by: 'ann' } })));
+  expect(history).toMatchObject({
+    takeovers: [passive, active].map((to) => ({ to, cause: 'failure' })),
+    interruptions: [{ next: passive }, { next: active }],
+    unknown: [],
+  });
+});

@@ -32,18 +32,18 @@ test('a failover has a part without an active server, and then the verdict of th
     started(2 * HOUR, 'primary'),
     verdict(3 * HOUR, 'secondary', 'PROTECTED'),
   ];
-  expect(timelineOf(events, { from: 0, to: 4 * HOUR })).toEqual([
+  expect(timelineOf({ events }, { from: 0, to: 4 * HOUR })).toEqual([
     { from: 0, to: HOUR, word: 'PROTECTED', active: 'primary' },
     { from: HOUR, to: HOUR + 3_100, word: 'DOWN', active: null },
     { from: HOUR + 3_100, to: 3 * HOUR, word: 'ALONE', active: 'secondary' },
     { from: 3 * HOUR, to: 4 * HOUR, word: 'PROTECTED', active: 'secondary' },
   ]);
-  expect(timelineOf(events, { from: 3.5 * HOUR, to: 4 * HOUR })).toHaveLength(1);
+  expect(timelineOf({ events }, { from: 3.5 * HOUR, to: 4 * HOUR })).toHaveLength(1);
 });
 
 test('a time that nobody can know is shown as such', () => {
   const events = [...began, started(2 * HOUR, 'primary'), state(2 * HOUR + 10, 'primary', 'ACTIVE')];
-  expect(timelineOf(events, { from: 0, to: 3 * HOUR }).map(({ word }) => word)).toEqual([
+  expect(timelineOf({ events }, { from: 0, to: 3 * HOUR }).map(({ word }) => word)).toEqual([
     'PROTECTED',
     'NO ANSWER',
     'DOWN',
@@ -53,7 +53,7 @@ test('a time that nobody can know is shown as such', () => {
 
 test("while a server is active, the other one's search for it is no outage", () => {
   const wordsOf = (...events: PairEvent[]): string[] =>
-    timelineOf(events, { from: 0, to: HOUR }).map(({ word }) => word);
+    timelineOf({ events }, { from: 0, to: HOUR }).map(({ word }) => word);
   // The events of a failed primary are missing.
   expect(wordsOf(verdict(-2_000, 'secondary', 'DOWN'), state(0, 'primary', 'ACTIVE'))).toEqual(['NO ANSWER']);
   expect(wordsOf(...began, verdict(60_000, 'secondary', 'DOWN'))).toEqual(['PROTECTED']);

@@ -1,6 +1,6 @@
 /** The data of the History page, as the API returns it. Source: src/server/api/history.ts. */
 import { expect, test } from 'vitest';
-import { observedStates, type PairEvent } from '../../../src/core/events/index.ts';
+import { type PairEvent } from '../../../src/core/events/index.ts';
 import { summariseHistory } from '../../../src/server/api/history.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
 
@@ -26,7 +26,7 @@ const events = [
 ];
 
 test('it counts, and lists what matters, the newest first', () => {
-  const found = summariseHistory(events, { from: 0, to: 2 * HOUR }, all);
+  const found = summariseHistory({ events }, { from: 0, to: 2 * HOUR }, all);
   expect(found.totals).toMatchObject({ downMs: 100, failovers: 0, switchovers: 1 });
   expect(found.events).toEqual([
     {
@@ -39,7 +39,7 @@ test('it counts, and lists what matters, the newest first', () => {
     { at: HOUR, type: 'interruption', server: null, word: null, text: 'No server was active for 0.1 s.' },
   ]);
   expect(
-    summariseHistory(events, { from: 0, to: 2 * HOUR }, { ...all, hasDetails: true }).events,
+    summariseHistory({ events }, { from: 0, to: 2 * HOUR }, { ...all, hasDetails: true }).events,
   ).toHaveLength(5);
 });
 
@@ -51,7 +51,7 @@ test('without the events of the server that failed, the other one still knows ho
     fields: { present, previous: '' },
   });
   const own = [sees(0, 'ACTIVE'), sees(HOUR, 'DEAD'), state(HOUR + 200, 'primary', 'STANDALONE')];
-  const both = [...own, ...observedStates(own, 'secondary')].sort((a, b) => a.at - b.at);
+  const both = { events: own, unreachable: ['secondary'] } as const;
   const { totals, parts } = summariseHistory(both, { from: 0, to: 2 * HOUR }, all);
   expect(totals).toMatchObject({ downMs: 200, failovers: 1 });
   expect(parts.map(({ active }) => active)).toEqual(['secondary', null, 'primary']);
@@ -65,7 +65,7 @@ test('while the other server is gone, the time in which this one restarted is un
     state(HOUR, 'primary', 'STOPPED'),
     { at: HOUR + 60_000, server: 'primary', type: 'peer', fields },
   ];
-  const both = [...own, ...observedStates(own, 'secondary')];
+  const both = { events: own, unreachable: ['secondary'] } as const;
   const { totals, parts, events: rows } = summariseHistory(both, { from: 0, to: 2 * HOUR }, all);
   expect(totals).toMatchObject({ downMs: 0, unknownMs: 60_000, failovers: 0, switchovers: 1 });
   expect(parts.map(({ word }) => word)).not.toContain('DOWN');
@@ -91,7 +91,7 @@ test('a verdict that both servers report is listed once', () => {
     verdict(12, 'secondary', 'DOWN'),
     verdict(20, 'primary', 'ALONE'),
   ];
-  const { events: rows } = summariseHistory([...events, ...told], { from: 0, to: 2 * HOUR }, all);
+  const { events: rows } = summariseHistory({ events: [...events, ...told] }, { from: 0, to: 2 * HOUR }, all);
   expect(rows.flatMap(({ word }) => word ?? [])).toEqual(['ALONE', 'DOWN']);
 });
 
@@ -105,14 +105,14 @@ test('the first verdict of a former standby is not listed again, but the first o
   const fields = { what: 'started', version: '', why: '' };
   const started: PairEvent = { at: HOUR, server: 'primary', type: 'server', fields };
   const told = [first(10, 'primary'), first(12, 'secondary'), started, first(HOUR + 10, 'primary')];
-  const { events: rows } = summariseHistory(told, { from: 0, to: 2 * HOUR }, all);
+  const { events: rows } = summariseHistory({ events: told }, { from: 0, to: 2 * HOUR }, all);
   expect(rows.filter(({ word }) => word !== null).map(({ at }) => at)).toEqual([HOUR + 10, 10]);
 });
 
 test('a search finds any text, and no answer is longer than a page', () => {
   const many = [...events, ...Array.from({ length: 500 }, (_, n) => ordered(HOUR + 200 + n, `order ${n}`))];
   const period = { from: 0, to: 2 * HOUR };
-  expect(summariseHistory(many, period, all).events).toHaveLength(100);
-  expect(summariseHistory(many, period, { ...all, search: 'DAY shift' }).events).toHaveLength(1);
-  expect(summariseHistory([], period, all)).toMatchObject({ totals: null, events: [], parts: [] });
+  expect(summariseHistory({ events: many }, period, all).events).toHaveLength(100);
+  expect(summariseHistory({ events: many }, period, { ...all, search: 'DAY shift' }).events).toHaveLength(1);
+  expect(summariseHistory({ events: [] }, period, all)).toMatchObject({ totals: null, events: [], parts: [] });
 });

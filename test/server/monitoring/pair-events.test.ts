@@ -26,7 +26,7 @@ test('ten pages that ask after the same event share an answer; the next one has 
     },
   });
   const answers = await Promise.all(Array.from({ length: 10 }, () => events.latest()));
-  expect(new Set(answers)).toEqual(new Set([{ events: [...own, ...others], missing: null }]));
+  expect(new Set(answers)).toEqual(new Set([{ events: [...own, ...others], unreachable: [], missing: null }]));
   expect([reads, asked]).toEqual([1, 1]);
   own.push(event(3, 'primary'));
   expect((await events.latest()).events.map(({ at }) => at)).toEqual([1, 2, 3]);
@@ -41,7 +41,7 @@ test('without the other server the answer says what is missing, and the next pag
   const events = new PairEvents({ server: 'primary', own: async () => Buffer.from(''), other });
   expect((await events.latest()).missing).toContain('The secondary is not responding');
   isThere = true;
-  expect(await events.latest()).toEqual({ events: [event(2, 'secondary')], missing: null });
+  expect(await events.latest()).toEqual({ events: [event(2, 'secondary')], unreachable: [], missing: null });
 });
 
 test('the events of the other server stay when it fails', async () => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { TakeoverTimer } from '../../../src/server/monitoring/takeover-timer.ts';
 
 const newWatch = (): TakeoverTimer =>
-  new TakeoverTimer({ server: 'secondary', events: async () => [], emit: () => undefined });
+  new TakeoverTimer({ server: 'secondary', events: async () => ({ events: [] }), emit: () => undefined });
 
 const standby = {
   state: 'PASSIVE',

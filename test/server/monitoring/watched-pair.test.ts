@@ -33,7 +33,7 @@ async function watched(lock: LockKind) {
     chronicle.emit({ type: 'server', fields: { what: 'started', version: '', why: '' } });
     const takeovers = new TakeoverTimer({
       server,
-      events: async () => events(),
+      events: async () => ({ events: events() }),
       emit: (event, at) => void chronicle.emit(event, at),
     });
     const onStatus = (now: ReportedStatus): void => {
@@ -62,7 +62,7 @@ async function watched(lock: LockKind) {
   await reaches('ACTIVE/PASSIVE');
 
   const causesIn = (some: readonly PairEvent[]): string[] =>
-    (historyOf(some, { from: 0, to: Infinity })?.takeovers ?? []).map(({ cause }) => cause);
+    (historyOf({ events: some }, { from: 0, to: Infinity })?.takeovers ?? []).map(({ cause }) => cause);
   const expectCauses = (...causes: string[]): void => {
     expect(events().flatMap((event) => (event.type === 'takeover' ? event.fields.cause : []))).toEqual(
       causes,

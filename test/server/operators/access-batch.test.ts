@@ -148,5 +148,5 @@ test('however many orders come, the log still knows who serves', async () => {
     [2_000, 'state'],
   ]);
   expect(events.length).toBeLessThan(16_000);
-  expect(historyOf(events, { from: 0, to: 40_000 })).toMatchObject({ from: 2_000, interruptions: [] });
+  expect(historyOf({ events }, { from: 0, to: 40_000 })).toMatchObject({ from: 2_000, interruptions: [] });
 });
