@@ -55,7 +55,11 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
   /**
    * Returns null if the server is not responding. Rejects with `AdminError` if it has no event log or can't read it.
    */
-  async events(bytesMax = Infinity, timeoutMs = QUICK_MS_MAX, withCopies = false): Promise<PairEvent[] | null> {
+  async events(
+    bytesMax = Infinity,
+    timeoutMs = QUICK_MS_MAX,
+    withCopies = false,
+  ): Promise<PairEvent[] | null> {
     const path = `/events${queryText({ bytes: bytesMax === Infinity ? null : bytesMax, copies: withCopies ? 'yes' : null })}`;
     const result = await this.#transport
       .exchange({ method: 'GET', path, timeoutMs }, '')

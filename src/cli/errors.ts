@@ -58,6 +58,13 @@ export const cliErrors = {
   LS_CLI_FILE: (file: string, why: string) => `can't write ${file}: ${why}`,
   LS_CLI_FILE_THERE: (file: string) =>
     `${file} was not written, because a file with that name exists and does not come from this command. Choose another name, or move the file`,
+  LS_CLI_BACKUP_READ: (file: string, why: string) =>
+    `no backup was made, because ${file} can't be added to it: ${why}. --with-profiles must run as a user who can read all files of the pair, for example root`,
+  LS_CLI_BACKUP_ONE: (server: string, file: string) =>
+    `The ${server} can't be rebuilt from this backup, because ${file} is missing or has errors. Copy it to this machine and run lockstep profiles check, or also make such a backup on the ${server}. [LS_CLI_BACKUP_ONE]`,
+  LS_CLI_BACKUP_MISSING: (server: string, files: readonly string[]) =>
+    `The ${server} needs files that this machine does not have: ${files.join(', ')}. Save them separately, or also make such a backup on the machine that has them. [LS_CLI_BACKUP_MISSING]`,
+  LS_CLI_REBUILD: (why: string) => `nothing was changed: ${why}`,
   LS_CLI_RUNS: (server: string) =>
     `nothing was changed, because the ${server} is running. Stop both servers first: lockstep stop primary, lockstep stop secondary`,
   LS_CLI_OWNER: (home: string) =>

@@ -2,15 +2,14 @@
  * Restores a backup as a server's store. The new store has its own id, so no record names it, and the server can't
  * become active until an operator forces it. Source: PROTOCOL.md §2 Claim, Force; §6.
  */
-import { constants, createReadStream } from 'node:fs';
-import { access } from 'node:fs/promises';
-import { errorText, type Log } from '../base/index.ts';
+import type { Log } from '../base/index.ts';
 import { covers, FORMATS } from '../core/pair/index.ts';
 import type { JournalOptions } from '../io/journal/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { SystemRandom } from '../io/system/index.ts';
-import { readArchive, type BackupHead } from './archive.ts';
+import { checkBackup, readArchive, type BackupHead } from './archive.ts';
 import { RescueError, rescueErrors } from './errors.ts';
+import { writeRestoreNote } from './restore-note.ts';
 
 export type RestoreRequest = Readonly<{
   file: string;
@@ -36,11 +35,8 @@ export async function restoreBackup({
   program,
   log,
 }: RestoreRequest): Promise<BackupHead & Readonly<{ isKept: boolean }>> {
-  await access(file, constants.R_OK).catch((error: unknown) => {
-    throw new RescueError('LS_BACKUP_FILE', rescueErrors.LS_BACKUP_FILE(file, errorText(error)));
-  });
   // Check the whole backup before changing anything.
-  const head = await readArchive(file, createReadStream(file), () => Promise.resolve());
+  const head = await checkBackup(file);
   if (!covers(FORMATS.knows, head.uses))
     throw new RescueError('LS_BACKUP_NEWER', rescueErrors.LS_BACKUP_NEWER(file, head.program));
   const root = openStoreRoot(path, {
@@ -57,9 +53,14 @@ export async function restoreBackup({
     const next = await root.begin(head.origin, head.pairId);
     try {
       if (!covers(next.uses, head.uses)) await next.saveUses(head.uses);
-      await readArchive(file, createReadStream(file), (chunk) => next.state.install(chunk));
+      await readArchive(file, (chunk) => next.state.install(chunk));
       await next.state.finishInstall(head.origin.last.seq);
       await next.saveIdentity({ ...next.identity, isComplete: true, recordSeen: null });
+      await writeRestoreNote(path, {
+        storeId: next.identity.storeId,
+        backupAt: head.at,
+        seq: head.origin.last.seq,
+      });
     } catch (failure) {
       await root.abandon(next);
       throw failure;

@@ -34,6 +34,7 @@ import type { ListenerSet } from './clients/listeners.ts';
 import { openDoctor, PauseMonitor, whyNoResets } from './doctor/index.ts';
 import { StatusCollector } from './monitoring/status-collector.ts';
 import { PairEvents } from './monitoring/pair-events.ts';
+import { PendingRestore } from './monitoring/pending-restore.ts';
 import { DropMonitor } from './monitoring/drop-monitor.ts';
 import { queueReportsOf } from './api/declared-queues.ts';
 import { DeclaredQueueMonitor } from './monitoring/declared-queue-monitor.ts';
@@ -97,9 +98,9 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     server: profile.server,
     clock,
     onRecorded: (event) => {
- eventFile.add(event);
- eventReplication.add(event);
-},
+      eventFile.add(event);
+      eventReplication.add(event);
+    },
     onEvent: (event) => {
       late.server?.triggers.onEvent(event);
       late.server?.statusFeed.onEvent(event);
@@ -233,6 +234,12 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     settings,
     status: new StatusCollector({
       ...{ profile, pair, replication, clock, log },
+      restore: new PendingRestore({
+        server: profile.server,
+        root: profile.store.path,
+        store: replication.replica.view(),
+        log,
+      }),
       onStatus: (status) => {
         // Updates the role first, because the server that is active now reports everything from here on.
         triggers.updateRole(reportingRole(pair, status));
@@ -261,7 +268,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     userRemoval: new UserRemoval({ broker, connections, options: profile.access, clock }),
     events: new PairEvents({
       server: profile.server,
-      own: async (bytesMax) => withCopies({ pairLog }, await latestEvents({ profile, recorder, pair }, bytesMax), bytesMax),
+      own: async (bytesMax) =>
+        withCopies({ pairLog }, await latestEvents({ profile, recorder, pair }, bytesMax), bytesMax),
       other: (bytesMax) => other.events(bytesMax),
     }),
     isStartedAgain: isStartedAgain(),

@@ -119,3 +119,10 @@ export const accessApiErrors = {
   LS_OPERATOR_UNKNOWN: (name: string) => `there is no operator ${name}`,
   LS_ACCESS_CHANGE: (why: string) => `the change was refused: ${why}`,
 } as const;
+
+export const restoreErrors = {
+  LS_RESTORE_WAITS: (backup: string, todo: string) =>
+    `This store was restored from the backup of ${backup}, and the restore is not finished. ${todo}`,
+  LS_RESTORE_UNDONE: (backup: string, other: string) =>
+    `The restore of the backup of ${backup} is undone: the ${other} is active with its own data, which this server now copies. To restore the backup, stop both servers, run lockstep restore again, and keep the ${other} stopped until this server is active`,
+} as const;

@@ -20,7 +20,7 @@ export function refuseExisting(paths: readonly string[], { directory }: PairDire
 
 /** Writes all files or none: if one fails, those already written are deleted. */
 export async function writeNewFiles(
-  files: readonly PlannedFile[],
+  files: readonly (Omit<PlannedFile, 'text'> & Readonly<{ text: string | Uint8Array }>)[],
   directories: PairDirectories,
 ): Promise<void> {
   refuseExisting(

@@ -125,10 +125,27 @@ test('a backup is taken from the server that stands by; both servers begin again
     /kept\/before {2}'a mistake'/,
   );
 
+  const advice = async (): Promise<string> =>
+    (await pair.run('status', active, ['--short'])).output.replace(/^.*Do now: /s, '').replaceAll('\n', ' ');
+  expect(await advice()).toMatch(
+    `Finish the restore. Start only the ${active}, and run lockstep force-active`,
+  );
   pair.start(active);
+  await pair.server(active).line(/LS_RESTORE_WAITS/);
   await pair.server(active).line(/does not serve/);
+  expect(await advice()).toMatch(`Keep the ${passive} stopped, and run lockstep force-active ${active}`);
+  // The other server stopped first, so it can't become active either.
+  pair.start(passive);
+  await pair.server(active).line(/Server switched to WAITING \(from DEAD/);
+  expect(await advice()).toMatch(
+    `Finish the restore. Stop the ${passive}, and run lockstep force-active ${active}`,
+  );
+  pair.server(passive).kill('SIGTERM');
+  await pair.server(passive).ended;
   const forced = await pair.run('force-active', active, ['--why', 'a mistake'], `${passive} is off\n`);
   expect(forced, pair.transcript()).toMatchObject({ code: 0 });
+  expect(forced.output).toContain('This finishes the restore');
+  expect(await advice()).toMatch(`Start the ${passive}`);
   pair.start(passive);
   expect(await pair.waitUntilProtected()).toEqual({ active, passive });
   expect(pair.server(active).lines.join('\n')).toMatch(/The peer gets a full synchronisation/);

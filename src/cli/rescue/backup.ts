@@ -1,13 +1,13 @@
 /** Writes a consistent copy of the pair's data to one file, without interrupting clients. */
 import { open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { createReadStream } from 'node:fs';
 import type { Command } from 'commander';
 import { AdminError, isServing } from '../../admin/index.ts';
 import { writeWithIncrementalSync } from '../../io/system/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { BACKUP_START, readArchive } from '../../rescue/index.ts';
+import { BACKUP_START, readMachineFiles, withMachineFiles, type MachineFiles } from '../../rescue/index.ts';
 import { bytesText, dateText, minuteText, otherServer, type ServerName } from '../../base/index.ts';
+import { collectMachineFiles } from './collect-files.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
@@ -19,30 +19,47 @@ import {
   type ServerClient,
 } from '../target-options.ts';
 
-type BackupOptions = TargetOptions & Readonly<{ on: ServerName; output?: string }>;
+const WITHOUT_PROFILES = 'It has no profiles or certificates. To add them, use --with-profiles.';
+
+type BackupOptions = TargetOptions & Readonly<{ on: ServerName; output?: string; withProfiles: boolean }>;
 
 export function addBackupCommand(program: Command): void {
-  ownServerCommand(program, 'backup', 'back up the whole pair to one file, without interrupting clients')
+  ownServerCommand(
+    program,
+    'backup',
+    'back up messages, users and rules to one file, without interrupting clients',
+  )
     .option('--output <file>', 'backup file; default: <pair>-<time>.backup in this directory')
+    .option(
+      '--with-profiles',
+      'add the profiles, certificates and event log, for `lockstep rebuild`; the file then contains secrets',
+      false,
+    )
     .action(async (options: BackupOptions) => {
       const profile = await profileOf(options.on, options, 'look');
       const file = options.output ?? `${profile.pair.name}-${compactTime(Date.now())}.backup`;
       // The file gets its name only when it is complete.
       const temporary = `${file}.new`;
       for (const path of [file, temporary]) await refuseForeign(path, BACKUP_START);
+      const machines = options.withProfiles ? await collectMachineFiles(profile, options) : null;
       const { server, client } = await backupSource(profile);
       try {
         const bytes = await client.backup();
         // A new file gets the right permissions.
         await rm(temporary, { force: true });
-        await writeWithIncrementalSync(temporary, bytes);
-        const { origin } = await readArchive(temporary, createReadStream(temporary), () => Promise.resolve());
+        await writeWithIncrementalSync(
+          temporary,
+          machines === null ? bytes : withMachineFiles(bytes, machines.files),
+        );
+        const { origin } = (await readMachineFiles(temporary)).head;
         await rename(temporary, file);
         await syncDirectory(dirname(file));
         const { size } = await stat(file);
         console.log(
           `${file}: ${bytesText(size)}, as of ${dateText(Date.now())} (entry ${origin.last.seq}), from the ${server}. It contains all messages, users and rules, so protect it like the servers.`,
         );
+        console.log(machines === null ? WITHOUT_PROFILES : secretsText(machines.files));
+        for (const note of machines?.notes ?? []) console.error(note);
       } catch (failure) {
         await rm(temporary, { force: true });
         if (!(failure instanceof Error) || failure instanceof AdminError || !('errno' in failure))
@@ -50,6 +67,14 @@ export function addBackupCommand(program: Command): void {
         throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(file, failure.message), exitCode('refused'));
       }
     });
+}
+
+function secretsText({ machines }: MachineFiles): string {
+  const paths = Object.values(machines).flatMap(({ files }) => files.map(({ path }) => `  ${path}`));
+  return [
+    "It contains secrets, unencrypted: the pair's secret, and the keys and passwords in these files. Anyone who can read it can control the pair.",
+    ...[...new Set(paths)].sort(),
+  ].join('\n');
 }
 
 /** Prefers the standby, which has no clients. A server that is still catching up does not have everything. */

@@ -49,6 +49,8 @@ export function addForceActiveCommand(program: Command): void {
       const report = await own.post('/force-active', { by: currentOperator(), why: options.why });
       if (report.kind === 'done') {
         console.log(`${report.nowServing} is now active (forced, epoch ${report.epoch})`);
+        if (mine.restoredBackupAt !== undefined)
+          console.log(`The backup is restored. Now start the ${other}.`);
         console.log(
           `If the ${other} comes back, it sets aside what is missing here. To see it, run lockstep salvage list on its machine.`,
         );

@@ -8,8 +8,13 @@ import { countText, countWithNoun, dateText, otherServer, type ServerName } from
 
 /** `inSyncUntil`: time until which both servers were in sync (ms since 1970); null if unknown. */
 export function forceScreen(loss: ForceLoss, inSyncUntil: number | null): string {
-  const { server, own, other, entries, wasAlone } = loss;
+  const { server, own, other, entries, wasAlone, restoredBackupAt } = loss;
   const them = otherServer(server);
+  if (restoredBackupAt !== undefined)
+    return [
+      `This finishes the restore: the pair continues with the backup of ${dateText(restoredBackupAt)}.`,
+      "Everything that has happened since then will be missing. This can't be undone.",
+    ].join('\n');
   const row = (name: ServerName, has: string, more: string): string =>
     `  ${name.padEnd(9)}  ${has.padEnd(22)}  ${more}`.trimEnd();
   return [

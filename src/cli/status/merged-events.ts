@@ -9,10 +9,11 @@ import { mergeEvents, parseEvents, type RecordedEvents } from '../../core/events
 import { readEventFile, readPairLog, textOfLines } from '../../io/events/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
-export type MergedEvents = Required<RecordedEvents> & Readonly<{
-  /** A sentence for each server whose events can't be read. */
-  missing: readonly string[];
-}>;
+export type MergedEvents = Required<RecordedEvents> &
+  Readonly<{
+    /** A sentence for each server whose events can't be read. */
+    missing: readonly string[];
+  }>;
 
 /** Limits for each server: the latest bytes to read, and the timeout. */
 type Bounds = Readonly<{ bytesMax?: number; timeoutMs?: number }>;
@@ -47,13 +48,25 @@ async function eventsOf(
     if (events !== null) return { events, unreachable: [], missing: [] };
   } catch (error) {
     if (!(error instanceof AdminError)) throw error;
-    return { events: [], unreachable: [server], missing: [`can't get the events of the ${server}: ${error.message}`] };
+    return {
+      events: [],
+      unreachable: [server],
+      missing: [`can't get the events of the ${server}: ${error.message}`],
+    };
   }
   try {
     const { path } = (await profile()).store;
     // Both profiles may name the same directory, each on its own machine.
-    if (parseEvents((await readEventFile(path, bytesMax)).toString('utf8')).some((event) => event.server === server))
-      return { events: parseEvents(textOfLines((await readPairLog(path)).lines(bytesMax))), unreachable: [], missing: [] };
+    if (
+      parseEvents((await readEventFile(path, bytesMax)).toString('utf8')).some(
+        (event) => event.server === server,
+      )
+    )
+      return {
+        events: parseEvents(textOfLines((await readPairLog(path)).lines(bytesMax))),
+        unreachable: [],
+        missing: [],
+      };
   } catch {
     // The events are not on this machine, or this user has no permission to read them.
   }

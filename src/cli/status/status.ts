@@ -20,6 +20,7 @@ import { lockLocation, installPaths, witnessAddress, type Profile } from '../../
 import { remoteClients, type RemoteOptions } from './remote.ts';
 import { exitCode, type ExitReason } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
+import { readRestoreNote } from '../../rescue/index.ts';
 import { readMergedEvents } from './merged-events.ts';
 import { NAGIOS_UNKNOWN, nagiosLine, nagiosText } from './nagios-line.ts';
 import { summaryScreen } from './summary-screen.ts';
@@ -125,10 +126,22 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
     site: lockLocation(lock),
     events: missing.length === 2 ? null : events,
     now: Date.now(),
+    restored:
+      pair.primary === null || pair.secondary === null ? await restoredHere(profile, options) : undefined,
   });
   const others =
     length > 1 ? `\nThis machine has ${length} pairs. To see all of them, run lockstep pairs.` : '';
   return { text: `${withOwnInstanceHints(text)}${others}`, code: exitCode(exitReasonOf(pair)) };
+}
+
+/** Returns the server whose store on this machine was restored, and has not been active since. */
+async function restoredHere(
+  { server, store }: Profile,
+  options: TargetOptions,
+): Promise<ServerName | undefined> {
+  if (readRestoreNote(store.path) !== null) return server;
+  const other = await profileOf(otherServer(server), { ...options, set: [] }, 'look').catch(() => null);
+  return other !== null && readRestoreNote(other.store.path) !== null ? other.server : undefined;
 }
 
 const UNSET = `NOT SET UP   This machine does not belong to a pair yet, and no server is running.

@@ -5,7 +5,7 @@
 import type { ServerStatus } from '../../admin/index.ts';
 import { countWithNoun, otherServer, pluralText, timeOfDay, type ServerName } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
-import { adviceFor, obstacleOf, pairVerdict } from '../../core/verdict/index.ts';
+import { adviceFor, obstacleOf, pairVerdict, restoreAdvice } from '../../core/verdict/index.ts';
 import { describeEvent, withoutRepeatedVerdicts, type PairEvent } from '../../core/events/index.ts';
 import type { PairStatus } from './status-screen.ts';
 import { queuesText } from '../queues/queue.ts';
@@ -20,18 +20,39 @@ export type SummaryScreenInput = Readonly<{
   /** Events of both servers in order of time; null if they can't be read. */
   events: readonly PairEvent[] | null;
   now: number;
+  /** The server whose store on this machine was restored, and has not been active since. */
+  restored?: ServerName | undefined;
 }>;
 
 const DAY_MS = 86_400_000;
 const EVENTS_MAX = 6;
 
-export function summaryScreen({ pair, pairName, hosts, site, events, now }: SummaryScreenInput): string {
+export function summaryScreen({
+  pair,
+  pairName,
+  hosts,
+  site,
+  events,
+  now,
+  restored,
+}: SummaryScreenInput): string {
   const found = pairVerdict(pair);
   // The server with another secret may be active.
   const isHidden = pair.stranger !== undefined && found.word === 'DOWN';
   const { word, means, why, todo } = isHidden ? pairVerdict({ primary: null, secondary: null }) : found;
   const isProtected = word === 'PROTECTED';
-  const advice = adviceFor({ ...pair, verdict: { word, todo }, now, forced: forcedIn(events ?? [], now) });
+  // The restored server can't report this itself while it is stopped.
+  const isToStart =
+    restored !== undefined && pair[restored] === null && (word === 'NO ANSWER' || word === 'DOWN');
+  const next = isToStart
+    ? restoreAdvice(restored, word === 'DOWN' ? 'stop the other and start' : 'start')
+    : todo;
+  const advice = adviceFor({
+    ...pair,
+    verdict: { word, todo: next },
+    now,
+    forced: forcedIn(events ?? [], now),
+  });
   return [
     `${word}   ${pairName}   ${dayText(now)} ${timeOfDay(now)}`,
     ...wrapLines(means),

@@ -440,7 +440,10 @@ export const eventTypes = {
     {
       what: choice('started, stopping or ended.', 'started', ['started', 'stopping', 'ended']),
       version: text('Its release.', '1.2.3'),
-      why: text('Why it is stopping. Empty at a start, except for the first one on a machine.', 'SIGTERM received'),
+      why: text(
+        'Why it is stopping. Empty at a start, except for the first one on a machine.',
+        'SIGTERM received',
+      ),
     },
     ({ what, version, why }) =>
       what === 'ended'

@@ -24,10 +24,4 @@ export { NEW_EVENT_LOG, type RecordedEvents } from './missing-events.ts';
 export { PairLog } from './pair-log.ts';
 export { totalDuration, type TimeRange } from './ranges.ts';
 export { timelineOf } from './timeline.ts';
-export {
-  historyOf,
-  takeoverKind,
-  lastTakeoverCause,
-  switchoverReason,
-  type PairHistory,
-} from './history.ts';
+export { historyOf, takeoverKind, lastTakeoverCause, switchoverReason, type PairHistory } from './history.ts';

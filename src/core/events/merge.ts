@@ -3,7 +3,9 @@ import type { PairEvent } from './event.ts';
 
 /** Returns each event once, sorted by time. */
 export const mergeEvents = (...logs: readonly (readonly PairEvent[])[]): PairEvent[] =>
-  [...new Map(logs.flat().map((event) => [JSON.stringify(event), event])).values()].sort((a, b) => a.at - b.at);
+  [...new Map(logs.flat().map((event) => [JSON.stringify(event), event])).values()].sort(
+    (a, b) => a.at - b.at,
+  );
 
 /** Keeps the first of several equal verdicts in a row. `events`: sorted by time. */
 export function withoutRepeatedVerdicts(events: readonly PairEvent[]): readonly PairEvent[] {

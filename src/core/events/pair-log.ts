@@ -27,7 +27,7 @@ export type LogDigests = Readonly<Record<string, number>>;
 
 export class PairLog {
   readonly #sizeMax: number;
-  #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, Entry>();
   #sizes = { primary: 0, secondary: 0 };
   #digests: Record<string, number> = {};
 
@@ -52,7 +52,9 @@ export class PairLog {
   trim(): boolean {
     if (SERVERS.every((server) => this.#sizes[server] <= this.#sizeMax * (1 + SLACK))) return false;
     const kept = this.#latest(this.#sizeMax);
-    [this.#entries, this.#sizes, this.#digests] = [new Map(), { primary: 0, secondary: 0 }, {}];
+    this.#entries.clear();
+    this.#sizes = { primary: 0, secondary: 0 };
+    this.#digests = {};
     for (const entry of kept) this.#insert(entry);
     return true;
   }

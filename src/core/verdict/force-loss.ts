@@ -26,6 +26,8 @@ export type ForceLoss = Readonly<{
   entries: number;
   /** The other server may have acknowledged messages without this one. */
   wasAlone: boolean;
+  /** The time of the backup from which this store was restored; absent if it was not. */
+  restoredBackupAt?: number | undefined;
 }>;
 
 /** `peer`: the current status of the other server; null if it is not responding. */
@@ -35,6 +37,7 @@ export function forceLoss(own: ReportedStatus, peer: ReportedStatus | null): For
     server: own.server,
     own: own.stamp,
     other,
+    restoredBackupAt: own.restoredBackupAt,
     entries:
       other !== null && isNewer(other.stamp, own.stamp) ? Math.max(0, other.stamp.seq - own.stamp.seq) : 0,
     wasAlone: !own.isNamed || (other !== null && isNewer(other.stamp, own.stamp)),

@@ -11,7 +11,7 @@ export {
   forwardText,
   type ForwardReport,
 } from './forward-report.ts';
-export { obstacleOf } from './obstacle.ts';
+export { obstacleOf, restoreAdvice } from './obstacle.ts';
 export { outageOf } from './outage.ts';
 export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdict.ts';
 export { profileProblems, type ProfileReport } from './profile-report.ts';

@@ -2,13 +2,39 @@
  * Explains what prevents a server from becoming active, and what to do about it. Every text about this uses
  * the same answer. Source: PROTOCOL.md §2 Claim.
  */
-import { otherServer, pluralText } from '../../base/index.ts';
+import { dateText, otherServer, pluralText, type ServerName } from '../../base/index.ts';
 import { isNewer, lockLabels } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 
 export type Obstacle = Readonly<{ why: string; todo: string }>;
 
+/** Returns the remaining steps of a restore to `server`, from `next` on. */
+export function restoreAdvice(
+  server: ServerName,
+  next: 'start' | 'stop the other and start' | 'stop the other' | 'force',
+): string {
+  const other = otherServer(server);
+  const first = {
+    start: `Start only the ${server}, and run`,
+    'stop the other and start': `Stop the ${other}, start the ${server}, and run`,
+    'stop the other': `Stop the ${other}, and run`,
+    force: `Keep the ${other} stopped, and run`,
+  }[next];
+  return `Finish the restore. ${first} lockstep force-active ${server} --why restore. Start the ${other} only after that, or the pair may continue with its data instead of the backup.`;
+}
+
 export function obstacleOf(own: ReportedStatus): Obstacle {
+  const found = claimObstacleOf(own);
+  if (own.restoredBackupAt === undefined) return found;
+  const why = `its store was restored from the backup of ${dateText(own.restoredBackupAt)}`;
+  const todo = restoreAdvice(own.server, own.peer.state === 'DEAD' ? 'force' : 'stop the other');
+  // Forcing needs the lock.
+  return own.share.isReachable
+    ? { why, todo }
+    : { why: `${why}, and ${found.why}`, todo: `${found.todo} ${todo}` };
+}
+
+function claimObstacleOf(own: ReportedStatus): Obstacle {
   const other = otherServer(own.server);
   if (own.state === 'STOPPED') return { why: 'stopped', todo: `Start the ${own.server}.` };
   if (own.state === 'PASSIVE_SYNC')

@@ -185,6 +185,7 @@ function downVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVerd
     server: one.server,
     ...obstacleOf(one),
   }));
+  const restored = [own, peer].find((one) => one?.restoredBackupAt !== undefined) ?? undefined;
   const peerText =
     own.peer.isStopped === true ? 'stopped' : own.peer.state === 'DEAD' ? 'not responding' : 'running';
   const absent = peer === null ? [`${name}: ${peerText}`] : [];
@@ -192,7 +193,11 @@ function downVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVerd
     word: 'DOWN',
     means,
     why: [...obstacles.map(({ server, why }) => `${server}: ${why}`), ...absent].join('. '),
-    todo: distinct(obstacles.map(({ todo }) => todo)).join(' '),
+    // The advice for the other server would undo a restore.
+    todo:
+      restored === undefined
+        ? distinct(obstacles.map(({ todo }) => todo)).join(' ')
+        : obstacleOf(restored).todo,
   };
 }
 

@@ -56,6 +56,11 @@ export type ReportedStatus = Readonly<{
    * and the record does not name it alone yet (rule Shrink). Absent in older releases.
    */
   isHoldingBack?: boolean;
+  /**
+   * The time of the backup from which this store was restored, until the server is active or follows the other one.
+   * Absent otherwise, and in older releases.
+   */
+  restoredBackupAt?: number;
   /** The epoch of the claim that this server has made or follows; 0 before the first. */
   epoch: number;
   /** The servers whose stores the record names, as last read or written. */

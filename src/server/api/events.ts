@@ -8,7 +8,10 @@ import { endpoint } from './admin-endpoint.ts';
 export const eventsEndpoint = endpoint({
   role: 'look',
   meaning: 'Returns the event log of this server, with a JSON object per line.',
-  query: { bytes: 'only this many bytes from the end', copies: 'yes: include its copies of the events of the other server, and of replaced machines' },
+  query: {
+    bytes: 'only this many bytes from the end',
+    copies: 'yes: include its copies of the events of the other server, and of replaced machines',
+  },
   responseSchema: 'application/x-ndjson',
   handle: async (server, _, { query }) => {
     const bytes = Number(query.get('bytes'));

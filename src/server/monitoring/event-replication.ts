@@ -99,7 +99,8 @@ export class EventReplication {
   }
 
   #sendAfter(session: Session, ms: number): void {
-    if (!session.isSending) session.cancelTimer ??= this.#deps.clock.after(ms, () => void this.#send(session));
+    if (!session.isSending)
+      session.cancelTimer ??= this.#deps.clock.after(ms, () => void this.#send(session));
   }
 
   async #send(session: Session): Promise<void> {
@@ -132,5 +133,10 @@ export class EventReplication {
 
 function takeNewest(lines: string[]): string[] {
   let size = 0;
-  return lines.splice(Math.max(0, lines.findLastIndex(({ length }) => (size += length) > REQUEST_SIZE_MAX)));
+  return lines.splice(
+    Math.max(
+      0,
+      lines.findLastIndex(({ length }) => (size += length) > REQUEST_SIZE_MAX),
+    ),
+  );
 }

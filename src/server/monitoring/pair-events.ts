@@ -46,7 +46,9 @@ export class PairEvents {
       }),
     ]);
     this.#others = others ?? this.#others;
-    const isStopped = own.filter((event) => event.server === server).findLast((event) => event.type === 'peer')?.fields.previous === 'STOPPED';
+    const isStopped =
+      own.filter((event) => event.server === server).findLast((event) => event.type === 'peer')?.fields
+        .previous === 'STOPPED';
     const why = isStopped ? 'was stopped' : 'is not responding';
     return {
       events: mergeEvents(own, this.#others),

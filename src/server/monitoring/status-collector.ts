@@ -5,6 +5,7 @@ import { dependsOn, verdict, type ReportedStatus } from '../../core/verdict/inde
 import { lockLocation, type Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import type { SysPairView } from '../../runtime/sys/index.ts';
+import type { PendingRestore } from './pending-restore.ts';
 import { RiskLogger } from './risk-logger.ts';
 import { PartitionDetector } from './partition-detector.ts';
 
@@ -13,6 +14,7 @@ export type StatusCollectorDeps = Pick<ServerCore, 'pair' | 'replication'> &
     profile: Profile;
     clock: Clock;
     log: Log;
+    restore?: Pick<PendingRestore, 'backupAt' | 'update'>;
     /** Called after each step of the pair. */
     onStatus: (status: ReportedStatus) => void;
   }>;
@@ -39,6 +41,7 @@ export class StatusCollector {
     const { pair, clock, onStatus } = this.#deps;
     if (pair.peerState !== this.#peer.state) this.#peer = { state: pair.peerState, since: clock.wall() };
     this.#activeSince = serves(pair.state) ? (this.#activeSince ?? pair.since) : null;
+    this.#deps.restore?.update(pair.state);
     const status = this.current();
     this.#riskLogger.update(verdict(status, null));
     onStatus(status);
@@ -84,6 +87,7 @@ export class StatusCollector {
     };
     const isNamed = record?.inSync[server] === store.storeId || pair.arbitration.isLetIn;
     const { mark } = pair.arbitration;
+    const restoredBackupAt = this.#deps.restore?.backupAt ?? null;
     return {
       server,
       state,
@@ -99,6 +103,7 @@ export class StatusCollector {
         isPeers: this.#partitionDetector.isPeerActive({ server, state, isNamed, peer }, mark, clock.now()),
       },
       isHoldingBack: pair.isHoldingBack,
+      ...(restoredBackupAt === null ? {} : { restoredBackupAt }),
       epoch: pair.context.claim?.epoch ?? record?.epoch ?? 0,
       inSync: record === null ? [] : SERVERS.filter((name) => record.inSync[name] !== undefined),
       isNamed,

@@ -1,6 +1,11 @@
 /** Reports from the event log contain only what the servers have recorded. */
 import { expect, test } from 'vitest';
-import { historyOf as historyOfRecorded, totalDuration, type PairEvent, type TimeRange } from '../../../src/core/events/index.ts';
+import {
+  historyOf as historyOfRecorded,
+  totalDuration,
+  type PairEvent,
+  type TimeRange,
+} from '../../../src/core/events/index.ts';
 
 const HOUR = 3_600_000;
 const historyOf = (events: readonly PairEvent[], period: TimeRange) => historyOfRecorded({ events }, period);

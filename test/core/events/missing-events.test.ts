@@ -66,7 +66,13 @@ test.for([
 });
 
 test('a server whose old events were dropped has served while the other one saw it active', () => {
-  const whole = logOf('primary', [0, 'started'], [0, 'PASSIVE'], [HOUR + 50, 'ACTIVE'], [5 * HOUR, 'WAITING']);
+  const whole = logOf(
+    'primary',
+    [0, 'started'],
+    [0, 'PASSIVE'],
+    [HOUR + 50, 'ACTIVE'],
+    [5 * HOUR, 'WAITING'],
+  );
   const kept = whole.filter(({ at, type }) => type === 'server' || at === 5 * HOUR);
   expect(summary([survivor, kept])).toEqual(summary([survivor, whole]));
 });

@@ -114,5 +114,9 @@ test('a search finds any text, and no answer is longer than a page', () => {
   const period = { from: 0, to: 2 * HOUR };
   expect(summariseHistory({ events: many }, period, all).events).toHaveLength(100);
   expect(summariseHistory({ events: many }, period, { ...all, search: 'DAY shift' }).events).toHaveLength(1);
-  expect(summariseHistory({ events: [] }, period, all)).toMatchObject({ totals: null, events: [], parts: [] });
+  expect(summariseHistory({ events: [] }, period, all)).toMatchObject({
+    totals: null,
+    events: [],
+    parts: [],
+  });
 });

@@ -62,7 +62,12 @@ async function connect(a: Machine, b: Machine): Promise<void> {
 }
 
 test('events outlive both machines, one after the other', async () => {
-  const [primary, secondary, third, fourth] = [await machine(), await machine(), await machine(), await machine()];
+  const [primary, secondary, third, fourth] = [
+    await machine(),
+    await machine(),
+    await machine(),
+    await machine(),
+  ];
   const events = [command(1, 'primary'), command(2, 'secondary'), command(3, 'primary', 'line\nfeed, ü')];
   primary.replication.add(command(1, 'primary'));
   secondary.replication.add(command(2, 'secondary'));
@@ -93,21 +98,24 @@ test.for([
   ['is frozen', () => new Promise<never>(() => undefined), 1_000],
   ['has an earlier release', async () => ({ kind: 'unknown', why: '' }) as const, 0],
   ['refuses', async () => ({ kind: 'refused', why: '' }) as const, 0],
-] as const)('a command does not hang if the other server %s, which gets the event later', async ([, fault, ms]) => {
-  const clock = new SimClock();
-  const [a, b] = [await machine(clock), await machine()];
-  await connect(a, b);
-  a.fault = fault();
-  a.replication.add(command(1, 'primary'));
-  const flushed = a.replication.flush();
-  await clock.run(ms);
-  await flushed;
-  a.fault = null;
-  // The connection to a frozen server ends.
-  if (ms > 0) await connect(a, b);
-  await clock.run(5_000);
-  await vi.waitFor(async () => expect(await b.saved()).toHaveLength(1), 20_000);
-});
+] as const)(
+  'a command does not hang if the other server %s, which gets the event later',
+  async ([, fault, ms]) => {
+    const clock = new SimClock();
+    const [a, b] = [await machine(clock), await machine()];
+    await connect(a, b);
+    a.fault = fault();
+    a.replication.add(command(1, 'primary'));
+    const flushed = a.replication.flush();
+    await clock.run(ms);
+    await flushed;
+    a.fault = null;
+    // The connection to a frozen server ends.
+    if (ms > 0) await connect(a, b);
+    await clock.run(5_000);
+    await vi.waitFor(async () => expect(await b.saved()).toHaveLength(1), 20_000);
+  },
+);
 
 test("many commands push out neither the other server's events nor the last state", () => {
   const log = new PairLog(2_000);

@@ -26,7 +26,9 @@ test('ten pages that ask after the same event share an answer; the next one has 
     },
   });
   const answers = await Promise.all(Array.from({ length: 10 }, () => events.latest()));
-  expect(new Set(answers)).toEqual(new Set([{ events: [...own, ...others], unreachable: [], missing: null }]));
+  expect(new Set(answers)).toEqual(
+    new Set([{ events: [...own, ...others], unreachable: [], missing: null }]),
+  );
   expect([reads, asked]).toEqual([1, 1]);
   own.push(event(3, 'primary'));
   expect((await events.latest()).events.map(({ at }) => at)).toEqual([1, 2, 3]);

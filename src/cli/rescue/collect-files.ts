@@ -1,0 +1,172 @@
+/**
+ * Collects, from this machine's disk, what each machine of the pair needs besides its store: profiles, certificates,
+ * the files that the profiles name, and the event log. No server takes part, so none of it passes through the API.
+ */
+import { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { basename, dirname, isAbsolute, join } from 'node:path';
+import { errorCode, errorText, otherServer, type ServerName } from '../../base/index.ts';
+import { eventLine } from '../../core/events/index.ts';
+import { pairLogPath } from '../../io/events/index.ts';
+import {
+  homeDirectory,
+  InvalidProfileError,
+  loadProfile,
+  profileKeysOf,
+  snapshotOf,
+  valueAt,
+  type Profile,
+} from '../../profile/index.ts';
+import type { MachineFiles, SavedFile, SavedMachine } from '../../rescue/index.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { exitCode } from '../exit-codes.ts';
+import { readMergedEvents } from '../status/merged-events.ts';
+import { profileFile, requestFor, type TargetOptions } from '../target-options.ts';
+
+/** The files of a pair that no profile names. server.env is the last, because it makes a machine part of the pair. */
+const PAIR_FILES = ['ca.crt', 'ca.key', 'ca.key.elsewhere', 'member.yaml', 'server.env'];
+const FILE_BYTES_MAX = 16 * 1024 * 1024;
+
+/** `notes`: sentences on what the backup has in another form, or does not have. */
+type Collected = Readonly<{ files: MachineFiles; notes: readonly string[] }>;
+
+/** `running`: the profile with which the servers are reached. */
+export async function collectMachineFiles(running: Profile, options: TargetOptions): Promise<Collected> {
+  const [server, other] = [running.server, otherServer(running.server)];
+  const load = (name: ServerName) => loadProfile(requestFor(name, { ...options, set: [] }, 'look'));
+  const notes: string[] = [];
+  const own = await load(server);
+  const theirs = await load(other).catch((error: unknown) => {
+    if (!(error instanceof InvalidProfileError)) throw error;
+    notes.push(cliErrors.LS_CLI_BACKUP_ONE(other, profileFile(other, options)));
+    return null;
+  });
+  const directory = dirname(dirname(profileFile(server, options)));
+  const profiles = await Promise.all(
+    (theirs === null ? [own] : [own, theirs]).map((one) =>
+      savedProfile(one, profileFile(one.server, options)),
+    ),
+  );
+  const common = [...profiles.flat(), ...(await savedFiles(PAIR_FILES.map((name) => join(directory, name))))];
+  const { events } = await readMergedEvents(running, options);
+  const content = Buffer.from(events.map(eventLine).join('')).toString('base64');
+  const machines: Partial<Record<ServerName, SavedMachine>> = {};
+  for (const profile of theirs === null ? [own] : [own, theirs]) {
+    const { files, missing } = await namedFiles(profile, own, notes);
+    const log = { path: pairLogPath(profile.store.path), content, isPublic: false, paths: [] };
+    const all = new Map([log, ...files, ...common].map((file) => [file.path, file]));
+    machines[profile.server] = { files: [...all.values()], missing };
+  }
+  const lockFile = own.lock.kind === 'witness' ? null : own.lock.file;
+  return {
+    files: { directory, home: homeDirectory(process.env), kind: options.kind, lockFile, machines },
+    notes,
+  };
+}
+
+const pathKeysOf = (profile: Profile) =>
+  profileKeysOf(profile).filter(({ option }) => option.kind === 'text' && option.form === 'path');
+
+/** Includes the number of the machine, which is beside the profile after a replacement. */
+async function savedProfile(profile: Profile, file: string): Promise<SavedFile[]> {
+  const paths = pathKeysOf(profile).flatMap(({ key, path }) => {
+    const value = valueAt(snapshotOf(profile).written, path);
+    return typeof value === 'string' && isAbsolute(value) ? [{ key, value }] : [];
+  });
+  const found = await savedFiles([file, file.replace(/\.yaml$/, '.generation')]);
+  return found.map((one) => (one.path === file ? { ...one, paths } : one));
+}
+
+/**
+ * Returns the files that `profile` names. For one that only the other machine has, the file that the same key names in
+ * `own` takes its place if it can.
+ */
+async function namedFiles(profile: Profile, own: Profile, notes: string[]): Promise<SavedMachine> {
+  const files: SavedFile[] = [];
+  const missing: string[] = [];
+  const certificates = await certificateSources(profile, own);
+  for (const { key, path } of pathKeysOf(profile).filter((one) => /File$|\.sniDirectory$/.test(one.key))) {
+    const wanted = valueAt(profile, path);
+    if (typeof wanted !== 'string' || wanted === '') continue;
+    const isCertificate = key === 'tls.certificateFile' || key === 'tls.keyFile';
+    const sources = (isCertificate ? certificates : [profile, own]).map((one) => valueAt(one, path));
+    const found = await firstOf(
+      sources.filter((source): source is string => typeof source === 'string' && source !== ''),
+      wanted,
+    );
+    if (found === null) missing.push(wanted);
+    else files.push(...found.files);
+    if (found !== null && found.source !== wanted)
+      notes.push(
+        `${wanted} is only on the ${profile.server}'s machine, so the backup has ${found.source} in its place.`,
+      );
+  }
+  // The cache lets a peer server start while its enterprise servers are lost too.
+  const cache = (one: Profile): string => join(one.store.path, 'configuration');
+  files.push(...((await firstOf([cache(own)], cache(profile)))?.files ?? []));
+  if (missing.length > 0) notes.push(cliErrors.LS_CLI_BACKUP_MISSING(profile.server, [...new Set(missing)]));
+  return { files, missing: [...new Set(missing)] };
+}
+
+/** Returns the profile whose certificate and key the server of `profile` gets; none if neither would work. */
+async function certificateSources(profile: Profile, own: Profile): Promise<Profile[]> {
+  if (profile === own) return [own];
+  const { certificateFile, keyFile } = profile.tls;
+  // Each machine may have its own certificate at the same path.
+  const isCopied =
+    certificateFile !== own.tls.certificateFile && [certificateFile, keyFile].every(existsSync);
+  if (isCopied) return [profile];
+  return (await coversHost(own.tls.certificateFile, own.peer.clientHost || own.peer.host)) ? [own] : [];
+}
+
+/** Returns the first of these files or directories that exists, with `target` as its path. */
+async function firstOf(
+  sources: readonly string[],
+  target: string,
+): Promise<Readonly<{ source: string; files: SavedFile[] }> | null> {
+  for (const source of sources) {
+    const found = await orMissing(source, stat(source));
+    if (found === null) continue;
+    const names = found.isDirectory() ? ((await orMissing(source, readdir(source))) ?? []) : null;
+    const files = await savedFiles(names?.map((name) => join(source, name)) ?? [source]);
+    const moved = files.map((file) => ({
+      ...file,
+      path: names === null ? target : join(target, basename(file.path)),
+    }));
+    if (names !== null || moved.length > 0) return { source, files: moved };
+  }
+  return null;
+}
+
+/** Leaves out what does not exist, and what is not a regular file. */
+async function savedFiles(paths: readonly string[]): Promise<SavedFile[]> {
+  const files: SavedFile[] = [];
+  for (const path of paths) {
+    const found = await orMissing(path, stat(path));
+    if (found?.isFile() !== true) continue;
+    if (found.size > FILE_BYTES_MAX) throw unreadable(path, 'it is larger than 16 MiB');
+    const content = await orMissing(path, readFile(path, 'base64'));
+    if (content !== null) files.push({ path, content, isPublic: (found.mode & 0o004) !== 0, paths: [] });
+  }
+  return files;
+}
+
+const orMissing = <T>(path: string, call: Promise<T>): Promise<T | null> =>
+  call.catch((error: unknown) => {
+    if (errorCode(error) === 'ENOENT') return null;
+    throw unreadable(path, errorText(error));
+  });
+
+const unreadable = (path: string, why: string): CliError =>
+  new CliError('LS_CLI_BACKUP_READ', cliErrors.LS_CLI_BACKUP_READ(path, why), exitCode('refused'));
+
+async function coversHost(certificateFile: string, host: string): Promise<boolean> {
+  try {
+    const certificate = new X509Certificate(await readFile(certificateFile));
+    return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
+  } catch {
+    return false;
+  }
+}
