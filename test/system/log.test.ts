@@ -7,6 +7,7 @@ import { appendFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { AvailabilityReport } from '../../src/cli/status/report-page.ts';
+import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 test('both servers tell what has happened in its order, each still after it has died, and an order with its reason', async () => {
@@ -93,3 +94,29 @@ test('the commands and the report outlive both machines, one after the other', a
     unknown: [],
   });
 });
+
+test(
+  'beside release 0.4.0, a lost server counts as active for as long as it was seen',
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const pair = await freshPair();
+    pair.hosts.primary = { ...pair.hosts.primary, main: (await releasedProgram(RELEASE_0_4)) ?? skip() };
+    await pair.startBoth();
+    for (const to of ['secondary', 'primary']) {
+      expect((await pair.run('switchover', 'secondary', ['--to', to])).code).toBe(0);
+      await pair.waitUntilProtected();
+    }
+    for (const on of ['primary', 'secondary'] as const)
+      expect((await pair.run('log --on', on, ['--json'])).output.match(/"what":"started"/g)).toHaveLength(2);
+    pair.server('primary').kill('SIGKILL');
+    await pair.server('primary').ended;
+    await rm(pair.storePath('primary'), { recursive: true, maxRetries: 5 });
+    await pair.waitForState('secondary', 'STANDALONE');
+    pair.start('primary');
+    await pair.waitUntilProtected();
+    const { output } = await pair.run('report --on', 'secondary', ['--json']);
+    const { history } = JSON.parse(output) as AvailabilityReport;
+    expect(history?.takeovers.at(-1)).toMatchObject({ to: 'secondary', cause: 'failure' });
+    expect(history?.interruptions.at(-1)?.from).toBeGreaterThan(history?.takeovers.at(-2)?.at ?? Infinity);
+  },
+);

@@ -40,7 +40,7 @@ export function addRestoreCommand(program: Command): void {
       console.log(
         [
           '',
-          `The ${server} is not active yet. Keep the ${other} stopped: if it starts first, the pair continues with its data.`,
+          `The ${server} is not active yet. Keep the ${other} stopped: if it starts before step 2, the pair may continue with its data.`,
           `  1. Start the ${server}.`,
           `  2. lockstep force-active ${server} --why "restored the backup of ${dateText(at)}"`,
           `  3. Start the ${other}. It copies everything from the ${server}, and sets its own store aside.`,
