@@ -7,7 +7,8 @@ import { covers, FORMATS } from '../core/pair/index.ts';
 import type { JournalOptions } from '../io/journal/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { SystemRandom } from '../io/system/index.ts';
-import { checkBackup, readArchive, type BackupHead } from './archive.ts';
+import type { BackupHead } from './archive.ts';
+import { checkBackup, readArchive } from './read-archive.ts';
 import { RescueError, rescueErrors } from './errors.ts';
 import { writeRestoreNote } from './restore-note.ts';
 

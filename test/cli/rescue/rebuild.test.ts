@@ -9,7 +9,8 @@ import { collectMachineFiles } from '../../../src/cli/rescue/collect-files.ts';
 import { addRebuildCommand } from '../../../src/cli/rescue/rebuild.ts';
 import { profileOf } from '../../../src/cli/target-options.ts';
 import { newAuthority, serverCertificate } from '../../../src/io/certificates/index.ts';
-import { checkBackup, type BackupHead } from '../../../src/rescue/archive.ts';
+import type { BackupHead } from '../../../src/rescue/archive.ts';
+import { checkBackup } from '../../../src/rescue/read-archive.ts';
 import { archiveOf, withMachineFiles } from '../../../src/rescue/index.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { scratchDirectory } from '../../support/scratch-directory.ts';
@@ -114,6 +115,7 @@ test('a backup without profiles, or with half of them, is refused, but its store
   await writeFile(backup, archive());
   await expect(rebuild('primary')).rejects.toThrow('without --with-profiles');
   await rm(backup);
+  await expect(rebuild('primary')).rejects.toMatchObject({ code: 'LS_BACKUP_FILE' });
   await mkdir(backup);
   await expect(rebuild('primary')).rejects.toMatchObject({ code: 'LS_BACKUP_FILE' });
 });
