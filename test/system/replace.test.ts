@@ -156,6 +156,7 @@ test('a destroyed primary is replaced by the manual, and the new machine has eve
   expect([...received]).toEqual(sent);
   const { serialNumber } = (back.stream as TLSSocket).getPeerCertificate();
   expect([serialNumber === first, serialNumber]).toEqual([false, await serialOf(fresh, 'primary')]);
+  expect(await audit(fresh)).toEqual(expect.arrayContaining(before));
   const search = promisify(execFile)('grep', ['-rlF', key.split('\n')[1] ?? '', root]);
   expect((await search).stdout.trim().split('\n').sort()).toEqual(
     [survivor, fresh].map(({ directory }) => join(directory, 'ca.key')),
