@@ -11,6 +11,7 @@ import { errorCode, errorText, otherServer, type ServerName } from '../../base/i
 import { eventLine } from '../../core/events/index.ts';
 import { pairLogPath } from '../../io/events/index.ts';
 import {
+  generationFileOf,
   homeDirectory,
   InvalidProfileError,
   loadProfile,
@@ -56,7 +57,17 @@ export async function collectMachineFiles(running: Profile, options: TargetOptio
   for (const profile of theirs === null ? [own] : [own, theirs]) {
     const { files, missing } = await namedFiles(profile, own, notes);
     const log = { path: pairLogPath(profile.store.path), content, isPublic: false, paths: [] };
-    const all = new Map([log, ...files, ...common].map((file) => [file.path, file]));
+    // Without its generation, the other machine would not count as newer than one that it has replaced.
+    const generation =
+      profile === own
+        ? null
+        : await firstOf(
+            [join(own.store.path, 'other.generation')],
+            generationFileOf(profileFile(other, options)),
+          );
+    const all = new Map(
+      [log, ...(generation?.files ?? []), ...files, ...common].map((file) => [file.path, file]),
+    );
     machines[profile.server] = { files: [...all.values()], missing };
   }
   const lockFile = own.lock.kind === 'witness' ? null : own.lock.file;
@@ -69,13 +80,13 @@ export async function collectMachineFiles(running: Profile, options: TargetOptio
 const pathKeysOf = (profile: Profile) =>
   profileKeysOf(profile).filter(({ option }) => option.kind === 'text' && option.form === 'path');
 
-/** Includes the number of the machine, which is beside the profile after a replacement. */
+/** Includes the generation of the machine, which is beside the profile after a replacement. */
 async function savedProfile(profile: Profile, file: string): Promise<SavedFile[]> {
   const paths = pathKeysOf(profile).flatMap(({ key, path }) => {
     const value = valueAt(snapshotOf(profile).written, path);
     return typeof value === 'string' && isAbsolute(value) ? [{ key, value }] : [];
   });
-  const found = await savedFiles([file, file.replace(/\.yaml$/, '.generation')]);
+  const found = await savedFiles([file, generationFileOf(file)]);
   return found.map((one) => (one.path === file ? { ...one, paths } : one));
 }
 

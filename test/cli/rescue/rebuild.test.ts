@@ -68,6 +68,8 @@ async function machine(hosts = ['127.0.0.1']) {
 test("the other server gets this one's certificate and key if they fit, also in another directory", async () => {
   const { root, directory, key, save, rebuild } = await machine();
   await writeFile(join(directory, 'secondary/server.crt'), 'its key is only on the other machine');
+  await mkdir(join(root, 'data/primary/store'), { recursive: true });
+  await writeFile(join(root, 'data/primary/store/other.generation'), '2\n');
   expect(await save()).toContain('in its place');
   await rm(join(root, 'system.crt'));
   const next = join(root, 'next');
@@ -79,6 +81,7 @@ test("the other server gets this one's certificate and key if they fit, also in 
   expect(await readFile(tls.certificateFile, 'utf8')).toContain('BEGIN CERTIFICATE');
   expect(await readFile(tls.clientCaFile)).toEqual(Buffer.from([0xff, 0xfe, 0]));
   expect(await readFile(join(next, 'secondary/peer.yaml'), 'utf8')).toContain('# kept');
+  expect(await readFile(join(next, 'secondary/peer.generation'), 'utf8')).toBe('2\n');
 });
 
 test('both commands name the files that the backup does not have', async () => {
