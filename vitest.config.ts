@@ -45,7 +45,7 @@ const project = (
 /** Parts of paths, the slowest first. */
 const SLOWEST = [
   '/test/long/',
-  ...['packages', 'versions', 'services', 'web', 'apply', 'exploration', 'takeover'].map(
+  ...['packages', 'versions', 'services', 'web', 'apply', 'exploration', 'ports', 'takeover'].map(
     (name) => `/test/system/${name}.test`,
   ),
   '/io/registry/',

@@ -8,6 +8,7 @@ import { expect, test } from 'vitest';
 import { LISTENER_KINDS } from '../../src/io/net/index.ts';
 import { keyedClient } from '../../src/io/tls-port/index.ts';
 import { profileKeys } from '../../src/profile/index.ts';
+import { forms } from '../support/forms.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { Members } from '../support/processes/members.ts';
 import { authority, certificateSettings } from '../support/processes/pair-certificate.ts';
@@ -30,7 +31,15 @@ const ENDINGS = {
   'a stall': () => undefined,
 };
 
-test('no connection ends more than itself, on any port', async () => {
+// The short form follows a stray input only with a reset.
+for (const { count, tags } of forms(1, 3))
+  test(
+    `no connection ends more than itself, on any port (stray inputs with ${count} of 3 endings)`,
+    { tags },
+    () => tryAllPorts(count),
+  );
+
+async function tryAllPorts(strayEndings: number): Promise<void> {
   const { site, programs, members } = await startEverything();
   const ports = programs.flatMap((program) => program.ports);
   const expectSameStates = site.watchStates();
@@ -47,9 +56,11 @@ test('no connection ends more than itself, on any port', async () => {
       for (const [index, stage] of port.stages.entries()) {
         const where = `${port.name}, in ${stage.name}`;
         const before = port.stages.slice(0, index);
-        await tryInputs(program, () => clientAfter(port.number, before), stage).catch((cause: unknown) => {
-          throw new Error(`${where}\n${site.pair.transcript()}\n${members.lines.join('\n')}`, { cause });
-        });
+        await tryInputs(program, () => clientAfter(port.number, before), stage, strayEndings).catch(
+          (cause: unknown) => {
+            throw new Error(`${where}\n${site.pair.transcript()}\n${members.lines.join('\n')}`, { cause });
+          },
+        );
       }
   // These come last, because newer connections would push them out.
   for (const { number, stages } of ports)
@@ -73,22 +84,23 @@ test('no connection ends more than itself, on any port', async () => {
   await site.waitUntilProtected();
   await site.expectNothingLost();
   expect(site.pair.transcript() + members.lines.join('\n')).not.toMatch(/Warning:|_FAULT/);
-});
+}
 
 /** Sends each input on a connection of its own, once for each ending. */
 async function tryInputs(
   { roundTrip }: Program,
   open: () => Promise<Client>,
   { opening }: Stage,
+  strayEndings: number,
 ): Promise<void> {
-  for (const end of Object.values(ENDINGS)) {
+  for (const [index, end] of Object.values(ENDINGS).entries()) {
     const inputs = [
       () => Buffer.alloc(0),
       ({ wrap }: Client) => wrap(opening).subarray(0, opening.length / 2),
       ({ wrap }: Client) => wrap(opening),
       // Without a WebSocket's frame.
       () => opening,
-      ...Object.values(STRAY_INPUTS).map(
+      ...Object.values(index < strayEndings ? STRAY_INPUTS : {}).map(
         (input) =>
           ({ wrap }: Client) =>
             wrap(input),
