@@ -60,6 +60,13 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
   },
   'Start and stop:': {
     serve: async () => (await import('./lifecycle/serve.ts')).addServeCommand,
+    server: async () => {
+      const { addServerCommand } = await import('./lifecycle/server.ts');
+      const run = async (args: string[]): Promise<void> => {
+        await (await createProgram(args[0])).parseAsync(args, { from: 'user' });
+      };
+      return (program) => addServerCommand(program, run);
+    },
     stop: async () => (await import('./lifecycle/stop.ts')).addStopCommand,
     restart: async () => (await import('./lifecycle/restart.ts')).addRestartCommand,
     reload: async () => (await import('./lifecycle/reload.ts')).addReloadCommand,

@@ -15,7 +15,7 @@ export function dropPrivileges(home: string, server: ServerStatus | null): strin
   const { setuid, setgid, setgroups } = process;
   const owner = statSync(home, { throwIfNoEntry: false })?.uid ?? 0;
   if (process.getuid?.() !== 0 || owner === 0 || !setuid || !setgid || !setgroups) return null;
-  const name = runId('-nu', owner) ?? String(owner);
+  const name = userName(owner);
   const running = server?.host === hostname() ? groupsOfProcess(server.pid, owner) : null;
   const [own = owner, ...more] = running ?? runId('-G', owner)?.split(' ').map(Number) ?? [];
   setgroups(more);
@@ -23,6 +23,8 @@ export function dropPrivileges(home: string, server: ServerStatus | null): strin
   setuid(owner);
   return name;
 }
+
+export const userName = (user: number): string => runId('-nu', user) ?? String(user);
 
 /** Returns the groups, the primary one first; null if the process does not belong to that user. */
 function groupsOfProcess(pid: number, user: number): number[] | null {

@@ -67,8 +67,17 @@ export const cliErrors = {
   LS_CLI_REBUILD: (why: string) => `nothing was changed: ${why}`,
   LS_CLI_RUNS: (server: string) =>
     `nothing was changed, because the ${server} is running. Stop both servers first: lockstep stop primary, lockstep stop secondary`,
-  LS_CLI_OWNER: (home: string) =>
-    `the server was not started: its data in ${home} belongs to another user, who could not read files written by root. Start the service (systemctl start lockstep), or run lockstep serve as that user`,
+  LS_CLI_OWNER: (path: string, owner: string) =>
+    `the server was not started: its data in ${path} belongs to another user (${owner}), and each user's files are private. Start it as that user, or as a service (systemctl start lockstep). To change its user, give it the data with chown -R`,
+  LS_CLI_DAEMON: (server: string, why: string) => `${server} did not start (${why})`,
+  LS_CLI_ALREADY_RUNNING: (server: string, pid: number | null, file: string) =>
+    `${server} is already running${pid === null ? `, but ${file} does not name its process` : ` as process ${pid} (pid file ${file})`}`,
+  LS_CLI_SLOW_START: (server: string, pid: number | null, seconds: number, file: string) =>
+    `${server}, process ${pid ?? 'unknown'}, has not responded for ${seconds} s; see ${file}`,
+  LS_CLI_NOT_RUNNING: (server: string) => `${server} is not running`,
+  LS_CLI_SIGNAL: (pid: number, why: string) => `process ${pid} ${why}`,
+  LS_CLI_PROFILE_IGNORED: (first: string) =>
+    `this command ignores the edits of the profile, because they have errors. The first is: ${first.replace(/ \[LS_\w+\]$/, '')}`,
   LS_CLI_NO_PROFILE: (directory: string) =>
     `the server was not started, because this container has no profile. Mount the files from \`lockstep init\` at ${directory}, or set LOCKSTEP_SERVER and the other variables in docs/setup/containers.md. To try a pair on one machine, run the image with the command \`compose\``,
   LS_CLI_VOLUME: (directory: string, why: string, user: number) =>

@@ -11,6 +11,7 @@ import {
 } from '../profile/index.ts';
 import { memberFile, profileFile } from './target-options.ts';
 import { loadServerEnv, listInstances, type InstancePaths } from './server-env.ts';
+import { startedProfile } from './started-profile.ts';
 
 export type LocalPair = InstancePaths &
   Readonly<{
@@ -50,12 +51,15 @@ async function pairAt(paths: InstancePaths): Promise<LocalPair> {
   const files = server === 'member' ? [memberFile(profile)] : kinds.map((kind) => fileOf(own, kind));
   const found = await Promise.all(files.map((file) => readProfileSummary(request(own, file))));
   const [first = null] = found;
-  const name = paths.instance ?? (server === 'member' ? '' : (first?.name ?? ''));
+  const requestFor = (one: ServerName): ProfileRequest => request(one, fileOf(one, kinds[0] ?? 'peer'));
+  const nameOfFirst = async (): Promise<string> =>
+    first?.name || ((await startedProfile(requestFor(own)))?.pair.name ?? '');
+  const name = paths.instance ?? (server === 'member' ? '' : await nameOfFirst());
   return {
     ...paths,
     name,
     server,
-    requestFor: (one) => request(one, fileOf(one, kinds[0] ?? 'peer')),
+    requestFor,
     summary:
       first === null
         ? null

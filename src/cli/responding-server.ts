@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { isServing, type ServerStatus } from '../admin/index.ts';
 import { otherServer, SERVERS, type ServerName } from '../base/index.ts';
 import { isLoopbackHost, type Profile } from '../profile/index.ts';
-import { clientsOf, profileFile, profileOf, type TargetOptions } from './target-options.ts';
+import { clientsOf, profileFile, profileOf, savedProfileOf, type TargetOptions } from './target-options.ts';
 
 /** Time that a frozen server can delay a command, if the other one is not active. */
 const TIMEOUT_MS = 1_000;
@@ -25,7 +25,7 @@ export async function lastEditedServer(options: TargetOptions): Promise<ServerNa
   const changedAt = (server: ServerName): number =>
     statSync(profileFile(server, options), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const last = changedAt('secondary') > changedAt('primary') ? 'secondary' : 'primary';
-  const profile = await profileOf(last, options, 'look').catch(() => null);
+  const profile = await savedProfileOf(last, options).catch(() => null);
   return profile === null || isLoopbackHost(profile.peer.host) ? last : respondingServer(options);
 }
 

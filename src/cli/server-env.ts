@@ -4,9 +4,9 @@
  * file in `pairs/<name>`, below the directory of the first pair.
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { errorCode } from '../base/index.ts';
+import { userDirectory } from '../profile/index.ts';
 
 /** `NAME=value`, as in systemd's EnvironmentFile. */
 const LINE = /^\s*(LOCKSTEP_[A-Z]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|(.*?))\s*$/;
@@ -14,7 +14,7 @@ const LINE = /^\s*(LOCKSTEP_[A-Z]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|(.*?))\s*$/;
 export const configDirectories = (
   environment: NodeJS.ProcessEnv,
 ): readonly [user: string, machine: string] => [
-  join(environment['XDG_CONFIG_HOME'] ?? join(homedir(), '.config'), 'lockstep'),
+  join(environment['XDG_CONFIG_HOME'] ?? join(userDirectory(), '.config'), 'lockstep'),
   '/etc/lockstep',
 ];
 
@@ -55,7 +55,7 @@ function namesIn(directory: string): string[] {
 export function defaultDirectories(environment: NodeJS.ProcessEnv): { directory: string; home: string } {
   const isRoot = process.getuid?.() === 0;
   const [user, machine] = configDirectories(environment);
-  const { LOCKSTEP_HOME: given, XDG_STATE_HOME: state = join(homedir(), '.local/state') } = environment;
+  const { LOCKSTEP_HOME: given, XDG_STATE_HOME: state = join(userDirectory(), '.local/state') } = environment;
   return {
     directory: isRoot ? machine : user,
     home: resolve(given ?? (isRoot ? '/var/lib/lockstep' : join(state, 'lockstep'))),

@@ -1,11 +1,9 @@
 /** Defines the options that name the target of nearly every command: the server and the profile. */
-import { hostname, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Argument, Command, InvalidArgumentError, type CommandOptions } from 'commander';
-import { AdminClient, type ApiResponseBody, type ApiRequestBody } from '../admin/index.ts';
+import type { ApiResponseBody, ApiRequestBody } from '../admin/index.ts';
 import type { ServerName } from '../base/index.ts';
 import {
-  serviceStopMsMax,
   homeDirectory,
   loadProfile,
   projectDirectory,
@@ -16,7 +14,9 @@ import type { Endpoints, ServerClient } from '../server/index.ts';
 import { demoSets } from './demo-amqp.ts';
 import { cliErrors } from './errors.ts';
 import { unreadableServerEnv, listInstances } from './server-env.ts';
+import { reachingProfile } from './running-pair.ts';
 
+export { clientsOf, currentOperator, reachableHost, savedClientsOf } from './running-pair.ts';
 export type { ServerClient };
 export type ResponseOf<K extends keyof Endpoints> = ApiResponseBody<Endpoints[K]['responseSchema']>;
 export type BodyOf<K extends keyof Endpoints> = ApiRequestBody<Endpoints[K]['requestSchema']>;
@@ -87,7 +87,7 @@ function own(): ServerName | undefined {
   return name === 'primary' || name === 'secondary' ? name : undefined;
 }
 
-const withProfile = (command: Command): Command =>
+export const withProfile = (command: Command): Command =>
   withProfiles(command).option(
     '--set <key=value>',
     'override an option of the profile for this run; repeatable',
@@ -140,39 +140,13 @@ export const requestFor = (
   purpose,
 });
 
+/** Returns the profile as it is saved, for commands that work with the file. Rejects if it has errors. */
+export const savedProfileOf = (server: ServerName, options: TargetOptions): Promise<Profile> =>
+  loadProfile(requestFor(server, options, 'look'));
+
 export const profileOf = (
   server: ServerName,
   options: TargetOptions,
   purpose: ProfileRequest['purpose'],
-): Promise<Profile> => loadProfile(requestFor(server, options, purpose));
-
-/** Returns clients for the admin APIs of both servers, whose addresses are in either profile. */
-export function clientsOf(profile: Profile): { own: ServerClient; peer: ServerClient } {
-  const { admin, pair, peer, services } = profile;
-  const common = {
-    secret: pair.secret,
-    tls: admin.tls,
-    by: currentOperator(),
-    endMs: serviceStopMsMax(services),
-  };
-  return {
-    own: new AdminClient<Endpoints>({ host: reachableHost(admin.host), port: admin.port, ...common }),
-    peer: new AdminClient<Endpoints>({ host: peer.host, port: peer.adminPort, ...common }),
-  };
-}
-
-/** Returns for example `ann@srv-a`, even under sudo. */
-export function currentOperator(): string {
-  const { SUDO_USER } = process.env;
-  if (SUDO_USER !== undefined && SUDO_USER !== '') return `${SUDO_USER}@${hostname()}`;
-  try {
-    return `${userInfo().username}@${hostname()}`;
-  } catch {
-    // A container may run as a user ID without a name.
-    return `${process.getuid?.() ?? 'somebody'}@${hostname()}`;
-  }
-}
-
-/** Returns the loopback address for a server that listens on all addresses. */
-export const reachableHost = (host: string): string =>
-  host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
+): Promise<Profile> =>
+  (purpose === 'run' ? loadProfile : reachingProfile)(requestFor(server, options, purpose));

@@ -3,7 +3,6 @@
  * quoted number, `5 s`, `yes` and `Deny` each have only one meaning. A value that is ambiguous or contains
  * invisible characters is an error, which says how to write it instead.
  */
-import { homedir } from 'node:os';
 import {
   parseQuantity,
   filterWarning,
@@ -18,6 +17,7 @@ import {
   type AnyOption,
 } from '../base/index.ts';
 import { expectedText } from './describe-option.ts';
+import { userDirectory } from './install-paths.ts';
 
 /**
  * `value`: as YAML reads it. `typed`: as written, with quotes and escapes. `behind`: the rest of the line.
@@ -227,7 +227,7 @@ const toLineEnds = (signs: string): string => signs.replaceAll('\\n', '\n');
  */
 function pathIssue(path: string): string | null {
   if (/^~(?=\/|$)/.test(path))
-    return `~ works only in a shell. Write ${path.replace('~', homedir())}, or ./${path} if the directory has that name`;
+    return `~ works only in a shell. Write ${path.replace('~', userDirectory())}, or ./${path} if the directory has that name`;
   if (/^\$\{?\w+\}?(?=\/|$)/.test(path))
     return `${path.split('/')[0]} works only in a shell. Write the full path, or ./${path} if the directory has that name`;
   if (/^(?:[a-z]:)?\\/i.test(path) || /^[a-z]:\//i.test(path))

@@ -14,6 +14,15 @@ const isBelow = (path: string, directory: string): boolean => {
   return relativePath !== '..' && !relativePath.startsWith(`..${sep}`);
 };
 
+/** Returns the user's home directory, or `/` for a user ID without `HOME` and without an entry in passwd. */
+export function userDirectory(): string {
+  try {
+    return homedir();
+  } catch {
+    return '/';
+  }
+}
+
 export class InstallPaths {
   /** Contains `dist/` and `profiles/`. */
   readonly program: string;
@@ -32,7 +41,7 @@ export class InstallPaths {
     const { LOCKSTEP_HOME: given, STATE_DIRECTORY: ofService, XDG_STATE_HOME: ofUser } = environment;
     if (given !== undefined) return resolve(given);
     if (this.isCheckout) return this.#checkoutData;
-    return resolve(ofService ?? join(ofUser ?? join(homedir(), '.local/state'), 'lockstep'));
+    return resolve(ofService ?? join(ofUser ?? join(userDirectory(), '.local/state'), 'lockstep'));
   }
 
   /**

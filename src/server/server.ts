@@ -23,6 +23,7 @@ import { RunningProfile, version, type Profile, type ProfileRequest } from '../p
 import { AccessController, HashSemaphore } from '../runtime/access/index.ts';
 import type { SysInfoSource } from '../runtime/connections/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
+import { addressLogger } from './address-lines.ts';
 import { openAdminPorts } from './admin.ts';
 import { assemble } from './assemble.ts';
 import { forwardsPluginOf } from '../features/forwards/server/index.ts';
@@ -104,6 +105,7 @@ class ServerProcess {
   readonly #semaphore = new HashSemaphore();
   /** Set during the start, before the pair takes its first step. */
   #context: ServerContext | null = null;
+  #logAddresses: (() => void) | null = null;
   #end: (code: number) => void = () => undefined;
   readonly done: Promise<number> = new Promise((resolve) => (this.#end = resolve));
   #stopping: Promise<void> | null = null;
@@ -175,6 +177,7 @@ class ServerProcess {
           this.#context?.services.onTransition();
           this.#context?.status.onTransition();
           this.#context?.caKey.onTransition();
+          this.#logAddresses?.();
           takeoverWarmUp?.();
         },
         yields: (why) => {
@@ -206,7 +209,9 @@ class ServerProcess {
     this.#machines.load();
     const { recorder } = context;
     this.#closeLater(await startCrashMarker({ directory: profile.store.path, version, clock, recorder }));
-    for (const port of await openAdminPorts(context)) this.#closeLater(() => port.close());
+    const ports = await openAdminPorts(context);
+    for (const port of ports) this.#closeLater(() => port.close());
+    this.#logAddresses = addressLogger(context, ports.length > 1);
     const onResult = (result: CheckResult): void => pair.health.record('descriptors', result);
     this.#closeLater(await monitorOpenFiles({ limits, clock, log, onResult }));
     await pair.start();

@@ -19,7 +19,7 @@ test(
   'a drill by switchover, by a kill and by a frozen server loses nothing, ends where it began, leaves no user, and stands in the log and the report',
   { tags: ['long'] },
   async () => {
-    const pair = await freshPair(['access.anonymous=deny']);
+    const pair = await freshPair(['access.anonymous=deny', 'listeners.amqp.enabled=false']);
     const pidOf = async (name: ServerName): Promise<number> =>
       Number(await readFile(join(pair.home, `haprofile1-${name}-peer.pid`), 'utf8').catch(() => '0'));
     onTestFinished(async () => {

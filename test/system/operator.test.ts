@@ -319,7 +319,7 @@ test(
   'scripts/server.sh: both in the background, status, switchover, stop, and no pid file is left',
   { tags: ['long'] },
   async () => {
-    const pair = await freshPair();
+    const pair = await freshPair(['listeners.amqp.enabled=false']);
     const script = async (
       name: ServerName,
       ...words: string[]

@@ -131,9 +131,9 @@ async function restartAll(
 ): Promise<void> {
   const names = namesOf(servers);
   const { own, peer } = clientsOf(profile);
-  const clientsFor = (server: ServerName) =>
-    server === profile.server ? { own, peer } : { own: peer, peer: own };
-  const statuses = await Promise.all(servers.map((server) => clientsFor(server).own.status()));
+  const statuses = await Promise.all(
+    servers.map((server) => (server === profile.server ? own : peer).status()),
+  );
   if (!statuses.every((status) => status?.isStartedAgain === true)) {
     console.log(
       `Restart ${names}: run lockstep restart on its machine. If you started a server by hand, run lockstep stop and start it again.`,
@@ -144,7 +144,8 @@ async function restartAll(
   if (!options.restart) return console.log(`To restart ${names}, run lockstep apply --restart.`);
   for (const server of servers) {
     const restart = { ...options, why: 'to apply new settings', for: RESTART_MS_MAX, anyway: false };
-    process.exitCode = await restartServer(server, clientsFor(server), restart);
+    // The first restart may have changed the address of that server.
+    process.exitCode = await restartServer(server, await profileOf(profile.server, options, 'look'), restart);
     if (process.exitCode !== exitCode('done')) return;
   }
 }

@@ -11,13 +11,14 @@ import { mkdirRecursive } from '../../io/system/index.ts';
 import { isServing } from '../../admin/index.ts';
 import { homeDirectory, installPaths, type Profile } from '../../profile/index.ts';
 import { listeningAt } from '../../setup/index.ts';
-import { offerDemoAmqp } from '../demo-amqp.ts';
+import { amqpRefusedLines, offerDemoAmqp } from '../demo-amqp.ts';
 import { exitCode } from '../exit-codes.ts';
 import { commandText } from './command-prefix.ts';
+import { refuseForeignStore } from './data-owner.ts';
 import { pairHints } from './pair-hints.ts';
 import { startChildServer, type ChildServer } from './child-server.ts';
 import { STOP_SIGNALS, onSignals } from '../terminal/signals.ts';
-import { clientsOf, profileOf } from '../target-options.ts';
+import { clientsOf, requestFor, savedProfileOf } from '../target-options.ts';
 
 const POLL_MS = 250;
 
@@ -36,18 +37,15 @@ export function addPairCommand(program: Command): void {
 
 async function runPair(name: string, kind: string): Promise<number> {
   const target = { profile: name, kind, set: [] };
-  const load = (): Promise<Profile[]> =>
-    Promise.all(SERVERS.map((server) => profileOf(server, target, 'look')));
+  for (const server of SERVERS) await refuseForeignStore(requestFor(server, target, 'look'));
+  const load = (): Promise<Profile[]> => Promise.all(SERVERS.map((server) => savedProfileOf(server, target)));
   const isListening = (host: string, port: number): Promise<boolean> => listeningAt(host)(port);
   const taken = await offerDemoAmqp(
     { ...target, home: homeDirectory(process.env) },
     await load(),
     isListening,
   );
-  if (taken !== null) {
-    print(`This pair gets no AMQP listener, because another program uses port ${taken}.`);
-    print('A later start does not add one. To get it, enable listeners.amqp in both profiles.');
-  }
+  amqpRefusedLines(taken).forEach(print);
   const profiles = await load();
   for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
   const pair = profiles.map((profile) => ({

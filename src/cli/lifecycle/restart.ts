@@ -8,7 +8,7 @@ import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
-import { validateProfile, homeDirectory, InvalidProfileError } from '../../profile/index.ts';
+import { validateProfile, homeDirectory, InvalidProfileError, type Profile } from '../../profile/index.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -19,6 +19,8 @@ import {
   serverCommand,
   profileOf,
   requestFor,
+  savedClientsOf,
+  savedProfileOf,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
@@ -40,17 +42,26 @@ export function addRestartCommand(program: Command): void {
       false,
     )
     .action(async (server: ServerName, options: RestartOptions) => {
-      const clients = clientsOf(await profileOf(server, options, 'look'));
-      process.exitCode = await restartServer(server, clients, options);
+      // The server could not start again if its profile had errors.
+      await savedProfileOf(server, options).catch((error: unknown) => {
+        console.error(`The ${server} was not restarted, and continues with its previous profile.`);
+        throw error;
+      });
+      process.exitCode = await restartServer(server, await profileOf(server, options, 'look'), options);
     });
 }
 
-/** Returns the exit code. `own`: the client for `server`. */
+/** Returns the exit code. `profile`: that of either server. */
 export async function restartServer(
   server: ServerName,
-  { own, peer }: ReturnType<typeof clientsOf>,
+  profile: Profile,
   options: RestartOptions,
 ): Promise<number> {
+  const forServer = (clients: ReturnType<typeof clientsOf>) =>
+    server === profile.server ? clients : { own: clients.peer, peer: clients.own };
+  const { own, peer } = forServer(clientsOf(profile));
+  // The restart may give the server another address.
+  const next = forServer(savedClientsOf(profile)).own;
   const [before, other] = await Promise.all([own.status(), peer.status()]);
   const cost = before === null ? null : costOfStop(before, other);
   if (cost !== null && !options.anyway)
@@ -68,11 +79,11 @@ export async function restartServer(
   const took = (): string => `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
   const isInTime = (): boolean => performance.now() - startedAt < options.for;
 
-  const now = await waitForRestart(own, pid, isInTime);
+  const now = await waitForRestart(next, pid, isInTime);
   if (now === null) throw restartTimeoutError(server, options.for);
   console.log(`${server} is running again after ${took()}: ${versionText(before, now)}, process ${now.pid}`);
 
-  const pair = await waitUntilProtected(server, own, peer, isInTime);
+  const pair = await waitUntilProtected(server, next, peer, isInTime);
   const isProtected = exitReasonOf(pair) === 'done';
   const serving = [pair[server], pair[otherServer(server)]].find((one) => one !== null && isServing(one));
   console.log(
@@ -111,7 +122,8 @@ async function waitForRestart(
   isInTime: () => boolean,
 ): Promise<ServerStatus | null> {
   while (isInTime()) {
-    const status = await own.status();
+    // The previous process may have another secret.
+    const status = await own.status().catch(() => null);
     if (status !== null && status.pid !== previousPid) return status;
     await sleep(POLL_MS);
   }

@@ -18,6 +18,8 @@ type ServeRequest = Readonly<{
   /** How the profile was loaded. */
   source: ProfileRequest;
   newPair: boolean;
+  /** Called when the server has its store and accepts commands. */
+  onStarted?: () => void;
 }>;
 
 /**
@@ -114,6 +116,7 @@ async function runUntilStopped(request: ServeRequest, log: ServerLog): Promise<n
     ? runMember({ profile, log })
     : runServer({ ...request, log, onChange, onFatalError: fixExitCode }));
   state.server = server;
+  request.onStarted?.();
   if (state.why !== null) void stopServer(server, state.why, log);
   return server.done;
 }

@@ -3,18 +3,18 @@ import type { Command } from 'commander';
 import type { LogLine, ServerName } from '../../base/index.ts';
 import {
   validateProfile,
-  homeDirectory,
   isFatalIssue,
   profileIn,
+  readTextFile,
   securityWarnings,
+  version,
   type Profile,
   type ProfileIssue,
 } from '../../profile/index.ts';
 import { loadEnterpriseConfiguration } from './fetch-configuration.ts';
-import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../errors.ts';
 import { serverCommand, profileFile, requestFor, type TargetOptions } from '../target-options.ts';
-import { ownsItsData } from '../server-env.ts';
+import { keepStartedProfile } from '../started-profile.ts';
+import { refuseForeignStore } from './data-owner.ts';
 
 type ServeOptions = TargetOptions & Readonly<{ newPair: boolean }>;
 
@@ -22,15 +22,24 @@ export function addServeCommand(program: Command): void {
   serverCommand(program, 'serve', 'run a server in the foreground')
     .option('--new-pair', 'start a new pair with this server alone, if it has never belonged to one', false)
     .action(async (server: ServerName, options: ServeOptions) => {
-      refuseWrongUser();
       const request = requestFor(server, options, 'run');
+      await refuseForeignStore(requestFor(server, options, 'look'));
       const configured = await loadEnterpriseConfiguration(request);
-      const checked = await validateProfile(request);
+      // The check reports a file that can't be read.
+      const text = await readTextFile(request.file).catch(() => null);
+      const checked = await validateProfile(text === null ? request : { ...request, text });
       const profile = profileIn(checked, request.home);
-      const startupLines = [...configured, ...warningsIn(checked.issues)];
+      const startupLines = [
+        ...openingLines(profile, request.file),
+        ...configured,
+        ...warningsIn(checked.issues),
+      ];
       const { serve } = await import('./serve-process.ts');
       const securityLines = await securityWarningLines(profile, profileFile(server, options));
-      const code = await serve({ profile, source: request, newPair: options.newPair }, [
+      const onStarted = (): void =>
+        // The supervisor of `--daemon` waits for the message. The callback ignores a parent that has ended.
+        void keepStartedProfile(request, text ?? '').then(() => process.send?.('started', () => undefined));
+      const code = await serve({ profile, source: request, newPair: options.newPair, onStarted }, [
         ...startupLines,
         ...securityLines,
       ]);
@@ -38,6 +47,13 @@ export function addServeCommand(program: Command): void {
       process.exit(code);
     });
 }
+
+const openingLines = ({ server, pair, store }: Profile, file: string): LogLine[] =>
+  [
+    `Lockstep ${version} is starting as the ${server} of the pair ${pair.name} (process ${process.pid})`,
+    `Profile: ${file}`,
+    `Store: ${store.path}`,
+  ].map((text) => ({ level: 'info', text }));
 
 /** Returns errors in the profile that earlier releases accepted, so they are only warnings. */
 const warningsIn = (issues: readonly ProfileIssue[]): LogLine[] =>
@@ -48,10 +64,3 @@ const warningsIn = (issues: readonly ProfileIssue[]): LogLine[] =>
 /** Returns warnings about weak settings, for the log. The server starts despite them. */
 export const securityWarningLines = async (profile: Profile, file: string): Promise<LogLine[]> =>
   (await securityWarnings(profile, file)).map((warning) => ({ level: 'warn', ...warning }));
-
-/** Refuses to run as root if the data belongs to the service's user, who could not read files written by root. */
-export function refuseWrongUser(): void {
-  const home = homeDirectory(process.env);
-  if (ownsItsData(process.env, home)) return;
-  throw new CliError('LS_CLI_OWNER', cliErrors.LS_CLI_OWNER(home), exitCode('refused'));
-}

@@ -11,7 +11,7 @@ import {
   renewedCertificateFiles,
 } from '../../setup/index.ts';
 import { ServerRefusal } from '../errors.ts';
-import { clientsOf, profileFile, profileOf, withProfiles, type TargetOptions } from '../target-options.ts';
+import { clientsOf, profileFile, profileOf, savedProfileOf, withProfiles, type TargetOptions } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 
 type CertificatesOptions = TargetOptions &
@@ -45,8 +45,8 @@ async function renew(options: CertificatesOptions): Promise<string[]> {
   const { caKey, newAuthority, yes } = options;
   const directory = directoryOf(options);
   const profiles = {
-    primary: await profileOf('primary', options, 'look'),
-    secondary: await profileOf('secondary', options, 'look'),
+    primary: await savedProfileOf('primary', options),
+    secondary: await savedProfileOf('secondary', options),
   };
   const files = await (newAuthority
     ? newAuthorityFiles(directory, profiles)

@@ -11,7 +11,7 @@ import {
   importMosquittoConf,
   writeNewFiles,
 } from '../../setup/index.ts';
-import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target-options.ts';
+import { profileFile, savedProfileOf, withProfiles, type TargetOptions } from '../target-options.ts';
 
 type ImportOptions = TargetOptions & Readonly<{ directory: string }>;
 
@@ -66,7 +66,7 @@ async function importMosquitto(conf: string, options: ImportOptions): Promise<vo
 
 /** Returns the values of a valid profile as they are written. */
 async function valuesOf(server: ServerName, options: TargetOptions): Promise<Record<string, unknown>> {
-  await profileOf(server, { ...options, set: [] }, 'look');
+  await savedProfileOf(server, { ...options, set: [] });
   const { tree } = parseYaml(await readTextFile(profileFile(server, options)), '`server: primary`');
   return { ...Object(tree) } as Record<string, unknown>; // The profile has just been loaded.
 }

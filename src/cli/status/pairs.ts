@@ -3,10 +3,11 @@ import type { Command } from 'commander';
 import { isServing } from '../../admin/index.ts';
 import { errorText, systemdUnitOf, type ServerName } from '../../base/index.ts';
 import { pairVerdict, type PairCondition } from '../../core/verdict/index.ts';
-import { loadProfile, enabledListeners, type Profile } from '../../profile/index.ts';
+import { enabledListeners, type Profile } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { localPairs, type LocalPair } from '../local-pairs.ts';
+import { reachingProfile } from '../running-pair.ts';
 import { clientsOf } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { configDirectories, unreadableServerEnv } from '../server-env.ts';
@@ -48,7 +49,7 @@ async function rowOf({ name, instance, directory, requestFor }: LocalPair, serve
   const unit = instance === null ? 'lockstep' : systemdUnitOf(instance);
   const known = { name, isFirst: instance === null, server, unit, directory };
   try {
-    const profile = await loadProfile(requestFor(server));
+    const profile = await reachingProfile(requestFor(server));
     const { own, peer } = clientsOf(profile);
     const pair = await quickPairStatus(server, own, peer);
     const active =

@@ -63,8 +63,16 @@ export function summaryScreen({
     ...(events === null ? [] : recentEventLines(events, now)),
     ...advice.problems.flatMap((text) => wrapLines(text)),
     ...wrapLines(`Do now: ${advice.todo}`),
-    ...(word === 'DOWN' || word === 'NO ANSWER' ? ['If that does not help, see docs/EMERGENCY.md.'] : []),
+    ...((word === 'DOWN' && !isFirstStart(pair)) || word === 'NO ANSWER'
+      ? ['If that does not help, see docs/EMERGENCY.md.']
+      : []),
   ].join('\n');
+}
+
+/** Returns true if the only server that responds is new, and has found no pair on the share. */
+function isFirstStart({ primary, secondary }: PairStatus): boolean {
+  const alone = primary === null ? secondary : secondary === null ? primary : null;
+  return alone?.stamp.epoch === 0 && alone.share.isReachable && alone.share.recordVersion === null;
 }
 
 function factLines({ pair, hosts, site, now }: Omit<SummaryScreenInput, 'pairName' | 'events'>): string[] {

@@ -1,13 +1,13 @@
 /** Finds the directory of the witness on this machine, so that commands and the service use the same one. */
 import { existsSync } from 'node:fs';
 import { chown } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { shellQuote } from '../../base/index.ts';
 import { makePrivateDirectory } from '../../io/system/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
+import { userDirectory } from '../../profile/index.ts';
 
 /** The same as in lockstep-witness.service. */
 export const MACHINE_DIRECTORY = '/var/lib/lockstep-witness';
@@ -19,7 +19,7 @@ const isPackaged = (): boolean => projectDirectory.startsWith('/usr/lib/lockstep
 export function witnessDirectory(given: string | undefined): string {
   if (given !== undefined) return resolve(given);
   if (process.getuid?.() === 0) return MACHINE_DIRECTORY;
-  const own = join(process.env['XDG_STATE_HOME'] ?? join(homedir(), '.local/state'), USER);
+  const own = join(process.env['XDG_STATE_HOME'] ?? join(userDirectory(), '.local/state'), USER);
   // Without this, a forgotten sudo would add the pair to a directory that the service never reads.
   if (!existsSync(own) && (isPackaged() || existsSync(MACHINE_DIRECTORY)))
     throw new CliError(

@@ -6,7 +6,7 @@ import { isLoopbackHost, readTextFile } from '../../profile/index.ts';
 import { setupErrors, SetupError, witnessFile, witnessPairIn, writePrivate } from '../../setup/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { profileOf, type TargetOptions } from '../target-options.ts';
+import { profileOf, savedProfileOf, type TargetOptions } from '../target-options.ts';
 import { loadServerEnv, listInstances } from '../server-env.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { stripUnprintable } from '../terminal/quote-client-id.ts';
@@ -108,7 +108,7 @@ export async function writeWitnessFile(
   server: ServerName,
   options: TargetOptions,
 ): Promise<void> {
-  const { pair } = await profileOf(server, options, 'look');
+  const { pair } = await savedProfileOf(server, options);
   const file = witnessFile(resolve(to), pair);
   if (to === '-') return void process.stdout.write(file.text);
   await refuseForeign(file.path, /^# For the witness\./);

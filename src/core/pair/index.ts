@@ -42,7 +42,7 @@ export {
   type Need,
   type CheckResult,
 } from './health.ts';
-export { isVirgin } from './none.ts';
+export { isVirgin, NEW_PAIR_WAITS } from './none.ts';
 export {
   SHARE_BLOCK_BYTES,
   combineCopies,

@@ -32,6 +32,9 @@ export const isVirgin = (store: StoreView): boolean =>
 export const isOfAnotherPair = (store: StoreView, peer: StoreView): boolean =>
   store.pairId !== null && peer.pairId !== null && store.pairId !== peer.pairId;
 
+/** The reason of every first start, until the other server has started too. */
+export const NEW_PAIR_WAITS = 'a new pair needs both servers, or one that is started with --new-pair';
+
 /**
  * `peer`: the other store; null if there is no channel. `mayFoundAlone`: the operator has used `--new-pair`.
  * `me`: if both stores are virgin, the primary founds the pair.
@@ -62,7 +65,7 @@ export function claimBasis(
     if (peer === null && !mayFoundAlone)
       return {
         kind: 'nothing',
-        why: 'a new pair needs both servers, or one that is started with --new-pair',
+        why: NEW_PAIR_WAITS,
       };
     if (peer !== null && me !== 'primary') return { kind: 'nothing', why: 'the primary founds the pair' };
     return { kind: 'found', replaces };

@@ -12,6 +12,8 @@ export const arbitrationErrors = {
     `${path} can't be used (${why}). Check the mount, its permissions and its free space`,
   LS_LOCK_DENIED: (path: string, access: string, user: number | null, errno: string) =>
     `this server's user${user === null ? '' : ` (uid ${user})`} has no permission to ${access} ${path} (${errno}). Give this permission to the users of both servers, through a common group or the mount options`,
+  LS_LOCK_READ_ONLY: (directory: string) =>
+    `${directory} can't be used (EROFS), because it is mounted read-only. Mount the share with rw, and check that the file server exports it for writing`,
   LS_LOCK_CACHED: (path: string) =>
     `the mount does not allow direct reads (O_DIRECT) of ${path}, and this machine's cache may be out of date. Mount the share as described in docs/setup/share.md, with a newer kernel if necessary`,
   LS_LOCK_LOCAL: (path: string, option: string) =>

@@ -6,12 +6,13 @@
  */
 import { constants, type BigIntStats } from 'node:fs';
 import { open, stat, type FileHandle } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { errorCode } from '../../base/index.ts';
 import { arbitrationErrors, ShareError } from './errors.ts';
 import { LOCAL, mountOf, type Mount } from './mount.ts';
 
 const { O_CREAT, O_DIRECT, O_EXCL, O_RDONLY, O_RDWR } = constants;
-const DENIED: readonly (string | null)[] = ['EACCES', 'EPERM', 'EROFS'];
+const DENIED: readonly (string | null)[] = ['EACCES', 'EPERM'];
 
 export type FileAccess = 'read' | 'read and write' | 'create' | 'replace';
 
@@ -46,6 +47,10 @@ export class ShareDirectory {
     const file = await this.#open(path, O_RDWR | O_CREAT | O_EXCL, 'create');
     try {
       await grantAccess(file, directory);
+      // The other server then runs as the directory's owner, who could not read a file of root.
+      const isOwnerOnly = directory.uid !== 0n && (directory.mode & 0o022n) === 0n;
+      if (isOwnerOnly && process.getuid?.() === 0)
+        await file.chown(Number(directory.uid), Number(directory.gid)).catch(() => undefined);
     } finally {
       await file.close();
     }
@@ -155,6 +160,8 @@ async function grantAccess(file: FileHandle, directory: BigIntStats): Promise<vo
 /** Turns a permission error of the file system into a sentence. Other errors are returned unchanged. */
 export function asPermissionError(error: unknown, path: string, access: FileAccess): unknown {
   const errno = errorCode(error);
+  if (errno === 'EROFS')
+    return new ShareError('LS_LOCK_READ_ONLY', arbitrationErrors.LS_LOCK_READ_ONLY(dirname(path)));
   if (!DENIED.includes(errno)) return error;
   // A file that will replace another has a random name, which means nothing to operators.
   const known = path.replace(/\.[0-9a-f]{16}\.new$/, '');

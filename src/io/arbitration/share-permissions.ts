@@ -26,6 +26,7 @@ async function whyNotOpen(path: string): Promise<string | null> {
   } catch (error) {
     // A missing file is created by the first server that needs it.
     const code = errorCode(error);
+    if (code === 'EROFS') return arbitrationErrors.LS_LOCK_READ_ONLY(path);
     return code === 'ENOENT' ? null : arbitrationErrors.LS_LOCK_SHARE(path, String(code));
   }
 }

@@ -22,7 +22,7 @@ export const storeErrors = {
   LS_STORE_BUSY: (root: string, pid: string) =>
     `the store ${root} is in use by process ${pid}. Stop that server first, or set a different store.path for this one`,
   LS_STORE_UNUSABLE: (path: string, why: string) =>
-    `the store directory ${path} can't be used (${why}). Use a local disk, and give this user permission to write to it`,
+    `the store directory ${path} can't be used (${why}). ${why.includes('EROFS') ? 'It is mounted read-only. Mount it for writing, or check the disk' : 'Use a local disk, and give this user permission to write to it'}`,
   LS_STORE_NO_CURRENT: (root: string, stores: readonly string[]) =>
     `${root}/current is missing, but there are stores with messages (${stores.join(', ')}). Write the name of the right store into that file`,
   LS_STORE_IDENTITY: (file: string, why: string) =>

@@ -5,6 +5,7 @@
  */
 import { otherServer, type Log, type LogLine, type ServerName } from '../../base/index.ts';
 import {
+  NEW_PAIR_WAITS,
   withLockLabels,
   type ArbitrationRecord,
   type LockLocation,
@@ -125,12 +126,12 @@ const stateLine = (server: ServerName, now: StateName, before: StateName, why: s
   fields: { server, state: now, previous: before, why },
 });
 
-const waitingLine = (server: ServerName, why: string): LogLine => ({
-  level: 'warn',
-  code: 'LS_PAIR_WAITING',
-  text: `${displayName(server)} Server does not serve: ${why} (see docs/EMERGENCY.md)`,
-  fields: { server, why },
-});
+function waitingLine(server: ServerName, why: string): LogLine {
+  const [text, fields] = [`${displayName(server)} Server does not serve: ${why}`, { server, why }];
+  return why === NEW_PAIR_WAITS
+    ? { level: 'info', text: `${text}. Waiting for the ${otherServer(server)} to start`, fields }
+    : { level: 'warn', code: 'LS_PAIR_WAITING', text: `${text} (see docs/EMERGENCY.md)`, fields };
+}
 
 const peerLine = (
   server: ServerName,

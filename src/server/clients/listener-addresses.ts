@@ -6,6 +6,8 @@ import { peerReference } from './peer-reference.ts';
 
 export function listenerAddressesOf(
   profile: Pick<Profile, 'listeners' | 'peer' | 'addresses'>,
+  /** The host to name for a listener on every address. */
+  machine?: string,
 ): ListenerAddresses[] {
   const floating = Object.values(profile.addresses).map(({ address }) => plainAddress(address));
   return enabledListeners(profile.listeners).map((listener) => {
@@ -17,9 +19,10 @@ export function listenerAddressesOf(
     const isAccepted = (address: string): boolean =>
       host === '::' || address === plainAddress(host) || (host === '0.0.0.0' && !address.includes(':'));
     const other = peerReference(profile, { transport, listener });
+    const shown = host === '::' || host === '0.0.0.0' ? machine : host;
     return {
       name,
-      own: host === '::' || host === '0.0.0.0' ? null : urlAt(host),
+      own: shown === undefined ? null : urlAt(shown),
       other: other === null ? null : urlOf(other),
       floating: floating.filter(isAccepted).map(urlAt),
       port,

@@ -41,6 +41,6 @@ test.runIf(hasMounts)(
       look,
     ];
     const { stdout, stderr } = spawnSync('unshare', words, { encoding: 'utf8' });
-    expect(stdout, stderr).toContain(`${directory} can't be used (EROFS)`);
+    expect(stdout, stderr).toContain(`${directory} can't be used (EROFS), because it is mounted read-only`);
   },
 );

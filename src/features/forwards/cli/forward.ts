@@ -16,6 +16,7 @@ import { CliError, cliErrors } from '../../../cli/errors.ts';
 import {
   ownServerCommand,
   profileOf,
+  savedProfileOf,
   type ResponseOf,
   type BodyOf,
   type TargetOptions,
@@ -91,7 +92,7 @@ export function addForwardCommand(program: Command): void {
     'sql <name>',
     'print the SQL statements that create the tables of a forward to a database',
   ).action(async (name: string, { on, ...options }: On) => {
-    const { forwards } = await profileOf(on, options, 'look');
+    const { forwards } = await savedProfileOf(on, options);
     const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
     if (forward === undefined || forward.sql.table === '')
       throw new CliError(

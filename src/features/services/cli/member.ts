@@ -17,7 +17,8 @@ import { exitCode } from '../../../cli/exit-codes.ts';
 import { CliError, cliErrors } from '../../../cli/errors.ts';
 import { isHeld, WAIT_TEXT, waitUntilHeld } from './service-holds.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
-import { refuseWrongUser, securityWarningLines } from '../../../cli/lifecycle/serve.ts';
+import { refuseWrongUser } from '../../../cli/lifecycle/data-owner.ts';
+import { securityWarningLines } from '../../../cli/lifecycle/serve.ts';
 import {
   memberFile,
   reachableHost,

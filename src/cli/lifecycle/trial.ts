@@ -1,0 +1,40 @@
+/** Gives a pair on one machine what `lockstep pair` gives it, if its servers are started one by one. */
+import { mkdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { errorText, otherServer, type ServerName } from '../../base/index.ts';
+import { mkdirRecursive } from '../../io/system/index.ts';
+import { homeDirectory, isLoopbackHost, snapshotOf, valueAt, type Profile } from '../../profile/index.ts';
+import { listeningAt } from '../../setup/index.ts';
+import { amqpRefusedLines, offerDemoAmqp } from '../demo-amqp.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { exitCode } from '../exit-codes.ts';
+import { requestFor, savedProfileOf, type TargetOptions } from '../target-options.ts';
+import { refuseForeignStore } from './data-owner.ts';
+
+/** The values of `lock.file` in profiles/. */
+const SHIPPED_LOCK = /^share\/(?:haprofile2\/)?(?:lock|enterprise)\.lck$/;
+
+/** Any other directory may be a mount that is missing. A local one in its place would give each server its own lock. */
+function isTrial(profile: Profile): boolean {
+  const file = valueAt(snapshotOf(profile).written, ['lock', 'file']);
+  return typeof file === 'string' && SHIPPED_LOCK.test(file) && isLoopbackHost(profile.peer.host);
+}
+
+/** Leaves errors in the profile to the start itself. */
+export async function prepareTrial(server: ServerName, options: TargetOptions): Promise<void> {
+  const own = await savedProfileOf(server, options).catch(() => null);
+  if (own === null || !isTrial(own)) return;
+  await refuseForeignStore(requestFor(server, options, 'look'));
+  const other = await savedProfileOf(otherServer(server), { ...options, set: [] }).catch(() => null);
+  const home = homeDirectory(process.env);
+  const isListening = (host: string, port: number): Promise<boolean> => listeningAt(host)(port);
+  try {
+    await mkdirRecursive(dirname(own.lock.file), mkdir);
+    // If the stores were moved, it is unknown whether the other one is new.
+    if (other === null || options.set.some((set) => set.startsWith('store.'))) return;
+    for (const line of amqpRefusedLines(await offerDemoAmqp({ ...options, home }, [own, other], isListening)))
+      console.log(line);
+  } catch (error) {
+    throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(home, errorText(error)), exitCode('fault'));
+  }
+}

@@ -1,0 +1,29 @@
+/** Tells the operator where clients and browsers connect, each time this server starts to accept clients. */
+import { hostname } from 'node:os';
+import { installPaths, type Profile } from '../profile/index.ts';
+import { listenerAddressesOf } from './clients/listener-addresses.ts';
+import type { ServerContext } from './context.ts';
+import { ownPageOf } from './web-addresses.ts';
+
+/** `hasWebConsole`: its port is open. Returns the function to call after each transition. */
+export function addressLogger(server: ServerContext, hasWebConsole: boolean): () => void {
+  const { pair, certificates, log } = server;
+  const command = installPaths.isCheckout ? `scripts/server.sh ${server.profile.server}` : 'lockstep';
+  let tookClients = false;
+  return () => {
+    const isNew = pair.takesClients && !tookClients;
+    tookClients = pair.takesClients;
+    if (!isNew) return;
+    log.write({ level: 'info', text: `Clients connect to ${clientUrls(server.profile).join(', ')}` });
+    if (!hasWebConsole) return;
+    const [certificate = null] = [certificates[0]?.current.usual.cert ?? []].flat();
+    void ownPageOf(server.profile, certificate).then((page) => {
+      // The log is closed soon after a stop. A sign-in link is a secret, and stays out of it.
+      const text = `Web console: ${page} (for a link that signs you in, run ${command} web)`;
+      if (pair.takesClients) log.write({ level: 'info', text });
+    });
+  };
+}
+
+const clientUrls = (profile: Profile): string[] =>
+  listenerAddressesOf(profile, hostname()).flatMap(({ own, floating }) => [...floating, own ?? []].flat());
