@@ -199,6 +199,7 @@ test('stop finds a frozen server, and one without a profile, but no other progra
   // Without the copy of its profile, as with an earlier release.
   await appendFile(clone.profile('primary'), 'qeues: {}\n');
   expect(await clone.script('primary web')).toMatch(/^0 .*http:/s);
+  expect(await clone.lockstep('doctor --quick')).toMatch(/^13 .*would not start/s);
   expect(await clone.script('primary web --set log.levle=debug')).toMatch(/^3 /);
   await rename(join(clone.path, 'profiles'), join(clone.path, 'gone'));
   expect(await clone.script('primary stop')).toMatch(bySignal(pid));

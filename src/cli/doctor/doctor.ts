@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
 import { errorText, type ServerName } from '../../base/index.ts';
-import { warningFinding, type DoctorReport, type ServerFinding } from '../../core/doctor/index.ts';
+import { errorFinding, warningFinding, type DoctorReport, type ServerFinding } from '../../core/doctor/index.ts';
 import {
   homeDirectory,
   storePermissionWarnings,
@@ -23,6 +23,7 @@ import {
   ownServerCommand,
   profileFile,
   profileOf,
+  savedProfileOf,
   type TargetOptions,
 } from '../target-options.ts';
 
@@ -43,11 +44,12 @@ export function addDoctorCommand(program: Command): void {
       const warnings = await securityFindings(on, options);
       const profile = await profileOf(on, options, 'look');
       const conflicts = await conflictFindings(profile, profileFile(on, options));
+      const unapplied = await editFindings(on, options);
       const found = await runChecks(profile, quick, () => {
         dropPrivileges(homeDirectory(process.env), null);
         return profileOf(on, options, 'run').then(() => null, errorText);
       });
-      const findings = [...found.findings, ...conflicts];
+      const findings = [...found.findings, ...conflicts, ...unapplied];
       const isAlone = findings.some(({ check }) => check === 'server');
       const waits = quick || isAlone ? [] : await clientWaitFindings(profile);
       const report = { ...found, findings: [...findings, ...warnings, ...waits] };
@@ -61,6 +63,16 @@ export function addDoctorCommand(program: Command): void {
       });
     });
 }
+
+/** Reports errors in the saved profile, which the running server does not mind until its next start. */
+const editFindings = (on: ServerName, options: TargetOptions): Promise<ServerFinding[]> =>
+  savedProfileOf(on, options).then(
+    () => [],
+    (error: unknown) => {
+      const text = `The server would not start with its profile: ${errorText(error)}`;
+      return [{ on, ...errorFinding('profiles', text, 'Correct the profile, then run lockstep apply.') }];
+    },
+  );
 
 /** Checks the profile on this machine, which a running server does not read again. */
 async function securityFindings(on: ServerName, options: TargetOptions): Promise<ServerFinding[]> {

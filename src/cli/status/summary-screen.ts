@@ -72,7 +72,8 @@ export function summaryScreen({
 /** Returns true if the only server that responds is new, and has found no pair on the share. */
 function isFirstStart({ primary, secondary }: PairStatus): boolean {
   const alone = primary === null ? secondary : secondary === null ? primary : null;
-  return alone?.stamp.epoch === 0 && alone.share.isReachable && alone.share.recordVersion === null;
+  if (alone === null || alone.looks?.some(({ isMet }) => isMet === false) === true) return false;
+  return alone.stamp.epoch === 0 && alone.share.isReachable && alone.share.recordVersion === null;
 }
 
 function factLines({ pair, hosts, site, now }: Omit<SummaryScreenInput, 'pairName' | 'events'>): string[] {
