@@ -205,7 +205,7 @@ test('stop finds a frozen server, and one without a profile, but no other progra
   expect(await clone.script('primary stop')).toMatch(bySignal(pid));
 });
 
-test('a server stops cleanly if its supervisor is killed, and server.env names it', integration, async () => {
+test('a server stops cleanly if its supervisor is killed, and server.env names it', { tags: ['long'] }, async () => {
   const clone = await FreshClone.create();
   await mkdir(join(clone.path, 'config/lockstep'), { recursive: true });
   await writeFile(join(clone.path, 'config/lockstep/server.env'), 'LOCKSTEP_SERVER=primary\n');

@@ -89,7 +89,7 @@ function factLines({ pair, hosts, site, now }: Omit<SummaryScreenInput, 'pairNam
   ] as const;
   const width = Math.min(24, Math.max(...rows.map(([, host]) => host.length)));
   const lines = rows.flatMap(([name, host, does, more]) => {
-    const begin = `  ${name.padEnd(11)}${host.slice(0, width).padEnd(width + 3)}${does.padEnd(16)}`;
+    const begin = `  ${name.padEnd(11)}${host.slice(0, width).padEnd(width + 3)}${does.padEnd(15)} `;
     const [first = '', ...rest] = wrapLines(more, WIDTH - begin.length);
     return [`${begin}${first}`.trimEnd(), ...rest.map((line) => `${' '.repeat(begin.length)}${line}`)];
   });

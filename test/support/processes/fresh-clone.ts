@@ -73,7 +73,7 @@ export class FreshClone {
   }
 
   start(line: string): ServerUnderTest {
-    const [program = '', ...args] = [...this.prefix, 'bash', '-c', line];
+    const [program = '', ...args] = [...this.prefix, 'bash', '--norc', '-c', line];
     const child = spawn(program, args, { cwd: this.path, env: this.environment });
     child.stdin.end();
     const started = new ServerUnderTest('primary', child);
