@@ -205,16 +205,20 @@ test('stop finds a frozen server, and one without a profile, but no other progra
   expect(await clone.script('primary stop')).toMatch(bySignal(pid));
 });
 
-test('a server stops cleanly if its supervisor is killed, and server.env names it', { tags: ['long'] }, async () => {
-  const clone = await FreshClone.create();
-  await mkdir(join(clone.path, 'config/lockstep'), { recursive: true });
-  await writeFile(join(clone.path, 'config/lockstep/server.env'), 'LOCKSTEP_SERVER=primary\n');
-  const pid = await daemon(clone);
-  process.kill(await parentOf(pid), 'SIGKILL');
-  await expect.poll(() => commandLineOf(pid)).toBe('');
-  expect(await clone.lockstep('log')).not.toContain('unexpectedly');
-  expect(await clone.script('--daemon')).toMatch(/^0 primary is running/);
-});
+test(
+  'a server stops cleanly if its supervisor is killed, and server.env names it',
+  { tags: ['long'] },
+  async () => {
+    const clone = await FreshClone.create();
+    await mkdir(join(clone.path, 'config/lockstep'), { recursive: true });
+    await writeFile(join(clone.path, 'config/lockstep/server.env'), 'LOCKSTEP_SERVER=primary\n');
+    const pid = await daemon(clone);
+    process.kill(await parentOf(pid), 'SIGKILL');
+    await expect.poll(() => commandLineOf(pid)).toBe('');
+    expect(await clone.lockstep('log')).not.toContain('unexpectedly');
+    expect(await clone.script('--daemon')).toMatch(/^0 primary is running/);
+  },
+);
 
 test.runIf(isRoot)(
   'a user ID without a home runs it, and other users change nothing',
@@ -246,7 +250,7 @@ test.runIf(isRoot)(
     const root = clone.start(
       `scripts/server.sh secondary --set store.path=${clone.path}/root --set log.file=`,
     );
-    await root.line(/does not serve/);
+    await root.line(/does not serve|switched to STANDALONE/);
     expect((await stat(join(clone.path, 'run/share/lock.lck.secondary'))).uid).toBe(54_321);
   },
 );

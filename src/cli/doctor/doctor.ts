@@ -5,7 +5,12 @@
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
 import { errorText, type ServerName } from '../../base/index.ts';
-import { errorFinding, warningFinding, type DoctorReport, type ServerFinding } from '../../core/doctor/index.ts';
+import {
+  errorFinding,
+  warningFinding,
+  type DoctorReport,
+  type ServerFinding,
+} from '../../core/doctor/index.ts';
 import {
   homeDirectory,
   storePermissionWarnings,
