@@ -11,7 +11,14 @@ import {
   renewedCertificateFiles,
 } from '../../setup/index.ts';
 import { ServerRefusal } from '../errors.ts';
-import { clientsOf, profileFile, profileOf, savedProfileOf, withProfiles, type TargetOptions } from '../target-options.ts';
+import {
+  clientsOf,
+  profileFile,
+  profileOf,
+  savedProfileOf,
+  withProfiles,
+  type TargetOptions,
+} from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 
 type CertificatesOptions = TargetOptions &
