@@ -147,7 +147,9 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
       typeof result === 'object' && result !== null && 'why' in result
         ? String(result.why)
         : `HTTP ${status}`;
-    throw new AdminError(status === 401 ? 'LS_ADMIN_TOKEN' : 'LS_ADMIN_FAULT', `${this.address}: ${why}`);
+    const refusal = REFUSALS.find((code) => code === Reflect.get(Object(result) as object, 'code'));
+    const code = status === 401 ? 'LS_ADMIN_TOKEN' : (refusal ?? 'LS_ADMIN_FAULT');
+    throw new AdminError(code, `${this.address}: ${why}`);
   }
 
   async #fetch(spec: AdminRequest, body: unknown): Promise<{ status: number; result: unknown }> {
@@ -159,6 +161,9 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
     }
   }
 }
+
+/** A command shows these codes of a server as its own. */
+const REFUSALS = ['LS_ADMIN_RESTART', 'LS_ADMIN_PROFILE'] as const;
 
 /** Omits parameters that are null. */
 function queryText(query: Readonly<Record<string, string | number | null | undefined>> = {}): string {

@@ -62,6 +62,8 @@ export const cliErrors = {
     `no backup was made, because ${file} can't be added to it: ${why}. --with-profiles must run as a user who can read all files of the pair, for example root`,
   LS_CLI_BACKUP_ONE: (server: string, file: string) =>
     `The ${server} can't be rebuilt from this backup, because ${file} is missing or has errors. Copy it to this machine and run lockstep profiles check, or also make such a backup on the ${server}. [LS_CLI_BACKUP_ONE]`,
+  LS_CLI_BACKUP_EDITED: (first: string) =>
+    `The backup has the profiles as they are saved, and a pair would not start with them. Run lockstep profiles check, correct them, and make another backup. The first error is: ${first} [LS_CLI_BACKUP_EDITED]`,
   LS_CLI_BACKUP_MISSING: (server: string, files: readonly string[]) =>
     `The ${server} needs files that this machine does not have: ${files.join(', ')}. Save them separately, or also make such a backup on the machine that has them. [LS_CLI_BACKUP_MISSING]`,
   LS_CLI_REBUILD: (why: string) => `nothing was changed: ${why}`,

@@ -4,12 +4,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import * as z from 'zod';
 import { rm, writeDurably } from '../io/side-process/index.ts';
 
 /** `backupAt`: the time of the backup. `seq`: its last entry. */
-const noteSchema = z.object({ storeId: z.string(), backupAt: z.number(), seq: z.number() });
-export type RestoreNote = Readonly<z.infer<typeof noteSchema>>;
+export type RestoreNote = Readonly<{ storeId: string; backupAt: number; seq: number }>;
 
 const pathIn = (root: string): string => join(root, 'restored.json');
 
@@ -19,8 +17,14 @@ export const writeRestoreNote = (root: string, note: RestoreNote): Promise<void>
 /** Returns null unless the note is about the current store. */
 export function readRestoreNote(root: string): RestoreNote | null {
   try {
-    const note = noteSchema.parse(JSON.parse(readFileSync(pathIn(root), 'utf8')));
-    return readFileSync(join(root, 'current'), 'utf8').trim() === note.storeId ? note : null;
+    // Checked by hand, because `lockstep status` reads it, and loading zod would slow that down.
+    const { storeId, backupAt, seq } = JSON.parse(readFileSync(pathIn(root), 'utf8')) as Record<
+      string,
+      unknown
+    >;
+    const current = readFileSync(join(root, 'current'), 'utf8').trim();
+    const isValid = storeId === current && typeof backupAt === 'number' && typeof seq === 'number';
+    return isValid ? { storeId: current, backupAt, seq } : null;
   } catch {
     return null;
   }

@@ -234,6 +234,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     settings,
     status: new StatusCollector({
       ...{ profile, pair, replication, clock, log },
+      machines: deps.machines,
       restore: new PendingRestore({
         server: profile.server,
         root: profile.store.path,

@@ -2,7 +2,7 @@
  * Writes the files of a new pair, with access only for the server's user. Never overwrites existing files.
  */
 import { randomBytes } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { chown, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorText } from '../base/index.ts';
@@ -52,9 +52,20 @@ export async function writeNewFiles(
   }
 }
 
-/** Replaces each file as a whole, because a server may read it at any time. */
-export const overwriteFiles = async (files: readonly PlannedFile[]): Promise<void> =>
-  replace(files, await serviceUserChown());
+/**
+ * Replaces each file as a whole, because a server may read it at any time. If root does that for another user's server,
+ * the file belongs to that user.
+ */
+export async function overwriteFiles(files: readonly PlannedFile[]): Promise<void> {
+  const giveToService = await serviceUserChown();
+  await replace(files, async (temporary, path) => {
+    const owner = [path, dirname(path)]
+      .map((each) => statSync(each, { throwIfNoEntry: false }))
+      .find((found) => found !== undefined && found.uid !== 0);
+    if (owner === undefined) await giveToService(temporary);
+    else if (process.getuid?.() === 0) await chown(temporary, owner.uid, owner.gid);
+  });
+}
 
 /**
  * Writes a file that an operator copies to another machine. With sudo, it belongs to the user who typed the
@@ -68,13 +79,13 @@ export function writePrivate(file: PlannedFile): Promise<void> {
 
 async function replace(
   files: readonly PlannedFile[],
-  setOwner: (path: string) => Promise<void>,
+  setOwner: (temporary: string, path: string) => Promise<void>,
 ): Promise<void> {
   for (const { path, text, mode } of files) {
     const temporary = `${path}.${randomBytes(4).toString('hex')}.new`;
     try {
       await writeFile(temporary, text, { mode, flag: 'wx' });
-      await setOwner(temporary);
+      await setOwner(temporary, path);
       await rename(temporary, path);
     } catch (error) {
       await rm(temporary, { force: true });

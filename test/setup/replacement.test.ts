@@ -1,6 +1,6 @@
 /** The files for a new machine: what they carry, what they never carry, and which machines are refused. */
 import { X509Certificate } from 'node:crypto';
-import { appendFile, readFile, writeFile } from 'node:fs/promises';
+import { appendFile, chown, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { caKeyFinding } from '../../src/core/doctor/index.ts';
@@ -9,7 +9,7 @@ import { thisMachine, type Machine } from '../../src/setup/machine.ts';
 import { filesFor, newPair } from '../../src/setup/plan.ts';
 import { parseReplacementFile, replacementFileText } from '../../src/setup/replacement-file.ts';
 import { planNewMachine, planReplacement, type ReplacementRequest } from '../../src/setup/replacement.ts';
-import { writeNewFiles } from '../../src/setup/write-files.ts';
+import { overwriteFiles, writeNewFiles } from '../../src/setup/write-files.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const machineAt = (address: string, name = 'eth0'): Machine => ({
@@ -119,3 +119,24 @@ test.each([
   const found = caKeyFinding('primary', own, theirs);
   expect(found === null ? '' : `${found.gravity} ${found.text} ${found.remedy}`).toMatch(expected);
 });
+
+test.runIf(process.getuid?.() === 0)(
+  "files that root renews or adds for another user's pair belong to that user",
+  { tags: ['integration'] },
+  async () => {
+    const directory = await scratchDirectory('owned');
+    const files = ['server.key', 'ca.key'].map((name) => ({
+      path: join(directory, name),
+      text: 'new',
+      mode: 0o600,
+    }));
+    await writeFile(join(directory, 'server.key'), 'old');
+    await chown(join(directory, 'server.key'), 1234, 1234);
+    await chown(directory, 4321, 4321);
+    await overwriteFiles(files);
+    expect(await Promise.all(files.map(({ path }) => stat(path)))).toMatchObject([
+      { uid: 1234 },
+      { uid: 4321 },
+    ]);
+  },
+);

@@ -1,6 +1,6 @@
 /** `lockstep profiles check` and `show` on a copy of the shipped profiles. Source: docs/setup/two-machines.md. */
 import { spawnSync } from 'node:child_process';
-import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
@@ -8,7 +8,6 @@ import { scratchDirectory } from '../support/scratch-directory.ts';
 
 async function copyOfShipped() {
   const home = await scratchDirectory('profiles');
-  await mkdir(join(home, 'share'));
   await cp(join(projectDirectory, 'profiles/haprofile1'), home, { recursive: true });
   const file = join(home, 'secondary/peer.yaml');
   return {
@@ -26,6 +25,13 @@ async function copyOfShipped() {
       ),
   };
 }
+
+test('check accepts the shipped profiles before their first start, but no other lock directory that is missing', async () => {
+  const { edit, run } = await copyOfShipped();
+  expect(run('check')).toMatchObject({ status: 0, stderr: '' });
+  await edit('share/lock.lck', 'mount/lock.lck');
+  expect(run('check').stderr).toContain('LS_PROFILE_LOCK_DIRECTORY');
+});
 
 test('check names the hosts that are left, with their lines, beside the errors', async () => {
   const { file, edit, run } = await copyOfShipped();

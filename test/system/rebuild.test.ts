@@ -4,9 +4,9 @@
  *
  * @module-tag integration
  */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../support/free-ports.ts';
@@ -47,6 +47,13 @@ test('both machines are rebuilt from a backup, with TLS, users, operators, messa
   expect(await first.lockstep('backup', '--with-profiles', '--output', backup)).toContain('contains secrets');
   expect((await stat(backup)).mode & 0o077).toBe(0);
   const authority = await readFile(join(first.directory, 'ca.crt'), 'utf8');
+  // A typing error that is not applied blocks no backup, and gets a warning.
+  await appendFile(join(first.directory, 'primary/peer.yaml'), 'journal: { retian: 1 }\n');
+  const edited = spawnSync(process.execPath, [MAIN, 'backup', '--with-profiles'], {
+    ...{ cwd: root, env: first.environment, encoding: 'utf8' },
+  });
+  expect([edited.status, edited.stderr]).toEqual([0, expect.stringContaining('LS_CLI_BACKUP_EDITED')]);
+  expect(edited.stdout).toMatch(/^\S+-with-profiles\.backup: /);
 
   for (const server of servers) server.kill('SIGKILL');
   await Promise.all([...servers.map(({ ended }) => ended), endWitness()]);

@@ -205,6 +205,7 @@ for (const lock of ['share', 'witness'] as const)
       const again = old.serve('secondary', '--set', 'timing.startupWait=0');
       await again.line(/LS_CHANNEL_REPLACED/);
       await again.line(/does not name this store/);
+      expect(await old.runFailing('status', '--json')).toMatch(/"isReplaced": ?true/);
       if (lock === 'share')
         expect(await old.runFailing('status', '--json')).toContain('no longer writes to the share');
       expect([restarted.states(from), replacement.states(own), await block()]).toEqual([[], [], ownBlock]);

@@ -1,6 +1,7 @@
 /** Runs one server in the foreground. Loads the server's code only here, so that other commands start quickly. */
 import type { Command } from 'commander';
 import type { LogLine, ServerName } from '../../base/index.ts';
+import { openFiles } from '../../io/system/index.ts';
 import {
   validateProfile,
   isFatalIssue,
@@ -11,10 +12,14 @@ import {
   type Profile,
   type ProfileIssue,
 } from '../../profile/index.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { exitCode } from '../exit-codes.ts';
 import { loadEnterpriseConfiguration } from './fetch-configuration.ts';
 import { serverCommand, profileFile, requestFor, type TargetOptions } from '../target-options.ts';
 import { keepStartedProfile } from '../started-profile.ts';
 import { refuseForeignStore } from './data-owner.ts';
+
+const OPEN_FILES_MIN = 64;
 
 type ServeOptions = TargetOptions & Readonly<{ newPair: boolean }>;
 
@@ -22,6 +27,7 @@ export function addServeCommand(program: Command): void {
   serverCommand(program, 'serve', 'run a server in the foreground')
     .option('--new-pair', 'start a new pair with this server alone, if it has never belonged to one', false)
     .action(async (server: ServerName, options: ServeOptions) => {
+      await requireOpenFiles();
       const request = requestFor(server, options, 'run');
       await refuseForeignStore(requestFor(server, options, 'look'));
       const configured = await loadEnterpriseConfiguration(request);
@@ -46,6 +52,12 @@ export function addServeCommand(program: Command): void {
       // A call that hangs on the share must not keep the process running.
       process.exit(code);
     });
+}
+
+/** Older versions of Node can't even load the server with so few. Newer ones would start one that accepts no client. */
+async function requireOpenFiles(): Promise<void> {
+  if (((await openFiles())?.max ?? Infinity) < OPEN_FILES_MIN)
+    throw new CliError('LS_CLI_OPEN_FILES', cliErrors.LS_CLI_OPEN_FILES(), exitCode('fault'));
 }
 
 const openingLines = ({ server, pair, store }: Profile, file: string): LogLine[] =>

@@ -15,7 +15,7 @@ import { refuseForeignStore } from './data-owner.ts';
 const SHIPPED_LOCK = /^share\/(?:haprofile2\/)?(?:lock|enterprise)\.lck$/;
 
 /** Any other directory may be a mount that is missing. A local one in its place would give each server its own lock. */
-function isTrial(profile: Profile): boolean {
+export function isTrial(profile: Profile): boolean {
   const file = valueAt(snapshotOf(profile).written, ['lock', 'file']);
   return typeof file === 'string' && SHIPPED_LOCK.test(file) && isLoopbackHost(profile.peer.host);
 }

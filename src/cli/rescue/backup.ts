@@ -29,7 +29,7 @@ export function addBackupCommand(program: Command): void {
     'backup',
     'back up messages, users and rules to one file, without interrupting clients',
   )
-    .option('--output <file>', 'backup file; default: <pair>-<time>.backup in this directory')
+    .option('--output <file>', 'backup file; default: <pair>-<time>[-with-profiles].backup in this directory')
     .option(
       '--with-profiles',
       'add the profiles, certificates and event log, for `lockstep rebuild`; the file then contains secrets',
@@ -37,7 +37,8 @@ export function addBackupCommand(program: Command): void {
     )
     .action(async (options: BackupOptions) => {
       const profile = await profileOf(options.on, options, 'look');
-      const file = options.output ?? `${profile.pair.name}-${compactTime(Date.now())}.backup`;
+      const name = `${profile.pair.name}-${compactTime(Date.now())}${options.withProfiles ? '-with-profiles' : ''}`;
+      const file = options.output ?? `${name}.backup`;
       // The file gets its name only when it is complete.
       const temporary = `${file}.new`;
       for (const path of [file, temporary]) await refuseForeign(path, BACKUP_START);

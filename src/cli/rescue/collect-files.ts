@@ -14,7 +14,8 @@ import {
   generationFileOf,
   homeDirectory,
   InvalidProfileError,
-  loadProfile,
+  isFatalIssue,
+  pairIssues,
   profileKeysOf,
   snapshotOf,
   valueAt,
@@ -24,7 +25,7 @@ import type { MachineFiles, SavedFile, SavedMachine } from '../../rescue/index.t
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
-import { profileFile, requestFor, type TargetOptions } from '../target-options.ts';
+import { profileFile, profileOf, type TargetOptions } from '../target-options.ts';
 
 /** The files of a pair that no profile names. server.env is the last, because it makes a machine part of the pair. */
 const PAIR_FILES = ['ca.crt', 'ca.key', 'ca.key.elsewhere', 'member.yaml', 'server.env'];
@@ -36,7 +37,7 @@ type Collected = Readonly<{ files: MachineFiles; notes: readonly string[] }>;
 /** `running`: the profile with which the servers are reached. */
 export async function collectMachineFiles(running: Profile, options: TargetOptions): Promise<Collected> {
   const [server, other] = [running.server, otherServer(running.server)];
-  const load = (name: ServerName) => loadProfile(requestFor(name, { ...options, set: [] }, 'look'));
+  const load = (name: ServerName) => profileOf(name, { ...options, set: [] }, 'look');
   const notes: string[] = [];
   const own = await load(server);
   const theirs = await load(other).catch((error: unknown) => {
@@ -44,7 +45,12 @@ export async function collectMachineFiles(running: Profile, options: TargetOptio
     notes.push(cliErrors.LS_CLI_BACKUP_ONE(other, profileFile(other, options)));
     return null;
   });
-  const directory = dirname(dirname(profileFile(server, options)));
+  const home = homeDirectory(process.env);
+  const fileOf = (name: ServerName): string => profileFile(name, options);
+  const issue =
+    theirs === null ? undefined : (await pairIssues(fileOf, { home, purpose: 'look' })).find(isFatalIssue);
+  if (issue !== undefined) notes.push(cliErrors.LS_CLI_BACKUP_EDITED(`${issue.where}: ${issue.text}`));
+  const directory = dirname(dirname(fileOf(server)));
   const profiles = await Promise.all(
     (theirs === null ? [own] : [own, theirs]).map((one) =>
       savedProfile(one, profileFile(one.server, options)),
@@ -72,7 +78,7 @@ export async function collectMachineFiles(running: Profile, options: TargetOptio
   }
   const lockFile = own.lock.kind === 'witness' ? null : own.lock.file;
   return {
-    files: { directory, home: homeDirectory(process.env), kind: options.kind, lockFile, machines },
+    files: { directory, home, kind: options.kind, lockFile, machines },
     notes,
   };
 }

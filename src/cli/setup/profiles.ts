@@ -1,6 +1,6 @@
 /** Checks, compares and prints the two profiles of a pair. Starts and writes nothing. */
 import type { Command } from 'commander';
-import type { ServerName } from '../../base/index.ts';
+import { SERVERS, type ServerName } from '../../base/index.ts';
 import {
   fullProfileText,
   homeDirectory,
@@ -18,6 +18,7 @@ import {
 } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
+import { isTrial } from '../lifecycle/trial.ts';
 import { addProfilesSetCommand } from './profiles-set.ts';
 import {
   clientsOf,
@@ -108,7 +109,14 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
   const user = dropPrivileges(home, running);
   if (user !== null) console.log(`Checked with the permissions of ${user}, the user that runs the server:`);
 
-  const issues = await pairIssues(fileOf, { home, purpose: 'run' });
+  // scripts/server.sh and `lockstep pair` create the directory of such a lock file.
+  const hasTrialLock = await Promise.all(SERVERS.map(profileOf)).then(
+    (both) => both.every(isTrial),
+    () => false,
+  );
+  const issues = (await pairIssues(fileOf, { home, purpose: 'run' })).filter(
+    ({ code }) => !hasTrialLock || code !== 'LS_PROFILE_LOCK_DIRECTORY',
+  );
   if (issues.length > 0) {
     const head = issues.some(isFatalIssue)
       ? 'With these errors, the servers would not start or not form a pair:'

@@ -37,6 +37,11 @@ export function obstacleOf(own: ReportedStatus): Obstacle {
 function claimObstacleOf(own: ReportedStatus): Obstacle {
   const other = otherServer(own.server);
   if (own.state === 'STOPPED') return { why: 'stopped', todo: `Start the ${own.server}.` };
+  if (own.isReplaced === true)
+    return {
+      why: 'its machine has been replaced',
+      todo: `Stop this ${own.server} and keep its machine off. To use it after all, see docs/operate/replace.md.`,
+    };
   if (own.state === 'PASSIVE_SYNC')
     return {
       why: `still catching up${syncProgressText(own)}`,

@@ -33,6 +33,7 @@ export function pairVerdict({ primary, secondary }: ReportedStatuses): PairVerdi
   const own = [primary, secondary].find((one) => one?.state === 'PASSIVE') ?? primary ?? secondary;
   if (own === null) return NO_RESPONSE;
   const peer = own === primary ? secondary : primary;
+  if (peer === null && own.isReplaced === true) return replacedVerdict(own);
   if (peer === null && own.lock.isPeers === true) return partitionedVerdict(own);
   return peer === null && own.peer.state !== 'DEAD' && serves(own.peer.state)
     ? withClientOutage(own, standbyVerdict(own))
@@ -45,6 +46,12 @@ const NO_RESPONSE: PairVerdict = {
   why: 'both servers are stopped, or unreachable from this machine',
   todo: 'Check that both machines are on and can reach each other. Then start both servers.',
 };
+
+const replacedVerdict = (own: ReportedStatus): PairVerdict => ({
+  word: 'NO ANSWER',
+  means: `Only the old ${own.server} is responding here, so it is unknown whether a server is active.`,
+  ...obstacleOf(own),
+});
 
 /** Returns `found`, unless clients get no answers now, or only some. */
 function withClientOutage(own: ReportedStatus, found: PairVerdict): PairVerdict {
@@ -81,7 +88,9 @@ function activeVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVe
       ? `the ${name} is running, but could not take over${obstacle === null ? '' : `: ${obstacle.why}`}`
       : `the ${name} ${isStopped ? 'was stopped' : 'is not responding'}`,
     todo: isPeerThere
-      ? `This is not urgent. Check the log of the ${name}, which shows why it is not joining.`
+      ? peer?.isReplaced === true
+        ? obstacleOf(peer).todo
+        : `This is not urgent. Check the log of the ${name}, which shows why it is not joining.`
       : `This is not urgent. Start the ${name}${isStopped ? ', unless it is restarting' : ', or check its network'}. It then catches up automatically.${isStopped ? '' : ' If its machine is lost, see docs/operate/replace.md.'}`,
   };
 }

@@ -61,6 +61,8 @@ export type ReportedStatus = Readonly<{
    * Absent otherwise, and in older releases.
    */
   restoredBackupAt?: number;
+  /** True if the other server refuses this machine, because another one has replaced it. Absent otherwise. */
+  isReplaced?: boolean;
   /** The epoch of the claim that this server has made or follows; 0 before the first. */
   epoch: number;
   /** The servers whose stores the record names, as last read or written. */

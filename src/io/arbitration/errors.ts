@@ -23,7 +23,7 @@ export const arbitrationErrors = {
   LS_LOCK_REPLACED: (path: string) =>
     `${path} was deleted or replaced while it was in use. Never delete the lock file while a server is running`,
   LS_LOCK_OLD_MACHINE: (generation: number) =>
-    `this machine no longer writes to the share, because another one has replaced it (generation ${generation}). Stop this server and keep it off (docs/operate/replace.md)`,
+    `this machine no longer writes to the share, because another one has replaced it (generation ${generation}). Stop this server and keep it off. If no other machine runs as this server, for example after a rebuild from an older backup, write ${generation} to the .generation file of its profile and restart it (docs/operate/replace.md)`,
   LS_LOCK_STORE_HELD: (directory: string, pid: string) =>
     `the previous lock keeper (process ${pid}) still holds ${directory}/keeper.lock. It is waiting for the share, which is not responding, and exits when the share responds`,
   LS_LOCK_STORE: (path: string, why: string) =>

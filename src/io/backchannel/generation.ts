@@ -10,6 +10,8 @@ export type Generations = Readonly<{
   peer: number;
   /** Called with the generation of a peer that has proven itself. */
   met: (generation: number) => void;
+  /** Called when the peer refuses this machine as an old one. */
+  refused?: () => void;
 }>;
 
 export const NO_REPLACEMENTS: Generations = { own: 0, peer: 0, met: () => undefined };

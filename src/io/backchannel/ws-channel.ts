@@ -224,6 +224,7 @@ export class WsChannel implements Channel {
 
   #warnOf(refusal: HandshakeRefusal, peer: string): void {
     if (refusal === 'crossed') return;
+    if (refusal === 'replaced') this.#deps.generations.refused?.();
     const code = ERROR_CODE_OF[refusal];
     this.#warnings.warn(code, channelErrors[code](peer, this.#deps.server));
   }

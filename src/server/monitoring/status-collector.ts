@@ -14,6 +14,7 @@ export type StatusCollectorDeps = Pick<ServerCore, 'pair' | 'replication'> &
     profile: Profile;
     clock: Clock;
     log: Log;
+    machines?: Readonly<{ isReplaced: boolean }>;
     restore?: Pick<PendingRestore, 'backupAt' | 'update'>;
     /** Called after each step of the pair. */
     onStatus: (status: ReportedStatus) => void;
@@ -104,6 +105,7 @@ export class StatusCollector {
       },
       isHoldingBack: pair.isHoldingBack,
       ...(restoredBackupAt === null ? {} : { restoredBackupAt }),
+      ...(this.#deps.machines?.isReplaced === true ? { isReplaced: true } : {}),
       epoch: pair.context.claim?.epoch ?? record?.epoch ?? 0,
       inSync: record === null ? [] : SERVERS.filter((name) => record.inSync[name] !== undefined),
       isNamed,

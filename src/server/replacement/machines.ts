@@ -13,6 +13,8 @@ import { GenerationError, replacementErrors } from '../errors.ts';
 export class Machines implements Generations {
   readonly own: number;
   peer = 0;
+  /** The other server has refused this machine, and has not accepted it since. */
+  isReplaced = false;
   /** The backchannel reads it for each new connection. */
   readonly peerAddress: { host: string; port: number };
   readonly #peerFile: string;
@@ -29,7 +31,12 @@ export class Machines implements Generations {
     this.peer = numberIn(this.#peerFile);
   }
 
+  refused(): void {
+    this.isReplaced = true;
+  }
+
   met(generation: number): void {
+    this.isReplaced = false;
     // After a write error the number holds for this run, and the next run learns it again.
     if (generation > this.peer) this.refuseBelow(generation).catch(() => undefined);
   }

@@ -81,3 +81,18 @@ test.each<[string, ServerStatus, ServerStatus | null]>([
     expect(verdict(primary, secondary).text).toMatch(/[Pp]ublishers are waiting.*3 MB left/);
   },
 );
+
+test('a machine that was replaced says so, and does not judge the pair by itself (Replace)', () => {
+  const old: ServerStatus = {
+    ...passive,
+    state: 'WAITING',
+    isReplaced: true,
+    lock: { ...passive.lock, isPeers: true },
+  };
+  const advice = {
+    why: expect.stringContaining('has been replaced'),
+    todo: expect.stringContaining('keep its machine off'),
+  };
+  expect(pairVerdict({ primary: null, secondary: old })).toMatchObject({ word: 'NO ANSWER', ...advice });
+  expect(pairVerdict({ primary: alone, secondary: old })).toMatchObject({ word: 'ALONE', ...advice });
+});
