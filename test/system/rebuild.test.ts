@@ -50,7 +50,7 @@ test('both machines are rebuilt from a backup, with TLS, users, operators, messa
   // A typing error that is not applied blocks no backup, and gets a warning.
   await appendFile(join(first.directory, 'primary/peer.yaml'), 'journal: { retian: 1 }\n');
   const edited = spawnSync(process.execPath, [MAIN, 'backup', '--with-profiles'], {
-    ...{ cwd: root, env: first.environment, encoding: 'utf8' },
+    ...{ cwd: root, env: { ...process.env, XDG_CONFIG_HOME: join(root, 'a') }, encoding: 'utf8' },
   });
   expect([edited.status, edited.stderr]).toEqual([0, expect.stringContaining('LS_CLI_BACKUP_EDITED')]);
   expect(edited.stdout).toMatch(/^\S+-with-profiles\.backup: /);
