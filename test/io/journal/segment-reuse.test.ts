@@ -123,6 +123,8 @@ test('a write torn at any byte is cut or whole, whether its beginning or its end
   const at = after.bytes.indexOf(entry.bytes);
   const size = entry.bytes.length;
   for (let kept = 1; kept < size + TERMINATOR_BYTES; kept += kept < 50 || kept > size - 40 ? 1 : 31) {
+    // The terminator is random. Beside a byte that the write leaves as it was, the tear could be on either side of it.
+    if ([at + kept - 1, at + kept].some((byte) => before.bytes[byte] === after.bytes[byte])) continue;
     const endless = Buffer.concat([after.bytes.subarray(0, at + kept), before.bytes.subarray(at + kept)]);
     const headless = Buffer.concat([before.bytes.subarray(0, at + kept), after.bytes.subarray(at + kept)]);
     // If only the end of the terminator was written, the entry does not exist.
