@@ -294,7 +294,7 @@ test(
     await destroy(refused);
     const file = join(machines.primary.directory, 'primary/peer.generation');
     await writeFile(file, 'one');
-    expect(await machines.primary.runFailing('serve')).toMatch(/^3 .*LS_PROFILE_GENERATION/);
+    expect(await machines.primary.runFailing('serve')).toMatch(/^3 .*LS_PROFILE_GENERATION/s);
     await writeFile(file, '\ufeff1\r\n');
     await machines.primary.serve('primary').line(/Primary Server switched to PASSIVE \(/);
   },
