@@ -32,10 +32,10 @@ import {
 } from './renew-certificates.ts';
 import type { Replacement } from './replacement-file.ts';
 
-type Place = Pick<Replacement, 'directory' | 'home' | 'kind'>;
+type ProfileLocation = Pick<Replacement, 'directory' | 'home' | 'kind'>;
 
 /** `address`, `clientAddress`: of the new machine, if they differ from those of the old one. */
-export type ReplacementRequest = Place &
+export type ReplacementRequest = ProfileLocation &
   Readonly<{ server: ServerName; address?: string | undefined; clientAddress?: string | undefined }>;
 
 export type ReplacementPlan = Readonly<{
@@ -47,11 +47,18 @@ export type ReplacementPlan = Readonly<{
   notes: readonly string[];
 }>;
 
-const fileOf = ({ directory, kind }: Place, server: ServerName): string =>
+const fileOf = ({ directory, kind }: ProfileLocation, server: ServerName): string =>
   join(directory, server, `${kind}.yaml`);
 
-const profileFrom = (place: Place, server: ServerName, text: string): Promise<Profile> =>
-  loadProfile({ file: fileOf(place, server), server, home: place.home, sets: [], purpose: 'look', text });
+const profileFrom = (location: ProfileLocation, server: ServerName, text: string): Promise<Profile> =>
+  loadProfile({
+    file: fileOf(location, server),
+    server,
+    home: location.home,
+    sets: [],
+    purpose: 'look',
+    text,
+  });
 
 async function both<T>(of: (server: ServerName) => Promise<T>): Promise<Record<ServerName, T>> {
   return { primary: await of('primary'), secondary: await of('secondary') };
@@ -191,15 +198,15 @@ export async function planNewMachine(
   machine: Machine,
 ): Promise<NewMachine> {
   const { server, kind, generation } = replacement;
-  const place = { ...directories, kind };
+  const location = { ...directories, kind };
   const before = await profilesOfReplacement(replacement);
   const texts = await both(async (name) =>
-    edited(fileOf(place, name), replacement.profiles[name], [
-      ...movedFiles(before[name], replacement.directory, place.directory),
+    edited(fileOf(location, name), replacement.profiles[name], [
+      ...movedFiles(before[name], replacement.directory, location.directory),
       ...(name === server ? renamedInterfaces(before[name], machine) : []),
     ]),
   );
-  const profile = await profileFrom(place, server, texts[server]);
+  const profile = await profileFrom(location, server, texts[server]);
   const elsewhere = await whyNotHere(before[otherServer(server)].peer.host, server, machine);
   const issues = [
     elsewhere && `${elsewhere}. Give it that address, or run lockstep replace again with --address`,
@@ -207,13 +214,13 @@ export async function planNewMachine(
   ].filter((issue) => issue !== null);
   if (issues.length > 0) throw answersError(issues);
   const files = [
-    ...SERVERS.map((name) => ({ path: fileOf(place, name), text: texts[name], mode: SECRET })),
+    ...SERVERS.map((name) => ({ path: fileOf(location, name), text: texts[name], mode: SECRET })),
     ...replacement.files.map(({ path, text, isPublic }) => ({
-      path: join(place.directory, path),
+      path: join(location.directory, path),
       text,
       mode: isPublic ? OPEN : SECRET,
     })),
-    { path: generationFileOf(fileOf(place, server)), text: `${generation}\n`, mode: OPEN },
+    { path: generationFileOf(fileOf(location, server)), text: `${generation}\n`, mode: OPEN },
     serverEnvFile(server, directories),
   ];
   const named = textsOf(profile, /File$|\.sniDirectory$/).map(({ value }) => value);
