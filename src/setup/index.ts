@@ -26,7 +26,7 @@ export {
   type PairDirectories,
 } from './plan.ts';
 export { checkPorts, freeOffset, listeningAt, PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
-export { authorityFiles } from '../io/certificates/index.ts';
+export { authorityFiles, expiryFor } from '../io/certificates/index.ts';
 export {
   keyElsewhereFile,
   newAuthorityFiles,

@@ -2,11 +2,9 @@
  * Plans the replacement of a server's machine: on the survivor, what the new machine needs; on the new machine, its
  * files. Nothing is written here. Source: docs/operate/replace.md.
  */
-import { X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
 import { dirname, join, relative } from 'node:path';
 import { otherServer, SERVERS, type ServerName } from '../base/index.ts';
-import { authorityFiles } from '../io/certificates/index.ts';
+import { authorityFiles, expiryFor } from '../io/certificates/index.ts';
 import {
   applyChanges,
   generationFileOf,
@@ -156,7 +154,7 @@ async function certificateFor(
   const host = own.peer.clientHost || own.peer.host;
   for (const source of [tls, own.tls]) {
     const [certificate, key] = await Promise.all([textOf(source.certificateFile), textOf(source.keyFile)]);
-    if (!certificate || !key || !isValidFor(certificate, host)) continue;
+    if (!certificate || !key || (expiryFor(certificate, host) ?? 0) <= Date.now()) continue;
     const files = [
       { path: tls.certificateFile, text: certificate },
       { path: tls.keyFile, text: key },
@@ -169,16 +167,6 @@ async function certificateFor(
   }
   const note = `This machine has no certificate for ${host}, and can't issue one. Get one for the new machine before you start it (docs/operate/replace.md).`;
   return { ...nothing, notes: [note] };
-}
-
-function isValidFor(text: string, host: string): boolean {
-  try {
-    const certificate = new X509Certificate(text);
-    const match = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
-    return match !== undefined && Date.parse(certificate.validTo) > Date.now();
-  } catch {
-    return false;
-  }
 }
 
 /** Returns the profiles with the paths that they have on the survivor. */

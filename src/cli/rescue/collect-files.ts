@@ -2,10 +2,8 @@
  * Collects, from this machine's disk, what each machine of the pair needs besides its store: profiles, certificates,
  * the files that the profiles name, and the event log. No server takes part, so none of it passes through the API.
  */
-import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
-import { isIP } from 'node:net';
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { errorCode, errorText, otherServer, type ServerName } from '../../base/index.ts';
 import { eventLine } from '../../core/events/index.ts';
@@ -22,6 +20,7 @@ import {
   type Profile,
 } from '../../profile/index.ts';
 import type { MachineFiles, SavedFile, SavedMachine } from '../../rescue/index.ts';
+import { expiryFor } from '../../setup/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
@@ -135,7 +134,8 @@ async function certificateSources(profile: Profile, own: Profile): Promise<Profi
   const isCopied =
     certificateFile !== own.tls.certificateFile && [certificateFile, keyFile].every(existsSync);
   if (isCopied) return [profile];
-  return (await coversHost(own.tls.certificateFile, own.peer.clientHost || own.peer.host)) ? [own] : [];
+  const certificate = await readFile(own.tls.certificateFile, 'utf8').catch(() => '');
+  return expiryFor(certificate, own.peer.clientHost || own.peer.host) === null ? [] : [own];
 }
 
 /** Returns the first of these files or directories that exists, with `target` as its path. */
@@ -178,12 +178,3 @@ const orMissing = <T>(path: string, call: Promise<T>): Promise<T | null> =>
 
 const unreadable = (path: string, why: string): CliError =>
   new CliError('LS_CLI_BACKUP_READ', cliErrors.LS_CLI_BACKUP_READ(path, why), exitCode('refused'));
-
-async function coversHost(certificateFile: string, host: string): Promise<boolean> {
-  try {
-    const certificate = new X509Certificate(await readFile(certificateFile));
-    return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
-  } catch {
-    return false;
-  }
-}

@@ -1,5 +1,6 @@
 /** The files of a pair's own authority, and the checks of what belongs to it. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 
 /** `directory`: contains the profiles of both servers. */
@@ -27,5 +28,16 @@ export function isKeyOf(certificate: string, key: string): boolean {
     return new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
   } catch {
     return false;
+  }
+}
+
+/** Returns the time at which the certificate expires; null if it is not a certificate for this host. */
+export function expiryFor(text: string, host: string): number | null {
+  try {
+    const certificate = new X509Certificate(text);
+    const match = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
+    return match === undefined ? null : Date.parse(certificate.validTo);
+  } catch {
+    return null;
   }
 }
