@@ -12,6 +12,8 @@ export type ChannelEvents = Readonly<{
    */
   up: () => void;
   frame: (frame: Frame) => void;
+  /** Bytes have arrived, and the frame to which they belong may not be complete yet. */
+  receiving?: () => void;
   /** The connection has ended. None of its frames follow. */
   lost: (why: string) => void;
   /**

@@ -32,6 +32,7 @@ export {
   type StateReport,
   type ClockReport,
 } from './frames.ts';
+export { type ReplicationReport, type SyncReport } from './replication-report.ts';
 export { type JoinerProof } from './grow.ts';
 export { type PairContext } from './context.ts';
 export {

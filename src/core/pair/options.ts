@@ -21,8 +21,13 @@ export const pairOptions = {
   ),
   ackTimeout: milliseconds(
     5_000,
-    'Timeout for the standby to store an entry. After that, the active server considers the standby lost, even if its heartbeats continue: its disk may be hanging.',
+    'Time for which the standby may make no progress in receiving or storing the oldest waiting message. After that, the active server continues alone, even if heartbeats get through.',
     { min: 100, max: 600_000, relation: 'same' },
+  ),
+  ackDelayMax: milliseconds(
+    30_000,
+    'Longest time that a message waits for a slow standby that is still making progress. After that, the active server continues alone.',
+    { min: 100, max: 3_600_000, relation: 'same' },
   ),
   diskTimeout: milliseconds(
     10_000,

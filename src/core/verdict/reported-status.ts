@@ -1,8 +1,15 @@
 /** The status that a server reports about itself and the pair, for people and for programs that evaluate it. */
 import type { ServerName } from '../../base/index.ts';
-import type { UnmetNeed, LockLocation, HealthCheck, Mark, Stamp, StateName } from '../pair/index.ts';
-
-type SyncReport = Readonly<{ percent: number; megabytesPerSecond: number; entriesToGo: number }>;
+import type {
+  UnmetNeed,
+  LockLocation,
+  HealthCheck,
+  Mark,
+  ReplicationReport,
+  Stamp,
+  StateName,
+  SyncReport,
+} from '../pair/index.ts';
 
 /** The basis of a verdict: everything about the pair, except for what takes long to count. */
 export type ReportedStatus = Readonly<{
@@ -78,6 +85,8 @@ export type ReportedStatus = Readonly<{
   floor: Stamp | null;
   /** What the standby has not stored yet; null if there is none. */
   lag: Readonly<{ entries: number; bytes: number }> | null;
+  /** Absent if this server is not active, and in older releases. */
+  replication?: ReplicationReport;
   /** The synchronisation in progress; null if there is none. */
   sync: SyncReport | null;
   share: Readonly<{
