@@ -28,6 +28,7 @@ const timing: PairOptions = {
   pingInterval: pairOptions.pingInterval.default,
   peerTimeout: pairOptions.peerTimeout.default,
   ackTimeout: pairOptions.ackTimeout.default,
+  ackDelayMax: pairOptions.ackDelayMax.default,
   diskTimeout: pairOptions.diskTimeout.default,
   activeLockReacquisitionInterval: pairOptions.activeLockReacquisitionInterval.default,
   passiveLockAcquisitionInterval: pairOptions.passiveLockAcquisitionInterval.default,
