@@ -233,7 +233,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     profileFile,
     settings,
     status: new StatusCollector({
-      ...{ profile, pair, replication, clock, log },
+      ...{ profile, pair, clock, log },
       machines: deps.machines,
       restore: new PendingRestore({
         server: profile.server,

@@ -3,6 +3,19 @@
  * for which one is not met could not take over, or not stay active for long. Each server checks its own needs and
  * tells the other which are not met. Plain values only. Source: PROTOCOL.md §4.
  */
+import type { PairOptions } from './options.ts';
+
+/** The pause between two health checks of the same need. */
+export const CHECK_INTERVAL_MS = 2_000;
+
+/**
+ * Returns the time after which a false condition has changed the verdict of both servers: 10 s by default. A check
+ * may just have passed, the next one is tried twice, and a heartbeat reports the result.
+ */
+export function verdictDelayMs(timing: PairOptions): number {
+  const checksMs = CHECK_INTERVAL_MS + 3 * Math.max(timing.keeperTimeout, timing.gatewayTimeout);
+  return Math.max(checksMs, timing.peerTimeout, 5_000) + 4 * timing.pingInterval;
+}
 
 /**
  * `cable`: link of a network interface for clients. `networks`: link of each of them, if there are several.

@@ -36,7 +36,9 @@ export { type ReplicationReport, type SyncReport } from './replication-report.ts
 export { type JoinerProof } from './grow.ts';
 export { type PairContext } from './context.ts';
 export {
+  CHECK_INTERVAL_MS,
   checkPassed,
+  verdictDelayMs,
   NEEDED_TO_CLAIM,
   type UnmetNeed,
   type HealthCheck,

@@ -21,8 +21,10 @@ import {
   type StateName,
   type TimerFact,
 } from '../../core/pair/index.ts';
+import type { ReportedStatus } from '../../core/verdict/index.ts';
 import { withTimeout } from '../../ports/index.ts';
 import type { Successor } from './client-activation.ts';
+import { pairStatus } from './pair-status.ts';
 import { PairView } from './pair-view.ts';
 import { takeoverDryRun } from './takeover-dry-run.ts';
 import { wirePair, type DriverDeps, type PairComponents } from './wiring.ts';
@@ -110,6 +112,11 @@ export class PairDriver extends PairView {
   requestSwitchover(why: string): void {
     if (this.state === 'PASSIVE') this.components.link.send({ type: 'switchoverWanted', why });
     else this.emit({ type: 'switchoverAsked', why });
+  }
+
+  /** Returns this server's status, for a verdict. */
+  status(): ReportedStatus {
+    return pairStatus(this, this.#deps);
   }
 
   /** Sends a frame to the connected peer, for the replication. */

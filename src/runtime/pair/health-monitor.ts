@@ -4,7 +4,7 @@
  * PROTOCOL.md §4.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import type { CheckResult } from '../../core/pair/index.ts';
+import { CHECK_INTERVAL_MS, type CheckResult } from '../../core/pair/index.ts';
 import type { HealthResults } from './health-results.ts';
 import type { Arbitration } from './arbitration.ts';
 
@@ -24,8 +24,6 @@ export type HealthMonitorDeps = Readonly<{
 }>;
 
 const FIRST_MS = 1_000;
-/** Rare enough to cost nothing, and frequent enough for people who read the time of the last check. */
-const INTERVAL_MS = 5_000;
 
 export class HealthMonitor {
   readonly #deps: HealthMonitorDeps;
@@ -53,7 +51,7 @@ export class HealthMonitor {
   async #check(): Promise<void> {
     const { arbitration } = this.#deps;
     await Promise.all([arbitration.checkGatewayHealth(), this.#checkShareHealth(), this.#checkPorts()]);
-    this.#schedule(INTERVAL_MS);
+    this.#schedule(CHECK_INTERVAL_MS);
   }
 
   async #checkShareHealth(): Promise<void> {

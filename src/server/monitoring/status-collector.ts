@@ -1,6 +1,6 @@
 /** Collects the status of this server and the pair, for verdicts, and reacts to each step of the pair. */
-import { SERVERS, type Clock, type Log } from '../../base/index.ts';
-import { withLockLabels, serves, type ArbitrationRecord } from '../../core/pair/index.ts';
+import { type Clock, type Log } from '../../base/index.ts';
+import { serves } from '../../core/pair/index.ts';
 import { dependsOn, verdict, type ReportedStatus } from '../../core/verdict/index.ts';
 import { lockLocation, type Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
@@ -9,7 +9,7 @@ import type { PendingRestore } from './pending-restore.ts';
 import { RiskLogger } from './risk-logger.ts';
 import { PartitionDetector } from './partition-detector.ts';
 
-export type StatusCollectorDeps = Pick<ServerCore, 'pair' | 'replication'> &
+export type StatusCollectorDeps = Pick<ServerCore, 'pair'> &
   Readonly<{
     profile: Profile;
     clock: Clock;
@@ -19,9 +19,6 @@ export type StatusCollectorDeps = Pick<ServerCore, 'pair' | 'replication'> &
     /** Called after each step of the pair. */
     onStatus: (status: ReportedStatus) => void;
   }>;
-
-/** A single heartbeat is often a little late. */
-const MISSED_MIN = 2;
 
 export class StatusCollector {
   readonly #deps: StatusCollectorDeps;
@@ -67,73 +64,17 @@ export class StatusCollector {
   }
 
   current(): ReportedStatus {
-    const { profile, pair, replication, clock } = this.#deps;
-    const { server } = profile;
-    const site = lockLocation(profile.lock);
-    const store = replication.replica.view();
-    const share = pair.arbitration.shareView;
-    const record = newest(share.kind === 'record' ? share.record : null, store.recordSeen);
-    const { sync } = replication;
-    const { state } = pair;
-    const heardAt = pair.peerHeardAt;
-    const silentMs = pair.peerState === 'DEAD' || heardAt === null ? 0 : clock.wall() - heardAt;
-    const missedHeartbeats = Math.floor(silentMs / profile.timing.pingInterval);
-    const peer = {
-      state: pair.peerState,
-      since: this.#peer.since,
-      stamp: pair.context.lastReport?.stamp ?? null,
-      heardAt,
-      ...(missedHeartbeats < MISSED_MIN ? {} : { missedHeartbeats }),
-      ...(pair.context.lastReport?.present === 'STOPPED' ? { isStopped: true } : {}),
-    };
-    const isNamed = record?.inSync[server] === store.storeId || pair.arbitration.isLetIn;
-    const { mark } = pair.arbitration;
-    const restoredBackupAt = this.#deps.restore?.backupAt ?? null;
+    const { profile, pair, clock, restore, machines } = this.#deps;
+    const status = pair.status();
+    const restoredBackupAt = restore?.backupAt ?? null;
+    const isPeers = this.#partitionDetector.isPeerActive(status, pair.arbitration.mark, clock.now());
     return {
-      server,
-      state,
-      since: pair.since,
-      ...(serves(state) ? { activeSince: this.#activeSince ?? pair.since } : {}),
-      why: withLockLabels(site, pair.context.why),
-      peer,
-      lock: {
-        isHeld: pair.context.hold !== null,
-        ...site,
-        reliefFile: pair.arbitration.reliefFileOf(pair.context.hold),
-        isKeeperAlive: share.kind !== 'unreachable',
-        isPeers: this.#partitionDetector.isPeerActive({ server, state, isNamed, peer }, mark, clock.now()),
-      },
-      isHoldingBack: pair.isHoldingBack,
+      ...status,
+      ...(serves(status.state) ? { activeSince: this.#activeSince ?? pair.since } : {}),
+      peer: { ...status.peer, since: this.#peer.since },
+      lock: { ...status.lock, ...lockLocation(profile.lock), isPeers },
       ...(restoredBackupAt === null ? {} : { restoredBackupAt }),
-      ...(this.#deps.machines?.isReplaced === true ? { isReplaced: true } : {}),
-      epoch: pair.context.claim?.epoch ?? record?.epoch ?? 0,
-      inSync: record === null ? [] : SERVERS.filter((name) => record.inSync[name] !== undefined),
-      isNamed,
-      stamp: store.stamp,
-      floor: record?.floor[store.storeId] ?? null,
-      lag: replication.lag,
-      sync:
-        sync === null
-          ? null
-          : {
-              percent: sync.percent ?? 0,
-              megabytesPerSecond: sync.megabytesPerSecond,
-              entriesToGo: sync.entriesLeft,
-            },
-      share: {
-        isReachable: share.kind !== 'unreachable',
-        recordVersion: record?.version ?? null,
-        mark,
-      },
-      gateway: {
-        hasEverAnswered: pair.arbitration.gatewayView.hasAnswered,
-        lastAnswered:
-          pair.arbitration.gatewayView.last === 'neverAsked'
-            ? null
-            : pair.arbitration.gatewayView.last === 'answered',
-      },
-      looks: pair.health.all(),
-      peerLacks: pair.peerLacks,
+      ...(machines?.isReplaced === true ? { isReplaced: true } : {}),
     };
   }
 
@@ -158,7 +99,3 @@ export class StatusCollector {
     };
   }
 }
-
-/** Returns the newer record: the one that this server has just read, or the one in its store. */
-const newest = (a: ArbitrationRecord | null, b: ArbitrationRecord | null): ArbitrationRecord | null =>
-  a === null ? b : b === null || a.version >= b.version ? a : b;
