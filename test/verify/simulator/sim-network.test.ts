@@ -1,5 +1,5 @@
 /** The behaviour of the simulated connection with each of its faults. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Frame } from '../../../src/core/pair/index.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { SimNetwork } from '../../../src/verify/simulator/network/sim-network.ts';
@@ -160,6 +160,83 @@ test('a dialler whose welcome is cut gives up, and dials again when the line hea
   expect(halves).toBe(20);
 });
 
+/** Takes one second at `RATE`, and half of a buffer. */
+const large = (number: number): Frame => entriesFrame(number, Buffer.alloc(99_900));
+const RATE = 100_000;
+
+async function sendingTen() {
+  const pair = await standing();
+  pair.network.limit(RATE);
+  for (let number = 0; number < 10; number += 1) pair.primary.channel.send(large(number));
+  return pair;
+}
+
+test('a limited line carries its rate in each direction, and reports the bytes of an incomplete frame', async () => {
+  const { clock, network, primary, secondary } = await sendingTen();
+  const receiving = vi.fn<() => void>();
+  Object.assign(secondary.seen, { receiving });
+  secondary.channel.send(large(0));
+  await clock.run(990);
+  expect(receiving.mock.calls.length).toBeGreaterThan(10);
+  expect([primary.seen.frames.length, secondary.seen.frames.length]).toEqual([0, 0]);
+  await clock.run(20);
+  expect([primary.seen.frames.length, secondary.seen.frames.length]).toEqual([1, 1]);
+  network.limit(4 * RATE);
+  await clock.run(1_010);
+  expect(secondary.seen.frames).toHaveLength(5);
+  network.limit(null);
+  network.delay(100);
+  await clock.run(99);
+  expect(secondary.seen.frames).toHaveLength(5);
+  await clock.run(10);
+  expect(secondary.seen.frames).toHaveLength(10);
+});
+
+test('only the send buffer of a frozen or closed sender drains', async () => {
+  for (const isClosed of [false, true]) {
+    const { clock, network, primary, secondary } = await sendingTen();
+    if (isClosed) await primary.channel.close();
+    else network.freeze('primary');
+    await clock.run(20_000);
+    expect([secondary.seen.frames.length, secondary.seen.isUp]).toEqual([2, !isClosed]);
+  }
+});
+
+test('a closed socket that receives data resets the connection without draining', async () => {
+  const { clock, primary, secondary } = await sendingTen();
+  await primary.channel.close();
+  secondary.channel.send(beat(1));
+  await clock.run(20);
+  expect(secondary.seen.why).toEqual(['the connection was reset']);
+});
+
+test('the buffers fill while the receiver is frozen, and the rest is backlog', async () => {
+  const { clock, network, primary, secondary } = await sendingTen();
+  network.freeze('secondary');
+  await clock.run(20_000);
+  expect(primary.channel.backlog() / RATE).toBeCloseTo(6, 1);
+  network.thaw('secondary');
+  await clock.run(10);
+  expect(secondary.seen.frames).toHaveLength(2);
+  await clock.run(8_000);
+  expect(secondary.seen.frames).toHaveLength(10);
+});
+
+test('a dropped large packet holds up its connection until the fault ends, but no new one', async () => {
+  const { clock, network, primary, secondary } = await standing();
+  network.dropAbove(1_500);
+  for (const number of [1, 3]) {
+    primary.channel.drop('no echo');
+    await clock.run(100);
+    for (const frame of [beat(number), large(0), beat(number + 1)]) primary.channel.send(frame);
+    await clock.run(10_000);
+  }
+  expect(secondary.seen.frames).toEqual([beat(1), beat(3)]);
+  network.dropAbove(null);
+  await clock.run(10);
+  expect(secondary.seen.frames.slice(2).map(({ type }) => type)).toEqual(['entries', 'beat']);
+});
+
 test('the same seed gives the same run, whatever breaks; each side always hears up and lost in turn', async () => {
   const run = async (seed: number): Promise<unknown> => {
     const { clock, network, primary, secondary } = await standing(seed);
@@ -169,6 +246,7 @@ test('the same seed gives the same run, whatever breaks; each side always hears 
       () => network.cut(),
       () => network.cutOneWay('secondary'),
       () => network.heal(),
+      () => network.limit(random.chance(0.5) ? 2_000 : null),
       () => network.reset('reset'),
       () => network.loseFor('primary'),
       () => network.freeze('primary'),

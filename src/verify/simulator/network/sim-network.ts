@@ -8,7 +8,7 @@ import { assert, otherServer, SERVERS, type Clock, type ServerName } from '../..
 import type { Frame } from '../../../core/pair/index.ts';
 import type { Channel, ChannelEvents } from '../../../ports/index.ts';
 import type { SimRandom } from '../time/sim-random.ts';
-import { SimWire } from './sim-wire.ts';
+import { SimLine } from './sim-line.ts';
 
 export type SimNetworkOptions = Readonly<{
   /** Latency for each direction, random for each message. */
@@ -28,11 +28,12 @@ export type WireMessage = Readonly<
   | { kind: 'end'; why: string }
 >;
 
-/** One server's side of a connection. `wire` leads to the peer. */
+/** One server's side of a connection. `line` leads to the peer. */
 type End = {
   readonly channel: SimChannel;
-  readonly wire: SimWire<WireMessage>;
+  readonly line: SimLine<WireMessage>;
   stage: 'dialling' | 'up' | 'over';
+  hasReset?: true;
 };
 
 export class SimNetwork {
@@ -47,6 +48,8 @@ export class SimNetwork {
   #ends: End[] = [];
   #isDialPending = false;
   #slowness = 1;
+  #delayMs = 0;
+  readonly #path = { bytesPerSecond: Infinity, messageBytesMax: Infinity };
 
   constructor(clock: Clock, random: SimRandom, options: Partial<SimNetworkOptions> = {}) {
     this.#clock = clock;
@@ -71,6 +74,26 @@ export class SimNetwork {
   /** From now on, everything takes `times` as long as at first. */
   slow(times: number): void {
     this.#slowness = times;
+  }
+
+  /** Sets the bandwidth of each direction, even for data that is already queued; null for no limit. */
+  limit(bytesPerSecond: number | null): void {
+    this.#path.bytesPerSecond = bytesPerSecond ?? Infinity;
+    this.#resume();
+  }
+
+  /** Sets a latency that is added in each direction. */
+  delay(ms: number): void {
+    this.#delayMs = ms;
+  }
+
+  /**
+   * Drops large packets, as after a wrong MTU; null ends that. Until then, a larger frame holds up everything
+   * behind it on its connection. New connections work.
+   */
+  dropAbove(bytes: number | null): void {
+    this.#path.messageBytesMax = bytes ?? Infinity;
+    this.#resume();
   }
 
   /** Cuts both directions. Neither server is notified. */
@@ -105,7 +128,7 @@ export class SimNetwork {
   loseFor(server: ServerName): void {
     const end = this.#endOf(server);
     if (end === null) return;
-    end.wire.cutTo(0);
+    end.line.clear();
     this.#closeWithLoss(end, 'the connection failed');
   }
 
@@ -117,6 +140,7 @@ export class SimNetwork {
     if (channel === undefined) return;
     channel.events = null;
     this.loseFor(server);
+    for (const end of this.#ends) if (end.channel === channel && end.line.hasUnsent) end.line.clear();
     this.#channels.delete(server);
   }
 
@@ -131,7 +155,7 @@ export class SimNetwork {
   }
 
   #resume(): void {
-    for (const end of this.#ends) end.wire.resume();
+    for (const end of this.#ends) end.line.resume();
     this.#consider();
   }
 
@@ -179,31 +203,38 @@ export class SimNetwork {
 
     const dialling: End = {
       channel: from,
-      wire: this.#wire(dialler, (message) => this.#arrive(listening, dialling, message)),
+      line: this.#line(dialler, (message, isComplete) =>
+        this.#arrive(listening, dialling, message, isComplete),
+      ),
       stage: 'dialling',
     };
     const listening: End = {
       channel: to,
-      wire: this.#wire(to.server, (message) => this.#arrive(dialling, listening, message)),
+      line: this.#line(to.server, (message, isComplete) =>
+        this.#arrive(dialling, listening, message, isComplete),
+      ),
       stage: 'up',
     };
-    this.#ends = [
-      ...this.#ends.filter((end) => end.stage !== 'over' || end.wire.messages > 0),
-      dialling,
-      listening,
-    ];
+    for (const end of this.#ends) if (end.line.hasUnsent) end.line.clear();
+    this.#ends = [...this.#ends.filter((end) => !end.line.isEmpty), dialling, listening];
     from.end = dialling;
     to.end = listening;
     this.#awaitWelcome(dialling);
-    listening.wire.put({ kind: 'welcome' });
+    listening.line.put({ kind: 'welcome' });
     to.events?.up();
   }
 
-  #wire(from: ServerName, arrived: (message: WireMessage) => void): SimWire<WireMessage> {
-    return new SimWire({
+  #line(
+    from: ServerName,
+    arrived: (message: WireMessage, isComplete: boolean) => void,
+  ): SimLine<WireMessage> {
+    return new SimLine({
       clock: this.#clock,
-      latencyMs: () => this.#between(this.#options.latencyMs) * this.#slowness,
-      isBlocked: () => this.#cutFrom.has(from) || this.#frozen.has(otherServer(from)),
+      latencyMs: () => this.#between(this.#options.latencyMs) * this.#slowness + this.#delayMs,
+      path: this.#path,
+      isCut: () => this.#cutFrom.has(from),
+      isSenderFrozen: () => this.#frozen.has(from),
+      isReceiverFrozen: () => this.#frozen.has(otherServer(from)),
       arrived,
       bytesOf,
     });
@@ -217,11 +248,17 @@ export class SimNetwork {
     });
   }
 
-  #arrive(end: End, sender: End, message: WireMessage): void {
+  #arrive(end: End, sender: End, message: WireMessage, isComplete: boolean): void {
     if (end.stage === 'over') {
       // A running machine answers data that belongs to no connection. One that is off does not.
-      const responds = message.kind !== 'end' && sender.stage !== 'over' && this.#isOpen(end.channel.server);
-      if (responds && end.wire.messages === 0) end.wire.put({ kind: 'end', why: 'the connection was reset' });
+      if (message.kind === 'end' || sender.stage === 'over' || end.hasReset) return;
+      if (!end.line.hasUnsent && !(end.line.isEmpty && this.#isOpen(end.channel.server))) return;
+      // It also gives up what the closed socket had buffered.
+      end.line.clear();
+      end.line.put({ kind: 'end', why: 'the connection was reset' });
+      end.hasReset = true;
+    } else if (!isComplete) {
+      if (message.kind === 'frame') end.channel.events?.receiving?.();
     } else if (message.kind === 'end') this.#closeWithLoss(end, message.why);
     else if (message.kind === 'frame') end.channel.events?.frame(message.frame);
     else {
@@ -234,8 +271,8 @@ export class SimNetwork {
    * Ends the connection from this side. Its last data may or may not arrive. Then the peer learns of the end.
    */
   #disconnect(end: End): void {
-    end.wire.cutTo(this.#random.below(end.wire.messages + 1));
-    end.wire.put({ kind: 'end', why: 'the other server closed the connection' });
+    end.line.close((segments) => this.#random.below(segments + 1));
+    end.line.put({ kind: 'end', why: 'the other server closed the connection' });
     this.#leave(end);
   }
 
@@ -283,11 +320,11 @@ class SimChannel implements Channel {
   }
 
   send(frame: Frame): void {
-    if (this.end?.stage === 'up') this.end.wire.put({ kind: 'frame', frame: copyOf(frame) });
+    if (this.end?.stage === 'up') this.end.line.put({ kind: 'frame', frame: copyOf(frame) });
   }
 
   backlog(): number {
-    return this.end?.stage === 'up' ? this.end.wire.bytes : 0;
+    return this.end?.stage === 'up' ? this.end.line.backlog : 0;
   }
 
   drop(why: string): void {

@@ -32,9 +32,9 @@ export class SimWire<Message> {
 
   put(message: Message): void {
     const { clock, latencyMs, bytesOf } = this.#deps;
-    const due = clock.now() + latencyMs();
-    this.#messages.push({ message, due, bytes: bytesOf(message) });
-    clock.after(due - clock.now(), this.#pump);
+    const ms = latencyMs();
+    this.#messages.push({ message, due: clock.now() + ms, bytes: bytesOf(message) });
+    clock.after(ms, this.#pump);
   }
 
   /** Called when the path may be open again. Waiting data arrives after one latency. */

@@ -378,6 +378,7 @@ function deferredWhileFrozen(process: LocalClock, channel: Channel): Channel {
       channel.open({
         up: () => process.whenAwake(events.up),
         frame: (frame) => process.whenAwake(() => events.frame(frame)),
+        receiving: () => process.whenAwake(() => events.receiving?.()),
         lost: (why) => process.whenAwake(() => events.lost(why)),
         refused: () => process.whenAwake(events.refused),
       }),

@@ -40,6 +40,14 @@ const FRAMES: readonly string[] = [
   ...['proofWanted', 'proof', 'named'],
 ];
 
+/** The fields that all earlier releases have in those frames of replication that have gained some since. */
+const REPLICATION_FIELDS: Partial<Record<Frame['type'], readonly string[]>> = {
+  join: ['store', 'firstSeq', 'appliedSeq'],
+  full: ['parted', 'origin', 'bytes'],
+  chunk: ['number', 'body'],
+  entries: ['committed', 'body'],
+};
+
 const OPERATIONS: readonly string[] = [
   ...['publish', 'openSession', 'subscribe', 'unsubscribe', 'settle', 'fireWill', 'dropWill', 'barrier'],
   ...['receive', 'release', 'assign', 'complete', 'closeSession', 'claimed', 'endSession', 'drop'],
@@ -48,7 +56,7 @@ const OPERATIONS: readonly string[] = [
 
 /**
  * What a release knows and sends. `hello`, `beat`: the fields of these frames. Other frames have all the fields that
- * they have today, except for the handover.
+ * they have today, except for the handover and those in `REPLICATION_FIELDS`.
  */
 type ReleaseFeatures = Readonly<{
   formats: Formats;
@@ -130,6 +138,7 @@ function earlierRelease(features: ReleaseFeatures, without: readonly string[]): 
       open: (events) =>
         inner.open({
           ...events,
+          receiving: () => undefined,
           frame: (frame) => {
             if (!FRAMES.includes(frame.type) || without.includes(frame.type))
               return inner.drop('an unreadable frame came');
@@ -181,6 +190,8 @@ function unnoted(reading: ShareReading): ShareReading {
 function withKnownFields(frame: Frame, { hello, beat, hasRelief }: ReleaseFeatures): Frame {
   if (frame.type === 'hello') return { type: 'hello', hello: only(frame.hello, hello) };
   if (frame.type === 'handover') return only(frame, ['type', 'report', ...(hasRelief ? ['yields'] : [])]);
+  const fields = REPLICATION_FIELDS[frame.type];
+  if (fields !== undefined) return only(frame, ['type', 'session', ...fields]);
   return frame.type === 'beat' ? only(frame, beat) : frame;
 }
 
