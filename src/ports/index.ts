@@ -20,6 +20,7 @@ export {
   type Transport,
 } from './listener.ts';
 export { type PasswordHashing } from './password-hashing.ts';
+export { PROBE_BYTES_MAX, type LineProbe } from './line-probe.ts';
 export { type RpcResult, type RpcHandler, type Bytes, type PeerRpc } from './peer-rpc.ts';
 export { type OpenFiles, type DiskSpace } from './resources.ts';
 export { type StateChange, type Snapshot, type StateStore } from './state-store.ts';

@@ -52,7 +52,7 @@ import { otherPageOf } from './web-addresses.ts';
 import { ServerServices } from '../features/services/server/index.ts';
 import { openRepositories, updateRepositoryRole } from '../features/repositories/server/index.ts';
 import { openTriggers, reportingRole } from '../features/alerts/server/index.ts';
-import { withTimeout, type PeerRpc } from '../ports/index.ts';
+import { withTimeout, type LineProbe, type PeerRpc } from '../ports/index.ts';
 import { openForwards } from '../features/forwards/server/index.ts';
 
 /** A stop waits this long for a disk that does not take the last events. */
@@ -67,6 +67,7 @@ export type AssemblyDeps = Readonly<{
   clients: ListenerSet;
   pauses: PauseMonitor;
   rpc: PeerRpc;
+  openLineProbe: () => LineProbe;
   semaphore: HashSemaphore;
   /** Bytes that wait to be sent to the other server. */
   backlog: () => number;
@@ -154,6 +155,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const doctor = openDoctor({
     ...common,
     peerHost: () => deps.machines.peerAddress.host,
+    openLineProbe: deps.openLineProbe,
     caKey: () => caKey.state(),
     version,
     healthChecks: () => pair.health.all(),

@@ -198,6 +198,7 @@ class ServerProcess {
       source: this.#request.source,
       forwards: forwards.admin,
       rpc: this.#rpc,
+      openLineProbe: () => this.#rpc.openLineProbe(),
       semaphore: this.#semaphore,
       machines: this.#machines,
       dropPeer: (why) => this.#channel.drop(why),

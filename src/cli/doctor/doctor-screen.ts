@@ -39,9 +39,9 @@ export function doctorScreen(report: DoctorReport, isAll: boolean, verdict = doc
   ].join('\n');
 }
 
-/** The timeouts and the wait of connected clients answer a question, so they are shown even if they are in order. */
+/** These findings answer a question, so they are shown even if they are in order. */
 const isAlwaysShown = ({ check, on }: ServerFinding): boolean =>
-  check === 'timeouts' || (check === 'clients' && on === 'pair');
+  check === 'timeouts' || check === 'line' || (check === 'clients' && on === 'pair');
 
 function paragraph(label: string, { on, text, remedy }: ServerFinding): string[] {
   const where = on === 'pair' ? '' : on === 'each' ? 'On both servers: ' : `On the ${on}: `;

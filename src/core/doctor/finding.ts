@@ -17,6 +17,7 @@ export type DoctorCheck =
   | 'files'
   | 'certificates'
   | 'peer'
+  | 'line'
   | 'profiles'
   | 'clocks'
   | 'timeouts'

@@ -18,6 +18,7 @@ export {
   type Severity,
 } from './finding.ts';
 export { leaseFindings, type LeaseFacts } from './lease.ts';
+export { lineFinding, type LineDirection, type LineTestResult } from './line.ts';
 export {
   certificateFinding,
   daysLeft,

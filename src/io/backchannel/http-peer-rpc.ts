@@ -17,13 +17,14 @@ import {
   type RequestOptions,
   type ServerResponse,
 } from 'node:http';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { pipeline, Readable } from 'node:stream';
 import { errorText } from '../../base/index.ts';
 import type { Incarnation } from '../../core/pair/index.ts';
-import type { RpcResult, RpcHandler, Bytes, PeerRpc } from '../../ports/index.ts';
+import type { RpcResult, RpcHandler, Bytes, LineProbe, PeerRpc } from '../../ports/index.ts';
 import { isSameSecret, isSecure, keyedClient } from '../tls-port/index.ts';
 import type { Encryption } from './encryption.ts';
+import { answerLineProbe, LINE_PATH, LINE_SUBJECT, openLineProbe } from './http-line-probe.ts';
 import type { BackchannelAddress } from './web-socket.ts';
 
 const PATH = '/questions/';
@@ -63,7 +64,7 @@ export class HttpPeerRpc implements PeerRpc {
 
   /** The subjects that this server lists in its hello. */
   get subjects(): readonly string[] {
-    return [...this.#handlers.keys()];
+    return [...this.#handlers.keys(), LINE_SUBJECT];
   }
 
   handle(subject: string, handler: RpcHandler, { isConfidential } = { isConfidential: false }): void {
@@ -126,12 +127,20 @@ export class HttpPeerRpc implements PeerRpc {
     });
   }
 
+  openLineProbe(): LineProbe {
+    const isUnsupported = this.#deps.peerInfo()?.answers.includes(LINE_SUBJECT) === false;
+    return openLineProbe(() => this.#connectTls(), isUnsupported);
+  }
+
   /** Opens a new connection for each request. A reused one could lead to a process that has ended. */
   #connection(subject: string): RequestOptions {
-    const { peer, pairName: name, secret } = this.#deps;
     if (this.#encryption === 'plain' && !this.#confidential.has(subject)) return { agent: false };
-    const key = keyedClient({ use: 'backchannel', name, secret });
-    return { createConnection: () => connectTls({ ...peer, ...key }) };
+    return { createConnection: () => this.#connectTls() };
+  }
+
+  #connectTls(): TLSSocket {
+    const { peer, pairName: name, secret } = this.#deps;
+    return connectTls({ ...peer, ...keyedClient({ use: 'backchannel', name, secret }) });
   }
 
   /**
@@ -152,6 +161,10 @@ export class HttpPeerRpc implements PeerRpc {
     response: ServerResponse,
     authenticated: () => void,
   ): Promise<void> {
+    if (request.url === LINE_PATH && isSecure(request.socket)) {
+      authenticated();
+      return answerLineProbe(request, response);
+    }
     const subject = (request.url ?? '').slice(PATH.length);
     const [, number = '', digest = '', proof = ''] = (request.headers.authorization ?? '').split(' ');
     const from = this.#deps.peerInfo()?.incarnation ?? null;

@@ -9,6 +9,7 @@ import {
   caKeyFinding,
   clockFinding,
   okFinding,
+  lineFinding,
   lockFinding,
   mergeFindings,
   parsePauses,
@@ -21,13 +22,14 @@ import {
   type CertificateExpiry,
   type DoctorReport,
   type Finding,
+  type LineTestResult,
   type LockTestResult,
   type Pauses,
   type ServerFinding,
 } from '../../core/doctor/index.ts';
 import type { HealthCheck } from '../../core/pair/index.ts';
 import { stat } from '../../io/side-process/index.ts';
-import type { RpcResult, PeerRpc } from '../../ports/index.ts';
+import type { LineProbe, RpcResult, PeerRpc } from '../../ports/index.ts';
 import {
   isCollection,
   pairMismatches,
@@ -40,6 +42,7 @@ import { peerAdminClient } from '../peer-client.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
 import { checkForwardReachability } from '../../features/forwards/server/index.ts';
 import { examineMachine, type MachineReport } from './machine-checks.ts';
+import { LineTest } from './line-test.ts';
 import { LockHolder, testLock } from './lock-test.ts';
 
 const SUBJECT = 'doctor';
@@ -52,6 +55,7 @@ export type DoctorDeps = Readonly<{
   running: Pick<RunningProfile, 'current'>;
   version: string;
   rpc: PeerRpc;
+  openLineProbe: () => LineProbe;
   healthChecks: () => readonly HealthCheck[];
   certificates: () => readonly CertificateExpiry[];
   /** Differs from `peer.host` until a restart if the other server has a new machine. */
@@ -68,6 +72,8 @@ export class Doctor {
   readonly #deps: DoctorDeps;
   readonly #lockHolder: LockHolder;
   readonly #peer: ServerName;
+  /** Shared by examinations that run at the same time, whose probes would slow each other down. */
+  #lineTest: Promise<LineTestResult> | null = null;
 
   /** Must be created before the pair starts. */
   constructor(deps: DoctorDeps) {
@@ -116,6 +122,12 @@ export class Doctor {
     const pauses = { [server]: this.#deps.pauses() };
     if (isQuick)
       return buildReport(this.#deps.profile, { machine: await this.#checkMachine(true), isQuick, pauses });
+    const line = await this.#checkLine();
+    // Requests would hang on such a line, and their failures would blame the other server.
+    if (line.finding.gravity === 'repair') {
+      const machine = await this.#checkMachine(false);
+      return buildReport(this.#deps.profile, { machine, isQuick, pairFindings: [line.finding] });
+    }
     const clock = await this.#checkClocks();
     const [machine, response] = await Promise.all([
       this.#checkMachine(false),
@@ -124,13 +136,14 @@ export class Doctor {
     const theirs =
       response.kind === 'silent' && (await this.#hasWrongSecret())
         ? { findings: [], pairFindings: [this.#wrongSecretFinding()] }
-        : this.#evaluatePeer(response);
+        : this.#evaluatePeer(response, line.isReachable);
     const { lock } = this.#deps.profile;
     const lockTest = lock.kind === 'share' ? await this.#checkLock() : null;
     const other = response.kind === 'answered' ? fieldOf(response.value, 'witness') : null;
     const theirPauses = response.kind === 'answered' ? parsePauses(fieldOf(response.value, 'pauses')) : null;
     const pairFindings = [
       clock,
+      line.isReachable || response.kind !== 'silent' ? line.finding : null,
       lockTest === null
         ? sameWitnessFinding(machine.witness ?? null, typeof other === 'string' ? other : null)
         : lockFinding(lockTest, dirname(lock.file)),
@@ -206,6 +219,23 @@ export class Doctor {
     return typeof at === 'number' ? clockFinding((before + clock.wall()) / 2 - at) : null;
   }
 
+  async #checkLine(): Promise<{ finding: Finding; isReachable: boolean }> {
+    const { openLineProbe, clock } = this.#deps;
+    this.#lineTest ??= new LineTest(openLineProbe(), clock).run().finally(() => (this.#lineTest = null));
+    const result = await this.#lineTest;
+    const { server, peer, timing, listeners, mqtt, amqp } = this.#inEffect();
+    const hasAmqp = Object.entries(listeners).some(
+      ([name, { enabled }]) => enabled && name.startsWith('amqp'),
+    );
+    const sizeLimits = {
+      'mqtt.packetSizeMax': mqtt.packetSizeMax,
+      'amqp.messageSizeMax': hasAmqp ? amqp.messageSizeMax : 0,
+      'amqp.transactionSizeMax': hasAmqp ? amqp.transactionSizeMax : 0,
+    };
+    const facts = { server, peerHost: peer.host, ackDelayMax: timing.ackDelayMax, sizeLimits };
+    return { finding: lineFinding(result, facts), isReachable: result.kind !== 'unreachable' };
+  }
+
   async #checkLock(): Promise<LockTestResult> {
     const { rpc, profile } = this.#deps;
     const held = await rpc.request(SUBJECT, { about: 'hold' } satisfies DoctorRequest, MACHINE_CHECK_MS);
@@ -216,7 +246,10 @@ export class Doctor {
     );
   }
 
-  #evaluatePeer(response: RpcResult<unknown>): {
+  #evaluatePeer(
+    response: RpcResult<unknown>,
+    isRunning: boolean,
+  ): {
     findings: readonly Finding[];
     pairFindings: readonly Finding[];
   } {
@@ -229,7 +262,7 @@ export class Doctor {
       }; // From `#handle` of the other server, which has authenticated itself.
       return { findings, pairFindings: [...this.#compareProfiles(says), this.#compareReleases(version)] };
     }
-    const todo = 'Start it, or check its log. Then run lockstep doctor again.';
+    const todo = `${isRunning ? 'It is running, so check its log and the line' : 'Start it, or check its log and the line'}. Then run lockstep doctor again.`;
     const finding =
       response.kind === 'silent'
         ? errorFinding(

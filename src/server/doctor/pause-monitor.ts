@@ -29,7 +29,7 @@ const DAYS = 7;
 const FAILURE_MS = 10_000;
 
 type Longest = Record<PauseKind, number>;
-type Heartbeat = Readonly<{ at: number; sentAt: number | undefined }>;
+type Heartbeat = Readonly<{ sentAt: number | undefined }>;
 
 const none = (): Longest => ({ process: 0, keeper: 0, heartbeat: 0, disk: 0, lock: 0 });
 
@@ -43,7 +43,10 @@ export class PauseMonitor {
   #day = 0;
   #timer: Cancel = () => undefined;
   #lastHeartbeat: Heartbeat | null = null;
-  /** When the last heartbeat of a lost connection arrived; null once the next connection has a hello. */
+  /** When bytes last arrived, and the longest time without any since the last heartbeat. */
+  #receivedAt = 0;
+  #silenceMs = 0;
+  /** When the last bytes of a lost connection arrived; null once the next connection has a hello. */
   #lostAt: number | null = null;
   #peer: Hello['incarnation'] | null = null;
 
@@ -83,8 +86,12 @@ export class PauseMonitor {
             this.#onFrame(frame);
             events.frame(frame);
           },
+          receiving: () => {
+            this.#onBytes();
+            events.receiving?.();
+          },
           lost: (why) => {
-            this.#lostAt ??= this.#lastHeartbeat?.at ?? null;
+            if (this.#lastHeartbeat !== null) this.#lostAt ??= this.#receivedAt;
             this.#lastHeartbeat = null;
             events.lost(why);
           },
@@ -96,9 +103,17 @@ export class PauseMonitor {
     };
   }
 
+  /** A heartbeat that waits behind other data on a slow line is no pause, because any bytes are a sign of life. */
+  #onBytes(): void {
+    const now = this.#deps.clock.now();
+    this.#silenceMs = Math.max(this.#silenceMs, now - this.#receivedAt);
+    this.#receivedAt = now;
+  }
+
   #onFrame(frame: Frame): void {
     if (frame.type !== 'beat' && frame.type !== 'hello') return;
-    const [at, { pingInterval }] = [this.#deps.clock.now(), this.#deps.profile.timing];
+    this.#onBytes();
+    const [at, { pingInterval }] = [this.#receivedAt, this.#deps.profile.timing];
     if (frame.type === 'hello') {
       // The same process is back, so it had not failed. This server may be waiting because of that pause.
       if (this.#lostAt !== null && frame.hello.incarnation === this.#peer)
@@ -107,12 +122,13 @@ export class PauseMonitor {
       this.#peer = frame.hello.incarnation;
       return;
     }
-    const [last, sentAt] = [this.#lastHeartbeat, frame.time?.wall];
-    this.#lastHeartbeat = { at, sentAt };
+    const [last, sentAt, silenceMs] = [this.#lastHeartbeat, frame.time?.wall, this.#silenceMs];
+    this.#lastHeartbeat = { sentAt };
+    this.#silenceMs = 0;
     if (last === null) return;
     // The other server has a longer interval while the timeouts are being changed. It measures its own pauses.
     const sentAfter = sentAt === undefined || last.sentAt === undefined ? 0 : sentAt - last.sentAt;
-    this.record('heartbeat', at - last.at - Math.max(pingInterval, sentAfter));
+    this.record('heartbeat', silenceMs - Math.max(pingInterval, sentAfter));
   }
 
   #keep(kind: PauseKind, ms: number): void {

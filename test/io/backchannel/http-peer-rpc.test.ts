@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { incarnation } from '../../../src/core/pair/index.ts';
 import { HttpPeerRpc, WsChannel } from '../../../src/io/backchannel/index.ts';
-import type { Bytes, PeerRpc } from '../../../src/ports/index.ts';
+import { PROBE_BYTES_MAX, type Bytes } from '../../../src/ports/index.ts';
 import { SkewedClock, secret } from './ws-pair.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { TcpRelay } from '../net/tcp-relay.ts';
@@ -18,7 +18,7 @@ import { SystemRandom } from '../../../src/io/system/index.ts';
 const random = new SystemRandom();
 const OF = { primary: incarnation('run-p'), secondary: incarnation('run-s') };
 
-type Side = { questions: PeerRpc; port: number; said: string[] };
+type Side = { questions: HttpPeerRpc; port: number; said: string[] };
 
 /** Returns two connected servers. `through`: a port that replaces that of the secondary. */
 async function met(
@@ -39,7 +39,7 @@ async function met(
       peer: { host: '127.0.0.1', port: (server === 'primary' ? through : undefined) ?? ports[other] },
       peerInfo: () => ({
         incarnation: OF[other],
-        answers: ['sum', 'bytes', 'fails', 'large', 'never', 'secret'],
+        answers: ['sum', 'bytes', 'fails', 'large', 'never', 'secret', 'line'],
       }),
     });
     for (const [subject, answerer] of Object.entries(answers))
@@ -148,6 +148,17 @@ test('without the secret there is no answer, and nobody asks a question again th
   expect(await again(body)).toBe(200);
   expect(await again(body)).toBe(403);
   expect(asked).toBe(1);
+});
+
+test('a probe of the line needs TLS with the secret, and its size is limited', async () => {
+  const { primary, secondary } = await met({}, { primary: secret, secondary: 'a secret of a stranger' });
+  const [own, foreign] = [primary.questions.openLineProbe(), secondary.questions.openLineProbe()];
+  onTestFinished(() => own.close());
+  expect((await own.exchange({ out: 0, back: PROBE_BYTES_MAX + 1 }, 30_000)).kind).toBe('silent');
+  expect((await own.exchange({ out: 100_000, back: PROBE_BYTES_MAX }, 30_000)).kind).toBe('answered');
+  expect((await foreign.exchange({ out: 0, back: 0 }, 30_000)).kind).toBe('silent');
+  const plain = { method: 'POST', headers: { authorization: 'TLS', 'lockstep-bytes': '1' } };
+  expect((await fetch(`http://127.0.0.1:${secondary.port}/questions/line`, plain)).status).toBe(403);
 });
 
 test.each([

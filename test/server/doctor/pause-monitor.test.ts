@@ -81,6 +81,17 @@ test("a delayed heartbeat counts, but not the other server's longer interval or 
   expect(longest().heartbeat).toBe(350);
 });
 
+test('a heartbeat behind other data on a slow line is no pause, but a gap in that data is', () => {
+  const { world, longest, beat } = watching();
+  beat(0, 0);
+  for (world.now = 100; world.now < 4_000; world.now += 100) world.events?.receiving?.();
+  beat(4_000, 200);
+  expect(longest().heartbeat).toBe(0);
+  for (world.now of [4_100, 4_800, 4_900]) world.events?.receiving?.();
+  beat(5_000, 400);
+  expect(longest().heartbeat).toBe(500);
+});
+
 test('a lost connection counts only if the same process is back', () => {
   const { world, longest, beat, hello } = watching();
   hello(0, 'first');

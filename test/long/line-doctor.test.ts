@@ -1,0 +1,74 @@
+/**
+ * `lockstep doctor` on lines that are slow or drop large packets. Source: docs/operate/doctor.md, "The line".
+ *
+ * @module-tag long
+ */
+import { describe, expect, test } from 'vitest';
+import { SERVERS } from '../../src/base/index.ts';
+import { examine, isRoot, slowPair, useOlderRelease, watchStates } from '../support/processes/slow-pair.ts';
+import { Traffic } from '../support/processes/traffic.ts';
+
+describe.runIf(isRoot)('doctor', () => {
+  test.for([2, 20, 100])('measures %i Mbit/s without disturbing a publisher', async (mbits) => {
+    // With a long queue, only the size of the probes limits the wait.
+    const { pair, line } = await slowPair({ mbits, queueMs: 5_000, sets: ['mqtt.packetSizeMax=16 MiB'] });
+    await pair.startBoth();
+    const { client } = (await Traffic.start(pair, 10)).publishers[0]!;
+    const longestWait = async (isOver: (count: number) => boolean): Promise<number> => {
+      const waits: number[] = [];
+      while (!isOver(waits.length)) {
+        const sentAt = performance.now();
+        await client.publishAsync('orders/timed', 'timed', { qos: 1 });
+        waits.push(performance.now() - sentAt);
+      }
+      return Math.round(Math.max(...waits));
+    };
+    const before = await longestWait((count) => count === 30);
+    const expectSteady = watchStates(pair);
+    let isDone = false;
+    const [{ finding }, during] = await Promise.all([
+      examine(line, 'primary').finally(() => (isDone = true)),
+      longestWait(() => isDone),
+    ]);
+    console.log(`${finding?.text} Longest wait: ${before} ms before, ${during} ms during the check.`);
+    const speeds = [...finding!.text.matchAll(/([\d.]+) Mbit/g)].map(([, speed]) => Number(speed) / mbits);
+    expect(speeds.map((ratio) => ratio > 0.6 && ratio < 1.2)).toEqual([true, true]);
+    expect(finding?.text).toMatch(/round trip of [56]\d ms/);
+    expect(finding?.gravity).toBe(mbits === 2 ? 'think' : 'fine');
+    expect(during).toBeLessThan(before + 300);
+    expectSteady();
+  });
+
+  test.for([
+    [9_000, 1_500, 1_500, 'in both directions'],
+    [9_000, 8_950, 9_000, 'from the primary to the secondary'],
+    [1_500, 1_500, 1_400, 'from the secondary to the primary'],
+    // Not even the hellos get through.
+    [1_500, 576, 576, 'in both directions'],
+  ] as const)('finds an MTU of %i on a path of %i and %i', async ([mtu, primary, secondary, where]) => {
+    const { pair, line } = await slowPair({ mtu });
+    await pair.startBoth();
+    const traffic = await Traffic.start(pair, 10);
+    await line.set({ packetMax: { primary, secondary } });
+    await line.reset();
+    traffic.publishers[0]?.publish(20_000);
+    for (const { code, report, finding } of await Promise.all(SERVERS.map((on) => examine(line, on)))) {
+      expect(finding?.text).toContain(`drops large packets ${where}`);
+      expect(code).toBe(13);
+      expect(JSON.stringify(report)).not.toMatch(/Start (it|both)/);
+    }
+  });
+
+  test("can't check the line to an older release, connected or not", async ({ skip }) => {
+    const { pair, line } = await slowPair({});
+    if (!(await useOlderRelease(pair, 'secondary'))) skip();
+    await pair.startBoth();
+    const unchecked = { gravity: 'think', text: expect.stringMatching(/^Could not check.*older release/) };
+    expect((await examine(line, 'primary')).finding).toMatchObject(unchecked);
+    await line.set({ packetMax: { primary: 576, secondary: 576 } });
+    await line.reset();
+    await pair.waitForState('primary', 'STANDALONE');
+    expect((await examine(line, 'primary')).finding).toMatchObject(unchecked);
+    expect(pair.transcript()).not.toContain('LS_CHANNEL_STRANGER');
+  });
+});
