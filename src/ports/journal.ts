@@ -35,6 +35,8 @@ export interface Journal {
    * `from` is not stored.
    */
   read(from: Seq, bytesMax: number): Promise<Buffer | null>;
+  /** Returns the size of the entries after `at`, which may be too high by 64 KiB. Reads nothing. */
+  bytesAfter(at: Seq): number;
   /**
    * Returns the running checksum after entry `at`; null if that is not stored. It is also known for `firstSeq
    * - 1`.

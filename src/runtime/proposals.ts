@@ -30,6 +30,8 @@ export interface Proposals {
   pendingBytes(): number;
   /** True if the disk can't keep up with the committed entries. Callers should propose nothing more for now. */
   isBehind(): boolean;
+  /** True if more is waiting than the standby receives in a moment. Callers should propose little for now. */
+  isCongested(): boolean;
   /**
    * True if this server or the peer has no space for more messages, so publishers wait or get an error. Other
    * operations may still be proposed, and they free space.

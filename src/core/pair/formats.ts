@@ -34,11 +34,11 @@ export type FormatTable = Readonly<{
 /**
  * The formats that this program knows. docs/reference/versions.md explains how to extend them. Format 2 of
  * journal and store adds users whose passwords were hashed by Mosquitto. Format 3 adds declared queues. Format 4 adds queues
- * that operators create, change and purge at run time.
+ * that operators create, change and purge at run time. Format 2 of the backchannel sends large bodies in parts.
  */
 export const FORMATS: FormatTable = {
-  knows: { backchannel: 1, journal: 4, store: 4 },
-  frames: {},
+  knows: { backchannel: 2, journal: 4, store: 4 },
+  frames: { part: 2, received: 2 },
   operations: {
     adopt: 2,
     ...{ declareQueue: 3, endQueue: 3, send: 3, fail: 3 },
@@ -74,6 +74,13 @@ export const releaseOf = ({ release }: Pick<ReleaseSource, 'release'>): Release 
 /** Returns true if a server with these `knows` can read everything in `uses`. */
 export const covers = (knows: StoreFormats, uses: StoreFormats): boolean =>
   uses.journal <= knows.journal && uses.store <= knows.store;
+
+/** Returns true if a server of this release can read frames of this type. */
+export const knowsFrame = (
+  { knows }: Pick<Release, 'knows'>,
+  type: string,
+  { frames }: FormatTable,
+): boolean => (frames[type] ?? FIRST_FORMATS.backchannel) <= knows.backchannel;
 
 /** The formats used by a store that takes over the contents of another. */
 export const higherOf = (a: StoreFormats, b: StoreFormats): StoreFormats => ({

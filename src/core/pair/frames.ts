@@ -20,6 +20,7 @@ import type {
   StoreView,
   Version,
 } from './model.ts';
+import type { SyncReport } from './replication-report.ts';
 
 /** A change of state, as sent to the peer and shown to operators: new state, previous state and reason. */
 export type StateReport = Readonly<{
@@ -74,6 +75,12 @@ export type Hello = Readonly<{
 /** A server's wall clock, and pair time if it is active, in milliseconds since 1970. */
 export type ClockReport = Readonly<{ wall: number; pair: number | null }>;
 
+/** A position within a body that travels in parts. Bodies with the same `key` begin with the same bytes. */
+export type BodyPosition = Readonly<{ key: string; offset: number }>;
+
+/** If such a frame has an `offset`, that much of its body has come before, in frames of the type `part`. */
+export type BodyFrame = Extract<Frame, { type: 'entries' | 'chunk' }>;
+
 export type Frame = Readonly<
   | { type: 'hello'; hello: Hello }
   /**
@@ -92,6 +99,10 @@ export type Frame = Readonly<
       clients?: number;
       uses?: StoreFormats;
       time?: ClockReport;
+      /** How often bytes have arrived on this connection. Unlike `echo`, it rises within a long frame. */
+      reads?: number;
+      /** The active server's view of the synchronisation, for display only. */
+      sync?: SyncReport;
     }
   | { type: 'state'; report: StateReport }
   /** It is my turn to claim, but I can't or haven't in time, so it is yours. */
@@ -105,8 +116,16 @@ export type Frame = Readonly<
   | { type: 'handover'; report: StateReport; yields?: boolean }
   /** Serving server → joiner: a session begins. Report what you have. */
   | { type: 'session'; session: ReplicationSession; pairId: PairId; record: ArbitrationRecord }
-  /** Joiner → serving server: the contents of my journal. */
-  | { type: 'join'; session: ReplicationSession; store: StoreView; firstSeq: number; appliedSeq: number }
+  /** Joiner → serving server: the contents of my journal, and what I have kept from an interrupted session. */
+  | {
+      type: 'join';
+      session: ReplicationSession;
+      store: StoreView;
+      firstSeq: number;
+      appliedSeq: number;
+      snapshot?: Readonly<{ id: string; taken: number }>;
+      part?: BodyPosition;
+    }
   /**
    * Serving server → joiner: cut everything after `common`, whose running checksum is `chain`. Entries from
    * `common + 1` on follow.
@@ -124,15 +143,21 @@ export type Frame = Readonly<
       parted: string | null;
       origin: Readonly<{ last: Stamp; chain: number; epochs: readonly EpochStart[] }>;
       bytes: number;
+      /** If the joiner has named this snapshot, only the chunks that it has not taken follow. */
+      id?: string;
     }
-  | { type: 'chunk'; session: ReplicationSession; number: number; body: Uint8Array }
+  | { type: 'chunk'; session: ReplicationSession; number: number; body: Uint8Array; offset?: number }
   | { type: 'chunkTaken'; session: ReplicationSession; number: number }
   | { type: 'chunksEnd'; session: ReplicationSession }
   /**
    * Complete journal entries, byte for byte as in the journal. `committed`: the commit index at the time of
    * sending.
    */
-  | { type: 'entries'; session: ReplicationSession; committed: number; body: Uint8Array }
+  | { type: 'entries'; session: ReplicationSession; committed: number; body: Uint8Array; offset?: number }
+  /** Serving server → joiner: a part of the body of the next `entries` or `chunk`. */
+  | { type: 'part'; session: ReplicationSession; key: string; offset: number; body: Uint8Array }
+  /** Joiner → serving server: this many bytes of bodies have arrived in this session. They may not be stored. */
+  | { type: 'received'; session: ReplicationSession; bytes: number }
   | { type: 'committed'; session: ReplicationSession; committed: number }
   /** Joiner or passive → serving server: everything through `seq` is durable here. */
   | { type: 'durable'; session: ReplicationSession; seq: number }

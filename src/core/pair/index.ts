@@ -15,6 +15,7 @@ export {
   MANAGED_QUEUE_FORMATS,
   QUEUE_FORMATS,
   higherOf,
+  knowsFrame,
   releaseOf,
   whyIncompatible,
   type Formats,
@@ -25,6 +26,8 @@ export {
 export { mayForce } from './force.ts';
 export { isCloneOfHolder } from './clone.ts';
 export {
+  type BodyFrame,
+  type BodyPosition,
   type Frame,
   type Hello,
   type KnownAddress,
@@ -33,6 +36,13 @@ export {
   type ClockReport,
 } from './frames.ts';
 export { type ReplicationReport, type SyncReport } from './replication-report.ts';
+export {
+  failuresAfterShrink,
+  rejoinPauseMs,
+  whyTooSlow,
+  type ProgressTimes,
+  type ShrinkOutlook,
+} from './progress.ts';
 export { type JoinerProof } from './grow.ts';
 export { type PairContext } from './context.ts';
 export {

@@ -7,6 +7,9 @@ import { rewriting } from './rewrite-steps.ts';
 import { down, FENCED, fenced, listens, type GuardArgs } from './serving.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
 
+/** Keeps the passive from resuming, because its run has ended or it is too slow (rule Progress). */
+export const givesUpPeer = does(() => ({ update: { passiveRun: null } }));
+
 /** The way back to the peer, if rule Resume allows it. */
 type ResumeTransition = Readonly<{
   guard: (at: GuardArgs<'channelUp'>) => boolean;
@@ -44,17 +47,16 @@ export const shrinking = (rows: Readonly<{ written: string; givenUp: string; res
       hellosRenewed: [fenced.hellosRenewed, { actions: listens }],
       peerReported: [fenced.peerReported, { actions: listens }],
       channelLost: { actions: listens },
-      // The run that was the passive has ended.
-      peerRefused: { actions: does(() => ({ update: { passiveRun: null } })) },
+      peerRefused: { actions: givesUpPeer },
       diskFailed: fenced.diskFailed,
       lockLost: { actions: listens },
       // The result of a grow that was in progress when the peer was lost.
       recordWritten: { actions: does((_, fact) => confirmRecord(as(fact, 'recordWritten').record)) },
       recordMovedOn: { target: '#WAITING', description: FENCED, actions: down('the record has moved on') },
       recordUnresolved: { actions: does(() => ({ update: { hold: null } })) },
-      // These concern the session that has already ended.
+      peerLost: { actions: givesUpPeer },
+      // This concerns the session that has already ended.
       sessionFailed: {},
-      peerLost: {},
     },
     states: {
       asking: {
@@ -78,7 +80,8 @@ export const shrinking = (rows: Readonly<{ written: string; givenUp: string; res
       hoping: {
         after: { resumeDelay: 'locking' },
         on: {
-          peerRefused: { target: 'locking', actions: does(() => ({ update: { passiveRun: null } })) },
+          peerLost: { target: 'locking', actions: givesUpPeer },
+          peerRefused: { target: 'locking', actions: givesUpPeer },
         },
       },
       ...rewriting('shrink', {

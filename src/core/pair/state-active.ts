@@ -10,7 +10,7 @@ import { keepsLock } from './lost-lock.ts';
 import { refilling, refills, refillsLater } from './refill-steps.ts';
 import { fenced, listens, offersAnew } from './serving.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
-import { shrinking } from './shrink-steps.ts';
+import { givesUpPeer, shrinking } from './shrink-steps.ts';
 
 const shrinks = { target: '#ACTIVE.shrinking', actions: listens } as const;
 
@@ -30,7 +30,7 @@ export const ACTIVE = createStateConfig({
     ],
     channelLost: shrinks,
     sessionFailed: shrinks,
-    peerLost: shrinks,
+    peerLost: { ...shrinks, actions: givesUpPeer },
     diskFailed: fenced.diskFailed,
   },
   states: {

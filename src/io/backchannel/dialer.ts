@@ -20,11 +20,17 @@ import {
 import { generationIn, withGeneration, type Generations } from './generation.ts';
 import { HANDSHAKE_TIMEOUT_MS, UNAUTHENTICATED_BYTES_MAX } from './unauthenticated-sockets.ts';
 import { nonceWith, tlsIn, negotiateEncryption, type TlsMode, type Encryption } from './encryption.ts';
-import { isLoopbackIp, webSocketText, webSocketOptions, type BackchannelAddress } from './web-socket.ts';
+import {
+  isLoopbackIp,
+  webSocketText,
+  webSocketOptions,
+  type BackchannelAddress,
+  type ProvenConnection,
+} from './web-socket.ts';
 
 export type DialResult = Readonly<
   /** The welcome has arrived, and frames may follow it. The receiver owns the socket from now on. */
-  | { kind: 'proven'; socket: WebSocket; encryption: Encryption; generation: number }
+  | ({ kind: 'proven' } & ProvenConnection)
   /** The machine at the peer's address has been replaced. */
   | { kind: 'oldMachine' }
   /** One server refused the other. */
@@ -147,7 +153,13 @@ export class Dial {
       this.#tcp.off('data', this.#count);
       this.#cancelDeadline();
       this.#isStopped = true;
-      this.#ended({ kind: 'proven', socket: this.#socket, encryption: this.#encryption, generation });
+      this.#ended({
+        kind: 'proven',
+        socket: this.#socket,
+        stream: this.#tcp,
+        encryption: this.#encryption,
+        generation,
+      });
     });
     this.#socket.send(response.text);
   }

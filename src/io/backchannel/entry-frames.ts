@@ -33,7 +33,7 @@ function headsOf(session: ReplicationSession): Heads {
 /** Null for other types of frames. */
 export function entryFrameBytes(frame: Frame): Buffer | null {
   if (frame.type === 'durable') return withHead(headsOf(frame.session).durable, frame.seq, 0);
-  if (frame.type !== 'entries') return null;
+  if (frame.type !== 'entries' || frame.offset !== undefined) return null;
   const { session, committed, body } = frame;
   const head = headsOf(session).entries;
   const bytes = withHead(head, committed, BODY_HEAD.length + SIZE_BYTES + body.length);

@@ -20,12 +20,13 @@ import {
 } from './handshake.ts';
 import { withGeneration, type Generations } from './generation.ts';
 import { UnauthenticatedSockets } from './unauthenticated-sockets.ts';
-import { nonceWith, type TlsMode, type Encryption } from './encryption.ts';
+import { nonceWith, type TlsMode } from './encryption.ts';
 import {
   backchannelAddressText,
   webSocketText,
   webSocketOptions,
   type BackchannelAddress,
+  type ProvenConnection,
 } from './web-socket.ts';
 
 export type BackchannelListenerEvents = Readonly<{
@@ -35,7 +36,7 @@ export type BackchannelListenerEvents = Readonly<{
    */
   shouldAccept: () => boolean;
   /** The welcome has been sent, and frames may follow it. */
-  accepted: (socket: WebSocket, encryption: Encryption, generation: number) => void;
+  accepted: (connection: ProvenConnection) => void;
   refused: (refusal: HandshakeRefusal, remote: string) => void;
   onOldMachine: (remote: string) => void;
   onStranger: (remote: string, did: string) => void;
@@ -203,7 +204,12 @@ export class BackchannelListener {
       } else if (this.#events.shouldAccept()) {
         this.#unauthenticated.authenticated(carrier);
         socket.send(result.welcome);
-        this.#events.accepted(socket, isSecure(tcp) ? 'tls' : 'plain', result.generation);
+        this.#events.accepted({
+          socket,
+          stream: tcp,
+          encryption: isSecure(tcp) ? 'tls' : 'plain',
+          generation: result.generation,
+        });
       } else socket.close(REFUSALS.crossed);
     });
     socket.send(challengeText(nonce));

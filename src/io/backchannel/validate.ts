@@ -7,6 +7,7 @@ export type Validator = (value: unknown) => boolean;
 
 export const isString: Validator = (value) => typeof value === 'string';
 export const isBoolean: Validator = (value) => typeof value === 'boolean';
+export const isNumber: Validator = (value) => Number.isFinite(value);
 export const isBytes: Validator = (value) => value instanceof Uint8Array;
 /** An integer from 0 to 2^53 - 1. */
 export const isUnsignedInteger: Validator = (value) => Number.isSafeInteger(value) && (value as number) >= 0; // an integer is a number

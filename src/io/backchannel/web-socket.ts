@@ -1,6 +1,7 @@
 /** WebSocket settings and address functions that dialer and listener share. */
-import { isIPv6 } from 'node:net';
-import type { RawData } from 'ws';
+import { isIPv6, type Socket } from 'node:net';
+import type { RawData, WebSocket } from 'ws';
+import type { Encryption } from './encryption.ts';
 
 /** Longer frames end the connection. The runtime's batches and chunks are far smaller. */
 export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
@@ -10,6 +11,14 @@ export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
  * shrink.
  */
 export const webSocketOptions = { perMessageDeflate: false, maxPayload: FRAME_BYTES_MAX } as const;
+
+/** A connection on which the peer has proven itself. `stream` carries `socket`. */
+export type ProvenConnection = Readonly<{
+  socket: WebSocket;
+  stream: Socket;
+  encryption: Encryption;
+  generation: number;
+}>;
 
 export type BackchannelAddress = Readonly<{ host: string; port: number }>;
 

@@ -33,8 +33,12 @@ import { BackchannelListener } from './listener.ts';
 import type { BackchannelOptions } from './options.ts';
 import type { HttpPeerRpc } from './http-peer-rpc.ts';
 import type { PairCredentials, HandshakeRefusal } from './handshake.ts';
-import type { Encryption } from './encryption.ts';
-import { FRAME_BYTES_MAX, backchannelAddressText, type BackchannelAddress } from './web-socket.ts';
+import {
+  FRAME_BYTES_MAX,
+  backchannelAddressText,
+  type BackchannelAddress,
+  type ProvenConnection,
+} from './web-socket.ts';
 
 /**
  * The secondary lets the primary dial first. If both start together or lose each other, their attempts then
@@ -84,7 +88,7 @@ export class WsChannel implements Channel {
     this.#listener = new BackchannelListener(this.#deps, deps.options.tls, {
       shouldAccept: () =>
         this.#events !== null && !(deps.server === 'primary' && this.#dial?.isProving === true),
-      accepted: (socket, encryption, generation) => this.#adopt(socket, encryption, generation),
+      accepted: (connection) => this.#adopt(connection),
       onOldMachine: (remote) => this.#warnOfOldMachine(remote),
       refused: (refusal, remote) => this.#warnOf(refusal, remote),
       onStranger: (remote, did) =>
@@ -138,7 +142,7 @@ export class WsChannel implements Channel {
     await this.#listener.close();
   }
 
-  #adopt(socket: WebSocket, encryption: Encryption, generation: number): void {
+  #adopt({ socket, stream, encryption, generation }: ProvenConnection): void {
     this.#deps.generations.met(generation);
     if (this.#current !== null) this.#lose(this.#current, 'the other server connected again');
     // The listener that was told of the loss may have closed the channel.
@@ -150,6 +154,9 @@ export class WsChannel implements Channel {
     this.#current = socket;
     this.#deps.rpc?.setEncryption(encryption);
     this.#listener.dropUnauthenticated();
+    stream.on('data', () => {
+      if (this.#current === socket) this.#events?.receiving?.();
+    });
     socket.on('message', (data, isBinary) => this.#receive(socket, data, isBinary));
     socket.on('error', (error: NodeJS.ErrnoException) => {
       const code = error.code ?? error.message;
@@ -207,7 +214,7 @@ export class WsChannel implements Channel {
   #dialled(result: DialResult): void {
     this.#dial = null;
     if (result.kind === 'proven') {
-      this.#adopt(result.socket, result.encryption, result.generation);
+      this.#adopt(result);
       return;
     }
     const { host, port } = this.#deps.peer;

@@ -105,6 +105,10 @@ export class FileJournal implements Journal {
     return found === null ? null : found.bytes;
   }
 
+  bytesAfter(at: Seq): number {
+    return this.#segments.reduce((sum, segment) => sum + segment.bytesAfter(at), 0);
+  }
+
   async chainAt(at: Seq): Promise<number | null> {
     if (this.#stopped !== null) throw this.#stopped;
     if (at === this.#position.last.seq) return this.#position.chain;

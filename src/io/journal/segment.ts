@@ -97,6 +97,11 @@ export class Segment {
     return this.#end === this.headerBytes;
   }
 
+  /** Returns the size of the entries after `at`, counted from the nearest mark. */
+  bytesAfter(at: Seq): number {
+    return at >= this.#lastSeq ? 0 : this.#end - this.#near(seq(at + 1)).at;
+  }
+
   /** Records an entry that is at the end of the file, or will be written there. */
   recordEntry(entry: Readonly<{ seq: Seq; bytes: Uint8Array }>): void {
     const mark = this.#marks.at(-1);

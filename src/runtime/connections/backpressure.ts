@@ -29,6 +29,8 @@ export class Backpressure {
   #selectorStepsAt = 0;
   #wasThrottling = false;
   #wasDiskFull = false;
+  #wasCongested = false;
+  #congestions = 0;
 
   constructor(deps: BackpressureDeps) {
     this.#deps = deps;
@@ -59,6 +61,17 @@ export class Backpressure {
     return isOverloaded;
   }
 
+  /**
+   * Returns a number for the present congestion of the way to the standby; null if there is none. Each client may send
+   * a little during each congestion, so that the busy ones can't keep out the others.
+   */
+  congestion(): number | null {
+    if (!this.#deps.proposals.isCongested()) return null;
+    if (!this.#wasCongested) this.#congestions += 1;
+    this.#wasCongested = true;
+    return this.#congestions;
+  }
+
   /** Returns true while messages that must be stored can't be accepted. */
   isDiskFull(): boolean {
     const isFull = this.#deps.proposals.isDiskFull();
@@ -77,6 +90,10 @@ export class Backpressure {
 
   /** Returns true if a caller was throttled since the last `resumed`, and the reason is gone. */
   hasThrottlingEnded(): boolean {
+    if (this.#wasCongested && !this.#deps.proposals.isCongested()) {
+      this.#wasCongested = false;
+      this.#wasThrottling = true;
+    }
     return this.#wasThrottling && !this.isThrottling();
   }
 

@@ -40,6 +40,8 @@ export interface ConnectionContext {
   isThrottling(): boolean;
   /** The same for clients with flow control, which are read for longer. */
   isOverloaded(): boolean;
+  /** Not null while the standby can't keep up: see `Backpressure`. `read` is called afterwards. */
+  congestion(): number | null;
   /** Returns true while nothing may be proposed, because this server is about to stop being active. */
   readonly isDraining: () => boolean;
   /**

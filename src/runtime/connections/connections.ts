@@ -395,6 +395,7 @@ export class Connections {
       proposeConnect: this.#pending.proposeConnect,
       proposeLater: this.#pending.proposeLater,
       isThrottling: () => this.#backpressure.isThrottling(),
+      congestion: () => this.#backpressure.congestion(),
       isOverloaded: () => this.#backpressure.isOverloaded(),
       isDraining: () => this.#drain.isDraining,
       isDiskFull: () => this.#backpressure.isDiskFull(),

@@ -28,6 +28,9 @@ const READ_AHEAD_BYTES = 16 * 1024;
  */
 const [UNPROCESSED_BYTES_MAX, CONNECTION_BYTES] = [64 * 1024 * 1024, 4 * 1024] as const;
 
+/** What each client may send during one congestion, rounded up to a whole packet. */
+const CONGESTION_BYTES = 1024;
+
 export class StreamConnection implements Connection {
   readonly login: ClientLogin;
   readonly listener: Connection['listener'];
@@ -44,6 +47,9 @@ export class StreamConnection implements Connection {
   #isClosed = false;
   /** The part of `ConnectionContext.unprocessed` that belongs to this connection. */
   #unprocessedBytes = 0;
+  #receivedBytes = 0;
+  /** The last congestion that this connection has met, and the number of processed bytes at which it has to wait. */
+  #allowance: Readonly<{ congestion: number; until: number }> | null = null;
   #afterClose: (() => void)[] = [];
   /** The item for the queue of connections to be read. */
   readonly #readNow = (): void => this.#read();
@@ -131,7 +137,17 @@ export class StreamConnection implements Connection {
     return this.#handler.mustWait || this.#isThrottled || this.#isFull || this.#context.readQueue.shouldYield;
   }
 
+  #isAllowanceUsed(): boolean {
+    const congestion = this.#context.congestion();
+    if (congestion === null) return false;
+    const processed = this.#receivedBytes - this.#handler.bufferedBytes;
+    if (this.#allowance?.congestion !== congestion)
+      this.#allowance = { congestion, until: processed + CONGESTION_BYTES };
+    return processed >= this.#allowance.until;
+  }
+
   get #isThrottled(): boolean {
+    if (this.#isAllowanceUsed()) return true;
     return this.#handler.hasFlowControl === true
       ? this.#context.isOverloaded()
       : this.#context.isThrottling();
@@ -152,6 +168,7 @@ export class StreamConnection implements Connection {
       data: (bytes) => {
         if (!this.#isOpen) return;
         this.#context.traffic.bytesIn += bytes.length;
+        this.#receivedBytes += bytes.length;
         // A client without a name does not reset the timer. Otherwise a trickle of bytes could keep the
         // connection open endlessly.
         if (this.#clientId !== null) this.#keepAlive.refresh();

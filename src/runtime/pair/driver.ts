@@ -228,15 +228,15 @@ export class PairDriver extends PairView {
       case 'stopServing':
         return clientActivation.stopServing(effect.why);
       case 'require':
-        return replication.require(effect.confirmed, effect.attempted);
+        return replication.leader?.writer.require(effect.confirmed, effect.attempted);
       case 'beginSession':
-        return replication.beginSession(effect.session, effect.record);
+        return replication.leader?.beginSession(effect.session, effect.record);
       case 'endSession':
-        return replication.endSession();
+        return replication.leader?.endSession();
       case 'proveJoiner':
-        return replication.proveJoiner();
+        return replication.leader?.proveJoiner();
       case 'awaitLevel':
-        return replication.awaitLevel();
+        return replication.leader?.sender?.awaitLevel();
       case 'tellNamed': {
         const session = servingOf(this.snapshot);
         if (session !== null) link.send({ type: 'named', session, record: effect.record });
@@ -305,6 +305,8 @@ export class PairDriver extends PairView {
   #onFrame(frame: Frame): void {
     switch (frame.type) {
       case 'state':
+        if (frame.report.present === 'STOPPED')
+          this.#deps.replication.leader?.writer.progress.forgetFailures();
         return this.emit({ type: 'peerReported', report: frame.report });
       case 'cannotClaim':
         return this.emit({ type: 'peerCannotClaim', why: frame.why });

@@ -13,7 +13,7 @@ export function pairStatus(pair: PairView, deps: DriverDeps): ReportedStatus {
   const store = replication.replica.view();
   const share = pair.arbitration.shareView;
   const record = newest(share.kind === 'record' ? share.record : null, store.recordSeen);
-  const { sync } = replication;
+  const { report } = replication;
   const { state } = pair;
   const heardAt = pair.peerHeardAt;
   const silentMs = pair.peerState === 'DEAD' || heardAt === null ? 0 : clock.wall() - heardAt;
@@ -47,14 +47,8 @@ export function pairStatus(pair: PairView, deps: DriverDeps): ReportedStatus {
     stamp: store.stamp,
     floor: record?.floor[store.storeId] ?? null,
     lag: replication.lag,
-    sync:
-      sync === null
-        ? null
-        : {
-            percent: sync.percent ?? 0,
-            megabytesPerSecond: sync.megabytesPerSecond,
-            entriesToGo: sync.entriesLeft,
-          },
+    ...(report === null ? {} : { replication: report }),
+    sync: pair.sync,
     share: {
       isReachable: share.kind !== 'unreachable',
       recordVersion: record?.version ?? null,

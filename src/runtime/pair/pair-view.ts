@@ -14,8 +14,11 @@ import {
   type PairContext,
   type PairSnapshot,
   type Release,
+  type ShrinkOutlook,
   type StateName,
+  type SyncReport,
 } from '../../core/pair/index.ts';
+import type { Replication } from '../replication/index.ts';
 import type { Arbitration } from './arbitration.ts';
 import type { ClientActivation } from './client-activation.ts';
 import type { PeerLink } from './peer-link.ts';
@@ -29,6 +32,7 @@ export type PairViewSources = Readonly<{
   healthResults: HealthResults;
   helloBuilder: HelloBuilder;
   link: PeerLink;
+  replication: Replication;
 }>;
 
 /** Within this time, a lost peer is normally removed from the record, or its connection is back. */
@@ -79,6 +83,20 @@ export abstract class PairView {
    */
   get isHoldingBack(): boolean {
     return this.heldSince !== null && this.#clock.now() - this.heldSince >= HELD_MS_MIN;
+  }
+
+  /** Whether this server could continue alone now, by its lock and its last health checks. */
+  get shrinkOutlook(): ShrinkOutlook {
+    if (this.context.hold === null) return 'impossible';
+    return this.health.lacks.some(({ need }) => need === 'gateway' || need === 'share')
+      ? 'doubtful'
+      : 'possible';
+  }
+
+  /** The synchronisation in progress. The active server knows more about it than the standby. */
+  get sync(): SyncReport | null {
+    const { link, replication } = this.components;
+    return (this.state === 'PASSIVE_SYNC' ? link.theirSync : null) ?? replication.sync;
   }
 
   /** The results of this server's own health checks. */

@@ -1,12 +1,14 @@
 /**
  * The link to the peer: what the two servers exchange on one connection. It starts with hellos. Then both send
  * beats that echo each other, and the frames of the pair and its replication. The connection is dropped if the peer
- * is silent or does not hear this server. Source: PROTOCOL.md §2 Fence, Shrink; REASONS.md B9.
+ * is silent or does not hear this server. Any bytes count, because a beat can wait behind other frames.
+ * Source: PROTOCOL.md §2 Fence, Shrink; REASONS.md B9.
  */
 import { otherServer, type Cancel, type Clock, type Log, type ServerName } from '../../base/index.ts';
 import {
   covers,
-  FIRST_FORMATS,
+  knowsFrame,
+  type SyncReport,
   releaseOf,
   type NeedsReport,
   type FormatTable,
@@ -54,6 +56,8 @@ export type PeerLinkDeps = Readonly<{
   takesClients: () => boolean;
   /** Number of connected clients, for display only. */
   clients: () => number;
+  /** The synchronisation that this server is sending, for display only. */
+  sync: () => SyncReport | null;
 }>;
 
 export class PeerLink {
@@ -67,6 +71,9 @@ export class PeerLink {
   #theirs: Hello | null = null;
   #hasHellos = false;
   #beats = { sent: 0, heard: 0, echoed: 0 };
+  /** How often bytes have arrived: here, at the peer, and here when the timer last checked. */
+  #reads = { own: 0, theirs: 0, checked: 0 };
+  #checkedBeat = 0;
   #lastReceivedAt = 0;
   #echoedAt = 0;
   #timer: Cancel | null = null;
@@ -76,6 +83,7 @@ export class PeerLink {
   #theirNeeds: NeedsReport | null = null;
   #theyTakeClients: boolean | null = null;
   #theirClients: number | null = null;
+  #theirSync: SyncReport | null = null;
 
   constructor(deps: PeerLinkDeps, events: PeerLinkEvents) {
     this.#deps = deps;
@@ -126,10 +134,16 @@ export class PeerLink {
     return this.#theirClients;
   }
 
+  /** The synchronisation that the peer is sending, by its last beat. */
+  get theirSync(): SyncReport | null {
+    return this.#theirSync;
+  }
+
   open(): Promise<void> {
     return this.#deps.channel.open({
       up: () => this.#up(),
       frame: (frame) => this.#frame(frame),
+      receiving: () => this.#receiving(),
       lost: (why) => this.#lost(why),
       refused: () => this.#events.refused(),
     });
@@ -154,9 +168,8 @@ export class PeerLink {
    */
   send(frame: Frame): void {
     const release = this.theirRelease;
-    if (release === null) return;
-    const number = this.#deps.formats.frames[frame.type] ?? FIRST_FORMATS.backchannel;
-    if (number <= release.knows.backchannel) this.#deps.channel.send(frame);
+    if (release !== null && knowsFrame(release, frame.type, this.#deps.formats))
+      this.#deps.channel.send(frame);
   }
 
   drop(why: string): void {
@@ -189,6 +202,8 @@ export class PeerLink {
     this.#theirs = null;
     this.#hasHellos = false;
     this.#beats = { sent: 0, heard: 0, echoed: 0 };
+    this.#reads = { own: 0, theirs: 0, checked: 0 };
+    this.#checkedBeat = 0;
     this.#lastReceivedAt = this.#echoedAt = this.#deps.clock.now();
     this.sendHello();
     this.#beat();
@@ -205,21 +220,28 @@ export class PeerLink {
     this.#theirUnmetNeeds = null;
     this.#theirNeeds = null;
     this.#theyTakeClients = null;
+    this.#theirSync = null;
     this.#timer?.();
     this.#timer = null;
     if (hadHellos) this.#events.lost(why);
   }
 
+  #receiving(): void {
+    this.#reads.own += 1;
+    this.#lastReceivedAt = this.#deps.clock.now();
+  }
+
   #frame(frame: Frame): void {
     if (!this.#isUp) return;
-    this.#lastReceivedAt = this.#deps.clock.now();
+    this.#receiving();
     switch (frame.type) {
       case 'beat':
         this.#beats.heard = frame.number;
         this.#updateFromBeat(frame);
         if (frame.uses !== undefined) this.#noticeUses(frame.uses);
         if (frame.time !== undefined) this.#events.time(frame.time);
-        if (frame.echo > this.#beats.echoed) {
+        if (frame.echo > this.#beats.echoed || (frame.reads ?? 0) > this.#reads.theirs) {
+          this.#reads.theirs = frame.reads ?? 0;
           this.#beats.echoed = frame.echo;
           this.#echoedAt = this.#lastReceivedAt;
         }
@@ -256,6 +278,7 @@ export class PeerLink {
       takesClients !== this.#theyTakeClients;
     this.#theirUnmetNeeds = lacks ?? null;
     this.#theirNeeds = needs;
+    this.#theirSync = beat.sync ?? null;
     this.#theyTakeClients = takesClients;
     if (takesClients === true) this.#theirClients = beat.clients ?? null;
     if (isNew) this.#events.onPeerChanged();
@@ -272,6 +295,7 @@ export class PeerLink {
   sendBeat(): void {
     if (!this.#isUp) return;
     const { channel, needs, takesClients, clients, uses, time } = this.#deps;
+    const sync = this.#deps.sync();
     this.#beats.sent += 1;
     channel.send({
       type: 'beat',
@@ -282,12 +306,20 @@ export class PeerLink {
       clients: clients(),
       uses: uses(),
       time: time(),
+      reads: this.#reads.own,
+      ...(sync === null ? {} : { sync }),
     });
   }
 
   #beat(): void {
     const { clock, times } = this.#deps;
     const now = clock.now();
+    // Bytes without a beat mean that the peer's echo is queued behind them, and not that it is missing. A peer
+    // that hears nothing ends the connection itself.
+    if (this.#reads.own > this.#reads.checked && this.#beats.heard === this.#checkedBeat)
+      this.#echoedAt = this.#lastReceivedAt;
+    this.#reads.checked = this.#reads.own;
+    this.#checkedBeat = this.#beats.heard;
     if (now - this.#lastReceivedAt > times.peerTimeoutMs)
       return this.drop(`nothing was received from the peer for ${times.peerTimeoutMs} ms`);
     if (now - this.#echoedAt > times.peerTimeoutMs)

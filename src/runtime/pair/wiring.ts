@@ -183,6 +183,7 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
       formats: deps.formats,
       takesClients: () => clientActivation.takesClients,
       clients: () => deps.clients.stats().clients,
+      sync: () => deps.replication.leader?.syncReport ?? null,
     },
     {
       onHello: (hellos, isNew) => {
@@ -209,7 +210,10 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
         formats.peerChanged();
         if (view.peerServes) run(formats.follow(uses));
       },
-      refused: () => emit({ type: 'peerRefused' }),
+      refused: () => {
+        deps.replication.leader?.discardInterrupted();
+        emit({ type: 'peerRefused' });
+      },
       frame: onFrame,
       onPeerChanged: onTransition,
     },
@@ -222,6 +226,7 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
     healthResults,
     helloBuilder,
     link,
+    replication: deps.replication,
     stateLogger,
     timers,
     yieldMonitor,

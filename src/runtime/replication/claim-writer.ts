@@ -4,7 +4,7 @@
  * being active, so late answers have no effect.
  * Source: PROTOCOL.md §2 Ack, Claim; REASONS.md A4, A7, B4.
  */
-import { assert, ByteWriter, required, type Cancel, type Clock } from '../../base/index.ts';
+import { assert, ByteWriter, required } from '../../base/index.ts';
 import type { OpOutcome } from '../../core/broker/index.ts';
 import {
   committedSeq,
@@ -13,6 +13,8 @@ import {
   type ClaimId,
   type Epoch,
   type InSync,
+  type PairOptions,
+  type ProgressTimes,
   type Seq,
   type Stamp,
   type StoreId,
@@ -20,34 +22,34 @@ import {
 import { epochAt, openEntry, sealEntry, type Entry } from '../../core/replication/index.ts';
 import { GroupCommit, type SealedBatch, type BatchingHint } from './group-commit.ts';
 import { DiskTimeout } from './disk-timeout.ts';
+import { ProgressMonitor, type ProgressMonitorDeps, type WaitingEntry } from './progress-monitor.ts';
 import type { Replica } from './replica.ts';
 
 /** `inSync`: the stores that the record of the claim names. */
 export type ClaimSettings = Readonly<{ epoch: Epoch; claimId: ClaimId; inSync: InSync }>;
 
-export type ClaimTimeouts = Readonly<{ ackTimeoutMs: number; diskTimeoutMs: number }>;
+export type ClaimTimeouts = ProgressTimes & Pick<PairOptions, 'diskTimeout'>;
 
-export type ClaimWriterDeps = Readonly<{
-  replica: Replica;
-  clock: Clock;
-  times: ClaimTimeouts;
-  batchingHint: BatchingHint;
-  /** True if the other server knows operations of this type (rule Formats). */
-  mayPropose: (operation: string) => boolean;
-  /** Called with new entries, so that they can be sent. They may not be durable anywhere yet. */
-  written: (entries: readonly Entry[]) => void;
-  /** Called when the commit index has advanced. */
-  committed: (stamp: Stamp) => void;
-  /** The peer has not stored an entry for `ackTimeout`. */
-  onAckTimeout: (why: string) => void;
-  diskFailed: (why: string) => void;
-}>;
+export type ClaimWriterDeps = Omit<ProgressMonitorDeps, 'oldest'> &
+  Readonly<{
+    replica: Replica;
+    times: ClaimTimeouts;
+    batchingHint: BatchingHint;
+    /** True if the other server knows operations of this type (rule Formats). */
+    mayPropose: (operation: string) => boolean;
+    /** Called with new entries, so that they can be sent. They may not be durable anywhere yet. */
+    written: (entries: readonly Entry[]) => void;
+    /** Called when the commit index has advanced. */
+    committed: (stamp: Stamp) => void;
+    diskFailed: (why: string) => void;
+  }>;
 
 export class ClaimWriter {
   readonly #deps: ClaimWriterDeps;
   readonly #settings: ClaimSettings;
   readonly #own: StoreId;
   readonly batches: GroupCommit;
+  readonly progress: ProgressMonitor;
   readonly #diskTimeout: DiskTimeout;
   /** The last sealed entry, which the next one follows. */
   #newest: Readonly<{ seq: Seq; chain: number }>;
@@ -64,8 +66,8 @@ export class ClaimWriter {
   readonly opened = new Promise<void>((resolve) => {
     this.#resolveOpened = resolve;
   });
-  #peerSince: number | null = null;
-  #watch: Cancel | null = null;
+  readonly #beganAt: number;
+  #committedAt: number;
   #idle: (() => void)[] = [];
   #isStopped = false;
 
@@ -79,7 +81,10 @@ export class ClaimWriter {
     this.#newest = { seq: journal.last.seq, chain: journal.lastChain };
     this.#firstSeq = seq(journal.last.seq + 1);
     this.#required = requiredSet(settings.inSync, []);
-    this.#diskTimeout = new DiskTimeout(clock, times.diskTimeoutMs, diskFailed);
+    this.#diskTimeout = new DiskTimeout(clock, times.diskTimeout, diskFailed);
+    this.#beganAt = this.#committedAt = clock.now();
+    this.progress = new ProgressMonitor({ ...deps, oldest: () => this.oldestWaiting });
+    this.progress.setRequired(this.needsPeer);
     this.batches = new GroupCommit({
       broker: replica.broker,
       clock,
@@ -107,7 +112,7 @@ export class ClaimWriter {
     await replica.append([entry], entry.bytes);
     this.#stored(entry.seq);
     await replica.applied();
-    this.#watchAckTimeout();
+    if (!this.#isStopped) this.progress.start();
   }
 
   /**
@@ -116,7 +121,7 @@ export class ClaimWriter {
    */
   end(): void {
     this.#isStopped = true;
-    this.#watch?.();
+    this.progress.stop();
     this.#diskTimeout.stop();
     this.batches.end();
     for (const resolve of this.#idle) resolve();
@@ -125,6 +130,7 @@ export class ClaimWriter {
   /** Updates the required set (rule Ack) from the state machine. */
   require(confirmed: InSync, attempted: readonly InSync[]): void {
     this.#required = requiredSet(confirmed, attempted);
+    this.progress.setRequired(this.needsPeer);
     this.#advance();
   }
 
@@ -135,21 +141,28 @@ export class ClaimWriter {
 
   /** Records that the peer's store has everything through `through`, as reported in the current session. */
   peerDurable(store: StoreId, through: Seq): void {
-    const { replica, clock } = this.#deps;
     this.#durable.set(store, through);
-    this.#peerSince = through >= replica.lastSeq ? null : clock.now();
+    this.progress.stored(through, this.#deps.replica.lastSeq);
     this.#advance();
-  }
-
-  /** Called when a session starts. If the peer is required, it must report what it has within `ackTimeout`. */
-  awaitPeer(): void {
-    if (this.needsPeer) this.#peerSince = this.#deps.clock.now();
   }
 
   /** Discards the peer's reports, because the session has ended. */
   forgetPeer(): void {
     for (const store of [...this.#durable.keys()]) if (store !== this.#own) this.#durable.delete(store);
-    this.#peerSince = null;
+  }
+
+  /** The oldest entry that is not committed. Until the claim's own entry is, all clients wait for that. */
+  get oldestWaiting(): WaitingEntry | null {
+    const next = this.#deps.replica.committedSeq + 1;
+    if (next <= this.#firstSeq) return { seq: this.#firstSeq, at: this.#beganAt };
+    const unapplied = this.#pending[this.#head]?.entry.seq ?? next;
+    const at = this.#pending[this.#head + next - unapplied]?.at;
+    return at === undefined ? null : { seq: next, at };
+  }
+
+  /** When the commit index last advanced. */
+  get committedAt(): number {
+    return this.#committedAt;
   }
 
   /** Size of what was proposed and is not yet applied. */
@@ -193,11 +206,11 @@ export class ClaimWriter {
   }
 
   #write(batches: readonly SealedBatch[]): void {
-    const { replica, clock, written } = this.#deps;
+    const { replica, written } = this.#deps;
     const entries = batches.map(({ entry }) => entry);
     const newest = required(entries.at(-1), 'an entry to write');
     this.#pending.push(...batches);
-    this.#peerSince ??= clock.now();
+    this.progress.expectAnswer();
     this.#diskTimeout.start();
     const bytes = entries.length === 1 ? newest.bytes : Buffer.concat(entries.map((entry) => entry.bytes));
     const append = replica.append(entries, bytes);
@@ -218,6 +231,7 @@ export class ClaimWriter {
     const { replica, committed } = this.#deps;
     const through = committedSeq(this.#durable, this.#required);
     if (this.#isStopped || through <= replica.committedSeq) return;
+    this.#committedAt = this.#deps.clock.now();
     replica.commitThrough(through);
     committed({ epoch: epochAt(replica.store.journal.epochs, through), seq: through });
   }
@@ -240,18 +254,5 @@ export class ClaimWriter {
       if (done !== null && outcome !== undefined) done(outcome);
     });
     this.#settleIdle();
-  }
-
-  #watchAckTimeout(): void {
-    if (this.#isStopped) return;
-    const { clock, times, onAckTimeout } = this.#deps;
-    this.#watch = clock.after(times.ackTimeoutMs / 4, () => {
-      const now = clock.now();
-      if (this.needsPeer && this.#peerSince !== null && now - this.#peerSince > times.ackTimeoutMs) {
-        this.#peerSince = null;
-        onAckTimeout(`it has stored nothing for ${times.ackTimeoutMs} ms`);
-      }
-      this.#watchAckTimeout();
-    });
   }
 }

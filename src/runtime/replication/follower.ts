@@ -12,7 +12,9 @@ import {
   seenEpoch,
   seq,
   type ArbitrationRecord,
+  type BodyFrame,
   type Frame,
+  type SyncReport,
   type PairFact,
   type Seq,
   type ReplicationSession,
@@ -21,8 +23,9 @@ import {
 import { readEntries, type Entry } from '../../core/replication/index.ts';
 import type { Store } from '../../ports/index.ts';
 import { DiskTimeout } from './disk-timeout.ts';
+import type { PartialCopy } from './partial-copy.ts';
 import type { Replica } from './replica.ts';
-import { SyncProgressLogger, type SyncView } from './sync-progress.ts';
+import { SyncProgressLogger } from './sync-progress.ts';
 import { setAsideMessage, analyseTruncation, truncationMessage } from './truncation-message.ts';
 
 export type FollowerDeps = Readonly<{
@@ -40,6 +43,7 @@ export type FollowerDeps = Readonly<{
    * null.
    */
   adopt: (next: Store, keep: string | null) => Promise<void>;
+  partial: PartialCopy;
   diskTimeoutMs: number;
   /** Resolves when the disk can take more entries; null if it can now. */
   waitForCapacity: () => Promise<void> | null;
@@ -68,7 +72,9 @@ export class Follower {
    * session's commit index does not apply.
    */
   #isAligned = false;
-  #next: { store: Store; keep: string | null; taken: number } | null = null;
+  /** The bytes of all bodies in this session. */
+  #receivedBytes = 0;
+  #hasFailed = false;
   #wantsFull: string | null = null;
   #progress: SyncProgressLogger | null = null;
 
@@ -80,7 +86,7 @@ export class Follower {
     this.#queue(() => this.#join());
   }
 
-  get progress(): SyncView | null {
+  get progress(): SyncReport | null {
     return this.#progress?.view() ?? null;
   }
 
@@ -92,9 +98,9 @@ export class Follower {
     this.#received = [];
     await this.#work;
     this.#diskTimeout.stop();
-    const next = this.#next;
-    this.#next = null;
-    if (next !== null) await this.#deps.replica.abandonInstall(next.store);
+    const { partial } = this.#deps;
+    if (this.#hasFailed) await partial.discard();
+    else if (partial.snapshot?.id === undefined) await partial.discardSnapshot();
   }
 
   /** Handles a frame from the active server. Frames of other sessions are dropped (rule Fence). */
@@ -106,24 +112,15 @@ export class Follower {
       case 'full':
         this.#chunks = null;
         return this.#queue(() => this.#full(frame));
+      case 'part':
+        if (!this.#deps.partial.addPart(frame)) return this.#fail('a part of a frame is missing');
+        this.#receivedBytes += frame.body.length;
+        return this.#reportReceived();
       case 'chunk':
-        if (this.#chunks === null || this.#chunks.length >= CHUNKS_TOGETHER_MAX) {
-          const chunks: FrameOf<'chunk'>[] = [];
-          this.#chunks = chunks;
-          this.#queue(() => this.#install(chunks));
-        }
-        this.#chunks.push(frame);
-        return;
+      case 'entries':
+        return this.#onBody(frame);
       case 'chunksEnd':
         return this.#queue(() => this.#chunksEnd());
-      case 'entries':
-        this.#received.push(asBuffer(frame.body));
-        this.#committed = seq(Math.max(this.#committed, frame.committed));
-        if (!this.#isAppending) {
-          this.#isAppending = true;
-          this.#queue(() => this.#append());
-        }
-        return;
       case 'committed':
         this.#committed = seq(Math.max(this.#committed, frame.committed));
         return this.#apply();
@@ -139,6 +136,33 @@ export class Follower {
     }
   }
 
+  #onBody(frame: BodyFrame): void {
+    const body = this.#deps.partial.complete(frame);
+    if (body === null) return this.#fail('a part of a frame is missing');
+    this.#receivedBytes += frame.body.length;
+    // For the usual small entries, `durable` follows at once and says the same.
+    if (frame.type === 'chunk' || frame.offset !== undefined) this.#reportReceived();
+    if (frame.type === 'chunk') return this.#onChunk({ ...frame, body });
+    this.#received.push(asBuffer(body));
+    this.#committed = seq(Math.max(this.#committed, frame.committed));
+    if (this.#isAppending) return;
+    this.#isAppending = true;
+    this.#queue(() => this.#append());
+  }
+
+  #onChunk(chunk: FrameOf<'chunk'>): void {
+    if (this.#chunks === null || this.#chunks.length >= CHUNKS_TOGETHER_MAX) {
+      const chunks: FrameOf<'chunk'>[] = [];
+      this.#chunks = chunks;
+      this.#queue(() => this.#install(chunks));
+    }
+    this.#chunks.push(chunk);
+  }
+
+  #reportReceived(): void {
+    this.#deps.send({ type: 'received', session: this.#session, bytes: this.#receivedBytes });
+  }
+
   #queue(work: () => Promise<void>): void {
     this.#work = this.#work.then(async () => {
       if (this.#isStopped) return;
@@ -151,6 +175,7 @@ export class Follower {
   }
 
   #fail(why: string): void {
+    this.#hasFailed = true;
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#progress?.end(why);
@@ -187,6 +212,7 @@ export class Follower {
       store: isClone ? { ...store, isComplete: false } : store,
       firstSeq: replica.store.journal.firstSeq,
       appliedSeq: replica.appliedSeq,
+      ...this.#deps.partial.resumePoint,
     });
   }
 
@@ -197,6 +223,7 @@ export class Follower {
       return this.#requestFullSync('the follower has applied entries beyond the common point');
     if ((await replica.store.journal.chainAt(seq(common))) !== chain)
       return this.#requestFullSync('the checksums at the common point differ');
+    await this.#deps.partial.discardSnapshot();
     await replica.applied();
     await replica.joinPair(this.#record.pairId);
     const truncation = await analyseTruncation(replica, seq(common), this.#record);
@@ -230,14 +257,25 @@ export class Follower {
     });
   }
 
-  async #full({ parted, origin, bytes }: FrameOf<'full'>): Promise<void> {
-    const { replica, clock, log } = this.#deps;
+  async #full(frame: FrameOf<'full'>): Promise<void> {
+    const { partial, clock, log } = this.#deps;
+    const { id, bytes } = frame;
+    const resumedBytes = id !== undefined && id === partial.snapshot?.id ? partial.snapshot.bytes : undefined;
+    if (resumedBytes === undefined) await this.#beginInstall(frame);
+    this.#progress = new SyncProgressLogger(
+      { kind: 'full', side: 'gets', entries: 0, bytes, resumedBytes },
+      clock,
+      log,
+    );
+  }
+
+  async #beginInstall({ id, parted, origin }: FrameOf<'full'>): Promise<void> {
+    const { replica, partial } = this.#deps;
     if (parted !== null) this.#logDiverged(parted);
     const keep = this.#wantsFull ?? parted ?? this.#divergence(origin.epochs);
-    if (this.#next !== null) await replica.abandonInstall(this.#next.store);
+    await partial.discardSnapshot();
     const store = await replica.beginInstall(origin, this.#record.pairId);
-    this.#next = { store, keep, taken: 0 };
-    this.#progress = new SyncProgressLogger({ kind: 'full', side: 'gets', entries: 0, bytes }, clock, log);
+    partial.snapshot = { id, store, keep, taken: 0, bytes: 0 };
   }
 
   /**
@@ -255,29 +293,30 @@ export class Follower {
 
   /** Installs the chunks received so far, which all belong to one snapshot. */
   async #install(chunks: readonly FrameOf<'chunk'>[]): Promise<void> {
-    const { send } = this.#deps;
+    const { send, partial } = this.#deps;
     if (this.#chunks === chunks) this.#chunks = null;
-    if (this.#next === null) throw new Error('a chunk of a snapshot that was not announced');
-    let { taken } = this.#next;
+    if (partial.snapshot === null) throw new Error('a chunk of a snapshot that was not announced');
+    let { taken } = partial.snapshot;
     for (const { number } of chunks) {
       if (number !== taken + 1) throw new Error(`chunk ${number} after ${taken}`);
       taken = number;
     }
     const body = Buffer.concat(chunks.map((chunk) => chunk.body));
-    await this.#next.store.state.install(body);
-    this.#next.taken = taken;
+    await partial.snapshot.store.state.install(body);
+    partial.snapshot.taken = taken;
+    partial.snapshot.bytes += body.length;
     this.#progress?.moved(body.length);
     if (!this.#isStopped) send({ type: 'chunkTaken', session: this.#session, number: taken });
   }
 
   async #chunksEnd(): Promise<void> {
-    const { adopt, send } = this.#deps;
-    if (this.#next === null) throw new Error('the end of a snapshot that was not announced');
-    const { store, keep } = this.#next;
+    const { adopt, send, partial } = this.#deps;
+    if (partial.snapshot === null) throw new Error('the end of a snapshot that was not announced');
+    const { store, keep } = partial.snapshot;
     const at = store.journal.last.seq;
     await store.state.finishInstall(at);
     if (this.#isStopped) return;
-    this.#next = null;
+    partial.snapshot = null;
     await adopt(store, keep);
     this.#aligned();
     send({ type: 'durable', session: this.#session, seq: at });

@@ -45,8 +45,8 @@ export type CommitCallback = ((outcome: OpOutcome) => void) | null;
  * clients come back.
  */
 export type BatchingHint = { isBusy: boolean };
-/** An entry, with the callback of each of its operations. */
-export type SealedBatch = Readonly<{ entry: Entry; callbacks: readonly CommitCallback[] }>;
+/** An entry, with the callback of each of its operations, and the time at which it was sealed. */
+export type SealedBatch = Readonly<{ entry: Entry; at: number; callbacks: readonly CommitCallback[] }>;
 
 export type GroupCommitDeps = Readonly<{
   broker: Broker;
@@ -248,7 +248,7 @@ export class GroupCommit {
     const now = this.#deps.clock.now();
     this.#streak = now - this.#madeAt < STEADY_MS ? this.#streak + 1 : 0;
     this.#madeAt = now;
-    this.#sealed.push({ entry: this.#deps.seal(this.#writer), callbacks });
+    this.#sealed.push({ entry: this.#deps.seal(this.#writer), at: now, callbacks });
   }
 
   /** Entries are small so that none takes long to apply. They share a write and its sync. */

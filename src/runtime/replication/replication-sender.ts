@@ -5,7 +5,7 @@
  * (runtime/pair/peer-link.ts).
  * Source: PROTOCOL.md §2 Grow, Fence, Tail; §5.
  */
-import { assert, type Cancel, type Clock, type Log } from '../../base/index.ts';
+import { assert, required, type Cancel, type Log } from '../../base/index.ts';
 import {
   isCloneOfHolder,
   sameSession,
@@ -20,57 +20,57 @@ import {
   type StoreView,
 } from '../../core/pair/index.ts';
 import { commonPoint, lastSeqOf } from '../../core/replication/index.ts';
-import type { Snapshot } from '../../ports/index.ts';
 import type { ClaimWriter } from './claim-writer.ts';
-import type { Replica } from './replica.ts';
+import { OutgoingSnapshot } from './outgoing-snapshot.ts';
+import type { RateMeter } from './rate-meter.ts';
+import { SendWindow, type SendWindowDeps } from './send-window.ts';
 import { originAt } from './store-copy.ts';
-import { SyncProgressLogger, type SyncView } from './sync-progress.ts';
+import { SyncProgressLogger } from './sync-progress.ts';
+import { CAUGHT_UP_BYTES, Synchronisation, type SynchronisationDeps } from './synchronisation.ts';
 
-/** Maximum number of bytes sent but not yet stored by the follower. Above this, the sender waits. */
-const WINDOW_BYTES = 16 * 1024 * 1024;
 const FRAME_BYTES = 512 * 1024;
 const CHUNK_BYTES = 512 * 1024;
-/** Chunks sent ahead, so that some are in flight while the follower syncs others. */
-const CHUNKS_AHEAD = 16;
 /**
  * The commit index travels with the next entries. If none come, it is sent alone after this long. The follower
  * needs it only to apply entries, and nobody waits for that: a server that claims counts its whole journal as
  * committed.
  */
 const COMMITTED_LATER_MS = 10;
-/** A follower this close to the end counts as near, because the rest takes only milliseconds. */
-const NEAR_ENTRIES = 64;
-
-export type ReplicationSenderDeps = Readonly<{
-  replica: Replica;
-  claim: ClaimWriter;
-  clock: Clock;
-  log: Log;
-  send: (frame: Frame) => void;
-  emit: (fact: PairFact) => void;
-  /** Brings the state on disk up to date. */
-  checkpoint: () => Promise<void>;
-}>;
+export type ReplicationSenderDeps = SendWindowDeps &
+  SynchronisationDeps &
+  Readonly<{
+    claim: ClaimWriter;
+    log: Log;
+    /** Measures what the follower receives in a second. */
+    rate: RateMeter;
+    /** Hands over the synchronisation that an earlier session has not finished. */
+    takeInterrupted: () => Synchronisation | null;
+    emit: (fact: PairFact) => void;
+    /** Brings the state on disk up to date. */
+    checkpoint: () => Promise<void>;
+  }>;
 
 export class ReplicationSender {
   readonly #deps: ReplicationSenderDeps;
   readonly #session: ReplicationSession;
   readonly #record: ArbitrationRecord;
+  readonly #window: SendWindow;
   #phase: 'offered' | 'comparing' | 'snapshot' | 'streaming' | 'over' = 'offered';
   #sentSeq: Seq = seq(0);
   #durableSeq: Seq = seq(0);
-  #unstored: { seq: Seq; bytes: number }[] = [];
-  #unstoredBytes = 0;
   #isReading = false;
   #committedSent: Seq = seq(0);
   #committedLater: Cancel | null = null;
   #level: Seq | null = null;
-  #isNear = false;
+  /** The last entry when the session began. */
+  readonly #offeredSeq: Seq;
+  #wasNear = false;
   /** The store to which the follower's reports apply. Null until it is known to be the required store. */
   #follower: StoreId | null = null;
   /** True if an attempted or confirmed write names the follower, so that every entry waits for it. */
   #isRequired: boolean;
-  #snapshot: { source: Snapshot; sent: number; taken: number } | null = null;
+  #sync: Synchronisation | null = null;
+  #snapshots = 0;
   #isSendingChunks = false;
   #progress: SyncProgressLogger | null = null;
 
@@ -78,27 +78,48 @@ export class ReplicationSender {
     this.#deps = deps;
     this.#session = session;
     this.#record = record;
+    this.#window = new SendWindow(deps);
+    this.#offeredSeq = deps.replica.lastSeq;
     this.#isRequired = record.inSync.primary !== undefined && record.inSync.secondary !== undefined;
     deps.send({ type: 'session', session, pairId: record.pairId, record });
   }
 
-  get progress(): SyncView | null {
-    return this.#progress?.view() ?? null;
+  /** Null once the follower has caught up. After `end`, the caller must continue or end it. */
+  get sync(): Synchronisation | null {
+    return this.#sync;
   }
 
-  /** How far the follower is behind, in entries. */
-  get lagEntries(): number {
-    return Math.max(0, this.#deps.replica.lastSeq - this.#durableSeq);
+  /** How far the follower is behind. */
+  get lag(): Readonly<{ entries: number; bytes: number }> {
+    const { replica, claim } = this.#deps;
+    const unsent = this.#isRequired && this.#sentSeq < replica.lastSeq ? claim.pendingBytes : 0;
+    return {
+      entries: Math.max(0, replica.lastSeq - this.#durableSeq),
+      bytes: Math.max(unsent, this.#window.unstoredBytes),
+    };
   }
 
-  get lagBytes(): number {
-    return this.#unstoredBytes;
+  /**
+   * True if the follower needs only a moment for the rest. It must also have stored everything from before the session,
+   * because that includes an entry over which the previous session has failed.
+   */
+  get isNear(): boolean {
+    if (this.#isRequired) return true;
+    const limit = CAUGHT_UP_BYTES + this.#window.size + this.#deps.rate.recentBytes / 2;
+    const { journal } = this.#deps.replica.store;
+    return (
+      this.#phase === 'streaming' &&
+      this.#durableSeq >= this.#offeredSeq &&
+      journal.bytesAfter(this.#durableSeq) <= limit
+    );
+  }
+
+  get window(): Pick<SendWindow, 'isOpen' | 'isInTransit'> {
+    return this.#window;
   }
 
   end(): void {
     this.#phase = 'over';
-    this.#snapshot?.source.close();
-    this.#snapshot = null;
     this.#committedLater?.();
     this.#progress?.end('the session ended');
     this.#deps.replica.unpin(this);
@@ -114,7 +135,11 @@ export class ReplicationSender {
       case 'fullWanted':
         return this.#run(this.#sendFull(frame.why));
       case 'chunkTaken':
-        return this.#run(this.#chunkTaken(frame.number));
+        return this.#chunkTaken(frame.number);
+      case 'received':
+        this.#received(this.#window.acknowledge(frame.bytes));
+        this.#deps.claim.progress.received(this.#window.arrivedOfOldest);
+        return this.pump();
       case 'durable':
         return this.#stored(seq(frame.seq));
       case 'proof':
@@ -127,6 +152,7 @@ export class ReplicationSender {
   /** Called when a new entry was written or the commit index has advanced. */
   pump(): void {
     if (this.#phase === 'streaming') this.#stream();
+    else if (this.#phase === 'snapshot') this.#run(this.#sendChunks());
   }
 
   proveJoiner(): void {
@@ -161,6 +187,10 @@ export class ReplicationSender {
     // not be mistaken for a tail.
     await replica.written();
     if (this.#isStopped()) return;
+    this.#window.resumeAt(frame.part);
+    const sync = (this.#sync = this.#deps.takeInterrupted());
+    if (sync !== null && this.#resumesSnapshot(sync.snapshot, frame))
+      return this.#sendSnapshot(sync, null, true);
     const { journal } = replica.store;
     const unfit = this.#unfit(frame.store);
     const found =
@@ -183,10 +213,16 @@ export class ReplicationSender {
     if (this.#isStopped()) return;
     if (chain === null) return this.#sendFull('the journal no longer holds the common point');
     this.#sentSeq = found.seq;
-    this.#begin('delta', replica.lastSeq - found.seq, 0);
+    this.#sync ??= new Synchronisation(this.#deps, found.seq, null);
+    this.#sync.stored(found.seq);
+    this.#logStart(this.#sync, false);
     send({ type: 'delta', session: this.#session, common: found.seq, chain });
     this.#phase = 'streaming';
     // The follower cuts first; its `durable` for the common point opens the stream.
+  }
+
+  #resumesSnapshot(own: OutgoingSnapshot | null, { snapshot }: Extract<Frame, { type: 'join' }>): boolean {
+    return !this.#isRequired && own !== null && own.id === snapshot?.id && own.resumeAfter(snapshot.taken);
   }
 
   /** Returns why a delta can't be applied to that store; null if it can. */
@@ -201,7 +237,7 @@ export class ReplicationSender {
    */
   async #sendFull(why: string, parted: string | null = null): Promise<void> {
     if (this.#phase === 'snapshot') return;
-    const { replica, send, log, checkpoint } = this.#deps;
+    const { replica, log, checkpoint } = this.#deps;
     // A full synchronisation replaces the follower's store, so a required store must first be removed from the
     // record (rule Tail).
     if (this.#isRequired)
@@ -209,20 +245,31 @@ export class ReplicationSender {
         `the record names it as in sync, but the journal can't supply what it is missing: ${why}`,
       );
     this.#phase = 'snapshot';
+    this.#endSync();
     // A new checkpoint leaves fewer entries to send afterwards, and none from before a damaged part of the journal.
     await checkpoint();
     if (this.#isStopped()) return;
     const source = replica.store.state.snapshot(CHUNK_BYTES);
     const at = source.appliedSeq;
     replica.pin(this, at);
-    this.#snapshot = { source, sent: 0, taken: 0 };
-    const origin = await originAt(replica.store.journal, at);
-    if (this.#isStopped()) return;
+    const origin = await originAt(replica.store.journal, at).catch((failure: unknown) => {
+      source.close();
+      throw failure;
+    });
+    if (this.#isStopped()) return source.close();
     log.write({ level: 'info', text: `The peer gets a full synchronisation: ${why}` });
-    this.#begin('full', replica.lastSeq - at, source.bytes);
-    send({ type: 'full', session: this.#session, parted, origin, bytes: source.bytes });
+    const id = `${this.#session.claimId}/${this.#session.number}/${++this.#snapshots}`;
+    this.#sync = new Synchronisation(this.#deps, at, new OutgoingSnapshot(id, source, origin));
+    this.#sendSnapshot(this.#sync, parted, false);
+  }
+
+  #sendSnapshot(sync: Synchronisation, parted: string | null, isResumed: boolean): void {
+    const { id, origin, bytes, seq: at } = required(sync.snapshot, 'the snapshot');
+    this.#phase = 'snapshot';
     this.#sentSeq = at;
-    await this.#sendChunks();
+    this.#logStart(sync, isResumed);
+    this.#deps.send({ type: 'full', session: this.#session, parted, origin, bytes, id });
+    this.pump();
   }
 
   #named(store: StoreId): StoreId {
@@ -232,28 +279,29 @@ export class ReplicationSender {
     return store;
   }
 
-  async #chunkTaken(number: number): Promise<void> {
-    if (this.#snapshot === null) return;
-    this.#snapshot.taken = Math.max(this.#snapshot.taken, number);
-    await this.#sendChunks();
+  #chunkTaken(number: number): void {
+    this.#sync?.snapshot?.taken(number);
+    this.#received(this.#window.stored('chunk', number));
+    this.pump();
   }
 
   async #sendChunks(): Promise<void> {
     const { send, clock } = this.#deps;
-    if (this.#isSendingChunks) return;
+    const snapshot = this.#sync?.snapshot ?? null;
+    if (this.#isSendingChunks || snapshot === null) return;
     this.#isSendingChunks = true;
-    while (this.#snapshot !== null && this.#snapshot.sent - this.#snapshot.taken < CHUNKS_AHEAD) {
-      const body = this.#snapshot.source.next();
-      if (body === null) {
-        this.#snapshot.source.close();
-        this.#snapshot = null;
+    while (this.#phase === 'snapshot' && this.#window.isOpen) {
+      const chunk = snapshot.next();
+      if (chunk === null) {
         send({ type: 'chunksEnd', session: this.#session });
         this.#phase = 'streaming';
         break;
       }
-      this.#snapshot.sent += 1;
-      this.#progress?.moved(body.length);
-      send({ type: 'chunk', session: this.#session, number: this.#snapshot.sent, body });
+      this.#window.send(
+        { type: 'chunk', session: this.#session, ...chunk },
+        chunk.number,
+        () => `${snapshot.id}/${chunk.number}`,
+      );
       // Send one chunk per turn, so that clients are served in between.
       await new Promise<void>((resolve) => clock.after(0, resolve));
     }
@@ -266,16 +314,14 @@ export class ReplicationSender {
     const { replica, claim } = this.#deps;
     assert(through <= replica.lastSeq, 'a follower stores only what it was sent');
     this.#durableSeq = through;
-    while (this.#unstored[0] !== undefined && this.#unstored[0].seq <= through) {
-      const stored = this.#unstored.shift();
-      this.#unstoredBytes -= stored?.bytes ?? 0;
-      this.#progress?.moved(stored?.bytes ?? 0);
-    }
     replica.pin(this, through);
-    this.#progress?.left(this.lagEntries);
+    // A report on the follower's previous store can cross the start of a snapshot.
+    if (this.#phase === 'streaming' && through >= (this.#sync?.snapshot?.seq ?? 0))
+      this.#sync?.stored(through);
+    this.#received(this.#window.stored('entries', through));
     if (this.#follower !== null) claim.peerDurable(this.#follower, through);
-    if (!this.#isNear && this.lagEntries <= NEAR_ENTRIES) {
-      this.#isNear = true;
+    if (!this.#wasNear && this.isNear) {
+      this.#wasNear = true;
       this.#deps.emit({ type: 'joinerNear' });
     }
     this.#checkLevel();
@@ -290,6 +336,7 @@ export class ReplicationSender {
     this.#level = null;
     this.#progress?.end(null);
     this.#progress = null;
+    this.#endSync();
     this.#deps.emit({
       type: 'joinerLevel',
       stamps: { mine: { epoch, seq: claim.ownDurable() }, theirs },
@@ -306,7 +353,7 @@ export class ReplicationSender {
 
   #stream(): void {
     const { replica } = this.#deps;
-    while (this.#sentSeq < replica.lastSeq && this.#unstoredBytes < WINDOW_BYTES && !this.#isReading) {
+    while (this.#sentSeq < replica.lastSeq && this.#window.isOpen && !this.#isReading) {
       const bytes = this.#fromMemory();
       if (bytes === null) {
         this.#isReading = true;
@@ -358,7 +405,7 @@ export class ReplicationSender {
       .finally(() => {
         this.#isReading = false;
       });
-    if (this.#isStopped()) return;
+    if (this.#phase !== 'streaming') return;
     if (body === null) return this.#sendFull(`entry ${from} can't be read from the journal`);
     this.#sendEntries(body, lastSeqOf(body));
     this.#stream();
@@ -375,18 +422,45 @@ export class ReplicationSender {
   }
 
   #sendEntries(body: Buffer, through: Seq): void {
-    const { replica, send } = this.#deps;
+    const [session, after] = [this.#session, this.#sentSeq];
     this.#sentSeq = through;
-    this.#unstored.push({ seq: through, bytes: body.length });
-    this.#unstoredBytes += body.length;
-    const committed = Math.min(replica.committedSeq, through);
+    const committed = Math.min(this.#deps.replica.committedSeq, through);
     this.#committedSent = seq(committed);
-    send({ type: 'entries', session: this.#session, committed, body });
+    // A claim never changes an entry of its journal.
+    this.#window.send(
+      { type: 'entries', session, committed, body },
+      through,
+      () => `${session.claimId}/${after}`,
+    );
   }
 
-  #begin(kind: 'delta' | 'full', entries: number, bytes: number): void {
-    const { clock, log } = this.#deps;
-    this.#progress = new SyncProgressLogger({ kind, side: 'sends', entries, bytes }, clock, log);
+  /** Counts bytes that have arrived at the follower. */
+  #received(bytes: number): void {
+    this.#deps.rate.add(bytes);
+    this.#sync?.received(bytes, this.#window.arrivedBytes);
+    this.#progress?.moved(bytes);
+  }
+
+  #logStart(sync: Synchronisation, isResumed: boolean): void {
+    const { replica, clock, log } = this.#deps;
+    const { bytes = 0, bytesToGo = 0 } = sync.snapshot ?? {};
+    this.#progress = new SyncProgressLogger(
+      {
+        kind: sync.snapshot === null ? 'delta' : 'full',
+        side: 'sends',
+        entries: replica.lastSeq - this.#sentSeq,
+        bytes,
+        resumedBytes: isResumed ? bytes - bytesToGo : undefined,
+        report: () => sync.report(),
+      },
+      clock,
+      log,
+    );
+  }
+
+  #endSync(): void {
+    this.#sync?.end();
+    this.#sync = null;
   }
 
   /** Checked after every wait, because the session may have ended in the meantime. */

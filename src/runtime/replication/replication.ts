@@ -1,6 +1,6 @@
 /**
  * The replication of one server, behind the few calls that the pair uses. It always has a replica and checkpoints.
- * It has a claim while the server is active, and a sender or a follower during a session. Frames go out over the
+ * It has a leader while the server is active, and a follower during a standby's session. Frames go out over the
  * pair's link (runtime/pair/peer-link.ts) and come in through its driver. Source: PROTOCOL.md §2 (Ack, Claim, Grow,
  * Fence, Tail), §5.
  */
@@ -9,7 +9,10 @@ import {
   type ArbitrationRecord,
   type FormatTable,
   type Frame,
-  type InSync,
+  knowsFrame,
+  type ReplicationReport,
+  type ShrinkOutlook,
+  type SyncReport,
   type JournalEnd,
   type PairFact,
   type Release,
@@ -18,21 +21,22 @@ import {
   type Stamp,
   type StoreFormats,
 } from '../../core/pair/index.ts';
-import { assert, type Clock, type Log } from '../../base/index.ts';
+import { assert, type Cancel, type Clock, type Log } from '../../base/index.ts';
 import type { Broker, OpOutcome } from '../../core/broker/index.ts';
 import type { Entry } from '../../core/replication/index.ts';
 import type { DiskSpace, StoreRoot } from '../../ports/index.ts';
 import type { Pipeline } from '../proposals.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
-import { ClaimWriter, type ClaimWriterDeps, type ClaimSettings, type ClaimTimeouts } from './claim-writer.ts';
+import type { ClaimWriter, ClaimSettings, ClaimTimeouts } from './claim-writer.ts';
 import { FormatsInUse } from './formats-in-use.ts';
 import { Replica } from './replica.ts';
 import { LowDiskPolicy, type LowDiskHooks } from './low-disk-policy.ts';
 import { Follower } from './follower.ts';
 import { journalEndOf, appendJournalEnd } from './journal-end.ts';
-import { ReplicationSender } from './replication-sender.ts';
+import { Leader, type LeaderDeps } from './leader.ts';
+import { PartialCopy } from './partial-copy.ts';
 import { copyOf, type StoreCopy } from './store-copy.ts';
-import type { SyncView } from './sync-progress.ts';
+import { SYNC_RESUME_MS } from './synchronisation.ts';
 
 export type ReplicationDeps = Readonly<{
   root: StoreRoot;
@@ -44,13 +48,14 @@ export type ReplicationDeps = Readonly<{
   initialFormats?: readonly StoreFormats[];
   /** Gets the time that each append to the journal has taken. */
   appended?: ((ms: number) => void) | undefined;
-  times: ClaimTimeouts & Readonly<{ checkpoint: CheckpointTimes }>;
+  times: ClaimTimeouts & Readonly<{ pingInterval: number; checkpoint: CheckpointTimes }>;
   hooks: Readonly<{
     emit: (fact: PairFact) => void;
     send: (frame: Frame) => void;
     readShareView: () => Promise<ShareView>;
     /** What the connected peer has announced, including its last heartbeat; null if it is not connected. */
     peer: () => Release | null;
+    shrinkOutlook: () => ShrinkOutlook;
     /** For the mark in the lock file. */
     committed: (stamp: Stamp) => void;
     /**
@@ -71,11 +76,10 @@ export class Replication {
   readonly formats: FormatsInUse;
   readonly #checkpointer: Checkpointer;
   readonly #lowDisk: LowDiskPolicy | null;
-  readonly #claimDeps: ClaimWriterDeps;
-  #claim: ClaimWriter | null = null;
-  /** The follower has caught up but is short of space, so it is not asked for its proof until it has space again. */
-  #isProofDeferred = false;
-  #sender: ReplicationSender | null = null;
+  readonly #leaderDeps: LeaderDeps;
+  readonly #partial: PartialCopy;
+  #cancelDiscard: Cancel = () => undefined;
+  #leader: Leader | null = null;
   #follower: Follower | null = null;
   #leaving: Promise<void> = Promise.resolve();
   /**
@@ -95,20 +99,23 @@ export class Replication {
       initial: deps.initialFormats ?? [],
       peer: () => hooks.peer(),
     });
-    this.#claimDeps = {
+    this.#leaderDeps = {
+      ...hooks,
       replica,
       clock,
+      log: deps.log,
       times,
+      pingIntervalMs: times.pingInterval,
       batchingHint: { isBusy: false },
       mayPropose: (operation) => this.formats.mayPropose(operation),
-      written: () => this.#sender?.pump(),
-      committed: (stamp) => {
-        hooks.committed(stamp);
-        this.#sender?.pump();
+      maySplit: () => {
+        const peer = hooks.peer();
+        return peer !== null && [peer, deps.formats].every((one) => knowsFrame(one, 'part', deps.formats));
       },
-      onAckTimeout: (why) => hooks.emit({ type: 'peerLost', why }),
-      diskFailed: (why) => hooks.emit({ type: 'diskFailed', why }),
+      isPeerShort: () => this.#lowDisk?.isPeerAloneShort ?? false,
+      checkpoint: () => this.#checkpointer.checkpoint(),
     };
+    this.#partial = new PartialCopy(replica);
     this.pipeline = {
       propose: (op, done) => this.#claim?.batches.propose(op, done),
       proposeTogether: (ops, done) => this.#claim?.batches.proposeTogether(ops, done),
@@ -119,6 +126,7 @@ export class Replication {
       idle: () => this.#claim?.idle() ?? Promise.resolve(),
       pendingBytes: () => this.#claim?.pendingBytes ?? 0,
       isBehind: () => this.#checkpointer.isBehind() || (this.#lowDisk?.mayBeFull ?? false),
+      isCongested: () => this.#leader?.isCongested ?? false,
       isDiskFull: () => this.#lowDisk?.isDiskFull ?? false,
     };
     this.#lowDisk =
@@ -134,16 +142,14 @@ export class Replication {
             unsaved: () => this.#checkpointer.unsavedBytes,
             saveSpace: () => {
               this.#checkpointer.isSavingSpace = true;
+              this.#leader?.discardInterrupted();
               return this.#checkpointer.checkpoint();
             },
             onSpaceAvailable: () => {
               this.#checkpointer.isSavingSpace = false;
             },
             dropPeer: (why) => hooks.emit({ type: 'peerLost', why }),
-            onChecked: () => {
-              if (this.#isProofDeferred) this.proveJoiner();
-              this.#emitApplied();
-            },
+            onChecked: () => this.#emitApplied(),
           });
   }
 
@@ -187,12 +193,25 @@ export class Replication {
     if (this.#claim !== null) this.#deps.hooks.applied();
   }
 
-  get sync(): SyncView | null {
-    return this.#sender?.progress ?? this.#follower?.progress ?? null;
+  /** Null unless this server has a claim. */
+  get leader(): Leader | null {
+    return this.#leader;
+  }
+
+  get #claim(): ClaimWriter | null {
+    return this.#leader?.writer ?? null;
+  }
+
+  get report(): ReplicationReport | null {
+    return this.#leader?.report ?? null;
+  }
+
+  get sync(): SyncReport | null {
+    return this.#leader?.syncReport ?? this.#follower?.progress ?? null;
   }
 
   get lag(): Readonly<{ entries: number; bytes: number }> | null {
-    return this.#sender === null ? null : { entries: this.#sender.lagEntries, bytes: this.#sender.lagBytes };
+    return this.#leader?.sender?.lag ?? null;
   }
 
   /** Returns a consistent copy of the store for operators, while the server continues to run. */
@@ -202,8 +221,9 @@ export class Replication {
 
   /** Ends all sessions and waits until the journal writer is idle and the whole journal is durable. */
   async quiesce(): Promise<void> {
-    this.endSession();
-    await this.leaveSession();
+    this.#leader?.endSession();
+    // A claim changes the store that the snapshot was to replace. The parts of an entry stay, for rule Resume.
+    await (this.#leaving = this.leaveSession().then(() => this.#partial.discardSnapshot()));
     await this.replica.quiesce();
   }
 
@@ -249,8 +269,8 @@ export class Replication {
    */
   async openEpoch(settings: ClaimSettings): Promise<void> {
     assert(this.#claim === null, 'one claim at a time');
-    this.#claim = new ClaimWriter(this.#claimDeps, settings);
-    await this.#claim.begin();
+    this.#leader = new Leader(this.#leaderDeps, settings);
+    await this.#leader.writer.begin();
   }
 
   /**
@@ -263,53 +283,14 @@ export class Replication {
   }
 
   closeEpoch(): void {
-    this.#claim?.end();
-    this.#claim = null;
-  }
-
-  require(confirmed: InSync, attempted: readonly InSync[]): void {
-    this.#claim?.require(confirmed, attempted);
-  }
-
-  beginSession(session: ReplicationSession, record: ArbitrationRecord): void {
-    this.endSession();
-    const { clock, log, hooks } = this.#deps;
-    const claim = this.#claim;
-    if (claim === null) return;
-    claim.awaitPeer();
-    this.#sender = new ReplicationSender(
-      {
-        replica: this.replica,
-        claim,
-        clock,
-        log,
-        send: hooks.send,
-        emit: hooks.emit,
-        checkpoint: () => this.#checkpointer.checkpoint(),
-      },
-      session,
-      record,
-    );
-  }
-
-  endSession(): void {
-    this.#sender?.end();
-    this.#sender = null;
-    this.#isProofDeferred = false;
-  }
-
-  proveJoiner(): void {
-    this.#isProofDeferred = this.#lowDisk?.isPeerAloneShort ?? false;
-    if (!this.#isProofDeferred) this.#sender?.proveJoiner();
-  }
-
-  awaitLevel(): void {
-    this.#sender?.awaitLevel();
+    this.#leader?.end();
+    this.#leader = null;
   }
 
   join(session: ReplicationSession, record: ArbitrationRecord): void {
     const { clock, log, hooks, times } = this.#deps;
     const previous = this.leaveSession();
+    this.#cancelDiscard();
     this.#nextSession = session;
     const { replica } = this;
     void previous.then(() => {
@@ -324,7 +305,8 @@ export class Replication {
           emit: hooks.emit,
           readShareView: hooks.readShareView,
           adoptFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
-          diskTimeoutMs: times.diskTimeoutMs,
+          diskTimeoutMs: times.diskTimeout,
+          partial: this.#partial,
           waitForCapacity: () =>
             this.#checkpointer.isBehind() || this.#lowDisk?.mayDelay === true
               ? this.#checkpointer.waitForCapacity().then(() => this.#lowDisk?.waitForPeerNotice())
@@ -344,6 +326,10 @@ export class Replication {
   /** Resolves when the session's work in progress has finished. */
   leaveSession(): Promise<void> {
     const follower = this.#follower;
+    if (follower !== null || this.#nextSession !== null)
+      this.#cancelDiscard = this.#deps.clock.after(SYNC_RESUME_MS, () => {
+        this.#leaving = this.#leaving.then(() => this.#partial.discard());
+      });
     this.#follower = null;
     this.#nextSession = null;
     if (follower !== null) this.#leaving = this.#leaving.then(() => follower.leave());
@@ -351,13 +337,14 @@ export class Replication {
   }
 
   onFrame(frame: Frame): void {
-    this.#sender?.onFrame(frame);
+    this.#leader?.sender?.onFrame(frame);
     this.#follower?.onFrame(frame);
   }
 
   /** Writes a last checkpoint, so that the next start has nothing to replay, and closes the store. */
   async close(): Promise<void> {
     this.#lowDisk?.end();
+    this.#cancelDiscard();
     await this.#checkpointer.checkpoint();
     await this.#checkpointer.pause();
     await this.replica.close();

@@ -4,16 +4,18 @@
  * §5.
  */
 import { bytesText, pluralText, type Clock, type Log } from '../../base/index.ts';
+import type { SyncReport } from '../../core/pair/index.ts';
 
-export type SyncView = Readonly<{
+type SyncPlan = Readonly<{
   kind: 'delta' | 'full';
-  /** Null while it can't be estimated. */
-  percent: number | null;
-  megabytesPerSecond: number;
-  entriesLeft: number;
+  side: 'sends' | 'gets';
+  entries: number;
+  bytes: number;
+  /** What was copied in earlier sessions; absent if the synchronisation begins now. */
+  resumedBytes?: number | undefined;
+  /** Absent on the follower, which knows only the size of a snapshot. */
+  report?: () => SyncReport;
 }>;
-
-type SyncPlan = Readonly<{ kind: 'delta' | 'full'; side: 'sends' | 'gets'; entries: number; bytes: number }>;
 
 const LINE_EVERY_MS = 2_000;
 
@@ -23,7 +25,6 @@ export class SyncProgressLogger {
   readonly #log: Log;
   readonly #since: number;
   #bytes = 0;
-  #entriesLeft: number;
   #lastLine: number;
   #isStopped = false;
 
@@ -33,18 +34,14 @@ export class SyncProgressLogger {
     this.#log = log;
     this.#since = clock.now();
     this.#lastLine = this.#since;
-    this.#entriesLeft = plan.entries;
-    const size = plan.kind === 'full' ? `, about ${bytesText(plan.bytes)}` : '';
-    this.#writeLine(`begins: ${pluralText(plan.entries, 'entry', 'entries')} to go${size}`);
+    const size =
+      plan.kind === 'full' ? `, about ${bytesText(Math.max(0, plan.bytes - (plan.resumedBytes ?? 0)))}` : '';
+    const verb = plan.resumedBytes === undefined ? 'begins' : 'continues';
+    this.#writeLine(`${verb}: ${pluralText(plan.entries, 'entry', 'entries')} to go${size}`);
   }
 
   moved(bytes: number): void {
     this.#bytes += bytes;
-    this.#line();
-  }
-
-  left(entries: number): void {
-    this.#entriesLeft = entries;
     this.#line();
   }
 
@@ -60,16 +57,15 @@ export class SyncProgressLogger {
     );
   }
 
-  view(): SyncView {
+  view(): SyncReport {
+    const { kind, bytes, resumedBytes = 0, report } = this.#plan;
+    if (report !== undefined) return report();
     const seconds = Math.max(0.001, (this.#clock.now() - this.#since) / 1000);
-    const { kind, entries, bytes } = this.#plan;
-    const done =
-      kind === 'full' ? this.#bytes / Math.max(1, bytes) : 1 - this.#entriesLeft / Math.max(1, entries);
+    const done = kind === 'full' ? (resumedBytes + this.#bytes) / Math.max(1, bytes) : 0;
     return {
-      kind,
-      percent: Math.max(0, Math.min(100, Math.round(done * 100))),
-      megabytesPerSecond: Number((this.#bytes / 1e6 / seconds).toFixed(1)),
-      entriesLeft: this.#entriesLeft,
+      percent: Math.min(100, Math.round(done * 100)),
+      megabytesPerSecond: Number((this.#bytes / 1e6 / seconds).toFixed(3)),
+      entriesToGo: 0,
     };
   }
 
@@ -77,9 +73,9 @@ export class SyncProgressLogger {
     const now = this.#clock.now();
     if (this.#isStopped || now - this.#lastLine < LINE_EVERY_MS) return;
     this.#lastLine = now;
-    const { percent, megabytesPerSecond, entriesLeft } = this.view();
+    const { percent, megabytesPerSecond, entriesToGo } = this.view();
     this.#writeLine(
-      `${percent ?? 0} %, ${bytesText(megabytesPerSecond * 1e6)}/s, ${pluralText(entriesLeft, 'entry', 'entries')} to go`,
+      `${percent} %, ${bytesText(megabytesPerSecond * 1e6)}/s, ${pluralText(entriesToGo, 'entry', 'entries')} to go`,
     );
   }
 

@@ -161,13 +161,14 @@ export class ServerCore {
       formats,
       initialFormats: needed.filter((one) => covers(formats.knows, one)),
       appended: ports.appended,
-      times: { ackTimeoutMs: timing.ackTimeout, diskTimeoutMs: timing.diskTimeout, checkpoint },
+      times: { ...timing, checkpoint },
       hooks: {
         emit,
         send: (frame) => late.server?.pair.send(frame),
         readShareView: () =>
           late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
         peer: () => late.server?.pair.peerRelease ?? null,
+        shrinkOutlook: () => late.server?.pair.shrinkOutlook ?? 'impossible',
         committed: (stamp) => {
           if (late.server !== null) events.committed?.(stamp);
           arbiter.committed(stamp);

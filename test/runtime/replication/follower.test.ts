@@ -16,6 +16,7 @@ import {
 } from '../../../src/core/pair/index.ts';
 import { Replica } from '../../../src/runtime/replication/replica.ts';
 import { Follower } from '../../../src/runtime/replication/follower.ts';
+import { PartialCopy } from '../../../src/runtime/replication/partial-copy.ts';
 import { SimStoreRoot } from '../../../src/verify/simulator/disk/sim-store.ts';
 import { LogList, simDisk } from '../../io/journal/disk-fixture.ts';
 import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
@@ -67,6 +68,7 @@ async function cutOf(
         adoptFormats: () => Promise.resolve(),
         adopt: () => Promise.resolve(),
         diskTimeoutMs: 10_000,
+        partial: new PartialCopy(replica),
         waitForCapacity: () => Promise.resolve(),
       },
       session,
@@ -161,6 +163,7 @@ test('a commit index that comes before the tail is cut applies nothing of the ta
       adoptFormats: () => Promise.resolve(),
       adopt: () => Promise.resolve(),
       diskTimeoutMs: 10_000,
+      partial: new PartialCopy(replica),
       waitForCapacity: () => Promise.resolve(),
     },
     session,

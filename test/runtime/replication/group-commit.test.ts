@@ -81,13 +81,14 @@ class CommitFixture {
     const deps = {
       replica,
       clock: this.turns,
-      times: { ackTimeoutMs: 1e6, diskTimeoutMs: 1e6 },
+      times: { ackTimeout: 1e6, ackDelayMax: 1e6, diskTimeout: 1e6 },
       batchingHint: this.company,
       mayPropose: (operation: string) => (FORMATS.operations[operation] ?? 1) <= this.format,
       written: (entries: readonly Entry[]) =>
         void this.written.push(...entries.map(({ body }) => [...decodeOps(body)].length)),
       committed: () => undefined,
-      onAckTimeout: (why: string) => expect.unreachable(why),
+      onChecked: () => undefined,
+      onTooSlow: (why: string) => expect.unreachable(why),
       diskFailed: (why: string) => expect.unreachable(why),
     };
     const inSync = { primary: replica.store.identity.storeId };

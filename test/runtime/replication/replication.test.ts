@@ -53,8 +53,10 @@ async function joining(disk: SimDisk): Promise<{ replication: Replication; heard
     log: new LogList(),
     formats: FORMATS,
     times: {
-      ackTimeoutMs: 60_000,
-      diskTimeoutMs: 60_000,
+      ackTimeout: 60_000,
+      ackDelayMax: 60_000,
+      pingInterval: 500,
+      diskTimeout: 60_000,
       checkpoint: { intervalMs: 60_000, bytesMax: 1e9, freshBytesMax: 1e9 },
     },
     hooks: {

@@ -83,6 +83,10 @@ export class ManualProposals implements Proposals {
   /** Set by tests. */
   isDiskBehind = false;
 
+  isCongested(): boolean {
+    return false;
+  }
+
   isBehind(): boolean {
     return this.isDiskBehind;
   }

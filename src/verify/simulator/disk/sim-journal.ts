@@ -86,6 +86,11 @@ export class SimJournal implements Journal {
     return taken.length === 0 ? null : Buffer.concat(taken);
   }
 
+  bytesAfter(at: Seq): number {
+    const after = this.#content.entries.slice(Math.max(0, at + 1 - this.firstSeq));
+    return after.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  }
+
   async chainAt(at: Seq): Promise<number | null> {
     if (this.#stopped !== null) throw this.#stopped;
     await this.#disk.delay(this.#run);

@@ -37,6 +37,7 @@ export const journalWith = (inner: Journal, overrides: Partial<Journal>): Journa
   },
   append: overrides.append ?? ((entries, mayBlock) => inner.append(entries, mayBlock)),
   read: (from, bytesMax) => inner.read(from, bytesMax),
+  bytesAfter: (at) => inner.bytesAfter(at),
   chainAt: (at) => inner.chainAt(at),
   quiesce: overrides.quiesce ?? (() => inner.quiesce()),
   cut: overrides.cut ?? ((after) => inner.cut(after)),
