@@ -134,6 +134,7 @@ export const rounds: readonly Round[] = [
     { at: 'new' },
   ),
   round('a cut while clients are served', ['long', 'cut-operation'], { claims: 2, cuts: 1, operations: 1 }),
+  round('a cut, and the passive is too slow', ['long', 'cut-slow'], { claims: 2, cuts: 1, delays: 1 }),
   round('two operations and a crash', ['long', 'crash-operations'], { claims: 2, crashes: 1, operations: 2 }),
   round('a clean stop', ['long', 'stop'], { claims: 3, stops: 1, operations: 1 }),
   round('both servers are stopped', ['long', 'stops'], { claims: 1, stops: 2, operations: 1 }),

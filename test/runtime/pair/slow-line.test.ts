@@ -124,8 +124,9 @@ test('P3: a standby that keeps failing rejoins after growing pauses, until an op
   await fail();
   await pair.run(10_000);
   expect(statusOf(pair).sync).toMatchObject({ outlook: 'paused', secondsLeft: 70 });
-  pair.secondary.stop('for a repair');
-  await pair.run(2_000);
+  pair.secondary.server.pair.emit({ type: 'stopAsked', why: 'for a repair' });
+  await pair.until(() => pair.said('for a repair') && statusOf(pair).peer.isStopped, LONG_MS);
+  pair.secondary.crash();
   pair.secondary.start();
   await pair.waitForStates('ACTIVE/PASSIVE', 5_000);
 });

@@ -4,6 +4,7 @@ import { appliedEntries } from './applied-entries.ts';
 import { safeTruncation } from './truncation.ts';
 import { activeServerInRecord } from './active-server.ts';
 import { claimableStore } from './claimable-store.ts';
+import { overduePeer } from './overdue-peer.ts';
 import type { Invariant } from './invariant.ts';
 
 export { protectedPair } from './protected-pair.ts';
@@ -17,4 +18,5 @@ export const invariants: readonly Invariant[] = [
   safeTruncation,
   appliedEntries,
   activeServerInRecord,
+  overduePeer,
 ];

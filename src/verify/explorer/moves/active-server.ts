@@ -39,7 +39,7 @@ export function openEpoch(
   assert(move.own.replication.pipeline === null, 'one claim at a time');
   const own = { [move.me]: move.own.store.storeId };
   const required = [...requiredSet(move.without('untilPeerHolds') ? own : inSync, [])].sort();
-  setPipeline(move, { claim, required, peer: null, isDraining: false });
+  setPipeline(move, { claim, required, peer: null, isDraining: false, isOverdue: false });
   append(move, entryText(claim, null));
   sync(move);
   advance(move);
@@ -56,7 +56,7 @@ export function require(move: MoveBuilder, confirmed: InSync, attempted: readonl
   const { pipeline } = move.own.replication;
   if (pipeline === null) return;
   const required = [...requiredSet(confirmed, move.without('union') ? [] : attempted)].sort();
-  setPipeline(move, { ...pipeline, required });
+  setPipeline(move, { ...pipeline, required, isOverdue: pipeline.isOverdue && required.length > 1 });
   advance(move);
 }
 
@@ -111,6 +111,13 @@ export function waitsForPeer(move: MoveBuilder): boolean {
     (replication.pipeline?.required.length ?? 0) > 1 &&
     (replication.pipeline?.peer?.seq ?? 0) < lengthOf(store.journal)
   );
+}
+
+/** A clock of rule Progress has expired. That can also happen while the channel is down. */
+export function giveUpPeer(move: MoveBuilder): void {
+  const { pipeline } = move.own.replication;
+  if (pipeline !== null) setPipeline(move, { ...pipeline, isOverdue: true });
+  if (!move.without('clocksOutliveSession') || move.own.replication.sender !== null) move.emit({ type: 'peerLost', why: '' });
 }
 
 // The sender -----------------------------------------------------------------------------------------------------

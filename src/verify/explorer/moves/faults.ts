@@ -5,7 +5,7 @@ import type { MoveBuilder } from './move-builder.ts';
 import { drop, loseKeeper, writeFates, type WriteFate } from './keeper.ts';
 import { disconnect, send } from './link.ts';
 import type { Moves } from './server-moves.ts';
-import { closeEpoch, waitsForPeer } from './active-server.ts';
+import { closeEpoch, giveUpPeer, waitsForPeer } from './active-server.ts';
 import { sync } from './store.ts';
 
 export function movesOfStopped(moves: Moves): void {
@@ -22,7 +22,7 @@ export function faultsOf(moves: Moves): void {
   crashesOf(moves);
   keeperFaultsOf(moves);
   if (waitsForPeer(moves.probe))
-    moves.fault('finds the peer too slow', 'delays', (move) => move.emit({ type: 'peerLost', why: '' }));
+    moves.fault('finds the peer too slow', 'delays', giveUpPeer);
   const state = moves.probe.state();
   if (state === 'PASSIVE' || state === 'ACTIVE')
     moves.fault('is asked to switch over', 'switchovers', (move) => {

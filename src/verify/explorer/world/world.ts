@@ -179,6 +179,8 @@ export type Pipeline = Readonly<{
   /** What the joiner has confirmed in this session. */
   peer: Readonly<{ storeId: StoreId; seq: number }> | null;
   isDraining: boolean;
+  /** The peer was too slow, and is still required (rule Progress). */
+  isOverdue: boolean;
 }>;
 
 export type Sender = Readonly<{

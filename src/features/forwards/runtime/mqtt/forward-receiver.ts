@@ -22,6 +22,8 @@ type InboundPacket = Readonly<{ sequence: number; packet: Publish | ServerAck }>
 export type ForwardReceiverDeps = Readonly<{
   link: ForwardLinkDeps;
   isDiskFull: () => boolean;
+  /** True while the standby can't keep up. Messages are then published one at a time. */
+  isCongested: () => boolean;
   writer: PacketWriter;
   write: (bytes: Uint8Array) => void;
   /** Stops reading from the other broker, or starts again. */
@@ -38,6 +40,7 @@ export class ForwardReceiver {
   /** The subscriptions without the names of groups. */
   readonly #filters: readonly string[];
   #arrived = 0;
+  #uncommitted = 0;
   /** What can't be published yet, in order. The other broker gets no answer meanwhile. */
   #waiting: InboundPacket[] = [];
   #isBackingOff = false;
@@ -80,6 +83,7 @@ export class ForwardReceiver {
     const { link, isDiskFull } = this.#deps;
     if (this.#isStopped || this.#isBackingOff || this.#waiting.length === 0 || link.isHoldingBack())
       return true;
+    if (this.#uncommitted > 0 && this.#deps.isCongested()) return true;
     if (isDiskFull()) this.#backOff();
     return this.#isBackingOff;
   }
@@ -95,7 +99,9 @@ export class ForwardReceiver {
 
   #publish(inbound: InboundPacket): void {
     const { packet } = inbound;
+    this.#uncommitted += 1;
     this.#deps.link.propose(this.#opOf(packet), ({ type }) => {
+      this.#uncommitted -= 1;
       if (this.#isStopped) return;
       if (type !== 'refused') return this.#acknowledge(packet);
       // The queue of a subscriber is full. The other broker keeps the message meanwhile.

@@ -41,6 +41,7 @@ export type MqttLinkDeps = Readonly<{
   forward: Forward;
   /** True while no messages can be stored. */
   isDiskFull: () => boolean;
+  isCongested: () => boolean;
 }>;
 
 /** Returns the opener for the links of one forward. */
@@ -198,6 +199,7 @@ class MqttForwardLink implements ForwardLink {
     this.#receiver = new ForwardReceiver({
       link: this.#deps,
       isDiskFull: this.#mqttDeps.isDiskFull,
+      isCongested: this.#mqttDeps.isCongested,
       writer: this.#writer,
       write: (bytes) => this.#connection.write(bytes),
       pause: (isPaused) => this.#connection.pause(isPaused),
