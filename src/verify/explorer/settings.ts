@@ -57,6 +57,7 @@ export const CLAUSES = {
     'a claim commits the journal although the peer that it keeps may be missing entries (rule Consent)',
   namedPeer: 'a peer is kept although the record does not name it (rule Consent)',
   saysAnew: 'entries sent to the peer count as stored without its confirmation in this session (rule Resume)',
+  clocksOutliveSession: 'a standby that was too slow may resume if its channel was down (rule Progress)',
   cloneReplaced: 'a store with the same ID as the active one catches up without being replaced (rule Grow)',
   stopNoteVersion: 'the note that a server left when it stopped counts for any record (rule Stop)',
   connectionEnds: 'frames that outlive their connection',

@@ -88,6 +88,20 @@ export function journalContract(name: string, bench: BenchMaker): void {
     expect(await journal.chainAt(seq(32))).toBeNull();
   });
 
+  test(`${name}: the size of the entries after each one is known to 64 KiB (§5)`, async () => {
+    const { journal } = await bench(sizes);
+    const sample = new SampleEntries();
+    sample.claim(1);
+    sample.batches(12, 30_000);
+    await journal.append(bytesOf(sample.all));
+    for (let at = 0; at < 13; at += 1) {
+      const excess = journal.bytesAfter(seq(at)) - bytesOf(sample.all.slice(at)).length;
+      expect(excess).toBeGreaterThanOrEqual(0);
+      expect(excess).toBeLessThan(64 * 1024);
+    }
+    expect(journal.bytesAfter(seq(13))).toBe(0);
+  });
+
   test(`${name}: one append may span segments, and one entry may be larger than a segment`, async () => {
     const { journal, restart } = await bench(sizes);
     const sample = new SampleEntries();

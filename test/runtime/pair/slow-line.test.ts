@@ -1,4 +1,4 @@
-/** A pair on a line that is slow, half broken or often reset. Source: PROTOCOL.md §2 Progress, §5; REASONS.md P1 to P3. */
+/** A pair on a line that is slow, half broken or often reset. Source: PROTOCOL.md §2 Progress, §5; REASONS.md P1 to P5. */
 import { describe, expect, test } from 'vitest';
 import { SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
 import { defaultTiming } from '../../../src/verify/simulator/pair/sim-pair.ts';
@@ -37,7 +37,7 @@ describe.each([
   ['default', defaultTiming],
   ['short', { ...defaultTiming, ...SHORT_TIMEOUTS }],
 ])('with the %s timeouts', (_, timing) => {
-  test('a message that takes longer than all timeouts reaches both servers', async () => {
+  test('P4: a message that takes longer than all timeouts reaches both servers', async () => {
     const { pair, client } = await start({ timing });
     pair.network.limit(10 * KB);
     expect(await ackMs(pair, client, 200)).toBeGreaterThan(19_000);
@@ -91,7 +91,7 @@ test.each([Infinity, 4_000])(
     const waited = await ackMs(pair, client, 800);
     expect(waited).toBeGreaterThan(28_000);
     expect(waited).toBeLessThan(30_000);
- expect(pair.codes).toContain('primary: LS_PAIR_STANDBY_SLOW');
+    expect(pair.codes).toContain('primary: LS_PAIR_STANDBY_SLOW');
     // The whole message would take 40 s again.
     await pair.waitForStates('ACTIVE/PASSIVE', 35_000);
   },
@@ -162,7 +162,7 @@ describe.each([
     return { pair, client };
   }
 
-  test('continues after each reset, also within a message', async () => {
+  test('P5: continues after each reset, also within a message', async () => {
     const { pair } = await catchingUp();
     const stop = every(pair, 10_000, () => pair.network.reset('reset'));
     await pair.run(25_000);

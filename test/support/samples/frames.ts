@@ -96,6 +96,8 @@ export const sampleFrames: { readonly [T in Frame['type']]: Extract<Frame, { typ
     bytes: 1000,
   },
   chunk: { type: 'chunk', session, number: 1, body },
+  part: { type: 'part', session, key: 'claim/7', offset: 8_192, body },
+  received: { type: 'received', session, bytes: 8_192 },
   chunkTaken: { type: 'chunkTaken', session, number: 1 },
   chunksEnd: { type: 'chunksEnd', session },
   entries: { type: 'entries', session, committed: 4, body },

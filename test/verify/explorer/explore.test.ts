@@ -90,6 +90,11 @@ const LEFT_OUT: [string, ExplorerSettings, string][] = [
     HOLDS,
   ],
   [
+    'the clocks that run between two sessions (rule Progress)',
+    setting('protected, exclusive', { claims: 1, cuts: 1, delays: 1 }, ['clocksOutliveSession']),
+    'a standby that was too slow gets no session until the shrink is written',
+  ],
+  [
     'the full synchronisation of a store that has the id of the serving one (rule Grow)',
     setting('cloned, exclusive', { claims: 2, crashes: 1, operations: 1 }, ['cloneReplaced']),
     HOLDS,

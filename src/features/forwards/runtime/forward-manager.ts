@@ -239,7 +239,12 @@ export class ForwardManager implements BrokerPlugin {
     const { pairId, forwarding, metadata } = this.deps;
     switch (kindOfForward(forward)) {
       case 'mqtt':
-        return mqttLinkOpener({ forwarding, forward, isDiskFull: () => this.context.isDiskFull(), isCongested: () => this.context.congestion() !== null });
+        return mqttLinkOpener({
+          forwarding,
+          forward,
+          isDiskFull: () => this.context.isDiskFull(),
+          isCongested: () => this.context.congestion() !== null,
+        });
       // The port reports an unknown kind as a failure of this forward.
       case null:
       case 'sql':

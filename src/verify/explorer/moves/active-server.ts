@@ -117,7 +117,8 @@ export function waitsForPeer(move: MoveBuilder): boolean {
 export function giveUpPeer(move: MoveBuilder): void {
   const { pipeline } = move.own.replication;
   if (pipeline !== null) setPipeline(move, { ...pipeline, isOverdue: true });
-  if (!move.without('clocksOutliveSession') || move.own.replication.sender !== null) move.emit({ type: 'peerLost', why: '' });
+  if (!move.without('clocksOutliveSession') || move.own.replication.sender !== null)
+    move.emit({ type: 'peerLost', why: '' });
 }
 
 // The sender -----------------------------------------------------------------------------------------------------

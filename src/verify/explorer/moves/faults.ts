@@ -21,8 +21,7 @@ export function movesOfStopped(moves: Moves): void {
 export function faultsOf(moves: Moves): void {
   crashesOf(moves);
   keeperFaultsOf(moves);
-  if (waitsForPeer(moves.probe))
-    moves.fault('finds the peer too slow', 'delays', giveUpPeer);
+  if (waitsForPeer(moves.probe)) moves.fault('finds the peer too slow', 'delays', giveUpPeer);
   const state = moves.probe.state();
   if (state === 'PASSIVE' || state === 'ACTIVE')
     moves.fault('is asked to switch over', 'switchovers', (move) => {
