@@ -13,6 +13,8 @@ export class Observer implements ChannelEvents {
   readonly why: string[] = [];
   /** How often the peer's process was not running. */
   refusals = 0;
+  /** How often bytes have arrived. */
+  reads = 0;
   frames: Frame[] = [];
   /** Runs at each event. */
   whenUp = (): void => undefined;
@@ -36,6 +38,9 @@ export class Observer implements ChannelEvents {
     this.frames.push(frame);
     this.whenFrame(frame);
     this.#changed();
+  };
+  readonly receiving = (): void => {
+    this.reads += 1;
   };
   readonly lost = (why: string): void => {
     this.told.push('lost');
