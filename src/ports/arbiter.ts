@@ -80,7 +80,7 @@ export interface Arbiter {
   write(request: WriteRequest): Promise<WriteOutcome>;
   /** Releases the lock. Has no effect if it isn't held. `lockLost` is not called. */
   release(): Promise<void>;
-  /** Sets the committed stamp that the next probe writes as the mark. */
+  /** Sets the committed stamp, which the mark follows promptly. Nothing waits for that. */
   committed(stamp: Stamp): void;
   /**
    * Makes the keeper release the lock and exit. Call nothing after this. `end`: if this server holds the lock

@@ -81,6 +81,8 @@ type KeeperProcess = {
 const START_ALLOWANCE_MS = 10_000;
 /** Size of the range of hold numbers that each keeper gets. At one hold a millisecond, a range lasts eleven days. */
 const HOLDS_PER_KEEPER = 1_000_000_000;
+/** Minimum time between two marks that follow commits. The first commit after a pause is marked immediately. */
+const MARK_INTERVAL_MS = 100;
 
 export class KeeperArbiter implements Arbiter {
   readonly #settings: KeeperArbiterSettings;
@@ -91,6 +93,7 @@ export class KeeperArbiter implements Arbiter {
   #keeper: KeeperProcess | null = null;
   #hold: Hold | null = null;
   #committed: Stamp | null = null;
+  #isMarkScheduled = false;
   #lastFailure: string | null = null;
   #startedKeepers = 0;
   #lastRequestId = 0;
@@ -144,6 +147,20 @@ export class KeeperArbiter implements Arbiter {
 
   committed(stamp: Stamp): void {
     if (this.#committed === null || isNewer(stamp, this.#committed)) this.#committed = stamp;
+    if (this.#isMarkScheduled) return;
+    this.#isMarkScheduled = true;
+    // The acknowledgements of this commit leave first.
+    setImmediate(() => this.#mark(null));
+  }
+
+  #mark(previous: Stamp | null): void {
+    const stamp = this.#committed;
+    if (stamp === null || stamp === previous || this.#keeper === null || this.#hold === null) {
+      this.#isMarkScheduled = false;
+      return;
+    }
+    send(this.#keeper, { type: 'committed', stamp });
+    setTimeout(() => this.#mark(stamp), MARK_INTERVAL_MS).unref();
   }
 
   async close(end?: JournalEnd): Promise<void> {

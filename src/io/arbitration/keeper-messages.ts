@@ -46,6 +46,8 @@ export type ToKeeper = Readonly<
   | { type: 'open'; settings: KeeperSettings }
   /** Sent from the broker's own event loop. `committed`: the stamp that the next probe writes as the mark. */
   | { type: 'beat'; committed: Stamp | null }
+  /** The mark should follow this commit now. */
+  | { type: 'committed'; stamp: Stamp }
   | { type: 'call'; id: number; call: KeeperCall }
 >;
 

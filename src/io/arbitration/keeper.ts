@@ -56,6 +56,7 @@ export class LockKeeper {
   #hold: Hold | null = null;
   #nextHold: Hold;
   #committed: Stamp = noStamp;
+  #isMarking = false;
   #lastBeat = performance.now();
   readonly #watch: NodeJS.Timeout;
   #work: Promise<void> = Promise.resolve();
@@ -105,6 +106,10 @@ export class LockKeeper {
         if (message.committed !== null && isNewer(message.committed, this.#committed))
           this.#committed = message.committed;
         this.#emit({ type: 'beat' });
+        return;
+      case 'committed':
+        if (isNewer(message.stamp, this.#committed)) this.#committed = message.stamp;
+        void this.#advanceMark();
         return;
       case 'call':
         this.#enqueue(async () => {
@@ -243,6 +248,16 @@ export class LockKeeper {
   async #unlock(): Promise<void> {
     this.#hold = null;
     await this.#backend.unlock();
+  }
+
+  /** Bypasses the work queue, so that no record waits for it. A failure is left to the next probe. */
+  async #advanceMark(): Promise<void> {
+    if (this.#isMarking || this.#hold === null || this.#hasEnded) return;
+    const stamp = this.#committed;
+    this.#isMarking = true;
+    await this.#backend.advanceMark(stamp).catch(() => undefined);
+    this.#isMarking = false;
+    if (stamp !== this.#committed) void this.#advanceMark();
   }
 
   #probeLater(hold: Hold): void {

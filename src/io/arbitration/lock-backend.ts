@@ -49,6 +49,8 @@ export interface LockBackend {
   write(request: WriteRequest): Promise<WriteOutcome>;
   /** Writes the mark. Rejects if the lock is in doubt. */
   probe(committed: Stamp): Promise<void>;
+  /** Writes the mark without a sync. Unlike the other calls, it may run beside one of them. */
+  advanceMark(committed: Stamp): Promise<void>;
   /** Leaves the note of rule Stop, if the record allows one. */
   writeStopNote(end: JournalEnd): Promise<void>;
   /** The server that the record names as its holder; null if there is no record. */

@@ -8,6 +8,7 @@ import { closeSoon, readStart, writeAllAt } from './share-directory.ts';
 export class LockFile {
   readonly path: string;
   readonly #file: FileHandle;
+  #writing: Promise<unknown> = Promise.resolve();
 
   constructor(path: string, file: FileHandle) {
     this.path = path;
@@ -45,8 +46,18 @@ export class LockFile {
    * shows here.
    */
   async writeMark(mark: Mark): Promise<void> {
-    await writeAllAt(this.#file, encodeMark(mark), 0);
+    await this.writeMarkUnsynced(mark);
     await this.#file.sync();
+  }
+
+  /**
+   * A network share is opened with O_DIRECT, so the file server has the mark on return. Writes keep their order,
+   * because the mark must never decrease.
+   */
+  writeMarkUnsynced(mark: Mark): Promise<void> {
+    const written = this.#writing.then(() => writeAllAt(this.#file, encodeMark(mark), 0));
+    this.#writing = written.catch(() => undefined);
+    return written;
   }
 
   close(): Promise<void> {

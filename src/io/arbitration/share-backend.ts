@@ -86,6 +86,10 @@ export class ShareBackend implements LockBackend {
     return this.#lock.probe({ holder: this.#server, stamp: committed, at: new Date().toISOString() });
   }
 
+  advanceMark(committed: Stamp): Promise<void> {
+    return this.#lock.advanceMark({ holder: this.#server, stamp: committed, at: new Date().toISOString() });
+  }
+
   async writeStopNote(end: JournalEnd): Promise<void> {
     const note = stopNoteOf(this.#server, await this.#record(), end);
     const bytes = note === null ? null : encodeNote(note);

@@ -75,6 +75,10 @@ export class ShareLock {
       .finally(() => (held.isTending = false));
   }
 
+  async advanceMark(mark: Mark): Promise<void> {
+    await this.#held?.file.writeMarkUnsynced(mark);
+  }
+
   /** Notes a written record. While both servers are running, no dead machine can delay the removal of a file. */
   wrote(record: ArbitrationRecord): void {
     if (this.#held !== null) this.#held.sweepsBelow = namesBoth(record) ? record.epoch : null;

@@ -44,7 +44,7 @@ export class WitnessBackend implements LockBackend {
   #lease: WitnessLease | null = null;
   #beats: NodeJS.Timeout | undefined;
   #expiry: NodeJS.Timeout | undefined;
-  #isBeating = false;
+  #beating: Promise<unknown> | null = null;
   /** Why the last heartbeat failed; null if it was answered. */
   #lastFailure: string | null = null;
 
@@ -84,6 +84,12 @@ export class WitnessBackend implements LockBackend {
 
   /** Heartbeats carry the mark. They bypass the keeper's work queue. */
   async probe(): Promise<void> {}
+
+  async advanceMark(): Promise<void> {
+    // A heartbeat that is in flight has an older mark.
+    await this.#beating;
+    await this.#beat();
+  }
 
   async writeStopNote(end: JournalEnd): Promise<void> {
     if (this.#lease !== null && endFits(end))
@@ -217,19 +223,15 @@ export class WitnessBackend implements LockBackend {
   }
 
   async #beat(): Promise<void> {
-    if (this.#lease === null || this.#isBeating || this.#keeper.isStopped()) return;
+    if (this.#lease === null || this.#beating !== null || this.#keeper.isStopped()) return;
     const mark = {
       holder: this.#settings.server,
       stamp: this.#keeper.committed(),
       at: new Date().toISOString(),
     };
-    this.#isBeating = true;
-    try {
-      await this.#request(beatRequest(this.#lease, mark));
-    } catch (error) {
-      this.#lastFailure = errorText(error);
-    } finally {
-      this.#isBeating = false;
-    }
+    this.#beating = this.#request(beatRequest(this.#lease, mark))
+      .catch((error: unknown) => (this.#lastFailure = errorText(error)))
+      .finally(() => (this.#beating = null));
+    await this.#beating;
   }
 }

@@ -99,3 +99,15 @@ test('a mount is known by its device: NFS and SMB are read past their caches, an
   expect(at(0n, 300n)).toEqual({ kind: 'smb', localLocks: 'nobrl' });
   expect(at(9n, 9n).kind).toBe('local');
 });
+
+test('the mark follows commits without a probe, also the last one of a burst (§2 Keeper)', async () => {
+  const holder = (await setUp()).arbiter('primary', still);
+  await held(holder);
+  for (const number of [1, 2, 3]) {
+    const stamp = { epoch: epoch(5), seq: seq(number) };
+    holder.committed(stamp);
+    await expect
+      .poll(() => holder.read(), { interval: 5, timeout: scaledTimeout(5_000) })
+      .toMatchObject({ reading: { mark: { stamp } } });
+  }
+});
