@@ -232,6 +232,11 @@ export const METRICS: readonly Metric[] = [
     '1: either server can fail without the loss of any acknowledged message. Both servers report it.',
     ({ status }) => Number(verdict(status, null).word === 'protected'),
   ),
+  gauge(
+    'salvage_pending',
+    'Journal ends and stores that were set aside with messages that were or may have been acknowledged, until an operator sends or dismisses them.',
+    ({ status }) => status.salvage?.length ?? 0,
+  ),
   counter(
     'takeovers',
     'Takeovers by this server since it started, by `kind`: failover or switchover.',

@@ -6,6 +6,7 @@ import type {
   ProfileReport,
   QueueReport,
   ReportedStatus,
+  SalvageReport,
 } from '../core/verdict/index.ts';
 import type { FloatingAddressStatus, ServiceView } from '../features/services/runtime/index.ts';
 import type { RepositorySummary } from './repository-summary.ts';
@@ -56,6 +57,8 @@ export type ServerStatus = ReportedStatus &
     forwards?: readonly ForwardReport[];
     queues?: readonly QueueReport[];
     dropAccounts?: readonly DropAccount[];
+    /** Missing messages about which an operator must decide. Absent if there are none, and in older releases. */
+    salvage?: readonly SalvageReport[];
     /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
     amqpWaits?: string;
     /** Absent if the file, this server and the other one agree, and in older releases. */

@@ -49,9 +49,9 @@ export interface Journal {
   quiesce(): Promise<void>;
   /**
    * Moves everything after `after` to a file of its own; null if there is nothing to cut. Durable when it
-   * resolves.
+   * resolves. `note`: a line to keep beside that file.
    */
-  cut(after: Seq): Promise<CutTail | null>;
+  cut(after: Seq, note?: string): Promise<CutTail | null>;
   /**
    * Deletes whole segments whose entries are all at or below `through`, except what `journal.retain` keeps.
    * `everything`: deletes that too, because disk space is short.

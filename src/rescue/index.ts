@@ -11,7 +11,7 @@ export {
   matchesTopicFilter,
   salvageMessages,
   type SalvagedMessage,
-  type SalvageSource,
   type SalvageSummary,
 } from './salvage.ts';
+export { findSetAside, markDecided, type SalvageSource, type SetAsideItem } from './salvage-items.ts';
 export { restoreBackup } from './restore.ts';

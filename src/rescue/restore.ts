@@ -4,6 +4,7 @@
  */
 import type { Log } from '../base/index.ts';
 import { covers, FORMATS } from '../core/pair/index.ts';
+import { tailNoteLine } from '../core/replication/index.ts';
 import type { JournalOptions } from '../io/journal/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { SystemRandom } from '../io/system/index.ts';
@@ -68,7 +69,9 @@ export async function restoreBackup({
     }
     const isKept = entries > 0;
     const taken = new Date(head.at).toISOString();
-    await root.swap(previous, next, isKept ? `it was replaced by the backup from ${taken}` : null);
+    // Which entries the pair is missing shows only once a server is active, because the restore may be undone.
+    const note = tailNoteLine({ evidence: 'possible', after: entries, committed: previous.state.appliedSeq });
+    await root.swap(previous, next, isKept ? `it was replaced by the backup from ${taken}\n${note}` : null);
     await next.close();
     return { ...head, isKept };
   } finally {

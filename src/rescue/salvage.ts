@@ -6,48 +6,60 @@
 import { join } from 'node:path';
 import { isInternalAddress, topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
 import { claimId, seq, type ClaimId, type EpochStart } from '../core/pair/index.ts';
-import { claimIdIn, endOf, sharedEpochs } from '../core/replication/index.ts';
+import { claimIdIn, endOf, sharedEpochs, type TailEvidence } from '../core/replication/index.ts';
 import { JournalCorruptError, archivedSegmentStart, readArchivedSegment } from '../io/journal/index.ts';
 import { readdir, readFile } from '../io/side-process/index.ts';
 import { openLmdbState, StoreError } from '../io/store/index.ts';
 import { JournalMessageReader, type JournalMessage } from './journal-message-reader.ts';
+import type { SalvageSource } from './salvage-items.ts';
 
 /** `claimId` and `place` identify a message permanently, whichever file contains it. */
 export type SalvagedMessage = JournalMessage & Readonly<{ claimId: ClaimId }>;
 
 export type SalvageSummary = Readonly<{
-  /** True if the entries show that clients got acknowledgements for their messages. */
-  isAcknowledged: boolean;
+  evidence: TailEvidence;
   times: Readonly<{ first: number; last: number }> | null;
   /** Number of files that can't be read to the end, plus entries from a newer release. */
   unreadable: number;
 }>;
 
-export type SalvageSource = Readonly<{ kind: 'tail' | 'store' | 'journal'; path: string }>;
+type History = Readonly<{ epochs: readonly EpochStart[]; last: number }>;
 type BatchHandler = (messages: readonly SalvagedMessage[]) => Promise<void>;
 
 /**
  * Passes the messages to `take` in batches, in the order of publication. `root`: the directory of the server's
- * stores.
+ * stores. `running`: the current journal, if the caller is its server. A server can't wait for a whole state to be read,
+ * so that counts as unreadable then.
  */
 export async function salvageMessages(
   source: SalvageSource,
   root: string,
   take: BatchHandler,
+  running?: History,
 ): Promise<SalvageSummary> {
-  const { kind, path } = source;
+  const { kind, path, note } = source;
   const files = kind === 'tail' ? [path] : await segmentsIn(kind === 'store' ? join(path, 'journal') : path);
-  const divergedAt = kind === 'tail' ? 0 : await divergenceOf(files, root);
+  const divergedAt =
+    kind === 'tail' ? 0 : Math.min(note?.after ?? Infinity, await divergenceOf(files, root, running));
   const found = new JournalMessageReader();
-  const summary = { isAcknowledged: kind === 'store', damaged: 0 };
-  if (kind === 'store') {
-    const waiting = await onlyInState(path, files, divergedAt).catch((failure: unknown) => {
-      // The journal may still be intact.
-      if (!(failure instanceof StoreError)) throw failure;
-      summary.damaged += 1;
-      return [];
-    });
-    await take(waiting);
+  const summary = { isAcknowledged: (note?.committed ?? 0) > divergedAt && kind === 'store', damaged: 0 };
+  const first =
+    files[0] === undefined
+      ? Infinity
+      : kind === 'store'
+        ? (await archivedSegmentStart(files[0])).last.seq
+        : 0;
+  if (kind === 'store' && first > divergedAt) {
+    const waiting =
+      running !== undefined
+        ? null
+        : await onlyInState(path, files, divergedAt, first).catch((failure: unknown) => {
+            // The journal may still be intact.
+            if (!(failure instanceof StoreError)) throw failure;
+            return null;
+          });
+    if (waiting === null) summary.damaged += 1;
+    else await take(waiting);
   }
   for (const file of files) {
     // The claim that wrote the current entry.
@@ -58,8 +70,8 @@ export async function salvageMessages(
         for (const entry of entries) {
           claim = entry.kind === 'claim' ? claimIdIn(entry) : (claim ?? claimAt(start.epochs, entry.seq));
           if (entry.seq <= divergedAt) continue;
-          // The other server does not have this entry, so it was committed by this server alone.
-          if (kind === 'tail' && entry.committed > start.last.seq) summary.isAcknowledged = true;
+          if (entry.committed > (kind === 'tail' ? start.last.seq : divergedAt))
+            summary.isAcknowledged = true;
           for (const one of found.read(entry)) messages.push({ ...one, claimId: claim });
         }
         await take(messages);
@@ -70,7 +82,7 @@ export async function salvageMessages(
     }
   }
   return {
-    isAcknowledged: summary.isAcknowledged,
+    evidence: summary.isAcknowledged ? 'acknowledged' : (note?.evidence ?? 'possible'),
     times: found.times,
     unreadable: summary.damaged + found.unreadable,
   };
@@ -87,8 +99,8 @@ async function onlyInState(
   path: string,
   files: readonly string[],
   divergedAt: number,
+  first: number,
 ): Promise<SalvagedMessage[]> {
-  const first = files[0] === undefined ? Infinity : (await archivedSegmentStart(files[0])).last.seq;
   const epochs = (await historyOf(files)).epochs;
   const state = await openLmdbState(join(path, 'state'));
   try {
@@ -112,12 +124,12 @@ async function onlyInState(
 }
 
 /** Returns the last entry that these segments and the current store have in common. */
-async function divergenceOf(files: readonly string[], root: string): Promise<number> {
+async function divergenceOf(files: readonly string[], root: string, running?: History): Promise<number> {
   const current = (await readFile(join(root, 'current'), 'utf8').catch(() => '')).trim();
   if (current === '') return 0;
   const [kept, live] = [
     await historyOf(files),
-    await historyOf(await segmentsIn(join(root, current, 'journal'))),
+    running ?? (await historyOf(await segmentsIn(join(root, current, 'journal')))),
   ];
   const shared = sharedEpochs(kept.epochs, live.epochs);
   return Math.min(
@@ -127,7 +139,7 @@ async function divergenceOf(files: readonly string[], root: string): Promise<num
 }
 
 /** The epoch table through the last entry of a journal's segments. */
-async function historyOf(files: readonly string[]): Promise<{ epochs: readonly EpochStart[]; last: number }> {
+async function historyOf(files: readonly string[]): Promise<History> {
   const newest = files.at(-1);
   if (newest === undefined) return { epochs: [], last: 0 };
   const { epochs, last } = await readArchivedSegment(newest, () => Promise.resolve());

@@ -35,6 +35,7 @@ import { openDoctor, PauseMonitor, whyNoResets } from './doctor/index.ts';
 import { StatusCollector } from './monitoring/status-collector.ts';
 import { PairEvents } from './monitoring/pair-events.ts';
 import { PendingRestore } from './monitoring/pending-restore.ts';
+import { SalvageMonitor } from './monitoring/salvage-monitor.ts';
 import { DropMonitor } from './monitoring/drop-monitor.ts';
 import { queueReportsOf } from './api/declared-queues.ts';
 import { DeclaredQueueMonitor } from './monitoring/declared-queue-monitor.ts';
@@ -151,6 +152,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(forwarding.close);
   const triggers = openTriggers({ ...common, replication });
   closeLater(() => triggers.close());
+  const salvage = new SalvageMonitor({
+    ...common,
+    replication,
+    server: profile.server,
+    root: profile.store.path,
+  });
+  closeLater(() => salvage.close());
   const caKey = new CaKey({ ...common, profileFile: deps.source.file });
   const doctor = openDoctor({
     ...common,
@@ -249,6 +257,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         updateRepositoryRole(repositories, pair);
         eventReplication.update(pair.peerHello?.incarnation ?? null);
         recorder.update(status);
+        salvage.update();
         queueMonitor.update(pair.takesClients);
         for (const one of [declaredQueueMonitor, dropMonitor, forwarding.monitor])
           one.update(pair.takesClients);
@@ -260,6 +269,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       },
     }),
     awayTimes,
+    salvage,
     operators,
     webSessions,
     statusFeed,

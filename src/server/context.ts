@@ -26,6 +26,7 @@ import type { StatusCollector } from './monitoring/status-collector.ts';
 import type { PairEvents } from './monitoring/pair-events.ts';
 import type { DropMonitor } from './monitoring/drop-monitor.ts';
 import type { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
+import type { SalvageMonitor } from './monitoring/salvage-monitor.ts';
 import type { TakeoverTimer } from './monitoring/takeover-timer.ts';
 import type { Trends } from './monitoring/trends.ts';
 import type { PairStatusFeed } from './web/pair-status-feed.ts';
@@ -62,6 +63,7 @@ export type ServerContext = Pick<
     recorder: EventRecorder;
     queueMonitor: Pick<ClientQueueMonitor, 'longest'>;
     dropMonitor: Pick<DropMonitor, 'dropped' | 'flush'>;
+    salvage: Pick<SalvageMonitor, 'pending' | 'decide'>;
     services: ServerServices;
     forwards: ForwardAdmin;
     repositories: Repositories;

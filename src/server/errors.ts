@@ -17,6 +17,8 @@ export const salvageErrors = {
   LS_SALVAGE_TOPIC: (topic: string) => `can't publish to the topic ${topic}`,
   LS_SALVAGE_QUEUE: (name: string) =>
     `publishing stopped because the queue ${name} does not exist and can't be created automatically. Create it with \`lockstep queue create\` and run the command again; it continues where it stopped`,
+  LS_SALVAGE_UNKNOWN: (id: string) =>
+    `no missing messages are reported under ${id}; \`lockstep status\` shows the command with the right ID`,
   LS_SALVAGE_ROOM: () =>
     'publishing stopped because a disk of the pair is almost full. Free some space and run the command again; it continues where it stopped',
   LS_SALVAGE_UNCONFIRMED: () =>

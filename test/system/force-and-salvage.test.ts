@@ -61,6 +61,9 @@ test(
 
     pair.start(active);
     expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
+    await expect
+      .poll(() => pair.status(passive), { timeout: 20_000 })
+      .toMatchObject({ salvage: [{ server: active, messages: 121 }] });
     const list = await pair.run('salvage list', active);
     expect(list.output, pair.transcript()).toMatch(/^1 {2}121 messages .*, acknowledged/);
     const topics = await pair.run('salvage show', active, ['1']);
@@ -150,6 +153,10 @@ test('a backup is taken from the server that stands by; both servers begin again
   pair.start(passive);
   expect(await pair.waitUntilProtected()).toEqual({ active, passive });
   expect(pair.server(active).lines.join('\n')).toMatch(/The peer gets a full synchronisation/);
+  // Both servers have set the same message aside, which needs one decision.
+  await expect.poll(advice, { timeout: 20_000 }).toMatch(/^run lockstep salvage send/);
+  expect((await pair.run('salvage dismiss', active, ['1'])).code).toBe(0);
+  await expect.poll(advice, { timeout: 20_000 }).toBe('nothing.');
   expect((await pair.run('switchover', active)).code).toBe(0);
   const reader = await client(pair, 'reader');
   const value = new Promise<string>((resolve) =>

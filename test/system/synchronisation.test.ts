@@ -133,14 +133,13 @@ test(
     // applied.
     pair.start(active);
     const told = await pair.server(active).line(/\[LS_TAIL_CUT\]/);
-    expect(told).toMatch(
-      /\d+ entr(y that was|ies that were) never acknowledged (was|were) cut from the journal and kept in /,
-    );
+    expect(told).toMatch(/cut from the journal\. No acknowledgement is recorded/);
     expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
     await traffic.expectNothingLost();
     const { code, output } = await pair.run('tails', active);
     expect(code).toBe(0);
     expect(output).toMatch(/ tail .*\.seg {2}\(epoch \d+, entries \d+ to \d+\)/);
-    expect(output).toContain(/kept in (\S+)/.exec(told)?.[1]);
+    expect(output).toContain(/kept in (\S+\.seg)/.exec(told)?.[1]);
+    expect(await pair.status(active)).not.toHaveProperty('salvage');
   },
 );

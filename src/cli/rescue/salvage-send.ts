@@ -22,10 +22,11 @@ export type SalvageRequest = Readonly<{
   isConfirmed: boolean;
 }>;
 
+/** Returns true if no message is left to publish. */
 export async function republishSalvaged(
   profile: Profile,
   { source, root, below, isConfirmed }: SalvageRequest,
-): Promise<void> {
+): Promise<boolean> {
   const progress = new Map<string, Progress>();
   /** Returns the messages that were not published again yet. */
   const unpublished = async (batch: readonly SalvagedMessage[]): Promise<SalvagedMessage[]> => {
@@ -41,7 +42,7 @@ export async function republishSalvaged(
     return pending;
   };
   const count = { messages: 0, bytes: 0, before: 0, expired: 0 };
-  await salvageMessages(source, root, async (batch) => {
+  const { unreadable } = await salvageMessages(source, root, async (batch) => {
     const pending = await unpublished(batch);
     count.before += batch.length - pending.length;
     for (const { content } of pending) {
@@ -50,11 +51,19 @@ export async function republishSalvaged(
       count.bytes += content.payload.length;
     }
   });
+  const isWhole = unreadable === 0;
+  if (!isWhole)
+    console.log(
+      `${pluralText(unreadable, 'part is', 'parts are')} unreadable and will be skipped. To do without them, use lockstep salvage dismiss.`,
+    );
   if (count.before > 0)
     console.log(`${pluralText(count.before, 'message was', 'messages were')} already published again.`);
   if (count.expired > 0)
     console.log(`${pluralText(count.expired, 'message has', 'messages have')} expired and will be skipped.`);
-  if (count.messages === 0) return console.log('There is nothing left to publish.');
+  if (count.messages === 0) {
+    console.log('There is nothing left to publish.');
+    return isWhole;
+  }
   const where = below === null ? 'to their own topics' : `below ${below}`;
   await requireConfirmation(
     `This publishes ${pluralText(count.messages, 'message')} (${bytesText(count.bytes)}) ${where}. Subscribers may already have received some of them.`,
@@ -69,11 +78,12 @@ export async function republishSalvaged(
   });
   await sender.end();
   console.log(`${pluralText(sender.published, 'message was', 'messages were')} published again`);
-  if (sender.refused === 0) return;
+  if (sender.refused === 0) return isWhole;
   console.error(
     `${pluralText(sender.refused, 'message was', 'messages were')} refused because a queue is full. Once it has space, run the same command again to send them`,
   );
   process.exitCode = exitCode('refused');
+  return false;
 }
 
 const hasExpired = ({ expiresAt }: SalvagedMessage['content']): boolean =>

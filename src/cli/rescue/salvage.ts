@@ -5,22 +5,32 @@
 import type { Command } from 'commander';
 import { toMqtt } from '../../core/translation/index.ts';
 import {
+  markDecided,
   matchesTopicFilter,
   salvageMessages,
   type SalvagedMessage,
   type SalvageSummary,
 } from '../../rescue/index.ts';
+import type { Profile } from '../../profile/index.ts';
+import { nullIfUnavailable, printRefusal, sendToActive } from '../access/active-server.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { bytesText, dateText, pluralText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { republishSalvaged } from './salvage-send.ts';
 import { listSalvageItems, type SalvageItem } from './tails.ts';
-import { serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
+import { serverCommand, profileOf, type BodyOf, type TargetOptions } from '../target-options.ts';
 
 /** Number of topics or messages that are shown without `--all`. */
 const SHOWN_MAX = 100;
 const PAYLOAD_SHOWN_MAX = 60;
+const NUMBER = 'number or ID from `lockstep salvage list`';
+const EVIDENCE_TEXTS: Readonly<Record<SalvageSummary['evidence'], string>> = {
+  acknowledged: 'acknowledged',
+  possible: 'possibly acknowledged',
+  unrecorded: 'no acknowledgement recorded',
+  never: 'never acknowledged',
+};
 
 type StoreOptions = TargetOptions & Readonly<{ store?: string }>;
 type ShowOptions = StoreOptions & Readonly<{ topic?: string; all: boolean }>;
@@ -47,13 +57,13 @@ export function addSalvageCommand(program: Command): void {
           return Promise.resolve();
         });
         console.log(
-          `${n + 1}  ${pluralText(messages, 'message')}  ${summaryText(item, summary)}\n   ${item.path}`,
+          `${n + 1}  ${pluralText(messages, 'message')}  ${summaryText(item, summary)}; ID ${item.id}\n   ${item.path}`,
         );
       }
     },
   );
   command('show', 'show the topics of messages that were set aside, or the messages themselves')
-    .argument('<number>', 'number from `lockstep salvage list`')
+    .argument('<number>', NUMBER)
     .option('--topic <filter>', 'show the messages of these topics, one per line')
     .option('--all', `show more than ${SHOWN_MAX} lines`, false)
     .action(async (server: ServerName, number: string, options: ShowOptions) => {
@@ -71,18 +81,45 @@ export function addSalvageCommand(program: Command): void {
         console.log(`${all.length - shown.length} more lines: add --all, or select topics with --topic`);
     });
   command('send', 'publish messages that were set aside, each only once')
-    .argument('<number>', 'number from `lockstep salvage list`')
+    .argument('<number>', NUMBER)
     .option('--to <topic>', 'publish below this topic; default: the topic of each message')
     .option('--yes', 'publish without asking', false)
     .action(async (server: ServerName, number: string, options: SendOptions) => {
       const { root, items } = await salvageItemsOf(server, options);
-      await republishSalvaged(await profileOf(server, options, 'look'), {
-        source: itemByNumber(items, number),
-        root,
-        below: options.to ?? null,
-        isConfirmed: options.yes,
-      });
+      const source = itemByNumber(items, number);
+      const profile = await profileOf(server, options, 'look');
+      const request = { source, root, below: options.to ?? null, isConfirmed: options.yes };
+      if ((await republishSalvaged(profile, request)) && source.awaitsDecision)
+        await recordDecision(profile, { id: source.id, decision: 'sent' }, source);
     });
+  command('dismiss', 'stop reporting messages as missing, without publishing or deleting them')
+    .argument('<number>', NUMBER)
+    .action(async (server: ServerName, number: string, options: StoreOptions) => {
+      const { items } = await salvageItemsOf(server, options);
+      // An ID needs no files, because their machine may be lost.
+      const item = /^\d+$/.test(number) ? itemByNumber(items, number) : items.find(({ id }) => id === number);
+      if (item?.awaitsDecision === false) return console.log('These messages are not reported as missing.');
+      const profile = await profileOf(server, options, 'look');
+      if (await recordDecision(profile, { id: item?.id ?? number, decision: 'dismissed' }, item))
+        console.log('These messages are no longer reported as missing. Nothing was deleted.');
+    });
+}
+
+/** `item`: the messages, if this machine has them. Returns false after it has printed a refusal. */
+async function recordDecision(
+  profile: Profile,
+  body: BodyOf<'POST /salvage-decision'>,
+  item: SalvageItem | undefined,
+): Promise<boolean> {
+  const post = () => sendToActive(profile, (client) => client.post('/salvage-decision', body));
+  if (item === undefined) {
+    const result = await post();
+    if (result.kind !== 'done') printRefusal(result);
+    return result.kind === 'done';
+  }
+  // If no server is active, or one of an earlier release, the item's server passes on the note later.
+  if ((await nullIfUnavailable(post))?.kind !== 'done') await markDecided(item);
+  return true;
 }
 
 async function salvageItemsOf(
@@ -94,23 +131,17 @@ async function salvageItemsOf(
 }
 
 function itemByNumber(items: readonly SalvageItem[], number: string): SalvageItem {
-  const item = items[Number(number) - 1];
+  const item = items.find(({ id }) => id === number) ?? items[Number(number) - 1];
   if (item === undefined)
     throw new CliError('LS_CLI_KEPT', cliErrors.LS_CLI_KEPT(quoteClientId(number)), exitCode('refused'));
   return item;
 }
 
-function summaryText(
-  { kind, at }: SalvageItem,
-  { isAcknowledged, times, unreadable }: SalvageSummary,
-): string {
+function summaryText({ kind, at }: SalvageItem, { evidence, times, unreadable }: SalvageSummary): string {
   const what = { tail: 'end of a journal', store: 'whole store', journal: 'damaged journal' };
-  const acknowledged = isAcknowledged
-    ? 'acknowledged'
-    : 'never acknowledged, so their publishers sent them again';
   const when = times === null ? '' : `, from ${dateText(times.first)} to ${dateText(times.last)}`;
   const damage = unreadable === 0 ? '' : `; ${unreadable} parts are unreadable`;
-  return `${what[kind]}, ${acknowledged}${when}; set aside ${dateText(at.getTime())}${damage}`;
+  return `${what[kind]}, ${EVIDENCE_TEXTS[evidence]}${when}; set aside ${dateText(at.getTime())}${damage}`;
 }
 
 class TopicLines {

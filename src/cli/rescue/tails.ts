@@ -2,19 +2,14 @@
  * Lists what a server has set aside: tails of its journal that the pair continued without, damaged journals, and
  * stores that a full synchronisation replaced. Source: PROTOCOL.md §2 Tail.
  */
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { bytesText, type ServerName } from '../../base/index.ts';
+import { findSetAside, type SetAsideItem } from '../../rescue/index.ts';
 import { serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
-export type SalvageItem = Readonly<{
-  kind: 'tail' | 'store' | 'journal';
-  path: string;
-  bytes: number;
-  at: Date;
-  why: string;
-}>;
+export type SalvageItem = SetAsideItem & Readonly<{ bytes: number; at: Date }>;
 
 export function addTailsCommand(program: Command): void {
   const description = 'list the journal ends and stores that a server has set aside, with their paths';
@@ -35,29 +30,12 @@ export function addTailsCommand(program: Command): void {
 /** Sorted by age, the oldest first. Empty if the directory does not exist. */
 export async function listSalvageItems(root: string): Promise<SalvageItem[]> {
   const items: SalvageItem[] = [];
-  for (const store of await directoriesIn(root)) {
-    const path = join(root, store);
-    if (/\.aside-\d+$/.test(store)) items.push(await salvageItemAt('store', path));
-    for (const inner of await directoriesIn(path)) {
-      if (/^journal\.damaged-\d+$/.test(inner)) items.push(await salvageItemAt('journal', join(path, inner)));
-      if (inner !== 'cut') continue;
-      for (const file of (await namesIn(join(path, inner))).filter((name) => name.endsWith('.seg')))
-        items.push(await salvageItemAt('tail', join(path, inner, file)));
-    }
+  for (const item of await findSetAside(root)) {
+    const { kind, path, why } = item;
+    const { mtime } = await stat(path);
+    items.push({ ...item, bytes: await bytesBelow(path), at: mtime, why: why || describeTail(kind, path) });
   }
   return items.sort((a, b) => a.at.getTime() - b.at.getTime());
-}
-
-async function salvageItemAt(kind: SalvageItem['kind'], path: string): Promise<SalvageItem> {
-  const { mtime } = await stat(path);
-  const why = kind === 'tail' ? '' : await readFile(join(path, 'reason.txt'), 'utf8').catch(() => '');
-  return {
-    kind,
-    path,
-    bytes: await bytesBelow(path),
-    at: mtime,
-    why: why.trim() || describeTail(kind, path),
-  };
 }
 
 /** Describes a tail by its file name, `<epoch>-<firstSeq>-<lastSeq>.seg`. */
@@ -76,8 +54,3 @@ async function bytesBelow(path: string): Promise<number> {
 }
 
 const namesIn = (path: string): Promise<string[]> => readdir(path).catch(() => []);
-
-const directoriesIn = async (path: string): Promise<string[]> =>
-  (await readdir(path, { withFileTypes: true }).catch(() => []))
-    .filter((entry) => entry.isDirectory())
-    .map((e) => e.name);

@@ -12,6 +12,7 @@ import {
   outageOf,
   pairVerdict,
   profileProblems,
+  salvageProblems,
   wrongSecretAdvice,
   verdict,
 } from '../../core/verdict/index.ts';
@@ -91,8 +92,9 @@ async function showStatus(server: ServerName, options: TargetOptions & StatusOpt
 
 function printStatus(pair: PairStatus, isJson: boolean): number {
   console.log(isJson ? jsonText(withVerdicts(pair)) : statusScreen(pair));
+  const both = [pair.primary, pair.secondary];
   if (!isJson)
-    for (const { text, todo } of profileProblems([pair.primary, pair.secondary]))
+    for (const { text, todo } of [...salvageProblems(both), ...profileProblems(both)])
       console.log(wrapLines(`${text} To fix that, ${todo}.`).join('\n'));
   if (pair.stranger !== undefined) console.error(wrongSecretAdvice(pair.stranger));
   return exitCode(exitReasonOf(pair));

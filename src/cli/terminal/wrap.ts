@@ -2,12 +2,15 @@
 import { withOwnInstanceHints } from '../../io/system/index.ts';
 
 export const WIDTH = 80;
+/** A word. A `salvage` command with an ID counts as one, because operators copy it. */
+const WORD = /lockstep (?:[^ ]+ ){3,5}m[0-9a-f]{7}\b[^ ]*|[^ ]+/g;
 
 /** Splits words that are longer than a line. Replaces control characters, which a reason may contain, by spaces. */
 export function wrapLines(text: string, width = WIDTH): string[] {
-  const words = withOwnInstanceHints(text)
-    .replaceAll(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
-    .split(' ');
+  const words =
+    withOwnInstanceHints(text)
+      .replaceAll(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
+      .match(WORD) ?? [];
   return fillLines(
     words.flatMap((word) => word.match(new RegExp(`.{1,${width}}`, 'gu')) ?? []),
     width,

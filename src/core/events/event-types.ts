@@ -253,7 +253,7 @@ export const eventTypes = {
     'This server got a command from an operator.',
     {
       order: choice(
-        'switchover, stop, restart, reload, force-active, replace (the machine of the other server), certificates (ca.key was copied), access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again), retained (retained messages were deleted), watch (a filter was watched), publish (a test message), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted), queue (one was created, changed, purged or deleted, or its dead letters were returned or deleted), browse (queued or retained messages were shown) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
+        'switchover, stop, restart, reload, force-active, replace (the machine of the other server), certificates (ca.key was copied), access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again or dismissed), retained (retained messages were deleted), watch (a filter was watched), publish (a test message), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted), queue (one was created, changed, purged or deleted, or its dead letters were returned or deleted), browse (queued or retained messages were shown) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
         'switchover',
         COMMANDS,
       ),
@@ -270,6 +270,22 @@ export const eventTypes = {
     },
     ({ order, why, by, outcome }) =>
       `got the command ${order}${by === '' ? '' : ` from ${by}`} (${why}); ${outcome}`,
+  ),
+  salvage: lasting(
+    'The pair is missing messages that were or may have been acknowledged, and a server has set them aside. It lasts until an operator has sent or dismissed them.',
+    {
+      present: choice('missing, or decided.', 'missing', ['missing', 'decided']),
+      messages: number('Number of missing messages.', 5),
+      why: text(
+        'What is missing; empty once it is decided.',
+        'The pair is missing 5 acknowledged messages. The secondary has a copy.',
+      ),
+      todo: text('The commands; empty once it is decided.', 'run lockstep salvage send secondary m3fa9c01'),
+    },
+    ({ present, why, todo }) =>
+      present === 'missing'
+        ? `reports: ${why} To fix that, ${todo}`
+        : 'reports that the missing messages were sent or dismissed',
   ),
   drill: momentary(
     'A drill has finished: `lockstep drill` has made the other server active and switched back, while it sent test messages.',

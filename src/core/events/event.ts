@@ -48,6 +48,7 @@ export function subjectOf({ type, fields }: EventPayload): string {
  * because clients come and go.
  */
 export const endsCondition = ({ type, fields }: EventPayload): boolean =>
+  (type === 'salvage' && fields.present === 'decided') ||
   (type === 'queue' && fields.present === 'read again') ||
   (type === 'named-queue' && fields.present === 'well' && fields.deadLetters === 0) ||
   (type === 'forward' && fields.present === 'runs' && fields.why === '');

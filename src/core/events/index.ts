@@ -3,6 +3,7 @@ export {
   parseEvent,
   eventLine,
   parseEvents,
+  parseJson,
   endsCondition,
   describeEvent,
   subjectOf,

@@ -16,3 +16,12 @@ export { keyValuesIn, putKeyValue } from './chunk.ts';
 export { endOf, epochAt, epochsThrough, sharedEpochs } from './epoch-table.ts';
 export { positionAfter, journalStart, type JournalPosition } from './position.ts';
 export { commonPoint, type JoinerJournal, type ServingJournal } from './tail.ts';
+export {
+  awaitsDecision,
+  DECIDED_LINE,
+  mayBeLoss,
+  parseTailNote,
+  tailNoteLine,
+  type TailEvidence,
+  type TailNote,
+} from './tail-note.ts';

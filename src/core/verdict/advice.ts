@@ -15,6 +15,7 @@ import {
   type QueueFacts,
   type QueueReport,
 } from './queue-report.ts';
+import { salvageProblems, type SalvageReport } from './salvage-report.ts';
 
 /** A monitor warns of a forward that has been stuck for this long. */
 const STUCK_MS = 5 * 60_000;
@@ -34,6 +35,7 @@ type Status = Readonly<{
   amqpWaits?: string | undefined;
   clients?: number | undefined;
   lastTakeover?: Readonly<{ at: number; clientsBefore: number | null }> | undefined;
+  salvage?: Listed<SalvageReport>;
   forwards?: Listed<ForwardReport>;
   queues?: Listed<QueueReport>;
   dropAccounts?: Listed<DropAccount>;
@@ -72,12 +74,14 @@ export function adviceFor(input: AdviceInput): Advice {
   const all = [primary, secondary]
     .flatMap((status) => (status === null ? [] : problemsOf(status, now)))
     .sort((a, b) => Number(b.isWarning === true) - Number(a.isWarning === true));
-  const isWarning = all[0]?.isWarning === true;
+  const missing = salvageProblems([primary, secondary]);
+  const isWarning = all[0]?.isWarning === true || missing.length > 0;
   const more = all.length - PROBLEMS_MAX;
   const lostContacts = [primary, secondary].flatMap((status) => lostContactTexts(status, input.verdict.word));
   return {
     problems: [
       ...lostContacts,
+      ...missing.map(({ text }) => text),
       ...all.slice(0, PROBLEMS_MAX).map(({ text }) => text),
       ...(more > 0 ? [`And ${more} more.`] : []),
       ...profileProblems([primary, secondary]).map(({ text }) => text),
@@ -113,12 +117,15 @@ function todoOf(
 ): string {
   if (stranger !== undefined) return wrongSecretAdvice(stranger);
   const lists = [...new Set(problems.map(({ command }) => `lockstep ${command}`))].join(' and ');
+  const [salvage] = salvageProblems([primary, secondary]);
   if (verdict.word !== 'PROTECTED') {
     const missing = [primary, secondary].map((status) => missingClientsAdvice(status, now)).join('');
     const todo =
       isWarning || missing !== '' ? missing + verdict.todo.replace('This is not urgent. ', '') : verdict.todo;
-    return lists === '' ? todo : `${todo} Also check ${lists}.`;
+    const all = salvage === undefined ? todo : `${todo} Then ${salvage.todo}.`;
+    return lists === '' ? all : `${all} Also check ${lists}.`;
   }
+  if (salvage !== undefined) return `${salvage.todo}.`;
   if (forced !== undefined)
     return `check what the pair has been missing since the ${forced} was forced to be active: run lockstep salvage list on the machine of the ${otherServer(forced)}.`;
   const [profile] = profileProblems([primary, secondary]);

@@ -32,3 +32,4 @@ export {
 } from './queue-report.ts';
 export type { ReportedStatus } from './reported-status.ts';
 export { costOfStop, dependsOn, riskText, verdict, type Risk, type ServerVerdict } from './verdict.ts';
+export { salvageProblems, type SalvageReport } from './salvage-report.ts';

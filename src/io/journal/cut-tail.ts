@@ -1,6 +1,6 @@
 /**
  * Keeps a cut tail, the entries that rule Tail cuts off, in a file that operators can list. The file is a segment of
- * its own, readable like any other. Its entries were never acknowledged.
+ * its own, readable like any other. Its note is in a second file, whose name ends in `.seg.txt`.
  * Source: PROTOCOL.md §2 Tail; REASONS.md C6.
  */
 import { access, link, open, readdir, rename, rm } from 'node:fs/promises';
@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { makePrivateDirectory } from '../system/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import type { JournalPosition } from '../../core/replication/index.ts';
-import { fsyncDirectory, writeAll } from './fsync.ts';
+import { fsyncDirectory, writeAll, writeFileDurably } from './fsync.ts';
 import { encodeSegmentHeader, newTerminator } from './segment-header.ts';
 
 /**
@@ -18,7 +18,7 @@ import { encodeSegmentHeader, newTerminator } from './segment-header.ts';
 export async function saveCutTail(
   directory: string,
   start: JournalPosition,
-  tail: Readonly<{ epoch: number; lastSeq: Seq; parts: AsyncIterable<Buffer> }>,
+  tail: Readonly<{ epoch: number; lastSeq: Seq; parts: AsyncIterable<Buffer>; note?: string | undefined }>,
 ): Promise<string> {
   await makePrivateDirectory(directory);
   await fsyncDirectory(dirname(directory));
@@ -37,6 +37,7 @@ export async function saveCutTail(
   } finally {
     await handle.close();
   }
+  if (tail.note !== undefined) await writeFileDurably(`${path}.txt`, `${tail.note}\n`);
   await rename(`${path}.new`, path);
   await fsyncDirectory(directory);
   return path;

@@ -136,7 +136,7 @@ export class FileJournal implements Journal {
     });
   }
 
-  cut(after: Seq): Promise<CutTail | null> {
+  cut(after: Seq, note?: string): Promise<CutTail | null> {
     return this.#serialised('cutting', async () => {
       const { last } = this.#position;
       if (after >= last.seq) return null;
@@ -147,6 +147,7 @@ export class FileJournal implements Journal {
         epoch: epochAt(this.#position.epochs, firstSeq),
         lastSeq: last.seq,
         parts: this.#bytesFrom(firstSeq),
+        note,
       });
       await this.#cutFiles(after);
       this.#position = start;

@@ -12,7 +12,7 @@ import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert, CodedError, type Log, type Random } from '../../base/index.ts';
 import { storeId, type PairId } from '../../core/pair/index.ts';
-import { journalStart } from '../../core/replication/index.ts';
+import { awaitsDecision, journalStart } from '../../core/replication/index.ts';
 import type { StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
 import {
   linkCutTails,
@@ -212,7 +212,17 @@ class FileStoreRoot implements StoreRoot {
     const aside = `${id}.aside-${(kept[0]?.number ?? 0) + 1}`;
     await rename(this.#directory(id), this.#directory(aside));
     await fsyncDirectory(this.#path);
-    for (const { name } of kept.slice(ASIDE_MAX - 1)) await this.#remove(name);
+    for (const { name } of kept.slice(ASIDE_MAX - 1))
+      if (!(await this.#awaitsDecision(name))) await this.#remove(name);
+  }
+
+  /** True if the store or one of its tails may have acknowledged messages about which no operator has decided. */
+  async #awaitsDecision(name: string): Promise<boolean> {
+    const cut = cutDirectoryOf(this.#directory(name));
+    const notes = (await readdir(cut).catch(() => [])).filter((file) => file.endsWith('.txt'));
+    for (const file of [join(this.#directory(name), REASON), ...notes.map((note) => join(cut, note))])
+      if (awaitsDecision(await readFile(file, 'utf8').catch(() => ''))) return true;
+    return false;
   }
 
   async #remove(name: string): Promise<void> {

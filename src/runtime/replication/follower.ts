@@ -26,7 +26,7 @@ import { DiskTimeout } from './disk-timeout.ts';
 import type { PartialCopy } from './partial-copy.ts';
 import type { Replica } from './replica.ts';
 import { SyncProgressLogger } from './sync-progress.ts';
-import { setAsideMessage, analyseTruncation, truncationMessage } from './truncation-message.ts';
+import { CHECKSUMS_DIFFER, cutTail, reasonToKeep } from './set-aside.ts';
 
 export type FollowerDeps = Readonly<{
   replica: Replica;
@@ -222,14 +222,11 @@ export class Follower {
     if (common < replica.appliedSeq)
       return this.#requestFullSync('the follower has applied entries beyond the common point');
     if ((await replica.store.journal.chainAt(seq(common))) !== chain)
-      return this.#requestFullSync('the checksums at the common point differ');
+      return this.#requestFullSync(CHECKSUMS_DIFFER);
     await this.#deps.partial.discardSnapshot();
     await replica.applied();
     await replica.joinPair(this.#record.pairId);
-    const truncation = await analyseTruncation(replica, seq(common), this.#record);
-    const tail = await replica.cut(seq(common));
-    if (tail !== null)
-      log.write({ level: 'warn', code: 'LS_TAIL_CUT', text: truncationMessage(tail, truncation) });
+    await cutTail(this.#deps, seq(common), this.#record);
     this.#aligned();
     this.#progress = new SyncProgressLogger(
       { kind: 'delta', side: 'gets', entries: 0, bytes: 0 },
@@ -243,18 +240,7 @@ export class Follower {
   #requestFullSync(why: string): void {
     const { send } = this.#deps;
     this.#wantsFull = why;
-    this.#logDiverged(why);
     send({ type: 'fullWanted', session: this.#session, why });
-  }
-
-  #logDiverged(why: string): void {
-    const { log, replica } = this.#deps;
-    const aside = setAsideMessage(this.#record, replica.view().stamp.epoch);
-    log.write({
-      level: 'error',
-      code: 'LS_STORE_DIVERGED',
-      text: `this store has diverged from the active server's: ${why}. It will be set aside and replaced by a full synchronisation${aside}`,
-    });
   }
 
   async #full(frame: FrameOf<'full'>): Promise<void> {
@@ -271,24 +257,10 @@ export class Follower {
 
   async #beginInstall({ id, parted, origin }: FrameOf<'full'>): Promise<void> {
     const { replica, partial } = this.#deps;
-    if (parted !== null) this.#logDiverged(parted);
-    const keep = this.#wantsFull ?? parted ?? this.#divergence(origin.epochs);
+    const keep = await reasonToKeep(this.#deps, origin, this.#record, this.#wantsFull ?? parted);
     await partial.discardSnapshot();
     const store = await replica.beginInstall(origin, this.#record.pairId);
     partial.snapshot = { id, store, keep, taken: 0, bytes: 0 };
-  }
-
-  /**
-   * Returns a reason to set the store aside if it has entries outside the snapshot's history. A store that is only
-   * out of date is not kept.
-   */
-  #divergence(epochs: readonly { epoch: number; claimId: string }[]): string | null {
-    const { stamp, epochs: own } = this.#deps.replica.view();
-    if (stamp.seq === 0) return null;
-    const isShared = own.every((mine) =>
-      epochs.some((theirs) => theirs.epoch === mine.epoch && theirs.claimId === mine.claimId),
-    );
-    return isShared ? null : 'it contains an epoch that the active server does not know';
   }
 
   /** Installs the chunks received so far, which all belong to one snapshot. */

@@ -58,11 +58,8 @@ export class Replica {
   readonly #events: ReplicaEvents;
   readonly cache = new EntryCache(CACHE_BYTES);
   readonly broker: Broker;
-  /**
-   * The newest record that the store knew when this process started. It shows the role in which the server last
-   * ran.
-   */
-  readonly foundRecord: ArbitrationRecord | null;
+  /** The epochs that this process has claimed, so that it knows each of their commits. */
+  readonly ownEpochs = new Set<number>();
   #store: Store;
   #lastSeq: Seq;
   #appliedSeq: Seq;
@@ -82,7 +79,6 @@ export class Replica {
     this.#clock = clock;
     this.#store = store;
     this.broker = broker;
-    this.foundRecord = store.identity.recordSeen;
     this.#log = log;
     this.#events = events;
     this.#appliedSeq = store.state.appliedSeq;
@@ -300,9 +296,9 @@ export class Replica {
    * Cuts all entries after `common`, none of which may have been applied (rule Tail). The cut is durable when the
    * promise resolves.
    */
-  async cut(common: Seq): Promise<CutTail | null> {
+  async cut(common: Seq, note?: string): Promise<CutTail | null> {
     assert(common >= this.#appliedSeq, `a cut at ${common} below what is applied (${this.#appliedSeq})`);
-    const tail = await this.#orNever(this.#store.journal.cut(common));
+    const tail = await this.#orNever(this.#store.journal.cut(common, note));
     this.#durable = this.#store.journal.last;
     this.#lastSeq = this.#durable.seq;
     this.cache.clear();

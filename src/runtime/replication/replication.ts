@@ -269,6 +269,7 @@ export class Replication {
    */
   async openEpoch(settings: ClaimSettings): Promise<void> {
     assert(this.#claim === null, 'one claim at a time');
+    this.replica.ownEpochs.add(settings.epoch);
     this.#leader = new Leader(this.#leaderDeps, settings);
     await this.#leader.writer.begin();
   }

@@ -41,7 +41,7 @@ import {
   repositoriesEndpoint,
   repositoryCommandEndpoint,
 } from '../../features/repositories/server/repository-endpoints.ts';
-import { salvageEndpoint, salvageProgressEndpoint } from './salvage.ts';
+import { salvageDecisionEndpoint, salvageEndpoint, salvageProgressEndpoint } from './salvage.ts';
 import {
   serviceCommandEndpoint,
   servicesEndpoint,
@@ -102,6 +102,7 @@ export const endpoints = {
   'POST /forward-queue': forwardQueueEndpoint,
   'POST /repositories': repositoryCommandEndpoint,
   'POST /salvage': salvageEndpoint,
+  'POST /salvage-decision': salvageDecisionEndpoint,
   'POST /backup': backupEndpoint,
   'POST /operators': operatorChangeEndpoint,
   'POST /profile': profileChangeEndpoint,

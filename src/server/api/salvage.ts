@@ -13,7 +13,7 @@ import { dropAccountOf } from '../../runtime/queues/index.ts';
 import { withCommitTimeout } from '../commit-timeout.ts';
 import { salvageErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
-import { endpoint, recordCommand, refusedResult } from './admin-endpoint.ts';
+import { doneResult, endpoint, recordCommand, refusedResult } from './admin-endpoint.ts';
 
 /** Maximum number of refused messages in the stored progress, which must stay short. */
 const MISSED_MAX = 2_000;
@@ -94,6 +94,24 @@ export const salvageEndpoint = endpoint({
         reportCompletion(server, body.claimId, principal.name);
       return done;
     }),
+});
+
+export const salvageDecisionEndpoint = endpoint({
+  role: 'decide',
+  meaning: 'Ends the report of missing messages in the status. The messages stay where they were set aside.',
+  requestSchema: z.strictObject({
+    id: z.string().min(1).max(100).describe('From `salvage` in the status.'),
+    decision: z.enum(['sent', 'dismissed']),
+  }),
+  responseSchema: resultSchema({}),
+  needsActive: () => true,
+  event: ({ id, decision }) => ({ order: 'salvage', why: `${id} was ${decision}` }),
+  handle: async ({ salvage }, { id }) => {
+    const refusal = await salvage.decide(id);
+    return refusal === 'unknown'
+      ? refusedResult('LS_SALVAGE_UNKNOWN', salvageErrors.LS_SALVAGE_UNKNOWN(JSON.stringify(id)))
+      : (refusal ?? doneResult({}));
+  },
 });
 
 async function published(

@@ -12,6 +12,7 @@ import { unresponsivePaths } from '../../io/side-process/index.ts';
 import { version } from '../../profile/index.ts';
 import { listenerAddressesOf } from '../clients/listener-addresses.ts';
 import type { ServerContext } from '../context.ts';
+import { salvageReportSchema } from '../monitoring/salvage-monitor.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { declaredQueueSchema, queueReportsOf } from './declared-queues.ts';
 import { dropAccountSchema, dropAccountsOf } from './queue-facts.ts';
@@ -134,6 +135,11 @@ export const statusEndpoint = endpoint({
       .describe(
         'The drops of all temporary queues, the messages that have ended with their durable subscription, and those that were too much work for the selectors of subscriptions that are not durable.',
       ),
+    salvage: listOf(salvageReportSchema)
+      .optional()
+      .describe(
+        'Messages that were set aside although they were or may have been acknowledged, until an operator sends or dismisses them.',
+      ),
     amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z
       .object({
@@ -168,6 +174,7 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
   const notResponding = unresponsivePaths();
   const { clients, queuedMessages } = connections.stats();
   const { disk } = replication;
+  const salvage = server.salvage.pending();
   const report = server.settings.report();
   return {
     ...status.current(),
@@ -188,6 +195,7 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
     ...(queues.length === 0 ? {} : { queues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
+    ...(salvage.length === 0 ? {} : { salvage }),
     ...(report === null ? {} : { profile: report }),
     ...(pairTime === null ? {} : { pairTime }),
     ...(services.statuses.length === 0 ? {} : { services: services.statuses }),

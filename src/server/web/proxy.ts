@@ -22,6 +22,7 @@ const BLOCKED_ROUTES = [
   'POST /ca-key',
   'POST /backup',
   'POST /salvage',
+  'POST /salvage-decision',
   'POST /drill',
   'POST /registry',
   // This could change a value in only one profile although it must match in both.

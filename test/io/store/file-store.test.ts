@@ -200,7 +200,7 @@ test('a swap that was interrupted right after its one step still sets the former
   expect(await readFile(`${former}.aside-1/reason.txt`, 'utf8')).toBe('another history\n');
 });
 
-test('three stores are kept aside, the newest ones', async () => {
+test('three stores are kept aside, the newest ones, and any about which an operator must still decide', async () => {
   const path = await freshDirectory();
   const root = rootAt(path);
   let store = await root.open();
@@ -209,15 +209,19 @@ test('three stores are kept aside, the newest ones', async () => {
     const next = await root.begin(new SampleEntries().position, PAIR);
     await next.saveIdentity({ ...next.identity, isComplete: true });
     ids.push(store.identity.storeId);
-    await root.swap(store, next, `reason ${i}`);
+    await root.swap(
+      store,
+      next,
+      `reason\nevidence=acknowledged after=1 committed=2${i === 1 ? '' : '\ndecided'}`,
+    );
     store = next;
   }
   await store.close();
   const aside = (await readdir(path)).filter((name) => name.includes('aside'));
   expect(aside.sort()).toEqual(
     ids
-      .slice(2)
-      .map((id, i) => `${id}.aside-${i + 3}`)
+      .map((id, i) => `${id}.aside-${i + 1}`)
+      .toSpliced(1, 1)
       .sort(),
   );
 });

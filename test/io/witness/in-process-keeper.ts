@@ -39,6 +39,7 @@ export class InProcessKeeper implements Arbiter {
 
   committed(stamp: Stamp): void {
     this.#committed = stamp;
+    this.#keeper?.onMessage({ type: 'committed', stamp });
   }
 
   async close(end?: JournalEnd): Promise<void> {

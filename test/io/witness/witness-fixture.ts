@@ -76,11 +76,12 @@ export class WitnessFixture {
   async keeper(
     server: ServerName,
     forMs = scaledTimeout(10_000),
+    beatMs = 40,
   ): Promise<{ keeper: InProcessKeeper; cable: StallingRelay }> {
     const storeDirectory = join(this.home, `store-${this.#keepers.length}`);
     const cable = await StallingRelay.to(this.port);
     await mkdir(storeDirectory);
-    const lock = { kind: 'witness', ...this.access, port: cable.port, forMs, beatMs: 40 } as const;
+    const lock = { kind: 'witness', ...this.access, port: cable.port, forMs, beatMs } as const;
     const keeper = new InProcessKeeper({
       server,
       lock,

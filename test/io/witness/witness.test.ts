@@ -338,6 +338,13 @@ test('a damaged or missing copy is reported and written again, and damage to bot
   expect(await readFile(`${fixture.copyFile(2)}.damaged`, 'utf8')).toContain('not a copy of anything');
 });
 
+test('the mark follows commits without waiting for a heartbeat', async () => {
+  const { keeper } = await (await setUp()).keeper('primary', 60_000, 50_000);
+  await held(keeper);
+  for (const number of [8, 9]) keeper.committed({ epoch: epoch(4), seq: seq(number) });
+  await expect.poll(() => keeper.read()).toMatchObject({ reading: { mark: { stamp: { seq: 9 } } } });
+});
+
 test('a reset connection and a restarted witness cost no lock, and the mark outlasts the restart', async () => {
   const fixture = await setUp();
   const { keeper, cable } = await fixture.keeper('primary');

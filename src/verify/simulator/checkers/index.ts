@@ -27,6 +27,7 @@ import { queueDrains } from './queue-drains.ts';
 import { queueKeepsAll } from './queue-keeps-all.ts';
 import { queueOneReader } from './queue-one-reader.ts';
 import { retainedLast } from './retained-last.ts';
+import { truthfulTails } from './truthful-tails.ts';
 import { willsPublished } from './wills-published.ts';
 
 export { type Checker } from './checker.ts';
@@ -44,6 +45,7 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   onlyCommittedApplied(),
   onlyNamedServe(view),
   noDivergence(),
+  truthfulTails(),
   retainedLast(view),
   willsPublished(view),
   leavesAtOnce(view),

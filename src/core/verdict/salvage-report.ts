@@ -1,0 +1,39 @@
+/** Defines what a server reports about missing messages that were or may have been acknowledged, and the words for it. */
+import { countText, countWithNoun, type ServerName } from '../../base/index.ts';
+
+export type SalvageReport = Readonly<{
+  id: string;
+  /** The server that has set the messages aside. */
+  server: ServerName;
+  messages: number;
+  /** How many of them are known to have been acknowledged. */
+  acknowledged: number;
+  /** False if there may be more messages than were counted. */
+  isExact: boolean;
+}>;
+
+/** `todo`: follows "Do now". */
+export type SalvageProblem = Readonly<{ text: string; todo: string }>;
+
+export function salvageProblems(
+  statuses: readonly (Readonly<{ salvage?: readonly SalvageReport[] | undefined }> | null)[],
+): SalvageProblem[] {
+  const reports = new Map(statuses.flatMap((one) => one?.salvage ?? []).map((one) => [one.id, one]));
+  return [...reports.values()].map((report) => {
+    const { id, server } = report;
+    return {
+      text: `The pair is missing ${messagesText(report)}. The ${server} has a copy.`,
+      todo: `run lockstep salvage send ${server} ${id} on the machine of the ${server} to publish the missing messages, or lockstep salvage dismiss ${server} ${id} to do without them`,
+    };
+  });
+}
+
+function messagesText({ messages, acknowledged, isExact }: SalvageReport): string {
+  if (messages === 0) return 'an unknown number of messages that may have been acknowledged';
+  const least = isExact ? '' : 'at least ';
+  if (acknowledged === messages) return least + countWithNoun(messages, 'acknowledged message');
+  const all = least + countWithNoun(messages, 'message');
+  return acknowledged === 0
+    ? `${all} that may have been acknowledged`
+    : `${all}, of which at least ${countText(acknowledged)} ${acknowledged === 1 ? 'was' : 'were'} acknowledged`;
+}
