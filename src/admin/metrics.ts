@@ -268,6 +268,40 @@ export const METRICS: readonly Metric[] = [
   gauge('sync_progress_ratio', 'Progress of the synchronisation, from 0 to 1.', ({ status }) =>
     status.sync === null ? null : status.sync.percent / 100,
   ),
+  gauge('sync_rate_bytes_per_second', 'Rate of the synchronisation.', ({ status: { sync } }) =>
+    sync === null ? null : Math.round(sync.megabytesPerSecond * 1e6),
+  ),
+  gauge(
+    'sync_remaining_seconds',
+    'Estimated time until the standby has caught up, or until its pause ends.',
+    ({ status }) => status.sync?.secondsLeft ?? null,
+  ),
+  gauge(
+    'sync_outlook',
+    '1 for the `outlook` of the synchronisation: catchingUp, tooSlow, stalled or paused.',
+    ({ status: { sync } }) =>
+      sync?.outlook === undefined
+        ? null
+        : ['catchingUp', 'tooSlow', 'stalled', 'paused'].map((outlook) => [
+            { outlook },
+            Number(sync.outlook === outlook),
+          ]),
+  ),
+  gauge(
+    'replication_throttling',
+    '1: the line to the standby slows down the producers.',
+    ({ status: { replication } }) => (replication === undefined ? null : Number(replication.isThrottling)),
+  ),
+  gauge(
+    'replication_rate_bytes_per_second',
+    'Rate at which the standby receives data.',
+    ({ status }) => status.replication?.bytesPerSecond ?? null,
+  ),
+  gauge(
+    'replication_delay_seconds',
+    'Time for which the oldest journal entry has been waiting for its commit.',
+    ({ status: { replication } }) => (replication === undefined ? null : replication.ackDelayMs / 1000),
+  ),
   gauge('connections', 'Connected clients, of all protocols.', ({ status }) => status.clients),
   gauge('amqp_connections', 'Connected AMQP clients.', ({ counts }) => counts.amqpClients),
   gauge(

@@ -32,6 +32,8 @@ export type ServerStatus = ReportedStatus &
     host?: string;
     /** True if the server is restarted automatically after a crash. Absent in older releases. */
     isStartedAgain?: boolean;
+    /** Why a stop of this server would end the service. Absent if it would not, and in older releases. */
+    costOfStop?: string;
     store: Readonly<{ path: string; storeId: string }>;
     /** The disk of the store, in bytes. Absent if the system does not report it, and in older releases. */
     disk?: Readonly<{ free: number; size: number }>;

@@ -17,9 +17,11 @@ import type {
 export type ReadOutcome = Readonly<
   /**
    * `unwritable`: why this server could not write to the share, as far as that can be found out without
-   * writing; absent if it could.
+   * writing; absent if it could. `reliefObstacle`: the same for locking the relief file of `follows`. `isSlow`: the
+   * probes of this hold take too long for rule Write.
    */
-  { kind: 'read'; reading: ShareReading; unwritable?: string } | { kind: 'unreachable'; why: string }
+  | { kind: 'read'; reading: ShareReading; unwritable?: string; reliefObstacle?: string; isSlow?: boolean }
+  | { kind: 'unreachable'; why: string }
 >;
 
 export type LockOutcome = Readonly<

@@ -35,7 +35,7 @@ test('it serves if no client came in between; else it stays down, and status say
   await back.line(/does not serve/);
   const { output } = await pair.run('status', passive, ['--short']);
   expect(output.replaceAll(/\s+/g, ' ')).toContain(
-    `Start the ${active}, because it has messages that the ${passive} is missing`,
+    `Start the ${active} if it is stopped, because it has messages that the ${passive} is missing`,
   );
   expect(await pair.state(passive)).toBe('WAITING');
   pair.start(active);

@@ -13,6 +13,7 @@ import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
+import { statusOf } from '../remaining-server.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import {
   clientsOf,
@@ -70,6 +71,7 @@ export async function restartServer(
   const { LOCKSTEP_SERVER: here = server } = process.env;
   const isHere = before?.host === hostname() && here === server;
   if (isHere && !options.anyway) await refuseInvalidProfile(before, options);
+  if (cost !== null) console.log(cost);
   const startedAt = performance.now();
   const { pid } = await own.post(
     '/restart',
@@ -80,7 +82,13 @@ export async function restartServer(
   const isInTime = (): boolean => performance.now() - startedAt < options.for;
 
   const now = await waitForRestart(next, pid, isInTime);
-  if (now === null) throw restartTimeoutError(server, options.for);
+  if (now === null) {
+    const remaining = await statusOf(peer);
+    console.log(
+      `${otherServer(server)} is ${remaining === null ? 'not responding' : isServing(remaining) ? 'active' : 'not active'}`,
+    );
+    throw restartTimeoutError(server, options.for);
+  }
   console.log(`${server} is running again after ${took()}: ${versionText(before, now)}, process ${now.pid}`);
 
   const pair = await waitUntilProtected(server, next, peer, isInTime);
@@ -89,7 +97,7 @@ export async function restartServer(
   console.log(
     isProtected
       ? `The pair is protected after ${took()}; ${serving?.server ?? 'no server'} is active`
-      : `The pair is still not protected after ${took()}. Run lockstep status to see why`,
+      : `The pair is still not protected after ${took()}; ${serving?.server ?? 'no responding server'} is active. Run lockstep status to see why`,
   );
   return exitCode(exitReasonOf(pair));
 }

@@ -4,7 +4,7 @@
  */
 import type { Command } from 'commander';
 import { otherServer, type ServerName } from '../../base/index.ts';
-import { forceLoss, verdict } from '../../core/verdict/index.ts';
+import { forceLoss, hasForeignRecord, obstacleOf, verdict } from '../../core/verdict/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { forcePrompt, forceScreen, lastInSyncAt } from './force-screen.ts';
@@ -39,6 +39,10 @@ export function addForceActiveCommand(program: Command): void {
         throw new CliError('LS_CLI_FORCE', cliErrors.LS_CLI_FORCE(server, other), exitCode('silent'));
       console.log(`The ${server} is ${verdict(mine, pair[other]).text}.`);
       console.log(`The ${other} is ${verdict(pair[other], mine).text}.\n`);
+      if (hasForeignRecord(mine))
+        console.log(
+          `Warning: this would overwrite the record of another pair, and stop that pair. ${obstacleOf(mine).todo}\n`,
+        );
       const { events } = await readMergedEvents(profile, options);
       console.log(forceScreen(forceLoss(mine, pair[other]), lastInSyncAt(events, server)));
       const phrase = `${other} is off`;

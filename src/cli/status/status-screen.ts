@@ -9,7 +9,14 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
-import { dropAccountText, forwardText, queueText, verdict } from '../../core/verdict/index.ts';
+import {
+  dropAccountText,
+  forwardText,
+  queueText,
+  syncText,
+  throttlingText,
+  verdict,
+} from '../../core/verdict/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { wrapLines } from '../terminal/wrap.ts';
 
@@ -67,6 +74,7 @@ const OPTIONAL_ROWS: readonly Row[] = [
     'gateway',
     (s) => (s.lock.kind === 'witness' && s.gateway.lastAnswered === false ? gatewayCheckText(s) : ''),
   ],
+  ['producers', (s) => throttlingText(s.replication) ?? ''],
   ['cable', (s) => optionalCheckText(s, 'cable')],
   ['networks', (s) => optionalCheckText(s, 'networks')],
   ['clients at', (s) => optionalCheckText(s, 'clients')],
@@ -154,9 +162,6 @@ function servicesText(services: NonNullable<ServerStatus['services']>): string {
     );
   return [...others, ...(waiting > 0 ? [`standby for ${waiting}`] : [])].join('; ');
 }
-
-const syncText = (sync: NonNullable<ServerStatus['sync']>): string =>
-  `${Math.floor(sync.percent)} %, ${bytesText(sync.megabytesPerSecond * 1e6)}/s, ${pluralText(sync.entriesToGo, 'entry', 'entries')} left`;
 
 function shareText({ share, looks = [] }: ServerStatus): string {
   const check = looks.find(({ need }) => need === 'share');

@@ -73,7 +73,7 @@ async function showStatus(server: ServerName, options: TargetOptions & StatusOpt
   if (remote !== null) {
     const poll = async (): Promise<{ text: string; code: number }> => {
       const pair = await pairStatus(server, remote.own, remote.peer);
-      return { text: statusScreen(pair), code: exitCode(exitReasonOf(pair)) };
+      return { text: statusScreen(pair), code: statusExitCode(pair) };
     };
     return options.watch
       ? watchScreen(poll)
@@ -97,7 +97,7 @@ function printStatus(pair: PairStatus, isJson: boolean): number {
     for (const { text, todo } of [...salvageProblems(both), ...profileProblems(both)])
       console.log(wrapLines(`${text} To fix that, ${todo}.`).join('\n'));
   if (pair.stranger !== undefined) console.error(wrongSecretAdvice(pair.stranger));
-  return exitCode(exitReasonOf(pair));
+  return statusExitCode(pair);
 }
 
 async function short(profile: Profile, options: TargetOptions): Promise<{ text: string; code: number }> {
@@ -112,7 +112,7 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
     const witness = length === 0 ? await (await import('../witness/summary.ts')).witnessSummary() : null;
     if (witness !== null) return witness;
     if (!installPaths.isCheckout)
-      return { text: length === 0 ? UNSET : NO_FIRST, code: exitCode(exitReasonOf(pair)) };
+      return { text: length === 0 ? UNSET : NO_FIRST, code: statusExitCode(pair) };
   }
   const isHere = process.env['LOCKSTEP_SERVER'] === server;
   const text = summaryScreen({
@@ -133,7 +133,7 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
   });
   const others =
     length > 1 ? `\nThis machine has ${length} pairs. To see all of them, run lockstep pairs.` : '';
-  return { text: `${withOwnInstanceHints(text)}${others}`, code: exitCode(exitReasonOf(pair)) };
+  return { text: `${withOwnInstanceHints(text)}${others}`, code: statusExitCode(pair) };
 }
 
 /** Returns the server whose store on this machine was restored, and has not been active since. */
@@ -273,4 +273,15 @@ export function exitReasonOf({ primary, secondary, stranger }: PairStatus): Exit
   if (kinds.includes('protected') && kinds.includes('standby')) return 'alone';
   if (kinds.includes('protected')) return 'done';
   return stranger === undefined ? 'down' : 'silent';
+}
+
+/** An active server that is trying to get its lock back is AT RISK with exit code 0 (docs/operate/status.md). */
+function statusExitCode(pair: PairStatus): number {
+  const reason = exitReasonOf(pair);
+  const active = [pair.primary, pair.secondary].find((one) => one?.state === 'ACTIVE') ?? null;
+  if (reason !== 'alone' || active === null) return exitCode(reason);
+  const [risk, second] = verdict(active, pair[otherServer(active.server)]).risks;
+  return exitCode(
+    risk?.need === 'lock' && risk.server === active.server && second === undefined ? 'done' : reason,
+  );
 }

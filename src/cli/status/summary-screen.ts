@@ -5,7 +5,7 @@
 import type { ServerStatus } from '../../admin/index.ts';
 import { countWithNoun, otherServer, pluralText, timeOfDay, type ServerName } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
-import { adviceFor, obstacleOf, pairVerdict, restoreAdvice } from '../../core/verdict/index.ts';
+import { adviceFor, obstacleOf, pairVerdict, restoreAdvice, syncText } from '../../core/verdict/index.ts';
 import { describeEvent, withoutRepeatedVerdicts, type PairEvent } from '../../core/events/index.ts';
 import type { PairStatus } from './status-screen.ts';
 import { queuesText } from '../queues/queue.ts';
@@ -122,9 +122,9 @@ function serverCells(
     case 'PASSIVE':
       return ['standby', own.isNamed ? 'in sync' : obstacleOf(own).why];
     case 'PASSIVE_SYNC':
-      return ['catching up', own.sync === null ? '' : `${Math.floor(own.sync.percent)} % done`];
+      return ['catching up', own.sync === null ? '' : syncText(own.sync)];
     default:
-      return ['waiting', obstacleOf(own).why];
+      return ['waiting', obstacleOf(own, other).why];
   }
 }
 
@@ -138,8 +138,11 @@ function shareCells(both: readonly (ServerStatus | null)[]): readonly [does: str
   const holder = responding.find(({ lock }) => lock.isHeld);
   const relief =
     typeof holder?.lock.reliefFile === 'string' ? ' (relief file: the old lock is not free yet)' : '';
-  const lock =
-    holder === undefined ? 'no responding server holds the lock' : `lock held by ${holder.server}${relief}`;
+  const refused = responding
+    .flatMap(({ looks = [] }) => looks)
+    .find(({ need, isMet }) => need === 'lock' && isMet === false);
+  const none = refused === undefined ? 'no responding server holds the lock' : `lock: ${refused.value}`;
+  const lock = holder === undefined ? none : `lock held by ${holder.server}${relief}`;
   if (unreachable.length === 0) return ['available', lock];
   const [value, ...others] = unreachable.map(({ share, looks = [] }) =>
     share.isReachable ? looks.find(({ need }) => need === 'share')?.value : undefined,

@@ -211,6 +211,8 @@ export function gatewayFinding(
 const CHECKS: Readonly<Record<HealthCheck['need'], DoctorCheck>> = {
   gateway: 'gateway',
   share: 'share',
+  lock: 'share',
+  acknowledgements: 'clients',
   ports: 'ports',
   cable: 'clients',
   networks: 'clients',
@@ -233,6 +235,8 @@ export const healthCheckFindings = (checks: readonly HealthCheck[]): Finding[] =
 const NAMES: Readonly<Record<HealthCheck['need'], string>> = {
   gateway: 'The gateway',
   share: 'The share',
+  lock: 'The lock',
+  acknowledgements: 'Acknowledgements',
   ports: 'The ports for clients',
   cable: 'The network interface for clients',
   networks: 'Each network interface for clients',

@@ -36,7 +36,7 @@ export function lockFinding(result: LockTestResult, directory: string): Finding 
       return warningFinding(
         'locks',
         `Can't test whether a lock excludes the other server: ${result.why}.`,
-        'Start both servers and run lockstep doctor again.',
+        'Fix that, and run lockstep doctor again while both servers are connected.',
       );
     case 'free': {
       const { ms } = result;

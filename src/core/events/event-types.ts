@@ -121,6 +121,8 @@ const NEED_TEXTS: Readonly<Record<string, string>> = {
   room: 'disk space',
   services: 'one of its services',
   descriptors: 'open files',
+  lock: 'access to the lock',
+  acknowledgements: 'timely acknowledgements',
 };
 
 const SERVICE_TEXTS: Readonly<Record<string, string>> = {
@@ -158,7 +160,7 @@ export const eventTypes = {
       why: text('The reason.', 'the secondary is not responding'),
       todo: text(
         'What to do now.',
-        'Start the secondary, or check its network. It then catches up automatically.',
+        'Start the secondary if it is stopped, or check its network. It then catches up automatically.',
       ),
     },
     ({ word, former, why }) => `${word}, previously ${former}${because(why)}`,
@@ -206,9 +208,21 @@ export const eventTypes = {
     'This server is missing something that it needs to be active alone, or has it again.',
     {
       need: choice(
-        'gateway, share (also for a witness), ports, cable (the link of the network interface for clients), networks (the link of each interface, if there are several), clients (clientNetwork.host responds), room (disk space), services (those with `whenFailed: switchover` can run) or descriptors (open files).',
+        'gateway, share (also for a witness), lock (no other process holds it or the relief file), acknowledgements (they have not stalled), ports, cable (the link of the network interface for clients), networks (the link of each interface, if there are several), clients (clientNetwork.host responds), room (disk space), services (those with `whenFailed: switchover` can run) or descriptors (open files).',
         'share',
-        ['gateway', 'share', 'ports', 'cable', 'networks', 'clients', 'room', 'services', 'descriptors'],
+        [
+          'gateway',
+          'share',
+          'lock',
+          'acknowledgements',
+          'ports',
+          'cable',
+          'networks',
+          'clients',
+          'room',
+          'services',
+          'descriptors',
+        ],
       ),
       met: choice('yes or no.', 'no', YES_NO),
       why: text('Why it is missing; empty if it is not.', 'the share is not responding'),

@@ -3,6 +3,7 @@
  * Each step waits for one answer. The caller determines where a server can still turn back, and to which
  * state. Source: PROTOCOL.md §2 Claim (Order).
  */
+import { otherServer } from '../../base/index.ts';
 import type { PairFact } from './facts.ts';
 import { isJoinable, type PairContext } from './context.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
@@ -116,9 +117,9 @@ export const locking = ({ later, mayNot }: Exits) =>
       ],
       lockRefused: exits(
         later,
-        does(({ relief }, fact) => ({
+        does(({ me, relief }, fact) => ({
           update: {
-            why: `the lock is held by ${as(fact, 'lockRefused').holder}`,
+            why: `the lock is held by ${as(fact, 'lockRefused').holder === otherServer(me) ? otherServer(me) : 'another process'}`,
             force: null,
             relief: reliefOnRefusal(relief),
           },

@@ -1,5 +1,5 @@
 /**
- * The health of a server: the needs that it must meet to be active, apart from its store and the record. A server
+ * The health of a server: the needs that it must meet to be active, apart from its store. A server
  * for which one is not met could not take over, or not stay active for long. Each server checks its own needs and
  * tells the other which are not met. Plain values only. Source: PROTOCOL.md §4.
  */
@@ -8,23 +8,34 @@ import type { PairOptions } from './options.ts';
 /** The pause between two health checks of the same need. */
 export const CHECK_INTERVAL_MS = 2_000;
 
+/** Acknowledgements may stall, and the lock may be out of reach, for this long before that counts. */
+export const TOLERATED_MS = 4_000;
+
+/** Returns the time for two attempts and a pause. A check that takes longer has failed. */
+export const checkTimeoutMs = (timing: PairOptions): number =>
+  3 * Math.max(timing.keeperTimeout, timing.gatewayTimeout);
+
 /**
  * Returns the time after which a false condition has changed the verdict of both servers: 10 s by default. A check
- * may just have passed, the next one is tried twice, and a heartbeat reports the result.
+ * may just have passed, the next one may hang, and a heartbeat reports the result.
  */
-export function verdictDelayMs(timing: PairOptions): number {
-  const checksMs = CHECK_INTERVAL_MS + 3 * Math.max(timing.keeperTimeout, timing.gatewayTimeout);
-  return Math.max(checksMs, timing.peerTimeout, 5_000) + 4 * timing.pingInterval;
-}
+export const verdictDelayMs = (timing: PairOptions): number =>
+  Math.max(checkTimeoutMs(timing), timing.peerTimeout, TOLERATED_MS) +
+  CHECK_INTERVAL_MS +
+  4 * timing.pingInterval;
 
 /**
  * `cable`: link of a network interface for clients. `networks`: link of each of them, if there are several.
  * `clients`: the address in the clients' network that must answer. `services`: the server can run the
- * services that the profile requires (`whenFailed`).
+ * services that the profile requires (`whenFailed`). `share`: it can be read and written, and its record lets this
+ * server continue. `lock`: no other process keeps this server from the lock or its relief file.
+ * `acknowledgements`: the active server commits its entries.
  */
 export type Need =
   | 'gateway'
   | 'share'
+  | 'lock'
+  | 'acknowledgements'
   | 'ports'
   | 'cable'
   | 'networks'
@@ -35,6 +46,9 @@ export type Need =
 
 /** Without these a server can't claim (rule Claim). */
 export const NEEDED_TO_CLAIM: readonly string[] = ['share', 'ports'];
+
+/** Without these a server can't continue when it loses the other one (rules Claim, Relief, Shrink). */
+export const NEEDED_ALONE: readonly string[] = ['gateway', 'lock', ...NEEDED_TO_CLAIM];
 
 /** The last health check of a need. */
 export type HealthCheck = Readonly<{

@@ -48,6 +48,9 @@ export { type PairContext } from './context.ts';
 export {
   CHECK_INTERVAL_MS,
   checkPassed,
+  checkTimeoutMs,
+  TOLERATED_MS,
+  NEEDED_ALONE,
   verdictDelayMs,
   NEEDED_TO_CLAIM,
   type UnmetNeed,
@@ -55,6 +58,8 @@ export {
   type Need,
   type CheckResult,
 } from './health.ts';
+export { isRecordForeign, isRecordLost, recordHealth, type Standing } from './record-health.ts';
+export { slowAccessesAfter, type SlowAccesses } from './slow-share.ts';
 export { isVirgin, NEW_PAIR_WAITS } from './none.ts';
 export {
   SHARE_BLOCK_BYTES,

@@ -15,22 +15,21 @@ export type LockLabels = Readonly<{
   pathName: string;
   /** What to check if the lock is lost. Follows "Check". */
   toCheck: string;
-  /** Remedies if it does not answer, has lost the record, or has a damaged one. */
+  /** Remedies if it does not answer, has lost the record, or has that of another pair. */
   ifSilent: string;
   ifEmpty: string;
-  ifDamaged: string;
+  ifForeign: string;
 }>;
-
-const MOUNT = 'check that the share is mounted and that this server may write there';
 
 const SHARE: LockLabels = {
   name: 'share',
   where: 'on the share',
   pathName: 'lock file',
   toCheck: 'the share and its file server',
-  ifSilent: MOUNT,
-  ifEmpty: MOUNT,
-  ifDamaged: MOUNT,
+  ifSilent: 'check that the share is mounted and that this server may write there',
+  ifEmpty: 'check that the same share is mounted on both servers',
+  ifForeign:
+    'check the mount and store.path, and give each pair its own lock.file. Only if the other pair does not use this one, delete the lock file and the files whose names begin like it',
 };
 
 export function lockLabels(location?: LockLocation): LockLabels {
@@ -42,8 +41,8 @@ export function lockLabels(location?: LockLocation): LockLabels {
     pathName: 'lock at',
     toCheck: `the witness on ${host} and the network to it`,
     ifSilent: `start lockstep-witness on ${host}, or fix the network to it`,
-    ifEmpty: `check that ${host} is the witness of both servers, and start both. They then write the record again. Only if one is permanently lost, run lockstep force-active on the other`,
-    ifDamaged: `on ${host}, run lockstep witness remove and lockstep witness add for this pair, and start both servers`,
+    ifEmpty: `check that ${host} is the witness of both servers`,
+    ifForeign: `check store.path, give each pair its own pair.name, and run lockstep witness add for it on ${host}. Only if the other pair no longer exists, run lockstep witness remove for it first`,
   };
 }
 

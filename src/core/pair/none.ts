@@ -32,6 +32,21 @@ export const isVirgin = (store: StoreView): boolean =>
 export const isOfAnotherPair = (store: StoreView, peer: StoreView): boolean =>
   store.pairId !== null && peer.pairId !== null && store.pairId !== peer.pairId;
 
+/**
+ * Returns true if the record is that of another pair. A new store that is alone can't tell, because it may replace a
+ * store of that pair.
+ */
+export function isForeignRecord(
+  record: ArbitrationRecord,
+  store: StoreView,
+  peer: StoreView | null,
+): boolean {
+  const named = Object.values(record.inSync);
+  const own = store.pairId ?? peer?.pairId ?? null;
+  if (own !== null) return own !== record.pairId;
+  return peer !== null && !named.includes(store.storeId) && !named.includes(peer.storeId);
+}
+
 /** The reason of every first start, until the other server has started too. */
 export const NEW_PAIR_WAITS = 'a new pair needs both servers, or one that is started with --new-pair';
 
@@ -164,8 +179,10 @@ const damageText = (blocks: readonly ServerName[]): string => {
   return `${what} on the share is damaged; an operator must check it and choose the active server with force-active`;
 };
 
-const newestOf = (a: ArbitrationRecord | null, b: ArbitrationRecord | null): ArbitrationRecord | null =>
-  a === null ? b : b === null || a.version >= b.version ? a : b;
+export const newestOf = (
+  a: ArbitrationRecord | null,
+  b: ArbitrationRecord | null,
+): ArbitrationRecord | null => (a === null ? b : b === null || a.version >= b.version ? a : b);
 
 /** Returns true if the two journals have different claims for the same epoch. */
 const haveTwoHistories = (a: StoreView, b: StoreView): boolean =>

@@ -31,7 +31,7 @@ export const requireEffect = (context: PairContext, attempted: readonly InSync[]
  */
 export const isOwnRecord = (
   { claim, confirmed }: PairContext,
-  { reading, store }: FactOf<'lockTaken'>,
+  { reading, store }: Pick<FactOf<'lockTaken'>, 'reading' | 'store'>,
 ): boolean =>
   reading.kind === 'record' &&
   reading.record.claimId === claim?.claimId &&

@@ -6,7 +6,7 @@
 import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { mayClaim, type ClaimRefusal } from './claim.ts';
 import type { Hello } from './frames.ts';
-import { claimBasis, withRecordSeen } from './none.ts';
+import { claimBasis, isForeignRecord, withRecordSeen } from './none.ts';
 import { isNewer, type ShareReading } from './model.ts';
 
 /**
@@ -45,7 +45,15 @@ function refusalOf(own: Hello, other: Hello): ClaimRefusal {
   if (base.kind === 'nothing') return base.why;
   if (base.kind === 'found') return null;
   const isR = reading.kind === 'record' && reading.record === base.record;
-  return mayClaim(own.server, isR ? own.store : withRecordSeen(own.store, base.record), base.record, null);
+  const refusal = mayClaim(
+    own.server,
+    isR ? own.store : withRecordSeen(own.store, base.record),
+    base.record,
+    null,
+  );
+  return refusal !== null && isForeignRecord(base.record, own.store, other.store)
+    ? 'the share belongs to another pair'
+    : refusal;
 }
 
 /**

@@ -4,6 +4,8 @@
  * the state of their profiles.
  */
 import { countText, otherServer, shellQuote, type ServerName } from '../../base/index.ts';
+import type { ReplicationReport } from '../pair/index.ts';
+import { throttlingText } from './replication-text.ts';
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
 import { profileProblems, type ProfileReport } from './profile-report.ts';
@@ -32,6 +34,7 @@ type Status = Readonly<{
   peer?: Readonly<{ state: string; missedHeartbeats?: number | undefined; isStopped?: boolean | undefined }>;
   pairTime?: number | undefined;
   profile?: ProfileReport | undefined;
+  replication?: ReplicationReport | undefined;
   amqpWaits?: string | undefined;
   clients?: number | undefined;
   lastTakeover?: Readonly<{ at: number; clientsBefore: number | null }> | undefined;
@@ -183,10 +186,18 @@ function problemsOf(status: Status, now: number): Problem[] {
           ],
     ),
     ...amqpProblem(status),
+    ...throttlingProblem(status),
     ...(isActive ? forwards.flatMap((forward) => forwardProblem(forward, time)) : []),
     ...(isActive ? queues.flatMap((queue) => queueProblem(queue, time)) : []),
     ...(isActive ? (status.dropAccounts ?? []).flatMap((account) => accountProblem(account, time)) : []),
   ];
+}
+
+function throttlingProblem({ replication }: Status): Problem[] {
+  const text = throttlingText(replication);
+  return text === null
+    ? []
+    : [{ command: 'doctor', text: `Producers are ${text}. This load needs a faster line.` }];
 }
 
 const amqpProblem = ({ server, amqpWaits }: Status): Problem[] =>

@@ -11,7 +11,7 @@ export {
   forwardText,
   type ForwardReport,
 } from './forward-report.ts';
-export { obstacleOf, restoreAdvice } from './obstacle.ts';
+export { hasForeignRecord, obstacleOf, restoreAdvice } from './obstacle.ts';
 export { outageOf } from './outage.ts';
 export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdict.ts';
 export { profileProblems, type ProfileReport } from './profile-report.ts';
@@ -31,5 +31,7 @@ export {
   type QueueReport,
 } from './queue-report.ts';
 export type { ReportedStatus } from './reported-status.ts';
-export { costOfStop, dependsOn, riskText, verdict, type Risk, type ServerVerdict } from './verdict.ts';
 export { salvageProblems, type SalvageReport } from './salvage-report.ts';
+export { costOfStop } from './cost-of-stop.ts';
+export { syncText, throttlingText } from './replication-text.ts';
+export { dependsOn, riskText, verdict, type Risk, type ServerVerdict } from './verdict.ts';

@@ -2,8 +2,10 @@
  * Explains what prevents a server from becoming active, and what to do about it. Every text about this uses
  * the same answer. Source: PROTOCOL.md §2 Claim.
  */
-import { dateText, otherServer, pluralText, type ServerName } from '../../base/index.ts';
-import { isNewer, lockLabels } from '../pair/index.ts';
+import { dateText, otherServer, type ServerName } from '../../base/index.ts';
+import { isNewer, isRecordForeign, isRecordLost, lockLabels, serves } from '../pair/index.ts';
+import { syncRemedy, syncText } from './replication-text.ts';
+import { firstAmong, unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 import type { ReportedStatus } from './reported-status.ts';
 
 export type Obstacle = Readonly<{ why: string; todo: string }>;
@@ -23,18 +25,39 @@ export function restoreAdvice(
   return `Finish the restore. ${first} lockstep force-active ${server} --why restore. Start the ${other} only after that, or the pair may continue with its data instead of the backup.`;
 }
 
-export function obstacleOf(own: ReportedStatus): Obstacle {
-  const found = claimObstacleOf(own);
+/** `peer`: the status of the other server; null if it is not responding. */
+export function obstacleOf(own: ReportedStatus, peer: ReportedStatus | null = null): Obstacle {
+  const found = claimObstacleOf(own, peer);
   if (own.restoredBackupAt === undefined) return found;
   const why = `its store was restored from the backup of ${dateText(own.restoredBackupAt)}`;
-  const todo = restoreAdvice(own.server, own.peer.state === 'DEAD' ? 'force' : 'stop the other');
+  if (hasForeignRecord(own)) return { why: `${why}, and ${found.why}`, todo: found.todo };
+  const todo = restoreAdvice(
+    own.server,
+    own.peer.state === 'DEAD' && peer === null ? 'force' : 'stop the other',
+  );
   // Forcing needs the lock.
   return own.share.isReachable
     ? { why, todo }
     : { why: `${why}, and ${found.why}`, todo: `${found.todo} ${todo}` };
 }
 
-function claimObstacleOf(own: ReportedStatus): Obstacle {
+export const hasForeignRecord = ({ looks = [] }: ReportedStatus): boolean => looks.some(isRecordForeign);
+
+/** The advice if no obstacle is known. */
+export const CHECK_LOGS =
+  'If this lasts longer than a minute, check the logs of both servers and follow their advice.';
+export const RECONNECT =
+  'Both servers are running, but they are not connected. Check the network between the two servers, and their logs.';
+
+const isConnected = ({ peer }: ReportedStatus): boolean => peer.state !== 'DEAD' && peer.state !== 'STOPPED';
+
+/** Returns how to bring two servers together that are not connected. */
+const connectAdvice = (own: ReportedStatus, peer: ReportedStatus | null): string =>
+  peer !== null || own.lock.isPeers === true
+    ? RECONNECT
+    : `Start the ${otherServer(own.server)} if it is stopped, or check the network between the two servers.`;
+
+function claimObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle {
   const other = otherServer(own.server);
   if (own.state === 'STOPPED') return { why: 'stopped', todo: `Start the ${own.server}.` };
   if (own.isReplaced === true)
@@ -42,46 +65,120 @@ function claimObstacleOf(own: ReportedStatus): Obstacle {
       why: 'its machine has been replaced',
       todo: `Stop this ${own.server} and keep its machine off. To use it after all, see docs/operate/replace.md.`,
     };
-  if (own.state === 'PASSIVE_SYNC')
-    return {
-      why: `still catching up${syncProgressText(own)}`,
-      todo: `Wait until the ${own.server} has caught up. Don't stop the other server until then.`,
-    };
-  const share = own.looks?.find(({ need, isMet }) => need === 'share' && isMet === false);
-  if (share !== undefined || !own.share.isReachable) {
-    const { name, ifSilent } = lockLabels(own.lock);
-    return {
-      why: share?.why ?? `the ${name} is not responding`,
-      todo:
-        own.lock.kind === 'witness'
-          ? verdictSentence(share?.remedy ?? ifSilent)
-          : `Fix the file server, or its mount on the machine of the ${own.server}.`,
-    };
+  if (own.state === 'PASSIVE_SYNC') {
+    const { why, todo } = syncObstacleOf(own, peer, own.server);
+    return { why: `still catching up${why}`, todo };
   }
-  const hasLess = `Start the ${other}, because it has messages that the ${own.server} is missing. Only if its disk is permanently lost, run lockstep force-active ${own.server}`;
-  if (own.floor !== null && isNewer(own.floor, own.stamp))
-    return { why: 'this store is missing messages that the pair has', todo: hasLess };
-  if (own.share.recordVersion !== null && !own.isNamed)
-    return { why: 'the pair has continued without this store', todo: hasLess };
-  if (own.gateway.lastAnswered === false)
+  const found = shareObstacleOf(own, peer) ?? storeObstacleOf(own, peer);
+  if (found !== null) return found;
+  // Two servers that wait together don't ask the gateway.
+  if (own.gateway.lastAnswered === false && own.peer.state !== 'WAITING')
     return {
       why: 'the gateway is not responding',
       todo: `Fix the network between the ${own.server} and the gateway.`,
     };
-  const isPeerThere = own.peer.state !== 'DEAD';
+  const unmet = firstAmong(unmetNeedsOf(own), ['lock', 'ports']);
+  if (unmet !== undefined) return { why: unmet.why, todo: verdictSentence(unmet.remedy) };
   return {
     // A server that has just started has no reason yet.
     why: own.why === '' ? `still looking for the ${other}` : own.why,
-    todo: isPeerThere
-      ? 'If this lasts longer than a minute, check the logs of both servers and follow their advice.'
-      : `Start the ${other}, or check the network between the two servers.`,
+    todo: isConnected(own) ? CHECK_LOGS : connectAdvice(own, peer),
   };
 }
 
-export const syncProgressText = ({ sync }: ReportedStatus): string =>
-  sync === null
-    ? ''
-    : ` (${Math.floor(sync.percent)} %, ${pluralText(sync.entriesToGo, 'entry', 'entries')} left)`;
+function shareObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle | null {
+  const share = own.looks?.find(({ need, isMet }) => need === 'share' && isMet === false);
+  const { name, ifSilent } = lockLabels(own.lock);
+  if (share === undefined && own.share.isReachable) return null;
+  const why = share?.why ?? `the ${name} is not responding`;
+  if (own.lock.kind !== 'witness' && !own.share.isReachable)
+    return { why, todo: `Fix the file server, or its mount on the machine of the ${own.server}.` };
+  const todo = verdictSentence(share?.remedy ?? ifSilent);
+  const needsBoth = share !== undefined && (isRecordLost(share) || share.value === 'damaged');
+  if (!needsBoth || isConnected(own)) return { why, todo };
+  return { why, todo: peer === null ? `${connectAdvice(own, peer)} ${todo}` : RECONNECT };
+}
+
+/** Returns why the record or the mark does not let this store claim; null if they do. */
+function whyOutOfDate({ floor, stamp, share, isNamed }: ReportedStatus): string | null {
+  const missing = 'this store is missing messages that the pair has';
+  if (floor !== null && isNewer(floor, stamp)) return missing;
+  if (share.recordVersion === null) return null;
+  if (!isNamed) return 'the pair has continued without this store';
+  // With a note of rule Stop there is no floor, and the note has the missing entries.
+  return floor !== null && isNewer(share.mark?.stamp ?? stamp, stamp) ? missing : null;
+}
+
+function storeObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle | null {
+  const why = whyOutOfDate(own);
+  if (why === null) return null;
+  // Rule Turn finds this a moment before the health check does.
+  if (own.stamp.seq === 0 && own.why.endsWith('belongs to another pair'))
+    return { why: own.why, todo: verdictSentence(lockLabels(own.lock).ifForeign) };
+  const { server } = own;
+  const other = otherServer(server);
+  if (peer !== null && !serves(peer.state) && whyOutOfDate(peer) !== null && isConnected(own)) {
+    const newer = isNewer(own.stamp, peer.stamp)
+      ? server
+      : isNewer(peer.stamp, own.stamp)
+        ? other
+        : 'primary';
+    // Two new stores are about to find that the record is another pair's.
+    if (own.stamp.seq + peer.stamp.seq === 0 || hasForeignRecord(peer))
+      return { why, todo: verdictSentence(lockLabels(own.lock).ifForeign) };
+    return {
+      why,
+      todo: `Neither store has all messages: check store.path and its disk on both machines. Only if the newest store is permanently lost, stop the ${otherServer(newer)} and run lockstep force-active ${newer}.`,
+    };
+  }
+  if (isConnected(own))
+    return {
+      why,
+      todo: `The ${server} can only copy from the ${other}${peer === null ? `: if this lasts, run lockstep on the machine of the ${other}` : ', once that is active'}.`,
+    };
+  if (own.stamp.seq === 0 && !own.isNamed)
+    return {
+      why: `this store is new, and the record ${lockLabels(own.lock).where} does not name it`,
+      todo: `${connectAdvice(own, peer)} If both servers are new, the record belongs to another pair: give this one its own ${own.lock.kind === 'witness' ? 'pair.name' : 'lock.file'}.`,
+    };
+  if (peer !== null || own.lock.isPeers === true) return { why, todo: RECONNECT };
+  return {
+    why,
+    todo: `Start the ${other} if it is stopped, because it has messages that the ${server} is missing. Only if its disk is permanently lost, run lockstep force-active ${server}`,
+  };
+}
+
+/**
+ * Describes a synchronisation from the status of either server. `why` continues a sentence. Waiting does not help while
+ * a condition of rule Grow is false.
+ */
+export function syncObstacleOf(
+  own: ReportedStatus,
+  peer: ReportedStatus | null,
+  standby: ServerName,
+): Obstacle {
+  const active = otherServer(standby);
+  const sync = own.sync ?? peer?.sync ?? null;
+  const progress = syncProgressText({ sync });
+  for (const [server, needs] of [
+    [standby, ['share', 'room']],
+    [active, ['share', 'lock']],
+  ] as const) {
+    const unmet = firstAmong(server === own.server ? unmetNeedsOf(own) : unmetNeedsOfPeer(own, peer), needs);
+    if (unmet !== undefined)
+      return {
+        why: `${progress}, and can't finish because of ${server}: ${unmet.why}`,
+        todo: verdictSentence(unmet.remedy),
+      };
+  }
+  return {
+    why: progress,
+    todo: syncRemedy(sync, standby) ?? `Wait, and don't stop the ${active} until then.`,
+  };
+}
+
+export const syncProgressText = ({ sync }: Pick<ReportedStatus, 'sync'>): string =>
+  sync === null ? '' : ` (${syncText(sync)})`;
 
 /** Turns `fix it` into `Fix it.` */
 export const verdictSentence = (text: string): string =>

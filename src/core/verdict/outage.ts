@@ -6,6 +6,7 @@
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { lockLabels, serves, type UnmetNeed } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
+import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 
 /** `why` and `todo` are as in a verdict on the pair. */
 export type Outage = Readonly<{ why: string; todo: string }>;
@@ -16,7 +17,7 @@ export function outageOf(own: ReportedStatus): Outage | null {
   if (active === null) return null;
   const other = otherServer(active);
   if (own.isHoldingBack === true) {
-    const share = own.looks?.find(({ need, isMet }) => need === 'share' && isMet === false);
+    const share = firstAmong(unmetNeedsOf(own), ['share', 'lock']);
     const { name, where, toCheck } = lockLabels(own.lock);
     return {
       why: `the ${active} can't answer clients: it has lost contact with the ${other}, and must not continue alone before the record ${where} allows it${share === undefined ? '' : `. ${share.why}`}`,

@@ -5,8 +5,19 @@
  */
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { lockLabels, serves } from '../pair/index.ts';
-import { obstacleOf, syncProgressText, verdictSentence } from './obstacle.ts';
+import {
+  CHECK_LOGS,
+  hasForeignRecord,
+  obstacleOf,
+  RECONNECT,
+  syncObstacleOf,
+  syncProgressText,
+  verdictSentence,
+  type Obstacle,
+} from './obstacle.ts';
 import { outageOf, diskFullOutage } from './outage.ts';
+import { syncRemedy } from './replication-text.ts';
+import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 import { verdict, type ServerVerdict } from './verdict.ts';
 import { type ReportedStatus } from './reported-status.ts';
 
@@ -34,7 +45,7 @@ export function pairVerdict({ primary, secondary }: ReportedStatuses): PairVerdi
   if (own === null) return NO_RESPONSE;
   const peer = own === primary ? secondary : primary;
   if (peer === null && own.isReplaced === true) return replacedVerdict(own);
-  if (peer === null && own.lock.isPeers === true) return partitionedVerdict(own);
+  if (peer === null && own.lock.isPeers === true && !hasForeignRecord(own)) return partitionedVerdict(own);
   return peer === null && own.peer.state !== 'DEAD' && serves(own.peer.state)
     ? withClientOutage(own, standbyVerdict(own))
     : downVerdict(own, peer);
@@ -44,7 +55,7 @@ const NO_RESPONSE: PairVerdict = {
   word: 'NO ANSWER',
   means: 'Neither server is responding here, so it is unknown whether one is active.',
   why: 'both servers are stopped, or unreachable from this machine',
-  todo: 'Check that both machines are on and can reach each other. Then start both servers.',
+  todo: 'Check that both machines are on and can reach each other. Then start each server that is stopped.',
 };
 
 const replacedVerdict = (own: ReportedStatus): PairVerdict => ({
@@ -75,23 +86,40 @@ function activeVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVe
   const found = verdict(own, peer);
   if (found.word === 'atRisk') return atRisk(own, found);
   // The standby learns a moment later than the active server that it is in sync.
-  if (peer?.state === 'PASSIVE_SYNC') return catchingUp(own.server, syncProgressText(peer));
-  if (found.kind === 'protected') return own.lock.isHeld ? PROTECTED : withoutLock(own);
-  if (own.state === 'ACTIVE_SYNC') return catchingUp(own.server, syncProgressText(own));
+  const isJoining = own.state === 'ACTIVE' && peer?.state === 'WAITING' && peer.peer.state !== 'DEAD';
+  if (peer?.state === 'PASSIVE_SYNC' || own.state === 'ACTIVE_SYNC' || isJoining)
+    return catchingUp(own, peer, name);
+  if (found.kind === 'protected' && (peer === null || verdict(peer, own).kind === 'protected'))
+    return own.lock.isHeld ? PROTECTED : withoutLock(own);
+  return { word: 'ALONE', means: aloneMeans(own.server, own), ...absenceOf(own, peer) };
+}
+
+/** Explains why the active server `own` has no standby. */
+function absenceOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle {
+  const name = otherServer(own.server);
   const isStopped = own.peer.isStopped === true;
-  const isPeerThere = peer !== null || (own.peer.state !== 'DEAD' && !isStopped);
-  const obstacle = peer === null || serves(peer.state) ? null : obstacleOf(peer);
+  if (peer === null && isStopped)
+    return {
+      why: `the ${name} was stopped`,
+      todo: `This is not urgent. Start the ${name}, unless it is restarting. It then catches up automatically.`,
+    };
+  const isConnected = own.peer.state !== 'DEAD';
+  if (peer === null && !isConnected)
+    return {
+      why: `the ${name} is not responding`,
+      todo: `This is not urgent. Start the ${name} if it is stopped, or check its network. It then catches up automatically. If its machine is lost, see docs/operate/replace.md.`,
+    };
+  const obstacle = peer === null || serves(peer.state) ? null : obstacleOf(peer, own);
+  const why = `the ${name} is running, but could not take over${obstacle === null ? '' : `: ${obstacle.why}`}`;
+  if (peer !== null && (peer.isReplaced === true || hasForeignRecord(peer)))
+    return { why, todo: obstacleOf(peer, own).todo };
+  // A bad line breaks the connection again and again.
+  const remedy = syncRemedy(own.sync, name);
+  if (remedy !== null)
+    return { why: `the ${name} is running, but is not in sync${syncProgressText(own)}`, todo: remedy };
   return {
-    word: 'ALONE',
-    means: aloneMeans(own.server, own),
-    why: isPeerThere
-      ? `the ${name} is running, but could not take over${obstacle === null ? '' : `: ${obstacle.why}`}`
-      : `the ${name} ${isStopped ? 'was stopped' : 'is not responding'}`,
-    todo: isPeerThere
-      ? peer?.isReplaced === true
-        ? obstacleOf(peer).todo
-        : `This is not urgent. Check the log of the ${name}, which shows why it is not joining.`
-      : `This is not urgent. Start the ${name}${isStopped ? ', unless it is restarting' : ', or check its network'}. It then catches up automatically.${isStopped ? '' : ' If its machine is lost, see docs/operate/replace.md.'}`,
+    why,
+    todo: `This is not urgent. ${isConnected ? `Check the log of the ${name}, which shows why it is not joining.` : RECONNECT}`,
   };
 }
 
@@ -112,24 +140,29 @@ const withoutLock = ({ server, lock }: ReportedStatus): PairVerdict => ({
   todo: `Check ${lockLabels(lock).toCheck}. Don't restart either server.`,
 });
 
-const catchingUp = (server: ServerName, done: string): PairVerdict => ({
-  word: 'CATCHING UP',
-  means: `The ${server} is active, and nothing is lost. If it fails now, service stops.`,
-  why: `the ${otherServer(server)} is not in sync yet${done}`,
-  todo: `Wait, and don't stop the ${server} until then.`,
-});
+function catchingUp(own: ReportedStatus, peer: ReportedStatus | null, standby: ServerName): PairVerdict {
+  const { why, todo } = syncObstacleOf(own, peer, standby);
+  return {
+    word: 'CATCHING UP',
+    means: `The ${otherServer(standby)} is active, and nothing is lost. If it fails now, service stops.`,
+    why: `the ${standby} is not in sync yet${why}`,
+    todo,
+  };
+}
 
 function atRisk({ lock }: ReportedStatus, { risks }: ServerVerdict): PairVerdict {
   // A reason that applies to both servers is shown once.
   const whys = risks.map(({ server, why }) =>
-    lock.kind === 'witness' && risks.some((other) => other.server !== server && other.why === why)
+    risks.some((other) => other.server !== server && other.why === why)
       ? `both servers: ${why}`
       : `${server}: ${why}`,
   );
   const without = lock.kind === 'witness' && risks.every(({ need }) => need === 'share') ? risks : [];
   return {
     word: 'AT RISK',
-    means: `The pair is in service, and nothing is lost. ${failureMeans(without.map(({ server }) => server))}`,
+    means: risks.some(({ need }) => need === 'acknowledgements')
+      ? 'Clients are waiting for acknowledgements. Acknowledged messages are safe.'
+      : `The pair is in service, and nothing is lost. ${failureMeans(without.map(({ server }) => server))}`,
     why: distinct(whys).join('. Also: '),
     todo: `${distinct(risks.map(({ remedy }) => verdictSentence(remedy))).join(' ')} Don't restart either server until then.`,
   };
@@ -148,7 +181,7 @@ function standbyVerdict(own: ReportedStatus): PairVerdict {
   const name = otherServer(own.server);
   if (found.word === 'atRisk') return atRisk(own, found);
   if (found.kind === 'protected') return PROTECTED;
-  if (own.state === 'PASSIVE_SYNC') return catchingUp(name, syncProgressText(own));
+  if (own.state === 'PASSIVE_SYNC') return catchingUp(own, null, own.server);
   const { why, todo } = obstacleOf(own);
   return {
     word: 'ALONE',
@@ -166,7 +199,7 @@ function partitionedVerdict(own: ReportedStatus): PairVerdict {
     word: 'ALONE',
     means: aloneMeans(name, own),
     why: `the ${server} can't reach the ${name}, but the ${lockLabels(lock).name} shows that it is active`,
-    todo: `This is not urgent. Check the network between the two servers. The ${server} then catches up automatically.`,
+    todo: `This is not urgent. Check the network between the two servers. The ${server} then catches up automatically.${own.stamp.seq === 0 ? ` If both servers are new, that active server belongs to another pair: give this one its own ${lock.kind === 'witness' ? 'pair.name' : 'lock.file'}.` : ''}`,
   };
 }
 
@@ -175,7 +208,7 @@ function downVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVerd
   const name = otherServer(own.server);
   const means = 'No server is active. Acknowledged messages are safe.';
   if (own.state === 'PASSIVE' && own.isNamed) {
-    const unmet = (own.looks ?? []).find(({ isMet }) => isMet === false);
+    const unmet = firstAmong(unmetNeedsOf(own));
     return unmet === undefined
       ? {
           word: 'DOWN',
@@ -192,7 +225,7 @@ function downVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVerd
   }
   const obstacles = [own, ...(peer === null ? [] : [peer])].map((one) => ({
     server: one.server,
-    ...obstacleOf(one),
+    ...obstacleOf(one, one === own ? peer : own),
   }));
   const restored = [own, peer].find((one) => one?.restoredBackupAt !== undefined) ?? undefined;
   const peerText =
@@ -205,8 +238,10 @@ function downVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVerd
     // The advice for the other server would undo a restore.
     todo:
       restored === undefined
-        ? distinct(obstacles.map(({ todo }) => todo)).join(' ')
-        : obstacleOf(restored).todo,
+        ? distinct(obstacles.map(({ todo }) => todo))
+            .filter((todo) => todo !== CHECK_LOGS)
+            .join(' ') || CHECK_LOGS
+        : obstacleOf(restored, restored === own ? peer : own).todo,
   };
 }
 

@@ -7,6 +7,7 @@ import { serves, type UnmetNeed } from '../pair/index.ts';
 import { obstacleOf, syncProgressText } from './obstacle.ts';
 import { outageOf, diskFullOutage } from './outage.ts';
 import type { ReportedStatus } from './reported-status.ts';
+import { firstAmong, unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 
 /**
  * `protected`: either server can fail without consequences. `alone`: one is active, and its failure stops the
@@ -51,30 +52,16 @@ export function verdict(own: ReportedStatus | null, peer: ReportedStatus | null)
   if (own.state === 'PASSIVE' && own.isNamed && peerServes)
     return atRisk(own, peer, 'standby') ?? plainVerdict('protected', 'protected');
   if (own.state === 'PASSIVE' && own.isNamed) {
-    const unmet = unmetNeedsOf(own)[0];
+    const unmet = firstAmong(unmetNeedsOf(own));
     const other = otherServer(own.server);
     return unmet === undefined
       ? plainVerdict('down', `about to take over, because ${other} is not active`)
       : plainVerdict('down', `unable to take over: ${unmet.why}; ${unmet.remedy}`);
   }
-  const obstacle = obstacleOf(own).why;
+  const obstacle = obstacleOf(own, peer).why;
   return peerServes
     ? plainVerdict('standby', `not ready to take over: ${obstacle}`)
     : plainVerdict('down', `not active: ${obstacle}`);
-}
-
-/**
- * Returns the consequences of stopping `own`, for a confirmation; null if the other server takes over or the
- * service does not depend on this one.
- */
-export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): string | null {
-  if (!serves(own.state)) return null;
-  const other = verdict(peer, own);
-  // The other server does not need what only the stopped one is missing.
-  const isReady = other.kind === 'protected' || (other.word === 'atRisk' && !dependsOn(own, other));
-  return isReady
-    ? null
-    : `no server is active once ${own.server} has stopped, because ${otherServer(own.server)} is ${other.text}`;
 }
 
 /** Returns true if a failure of `own` would stop the service, by this verdict. */
@@ -91,6 +78,11 @@ function servingVerdict(own: ReportedStatus, peer: ReportedStatus | null): Serve
     };
   switch (own.state) {
     case 'ACTIVE':
+      if (own.peer.state === 'DEAD' || own.peer.state === 'STOPPED')
+        return (
+          atRisk(own, peer, 'alone') ??
+          plainVerdict('alone', `about to continue alone: ${other} is ${own.peer.state}`)
+        );
       return (
         atRisk(own, peer, 'alone') ??
         plainVerdict(
@@ -118,7 +110,7 @@ function atRisk(own: ReportedStatus, peer: ReportedStatus | null, kind: VerdictK
   const other = otherServer(own.server);
   const all = [
     ...unmetNeedsOf(own).map((unmet) => ({ server: own.server, ...unmet })),
-    ...(peer?.looks === undefined ? (own.peerLacks ?? []) : unmetNeedsOf(peer)).map((unmet) => ({
+    ...unmetNeedsOfPeer(own, peer).map((unmet) => ({
       server: other,
       ...unmet,
     })),
@@ -132,11 +124,6 @@ function atRisk(own: ReportedStatus, peer: ReportedStatus | null, kind: VerdictK
 }
 
 export const riskText = ({ server, need, why, remedy }: Risk): string =>
-  need === 'room'
+  need === 'room' || need === 'acknowledgements'
     ? `publishers are waiting because of ${server}: ${why}; ${remedy}`
     : `the service would stop if ${otherServer(server)} failed, because of ${server}: ${why}; ${remedy}`;
-
-const unmetNeedsOf = ({ looks }: ReportedStatus): readonly UnmetNeed[] =>
-  (looks ?? [])
-    .filter(({ isMet }) => isMet === false)
-    .map(({ need, why, remedy }) => ({ need, why, remedy }));

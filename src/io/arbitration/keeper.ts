@@ -14,6 +14,8 @@ import {
   hold as holdNumber,
   isNewer,
   noStamp,
+  slowAccessesAfter,
+  type SlowAccesses,
   type Stamp,
 } from '../../core/pair/index.ts';
 import type { LockOutcome, ReadOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
@@ -61,6 +63,7 @@ export class LockKeeper {
   readonly #watch: NodeJS.Timeout;
   #work: Promise<void> = Promise.resolve();
   #hasEnded = false;
+  #slowProbes: SlowAccesses = null;
 
   constructor(context: LockKeeperContext) {
     const { settings } = context;
@@ -196,8 +199,11 @@ export class LockKeeper {
   async #read(follows?: Epoch): Promise<ReadOutcome> {
     try {
       await this.#store.take(this.#storeMs);
-      const { reading, unwritable } = await this.#withTimeout(this.#backend.checkHealth(follows));
-      return { kind: 'read', reading, ...(unwritable === null ? {} : { unwritable }) };
+      // A pause of the share that a probe would survive must not cost the lock.
+      const ms = this.#hold === null ? this.#shareMs : this.#settings.keeperTimeout;
+      const { unwritable, ...found } = await this.#withTimeout(this.#backend.checkHealth(follows), ms);
+      const speed = this.#slowProbes?.isTooSlow === true ? { isSlow: true } : {};
+      return { kind: 'read', ...found, ...speed, ...(unwritable === null ? {} : { unwritable }) };
     } catch (error) {
       return { kind: 'unreachable', why: this.#onCallFailed(error) };
     }
@@ -247,6 +253,7 @@ export class LockKeeper {
 
   async #unlock(): Promise<void> {
     this.#hold = null;
+    this.#slowProbes = null;
     await this.#backend.unlock();
   }
 
@@ -265,7 +272,11 @@ export class LockKeeper {
       if (this.#hold !== hold) return;
       this.#enqueue(async () => {
         if (this.#hold !== hold) return;
-        await this.#withTimeout(this.#backend.probe(this.#committed), this.#settings.keeperTimeout);
+        const { keeperTimeout } = this.#settings;
+        const began = performance.now();
+        await this.#withTimeout(this.#backend.probe(this.#committed), keeperTimeout);
+        const now = performance.now();
+        this.#slowProbes = slowAccessesAfter(this.#slowProbes, now, now - began, keeperTimeout);
         this.#probeLater(hold);
       });
     }, this.#settings.probeInterval);

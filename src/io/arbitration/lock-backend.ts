@@ -27,7 +27,11 @@ export type BackendCallbacks = Readonly<{
 }>;
 
 /** `unwritable`: why this server could not write there; null if it could. */
-export type BackendCheck = Readonly<{ reading: ShareReading; unwritable: string | null }>;
+export type BackendCheck = Readonly<{
+  reading: ShareReading;
+  unwritable: string | null;
+  reliefObstacle?: string;
+}>;
 
 /** The outcome of one attempt to take the lock. The keeper adds the number of the hold. */
 export type LockAttempt =

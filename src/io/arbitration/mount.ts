@@ -31,10 +31,15 @@ export async function mountOf(device: bigint): Promise<Mount> {
  * rw,vers=4.2,local_lock=none`.
  */
 export function mountIn(table: string, device: bigint): Mount {
-  const major = ((device >> 8n) & 0xfffn) | ((device >> 32n) & ~0xfffn);
-  const minor = (device & 0xffn) | ((device >> 12n) & 0xffffff00n);
+  const [major, minor] = deviceNumbers(device);
   const mount = parseMounts(table).find(({ device: found }) => found === `${major}:${minor}`);
   const kind = KINDS[mount?.type ?? ''] ?? 'local';
   if (mount === undefined || kind === 'local') return LOCAL;
   return { kind, localLocks: LOCAL_LOCKS.find((option) => mount.options.includes(option)) ?? null };
+}
+
+export function deviceNumbers(device: bigint): readonly [major: bigint, minor: bigint] {
+  const major = ((device >> 8n) & 0xfffn) | ((device >> 32n) & ~0xfffn);
+  const minor = (device & 0xffn) | ((device >> 12n) & 0xffffff00n);
+  return [major, minor];
 }

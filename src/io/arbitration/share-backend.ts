@@ -18,9 +18,10 @@ import {
 import type { WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import { arbitrationErrors, describeShareError } from './errors.ts';
 import type { LockAttempt, LockBackend, BackendCheck, BackendCallbacks } from './lock-backend.ts';
+import { ReliefCheck } from './relief-check.ts';
 import { ShareFiles } from './share-files.ts';
 import { ShareLock } from './share-lock.ts';
-import { whyNotWritable } from './share-permissions.ts';
+import { whyNotOpen, whyNotWritable } from './share-permissions.ts';
 import { runWrite } from './write-run.ts';
 
 export class ShareBackend implements LockBackend {
@@ -29,6 +30,7 @@ export class ShareBackend implements LockBackend {
   readonly #keeper: BackendCallbacks;
   readonly #files: ShareFiles;
   readonly #lock: ShareLock;
+  readonly #relief: ReliefCheck;
   #hasWarned = false;
 
   constructor(server: ServerName, lockFile: string, keeper: BackendCallbacks, generation?: number) {
@@ -36,11 +38,12 @@ export class ShareBackend implements LockBackend {
     this.#lockFile = lockFile;
     this.#keeper = keeper;
     this.#files = new ShareFiles(server, lockFile, generation);
+    this.#relief = new ReliefCheck(this.#files);
     this.#lock = new ShareLock({ files: this.#files, reading: () => this.reading(), moved: keeper.moved });
   }
 
-  async prepare(): Promise<void> {
-    await this.#files.renewOwnBlock();
+  async prepare(isCheck = false): Promise<void> {
+    await this.#files.renewOwnBlock(isCheck);
     const { localLocks } = this.#files.mount;
     if (localLocks === null || this.#hasWarned) return;
     this.#hasWarned = true;
@@ -50,17 +53,33 @@ export class ShareBackend implements LockBackend {
 
   /** A share that can't be written may still be readable. */
   async checkHealth(follows?: Epoch): Promise<BackendCheck> {
-    const refused = await this.prepare()
+    const refused = await this.prepare(true)
       .then(() => (follows === undefined ? undefined : this.#files.makeRelief(follows)))
       .then(
         () => null,
         (error: unknown) => this.describeError(error),
       );
-    const [reading, obstacle] = await Promise.all([
-      this.reading(),
-      whyNotWritable(this.#lockFile, this.#server),
-    ]);
-    return { reading, unwritable: refused ?? obstacle };
+    const [reading, obstacle] = await Promise.all([this.reading(), this.#whyNotWritable(follows)]);
+    const reliefObstacle = follows === undefined ? null : this.#relief.obstacleOf(follows);
+    return {
+      reading,
+      unwritable: refused ?? obstacle,
+      ...(reliefObstacle === null ? {} : { reliefObstacle }),
+    };
+  }
+
+  /** The holder of the lock needs only its block. A claim also opens the earlier relief files. */
+  async #whyNotWritable(follows?: Epoch): Promise<string | null> {
+    if (this.#keeper.hold() !== null) return whyNotOpen(`${this.#lockFile}.${this.#server}`);
+    const spent =
+      follows === undefined
+        ? []
+        : (await this.#files.reliefs().catch(() => [])).filter((epoch) => epoch < follows);
+    return whyNotWritable(
+      this.#lockFile,
+      this.#server,
+      spent.map((epoch) => this.#files.reliefPath(epoch)),
+    );
   }
 
   async reading(): Promise<ShareReading> {

@@ -30,6 +30,7 @@ import { arbitrationErrors, ShareError } from './errors.ts';
 import { LockFile } from './lock-file.ts';
 import type { Mount } from './mount.ts';
 import { asPermissionError, ShareDirectory, writeAllAt } from './share-directory.ts';
+import { whyNotOpen } from './share-permissions.ts';
 
 export type Blocks = Readonly<Record<ServerName, BlockReading>>;
 
@@ -114,13 +115,13 @@ export class ShareFiles {
 
   /** Creates the relief file of a claim, unless it exists. */
   async makeRelief(of: Epoch): Promise<void> {
-    const path = this.#reliefPath(of);
+    const path = this.reliefPath(of);
     if ((await identityAt(path)) === null) await this.#makeLock(path);
   }
 
   /** Null if the file does not exist. Takes no lock. */
   openRelief(of: Epoch): Promise<LockFile | null> {
-    return this.#openLock(this.#reliefPath(of));
+    return this.#openLock(this.reliefPath(of));
   }
 
   /** Returns the epochs that have a relief file. */
@@ -129,21 +130,24 @@ export class ShareFiles {
   }
 
   removeRelief(of: Epoch): Promise<void> {
-    return rm(this.#reliefPath(of), { force: true });
+    return rm(this.reliefPath(of), { force: true });
   }
 
   /**
    * Gives this process a block file of its own: a complete copy of the present content, renamed over the old
    * file. A write that is still queued for the old file then hits a file that nobody reads. Does nothing if
    * the file is already this process's own and still in place. A damaged block stays damaged. Durable on
-   * return.
+   * return. `isCheck`: leaves a usable file that has replaced this process's own. Otherwise two pairs with one lock
+   * file would keep replacing each other's blocks.
    */
-  async renewOwnBlock(): Promise<void> {
+  async renewOwnBlock(isCheck = false): Promise<void> {
     const path = this.#blockPath(this.#server);
     if (this.#ownFile !== null && this.#ownFile === (await identityAt(path))) return;
     await this.#directory.detectMount();
     if ((await this.#newestGeneration()) < this.#generation)
       await this.#makeLock(`${path}${GENERATION}${this.#generation}`);
+    const isReplaced = isCheck && this.#ownFile !== null && (await identityAt(path)) !== null;
+    if (isReplaced && (await whyNotOpen(path)) === null) return;
     await this.#removeLeftovers();
     await this.#directory.fixPermissions(this.#lockFile);
     const bytes = await this.#directory.read(path, SHARE_BLOCK_BYTES);
@@ -222,7 +226,7 @@ export class ShareFiles {
     return `${this.#lockFile}.${server}`;
   }
 
-  #reliefPath(of: Epoch): string {
+  reliefPath(of: Epoch): string {
     return `${this.#lockFile}${RELIEF}${of}`;
   }
 

@@ -10,16 +10,20 @@ import { errorCode, type ServerName } from '../../base/index.ts';
 import { arbitrationErrors } from './errors.ts';
 
 /** Null if it could write. */
-export async function whyNotWritable(lockFile: string, server: ServerName): Promise<string | null> {
+export async function whyNotWritable(
+  lockFile: string,
+  server: ServerName,
+  reliefFiles: readonly string[] = [],
+): Promise<string | null> {
   const directory = dirname(lockFile);
   const obstacles = await Promise.all([
-    ...[directory, lockFile, `${lockFile}.${server}`].map(whyNotOpen),
+    ...[directory, lockFile, `${lockFile}.${server}`, ...reliefFiles].map(whyNotOpen),
     whyNoSpace(directory),
   ]);
   return obstacles.find((obstacle) => obstacle !== null) ?? null;
 }
 
-async function whyNotOpen(path: string): Promise<string | null> {
+export async function whyNotOpen(path: string): Promise<string | null> {
   try {
     await access(path, constants.W_OK);
     return null;

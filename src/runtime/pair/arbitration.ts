@@ -7,7 +7,9 @@ import {
   lockLabels,
   checkPassed,
   reachesEnd,
-  type ArbitrationRecord,
+  slowAccessesAfter,
+  type SlowAccesses,
+  type Standing,
   type Epoch,
   type Hold,
   type JournalEnd,
@@ -22,7 +24,8 @@ import {
 import type { Arbiter, Gateway, LockOutcome, ReadOutcome } from '../../ports/index.ts';
 import type { Replica } from '../replication/index.ts';
 import type { HealthResults } from './health-results.ts';
-import { shareHealth, shareHealthAfterLock } from './share-health.ts';
+import type { LockHealth } from './lock-health.ts';
+import { shareHealth, TOO_SLOW } from './share-health.ts';
 
 export type ArbitrationDeps = Readonly<{
   arbiter: Arbiter;
@@ -30,6 +33,8 @@ export type ArbitrationDeps = Readonly<{
   gateway: Gateway;
   replica: Pick<Replica, 'saveRecordSeen' | 'view'>;
   health: HealthResults;
+  lockHealth: Pick<LockHealth, 'onRead' | 'onAttempt' | 'isHeldByNeither'>;
+  standing: () => Standing;
   clock: Clock;
   log: Log;
   /**
@@ -58,6 +63,7 @@ export class Arbitration {
   #share: ShareView = { kind: 'unreachable' };
   #mark: Mark | null = null;
   #isLetIn = false;
+  #slowReads: SlowAccesses = null;
   #relief: Readonly<{ hold: Hold; file: string }> | null = null;
 
   constructor(deps: ArbitrationDeps) {
@@ -136,15 +142,37 @@ export class Arbitration {
   }
 
   /**
-   * Checks the health of the share, also without a fact and with one retry. Gives up if `shouldContinue` returns false,
-   * because the keeper then has something else to do. Rejects if the store fails.
+   * Checks the health of the share, also without a fact. A new failure counts only if it is still there after `retry`,
+   * which returns false if the keeper has something else to do by then. Rejects if the store fails.
    */
-  async checkShareHealth(shouldContinue: () => boolean): Promise<void> {
-    const recordSeen = this.#recordSeen;
+  async checkShareHealth(retry: () => Promise<boolean>): Promise<void> {
+    let { result } = await this.#readAndCheck();
+    if (result.isMet === false && result !== TOO_SLOW && this.#deps.health.at('share')?.isMet !== false) {
+      if (!(await retry())) return;
+      ({ result } = await this.#readAndCheck());
+    }
+    if (result.isMet === true && this.#deps.standing().context.hold !== null) this.recordLockHeld();
+    else this.#recordCheck('share', result);
+  }
+
+  async #readAndCheck(): Promise<Readonly<{ outcome: ReadOutcome; result: CheckResult }>> {
+    const { standing, site, clock } = this.#deps;
+    const [before, began] = [standing(), clock.now()];
+    // If this process is busy, that is not the share's time.
+    let lagMs = Infinity;
+    const cancel = clock.after(1, () => (lagMs = clock.now() - began));
     let outcome = await this.#read();
-    if (outcome.kind === 'unreachable' && shouldContinue()) outcome = await this.#read();
-    if (outcome.kind === 'read' || shouldContinue())
-      this.#recordCheck('share', shareHealth(outcome, recordSeen, this.#deps.site));
+    cancel();
+    const ms = outcome.kind === 'read' && site?.kind !== 'witness' ? clock.now() - began - 2 * lagMs : 0;
+    this.#slowReads = slowAccessesAfter(
+      this.#slowReads,
+      clock.now(),
+      ms,
+      before.context.timing.keeperTimeout,
+    );
+    if (outcome.kind === 'read' && this.#slowReads?.isTooSlow === true)
+      outcome = { isSlow: true, ...outcome };
+    return { outcome, result: shareHealth(outcome, before, standing(), site) };
   }
 
   /** Records that the share works, because the keeper writes to it continuously while it holds the lock. */
@@ -152,14 +180,10 @@ export class Arbitration {
     this.#recordCheck('share', checkPassed('the lock is held'));
   }
 
-  get #recordSeen(): ArbitrationRecord | null {
-    return this.#deps.replica.view().recordSeen;
-  }
-
   async readShare(): Promise<void> {
     const requestId = ++this.#requestIds.share;
-    const outcome = await this.#read();
-    this.#recordCheck('share', shareHealth(outcome, this.#recordSeen, this.#deps.site));
+    const { outcome, result } = await this.#readAndCheck();
+    this.#recordCheck('share', result);
     if (requestId !== this.#requestIds.share) return;
     if (outcome.kind === 'unreachable')
       return this.#deps.emit({ type: 'shareUnreachable', why: outcome.why });
@@ -191,6 +215,7 @@ export class Arbitration {
 
   async #read(): Promise<ReadOutcome> {
     const outcome = await this.#deps.arbiter.read(this.#deps.follows());
+    this.#deps.lockHealth.onRead(outcome);
     if (outcome.kind === 'read') await this.#recordReading(outcome.reading);
     else this.#share = { kind: 'unreachable' };
     return outcome;
@@ -199,7 +224,8 @@ export class Arbitration {
   /** `relief`: the last attempt may take the relief file of this epoch. */
   async takeLock(waitMs: number, relief?: Epoch): Promise<void> {
     const requestId = ++this.#requestIds.lock;
-    const { arbiter, clock } = this.#deps;
+    const { arbiter, clock, lockHealth, standing, site } = this.#deps;
+    const before = standing();
     // By the clock, because an attempt on a slow share takes longer than its slice.
     const until = clock.now() + waitMs;
     let outcome: LockOutcome;
@@ -213,7 +239,13 @@ export class Arbitration {
       if (outcome.reliefFile !== undefined) this.#relief = { hold: outcome.hold, file: outcome.reliefFile };
       await this.#recordReading(outcome.reading);
     }
-    this.#recordCheck('share', shareHealthAfterLock(outcome, this.#recordSeen, this.#deps.site));
+    lockHealth.onAttempt(outcome);
+    if (outcome.kind === 'refused') this.#recordCheck('share', checkPassed('answers'));
+    else {
+      const read: ReadOutcome =
+        outcome.kind === 'held' ? { kind: 'read', reading: outcome.reading } : outcome;
+      this.#recordCheck('share', shareHealth(read, before, standing(), site));
+    }
     if (requestId !== this.#requestIds.lock) return;
     switch (outcome.kind) {
       case 'held': {
@@ -223,7 +255,10 @@ export class Arbitration {
         return this.#deps.emit({ type: 'lockTaken', hold, reading, store: this.#deps.replica.view() });
       }
       case 'refused':
-        return this.#deps.emit({ type: 'lockRefused', holder: outcome.holder });
+        return this.#deps.emit({
+          type: 'lockRefused',
+          holder: lockHealth.isHeldByNeither ? 'unknown' : outcome.holder,
+        });
       case 'unreachable':
         this.#share = { kind: 'unreachable' };
         return this.#deps.emit({ type: 'shareUnreachable', why: outcome.why });

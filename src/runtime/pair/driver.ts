@@ -52,6 +52,7 @@ export class PairDriver extends PairView {
     this.#deps = deps;
     this.components = wirePair(deps, this, {
       snapshot: () => this.snapshot,
+      status: () => this.status(),
       successor: () => this.#successor,
       emit: (fact) => this.emit(fact),
       run: (work) => this.#run(work),
@@ -327,7 +328,7 @@ export class PairDriver extends PairView {
   #onStateChange(before: StateName): void {
     const { arbitration, helloBuilder, link, stateLogger } = this.components;
     // The check creates the relief file, so that a takeover never has to (rule Relief).
-    if (this.state === 'PASSIVE') this.#run(arbitration.checkShareHealth(() => false));
+    if (this.state === 'PASSIVE') this.#run(arbitration.checkShareHealth(async () => false));
     helloBuilder.changed(before);
     stateLogger.logTransition(this.state, before, this.context.why);
     link.send({ type: 'state', report: helloBuilder.report() });

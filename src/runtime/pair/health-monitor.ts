@@ -1,33 +1,42 @@
 /**
- * Monitors the health of what a takeover needs: the gateway, the share and the ports for clients. Problems are
- * found while everything works, not in an emergency. The checks open no port and write no record. Source:
- * PROTOCOL.md §4.
+ * Monitors what a takeover and a shrink need, and whether messages are acknowledged. Problems are found while
+ * everything works, not in an emergency. The checks take no lock, open no port and write no record. Each has its own
+ * timer, so one that hangs delays no other. Source: PROTOCOL.md §4.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { CHECK_INTERVAL_MS, type CheckResult } from '../../core/pair/index.ts';
-import type { HealthResults } from './health-results.ts';
-import type { Arbitration } from './arbitration.ts';
+import {
+  CHECK_INTERVAL_MS,
+  checkTimeoutMs,
+  serves,
+  type CheckResult,
+  type Need,
+  type PairOptions,
+} from '../../core/pair/index.ts';
+import type { ReportedStatus } from '../../core/verdict/index.ts';
+import { AckHealth } from './ack-health.ts';
+import type { LockHealth } from './lock-health.ts';
+import type { PairView } from './pair-view.ts';
 
 export type HealthMonitorDeps = Readonly<{
   clock: Clock;
-  health: HealthResults;
-  arbitration: Arbitration;
+  timing: PairOptions;
+  view: PairView;
+  lockHealth: LockHealth;
+  status: () => ReportedStatus;
   /** Checks the ports for clients. Never rejects. */
   checkPorts: () => Promise<CheckResult>;
-  /**
-   * `held`: this server has the lock, and its keeper proves continuously that the share can be written.
-   * `busy`: the keeper has something else to do, which also shows whether the share works.
-   */
-  share: () => 'held' | 'busy' | 'free';
   /** Runs work in the background. It fails if the store fails. */
   run: (work: Promise<void>) => void;
 }>;
 
-const FIRST_MS = 1_000;
+/** The time until the first checks, and between those that only read this server's memory. */
+const TICK_MS = 1_000;
 
 export class HealthMonitor {
   readonly #deps: HealthMonitorDeps;
-  #timer: Cancel = () => undefined;
+  readonly #ackHealth = new AckHealth();
+  /** For each need, the timer of its next check, or the timeout of the one in progress. */
+  readonly #timers = new Map<Need, Cancel>();
   #isStopped = false;
 
   constructor(deps: HealthMonitorDeps) {
@@ -35,35 +44,63 @@ export class HealthMonitor {
   }
 
   start(): void {
-    this.#schedule(FIRST_MS);
+    const { view, checkPorts } = this.#deps;
+    this.#repeat('gateway', () => view.arbitration.checkGatewayHealth());
+    this.#repeat('share', () => this.#checkShare());
+    this.#repeat('ports', async () => view.health.record('ports', await checkPorts()));
+    this.#tickLater();
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#timer();
+    for (const cancel of this.#timers.values()) cancel();
   }
 
-  #schedule(ms: number): void {
-    const { clock, run } = this.#deps;
-    if (!this.#isStopped) this.#timer = clock.after(ms, () => run(this.#check()));
+  #after(need: Need, ms: number, act: () => void): void {
+    this.#timers.get(need)?.();
+    if (!this.#isStopped) this.#timers.set(need, this.#deps.clock.after(ms, act));
   }
 
-  async #check(): Promise<void> {
-    const { arbitration } = this.#deps;
-    await Promise.all([arbitration.checkGatewayHealth(), this.#checkShareHealth(), this.#checkPorts()]);
-    this.#schedule(CHECK_INTERVAL_MS);
+  #repeat(need: Need, check: () => Promise<void>, inMs = TICK_MS): void {
+    const { view, timing, run } = this.#deps;
+    this.#after(need, inMs, () => {
+      this.#after(need, checkTimeoutMs(timing), () => view.health.record(need, overdue(need)));
+      run(check().then(() => this.#repeat(need, check, CHECK_INTERVAL_MS)));
+    });
   }
 
-  async #checkShareHealth(): Promise<void> {
-    const { arbitration, share } = this.#deps;
-    const use = share();
-    if (use === 'held') arbitration.recordLockHeld();
-    else if (use === 'free') await arbitration.checkShareHealth(() => !this.#isStopped && share() === 'free');
+  #tickLater(): void {
+    const { view, lockHealth, status } = this.#deps;
+    this.#after('lock', TICK_MS, () => {
+      const { health, step } = view;
+      health.record('lock', lockHealth.check(health.at('share')?.isMet !== false));
+      health.record('acknowledgements', this.#ackHealth.check(status(), step, TICK_MS));
+      this.#tickLater();
+    });
   }
 
-  async #checkPorts(): Promise<void> {
-    const { health, checkPorts } = this.#deps;
-    const result = await checkPorts();
-    health.record('ports', result);
+  async #checkShare(): Promise<void> {
+    const { view, clock, timing } = this.#deps;
+    // A server that is alone stops if a slow read costs it the lock. Its keeper's probes show that the share works.
+    if (view.state === 'STANDALONE' && view.context.hold !== null) return view.arbitration.recordLockHeld();
+    if (!this.#isKeeperFree()) return;
+    await view.arbitration.checkShareHealth(async () => {
+      await new Promise<void>((resolve) => clock.after(timing.keeperTimeout / 4, resolve));
+      return this.#isKeeperFree();
+    });
+  }
+
+  /** A claim, a shrink and an attempt to get the lock back must not wait. They also show whether the share works. */
+  #isKeeperFree(): boolean {
+    const { isClaiming, state, step, context } = this.#deps.view;
+    if (this.#isStopped || isClaiming) return false;
+    return !serves(state) || (context.hold !== null && !/STANDALONE|draining|locking|writing/.test(step));
   }
 }
+
+const overdue = (need: Need): CheckResult => ({
+  isMet: false,
+  value: 'check hangs',
+  why: `the check of the ${need === 'share' ? 'record' : need} has not finished in time`,
+  remedy: "check this machine's load, the disk of its store and its name service",
+});

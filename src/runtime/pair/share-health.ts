@@ -6,53 +6,42 @@
 import {
   withLockLabels,
   lockLabels,
-  checkPassed,
-  conflictWithRecordSeen,
-  type ArbitrationRecord,
+  isRecordForeign,
+  recordHealth,
   type LockLocation,
   type CheckResult,
+  type Standing,
 } from '../../core/pair/index.ts';
-import type { LockOutcome, ReadOutcome } from '../../ports/index.ts';
+import type { ReadOutcome } from '../../ports/index.ts';
 
-/** `recordSeen`: `recordSeen` before the read, because the peer may have sent a newer record since. */
+export const TOO_SLOW: CheckResult = {
+  isMet: false,
+  value: 'too slow',
+  why: 'the share responds too slowly for the record to be written in time',
+  remedy:
+    'check the load of the file server and the network to it, or increase timing.keeperTimeout on both servers',
+};
+
+/** `before`: when the read began. */
 export function shareHealth(
   outcome: ReadOutcome,
-  recordSeen: ArbitrationRecord | null,
+  before: Standing,
+  now: Standing,
   site: LockLocation | undefined,
 ): CheckResult {
   if (outcome.kind === 'unreachable') return checkFailed(site, 'does not answer', outcome.why);
   const { reading, unwritable } = outcome;
-  if (unwritable !== undefined) return checkFailed(site, "can't be written", unwritable);
-  if (reading.kind === 'damaged')
-    return checkFailed(site, 'damaged', 'a block on the share is damaged', 'ifDamaged');
-  if (reading.kind === 'none' && recordSeen !== null)
-    return checkFailed(site, 'empty', 'the record that this server knows is not on the share', 'ifEmpty');
-  const isAtWitness = site?.kind === 'witness' && reading.kind === 'record';
-  const disagreement = isAtWitness ? conflictWithRecordSeen(recordSeen, reading.record) : null;
-  if (disagreement !== null) return checkFailed(site, 'old', disagreement, 'ifEmpty');
-  return checkPassed('answers');
+  const record = recordHealth(reading, before, now, site);
+  if (outcome.isSlow === true && record.isMet === true) return TOO_SLOW;
+  return unwritable === undefined || isRecordForeign(record)
+    ? record
+    : checkFailed(site, "can't be written", unwritable);
 }
 
-/** An active server may have the lock at a witness that has lost the record (rule Refill). */
-export function shareHealthAfterLock(
-  outcome: LockOutcome,
-  recordSeen: ArbitrationRecord | null,
-  site: LockLocation | undefined,
-): CheckResult {
-  if (outcome.kind === 'unreachable') return shareHealth(outcome, recordSeen, site);
-  if (outcome.kind === 'refused' || site?.kind !== 'witness') return checkPassed('answers');
-  return shareHealth({ kind: 'read', reading: outcome.reading }, recordSeen, site);
-}
-
-function checkFailed(
-  site: LockLocation | undefined,
-  value: string,
-  why: string,
-  remedy: 'ifSilent' | 'ifEmpty' | 'ifDamaged' = 'ifSilent',
-): CheckResult {
+function checkFailed(site: LockLocation | undefined, value: string, why: string): CheckResult {
   const text = withLockLabels(site, why);
   // An error of the witness has its own remedy, as a second sentence.
   const [cause = text, ...own] = site?.kind === 'witness' ? text.split('. ') : [text];
   const ownRemedy = own.join('. ').replace(/^./, (first) => first.toLowerCase());
-  return { isMet: false, value, why: cause, remedy: ownRemedy || lockLabels(site)[remedy] };
+  return { isMet: false, value, why: cause, remedy: ownRemedy || lockLabels(site).ifSilent };
 }

@@ -1,7 +1,7 @@
 /** Wires the pair's runtime: creates the components of the driver and connects them with each other. */
 import type { Clock, Log, Random, ServerName } from '../../base/index.ts';
 import {
-  serves,
+  type Standing,
   type FormatTable,
   type Frame,
   type Incarnation,
@@ -13,6 +13,7 @@ import {
   type stepPair,
   type TimerFact,
 } from '../../core/pair/index.ts';
+import type { ReportedStatus } from '../../core/verdict/index.ts';
 import type { Arbiter, Channel, ClientNetwork, Gateway } from '../../ports/index.ts';
 import type { Replication } from '../replication/replication.ts';
 import { Arbitration } from './arbitration.ts';
@@ -25,6 +26,7 @@ import { HealthMonitor } from './health-monitor.ts';
 import { HealthResults } from './health-results.ts';
 import type { PairView, PairViewSources } from './pair-view.ts';
 import { HelloBuilder } from './hello-builder.ts';
+import { LockHealth } from './lock-health.ts';
 import { Timers } from './timers.ts';
 import { YieldMonitor } from './yield-monitor.ts';
 
@@ -75,6 +77,7 @@ export type DriverDeps = Readonly<{
 /** The driver's functions that its components call. None is called during the wiring. */
 type DriverHooks = Readonly<{
   snapshot: () => PairSnapshot;
+  status: () => ReportedStatus;
   successor: () => Successor;
   emit: (fact: PairFact | TimerFact) => void;
   /** Runs work in the background. An unexpected failure ends the process. */
@@ -110,7 +113,15 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
     peer: () => link.theirNeeds,
     requestSwitchover: (why) => deps.events.yields(why),
   });
+  const standing = (): Standing => ({
+    state: view.state,
+    context: view.context,
+    store: deps.replication.replica.view(),
+  });
+  const lockHealth = new LockHealth({ clock, site: deps.site, standing });
   const arbitration = new Arbitration({
+    standing,
+    lockHealth,
     arbiter: deps.arbiter,
     site: deps.site,
     gateway: deps.gateway,
@@ -136,16 +147,9 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
     snapshot,
   });
   const healthMonitor = new HealthMonitor({
-    clock,
-    health: healthResults,
-    arbitration,
+    ...{ clock, timing, view, lockHealth, run },
+    status: hooks.status,
     checkPorts: () => deps.clients.checkPorts(),
-    share: () => {
-      if (view.context.hold !== null) return 'held';
-      // An active server without the lock constantly tries to get it back.
-      return view.isClaiming || serves(view.state) ? 'busy' : 'free';
-    },
-    run,
   });
   const clientNetworkMonitor = new ClientNetworkMonitor({
     clock,

@@ -13,6 +13,7 @@ import { version } from '../../profile/index.ts';
 import { listenerAddressesOf } from '../clients/listener-addresses.ts';
 import type { ServerContext } from '../context.ts';
 import { salvageReportSchema } from '../monitoring/salvage-monitor.ts';
+import { costOfStop } from '../../core/verdict/index.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { declaredQueueSchema, queueReportsOf } from './declared-queues.ts';
 import { dropAccountSchema, dropAccountsOf } from './queue-facts.ts';
@@ -70,8 +71,37 @@ export const statusEndpoint = endpoint({
     floor: stamp.nullable(),
     lag: z.object({ entries: z.number(), bytes: z.number() }).nullable(),
     sync: z
-      .object({ percent: z.number(), megabytesPerSecond: z.number(), entriesToGo: z.number() })
+      .object({
+        percent: z.number(),
+        megabytesPerSecond: z.number(),
+        entriesToGo: z.number(),
+        bytesToGo: z.number().exactOptional(),
+        incomingMegabytesPerSecond: z
+          .number()
+          .exactOptional()
+          .describe('The rate at which clients add to the journal.'),
+        outlook: z.enum(['catchingUp', 'tooSlow', 'stalled', 'paused']).exactOptional(),
+        secondsLeft: z
+          .number()
+          .nullable()
+          .exactOptional()
+          .describe('Until the standby has caught up, or until its pause ends.'),
+      })
       .nullable(),
+    replication: z
+      .object({
+        ackDelayMs: z.number().describe('How long the oldest entry has been waiting for its commit.'),
+        stalledMs: z.number().describe('How long no entry has been committed although one is waiting.'),
+        waitsFor: z.enum(['disk', 'line', 'standby']).nullable(),
+        isThrottling: z.boolean().describe('The line to the standby slows down the producers.'),
+        bytesPerSecond: z.number(),
+      })
+      .optional()
+      .describe('Only on the active server.'),
+    costOfStop: z
+      .string()
+      .optional()
+      .describe('Why a stop of this server would end the service, if it would.'),
     share: z.object({
       isReachable: z.boolean(),
       recordVersion: z.number().nullable(),
@@ -176,8 +206,11 @@ export function serverStatusOf(server: ServerContext): ServerStatus {
   const { disk } = replication;
   const salvage = server.salvage.pending();
   const report = server.settings.report();
+  const current = status.current();
+  const cost = costOfStop(current, null);
   return {
-    ...status.current(),
+    ...current,
+    ...(cost === null ? {} : { costOfStop: cost }),
     clients,
     queuedMessages,
     version,

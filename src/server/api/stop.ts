@@ -1,11 +1,20 @@
 /** Stops a server, or restarts it. The answer is sent first, because the stop closes the operator's connection. */
 import * as z from 'zod';
 import { AdminError, adminErrors, type RequestContext } from '../../admin/index.ts';
+import { serves } from '../../core/pair/index.ts';
+import { costOfStop } from '../../core/verdict/index.ts';
 import type { ServerContext } from '../context.ts';
 import { saveErrorFor } from '../settings/save-error.ts';
 import { endpoint, reasonSchema, recordCommand } from './admin-endpoint.ts';
 
-const responseSchema = z.object({ pid: z.number().describe('The process that is about to end.') });
+const responseSchema = z.object({
+  pid: z.number().describe('The process that is about to end.'),
+  costOfStop: z.string().optional().describe('Why this ends the service, if it does.'),
+  staysInService: z
+    .boolean()
+    .optional()
+    .describe('The other server is expected to serve clients afterwards.'),
+});
 
 export const restartEndpoint = endpoint({
   role: 'run',
@@ -46,5 +55,11 @@ function stopAfterResponse(
     recordCommand(server, entry, principal.name, { kind: 'begun' });
     return server.stop(entry.why, entry.order === 'restart');
   });
-  return { pid: process.pid };
+  const status = server.status.current();
+  const cost = costOfStop(status, null);
+  if (cost !== null) return { pid: process.pid, costOfStop: cost, staysInService: false };
+  return {
+    pid: process.pid,
+    staysInService: serves(status.state) || server.pair.peerServes || status.lock.isPeers === true,
+  };
 }

@@ -2,7 +2,14 @@
 import * as z from 'zod';
 import { resultSchema, serverNameSchema } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
-import { withLockLabels, NEEDED_TO_CLAIM, type StateName } from '../../core/pair/index.ts';
+import {
+  withLockLabels,
+  isRecordLost,
+  NEEDED_TO_CLAIM,
+  serves,
+  type UnmetNeed,
+} from '../../core/pair/index.ts';
+import { pairVerdict, type ReportedStatus } from '../../core/verdict/index.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult, endpoint, reasonSchema, refusedInThisState } from './admin-endpoint.ts';
 
@@ -60,13 +67,12 @@ async function handOver({ profile, pair, status, clock }: SwitchoverDeps, why: s
   const previous = pair.state;
   const isHere = previous === 'PASSIVE';
   const next = isHere ? profile.server : otherServer(profile.server);
-  if (previous !== 'ACTIVE' && !isHere)
-    return refusedInThisState(whyNotYet(previous, otherServer(profile.server)));
-  const unmet = (isHere ? pair.health.lacks : (pair.peerLacks ?? [])).find(({ need }) =>
-    NEEDED_TO_CLAIM.includes(need),
-  );
+  if (previous !== 'ACTIVE' && !isHere) return refusedInThisState(whyNotYet(status.current()));
+  const unmet = obstacleToSwitchover(pair, status.current());
   if (unmet !== undefined)
-    return refusedInThisState(`the ${next} could not take over: ${unmet.why}; ${unmet.remedy}`);
+    return refusedInThisState(
+      `the ${next} could not take over: ${unmet.why}; ${unmet.remedy}. ${activeText({ profile, pair })}`,
+    );
   pair.requestSwitchover(why);
   const takesClients = (): boolean => isActive({ profile, pair }, next);
   let hasLeft = false;
@@ -90,14 +96,44 @@ async function handOver({ profile, pair, status, clock }: SwitchoverDeps, why: s
   return {
     kind: 'failed',
     code: 'LS_SWITCHOVER_FAILED',
-    why: `the ${next} is not active after ${Math.round(clock.now() - startedAt)} ms${obstacle === '' ? '' : ` (${withLockLabels(lock, obstacle)})`}; this server is ${pair.state}: ${own}`,
+    why: `the ${next} is not active after ${Math.round(clock.now() - startedAt)} ms${obstacle === '' ? '' : ` (${withLockLabels(lock, obstacle)})`}; this server is ${pair.state}: ${own}. ${activeText({ profile, pair })}`,
   };
 }
 
+function activeText({ profile: { server }, pair }: Pick<SwitchoverDeps, 'profile' | 'pair'>): string {
+  if (serves(pair.state)) return `The ${server} is active`;
+  if (pair.peerServes) return `The ${otherServer(server)} is active`;
+  return pair.peerState === 'DEAD'
+    ? `This server is not active, and can't reach the ${otherServer(server)}`
+    : 'No server is active';
+}
+
+/** Returns what keeps the standby from becoming active while both servers are connected. */
+function obstacleToSwitchover(
+  { health, peerLacks, state }: SwitchoverDeps['pair'],
+  { lock }: ReportedStatus,
+): UnmetNeed | undefined {
+  const [own, theirs] = [health.lacks, peerLacks ?? []];
+  const [standby, active] = state === 'PASSIVE' ? [own, theirs] : [theirs, own];
+  // If both find that the record is lost, they write it again (rule None).
+  const share = health.at('share');
+  const isRewritten = share !== null && isRecordLost(share) && theirs.some(({ why }) => why === share.why);
+  const needsRelief = typeof lock.reliefFile === 'string' || active.some(({ need }) => need === 'lock');
+  return standby.find(({ need }) =>
+    need === 'lock' ? needsRelief : NEEDED_TO_CLAIM.includes(need) && !(need === 'share' && isRewritten),
+  );
+}
+
 /** Explains why this server can't switch over, if it is neither active with a standby nor the standby itself. */
-function whyNotYet(state: StateName, other: ServerName): string {
-  const todo = 'use `lockstep wait protected` to wait until it can';
-  switch (state) {
+function whyNotYet(own: ReportedStatus): string {
+  const other = otherServer(own.server);
+  const helpsToWait = pairVerdict({ primary: null, secondary: null, [own.server]: own }).todo.startsWith(
+    'Wait',
+  );
+  const todo = helpsToWait
+    ? 'use `lockstep wait protected` to wait until it can'
+    : '`lockstep` shows what to do';
+  switch (own.state) {
     case 'STANDALONE':
       return `only this server is active, and the ${other} could not take over; ${todo}`;
     case 'ACTIVE_SYNC':

@@ -262,7 +262,7 @@ export class Doctor {
       }; // From `#handle` of the other server, which has authenticated itself.
       return { findings, pairFindings: [...this.#compareProfiles(says), this.#compareReleases(version)] };
     }
-    const todo = `${isRunning ? 'It is running, so check its log and the line' : 'Start it, or check its log and the line'}. Then run lockstep doctor again.`;
+    const todo = `${isRunning ? 'It is running, so check its log and the line' : 'Start it if it is stopped, or check its log and the line'}. Then run lockstep doctor again.`;
     const finding =
       response.kind === 'silent'
         ? errorFinding(
@@ -374,7 +374,7 @@ export async function examineWithoutServer(
   const missing = warningFinding(
     'server',
     'No server is running on this machine, so these were not checked: the other server, the lock between the two machines, whether the profiles match, the clocks, and open files.',
-    'Start both servers and run lockstep doctor again.',
+    'Start this server and run lockstep doctor again.',
   );
   return buildReport(profile, {
     machine: { ...machine, findings: [...refused, ...machine.findings, missing] },

@@ -73,8 +73,10 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     lock.kind === 'witness' ? examineWitness(request) : examineShare(request),
     isQuick ? null : measureDisk('store', store.path, DISK_TIMES, user),
   ]);
-  const healthChecks = (running?.healthChecks ?? []).filter(
-    ({ need }) => need !== 'share' || lock.kind === 'share',
+  const healthChecks = (running?.healthChecks ?? []).filter(({ need, isMet }) =>
+    need === 'lock' || need === 'acknowledgements'
+      ? isMet === false
+      : need !== 'share' || lock.kind === 'share',
   );
   const findings = [
     ...arbiter.findings,

@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
-import { adviceFor } from '../../core/verdict/index.ts';
+import { adviceFor, syncText } from '../../core/verdict/index.ts';
 import { LastDayCard } from '../last-day.tsx';
 import { TrafficCard } from '../traffic.tsx';
 import { activeIn, isActive, isVerdictInDoubt, stateIn } from '../active.ts';
@@ -222,9 +222,10 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
       disk,
     ];
   const missing = lag === null || lag.bytes === 0 ? null : `${sizeText(lag.bytes)} behind`;
-  const percent = sync === null ? null : `${Math.floor(sync.percent)}\u00a0% copied`;
+  const isAtRisk = status.looks?.some(({ isMet }) => isMet === false) === true;
+  const percent = sync === null ? null : syncText(sync);
   return [
-    ['takeover', state === 'PASSIVE' ? 'ready' : 'not possible yet'],
+    ['takeover', state === 'PASSIVE' ? (isAtRisk ? 'at risk' : 'ready') : 'not possible yet'],
     ['messages', percent ?? missing ?? (state === 'PASSIVE' ? 'in sync' : null)],
     disk,
   ];

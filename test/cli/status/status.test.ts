@@ -31,11 +31,11 @@ test('STANDALONE says since when, and what became of the other', () => {
 test('a synchronisation under way says how far it is, on both sides', () => {
   const sync = { percent: 43.9, megabytesPerSecond: 12, entriesToGo: 3000 };
   expect(verdict({ ...active, state: 'ACTIVE_SYNC', sync }, null).text).toBe(
-    'running alone until secondary has caught up (43 %, 3000 entries left)',
+    'running alone until secondary has caught up (43 %, 11.4 MiB/s, 3000 entries left)',
   );
   expect(verdict({ ...passive, state: 'PASSIVE_SYNC', sync }, alone)).toMatchObject({
     kind: 'standby',
-    text: 'not ready to take over: still catching up (43 %, 3000 entries left)',
+    text: 'not ready to take over: still catching up (43 %, 11.4 MiB/s, 3000 entries left)',
   });
 });
 
@@ -95,7 +95,7 @@ test('an active that lacks what it would need alone puts the pair at risk, and m
   expect(verdict(risky, passive).text).toContain('if secondary failed, because of primary: the gateway');
   expect(costOfStop(risky, passive)).toBeNull();
   expect(costOfStop(active, lacking)).toContain(
-    'no server is active once primary has stopped, because secondary is at risk',
+    'no server is active once primary has stopped, because secondary could not take over',
   );
 });
 

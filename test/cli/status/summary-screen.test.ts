@@ -125,8 +125,9 @@ Why: the secondary is not responding.
   412 clients    1,204 queued messages
 Last 24 hours
   02:37  ALONE, previously PROTECTED: the secondary is not responding
-Do now: This is not urgent. Start the secondary, or check its network. It then
-catches up automatically. If its machine is lost, see docs/operate/replace.md.`);
+Do now: This is not urgent. Start the secondary if it is stopped, or check its
+network. It then catches up automatically. If its machine is lost, see
+docs/operate/replace.md.`);
 });
 
 const hanging = healthResult('share', { why: 'the share does not answer', remedy: 'repair the file server' });

@@ -4,12 +4,17 @@
  * twice. Source: PROTOCOL.md §2 Claim, Shrink.
  */
 import { expect, test } from 'vitest';
-import { hold, version, type PairFact } from '../../../src/core/pair/index.ts';
+import { contextOf, firstStep, hold, version, type PairFact } from '../../../src/core/pair/index.ts';
 import type { LockOutcome, WriteOutcome } from '../../../src/ports/index.ts';
 import { HealthResults } from '../../../src/runtime/pair/health-results.ts';
 import { Arbitration } from '../../../src/runtime/pair/arbitration.ts';
+import { defaultTiming } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { reading, record, store } from '../../core/pair/samples.ts';
+
+const context = contextOf(
+  firstStep({ me: 'primary', timing: defaultTiming, mayFoundAlone: false, mayRefill: false }).snapshot,
+);
 
 /** An arbitration whose arbiter answers when the test says so. */
 function arbitration(): {
@@ -33,6 +38,8 @@ function arbitration(): {
     gateway: { isReachable: async () => true },
     replica: { saveRecordSeen: async () => undefined, view: () => store('primary') },
     health: new HealthResults(new SimClock(), () => undefined),
+    lockHealth: { onRead: () => undefined, onAttempt: () => undefined, isHeldByNeither: false },
+    standing: () => ({ state: 'WAITING', context, store: store('primary') }),
     clock: new SimClock(),
     log: { write: () => undefined },
     appendStopNoteEntries: async () => false,

@@ -89,7 +89,15 @@ test('every look says when it was, by the clock on the wall (§4)', async () => 
   const pair = await TestPair.startProtected();
   await pair.run(SOON_MS);
   const looks = pair.secondary.server?.pair.health.all() ?? [];
-  expect(looks.map(({ need }) => need).sort()).toEqual(['cable', 'gateway', 'ports', 'room', 'share']);
+  expect(looks.map(({ need }) => need).sort()).toEqual([
+    'acknowledgements',
+    'cable',
+    'gateway',
+    'lock',
+    'ports',
+    'room',
+    'share',
+  ]);
   for (const { need, at } of looks) {
     expect(at, need).toBeLessThanOrEqual(pair.clock.wall());
     expect(at, need).toBeGreaterThan(pair.clock.wall() - SOON_MS);

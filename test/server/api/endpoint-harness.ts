@@ -6,6 +6,7 @@ import type { ResponseOf, BodyOf } from '../../../src/cli/target-options.ts';
 import { endpoints, type Endpoints } from '../../../src/server/api/endpoints.ts';
 import type { ServerContext } from '../../../src/server/context.ts';
 import { dropped } from '../../support/samples/forward-status.ts';
+import { active } from '../../support/samples/server-status.ts';
 
 export class EndpointHarness {
   readonly events: EventPayload[] = [];
@@ -15,7 +16,7 @@ export class EndpointHarness {
     this.#server = {
       profile: { server: 'primary', access: {}, ...(context.profile as object | undefined) },
       pair: { state, takesClients: serves(state) },
-      status: { waitUntil: async (isSo: () => boolean) => isSo() },
+      status: { current: () => active, waitUntil: async (isSo: () => boolean) => isSo() },
       recorder: { emit: (event: EventPayload) => void this.events.push(event) },
       eventReplication: { recorded: 0, flush: async () => undefined },
       declarations: { whyNot: null },

@@ -1,6 +1,7 @@
 /** Commands that stop a server. */
 import { expect, test } from 'vitest';
 import type { ProfileIssue } from '../../../src/profile/index.ts';
+import { alone } from '../../support/samples/server-status.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
 
 async function ending(
@@ -25,7 +26,7 @@ async function ending(
 
 test('a restart is a stop after which the server is started again; it is told once the answer is out', async () => {
   const { answer, ends, told, isOut } = await ending('POST /restart', true);
-  expect(await answer).toEqual({ pid: process.pid });
+  expect(await answer).toEqual({ pid: process.pid, staysInService: true });
   expect([ends, told]).toEqual([[], []]);
   await isOut();
   expect(ends).toEqual(['new release, again']);
@@ -45,5 +46,15 @@ test('a restart is refused if the server would not start again with its profile'
   const fault = { where: 'peer.yaml:3:1', code: 'LS_PROFILE_VALUE', text: 'mqtt.qosMax: found 7' } as const;
   await expect((await ending('POST /restart', true, [fault])).answer).rejects.toThrow(/qosMax: found 7/);
   const { answer } = await ending('POST /restart', true, [{ ...fault, isWarning: true }]);
-  expect(await answer).toEqual({ pid: process.pid });
+  expect(await answer).toEqual({ pid: process.pid, staysInService: true });
+});
+
+test('a stop that ends the service says so', async () => {
+  const server = new EndpointHarness({ status: { current: () => alone } });
+  expect(
+    await server.request('POST /stop', { why: 'test' }, { afterResponse: () => undefined }),
+  ).toMatchObject({
+    staysInService: false,
+    costOfStop: expect.stringMatching(/^no server is active/) as string,
+  });
 });

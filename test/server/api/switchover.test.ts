@@ -36,7 +36,7 @@ test('its event says how long clients waited', async () => {
   const pair = {
     state: 'PASSIVE',
     takesClients: false,
-    health: { lacks: [] },
+    health: { lacks: [], at: () => null },
     requestSwitchover: () => (pair.takesClients = true),
   };
   let now = 0;

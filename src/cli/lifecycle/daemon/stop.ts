@@ -5,8 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { errorCode, errorText, type ServerName } from '../../../base/index.ts';
 import { CliError, cliErrors, exitCodeOf, lockstepCodeOf } from '../../errors.ts';
 import { exitCode } from '../../exit-codes.ts';
+import { describeRemainingServer } from '../../remaining-server.ts';
 import { startedProfile } from '../../started-profile.ts';
-import { requestFor, type TargetOptions } from '../../target-options.ts';
+import { profileOf, requestFor, type TargetOptions } from '../../target-options.ts';
 import { commandOf, pidIn, runningPid, takeLock, type DaemonFiles } from './files.ts';
 import { filesOf } from './start.ts';
 
@@ -39,6 +40,12 @@ export async function stopServer(
     // The supervisor restarts a frozen server that its lock keeper has killed first.
     const next = existsSync(files.lock) ? await takeLock(files).catch(() => null) : null;
     if (typeof next === 'number') await terminate(server, next);
+    const profile = await profileOf(server, options, 'look').catch(() => null);
+    console.log(
+      profile === null
+        ? 'Run lockstep on the other machine to see whether its server is active'
+        : await describeRemainingServer(profile, null),
+    );
   }
   removeStalePid(files);
 }

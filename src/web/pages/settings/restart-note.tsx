@@ -29,6 +29,7 @@ export function RestartNote(): JSX.Element | null {
   const active = activeIn(pair);
   const standby = otherServer(active);
   const next = waiting.includes(standby) ? standby : active;
+  const cost = pair[next]?.costOfStop;
   const why =
     whyForbidden('run') ??
     (isStale.value ? 'Unavailable while the servers are not responding' : null) ??
@@ -36,9 +37,10 @@ export function RestartNote(): JSX.Element | null {
     (pair[next]?.isStartedAgain === false
       ? `The ${next} was started by hand. Stop it there, and start it again`
       : null) ??
-    (next === active && pair.verdict.word !== 'PROTECTED'
+    (next === active && !['PROTECTED', 'AT RISK'].includes(pair.verdict.word)
       ? 'Unavailable until the pair is protected again'
-      : null);
+      : null) ??
+    (cost === undefined ? null : `Unavailable: ${cost}`);
   return (
     <>
       {waiting.length === 0 ? null : (
@@ -49,8 +51,8 @@ export function RestartNote(): JSX.Element | null {
               of {waiting.length === 2 ? 'both servers' : `the ${next}`}.
             </b>{' '}
             {next === standby
-              ? `First the ${standby}: it is the standby, and clients notice nothing.${waiting.length === 2 ? ` Then, once the pair is protected again, the ${active}.` : ''}`
-              : `The ${standby} takes over.`}
+              ? `First the ${standby}: it is the standby${cost === undefined ? ', and clients notice nothing' : ''}.${waiting.length === 2 ? ` Then, once the pair is protected again, the ${active}.` : ''}`
+              : `The ${standby} ${cost === undefined ? 'takes' : 'must be able to take'} over.`}
           </div>
           <div class="bar">
             <Button why={why} press={() => (restartTarget.value = next)}>
