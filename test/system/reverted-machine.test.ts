@@ -11,6 +11,7 @@ import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
 import { findSetAside } from '../../src/rescue/index.ts';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
+import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
 
 const SOON = { timeout: 30_000 };
@@ -34,9 +35,10 @@ async function kill(pair: PairUnderTest, names: readonly ServerName[]): Promise<
 async function revertedPair(
   role: 'active' | 'passive',
   work: (client: MqttClient, n: string) => Promise<unknown>,
+  program?: string,
 ) {
   const { pair, [role]: reverted } = await protectedPair([
-    ...TRIGGER,
+    ...(program === undefined ? TRIGGER : []),
     'timing.peerTimeout=5000',
     'timing.ackTimeout=6000',
   ]);
@@ -51,6 +53,7 @@ async function revertedPair(
   await rm(store, { recursive: true });
   await rename(`${store}.snapshot`, store);
   await writeFile(pair.lockFile, mark);
+  if (program !== undefined) pair.hosts[reverted] = { ...pair.hosts[reverted], main: program };
   pair.start(reverted);
   await pair.waitForState(reverted, 'STANDALONE');
   const got: string[] = [];
@@ -101,6 +104,18 @@ test('the report outlives the server that has the messages, and can be dismissed
   await decided(pair, intact);
   for (const name of SERVERS) await reportsOf(pair, name).toEqual([]);
   expect((await pair.run('salvage list', intact)).output).toMatch(/^1 {2}3 messages/);
+});
+
+test('the standby reports and sends the messages if release 0.4.0 is active', async ({ skip }) => {
+  const { pair, intact, got } = await revertedPair(
+    'active',
+    publish,
+    (await releasedProgram(RELEASE_0_4)) ?? skip(),
+  );
+  await reportsOf(pair, intact).toHaveLength(1);
+  expect(await pair.run('salvage send', intact, ['1', '--yes'])).toMatchObject({ code: 0 });
+  await reportsOf(pair, intact).toEqual([]);
+  await expect.poll(() => got, SOON).toEqual(['1', '2', '3']);
 });
 
 test('a tail without messages is not reported', async () => {
