@@ -62,12 +62,14 @@ export function summaryLines(totals: RunTotals, seconds: number | null = null): 
   const entered = Object.entries(totals.states).map(([state, count]) => `${state} ${count}`);
   const forwards = Object.entries(totals.forwards).map(([what, count]) => `${what} ${count}`);
   const jms = Object.entries(totals.jms).map(([what, count]) => `${what} ${count}`);
+  const lasting = Object.entries(totals.lasting).map(([what, count]) => `${what} ${count}`);
   return [
     ...histogram(totals.faults),
     `States entered: ${entered.join(', ')}`,
     `Runs with a share: ${totals.locks.share}; with a witness: ${totals.locks.witness}`,
     ...(forwards.length === 0 ? [] : [`Forwards: ${forwards.join(', ')}`]),
     ...(jms.length === 0 ? [] : [`JMS: ${jms.join(', ')}`]),
+    ...(lasting.length === 0 ? [] : [`Lasting faults: ${lasting.join(', ')}`]),
     `${runs} runs, ${virtualHours.toFixed(2)} virtual hours, ${cpuSeconds.toFixed(1)} s of CPU time` +
       (seconds === null ? '' : `, ${seconds.toFixed(1)} s: ${speed(runs, virtualHours, seconds)}`),
     `${acknowledged} messages acknowledged, ${delivered} delivered; recovered within ${healedMsMax.toFixed(0)} ms (bound: ${LIVENESS_MS})`,
@@ -100,6 +102,7 @@ export const jsonReport = (
   lockWanted: request.lock ?? null,
   forwardsWanted: request.forwards ?? null,
   jmsWanted: request.jms ?? null,
+  lastingWanted: request.lasting ?? null,
   isKept: broken.length === 0,
   broken: broken.map((run) => ({ seed: run.seed, ...run.broken, repeat: repeat(run.seed, request) })),
   ...totals,

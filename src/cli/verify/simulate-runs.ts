@@ -9,6 +9,7 @@ import {
   simulate,
   type FaultName,
   type ForwardChoice,
+  type LastingChoice,
   type LockKind,
   type RunSummary,
 } from '../../verify/simulator/index.ts';
@@ -22,6 +23,8 @@ export type SimulationRequest = Readonly<{
   faults?: readonly FaultName[];
   /** If absent, the seed selects it. */
   lock?: LockKind;
+  /** If absent, the seed selects it, unless `faults` are given. */
+  lasting?: LastingChoice;
   /** If absent, the seed selects them. */
   forwards?: ForwardChoice;
   /** If absent, the seed selects whether there are JMS programs. */
@@ -33,13 +36,14 @@ const SLICE_SEEDS = { min: 10, max: 250 };
 
 export async function runSeed(
   seed: number,
-  { seconds, faults, lock, forwards, jms }: SimulationRequest,
+  { seconds, faults, lasting, lock, forwards, jms }: SimulationRequest,
   isVerbose: boolean,
 ): Promise<Readonly<{ run: RunSummary; trace: readonly string[]; story: readonly string[] }>> {
   const before = process.cpuUsage();
   const result = await simulate(seed, {
     safetyMs: seconds * 1_000,
     faults: faults ?? null,
+    lasting: lasting ?? null,
     lock: lock ?? null,
     forwards: forwards ?? null,
     hasJms: jms ?? null,
@@ -96,8 +100,9 @@ export function slicesOf(request: SimulationRequest, jobs: number): SimulationRe
 }
 
 /** Returns the arguments for what the seed does not select. */
-export const choiceArguments = ({ faults, lock, forwards, jms }: SimulationRequest): string[] => [
+export const choiceArguments = ({ faults, lasting, lock, forwards, jms }: SimulationRequest): string[] => [
   ...(faults === undefined ? [] : ['--faults', faults.join(',')]),
+  ...(lasting === undefined ? [] : ['--lasting', lasting]),
   ...(lock === undefined ? [] : ['--lock', lock]),
   ...(forwards === undefined ? [] : ['--forwards', forwards]),
   ...(jms === undefined ? [] : ['--jms']),

@@ -6,6 +6,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import {
   FAULT_NAMES,
   FORWARD_CHOICES,
+  LASTING_CHOICES,
   LOCK_KINDS,
   runTotalsOf,
   type FaultName,
@@ -47,6 +48,12 @@ export function addSimulateCommand(program: Command): void {
         '--forwards <kind>',
         'give each run this kind of forward; otherwise one run in four has forwards',
       ).choices(FORWARD_CHOICES),
+    )
+    .addOption(
+      new Option(
+        '--lasting <fault>',
+        'end each run with this lasting fault; otherwise one run in two has one',
+      ).choices(LASTING_CHOICES),
     )
     .option('--jms', 'give each run JMS programs; otherwise one run in five has them')
     .option('--jobs <number>', 'number of processes', parseInteger, 1)

@@ -9,3 +9,4 @@ export { searchForBug, type BugSearch } from './runs/bug-search.ts';
 export { PLANT_NAMES, PLANTED, type PlantName } from './planted/index.ts';
 export { LIVENESS_MS, simulate } from './runs/simulate.ts';
 export { runTotalsOf, type RunSummary, type RunTotals } from './runs/totals.ts';
+export { LASTING_CHOICES, type LastingChoice } from './faults/lasting.ts';

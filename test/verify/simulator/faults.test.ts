@@ -4,6 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { FAULT_NAMES, type FaultName } from '../../../src/verify/simulator/faults/index.ts';
+import { LASTING_NAMES } from '../../../src/verify/simulator/faults/lasting.ts';
 import { simulate } from '../../../src/verify/simulator/runs/simulate.ts';
 import { forms } from '../../support/forms.ts';
 
@@ -34,9 +35,28 @@ for (const fault of FAULT_NAMES)
       },
     );
 
+for (const lasting of LASTING_NAMES)
+  test(`${lasting} lasts, and the promises hold meanwhile (Progress)`, { tags: ['long'] }, async () => {
+    for (let seed = 1; seed <= 3; seed += 1) {
+      const { broken, story } = await simulate(seed, { safetyMs, lasting });
+      expect(broken).toBe(null);
+      expect(story.join('\n')).toContain(`lasting fault: ${lasting} `);
+    }
+  });
+
+test('a server is killed only if the pair is PROTECTED, even in the shortest run', async () => {
+  const healthy = await simulate(1, { safetyMs: 0, lasting: 'healthy' });
+  const atRisk = await simulate(1, { safetyMs: 0, lasting: 'gatewaySilent' });
+  expect([healthy.broken, atRisk.broken]).toEqual([null, null]);
+  expect(Object.keys(healthy.lasting).join()).toContain('killed while PROTECTED');
+  expect(atRisk.lasting).toEqual({ runs: 1, 'progress within ackTimeout': 1, 'not PROTECTED': 1 });
+});
+
 test('a seed decides which faults a run has: the same ones again, and others than another seed', async () => {
   const namesOf = async (seed: number): Promise<string | undefined> =>
-    (await simulate(seed, { safetyMs: 10 })).story.find((line) => line.includes('faults, one in'));
+    (await simulate(seed, { safetyMs: 10, lasting: 'none' })).story.find((line) =>
+      line.includes('faults, one in'),
+    );
   const names = new Set<string | undefined>();
   for (let seed = 1; seed <= 5; seed += 1) names.add(await namesOf(seed));
   expect(names.size).toBe(5);

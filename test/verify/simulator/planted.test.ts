@@ -19,17 +19,22 @@ const FROM: Readonly<Partial<Record<PlantName, number>>> = {
   recordReadBeforeLock: 35,
   unresolvedTakenForWritten: 33,
   noSecondLook: 152,
-  noFence: 44,
+  noFence: 47,
   grownBeforeLevel: 47,
   levelByCommitIndex: 76,
   halfInstallForgotten: 80,
   checkpointToldTooSoon: 17,
-  offerKept: 218,
+  offerKept: 462,
+  setComparesNothing: 4,
+  unclearConfirms: 9,
   ownWallClock: 164,
   qos2DuplicateLetThrough: 87,
   holdOutlivesBackup: 4,
   refillUnasked: 7,
   acceptedBeforeCommit: 6,
+  resumesForEver: 2,
+  ackDelayUnlimited: 8,
+  onlyBeatsShowLife: 6,
 };
 
 /** The guarantee that a bug must break, if it was planted to test one checker. */
@@ -39,11 +44,18 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   redeliveryUnmarked: 'every redelivery to an AMQP client is marked',
   sentBeforeCommit: 'a transaction is all or nothing',
   temporaryQueueForgotten: 'replies to a temporary queue arrive',
+  resumesForEver: 'the active server makes progress during a lasting fault',
+  ackDelayUnlimited: 'the active server makes progress during a lasting fault',
+  failuresForgotten: 'a standby that keeps failing rejoins after growing pauses',
+  onlyBeatsShowLife: 'a slow line is not taken for a dead server',
+  olderRecordUnseen: 'a PROTECTED pair acknowledges messages and survives the loss of either server',
 };
 
+/** The short form has every fourth bug, and those of lasting faults. */
+const isShort = (name: PlantName, index: number): boolean => index % 4 === 0 || 'lasting' in PLANTED[name];
+
 for (const [index, name] of PLANT_NAMES.entries())
-  // Every fourth bug is the short form.
-  test(`${name}: ${PLANTED[name].description}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
+  test(`${name}: ${PLANTED[name].description}`, { tags: isShort(name, index) ? [] : ['long'] }, async () => {
     const { caught, unclean } = await searchForBug(name, { from: FROM[name] ?? 1, seeds: SEEDS, safetyMs });
     expect(unclean).toEqual([]);
     expect(caught).toMatchObject({ promise: BREAKS[name] ?? expect.any(String) });

@@ -17,6 +17,7 @@ const run = (seed: number, more: Partial<RunSummary> = {}): RunSummary => ({
   states: { WAITING: 2 },
   forwards: {},
   jms: {},
+  lasting: { runs: 1 },
   cpuMs: 500,
   ...more,
 });
@@ -29,6 +30,7 @@ test('the sum is the same in whatever order the runs end', () => {
     runs: 3,
     locks: { share: 2, witness: 1 },
     virtualHours: 3,
+    lasting: { runs: 3 },
     cpuSeconds: 1.5,
     acknowledged: 30,
     delivered: 60,

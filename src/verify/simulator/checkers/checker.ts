@@ -2,7 +2,7 @@
  * The interface of a checker: the data that it can read, and the events that it can handle. Each handler returns a
  * violation or null.
  */
-import type { LogLine } from '../../../base/index.ts';
+import type { LogLine, ServerName } from '../../../base/index.ts';
 import type { Stamp } from '../../../core/pair/index.ts';
 import type { WillClient } from '../clients/will-client.ts';
 import type { QueueLog, QueueReadEvent } from '../clients/queue-log.ts';
@@ -28,6 +28,23 @@ export type CheckerView = Readonly<{
   wasDiskFull: () => boolean;
 }>;
 
+/** What is measured from outside the servers during a lasting fault. */
+export type LastingSample = Readonly<{
+  /** How long the oldest entry on the active server's disk has waited for its commit. */
+  entryWaitMs: number;
+  /** How long nothing has been committed although an entry is waiting. */
+  stalledMs: number;
+  /** How long a publisher has waited for the acknowledgement of a small message. */
+  publisherWaitMs: number;
+  /** The setting that limits these waits during this fault; null if none does. */
+  limit: 'ackTimeout' | 'ackDelayMax' | null;
+  /** True if the line is slow, and both servers must tolerate that. */
+  isOnlySlow: boolean;
+  isProtected: () => boolean;
+  /** Set from the kill of a server in a PROTECTED pair until nothing of the service is `missing`. */
+  killed: Readonly<{ server: ServerName; agoMs: number; missing: string }> | null;
+}>;
+
 export type InvariantViolation = string | null;
 
 export interface Checker {
@@ -46,6 +63,8 @@ export interface Checker {
   onJmsDelivery?(event: JmsDeliveryEvent): InvariantViolation;
   /** The faults have stopped, and the JMS programs have finished their work. `queued`: what the queues still have. */
   onJmsEnd?(queued: JmsQueued): InvariantViolation;
+  /** Some more time has passed during a lasting fault. */
+  onLastingSample?(sample: LastingSample): InvariantViolation;
   /** A server has logged a line. */
   onLog?(line: LogLine): InvariantViolation;
   /** This message with QoS 1 was published while all other clients were silent, and there was time to deliver it. */

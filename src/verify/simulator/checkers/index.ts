@@ -1,5 +1,6 @@
 /** The guarantees of the pair, with one checker for each. */
 import type { Checker, CheckerView } from './checker.ts';
+import { activeProgress } from './active-progress.ts';
 import { atMostOnce } from './at-most-once.ts';
 import { committedEntries } from './committed-entries.ts';
 import { equalStores } from './equal-stores.ts';
@@ -21,13 +22,16 @@ import { nothingUnexpected } from './nothing-unexpected.ts';
 import { oneAcknowledges } from './one-acknowledges.ts';
 import { onlyCommittedApplied } from './only-committed-applied.ts';
 import { onlyNamedServe } from './only-named-serve.ts';
+import { protectedIsTrue } from './protected-is-true.ts';
 import { publisherOrder } from './publisher-order.ts';
 import { queueCommands } from './queue-commands.ts';
 import { queueDrains } from './queue-drains.ts';
 import { queueKeepsAll } from './queue-keeps-all.ts';
 import { queueOneReader } from './queue-one-reader.ts';
+import { rejoinPauses } from './rejoin-pauses.ts';
 import { retainedLast } from './retained-last.ts';
 import { truthfulTails } from './truthful-tails.ts';
+import { slowNotDead } from './slow-not-dead.ts';
 import { willsPublished } from './wills-published.ts';
 
 export { type Checker } from './checker.ts';
@@ -62,5 +66,9 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   jmsRedeliveriesMarked(),
   jmsTransactions(view),
   jmsRepliesArrive(view),
+  activeProgress(view),
+  rejoinPauses(view),
+  slowNotDead(view),
+  protectedIsTrue(view),
   equalStores(view),
 ];

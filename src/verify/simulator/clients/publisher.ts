@@ -77,9 +77,14 @@ export class SimPublisher {
     this.#scheduleNext();
   }
 
+  /** Connects, but publishes only on request. */
+  connect(): void {
+    this.#client.start();
+  }
+
   /** Publishes one more message, with QoS 1: its publisher sends nothing after it. */
-  publishOne(): SentMessage {
-    return this.#publishNext(1);
+  publishOne(bytes?: number): SentMessage {
+    return this.#publishNext(1, bytes);
   }
 
   /** Publishes this many messages as fast as they are acknowledged. */
@@ -123,7 +128,7 @@ export class SimPublisher {
   }
 
   /** If `qos` is undefined, the QoS and the retain flag are chosen at random. */
-  #publishNext(qos?: SimQos): SentMessage {
+  #publishNext(qos?: SimQos, bytes?: number): SentMessage {
     this.#number += 1;
     const packetId = (this.#number % 0xffff) + 1;
     const { clientId } = this.#client;
@@ -135,7 +140,7 @@ export class SimPublisher {
       publisher: clientId,
       number: this.#number,
       ...(this.#label?.(id) ?? { topic: `${isRetained ? 'kept' : 'plain'}/${clientId}` }),
-      payload: `${id}|${'x'.repeat(filler)}`,
+      payload: `${id}|${'x'.repeat(bytes ?? filler)}`,
       qos: qos ?? this.#drawQos(isRetained),
       isRetained,
       sentAt: null,

@@ -59,6 +59,8 @@ export type SimClientDeps = Readonly<{
   ports: Readonly<Record<ServerName, SimListener>>;
   /** While true, it sends no pings. */
   isSilent?: () => boolean;
+  /** True if it waits without a timeout for a server whose port is open. */
+  isPatient?: boolean;
 }>;
 
 /** How long it waits for an answer before it tries the other server. */
@@ -268,9 +270,10 @@ export class SimClient {
   }
 
   #startKeepAlive(): void {
-    const { clock } = this.#deps;
+    const { clock, ports, isPatient } = this.#deps;
     this.#timer = clock.after(PING_MS, () => {
-      if (clock.now() - this.#lastReceivedAt > RESPONSE_TIMEOUT_MS) return this.#reconnect();
+      const waits = isPatient === true && ports[this.#server].isOpen;
+      if (!waits && clock.now() - this.#lastReceivedAt > RESPONSE_TIMEOUT_MS) return this.#reconnect();
       if (this.#isConnected && this.#deps.isSilent?.() !== true) this.#socket?.send(pingreq());
       this.#startKeepAlive();
     });

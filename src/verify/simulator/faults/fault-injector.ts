@@ -69,6 +69,9 @@ export class FaultInjector {
     away.clear();
     pair.network.heal();
     pair.network.slow(1);
+    pair.network.limit(null);
+    pair.network.delay(0);
+    pair.network.dropAbove(null);
     pair.lockBackend.recover();
     for (const name of SERVERS) pair.machines[name].heal();
   }
@@ -96,6 +99,7 @@ export class FaultInjector {
       random,
       server,
       machine: pair.machines[server],
+      isOver: () => this.#isStopped,
       later: (end) => {
         pair.clock.after(this.#drawDurationMs(), () => {
           if (!this.#isStopped) end();
@@ -105,8 +109,7 @@ export class FaultInjector {
   }
 
   #draw(): FaultName {
-    let drawn = this.#random.below(this.names.reduce((sum, name) => sum + FAULTS[name].weight, 0));
-    return this.names.find((name) => (drawn -= FAULTS[name].weight) < 0) ?? 'crash';
+    return this.#random.weighted(this.names, (name) => FAULTS[name].weight) ?? 'crash';
   }
 
   /** Returns a random duration: short, about as long as a timeout, or longer than every timeout. */

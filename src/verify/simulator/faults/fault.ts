@@ -23,6 +23,8 @@ export type FaultWorld = Readonly<{
   willClients: readonly WillClient[];
   /** Consumers that have disconnected and will return. */
   away: Set<SimConsumer>;
+  /** Publishes a message of this size, or a smaller one if the run can't afford it. */
+  publishLarge: (bytes: number) => void;
 }>;
 
 /** The parameters of a fault. */
@@ -38,6 +40,20 @@ export type FaultArgs = Readonly<{
    * nothing once all faults have ended.
    */
   later: (end: () => void) => void;
+  /** Returns true once all random faults have ended. Absent for a lasting fault. */
+  isOver?: () => boolean;
 }>;
 
 export type FaultAction = (args: FaultArgs) => void;
+
+/** Repeats an action at this interval until the fault ends. */
+export function repeat({ pair, later, isOver }: FaultArgs, ms: number, action: () => void): void {
+  let hasEnded = false;
+  later(() => (hasEnded = true));
+  const again = (): void => {
+    if (hasEnded || isOver?.() === true) return;
+    action();
+    pair.clock.after(ms, again);
+  };
+  again();
+}

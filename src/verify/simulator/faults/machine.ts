@@ -7,7 +7,7 @@ import { serves } from '../../../core/pair/index.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { FaultAction } from './fault.ts';
 
-const LEASE_MS_MAX = 10_000;
+export const LEASE_MS_MAX = 10_000;
 const WALL_JUMP_MS_MAX = 5 * 24 * 3_600_000;
 
 export const powerLoss: FaultAction = ({ machine, random, later }) => {

@@ -3,7 +3,7 @@
  * silent, and neither end is notified.
  */
 import { SERVERS } from '../../../base/index.ts';
-import type { FaultAction } from './fault.ts';
+import { repeat, type FaultAction } from './fault.ts';
 
 export const cut: FaultAction = ({ pair, later }) => {
   pair.network.cut();
@@ -23,6 +23,34 @@ export const slowChannel: FaultAction = ({ pair, random, later }) => {
   pair.network.slow(10 ** (1 + random.unit() * 2));
   later(() => pair.network.slow(1));
 };
+
+/** What a slow line carries in one `peerTimeout`. Little, so that a message that takes long is still cheap. */
+const SLOW_BYTES = { min: 20_000, max: 200_000 };
+
+/** The line has little bandwidth. Usually a message follows that takes longer than one of the timeouts. */
+export const slowLine: FaultAction = ({ world, pair: { network, timing }, random, later }) => {
+  const { peerTimeout, ackTimeout, ackDelayMax, pingInterval } = timing;
+  const bytesPerMs = (SLOW_BYTES.min * (SLOW_BYTES.max / SLOW_BYTES.min) ** random.unit()) / peerTimeout;
+  network.limit(1000 * bytesPerMs);
+  network.delay((random.unit() * pingInterval) / 8);
+  const lineMs = random.oneOf([0, peerTimeout, ackTimeout, ackDelayMax]) * (0.5 + 1.5 * random.unit());
+  world.publishLarge(lineMs * bytesPerMs);
+  later(() => {
+    network.limit(null);
+    network.delay(0);
+  });
+};
+
+/** The path has a wrong MTU. Heartbeats get through, but the message that follows does not. */
+export const largePacketsDropped: FaultAction = ({ world, pair, random, later }) => {
+  const bytes = random.oneOf([500, 1_400, 8_950]);
+  pair.network.dropAbove(bytes);
+  world.publishLarge(bytes * random.oneOf([1, 5]));
+  later(() => pair.network.dropAbove(null));
+};
+
+export const repeatedResets: FaultAction = (args) =>
+  repeat(args, args.pair.timing.ackTimeout * (0.1 + 1.4 * args.random.unit()), () => resetChannel(args));
 
 /**
  * Cuts one server off from its peer and the gateway, and usually also from the share and the clients. Source:

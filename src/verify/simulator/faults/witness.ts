@@ -73,12 +73,15 @@ const identitiesOf = (pair: SimPair): readonly (StoreIdentity | undefined)[] =>
     return current === null ? undefined : stores.get(current)?.identity;
   });
 
+export const versionSeenByBoth = (pair: SimPair): number =>
+  Math.min(...identitiesOf(pair).map((identity) => identity?.recordSeen?.version ?? 0));
+
 /**
  * Returns the backups that both servers recognise as old. A backup with exactly the record that a server saw last
  * can't be detected (PROTOCOL.md §6).
  */
 export function harmlessCopies(pair: SimPair): readonly StoredPairState[] {
-  const seen = Math.min(...identitiesOf(pair).map((identity) => identity?.recordSeen?.version ?? 0));
+  const seen = versionSeenByBoth(pair);
   return witnessOf(pair).copies.filter(
     ({ record }) => record !== null && record !== 'damaged' && record.version < seen,
   );

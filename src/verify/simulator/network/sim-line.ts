@@ -89,7 +89,7 @@ export class SimLine<Message> {
     if (!this.hasUnsent) return this.#wire.cutTo(kept(this.#wire.messages));
     while (this.#unsentBytes > this.#bufferedBytes) this.#unsentBytes -= this.#unsent.pop()?.bytes ?? 0;
     this.#bufferedBytes = this.#unsentBytes;
-    if (!this.hasUnsent) this.#stopSegment();
+    if (this.#unsentBytes === 0) this.#stopSegment();
   }
 
   /** Loses everything that has not arrived. */

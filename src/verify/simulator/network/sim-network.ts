@@ -37,6 +37,8 @@ type End = {
 };
 
 export class SimNetwork {
+  /** The connections that a running server has ended on purpose. */
+  readonly drops: Readonly<{ server: ServerName; why: string }>[] = [];
   readonly #clock: Clock;
   readonly #random: SimRandom;
   readonly #options: SimNetworkOptions;
@@ -65,6 +67,7 @@ export class SimNetwork {
     assert(!this.#isOpen(server), `the ${server} has a channel`);
     const channel = new SimChannel(server, {
       opened: () => this.#consider(),
+      dropped: (why) => void this.drops.push({ server, why }),
       disconnect: (end) => this.#disconnect(end),
     });
     this.#channels.set(server, channel);
@@ -301,15 +304,21 @@ export class SimNetwork {
   }
 }
 
+type ChannelHooks = Readonly<{
+  opened: () => void;
+  dropped: (why: string) => void;
+  disconnect: (end: End) => void;
+}>;
+
 class SimChannel implements Channel {
   readonly server: ServerName;
-  readonly #network: Readonly<{ opened: () => void; disconnect: (end: End) => void }>;
+  readonly #network: ChannelHooks;
   /** Null before `open` and after `close`. */
   events: ChannelEvents | null = null;
   /** The current connection, which may not be open yet. */
   end: End | null = null;
 
-  constructor(server: ServerName, network: Readonly<{ opened: () => void; disconnect: (end: End) => void }>) {
+  constructor(server: ServerName, network: ChannelHooks) {
     this.server = server;
     this.#network = network;
   }
@@ -330,6 +339,7 @@ class SimChannel implements Channel {
   drop(why: string): void {
     if (this.end?.stage !== 'up') return;
     this.#network.disconnect(this.end);
+    this.#network.dropped(why);
     queueMicrotask(() => this.events?.lost(why));
   }
 

@@ -73,6 +73,7 @@ export const defaultAmqp = defaultsOf(amqpOptions) as AmqpOptions;
 
 export class SimPair {
   readonly clock: SimClock;
+  readonly timing: PairOptions;
   readonly share: SimShare;
   /** Null if the pair uses the share. */
   readonly witness: SimWitness | null;
@@ -86,6 +87,7 @@ export class SimPair {
     const { amqp = null, access } = options;
     const random = new SimRandom(seed);
     const subSeed = (): number => random.below(2 ** 32);
+    this.timing = timing;
     this.clock = new SimClock();
     this.share = new SimShare({
       clock: this.clock,

@@ -3,6 +3,7 @@
  * switched on only in the simulator, to prove that the checkers detect them. Source: PROTOCOL.md §1, §2;
  * REASONS.md.
  */
+import type { LastingChoice } from '../faults/lasting.ts';
 import type { ForwardChoice } from '../forwards/sim-forwards.ts';
 import type { Plant } from '../pair/plant.ts';
 import type { LockKind } from '../pair/sim-pair.ts';
@@ -43,6 +44,13 @@ import {
   sentBeforeCommit,
   temporaryQueueForgotten,
 } from './jms.ts';
+import {
+  ackDelayUnlimited,
+  failuresForgotten,
+  olderRecordUnseen,
+  onlyBeatsShowLife,
+  resumesForEver,
+} from './lasting.ts';
 import {
   allReadersLose,
   lostReaderAcknowledges,
@@ -91,6 +99,8 @@ export type PlantedBug = Readonly<{
   forwards?: ForwardChoice;
   /** The kind of lock that the bug needs; the share if absent. */
   lock?: LockKind;
+  /** The lasting fault that the bug needs; none if absent. */
+  lasting?: LastingChoice;
 }>;
 
 export const PLANTED = {
@@ -326,6 +336,31 @@ export const PLANTED = {
     description: 'a client that reconnects gets a new temporary queue (docs/clients/amqp.md)',
     plant: temporaryQueueForgotten,
     hasJms: true,
+  },
+  resumesForEver: {
+    description: 'a standby that stores nothing is taken back after every reconnect (Progress)',
+    plant: resumesForEver,
+    lasting: 'largePacketsDropped',
+  },
+  ackDelayUnlimited: {
+    description: 'a message waits for as long as the standby makes any progress (Progress)',
+    plant: ackDelayUnlimited,
+    lasting: 'slowLine',
+  },
+  failuresForgotten: {
+    description: 'a reconnect ends the pause of a standby that keeps failing (Progress)',
+    plant: failuresForgotten,
+    lasting: 'cutAtEachRejoin',
+  },
+  onlyBeatsShowLife: {
+    description: 'the bytes in front of a heartbeat are no sign of life (Shrink)',
+    plant: onlyBeatsShowLife,
+    lasting: 'slowLine',
+  },
+  olderRecordUnseen: {
+    description: 'the health checks miss that the share was restored from a backup (§4)',
+    plant: olderRecordUnseen,
+    lasting: 'shareRestored',
   },
 } as const satisfies Record<string, PlantedBug>;
 

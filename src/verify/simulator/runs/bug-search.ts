@@ -35,8 +35,9 @@ function optionsFor(name: PlantName): Partial<SimulateOptions> {
     hasJms = false,
     forwards = 'none',
     lock = 'share',
+    lasting = 'none',
   }: PlantedBug = PLANTED[name];
-  return { scenario, hasMqtt5: hasMqtt5 ?? null, hasQueues, hasOperator, hasJms, forwards, lock };
+  return { scenario, hasMqtt5: hasMqtt5 ?? null, hasQueues, hasOperator, hasJms, forwards, lock, lasting };
 }
 
 export async function searchForBug(

@@ -77,6 +77,8 @@ export class RunClients {
   readonly latecomers: { consumer: SimConsumer; afterMs: number }[] = [];
   /** While true, no client sends pings. */
   areSilent = false;
+  /** How many bytes of large messages may still be published. */
+  largeBytesLeft = 0;
   readonly #deps: RunClientsDeps;
   readonly #random: SimRandom;
 
@@ -110,6 +112,20 @@ export class RunClients {
   /** Creates the consumer that subscribes at the end of the run. */
   createLateConsumer(): SimConsumer {
     return new SimConsumer(this.#client(LATE, true), this.traffic);
+  }
+
+  /** Creates a publisher that waits for its acknowledgements for as long as they take. */
+  createPatientPublisher(random: SimRandom): SimPublisher {
+    return new SimPublisher({ ...this.#client('patient', true, random), isPatient: true }, this.traffic, 0);
+  }
+
+  /** Publishes a message of this size, as far as `largeBytesLeft` allows. */
+  publishLarge(wanted: number): void {
+    const bytes = Math.min(Math.round(wanted), this.largeBytesLeft);
+    this.largeBytesLeft -= bytes;
+    if (bytes === 0) return;
+    this.#deps.trace.addToStory(`a message of ${bytes} bytes is published`);
+    this.publishers[0]?.publishOne(bytes);
   }
 
   #addUsualClients(): void {

@@ -1,6 +1,7 @@
 /** Draws the plan of a run from its seed: the settings, the kind of lock, the releases, the queues, the forwards and AMQP. */
 import { SERVERS, type ServerName } from '../../../base/index.ts';
 import { lockNeededBy, type FaultName } from '../faults/index.ts';
+import { LASTING_NAMES, lastingFault, type LastingChoice, type LastingName } from '../faults/lasting.ts';
 import { drawForwards, type ForwardChoice, type ForwardsPlan } from '../forwards/sim-forwards.ts';
 import { drawJmsPlan, type JmsPlan } from '../jms/jms-clients.ts';
 import type { LockKind } from '../pair/sim-pair.ts';
@@ -30,10 +31,15 @@ const MIXED_PART = 0.1;
 /** Fraction of runs with a witness. */
 const WITNESS_PART = 0.25;
 
+/** Fraction of runs that end with a lasting fault. */
+const LASTING_PART = 0.5;
+
 /** What the caller can choose instead of the seed. */
 export type RunChoices = Readonly<{
   /** The faults to use; null to choose them from the seed. */
   faults: readonly FaultName[] | null;
+  /** The fault that lasts until the end; null to let the seed decide, or for none if `faults` are given. */
+  lasting: LastingChoice | null;
   /** True to add declared queues; null to let the seed decide. */
   hasQueues: boolean | null;
   /** True to add an operator who manages a queue; null to let the seed decide. Beside a release before 0.4.0, there is none. */
@@ -50,6 +56,7 @@ export type RunChoices = Readonly<{
 
 export const BY_SEED: RunChoices = {
   faults: null,
+  lasting: null,
   hasQueues: null,
   hasOperator: null,
   hasJms: null,
@@ -60,6 +67,8 @@ export const BY_SEED: RunChoices = {
 
 /** The server with an earlier release, and the journal format that this release knows. */
 type OlderServer = Readonly<{ server: ServerName; journal: 1 | 2 | 3 | 4 }>;
+
+export type LastingPlan = Readonly<{ name: LastingName; random: SimRandom }>;
 
 export type RunPlan = Readonly<{
   settings: SimSettings;
@@ -75,6 +84,8 @@ export type RunPlan = Readonly<{
   forwards: ForwardsPlan | null;
   /** Null if the run has no JMS programs. */
   jms: JmsPlan | null;
+  /** Null if the run has no lasting fault. */
+  lasting: LastingPlan | null;
 }>;
 
 /** `random`: the run's main random numbers. Only the settings use them. */
@@ -90,7 +101,28 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
   const forwards = knowsQueuesAndWitness(older) ? drawForwards(seed, choices.forwards) : null;
   const jmsRandom = knowsQueuesAndWitness(older) ? drawPart(seed + 0xa3c9, JMS_PART, choices.hasJms) : null;
   const jms = jmsRandom === null ? null : drawJmsPlan(jmsRandom);
-  return { settings, lock, older, releases: releasesWith(older), queueRandom, operatorRandom, forwards, jms };
+  return {
+    settings,
+    lock,
+    older,
+    releases: releasesWith(older),
+    queueRandom,
+    operatorRandom,
+    forwards,
+    jms,
+    lasting: drawLasting(seed, lock, choices),
+  };
+}
+
+function drawLasting(seed: number, lock: LockKind, { lasting, faults }: RunChoices): LastingPlan | null {
+  const choice = lasting ?? (faults === null ? null : 'none');
+  const random = drawPart(seed + 0x1a57, LASTING_PART, choice === null ? null : choice !== 'none');
+  if (random === null) return null;
+  const names = LASTING_NAMES.filter(
+    (name) => (lastingFault(name).only ?? lock) === lock && [null, 'any', name].includes(choice),
+  );
+  const name = random.weighted(names, (one) => lastingFault(one).weight);
+  return name === undefined ? null : { name, random };
 }
 
 const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease, 4: fourthRelease } as const;
@@ -109,9 +141,10 @@ export const knowsAmqpAndOperators = (older: OlderServer | null): boolean =>
   older === null || older.journal >= 4;
 
 /** Chosen with its own random numbers, so that the choice changes nothing in a run with a share. */
-function drawLock(seed: number, { lock, faults, older }: RunChoices): LockKind {
+function drawLock(seed: number, { lock, faults, lasting, older }: RunChoices): LockKind {
   const needed = new Set(faults?.flatMap((name) => lockNeededBy(name) ?? []));
-  const given = lock ?? (needed.size === 1 ? [...needed][0] : undefined);
+  const name = LASTING_NAMES.find((one) => one === lasting);
+  const given = lock ?? (name && lastingFault(name).only) ?? (needed.size === 1 ? [...needed][0] : undefined);
   if (given !== undefined) return given;
   if (!knowsQueuesAndWitness(drawOlder(seed, older))) return 'share';
   return new SimRandom(seed + 0x717e55).chance(WITNESS_PART / (1 - MIXED_PART)) ? 'witness' : 'share';

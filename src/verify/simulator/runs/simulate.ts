@@ -1,7 +1,7 @@
 /**
  * Simulates one run of the whole pair with faults from a seed. In the first phase, anything can fail at any time.
- * In the second, the faults stop, and the pair must recover and empty its queues within a time limit. The same
- * seed gives exactly the same run.
+ * A lasting fault may follow. Then the faults stop, and the pair must recover and empty its queues within a time
+ * limit. The same seed gives exactly the same run.
  */
 import { SERVERS, type LogLine } from '../../../base/index.ts';
 import type { InvariantViolation } from '../checkers/checker.ts';
@@ -9,6 +9,7 @@ import { allCheckers, type Checker } from '../checkers/index.ts';
 import { SIM_QUEUES } from '../clients/queue-clients.ts';
 import type { Sensor } from '../clients/sensor.ts';
 import { DISK_FAILURES } from '../disk/failures.ts';
+import type { FaultWorld } from '../faults/fault.ts';
 import { FaultInjector, type FaultName } from '../faults/index.ts';
 import { startForwardChanges } from '../forwards/forward-changes.ts';
 import { forwardCounts, forwardingTo } from '../forwards/sim-forwards.ts';
@@ -17,6 +18,7 @@ import { nothingPlanted, type Plant } from '../pair/plant.ts';
 import { SimPair, type LockKind } from '../pair/sim-pair.ts';
 import { noScenario, type FaultScenario } from '../planted/index.ts';
 import { SimRandom } from '../time/sim-random.ts';
+import { LastingPhase } from './lasting-phase.ts';
 import { RunClients, type RunClientOptions } from './run-clients.ts';
 import { BY_SEED, drawRunPlan, knowsQueuesAndWitness, type RunChoices, type RunPlan } from './run-plan.ts';
 import { Trace } from './trace.ts';
@@ -26,7 +28,7 @@ import { Trace } from './trace.ts';
  * the longest sequence of waits that the settings allow: an operator starts a stopped process (5 s), a dead
  * machine's lease expires (10 s), a shrink is given up (20 s), a start looks for its peer (5 s), a claim's
  * turn passes on (6 s), a switchover is given up (10 s), and some time for the queues. In practice it takes
- * less than 10 s.
+ * less than 10 s. The pause that rule Progress gives a failing standby does not count.
  */
 export const LIVENESS_MS = 60_000;
 
@@ -45,6 +47,9 @@ const POLL_MS = 1_000;
 
 /** The faults after which a forward may drop messages to free space. */
 const FULL_DISKS: readonly FaultName[] = ['diskFull', 'diskRunsOut', 'bothDisksRunOut'];
+
+/** Total size of the large messages during the random faults, and during a lasting one. They cost CPU time. */
+const LARGE_BYTES = { random: 300_000, lasting: 1_000_000 };
 
 /**
  * Valid reasons for a process to stop: a disk that fails, or an operator. A disk that the pair itself has filled
@@ -86,6 +91,8 @@ export type RunResult = Readonly<{
   forwards: Readonly<Record<string, number>>;
   /** What the JMS programs have done. */
   jms: Readonly<Record<string, number>>;
+  /** What was checked during a lasting fault. */
+  lasting: Readonly<Record<string, number>>;
 }>;
 
 export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<RunResult> {
@@ -111,16 +118,19 @@ class Simulation {
   readonly #checkers: readonly Checker[];
   readonly #clients: RunClients;
   readonly #faultInjector: FaultInjector;
+  readonly #lasting: LastingPhase | null;
   readonly #states: Record<string, number> = {};
   #broken: RunResult['broken'] = null;
   #lastSteps = '';
+  /** When the latest pause ends that a server has announced for its standby. */
+  #pauseEndsAt = 0;
 
   constructor(seed: number, options: SimulateOptions) {
     this.#seed = seed;
     this.#options = options;
     this.#random = new SimRandom(seed);
     this.#plan = drawRunPlan(seed, this.#random, options);
-    const { settings, lock, older, releases, queueRandom, forwards, jms } = this.#plan;
+    const { settings, lock, older, releases, queueRandom, forwards, jms, lasting } = this.#plan;
     this.#trace = new Trace(() => this.#pair.clock.now());
     this.#pair = new SimPair({
       seed: this.#random.below(2 ** 32),
@@ -140,6 +150,7 @@ class Simulation {
         },
         onCommit: (server, stamp) => {
           this.#trace.addToHash(`committed ${server.me} ${stamp.epoch}/${stamp.seq}`);
+          this.#lasting?.commits.onCommit(stamp);
           for (const queue of this.#clients.queues) queue.update(server.broker, this.#pair.clock.now());
           this.#clients.operator?.log.update(server.broker, this.#pair.clock.now());
           this.#check((checker) => checker.onCommit?.(server, stamp));
@@ -171,17 +182,30 @@ class Simulation {
       jms: this.#clients.jms?.log ?? null,
       wasDiskFull: () => FULL_DISKS.some((name) => this.#faultInjector.counts.has(name)),
     });
+    const world: FaultWorld = {
+      pair: this.#pair,
+      clients: this.#clients.initial,
+      consumers: [...this.#clients.consumers],
+      willClients: this.#clients.willClients,
+      away: new Set(),
+      publishLarge: (bytes) => this.#clients.publishLarge(bytes),
+    };
     this.#faultInjector = new FaultInjector(
-      {
-        pair: this.#pair,
-        clients: this.#clients.initial,
-        consumers: [...this.#clients.consumers],
-        willClients: this.#clients.willClients,
-        away: new Set(),
-      },
+      world,
       { random: new SimRandom(this.#random.below(2 ** 32)), only: options.faults },
       (text) => this.#trace.addToStory(text),
     );
+    // The reserve of a simulated disk is too small for large messages.
+    if (!FULL_DISKS.some((name) => this.#faultInjector.names.includes(name)))
+      this.#clients.largeBytesLeft = LARGE_BYTES.random;
+    this.#lasting =
+      lasting &&
+      new LastingPhase({
+        ...{ ...lasting, world, clients: this.#clients, hasOlderRelease: older !== null },
+        run: (ms) => this.#runUntil(() => false, ms).then(() => this.#broken === null),
+        onSample: (sample) => this.#check((checker) => checker.onLastingSample?.(sample)),
+        report: (text) => this.#trace.addToStory(text),
+      });
   }
 
   async run(): Promise<RunResult> {
@@ -225,16 +249,11 @@ class Simulation {
     this.#clients.sensor?.stopBursts();
     for (const forward of this.#clients.forwards) forward.stopFaults();
     endChanges?.();
+    if (this.#lasting !== null) await this.#runLasting(this.#lasting);
     for (const publisher of this.#clients.publishers) publisher.finish();
     this.#clients.jms?.finish();
     const since = pair.clock.now();
-    const isHealed = await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS);
-    const healedMs = pair.clock.now() - since;
-    if (!isHealed)
-      this.#reportViolation(
-        'the pair heals',
-        `${LIVENESS_MS} ms after the last fault: ${this.#describeState()}`,
-      );
+    const healedMs = await this.#recover(`${LIVENESS_MS} ms after the last fault`);
     await this.#finish(since);
     return {
       seed: this.#seed,
@@ -251,7 +270,15 @@ class Simulation {
       states: this.#states,
       forwards: forwardCounts(this.#clients.forwards, pair.active),
       jms: this.#clients.jms?.log.counts() ?? {},
+      lasting: this.#lasting?.counts ?? {},
     };
+  }
+
+  async #runLasting(phase: LastingPhase): Promise<void> {
+    this.#clients.largeBytesLeft = LARGE_BYTES.lasting;
+    await this.#recover('before the lasting fault', () => phase.isSettled());
+    if (this.#broken === null) await phase.run();
+    this.#faultInjector.stop();
   }
 
   /**
@@ -282,7 +309,7 @@ class Simulation {
   }
 
   async #finishJms(jms: JmsClients): Promise<void> {
-    await this.#recoverAgain();
+    await this.#recover('after it had recovered');
     const broker = this.#pair.active?.broker;
     const queued = broker === undefined ? null : jms.log.findQueued(broker);
     if (queued !== null) this.#check((checker) => checker.onJmsEnd?.(queued));
@@ -298,7 +325,7 @@ class Simulation {
     };
     const deliver = async (): Promise<void> => {
       do {
-        await this.#recoverAgain();
+        await this.#recover('after it had recovered');
         await this.#runUntil(() => false, POLL_MS);
         this.#check((checker) => checker.onForwardPoll?.(faultsEndedAt));
       } while (this.#broken === null && isWaiting());
@@ -311,9 +338,15 @@ class Simulation {
     sensor.publisher.stop();
   }
 
-  async #recoverAgain(): Promise<void> {
-    if (!(await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS)))
-      this.#reportViolation('the pair heals', `after it had recovered: ${this.#describeState()}`);
+  /** Waits for the pair to recover. Returns how long that took, after any pause of the standby. */
+  async #recover(when: string, isDone = (): boolean => this.#hasRecovered()): Promise<number> {
+    const { clock } = this.#pair;
+    const since = clock.now();
+    const hasRecovered =
+      (await this.#runUntil(isDone, LIVENESS_MS)) ||
+      (await this.#runUntil(isDone, Math.max(0, this.#pauseEndsAt - since)));
+    if (!hasRecovered) this.#reportViolation('the pair heals', `${when}: ${this.#describeState()}`);
+    return Math.max(0, clock.now() - Math.max(since, this.#pauseEndsAt));
   }
 
   #haveAppliedAll(): boolean {
@@ -393,6 +426,8 @@ class Simulation {
       if (this.#options.isVerbose) this.#trace.addUnhashed(text);
       return;
     }
+    if (line.code === 'LS_PAIR_REJOIN_PAUSED')
+      this.#pauseEndsAt = this.#pair.clock.now() + 1_000 * Number(/(\d+) s\b/.exec(text)?.[1] ?? 0);
     const state = fields?.['state'];
     if (level === 'info' && state === undefined) this.#trace.addLine(text);
     else this.#trace.addToStory(text);

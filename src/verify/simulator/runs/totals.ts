@@ -36,6 +36,7 @@ export type RunTotals = Readonly<{
   states: Readonly<Partial<Record<string, number>>>;
   forwards: Readonly<Partial<Record<string, number>>>;
   jms: Readonly<Partial<Record<string, number>>>;
+  lasting: Readonly<Partial<Record<string, number>>>;
 }>;
 
 export function runTotalsOf(unordered: readonly RunSummary[]): RunTotals {
@@ -58,6 +59,7 @@ export function runTotalsOf(unordered: readonly RunSummary[]): RunTotals {
     states: counted(runs.map(({ states }) => states)),
     forwards: counted(runs.map(({ forwards }) => forwards)),
     jms: counted(runs.map(({ jms }) => jms)),
+    lasting: counted(runs.map(({ lasting }) => lasting)),
   };
 }
 

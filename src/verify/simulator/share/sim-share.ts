@@ -9,6 +9,8 @@ import {
   type BlockReading,
   COPY_BYTES,
   decodeBlock,
+  emptyContent,
+  encodeCopy,
   type Epoch,
   highestMark,
   type Hold,
@@ -49,6 +51,9 @@ export type SimShareSettings = Readonly<{
 /** A file. Writers that have it open continue to write to it, even after another file has taken its name. */
 export type SimBlockFile = { bytes: Buffer };
 
+/** A copy of both blocks. `version`: that of their record; 0 without one. */
+type ShareBackup = Readonly<{ version: number; blocks: readonly (Buffer | null)[] }>;
+
 /** The process that holds a server's lock, as the share sees it (see sim-arbiter.ts). */
 export interface SimKeeper {
   /** The keeper is lost, with its lock. */
@@ -85,6 +90,8 @@ const freshMount = (): Mount => ({
 export class SimShare {
   readonly settings: SimShareSettings;
   readonly blocks: Record<ServerName, SimBlockFile | null> = { primary: null, secondary: null };
+  /** One for each record that was read, oldest first. */
+  readonly backups: ShareBackup[] = [];
   readonly lockFile = new SimLockFile();
   readonly reliefs = new Map<Epoch, SimLockFile>();
   /**
@@ -198,6 +205,7 @@ export class SimShare {
     for (const server of SERVERS) {
       this.slow(server, 1);
       this.thawCache(server);
+      this.#mounts[server].nextWriteFails = null;
     }
   }
 
@@ -286,7 +294,25 @@ export class SimShare {
     if (this.#read !== null && areSame(files, this.#read.files)) return this.#read.reading;
     const reading = readShare(this.block('primary'), this.block('secondary'), this.lockFile.mark);
     this.#read = { files: files.map((file) => (file === null ? null : Buffer.from(file))), reading };
+    if (reading.kind === 'record' && reading.record.version > (this.backups.at(-1)?.version ?? 0))
+      this.backups.push(this.backUp());
     return reading;
+  }
+
+  backUp(): ShareBackup {
+    const reading = this.reading();
+    return {
+      version: reading.kind === 'record' ? reading.record.version : 0,
+      blocks: this.#read?.files ?? [],
+    };
+  }
+
+  /** Overwrites the blocks in place, so that no keeper loses its lock. */
+  restore({ blocks }: ShareBackup): void {
+    SERVERS.forEach((server, at) => {
+      const bytes = blocks[at] ?? Buffer.concat([encodeCopy(emptyContent), encodeCopy(emptyContent)]);
+      (this.blocks[server] ??= { bytes }).bytes = Buffer.from(bytes);
+    });
   }
 
   block(server: ServerName): BlockReading {

@@ -30,6 +30,12 @@ export class SimRandom implements Random {
     return required(these[this.below(these.length)], 'one of a list');
   }
 
+  /** Chooses in proportion to whole weights. Returns undefined if the list is empty. */
+  weighted<T>(list: readonly T[], weightOf: (one: T) => number): T | undefined {
+    let drawn = this.below(list.reduce((sum, one) => sum + weightOf(one), 0));
+    return list.find((one) => (drawn -= weightOf(one)) < 0);
+  }
+
   /** Returns true with probability `p`. */
   chance(p: number): boolean {
     return this.unit() < p;

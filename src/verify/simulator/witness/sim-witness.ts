@@ -232,7 +232,10 @@ export class SimWitness {
     this.thaw();
     this.heal();
     this.slowDisk(1);
-    for (const server of SERVERS) this.slow(server, 1);
+    for (const server of SERVERS) {
+      this.slow(server, 1);
+      this.#failures[server] = null;
+    }
   }
 
   #take(process: Process, input: WitnessInput): void {
