@@ -123,6 +123,7 @@ async function handleRequest(
         isSecure(request.socket) ||
         LOOPBACK.test(request.socket.remoteAddress ?? '') ||
         context.isFromProxy?.(request) === true,
+      isLocal: request.socket.remoteAddress === request.socket.localAddress,
       afterResponse: (act) =>
         response.once('finish', () => {
           act().catch((error: unknown) => {

@@ -28,6 +28,8 @@ export type RequestContext = Readonly<{
   batch: ChangeBatch | null;
   /** True if nobody else could read the request: it came over TLS, or from this machine. */
   isPrivate: boolean;
+  /** True if the request came from this machine. */
+  isLocal: boolean;
   /** Runs it once the response has been sent. */
   afterResponse: (task: () => Promise<void>) => void;
 }>;

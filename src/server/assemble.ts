@@ -290,6 +290,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     caKey,
     machines: deps.machines,
     dropPeer: deps.dropPeer,
+    openLineProbe: deps.openLineProbe,
   };
   return late.server;
 }

@@ -2,6 +2,7 @@
 import type { Clock, Log } from '../base/index.ts';
 import type { PairLogFile } from '../io/events/index.ts';
 import type { Certificates } from '../io/net/index.ts';
+import type { LineProbe } from '../ports/index.ts';
 import type { Profile, RunningProfile } from '../profile/index.ts';
 import type { ForwardAdmin } from '../features/forwards/runtime/index.ts';
 import type { ReplicatedMetadata } from '../runtime/metadata/index.ts';
@@ -80,6 +81,7 @@ export type ServerContext = Pick<
     machines: Machines;
     /** Ends the connection to the other server, if there is one. */
     dropPeer: (why: string) => void;
+    openLineProbe: () => LineProbe;
     /** Empty if no listener uses TLS. */
     certificates: readonly Certificates[];
     /**

@@ -25,6 +25,7 @@ import type { RpcResult, RpcHandler, Bytes, LineProbe, PeerRpc } from '../../por
 import { isSameSecret, isSecure, keyedClient } from '../tls-port/index.ts';
 import type { Encryption } from './encryption.ts';
 import { answerLineProbe, LINE_PATH, LINE_SUBJECT, openLineProbe } from './http-line-probe.ts';
+import { paced } from './pacing.ts';
 import type { BackchannelAddress } from './web-socket.ts';
 
 const PATH = '/questions/';
@@ -185,7 +186,7 @@ export class HttpPeerRpc implements PeerRpc {
     response.writeHead(200, { connection: 'close' });
     if (!isBytes(result)) response.end(JSON.stringify(result ?? null));
     // An error ends the connection, which shows the other server that the answer is incomplete.
-    else pipeline(Readable.from(result), response, () => undefined);
+    else pipeline(Readable.from(paced(result, this.openLineProbe())), response, () => undefined);
   }
 
   #isNew(of: Incarnation, number: number): boolean {

@@ -7,3 +7,4 @@ export { frameBytes, frameFrom } from './frame-codec.ts';
 export { HttpPeerRpc } from './http-peer-rpc.ts';
 export { WsChannel, type WsChannelDeps } from './ws-channel.ts';
 export type { Generations } from './generation.ts';
+export { paced } from './pacing.ts';

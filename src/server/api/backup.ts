@@ -1,4 +1,5 @@
 /** Returns a consistent copy of the store with everything acknowledged so far, without interrupting clients. */
+import { paced } from '../../io/backchannel/index.ts';
 import { version } from '../../profile/index.ts';
 import { archiveOf } from '../../rescue/index.ts';
 import { endpoint } from './admin-endpoint.ts';
@@ -8,7 +9,7 @@ export const backupEndpoint = endpoint({
   role: 'decide',
   meaning: 'Returns a copy of the store, for `lockstep restore`.',
   responseSchema: 'application/octet-stream',
-  handle: async ({ profile, replication, clock, log }) => {
+  handle: async ({ profile, replication, pair, openLineProbe, clock, log }, _, { isLocal }) => {
     const { pairId, uses, origin, chunks, close } = await replication.copy();
     log.write({ level: 'info', text: `Creating a backup as of entry ${origin.last.seq}` });
     const head = {
@@ -20,6 +21,8 @@ export const backupEndpoint = endpoint({
       pairId,
       origin: { ...origin, epochs: [...origin.epochs] },
     };
-    return { bytes: archiveOf(head, chunks), close };
+    const bytes = archiveOf(head, chunks);
+    // On its way to another machine, the copy may share the line with the backchannel.
+    return { bytes: isLocal || pair.peerHello === null ? bytes : paced(bytes, openLineProbe()), close };
   },
 });

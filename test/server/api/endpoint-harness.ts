@@ -48,6 +48,7 @@ export class EndpointHarness {
       query,
       batch: null,
       isPrivate: true,
+      isLocal: true,
       afterResponse: () => undefined,
       ...more,
     };
