@@ -5,15 +5,21 @@
  */
 import { describe, expect, test } from 'vitest';
 import { SERVERS } from '../../src/base/index.ts';
-import { examine, isRoot, slowPair, useOlderRelease, watchStates } from '../support/processes/slow-pair.ts';
+import {
+  Backlog,
+  examine,
+  isRoot,
+  slowPair,
+  useOlderRelease,
+  watchStates,
+} from '../support/processes/slow-pair.ts';
 import { Traffic } from '../support/processes/traffic.ts';
 
 describe.runIf(isRoot)('doctor', () => {
   test.for([2, 20, 100])('measures %i Mbit/s without disturbing a publisher', async (mbits) => {
     // With a long queue, only the size of the probes limits the wait.
     const { pair, line } = await slowPair({ mbits, queueMs: 5_000, sets: ['mqtt.packetSizeMax=16 MiB'] });
-    await pair.startBoth();
-    const { client } = (await Traffic.start(pair, 10)).publishers[0]!;
+    const { client } = (await Backlog.start(pair)).large;
     const longestWait = async (isOver: (count: number) => boolean): Promise<number> => {
       const waits: number[] = [];
       while (!isOver(waits.length)) {
@@ -31,11 +37,25 @@ describe.runIf(isRoot)('doctor', () => {
       longestWait(() => isDone),
     ]);
     console.log(`${finding?.text} Longest wait: ${before} ms before, ${during} ms during the check.`);
-    const speeds = [...finding!.text.matchAll(/([\d.]+) Mbit/g)].map(([, speed]) => Number(speed) / mbits);
+    const speeds = [...String(finding?.text).matchAll(/([\d.]+) Mbit/g)].map(
+      ([, speed]) => Number(speed) / mbits,
+    );
     expect(speeds.map((ratio) => ratio > 0.6 && ratio < 1.2)).toEqual([true, true]);
     expect(finding?.text).toMatch(/round trip of [56]\d ms/);
     expect(finding?.gravity).toBe(mbits === 2 ? 'think' : 'fine');
     expect(during).toBeLessThan(before + 300);
+    expectSteady();
+  });
+
+  test('does not take an overloaded line for one that drops large packets', async () => {
+    const { pair, line } = await slowPair({ mbits: 2 });
+    const backlog = await Backlog.start(pair);
+    const expectSteady = watchStates(pair);
+    backlog.large.start(40, 16_000, 200);
+    await expect.poll(() => backlog.large.acked.size).toBeGreaterThan(20);
+    const { finding } = await examine(line, 'primary');
+    console.log(finding?.text);
+    expect(finding?.gravity).toMatch(/fine|think/);
     expectSteady();
   });
 
