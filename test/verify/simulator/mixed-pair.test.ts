@@ -30,7 +30,11 @@ for (const { count, tags } of forms(2, 10))
     { tags },
     async (older) => {
       for (let seed = 1; seed <= count; seed += 1) {
-        const { broken, trace } = await simulate(seed, { safetyMs: 40_000, older });
+        const { broken, trace } = await simulate(seed, {
+          safetyMs: 40_000,
+          older,
+          lasting: seed % 2 === 0 ? 'any' : 'none',
+        });
         expect(
           broken === null
             ? null
@@ -52,7 +56,12 @@ for (const { count, tags } of forms(1, 10))
     { tags },
     async (older) => {
       for (const seed of seedsWith(older, 3).slice(0, count)) {
-        const { broken, story, jms } = await simulate(seed, { safetyMs: 40_000, older, hasJms: true });
+        const { broken, story, jms } = await simulate(seed, {
+          safetyMs: 40_000,
+          older,
+          lasting: 'none',
+          hasJms: true,
+        });
         expect(broken, `seed ${seed}`).toBe(null);
         expect(story.join('\n')).toContain(`an operator upgrades the ${older}`);
         expect(jms['runs']).toBe(1);
@@ -67,7 +76,13 @@ for (const { count, tags } of forms(1, 10))
     async () => {
       const older = 'secondary';
       for (const seed of seedsWith(older, 4).slice(0, count)) {
-        const choices = { safetyMs: 40_000, older, hasJms: true, hasOperator: true } as const;
+        const choices = {
+          safetyMs: 40_000,
+          older,
+          lasting: 'none',
+          hasJms: true,
+          hasOperator: true,
+        } as const;
         const { broken, story, jms } = await simulate(seed, choices);
         expect(broken, `seed ${seed}`).toBe(null);
         expect(story.join('\n')).toContain('has a release with journal format 4');

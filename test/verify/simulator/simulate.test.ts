@@ -12,6 +12,9 @@ const SEEDS = Array.from({ length: 50 }, (_, n) => n + 1);
 /** The duration of the faults in a test. `lockstep simulate` runs longer. */
 const safetyMs = 40_000;
 
+/** For the tests of one feature, which would all spend their time on the same lasting faults. */
+const brief = { safetyMs, lasting: 'none' } as const;
+
 const failureOf = ({ seed, broken, trace }: RunResult): string | null =>
   broken === null
     ? null
@@ -34,7 +37,7 @@ for (const { count, tags } of forms(2, 10))
     { tags },
     async () => {
       for (const seed of SEEDS.slice(0, count))
-        expect(failureOf(await simulate(seed, { safetyMs, hasGroups: true }))).toBe(null);
+        expect(failureOf(await simulate(seed, { ...brief, hasGroups: true }))).toBe(null);
     },
   );
 
@@ -44,7 +47,7 @@ for (const { count, tags } of forms(2, 10))
     { tags },
     async () => {
       for (const seed of SEEDS.slice(0, count))
-        expect(failureOf(await simulate(seed, { safetyMs, hasMqtt5: true }))).toBe(null);
+        expect(failureOf(await simulate(seed, { ...brief, hasMqtt5: true }))).toBe(null);
     },
   );
 
@@ -54,7 +57,7 @@ for (const { count, tags } of forms(2, 10))
     { tags },
     async () => {
       for (const seed of SEEDS.slice(0, count))
-        expect(failureOf(await simulate(seed, { safetyMs, hasQueues: true }))).toBe(null);
+        expect(failureOf(await simulate(seed, { ...brief, hasQueues: true }))).toBe(null);
     },
   );
 
@@ -65,7 +68,7 @@ for (const { count, tags } of forms(2, 10))
     async () => {
       const story: string[] = [];
       for (const seed of SEEDS.slice(0, count)) {
-        const result = await simulate(seed, { safetyMs, hasOperator: true });
+        const result = await simulate(seed, { ...brief, hasOperator: true });
         expect(failureOf(result)).toBe(null);
         story.push(...result.story);
       }
@@ -81,7 +84,7 @@ for (const { count, tags } of forms(2, 20))
     async () => {
       const results: RunResult[] = [];
       for (const seed of SEEDS.slice(0, count))
-        results.push(await simulate(seed, { safetyMs, hasJms: true }));
+        results.push(await simulate(seed, { ...brief, hasJms: true }));
       expect(results.map(failureOf)).toEqual(results.map(() => null));
       for (const what of ['messages sent again', 'replies', 'commits', 'rollbacks'])
         expect(
@@ -98,12 +101,12 @@ for (const forwards of SIM_FORWARD_KINDS)
       { tags },
       async () => {
         for (const seed of SEEDS.slice(0, count))
-          expect(failureOf(await simulate(seed, { safetyMs, forwards }))).toBe(null);
+          expect(failureOf(await simulate(seed, { ...brief, forwards }))).toBe(null);
       },
     );
 
 test('the same seed gives the same run with forwards', async () => {
-  const run = (): Promise<RunResult> => simulate(2, { safetyMs: 10_000, forwards: 'any' });
+  const run = (): Promise<RunResult> => simulate(2, { ...brief, safetyMs: 10_000, forwards: 'any' });
   const [once, twice] = [await run(), await run()];
   expect(once.forwards['messages stored']).toBeGreaterThan(0);
   expect(twice.hash).toBe(once.hash);
@@ -123,8 +126,8 @@ test('the same seed gives the same run, another one another', async () => {
 test('the seed chooses a share or a witness, and asking for the same kind changes nothing in the run', async () => {
   const kinds = new Set<string>();
   for (let seed = 1; kinds.size < 2 && seed <= 20; seed += 1) {
-    const { lock, hash } = await simulate(seed, { safetyMs: 1_000 });
-    if (!kinds.has(lock)) expect((await simulate(seed, { safetyMs: 1_000, lock })).hash).toBe(hash);
+    const { lock, hash } = await simulate(seed, { ...brief, safetyMs: 1_000 });
+    if (!kinds.has(lock)) expect((await simulate(seed, { ...brief, safetyMs: 1_000, lock })).hash).toBe(hash);
     kinds.add(lock);
   }
   expect([...kinds].sort()).toEqual(['share', 'witness']);
