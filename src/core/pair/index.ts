@@ -4,7 +4,7 @@
  * clause. The code takes facts and returns effects as data, and executes none.
  */
 export { committedSeq, requiredSet } from './ack.ts';
-export { mayClaim, conflictWithRecordSeen } from './claim.ts';
+export { mayClaim } from './claim.ts';
 export { type PairFact, type PairEffect, type TimerFact, type WritePurpose } from './facts.ts';
 export { seenEpoch } from './fence.ts';
 export {

@@ -83,6 +83,12 @@ function servingVerdict(own: ReportedStatus, peer: ReportedStatus | null): Serve
           atRisk(own, peer, 'alone') ??
           plainVerdict('alone', `about to continue alone: ${other} is ${own.peer.state}`)
         );
+      // The shrink is written, and the state changes once this server has saved the record.
+      if (own.inSync.length === 1)
+        return (
+          atRisk(own, peer, 'alone') ??
+          plainVerdict('alone', `about to continue alone: ${other} is not in sync`)
+        );
       return (
         atRisk(own, peer, 'alone') ??
         plainVerdict(

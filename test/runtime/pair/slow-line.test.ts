@@ -1,6 +1,7 @@
 /** A pair on a line that is slow, half broken or often reset. Source: PROTOCOL.md §2 Progress, §5; REASONS.md P1 to P5. */
 import { describe, expect, test } from 'vitest';
 import { SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
+import { verdict } from '../../../src/core/verdict/index.ts';
 import { defaultTiming } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { LONG_MS, TestPair, type TestClient } from '../../support/memory/test-pair.ts';
 
@@ -92,10 +93,21 @@ test.each([Infinity, 4_000])(
     expect(waited).toBeGreaterThan(28_000);
     expect(waited).toBeLessThan(30_000);
     expect(pair.codes).toContain('primary: LS_PAIR_STANDBY_SLOW');
+    expect(verdict(statusOf(pair), null).kind).toBe('alone');
     // The whole message would take 40 s again.
     await pair.waitForStates('ACTIVE/PASSIVE', 35_000);
   },
 );
+
+test('the pair is not protected between a written shrink and the change of state', async () => {
+  const { pair, client } = await start();
+  pair.network.limit(20 * KB);
+  client.retain(payload(800), 'one');
+  await pair.until(() => pair.primary.server.pair.step === 'ACTIVE.shrinking.saving', LONG_MS);
+  const status = { ...statusOf(pair), looks: [] };
+  expect(status).toMatchObject({ state: 'ACTIVE', peer: { state: 'PASSIVE' } });
+  expect(verdict(status, null).kind).toBe('alone');
+});
 
 test('a server that could not continue alone keeps waiting for a slow standby', async () => {
   const { pair, client } = await start();
