@@ -10,7 +10,7 @@ import type { ReportedStatus } from './reported-status.ts';
 /** The origin of a stamp. `at`: its time (ms since 1970); null if not known. */
 type StampSource = Readonly<{
   stamp: Stamp;
-  from: 'its status' | 'its last report' | `its last mark ${string}`;
+  from: 'its status' | 'its last report' | `${'its' | 'the'} last mark ${string}`;
   at: number | null;
 }>;
 
@@ -40,17 +40,26 @@ export function forceLoss(own: ReportedStatus, peer: ReportedStatus | null): For
     restoredBackupAt: own.restoredBackupAt,
     entries:
       other !== null && isNewer(other.stamp, own.stamp) ? Math.max(0, other.stamp.seq - own.stamp.seq) : 0,
-    wasAlone: !own.isNamed || (other !== null && isNewer(other.stamp, own.stamp)),
+    wasAlone: !own.isNamed || isBehindMark(own) || (other !== null && isNewer(other.stamp, own.stamp)),
   };
 }
+
+const isBehindMark = ({ share, stamp }: ReportedStatus): boolean =>
+  isNewer(share.mark?.stamp ?? stamp, stamp);
 
 function newestOf(own: ReportedStatus, peer: ReportedStatus | null): StampSource | null {
   const { mark = null } = own.share;
   const { stamp = null, since, state } = own.peer;
   const sources: (StampSource | null)[] = [
     peer === null ? null : { stamp: peer.stamp, from: 'its status', at: null },
-    mark?.holder === otherServer(own.server)
-      ? { stamp: mark.stamp, from: `its last mark ${lockLabels(own.lock).where}`, at: timeIn(mark.at) }
+    // A store that is behind its own mark was reverted. If both were in sync, the other one has those entries.
+    mark !== null &&
+    (mark.holder !== own.server || (isBehindMark(own) && own.inSync.includes(otherServer(own.server))))
+      ? {
+          stamp: mark.stamp,
+          from: `${mark.holder === own.server ? 'the' : 'its'} last mark ${lockLabels(own.lock).where}`,
+          at: timeIn(mark.at),
+        }
       : null,
     stamp === null ? null : { stamp, from: 'its last report', at: state === 'DEAD' ? since : null },
   ];

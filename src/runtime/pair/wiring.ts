@@ -214,10 +214,7 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
         formats.peerChanged();
         if (view.peerServes) run(formats.follow(uses));
       },
-      refused: () => {
-        deps.replication.leader?.discardInterrupted();
-        emit({ type: 'peerRefused' });
-      },
+      refused: () => emit({ type: 'peerRefused' }),
       frame: onFrame,
       onPeerChanged: onTransition,
     },

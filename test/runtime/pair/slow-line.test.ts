@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
 import { verdict } from '../../../src/core/verdict/index.ts';
 import { defaultTiming } from '../../../src/verify/simulator/pair/sim-pair.ts';
+import { CURRENT_RELEASE, type SimRelease } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { LONG_MS, TestPair, type TestClient } from '../../support/memory/test-pair.ts';
 
 const KB = 1_000;
@@ -161,9 +162,22 @@ describe.each([
   ['full', 0, 1],
   ['delta', 100_000 * KB, 0],
 ])('a %s synchronisation', (_, retain, fullCopies) => {
+  let refuse = (): void => undefined;
+  const channel: SimRelease['channel'] = (inner) => ({
+    open: (events) => {
+      refuse = events.refused;
+      return inner.open(events);
+    },
+    send: (frame) => inner.send(frame),
+    backlog: () => inner.backlog(),
+    drop: (why) => inner.drop(why),
+    close: () => inner.close(),
+  });
+  const releases = { primary: { ...CURRENT_RELEASE, channel }, secondary: CURRENT_RELEASE };
+
   /** The standby returns and needs 2 MB, of which one message has half. The line takes 40 s for that. */
   async function catchingUp(): Promise<{ pair: TestPair; client: TestClient }> {
-    const { pair, client } = await start({ journal: { segmentSize: 64 * KB, retain } });
+    const { pair, client } = await start({ journal: { segmentSize: 64 * KB, retain }, releases });
     pair.secondary.crash();
     for (let n = 0; n <= 10; n += 1)
       await client.hasAck(client.retain(payload(n === 5 ? 1_000 : 100), `t/${n}`), LONG_MS);
@@ -176,7 +190,11 @@ describe.each([
 
   test('P5: continues after each reset, also within a message', async () => {
     const { pair } = await catchingUp();
-    const stop = every(pair, 10_000, () => pair.network.reset('reset'));
+    const stop = every(pair, 10_000, () => {
+      pair.network.reset('reset');
+      // A firewall that resets connections also refuses new ones for a moment.
+      refuse();
+    });
     await pair.run(25_000);
     for (const name of ['primary', 'secondary'] as const) {
       expect(statusOf(pair, name).sync?.secondsLeft).toBeGreaterThan(14);
