@@ -35,6 +35,7 @@ import type { TreeBrowser } from './topics/tree-browser.ts';
 
 /** Higher than the index of any operation. */
 const LAST_INDEX = 0xffff_ffff;
+const SELECTOR_STEPS_PER_STEP = 200;
 
 export type BrokerStats = Readonly<{
   durableSessions: number;
@@ -63,6 +64,7 @@ export class Broker {
   #local = new Map<Session, { compactThrough: number }>();
   #appliedSeq = 0;
   #steps = 0;
+  #earlierWork = 0;
 
   /**
    * `localBytesMax`: approximate memory limit, in bytes, for all messages queued for clients without durable
@@ -101,6 +103,11 @@ export class Broker {
     return this.#steps + this.#state.router.steps;
   }
 
+  /** All work so far, for the budget of a turn: `steps`, and the work of selectors. */
+  get work(): number {
+    return this.steps + this.#earlierWork + this.selectorSteps / SELECTOR_STEPS_PER_STEP;
+  }
+
   /** The work of the selectors of subscriptions since `load`: see `Selector.stepsFor`. */
   get selectorSteps(): number {
     return this.#state.router.selectors.spent;
@@ -121,6 +128,7 @@ export class Broker {
    * the store: until the next `load`, the broker reads them from `reader` when it needs them.
    */
   load(reader: StateReader): void {
+    this.#earlierWork = this.work - this.steps;
     this.#steps += this.#state.router.steps;
     const state = (this.#state = emptyState(reader, this.#sizes));
     this.#applier = new OpApplier(state);

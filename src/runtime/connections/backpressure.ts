@@ -9,9 +9,6 @@ import type { ConnectionOptions } from './options.ts';
 /** Maximum number of broker steps, mostly queued messages, that may be ahead of delivery. */
 const LAG_STEPS_MAX = 250_000;
 
-/** Reading pauses for a turn after this much work of selectors, because one message can cause much of it. */
-const TURN_SELECTOR_STEPS = 1_000_000;
-
 export type BackpressureDeps = Readonly<{
   broker: Broker;
   proposals: Proposals;
@@ -26,7 +23,6 @@ export class Backpressure {
   readonly #deps: BackpressureDeps;
   /** The broker's step counter when all ready messages were last delivered. */
   #deliveredAt = 0;
-  #selectorStepsAt = 0;
   #wasThrottling = false;
   #wasDiskFull = false;
   #wasCongested = false;
@@ -77,15 +73,6 @@ export class Backpressure {
     const isFull = this.#deps.proposals.isDiskFull();
     if (isFull) this.#wasDiskFull = true;
     return isFull;
-  }
-
-  /** Returns true, once, when reading must pause for a turn. */
-  wereSelectorsCostly(): boolean {
-    const { selectorSteps } = this.#deps.broker;
-    // The counter starts again when the broker is loaded.
-    if (Math.abs(selectorSteps - this.#selectorStepsAt) < TURN_SELECTOR_STEPS) return false;
-    this.#selectorStepsAt = selectorSteps;
-    return true;
   }
 
   /** Returns true if a caller was throttled since the last `resumed`, and the reason is gone. */

@@ -120,9 +120,9 @@ export class Connections {
     });
     this.#readQueue = new WorkQueue({
       clock,
+      budget: 'read',
       handle: (read) => read(),
       onEmpty: () => this.#drain.check(),
-      wasCostly: () => this.#backpressure.wereSelectorsCostly(),
     });
     this.#delivery = new DeliveryLoop({
       broker,

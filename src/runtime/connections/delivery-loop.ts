@@ -34,6 +34,7 @@ export class DeliveryLoop {
     this.#deps = deps;
     this.#queue = new WorkQueue({
       clock,
+      budget: 'deliver',
       handle: (member) => {
         const connection = bySession.get(member);
         if (connection !== undefined) connection.deliver();
