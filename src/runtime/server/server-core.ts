@@ -40,6 +40,7 @@ import { PairDriver, type DriverDeps } from '../pair/index.ts';
 import {
   AUTO_QUEUE_DEFAULTS,
   DestinationManager,
+  BacklogIndexer,
   DispatchTimer,
   QueueDeclarer,
   DropTotals,
@@ -285,6 +286,7 @@ export class ServerCore {
             context,
           ));
         },
+        (context) => new BacklogIndexer(context),
         (context) => new DispatchTimer(context),
         (context) => (late.publisher = new OperatorPublisher(context, queueRefusal)),
         (context) => (late.watches = new Watches(context)),

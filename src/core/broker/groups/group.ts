@@ -28,6 +28,7 @@ import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
 import { Dispatcher, type DispatcherContext, type DispatchableGroup } from '../queues/dispatcher.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
+import type { IdIndexes } from '../queues/id-index.ts';
 import { hasFailedTooOften } from '../queues/failure-reports.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import { dropReason, isFullFor, makeSpace } from '../queues/overflow.ts';
@@ -40,6 +41,7 @@ import { MessageFilter } from './message-filter.ts';
 /** The dependencies of a group. */
 export interface GroupContext extends DispatcherContext {
   readonly checkpoints: CheckpointTracker;
+  readonly idIndexes: IdIndexes;
   readonly locals: LocalQueues;
   /** Called when the group's durable queue begins. */
   onQueueStarted(group: Group, opId: OpId): void;
@@ -210,6 +212,7 @@ export class Group implements DispatchableGroup {
     if ('declared' in stored) this.filter = filterOf(stored.declared);
     this.#durable = new DurableGroup(stored, queue, {
       checkpoints: this.#context.checkpoints,
+      idIndexes: this.#context.idIndexes,
       wasStored: true,
     });
     this.#context.onQueueStarted(this, queue.opId);
@@ -402,6 +405,7 @@ export class Group implements DispatchableGroup {
   #start(stored: StoredGroup | StoredQueue, queue: DurableQueue): void {
     this.#durable = new DurableGroup(stored, queue, {
       checkpoints: this.#context.checkpoints,
+      idIndexes: this.#context.idIndexes,
       wasStored: false,
     });
     if ('declared' in stored || this.dispatcher.hasConnectedMembers) this.#durable.source.begin();

@@ -13,6 +13,7 @@ import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { Dispatcher } from '../queues/dispatcher.ts';
 import type { DropCounter } from '../queues/drops.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
+import { IdIndexes } from '../queues/id-index.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import type { ReadyMembers } from '../queues/ready-members.ts';
 import { SKIPS_MAX } from '../queues/selections.ts';
@@ -39,6 +40,7 @@ export type GroupsDeps = Readonly<{
 export class Groups implements GroupDispatch {
   /** False until a group has a selector or no-local. */
   mayHaveFilters = false;
+  readonly idIndexes = new IdIndexes();
   readonly #tree: GroupsDeps['tree'];
   readonly #byName = new Map<string, Group>();
   /** Groups with a durable queue, keyed by the queue's op ID. */
@@ -63,6 +65,7 @@ export class Groups implements GroupDispatch {
     this.#tree = tree;
     this.#context = {
       checkpoints,
+      idIndexes: this.idIndexes,
       locals,
       drops,
       onQueueStarted: (group, opId) => void this.#durable.set(opIdText(opId), group),
