@@ -9,6 +9,10 @@ export class SystemClock implements Clock {
     return performance.now();
   }
 
+  idleMs(): number {
+    return performance.nodeTiming.idleTime;
+  }
+
   wall(): number {
     return Date.now();
   }

@@ -1,6 +1,6 @@
 /**
  * Backpressure on publishers: decides when the server stops reading from all clients, and when it refuses messages
- * because a disk is full. Each connection pauses its own stream: see `stream-connection.ts`.
+ * because a disk is full. Each connection pauses its own stream: see `read-gate.ts`.
  */
 import type { Broker } from '../../core/broker/index.ts';
 import type { Proposals } from '../proposals.ts';
@@ -46,8 +46,8 @@ export class Backpressure {
   }
 
   /**
-   * Returns true while even clients with flow control are not read. Until then they only get no credit, so that
-   * their acknowledgements don't wait behind their messages.
+   * Returns true while even acknowledgements and clients with flow control are not read. Until then those only get no
+   * credit, so that their acknowledgements don't wait behind their messages.
    */
   isOverloaded(): boolean {
     const { proposals, options, isDraining, isPluginThrottling } = this.#deps;

@@ -9,6 +9,7 @@ import type { ClientAdmission } from './client-admission.ts';
 import type { WorkQueue } from './work-queue.ts';
 import type { ConnectionOptions } from './options.ts';
 import type { PairClock } from './pair-clock.ts';
+import type { ProducerPacer } from './producer-pacer.ts';
 
 export interface ConnectionContext {
   readonly broker: Broker;
@@ -27,6 +28,9 @@ export interface ConnectionContext {
   readonly unprocessed: { bytes: number };
   /** The queue of connections that have something to process. */
   readonly readQueue: WorkQueue<() => void>;
+  readonly pacer: ProducerPacer;
+  /** The reads that wait for the end of backpressure, the oldest first. */
+  readonly throttled: Set<() => void>;
   /**
    * Calls `done` when the operation is committed and applied, but not if this server stops being active
    * first.
@@ -38,7 +42,7 @@ export interface ConnectionContext {
   proposeLater(op: Op, done: (() => void) | null): void;
   /** Returns true while nothing may be accepted from clients: see `Backpressure`. `read` is called afterwards. */
   isThrottling(): boolean;
-  /** The same for clients with flow control, which are read for longer. */
+  /** The same for acknowledgements and for clients with flow control, which are read for longer. */
   isOverloaded(): boolean;
   /** Not null while the standby can't keep up: see `Backpressure`. `read` is called afterwards. */
   congestion(): number | null;

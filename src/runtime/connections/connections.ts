@@ -36,6 +36,7 @@ import { WorkQueue } from './work-queue.ts';
 import type { ConnectionOptions } from './options.ts';
 import { PairClock } from './pair-clock.ts';
 import { PendingProposals } from './pending-proposals.ts';
+import { ProducerPacer } from './producer-pacer.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { RetainedSweep } from './retained-sweep.ts';
 import { StreamConnection } from './stream-connection.ts';
@@ -77,6 +78,8 @@ export class Connections {
   readonly #drain: Drain;
   readonly #pending: PendingProposals;
   readonly #backpressure: Backpressure;
+  readonly #pacer: ProducerPacer;
+  readonly #throttled = new Set<() => void>();
   readonly #traffic = new TrafficCounters();
   readonly #unprocessed = { bytes: 0 };
   readonly #readQueue: WorkQueue<() => void>;
@@ -100,6 +103,7 @@ export class Connections {
     this.#listeners = new ClientListeners(deps.listeners);
     this.#warnings = new ThrottledWarnings(clock, log);
     this.#pairClock = new PairClock(clock);
+    this.#pacer = new ProducerPacer(clock);
     this.#drain = new Drain({
       clock,
       drainPlugins: () => this.#plugins.flatMap((plugin) => plugin.drain?.() ?? []),
@@ -390,6 +394,8 @@ export class Connections {
       traffic: this.#traffic,
       unprocessed: this.#unprocessed,
       readQueue: this.#readQueue,
+      pacer: this.#pacer,
+      throttled: this.#throttled,
       propose: this.#pending.propose,
       proposeBatched: this.#pending.proposeBatched,
       proposeConnect: this.#pending.proposeConnect,
@@ -436,6 +442,7 @@ export class Connections {
   #resumeReading(): void {
     this.#backpressure.resumed();
     for (const { protocol } of this.#protocols.values()) protocol.resumed?.();
+    for (const read of [...this.#throttled]) read();
     for (const connection of [...this.#table.all]) connection.read();
     this.#delivery.resumeReaders();
   }

@@ -81,6 +81,10 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     return this.#isDrained && this.#untaken === 0;
   }
 
+  get undelivered(): number {
+    return this.#options.mode === 'browse' ? 0 : this.groupDeliveries.undelivered;
+  }
+
   take(): ConsumedMessage | null {
     const unacked = this.groupDeliveries.take();
     const delivery = unacked?.delivery ?? this.pendingQos0.shift();

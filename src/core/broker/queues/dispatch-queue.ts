@@ -75,6 +75,11 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     this.#stored = stored;
   }
 
+  /** Number of messages that no member has. */
+  get undelivered(): number {
+    return this.queue.length - this.#unacked.size;
+  }
+
   /** Call this before messages are dispatched. The first call marks those in the queue as redeliveries. */
   begin(): void {
     this.#maybeSentThrough ??= this.queue.next;

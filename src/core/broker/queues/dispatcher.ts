@@ -105,6 +105,15 @@ export class Dispatcher implements DeliveryOwner {
     return this.#attached.size > 0;
   }
 
+  get undelivered(): number {
+    return (this.#group.durable?.source ?? this.#group.local).undelivered;
+  }
+
+  /** Even if the message is gone, the member must offer its capacity again. */
+  onPendingEnded(member: GroupMember): void {
+    this.#context.ready(member);
+  }
+
   /** See `Selector.size`. */
   get selectorSize(): number {
     return [...this.#attached.values()].reduce((sum, { selector }) => sum + (selector?.size ?? 0), 0);

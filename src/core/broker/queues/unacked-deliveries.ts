@@ -42,6 +42,10 @@ export interface GroupMember {
 
 /** Owns unacked deliveries: the dispatcher of a group or of a declared queue. */
 export interface DeliveryOwner {
+  /** Number of its messages that no member has. */
+  readonly undelivered: number;
+  /** Call this when a message that waited for a commit no longer uses the member's capacity. */
+  onPendingEnded(member: GroupMember): void;
   /** Adds a member that has connected. */
   attach(member: GroupMember, consumer: Consumer): void;
   /** Removes a member whose connection has ended. Its messages stay unacked until `requeueUnacked`. */
@@ -132,6 +136,7 @@ export class UnackedDelivery {
     if (this.stage !== 'handing' && this.stage !== 'taking') return;
     this.stage = 'done';
     if (this.member.groupDeliveries !== null) this.member.groupDeliveries.pending -= 1;
+    this.owner.onPendingEnded(this.member);
   }
 }
 
@@ -173,6 +178,14 @@ export class MemberDeliveries {
   /** True if an owner is waiting for the member to have capacity. */
   get hasBlockedOwners(): boolean {
     return this.#blocked.passing.size + this.#blocked.kept.size > 0;
+  }
+
+  /** Number of messages at the owner that has waited longest for the member's capacity. */
+  get undelivered(): number {
+    if (!this.hasBlockedOwners) return 0;
+    const { kept, passing } = this.#blocked;
+    const [owner] = kept.size > 0 ? kept : passing;
+    return owner?.undelivered ?? 0;
   }
 
   /** Registers an owner that has a message but found no capacity. */

@@ -53,6 +53,8 @@ export class ConnectedClient implements AmqpClient, LinkHost {
   consumers = 0;
   uncommitted = 0;
   unsentBytes = 0;
+  delivered = 0;
+  furthestBehind: LinkHost['furthestBehind'] = null;
   /** When the client last sent anything, on this process's clock. */
   heardAt: number;
   readonly #deps: ConnectedClientDeps;

@@ -171,6 +171,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     }
     if (consumer.isDrained || this.#isAtUnsettledMax) this.link.drained();
     consumer.offer(this.link.isDraining);
+    if (consumer.undelivered >= (this.#host.furthestBehind?.undelivered ?? 0)) this.#host.furthestBehind = consumer;
   }
 
   outcome(
@@ -207,6 +208,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   #close(end: ConsumerEnd): void {
     if (end === 'clean' && this.#isTransacted) this.#transactions.keepOutcomesOf(this.link);
     this.#consumer?.close(end);
+    if (this.#host.furthestBehind === this.#consumer) this.#host.furthestBehind = null;
     this.#consumer = null;
     this.#setUnfinished(0);
   }
@@ -250,6 +252,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const { message, annotations, unacked } = consumed;
     const { link } = this;
     const { traffic } = this.#host.context;
+    this.#host.delivered += 1;
     traffic.messagesOut += 1;
     traffic.payloadOut += message.payload.length;
     let parts = this.#encode(consumed, now);

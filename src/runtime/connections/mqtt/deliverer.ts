@@ -24,6 +24,8 @@ export type DelivererDeps = Readonly<{
 
 export class Deliverer {
   readonly session: Session;
+  /** Number of messages sent so far. */
+  delivered = 0;
   readonly #deps: DelivererDeps;
   readonly #window: InflightWindow;
   readonly #windowSettings: WindowSettings & { inFlightMax: number };
@@ -70,6 +72,12 @@ export class Deliverer {
       fits: (delivery) => encoder.fits(delivery),
     });
     this.deliver();
+  }
+
+  /** See `ProtocolHandler`. */
+  get undelivered(): number {
+    const { queue, groupDeliveries } = this.session;
+    return Math.min(queue.length, queue.next - this.#window.cursor) + (groupDeliveries?.undelivered ?? 0);
   }
 
   /** Stops sending. */
@@ -192,6 +200,7 @@ export class Deliverer {
     const { context, encoder, connection } = this.#deps;
     const { traffic } = context;
     traffic.packetsOut += 1;
+    this.delivered += 1;
     traffic.messagesOut += 1;
     traffic.payloadOut += delivery.message.payload.length;
     for (const piece of encoder.publish(delivery, sent, now)) connection.write(piece);
@@ -210,7 +219,7 @@ export class Deliverer {
    */
   #assign(through: number): void {
     const { context } = this.#deps;
-    if (this.#isAssigning || context.isThrottling()) return;
+    if (this.#isAssigning || context.isOverloaded()) return;
     this.#isAssigning = true;
     context.propose({ type: 'assign', clientId: this.session.clientId, through }, () => {
       this.#isAssigning = false;
@@ -224,7 +233,7 @@ export class Deliverer {
    */
   #reserve(): void {
     const { context } = this.#deps;
-    if (context.isThrottling()) return;
+    if (context.isOverloaded()) return;
     const count = this.#window.toReserve();
     if (count === 0) return;
     const { clientId } = this.session;
