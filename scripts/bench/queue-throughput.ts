@@ -1,10 +1,8 @@
 /** Measures the throughput of queues: with AMQP beside MQTT and RabbitMQ, and with transactions beside none. */
-import { SERVERS } from '../../src/base/index.ts';
-import { freePorts } from '../../test/support/free-ports.ts';
 import type { Aim } from './aims.ts';
 import type { AmqpShape } from './amqp-load.ts';
 import { withAmqpLoad } from './amqp-sockets.ts';
-import { startedPair, type Subject } from './brokers.ts';
+import { startedAmqpPair, type Subject } from './brokers.ts';
 import { costOf, isLossless, watchedLoad } from './load.ts';
 import { watch } from './processes.ts';
 import type { Sample } from './report.ts';
@@ -36,11 +34,7 @@ export async function measureQueues(
 ): Promise<void> {
   // An earlier build may have no AMQP.
   if (session.program !== null || !Object.values(NAMES).some((name) => session.isWanted(name))) return;
-  const first = await freePorts(SERVERS.length);
-  const started = await startedPair(session, ['listeners.amqp.enabled=true'], ({ serverSettings }) => {
-    for (const [n, name] of SERVERS.entries()) serverSettings[name].push(`listeners.amqp.port=${first + n}`);
-  });
-  const pair = { ...started, amqpPort: first + SERVERS.indexOf(started.active) };
+  const pair = await startedAmqpPair(session);
   const amqpPoint = (name: string, subject: Subject, shape: AmqpShape): Point => ({
     name,
     measure: () => measureAmqp(subject, shape, seconds, (n) => `/queue/amqp-${n}`),
@@ -56,7 +50,7 @@ export async function measureQueues(
     amqpPoint(NAMES.ten, pair, { ...PLAIN, window: 10 }),
     amqpPoint(NAMES.transacted, pair, { ...PLAIN, batch: 10 }),
   ]);
-  await started.end();
+  await pair.end();
 }
 
 async function measureMqtt(

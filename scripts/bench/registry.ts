@@ -10,6 +10,7 @@ import { gap } from './benches/gap.ts';
 import { latency } from './benches/latency.ts';
 import { limits } from './benches/limits.ts';
 import { matching } from './benches/matching.ts';
+import { overload } from './benches/overload.ts';
 import { powerCut } from './benches/power-cut.ts';
 import { profile } from './benches/profile.ts';
 import { program } from './benches/program.ts';
@@ -21,6 +22,7 @@ import { tls } from './benches/tls.ts';
 export const BENCHES: readonly Bench[] = [
   throughput,
   latency,
+  overload,
   gap,
   powerCut,
   sync,

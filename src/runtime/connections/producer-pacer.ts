@@ -17,6 +17,8 @@ export const BEHIND_MESSAGES = 500;
 const [SHARE_MESSAGES, TURN_MESSAGES] = [8, 32] as const;
 /** Pacing ends this long after a consumer that is behind last got a message. */
 const PACING_MS = 100;
+/** Long turns can't be why a consumer takes this long for each message, so it is ignored. */
+const SLOW_MS = 5;
 /** Messages accepted for each one that the consumer takes, and how many may be saved up. */
 const [ACCEPTED_PER_DELIVERY, SAVED_MESSAGES_MAX] = [0.75, 1_000] as const;
 /** Waiting time that a consumer earns with each message, and the bounds of its balance. */
@@ -26,8 +28,11 @@ const BUSY_WEIGHT = 0.05;
 
 export type PacedProducer = Readonly<{ grant: (messages: number) => void }>;
 
-/** What a consumer has earned: until the waiting time is `until`, the number of accepted messages stays below `limit`. */
-export type ConsumerPace = { until: number; limit: number };
+/**
+ * What a consumer has earned: until the waiting time is `until`, the number of accepted messages stays below `limit`.
+ * `at`: when it last got messages.
+ */
+export type ConsumerPace = { at: number; until: number; limit: number };
 
 export class ProducerPacer {
   readonly #clock: Clock;
@@ -65,12 +70,16 @@ export class ProducerPacer {
 
   /** Call this when a consumer was sent messages and is still behind. */
   delivered(consumer: ConsumerPace, messages: number): void {
+    const now = this.#clock.now();
+    const isSlow = now - consumer.at > messages * SLOW_MS;
+    consumer.at = now;
+    if (isSlow) return;
     const waited = this.#waitedMs();
     const balance = consumer.until + messages * WAIT_MS.perMessage - waited;
     consumer.until = waited + Math.min(Math.max(balance, WAIT_MS.min), WAIT_MS.max);
     const saved = Math.min(Math.max(consumer.limit - this.#accepted, -SHARE_MESSAGES), SAVED_MESSAGES_MAX);
     consumer.limit = this.#accepted + saved + Math.max(messages * ACCEPTED_PER_DELIVERY, SHARE_MESSAGES);
-    this.#pacingUntil = this.#clock.now() + PACING_MS;
+    this.#pacingUntil = now + PACING_MS;
     const leader = this.#leader;
     if (balance > 0 && (leader === null || leader.until <= waited || leader.limit < consumer.limit))
       this.#leader = consumer;

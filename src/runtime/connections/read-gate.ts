@@ -35,7 +35,9 @@ export class ReadGate implements PacedProducer {
     const isAllowanceUsed = this.#isAllowanceUsed();
     if (!isAllowanceUsed && !context.isThrottling()) return false;
     if (context.isOverloaded()) return true;
-    return (isAllowanceUsed || this.#handler.hasFlowControl !== true) && this.#handler.nextInput !== 'control';
+    return (
+      (isAllowanceUsed || this.#handler.hasFlowControl !== true) && this.#handler.nextInput !== 'control'
+    );
   }
 
   get isPaced(): boolean {
@@ -80,7 +82,8 @@ export class ReadGate implements PacedProducer {
     if (messages === 0) return;
     this.#delivered += messages;
     const { pacer } = this.#context;
-    if (this.#isBehind) pacer.delivered((this.#pace ??= { until: -Infinity, limit: 0 }), messages);
+    if (this.#isBehind)
+      pacer.delivered((this.#pace ??= { at: -Infinity, until: -Infinity, limit: 0 }), messages);
     else if (this.#pace !== null) pacer.release(this.#pace);
   }
 

@@ -221,7 +221,8 @@ export class StreamConnection implements Connection {
     this.#gate.delivered();
     this.#slowConsumer.update(this.#isFull);
     // A backlog that is filled again and again never reports that it has drained.
-    if (this.#waitsForOutput && !this.#hasTooManyAnswers) this.#context.readQueue.defer(this.#readNow, this.#lane);
+    if (this.#waitsForOutput && !this.#hasTooManyAnswers)
+      this.#context.readQueue.defer(this.#readNow, this.#lane);
   }
 
   claim(clientId: string): void {
@@ -326,7 +327,10 @@ export class StreamConnection implements Connection {
     // Each of these reasons ends with a call of `read`, which resumes the stream.
     this.#hasUnread =
       bufferedBytes > 0 &&
-      (this.#gate.enqueue() || mustWait || this.#waitsForOutput || this.#context.readQueue.has(this.#readNow));
+      (this.#gate.enqueue() ||
+        mustWait ||
+        this.#waitsForOutput ||
+        this.#context.readQueue.has(this.#readNow));
     // A stream without unread bytes is not paused, because a silent client could not be told from the others.
     const mustPause =
       this.#context.isDraining() ||

@@ -252,7 +252,8 @@ export class Group implements DispatchableGroup {
     const target = { queue: source.queue, bounds, from: 0 };
     const { hasSpace, dropped } = makeSpace(message, target, (number) =>
       // A member that only waits for the removal gets the message. Otherwise it would get none while the queue overflows.
-      this.dispatcher.settled(source.unackedOf(number), source.remove(number)));
+      this.dispatcher.settled(source.unackedOf(number), source.remove(number)),
+    );
     if (dropped > 0) this.countDropped(message, dropped);
     if (hasSpace) (durable ?? source).add(message, qos);
     if (hasSpace && annotations !== null) durable?.failures.add(durable.queue.next - 1, 0, annotations);

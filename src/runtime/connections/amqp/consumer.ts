@@ -171,7 +171,8 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     }
     if (consumer.isDrained || this.#isAtUnsettledMax) this.link.drained();
     consumer.offer(this.link.isDraining);
-    if (consumer.undelivered >= (this.#host.furthestBehind?.undelivered ?? 0)) this.#host.furthestBehind = consumer;
+    if (consumer.undelivered >= (this.#host.furthestBehind?.undelivered ?? 0))
+      this.#host.furthestBehind = consumer;
   }
 
   outcome(
