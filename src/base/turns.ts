@@ -27,7 +27,7 @@ const CLOCK_READ_STEPS = 64;
 export const STEP_BYTES = 1024;
 
 /** Long work that can pause at each `yield`. It yields the number of steps since the last one; by default 1. */
-export type SlicedWork<T> = Iterator<number | void, T, void>;
+export type SlicedWork<T> = Generator<number | void, T, void>;
 
 type BudgetHost = Readonly<{ clock: Clock; turns: Pick<Turns, 'steps' | 'scale'>; schedule: () => void }>;
 
@@ -186,6 +186,22 @@ export class Turns {
     if (background.isSpent) background.later(slice);
     else background.charge(slice);
     return () => void (isCancelled = true);
+  }
+
+  /** Runs a sweep after `ms`, and again after the time that it returns. Returns a function that cancels. */
+  repeat(ms: number, sweep: () => SlicedWork<number>): () => void {
+    let isCancelled = false;
+    let [cancelTimer, cancelSweep] = [(): void => undefined, (): void => undefined];
+    const wait = (waitMs: number): void => {
+      if (!isCancelled)
+        cancelTimer = this.#clock.after(waitMs, () => (cancelSweep = this.start(sweep(), wait)));
+    };
+    wait(ms);
+    return () => {
+      isCancelled = true;
+      cancelTimer();
+      cancelSweep();
+    };
   }
 
   #schedule(): void {

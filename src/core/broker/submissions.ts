@@ -2,6 +2,7 @@
  * Applies `submit` and `transact`. Everything is checked before anything changes, and only against state that both
  * servers have. Source: PROTOCOL.md §1 (state).
  */
+import { queuedBytes } from './checkpoint/stored-page.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import { isDeadLetterQueue } from './operations/dead-letters.ts';
 import { QUEUE_PREFIX } from './operations/declared-queue.ts';
@@ -87,7 +88,7 @@ export class Submissions {
     const mayDrop = durable.bounds.whenFull === 'dropOldest' && !isDeadLetterQueue(durable.declared.name);
     for (const number of numbers) {
       const queued = durable.queue.get(number);
-      if (queued !== null) space?.remove(durable.queue, queued.message);
+      if (queued !== null) space?.remove(durable.queue, queuedBytes(queued));
       else if (!mayDrop) return false;
     }
     return true;

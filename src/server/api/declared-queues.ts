@@ -134,7 +134,7 @@ function rowOf({ broker, profile }: QueueReportDeps, name: string): Omit<Row, 'f
     ...(terms?.isSuspended === true ? { isSuspended: true } : {}),
     messages: queue?.length ?? 0,
     bytes: queue?.bytes ?? 0,
-    oldestAt: queue?.from(0)?.message.arrivedAt ?? null,
+    oldestAt: queue?.oldestAt ?? null,
     readers: broker.queues.readersOf(name).filter(({ isAttached }) => isAttached).length,
     deadLetters: broker.queues.get(deadLetterQueueOf(name))?.queue.length ?? 0,
   };

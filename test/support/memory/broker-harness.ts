@@ -181,6 +181,12 @@ export class MemoryStore implements StateReader {
     return found === undefined ? null : this.#read(found).value;
   }
 
+  peek<T>(key: Uint8Array, pick: (value: Buffer) => T): T | null {
+    this.#asked += 1;
+    const found = this.#pairs.get(Buffer.from(key).toString('hex'));
+    return found === undefined ? null : pick(found.value);
+  }
+
   *range(from: Uint8Array, to: Uint8Array | null): Iterable<StoredPair> {
     this.#asked += 1;
     const end = to === null ? this.#names.length : this.#indexOf(Buffer.from(to).toString('hex'));

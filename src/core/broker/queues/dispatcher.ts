@@ -299,6 +299,7 @@ export class Dispatcher implements DeliveryOwner {
   readonly #dispatchTo = (selection: Selection): boolean => {
     const { candidates } = selection;
     selection.isExhausted = selection.isPaused = false;
+    if (candidates.size === 0 && this.#canWaitUnread) return false;
     for (let available = this.#peek(selection); available !== null; available = this.#peek(selection)) {
       const { source, cursor, queued } = available;
       if (queued.message.hasExpired(this.#dispatchedAt) && !this.#settlements.isDeadLetterQueue) {
@@ -326,6 +327,12 @@ export class Dispatcher implements DeliveryOwner {
     this.#onNothingAvailable(selection);
     return false;
   };
+
+  /** True if no body needs to be read until a member has capacity. The expiry sweep checks declared queues. */
+  get #canWaitUnread(): boolean {
+    const { declared, durable } = this.#group;
+    return declared !== null && durable !== null && durable.source.delays.dueAt > this.#dispatchedAt;
+  }
 
   #onNothingAvailable(selection: Selection): void {
     selection.isExhausted = !selection.isPaused;

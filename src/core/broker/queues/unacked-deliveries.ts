@@ -8,8 +8,8 @@
  *
  * Source: MQTT 5.0 §4.8.2.
  */
-import type { Delivery, DeliveryFlags, TransientDelivery } from '../operations/delivery.ts';
-import type { Message, Qos } from '../operations/message.ts';
+import { type Delivery, type DeliveryFlags, NO_IDS, type TransientDelivery } from '../operations/delivery.ts';
+import { Message, NO_OP_ID, NO_PROPERTIES, type Qos } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
@@ -82,6 +82,21 @@ export type RequeuedDelivery = Readonly<{ unacked: UnackedDelivery; wasSent: boo
  */
 type Stage = 'lent' | 'handing' | 'taking' | 'transacted' | 'committing' | 'done';
 
+/** Replaces a delivery that was taken, so that a consumer with much credit does not keep its messages in memory. */
+const TAKEN: Delivery = {
+  message: new Message(NO_OP_ID, {
+    address: '',
+    payload: NO_PROPERTIES,
+    qos: 1,
+    isRetained: false,
+    properties: NO_PROPERTIES,
+    expiresAt: null,
+  }),
+  qos: 1,
+  isRetained: false,
+  ids: NO_IDS,
+};
+
 /** A message that a member has, or will have when an operation is committed. */
 export class UnackedDelivery {
   readonly owner: DeliveryOwner;
@@ -121,6 +136,13 @@ export class UnackedDelivery {
   /** True if the message is still in its queue, and has not been requeued. */
   get isQueued(): boolean {
     return this.source.unackedOf(this.number) === this;
+  }
+
+  /** Returns the delivery for sending, once. */
+  takeDelivery(): Delivery {
+    const { delivery } = this;
+    this.delivery = TAKEN;
+    return delivery;
   }
 
   /** Takes the message from the member. Returns false if it was not lent, so that nothing else must be done. */

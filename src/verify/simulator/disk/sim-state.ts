@@ -40,6 +40,12 @@ export class SimState implements StateStore {
     return this.#countRead(this.#content.get(key))?.value ?? null;
   }
 
+  peek<T>(key: Uint8Array, pick: (value: Buffer) => T): T | null {
+    this.#assertOpen();
+    const pair = this.#content.get(key);
+    return pair === null ? null : pick(pair.value);
+  }
+
   range(from: Uint8Array, to: Uint8Array | null): Iterable<SimKeyValue> {
     this.#assertOpen();
     const isIn = ({ key }: SimKeyValue): boolean =>
