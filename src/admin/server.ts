@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { SecureContextOptions } from 'node:tls';
-import { errorText, type Log } from '../base/index.ts';
+import { errorText, type Clock, type Log } from '../base/index.ts';
 import type { ReportedStatus } from '../core/verdict/index.ts';
 import { keyedServer } from '../io/tls-port/index.ts';
 import { serveConfiguration, type ConfigurationSource } from './peer-configuration.ts';
@@ -36,6 +36,7 @@ export type AdminOptions = AuthenticatorOptions &
     /** Null if this is not an enterprise server. */
     configurations: ConfigurationSource | null;
     version: string;
+    clock: Clock;
     log: Log;
   }>;
 

@@ -188,6 +188,11 @@ export class Turns {
     return () => void (isCancelled = true);
   }
 
+  /** Charges background work that can't be written for `run`. Resolves when more may be done. */
+  spend(steps: number): Promise<void> {
+    return this.each([steps], (count) => this.count(count));
+  }
+
   /** Runs a sweep after `ms`, and again after the time that it returns. Returns a function that cancels. */
   repeat(ms: number, sweep: () => SlicedWork<number>): () => void {
     let isCancelled = false;

@@ -27,6 +27,7 @@ export async function openAdminPorts(server: ServerContext): Promise<readonly Ap
     status: () => server.status.current(),
     configurations: configurationsOf(profile),
     version,
+    clock: server.clock,
     log,
   });
   const web = await openWebServer(server, routes, certificate);

@@ -114,3 +114,4 @@ export {
   type Submission,
   type SubmitOutcome,
 } from './operations/submission.ts';
+export { SortedMap } from './topics/sorted-map.ts';

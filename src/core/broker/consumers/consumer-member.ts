@@ -3,6 +3,7 @@ import type { Selector } from '../../selector/index.ts';
 import type { Group } from '../groups/group.ts';
 import type { Groups } from '../groups/groups.ts';
 import type { TransientDelivery } from '../operations/delivery.ts';
+import type { Message } from '../operations/message.ts';
 import { plainSubscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import { MemberDeliveries, type GroupMember, type UnackedDelivery } from '../queues/unacked-deliveries.ts';
