@@ -57,6 +57,7 @@ test('health checks use nothing of the server but the state of the pair', async 
     pair: { secret: SECRET },
     web: { port: 0 },
     mqtt: {},
+    repositories: {},
     amqp: {},
   };
   const parts = { profile, log, clock: new SystemClock(), status: { current: () => active } };
