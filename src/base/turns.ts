@@ -19,6 +19,7 @@ const LIMITS = {
   background: { steps: 2_000, ms: 2, timedEach: 1 },
 } as const satisfies Record<string, Limits>;
 
+const PIECE_STEPS = 1_000;
 /** A budget is renewed unasked once this part of it is used, so that a light load never has to wait. */
 const RENEW_AT = 0.5;
 /** Within a piece of work, the clock is read after this many steps at the latest. */
@@ -33,6 +34,8 @@ type BudgetHost = Readonly<{ clock: Clock; turns: Pick<Turns, 'steps' | 'scale'>
 
 /** The part of each turn for one kind of work. */
 export class TurnBudget {
+  /** The steps of a turn, before `Turns.scale`. */
+  stepsMax: number;
   readonly #limits: Limits;
   readonly #host: BudgetHost;
   readonly #waiting = new Set<() => void>();
@@ -47,7 +50,13 @@ export class TurnBudget {
 
   constructor(limits: Limits, host: BudgetHost) {
     this.#limits = limits;
+    this.stepsMax = limits.steps;
     this.#host = host;
+  }
+
+  /** True within `charge`. */
+  get isRunning(): boolean {
+    return this.#isRunning;
   }
 
   /** True if nothing is left for this turn. Work in progress should then stop, and continue `later`. */
@@ -109,8 +118,10 @@ export class TurnBudget {
   }
 
   #isUsed(part: number, moreSteps: number): boolean {
-    const { steps, ms } = this.#limits;
-    return this.#steps + moreSteps >= part * steps * this.#host.turns.scale || this.#ms >= part * ms;
+    return (
+      this.#steps + moreSteps >= part * this.stepsMax * this.#host.turns.scale ||
+      this.#ms >= part * this.#limits.ms
+    );
   }
 }
 
@@ -148,6 +159,11 @@ export class Turns {
   /** The steps of all budgets of one turn. Each may be exceeded by one piece of work that can't pause. */
   get stepsMax(): number {
     return this.scale * Object.values(LIMITS).reduce((sum, { steps }) => sum + steps, 0);
+  }
+
+  /** The size for work that can't pause, such as a journal entry or an operation. */
+  get pieceSteps(): number {
+    return Math.ceil(this.scale * PIECE_STEPS);
   }
 
   /** Counts work, which is charged to the budgets that are running. */

@@ -35,7 +35,7 @@ import type { TreeBrowser } from './topics/tree-browser.ts';
 
 /** Higher than the index of any operation. */
 const LAST_INDEX = 0xffff_ffff;
-const SELECTOR_STEPS_PER_STEP = 200;
+const [SELECTOR_STEPS_PER_STEP, LOCAL_REMOVALS_PER_STEP] = [200, 8] as const;
 
 export type BrokerStats = Readonly<{
   durableSessions: number;
@@ -103,9 +103,13 @@ export class Broker {
     return this.#steps + this.#state.router.steps;
   }
 
-  /** All work so far, for the budget of a turn: `steps`, and the work of selectors. */
+  /** All work so far, for the budget of a turn: `steps`, removed messages, dispatch and selectors. */
   get work(): number {
-    return this.steps + this.#earlierWork + this.selectorSteps / SELECTOR_STEPS_PER_STEP;
+    const { checkpoints, locals, groups } = this.#state;
+    const removed = checkpoints.totals.removals + locals.totals.removals / LOCAL_REMOVALS_PER_STEP;
+    return (
+      this.steps + this.#earlierWork + removed + groups.steps + this.selectorSteps / SELECTOR_STEPS_PER_STEP
+    );
   }
 
   /** The work of the selectors of subscriptions since `load`: see `Selector.stepsFor`. */

@@ -63,6 +63,8 @@ export interface ConnectionContext {
   addReader(reader: Session, deliver: () => void): void;
   /** Messages may be ready for other connections. */
   readonly deliverReady: () => void;
+  /** Calls the connection's `deliver` when it has its turn. */
+  deliverLater(connection: Connection): void;
   /** Logs a warning. The connection continues. */
   warn(connection: Connection, error: ConnectionError): void;
   /** The connection has ended. `reason`: as in `describeDisconnect`. `error`: what to warn about. */

@@ -113,7 +113,7 @@ export class Connections {
       },
       isSettled: () => this.#isSettled(),
     });
-    this.#pending = new PendingProposals({ broker, proposals, onCommit: () => this.#drain.check() });
+    this.#pending = new PendingProposals({ broker, clock, proposals, onCommit: () => this.#drain.check() });
     this.#backpressure = new Backpressure({
       broker,
       proposals,
@@ -417,6 +417,7 @@ export class Connections {
       countClients: () => this.#countClients(),
       addReader: (reader, deliver) => this.#delivery.addReader(reader, deliver),
       deliverReady: () => this.#delivery.deliverReady(),
+      deliverLater: (connection) => this.#delivery.deliverLater(connection),
       warn: (connection, error) => this.#warn(connection, error),
       closed: (connection, reason, error) => this.#closed(connection, reason, error),
     };

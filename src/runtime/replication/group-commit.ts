@@ -4,15 +4,13 @@
  * entry waits up to a millisecond for more operations, which then share its write, its sync and its frame. Source:
  * PROTOCOL.md §2 Ack.
  */
-import { assert, ByteWriter, type Clock } from '../../base/index.ts';
+import { assert, ByteWriter, turnsOf, type Clock } from '../../base/index.ts';
 import { encodeOp, type Broker, type Op, type OpOutcome } from '../../core/broker/index.ts';
 import { openEntry, type Entry } from '../../core/replication/index.ts';
 import { Deadline } from './deadline.ts';
 
 /** A batch is closed at this size even while a write is in progress, so that no entry or frame grows without bound. */
 const BATCH_BYTES = 4 * 1024 * 1024;
-/** A batch is also closed at this cost (see `Broker.costOf`), because both servers apply an entry in one turn. */
-const BATCH_STEPS = 1_000;
 /**
  * Maximum delay of an operation that no client waits for, such as a consumer's acknowledgement. A separate sync
  * for each of those made up a third of a single publisher's latency.
@@ -198,8 +196,10 @@ export class GroupCommit {
     this.#steps += broker.costOf(op);
   }
 
+  /** The cost (see `Broker.costOf`) is limited too, because both servers apply an entry in one turn. */
   #closeIfFull(): void {
-    if (this.#writer.length >= BATCH_BYTES || this.#steps >= BATCH_STEPS) this.close();
+    if (this.#writer.length >= BATCH_BYTES || this.#steps >= turnsOf(this.#deps.clock).pieceSteps)
+      this.close();
   }
 
   #flushSoon(): void {

@@ -3,7 +3,15 @@
  * and the pair's driver. `server/` passes real ports, and the simulator its own. So the simulator runs the
  * same wiring as the shipped program.
  */
-import { required, type Clock, type Log, type Random, type ServerName } from '../../base/index.ts';
+import {
+  required,
+  turnsOf,
+  type Turns,
+  type Clock,
+  type Log,
+  type Random,
+  type ServerName,
+} from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
 import {
   AMQP_FORMATS,
@@ -122,6 +130,7 @@ const hasAmqp = ({ listeners }: ServerPorts): boolean =>
 
 export class ServerCore {
   readonly me: ServerName;
+  readonly turns: Turns;
   readonly broker: Broker;
   readonly replication: Replication;
   readonly connections: Connections;
@@ -200,6 +209,7 @@ export class ServerCore {
     const { me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step } = settings;
     const { clock, random, log, gateway, channel, listeners, clientNetwork } = ports;
     this.me = me;
+    this.turns = turnsOf(clock);
     this.#limits = settings;
     this.#queues = settings.queues;
     const autoQueues = (this.#autoQueues = { ...(settings.autoQueues ?? AUTO_QUEUE_DEFAULTS) });

@@ -362,7 +362,10 @@ export class ConnectionHarness {
     // Without this, simulated years would consist of updates below $SYS/.
     const chosen = { ...defaultOptions, sysInterval: 0, ...options };
     this.#options = chosen;
-    turnsOf(this.clock).meter = () => this.broker.work;
+    const turns = turnsOf(this.clock);
+    turns.meter = () => this.broker.work;
+    // A test does the work of many turns without running the clock.
+    turns.read.stepsMax = turns.deliver.stepsMax = Infinity;
     this.connections = new Connections({
       mayPropose: () => true,
       broker,

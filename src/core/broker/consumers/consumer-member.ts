@@ -101,7 +101,10 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       isDraining
         ? () =>
             (this.#isDrained =
-              this.#untaken === 0 && this.#options.credit() > 0 && group.dispatcher.hasNothingFor(this))
+              this.#untaken === 0 &&
+              this.#options.credit() > 0 &&
+              !groups.isBusy(group.dispatcher) &&
+              group.dispatcher.hasNothingFor(this))
         : null,
     );
   }

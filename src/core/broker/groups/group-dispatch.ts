@@ -28,9 +28,13 @@ export interface GroupDispatch {
   /**
    * Gives available messages to the members that have capacity, in turn, and puts those members on the ready list.
    * `now`: pair time (ms); expired messages are not dispatched. Call `takeOps` afterwards. Returns the cost: the
-   * number of groups visited, counting repeats.
+   * number of groups visited, counting repeats. It stops early when the `budget` is spent.
    */
-  dispatch(now: number): number;
+  dispatch(now: number, budget?: Readonly<{ isSpent: boolean }>): number;
+  /** False if `dispatch` would do nothing. */
+  readonly hasWork: boolean;
+  /** True if the last `dispatch` has stopped early. The next one continues with the next group. */
+  readonly isUnfinished: boolean;
   /**
    * Pair time (ms) at which to call `wake`, because a delayed message is due or a cursor must go on searching; Infinity
    * if there is no need. Read it after `dispatch`.

@@ -164,6 +164,10 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     if (consumer === null) return;
     const now = this.#host.context.pairClock.now();
     while (this.#credit() > 0) {
+      if (!this.#host.quota.allowsMore()) {
+        this.#host.schedule(this);
+        break;
+      }
       const next = consumer.take();
       if (next === null) break;
       this.#send(next, now);
@@ -256,6 +260,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     this.#host.delivered += 1;
     traffic.messagesOut += 1;
     traffic.payloadOut += message.payload.length;
+    this.#host.quota.sent(message.bytes);
     let parts = this.#encode(consumed, now);
     // `fits` does not know what other consumers have added.
     if (annotations !== null && sizeOf(parts) > link.messageSizeMax)

@@ -2,6 +2,7 @@
 import type { AmqpError, AmqpLink, TransferBudget } from '../../../core/amqp/index.ts';
 import type { QueueConsumer, Sender } from '../../../core/broker/index.ts';
 import type { Connection } from '../connection.ts';
+import type { DeliveryQuota } from '../delivery-quota.ts';
 import type { DestinationOwner } from '../destinations.ts';
 import type { Addressing } from './addressing.ts';
 import type { AmqpLinkView } from './amqp-service.ts';
@@ -22,6 +23,7 @@ export interface LinkHost {
   readonly owner: DestinationOwner;
   readonly addressing: Addressing;
   readonly budget: TransferBudget;
+  readonly quota: DeliveryQuota;
   readonly sender: Sender;
   readonly isQpidJms: boolean;
   /** Number of the links on which the client receives. */

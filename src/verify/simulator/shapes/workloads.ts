@@ -1,0 +1,102 @@
+/** The kinds of heavy work. Each takes its sizes from the shape of its run, and checks that the work gets done. */
+import { deadLetterQueueOf, type Op, type QueueBounds } from '../../../core/broker/index.ts';
+import type { ShapeClient } from './shape-clients.ts';
+import type { ShapeRun } from './shape-run.ts';
+
+const TOPIC = 'plant';
+const BOUNDS: QueueBounds = { messages: 1_000_000, bytes: 2 ** 30, whenFull: 'dropOldest' };
+
+const define = (name: string, bounds: Partial<QueueBounds> = {}): Op => ({
+  type: 'defineQueue',
+  origin: 'operator',
+  name,
+  settings: {
+    readers: 'clients',
+    filters: [TOPIC],
+    qos: 1,
+    failuresMax: 0,
+    bounds: { ...BOUNDS, ...bounds },
+  },
+});
+
+async function publishAll(run: ShapeRun): Promise<ReturnType<ShapeRun['mqtt']>> {
+  await run.answered();
+  const publisher = run.mqtt('publisher').send(TOPIC, run.shape.messages, run.shape.messageBytes);
+  await run.answered();
+  return publisher;
+}
+
+/** Gives each recipient a queue with all messages. */
+async function fillQueues(run: ShapeRun): ReturnType<typeof publishAll> {
+  await run.commit(run.each((name) => define(name)));
+  return publishAll(run);
+}
+
+/** Gives each recipient a session with all messages, whose client is away. */
+async function fillSessions(run: ShapeRun): ReturnType<typeof publishAll> {
+  await leave(
+    run,
+    run.each((name) => run.mqtt(name).subscribe(TOPIC)),
+  );
+  return publishAll(run);
+}
+
+async function leave(run: ShapeRun, clients: readonly ShapeClient[]): Promise<void> {
+  await run.answered();
+  const others = run.active.connections.stats().connections - clients.length;
+  for (const { socket } of clients) socket.close();
+  await run.until('the clients are gone', () => run.active.connections.stats().connections === others);
+}
+
+/** Returns one client that has the messages of all queues, and has acknowledged none. */
+async function takeAll(run: ShapeRun): Promise<ReturnType<ShapeRun['amqp']>> {
+  await fillQueues(run);
+  const client = run.amqp('worker');
+  client.isAcknowledging = false;
+  run.each((name) => client.consume(name));
+  await run.until('the worker has all messages', () => client.received.length === copiesOf(run));
+  return client;
+}
+
+const copiesOf = ({ shape }: ShapeRun): number => shape.recipients * shape.messages;
+const readQueues = (run: ShapeRun): ShapeClient[] => run.each((name) => run.amqp(name).consume(name));
+const emptied = (run: ShapeRun): Promise<void> =>
+  run.until('all queues are empty', () => run.active.broker.stats().queuedMessages === 0);
+
+export const WORKLOADS = {
+  async 'fan-out'(run) {
+    const consumers = run.each((name) => run.mqtt(name, { isClean: true }).subscribe(TOPIC));
+    await publishAll(run);
+    await run.received(consumers);
+  },
+  async commit(run) {
+    const consumers = run.each((name) => run.amqp(name).consume(`topic://${TOPIC}`));
+    await run.answered();
+    run.transactionSteps = copiesOf(run);
+    run.amqp('producer').commit(`topic://${TOPIC}`, run.shape.messages, run.shape.messageBytes);
+    await run.received(consumers);
+  },
+  async 'sessions-return'(run) {
+    await fillSessions(run);
+    await run.received(run.each((name) => run.mqtt(name)));
+    await emptied(run);
+  },
+  async 'consumer-leaves'(run) {
+    const worker = await takeAll(run);
+    const consumers = readQueues(run);
+    await leave(run, [worker]);
+    await run.received(consumers);
+    await emptied(run);
+  },
+  async 'dead-letters'(run) {
+    (await takeAll(run)).settleAll({ type: 'rejected', error: null });
+    await run.received(run.each((name) => run.amqp(name).consume(deadLetterQueueOf(name))));
+  },
+  async deletion(run) {
+    await fillQueues(run);
+    await run.commit(run.each((name) => ({ type: 'endQueue', name })));
+    await emptied(run);
+  },
+} as const satisfies Record<string, (run: ShapeRun) => Promise<void>>;
+
+export type WorkloadName = keyof typeof WORKLOADS;
