@@ -67,7 +67,8 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   get undelivered(): number {
-    return this.#options.mode === 'browse' ? 0 : this.groupDeliveries.undelivered;
+    const { dispatcher } = this.#membership.group;
+    return this.#options.mode === 'browse' || dispatcher.hasNothingFor(this) ? 0 : dispatcher.undelivered;
   }
 
   take(): ConsumedMessage | null {

@@ -14,7 +14,7 @@ import {
   subscribe,
   type SimWill,
 } from '../clients/mqtt-bytes.ts';
-import type { ClientSocket } from '../network/sim-listener.ts';
+import type { ClientSocket, SimProtocol } from '../network/sim-listener.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 
 const HEARTBEAT_MS = 2_000;
@@ -29,9 +29,40 @@ export abstract class ShapeClient {
   /** Number of its requests that the server has not granted yet. */
   unanswered = 1;
   isAcknowledging = true;
+  /** Its AMQP consumers, which always renew their credit. */
+  readonly consumers: { address: string; received: number; settled: number }[] = [];
+  /** The server must close the connection after this much silence. */
+  keepAliveMs = Infinity;
+  /** When it last sent anything, first got anything, and was closed by the server. */
+  sentAt = 0;
+  heardAt: number | null = null;
+  closedAt: number | null = null;
   abstract readonly socket: ClientSocket;
   protected sent = 0;
   protected readonly answered = (): void => void (this.unanswered -= 1);
+
+  protected dial(
+    { primary, clock }: SimPair,
+    protocol: SimProtocol,
+    onData: (bytes: Buffer) => void,
+  ): ClientSocket {
+    const data = (bytes: Buffer): void => {
+      this.heardAt ??= clock.now();
+      onData(bytes);
+    };
+    const socket = primary.port.connect({ data, closed: () => void (this.closedAt = clock.now()) }, protocol);
+    return {
+      send: (bytes) => {
+        this.sentAt = clock.now();
+        socket.send(bytes);
+      },
+      close: () => {
+        this.keepAliveMs = Infinity;
+        this.consumers.length = 0;
+        socket.close();
+      },
+    };
+  }
 }
 
 type MqttSettings = Readonly<{ isClean?: boolean; keepAliveSeconds?: number; will?: SimWill }>;
@@ -55,7 +86,8 @@ export class MqttShapeClient extends ShapeClient {
         } else this.answered();
       if (this.isAcknowledging && acks.length > 0) this.socket.send(Buffer.concat(acks));
     };
-    this.socket = pair.primary.port.connect({ data, closed: () => undefined });
+    this.socket = this.dial(pair, 'mqtt', data);
+    if (keepAliveSeconds > 0) this.keepAliveMs = 1_500 * keepAliveSeconds;
     this.socket.send(connect(clientId, isClean, keepAliveSeconds, will));
   }
 
@@ -79,13 +111,18 @@ export class MqttShapeClient extends ShapeClient {
 
 export class AmqpShapeClient extends ShapeClient {
   readonly socket: ClientSocket;
+  /** For the consumers that it starts from now on. */
+  settings: Readonly<{ credit: number; senderSettleMode: 'settled' | 'unsettled' }> = {
+    credit: CREDIT,
+    senderSettleMode: 'unsettled',
+  };
   readonly #client: AmqpClient;
   readonly #unsettled: number[] = [];
 
   constructor(pair: SimPair, containerId: string) {
     super();
     const data = (bytes: Buffer): void => this.#client.receive(bytes);
-    this.socket = pair.primary.port.connect({ data, closed: () => undefined }, 'amqp');
+    this.socket = this.dial(pair, 'amqp', data);
     const write = (bytes: Uint8Array): void => this.socket.send(Buffer.from(bytes));
     this.#client = new AmqpClient({ containerId, write, onOpen: this.answered });
     const beat = (): void => {
@@ -98,12 +135,19 @@ export class AmqpShapeClient extends ShapeClient {
   /** `subscription`: the name of a durable one. */
   consume(address: string, subscription?: string): this {
     const client = this.#client;
+    const { credit, senderSettleMode } = this.settings;
+    const counts = { address, received: 0, settled: 0 };
+    this.consumers.push(counts);
     const onAttach = (): void => {
       this.answered();
-      client.flow(link, CREDIT);
+      client.flow(link, credit);
     };
-    const onMessage = (payload: Buffer, id: number): void => {
+    const onMessage = (payload: Buffer, id: number, isSettled: boolean): void => {
       this.received.push(numberIn(payload.toString('latin1', 0, 500)));
+      counts.received += 1;
+      if (link.credit === 0) client.flow(link, credit);
+      if (isSettled) return;
+      counts.settled += Number(this.isAcknowledging);
       if (this.isAcknowledging) client.settle(id);
       else this.#unsettled.push(id);
     };
@@ -111,7 +155,7 @@ export class AmqpShapeClient extends ShapeClient {
     const link = client.receiver(
       address,
       { onAttach, onMessage },
-      subscription === undefined ? {} : { name: subscription, source },
+      subscription === undefined ? { senderSettleMode } : { name: subscription, source },
     );
     this.unanswered += 1;
     client.flush();
@@ -121,6 +165,7 @@ export class AmqpShapeClient extends ShapeClient {
   /** Settles everything that it has not acknowledged. */
   settleAll(outcome: AmqpOutcome): void {
     for (const id of this.#unsettled.splice(0)) this.#client.settle(id, outcome);
+    for (const counts of this.consumers) counts.settled = counts.received;
     this.#client.flush();
   }
 

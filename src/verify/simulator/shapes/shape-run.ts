@@ -34,6 +34,8 @@ export class ShapeRun {
   readonly checkers: ShapeChecker[] = [];
   /** The steps of a transaction, which each server may do in one turn, once. */
   transactionSteps = 0;
+  /** Nothing gets from the server to its clients. */
+  isOutputBlocked = false;
 
   constructor(pair: SimPair, shape: Shape) {
     this.pair = pair;

@@ -1,5 +1,6 @@
 /** The kinds of heavy work. Each takes its sizes from the shape of its run, and checks that the work gets done. */
 import { deadLetterQueueOf, type Op, type QueueBounds } from '../../../core/broker/index.ts';
+import { defaultMqtt } from '../pair/sim-pair.ts';
 import type { ShapeClient } from './shape-clients.ts';
 import type { ShapeRun } from './shape-run.ts';
 
@@ -86,6 +87,45 @@ export const WORKLOADS = {
     const consumers = readQueues(run);
     await leave(run, [worker]);
     await run.received(consumers);
+    await emptied(run);
+  },
+  async 'full-backlog'(run) {
+    const worker = await takeAll(run);
+    const { port } = run.pair.primary;
+    run.active.setMqtt({ ...defaultMqtt, backlogSizeMax: 20_000 }, 0);
+    port.block(['toClient']);
+    run.isOutputBlocked = true;
+    run.mqtt('sender').send(TOPIC, 1, 20_000);
+    await run.until('the backlog is full', () =>
+      [...run.active.connections.connected()].some(({ isBacklogged }) => isBacklogged),
+    );
+    worker.settleAll({ type: 'accepted' });
+    await run.until(
+      'only the last message is left',
+      () => run.active.broker.stats().queuedMessages === run.shape.recipients,
+    );
+    worker.isAcknowledging = true;
+    port.unblock();
+    run.isOutputBlocked = false;
+    await emptied(run);
+  },
+  async 'silent-clients'(run) {
+    const devices = run.each((name) => run.mqtt(name, { keepAliveSeconds: 1 }));
+    const publisher = run.mqtt('publisher', { keepAliveSeconds: 1 });
+    await run.answered();
+    // Each message causes backpressure.
+    run.active.setMqtt({ ...defaultMqtt, pendingSizeMax: run.shape.messageBytes }, 0);
+    while (devices.some(({ closedAt }) => closedAt === null)) {
+      publisher.send(TOPIC, Math.min(run.shape.messages, 50), run.shape.messageBytes);
+      await run.answered();
+    }
+  },
+  async 'presettled-overflow'(run) {
+    await run.commit(run.each((name) => define(name, { messages: 3 })));
+    const client = run.amqp('display');
+    client.settings = { credit: 1, senderSettleMode: 'settled' };
+    run.each((name) => client.consume(name));
+    await publishAll(run);
     await emptied(run);
   },
   async 'dead-letters'(run) {
