@@ -1,4 +1,5 @@
 /** Time as this process sees it. `now` is the monotonic clock, so a change of the date does not affect it. */
+import { performance as nodePerformance } from 'node:perf_hooks';
 import type { Cancel, Clock } from '../../base/index.ts';
 
 /** setTimeout takes 31 bits, and fires immediately for longer times. */
@@ -10,7 +11,7 @@ export class SystemClock implements Clock {
   }
 
   idleMs(): number {
-    return performance.nodeTiming.idleTime;
+    return nodePerformance.nodeTiming.idleTime;
   }
 
   wall(): number {
