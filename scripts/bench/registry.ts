@@ -14,6 +14,7 @@ import { overload } from './benches/overload.ts';
 import { powerCut } from './benches/power-cut.ts';
 import { profile } from './benches/profile.ts';
 import { program } from './benches/program.ts';
+import { slowDisk } from './benches/slow-disk.ts';
 import { startup } from './benches/startup.ts';
 import { sync } from './benches/sync.ts';
 import { throughput } from './benches/throughput.ts';
@@ -23,6 +24,7 @@ export const BENCHES: readonly Bench[] = [
   throughput,
   latency,
   overload,
+  slowDisk,
   gap,
   powerCut,
   sync,
