@@ -15,8 +15,8 @@ import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 
 /** The interval between two sweeps, and the same while a queue has more to check, or more to drop. */
 const [SWEEP_MS, CHECKING_MS, DROPPING_MS] = [1_000, 50, 2] as const;
-/** What one sweep checks of each queue, so that a long one does not hold up the others. */
-const RANGE_MAX = { messages: 1_000, bytes: 1024 * 1024 } as const;
+/** One sweep checks a piece of each queue, of up to this size, so that a long one does not hold up the others. */
+const PIECE_BYTES = 1024 * 1024;
 
 /** The numbers from `from` to before `to`. `dueAt`: pair time (ms) at which to read them again. */
 type Range = { from: number; to: number; dueAt: number };
@@ -49,21 +49,22 @@ export class MessageExpirySweep implements BrokerPlugin {
 
   /** Returns the time until the next sweep. */
   *#sweepAll(): SlicedWork<number> {
+    const { pieceSteps } = turnsOf(this.#deps.clock);
     let waitMs: number = SWEEP_MS;
     for (const swept of this.#queues()) {
       if (this.#deps.isThrottling()) break;
-      const left = { ...RANGE_MAX };
+      const left = { messages: pieceSteps, bytes: PIECE_BYTES };
       if (swept !== null) waitMs = Math.min(waitMs, this.#sweep(swept, left));
-      yield 1 + RANGE_MAX.messages - left.messages;
+      yield 1 + pieceSteps - left.messages;
     }
     return waitMs;
   }
 
   /** Returns the time until this queue needs the next sweep. */
-  #sweep({ queue, expire }: SweptQueue, left: Record<keyof typeof RANGE_MAX, number>): number {
+  #sweep({ queue, expire }: SweptQueue, left: { messages: number; bytes: number }): number {
     const now = this.#deps.pairClock.now();
     if (!this.#isDue(queue, now)) return SWEEP_MS;
-    const ranges = this.#rangesOf(queue);
+    const ranges = this.#rangesOf(queue, left.messages);
     const expired: number[] = [];
     const isSpent = (): boolean => left.messages <= 0 || left.bytes <= 0;
     for (const [n, range] of ranges.entries()) {
@@ -100,7 +101,7 @@ export class MessageExpirySweep implements BrokerPlugin {
   }
 
   /** Adds a range for new messages, removes those that are not needed, and joins short ones. */
-  #rangesOf(queue: MessageQueue): Range[] {
+  #rangesOf(queue: MessageQueue, lengthMax: number): Range[] {
     const progress = this.#progress.get(queue) ?? { through: 0, ranges: [] };
     this.#progress.set(queue, progress);
     const oldest = progress.ranges.length === 0 ? 0 : (queue.from(0)?.number ?? queue.next);
@@ -108,8 +109,7 @@ export class MessageExpirySweep implements BrokerPlugin {
     for (const range of progress.ranges) {
       const last = ranges.at(-1);
       if (range.to <= oldest || range.dueAt === Infinity) continue;
-      if (last === undefined || range.dueAt === 0 || range.to - last.from > RANGE_MAX.messages)
-        ranges.push(range);
+      if (last === undefined || range.dueAt === 0 || range.to - last.from > lengthMax) ranges.push(range);
       else Object.assign(last, { to: range.to, dueAt: Math.min(last.dueAt, range.dueAt) });
     }
     if (queue.expiringThrough > progress.through)

@@ -1,5 +1,6 @@
 /** Planted bugs for the runs with generated shapes, each with a run that catches it. */
 import type { Connection } from '../../../runtime/connections/index.ts';
+import { Message, type QueuedMessage } from '../../../core/broker/index.ts';
 import type { Plant } from '../pair/plant.ts';
 import type { WorkloadName } from './workloads.ts';
 
@@ -17,6 +18,31 @@ const afterEachEntry = (change: (connection: Connection) => void): Plant => ({
       for (const connection of connections.connected()) change(connection);
       applied();
     };
+  },
+});
+
+/** Changes what each queue returns for a message. `kept` has what it returned before. */
+const readingWith = (
+  change: (queued: QueuedMessage, kept: QueuedMessage | undefined) => QueuedMessage,
+): ShapePlant => ({
+  workload: 'expiry',
+  seed: 4,
+  breaks: /in memory once/,
+  plant: {
+    opened: ({ broker }) => {
+      const markStored = broker.markStored.bind(broker);
+      broker.markStored = () => {
+        markStored();
+        for (const { queue } of broker.queues.all()) {
+          if (Object.hasOwn(queue, 'get')) continue;
+          const [get, kept] = [queue.get.bind(queue), new Map<number, QueuedMessage>()];
+          queue.get = (number) => {
+            const queued = get(number);
+            return queued && (kept.set(number, change(queued, kept.get(number))).get(number) ?? null);
+          };
+        }
+      };
+    },
   },
 });
 
@@ -54,6 +80,11 @@ export const SHAPE_PLANTS: Readonly<Record<string, ShapePlant>> = {
     breaks: PROGRESS,
     plant: { opened: ({ broker }) => void (broker.groupDispatch.offer = () => undefined) },
   },
+  'queues keep the bodies that were read': readingWith((queued, kept) => kept ?? queued),
+  'each queue reads its own copy of a body': readingWith(({ message, ...flags }) => ({
+    message: new Message(message.opId, message.content),
+    ...flags,
+  })),
   'entries grow without a limit': {
     workload: 'fan-out',
     seed: 3,

@@ -2,13 +2,18 @@
 import { nothingPlanted, type Plant } from '../pair/plant.ts';
 import { defaultAmqp, defaultMqtt, SimPair } from '../pair/sim-pair.ts';
 import { SimRandom } from '../time/sim-random.ts';
+import { boundedMemory } from './bounded-memory.ts';
 import { boundedTurns } from './bounded-turns.ts';
 import { connectionProgress } from './connection-progress.ts';
 import { drawShape, TURN_SCALE, type Shape } from './shape.ts';
 import { ShapeRun, ShapeViolation, type ShapeChecker } from './shape-run.ts';
 import { WORKLOADS, type WorkloadName } from './workloads.ts';
 
-const CHECKERS: readonly ((run: ShapeRun) => ShapeChecker)[] = [boundedTurns, connectionProgress];
+const CHECKERS: readonly ((run: ShapeRun) => ShapeChecker)[] = [
+  boundedMemory,
+  boundedTurns,
+  connectionProgress,
+];
 
 const JOURNAL = { segmentSize: 64 * 1024, retain: 256 * 1024 };
 

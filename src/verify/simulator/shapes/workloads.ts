@@ -70,6 +70,26 @@ export const WORKLOADS = {
     await publishAll(run);
     await run.received(consumers);
   },
+  async expiry(run) {
+    const { pair, shape } = run;
+    await run.commit(run.each((name) => define(name)));
+    const message: Op = {
+      ...{
+        type: 'publish',
+        from: null,
+        address: TOPIC,
+        qos: 1,
+        isRetained: false,
+        properties: Buffer.alloc(0),
+      },
+      ...{ payload: Buffer.alloc(shape.messageBytes), expiresAt: run.active.connections.now() + 10_000 },
+    };
+    await run.commit(Array.from({ length: shape.messages }, () => message));
+    await run.wait(3_000);
+    pair.secondary.crash();
+    pair.secondary.start();
+    await emptied(run);
+  },
   async commit(run) {
     const consumers = run.each((name) => run.amqp(name).consume(`topic://${TOPIC}`));
     await run.answered();
