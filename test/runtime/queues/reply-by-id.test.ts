@@ -68,6 +68,14 @@ test('a reply is found without reading the backlog, even the first after a failo
   await request(CAMEL);
 });
 
+test('a consumer searches the index once, not for each priority', async () => {
+  const server = await withBacklog();
+  const search = vi.spyOn(HashBlocks.prototype, 'search');
+  onTestFinished(() => search.mockRestore());
+  server.receiver('q', { selector: "JMSCorrelationID = 'mine'" });
+  expect(search).toHaveBeenCalledTimes(server.broker.groupDispatch.idIndexes.bytes / BLOCK_BYTES);
+});
+
 test('without memory for the index a reply is still found, and the memory is returned', async () => {
   for (const end of ['consumed', 'deleted', 'standby']) {
     const server = await DestinationServer.start({ paging: PAGING });

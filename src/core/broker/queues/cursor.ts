@@ -8,8 +8,7 @@ import type { QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 import { isSelected, stepsToSelect } from '../operations/selector-fields.ts';
 import type { Delays } from './delays.ts';
-import type { HashSet } from './hash-blocks.ts';
-import { idHashesOf, type IdIndex } from './id-index.ts';
+import { IdSearch, type IdIndex } from './id-index.ts';
 import { type MessageGroup, MessageGroups, type Owner } from './message-groups.ts';
 import type { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
@@ -55,7 +54,7 @@ const decodingCostOf = ({ bytes }: Message): number => Math.min(bytes, DECODED_B
 export class Cursor {
   readonly #source: CursorSource;
   readonly #reader: CursorReader;
-  readonly #ids: HashSet | null;
+  readonly #ids: IdSearch | null;
   /** By priority. */
   readonly #unread: (UnreadNumbers | undefined)[] = [];
   #groups: MessageGroups | null = null;
@@ -65,7 +64,7 @@ export class Cursor {
   constructor(source: CursorSource, reader: CursorReader) {
     this.#source = source;
     this.#reader = reader;
-    this.#ids = idHashesOf(reader.selector);
+    this.#ids = IdSearch.of(reader.selector);
   }
 
   /** Returns the next message; null if there is none now. `now`: pair time (ms). */
@@ -164,7 +163,7 @@ export class Cursor {
   }
 
   /** Moves past messages that have none of the IDs. Returns false if the first unread one may have one. */
-  #skipOthers(unread: UnreadNumbers, ids: HashSet): boolean {
+  #skipOthers(unread: UnreadNumbers, ids: IdSearch): boolean {
     const { first } = unread;
     const { budget } = this.#reader;
     const next = this.#source.index?.skip(first, ids, (message) => {

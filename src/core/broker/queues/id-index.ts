@@ -18,6 +18,8 @@ const BACKLOG = { lengthMin: 1_000, bytesMax: 256 * 2 ** 20, checkedEach: 256 } 
 const READ_STEPS = 4;
 /** Of a longer ID, only this many characters at each end are hashed. */
 const HASHED_MAX = 128;
+/** A search remembers a gap for each of its IDs, and this many more. */
+const SPARE_GAPS = 16;
 
 /** What the indexes of all queues share. */
 export class IdIndexes {
@@ -54,12 +56,12 @@ export class IdIndex {
    * Returns a number from `from` on, before which no message has one of the IDs. One call searches a block, or indexes
    * one more message, which it passes to `onRead`.
    */
-  skip(from: number, ids: HashSet, onRead: (message: Message) => void): number {
+  skip(from: number, search: IdSearch, onRead: (message: Message) => void): number {
     if (this.#queue.length < LENGTH_MIN) return from;
     this.#isUsed = true;
     const read = from < this.#through ? null : this.#extend();
     if (read !== null) onRead(read);
-    return from < this.#through ? (this.#blocks.search(from, ids) ?? this.#through) : from;
+    return from < this.#through ? search.next(from, this.#blocks, this.#through) : from;
   }
 
   /** `isIdle`: no consumer has a message of the queue. Otherwise they are probably just behind, and need no index. */
@@ -122,10 +124,36 @@ export class IdIndex {
   }
 }
 
-/** Returns the hashes of the IDs of which the selector needs one; null if it needs none. */
-export function idHashesOf(selector: Selector | null): HashSet | null {
-  const hashes = selector?.ids?.flatMap(({ name, texts }) => Array.from(texts, (text) => hashOf(name, text)));
-  return hashes === undefined ? null : new HashSet(hashes);
+/** One cursor's search for the IDs of its selector. */
+export class IdSearch {
+  readonly #hashes: HashSet;
+  /** The ends of ranges without any of the IDs, by their starts. A cursor passes them again for each priority. */
+  readonly #gaps = new Map<number, number>();
+  readonly #gapsMax: number;
+  #gapStart = 0;
+
+  /** Returns null if the selector can match a message with any ID. */
+  static of(selector: Selector | null): IdSearch | null {
+    const hashes = selector?.ids?.flatMap(({ name, texts }) =>
+      Array.from(texts, (text) => hashOf(name, text)),
+    );
+    return hashes === undefined ? null : new IdSearch(hashes);
+  }
+
+  private constructor(hashes: readonly number[]) {
+    this.#hashes = new HashSet(hashes);
+    this.#gapsMax = hashes.length + SPARE_GAPS;
+  }
+
+  /** See `HashBlocks.search`. `end`: where the blocks end. */
+  next(from: number, blocks: HashBlocks, end: number): number {
+    const gaps = this.#gaps;
+    const next = gaps.get(from) ?? blocks.search(from, this.#hashes) ?? end;
+    if (next === from || gaps.size >= this.#gapsMax) return next;
+    if (gaps.get(this.#gapStart) !== from) this.#gapStart = from;
+    gaps.set(this.#gapStart, next);
+    return next;
+  }
 }
 
 /** FNV-1a, which starts differently for each of the two fields. 0 stands for a value that is no text. */
