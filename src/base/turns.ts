@@ -28,7 +28,7 @@ const CLOCK_READ_STEPS = 64;
 export const STEP_BYTES = 1024;
 
 /** Long work that can pause at each `yield`. It yields the number of steps since the last one; by default 1. */
-export type SlicedWork<T> = Generator<number | void, T, void>;
+export type SlicedWork<T> = Generator<number | undefined, T, void>;
 
 type BudgetHost = Readonly<{ clock: Clock; turns: Pick<Turns, 'steps' | 'scale'>; schedule: () => void }>;
 
@@ -134,6 +134,8 @@ export class Turns {
   readonly read: TurnBudget;
   /** For everything else, such as sweeps, monitors and API routes. */
   readonly background: TurnBudget;
+  /** How often the budgets were renewed. */
+  renewals = 0;
   /** Multiplies the steps of each budget. The simulator lowers it, so that small runs need many turns. */
   scale = 1;
   /** Returns the steps of code that counts them by itself: the broker. It must never fall. */
@@ -230,10 +232,19 @@ export class Turns {
     this.#isScheduled = true;
     this.#clock.soon(() => {
       this.#isScheduled = false;
+      this.renewals += 1;
       const budgets = [this.deliver, this.apply, this.read, this.background];
       for (const budget of budgets) budget.renew();
       for (const budget of budgets) budget.resume();
     });
+  }
+}
+
+/** Runs the work without a pause. */
+export function runToCompletion<T>(work: SlicedWork<T>): T {
+  for (;;) {
+    const step = work.next();
+    if (step.done === true) return step.value;
   }
 }
 

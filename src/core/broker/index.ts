@@ -115,3 +115,4 @@ export {
   type SubmitOutcome,
 } from './operations/submission.ts';
 export { SortedMap } from './topics/sorted-map.ts';
+export type { DropOp } from './overflow-forecast.ts';

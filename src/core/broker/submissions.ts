@@ -8,12 +8,19 @@ import { isDeadLetterQueue } from './operations/dead-letters.ts';
 import { QUEUE_PREFIX } from './operations/declared-queue.ts';
 import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
-import type { QueuedNumbers, SubmitOutcome } from './operations/submission.ts';
+import type {
+  QueuedNumbers,
+  Sender,
+  Submission,
+  SubmitOutcome,
+  TransactedWork,
+} from './operations/submission.ts';
 import { PlannedSpace } from './queues/overflow.ts';
 import type { Recipients } from './route-cache.ts';
 import type { State } from './state.ts';
 
 type Rejection = Extract<SubmitOutcome, { type: 'rejected' }>;
+type PlannedSends = Map<Submission, Readonly<{ message: Message; recipients: Recipients }>>;
 
 const ACCEPTED: SubmitOutcome = { type: 'accepted', duplicates: 0 };
 const DUPLICATE: SubmitOutcome = { type: 'accepted', duplicates: 1 };
@@ -43,10 +50,32 @@ export class Submissions {
   transact(op: Extract<Op, { type: 'transact' }>, { seq, index }: OpId): SubmitOutcome {
     const { router, groups, duplicateIds } = this.#state;
     const { sender, sends, settles, rejects, at } = op;
+    const planned = this.plan(op, { seq, index });
+    if (!(planned instanceof Map)) return planned;
+    for (const { queue, numbers } of settles) groups.at(queue)?.applySettle(numbers);
+    for (const [send, { message, recipients }] of planned) {
+      router.fanOut(message, recipients, null);
+      duplicateIds.add(sender, send, message.opId, at);
+    }
+    let next = index + sends.length;
+    for (const reject of rejects) {
+      const requeue = { type: 'requeue', isCounted: true, isFinal: true, at, ...reject } as const;
+      this.#queues.applyRequeue(requeue, { seq, index: next });
+      next += reject.numbers.length;
+    }
+    return { type: 'accepted', duplicates: sends.length - planned.size };
+  }
+
+  /** Returns the sends that are no duplicates, or else why the transaction is rejected. Changes nothing. */
+  plan(
+    { sender, sends, settles, rejects }: TransactedWork & Readonly<{ sender: Sender }>,
+    { seq, index }: OpId,
+  ): PlannedSends | SubmitOutcome {
+    const { router, duplicateIds } = this.#state;
     const space = new PlannedSpace();
     if (!settles.every((list) => this.#areQueued(list, space))) return MESSAGE_GONE;
     if (!rejects.every((list) => this.#areQueued(list, null))) return MESSAGE_GONE;
-    const planned = new Map<(typeof sends)[number], Readonly<{ message: Message; recipients: Recipients }>>();
+    const planned: PlannedSends = new Map();
     const explicitIds = new Set<string>();
     for (const [n, send] of sends.entries()) {
       const { content, duplicateId } = send;
@@ -63,18 +92,7 @@ export class Submissions {
       if (recipients === null) return rejected('full', message);
       planned.set(send, { message, recipients });
     }
-    for (const { queue, numbers } of settles) groups.at(queue)?.applySettle(numbers);
-    for (const [send, { message, recipients }] of planned) {
-      router.fanOut(message, recipients, null);
-      duplicateIds.add(sender, send, message.opId, at);
-    }
-    let next = index + sends.length;
-    for (const reject of rejects) {
-      const requeue = { type: 'requeue', isCounted: true, isFinal: true, at, ...reject } as const;
-      this.#queues.applyRequeue(requeue, { seq, index: next });
-      next += reject.numbers.length;
-    }
-    return { type: 'accepted', duplicates: sends.length - planned.size };
+    return planned;
   }
 
   /**

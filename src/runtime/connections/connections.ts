@@ -7,6 +7,7 @@ import {
   pluralText,
   required,
   ThrottledWarnings,
+  turnsOf,
   type Clock,
   type Log,
   type Random,
@@ -60,6 +61,8 @@ export type ConnectionsDeps = Readonly<{
 }>;
 
 type ProtocolEntry = Readonly<{ protocol: Protocol; context: ConnectionContext }>;
+
+const CLOSE_STEPS = 20;
 
 const NO_EVENTS: StreamEvents = {
   data: () => undefined,
@@ -454,6 +457,7 @@ export class Connections {
     error: ConnectionError | null,
   ): void {
     const { session } = connection;
+    turnsOf(this.#deps.clock).count(CLOSE_STEPS);
     this.#table.remove(
       connection,
       this.#isServing

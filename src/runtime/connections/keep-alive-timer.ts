@@ -2,7 +2,7 @@
  * The keep-alive timer of a connection, which detects a client that sends nothing for too long. Before the login, it
  * is the connect timeout. It is only set again when it expires, so traffic costs nothing.
  */
-import type { Cancel, Clock } from '../../base/index.ts';
+import { turnsOf, type Cancel, type Clock } from '../../base/index.ts';
 
 export type KeepAliveTimerDeps = Readonly<{
   clock: Clock;
@@ -52,7 +52,8 @@ export class KeepAliveTimer {
     else {
       let isCancelled = false;
       this.#timer = () => void (isCancelled = true);
-      clock.soon(() => {
+      // Thousands of clients can fall silent together.
+      turnsOf(clock).background.later(() => {
         if (!isCancelled) this.#watch(true);
       });
     }

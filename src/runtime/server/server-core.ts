@@ -336,7 +336,7 @@ export class ServerCore {
     const { mqtt, diskReserve } = this.#limits;
     Object.assign(mqtt, options);
     Object.assign(diskReserve, { inFlightBytesMax: Math.max(diskReserve.inFlightBytesMax, inFlightBytes) });
-    this.broker.setLocalBytesMax(options.localQueuesSizeMax);
+    this.turns.start(this.broker.setLocalBytesMax(options.localQueuesSizeMax));
     this.connections.optionsChanged();
   }
 

@@ -64,6 +64,11 @@ export class SharedBodies {
     this.#times = new RecentCache(sizes.memoryBytes / 8, () => BODY_MEMORY_BYTES);
   }
 
+  /** Number of bodies that the next checkpoint must change. */
+  get changedCount(): number {
+    return this.#changed.size;
+  }
+
   /** Approximate memory used. */
   get memoryBytes(): number {
     return (

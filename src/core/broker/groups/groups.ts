@@ -120,6 +120,11 @@ export class Groups implements GroupDispatch {
     return group !== null || (filter.startsWith(QUEUE_PREFIX) && this.#byName.has(filter));
   }
 
+  /** The group of a shared subscription; null if there is none. */
+  named(names: SharedFilter): Group | null {
+    return this.#byName.get(subscriptionKey(names)) ?? null;
+  }
+
   /** The declared queue of this name; null if there is none. */
   queue(name: string): Group | null {
     return this.#byName.get(queueAddress(name)) ?? null;

@@ -85,6 +85,12 @@ export const SHAPE_PLANTS: Readonly<Record<string, ShapePlant>> = {
     message: new Message(message.opId, message.content),
     ...flags,
   })),
+  'one message pushes out a whole backlog': {
+    workload: 'lower-limit',
+    seed: 3,
+    breaks: BOUNDED_WORK,
+    plant: { opened: ({ broker }) => void (broker.overflow.dropsFor = () => 0) },
+  },
   'entries grow without a limit': {
     workload: 'fan-out',
     seed: 3,

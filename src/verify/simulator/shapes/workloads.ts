@@ -152,6 +152,51 @@ export const WORKLOADS = {
     (await takeAll(run)).settleAll({ type: 'rejected', error: null });
     await run.received(run.each((name) => run.amqp(name).consume(deadLetterQueueOf(name))));
   },
+  async 'lower-limit'(run) {
+    const publisher = await fillQueues(run);
+    await run.commit(run.each((name) => define(name, { messages: 2 })));
+    publisher.send(TOPIC, 1, 10);
+    await run.answered();
+    await run.received(readQueues(run), 2, run.shape.messages - 1);
+  },
+  async 'lower-session-limit'(run) {
+    const publisher = await fillSessions(run);
+    run.active.setMqtt({ ...defaultMqtt, queueMessagesMax: 2, inFlightMax: 1 }, 0);
+    await leave(
+      run,
+      run.each((name) => Object.assign(run.mqtt(name), { isAcknowledging: false })),
+    );
+    publisher.send(TOPIC, 1, 10);
+    await run.answered();
+    await run.received(
+      run.each((name) => run.mqtt(name)),
+      2,
+      run.shape.messages - 1,
+    );
+  },
+  async overflow(run) {
+    const { messages, messageBytes } = run.shape;
+    const publisher = await fillQueues(run);
+    await run.commit(run.each((name) => define(name, { bytes: messages * messageBytes })));
+    const replaced = Math.min(messages - 1, 60);
+    publisher.send(TOPIC, 1, replaced * messageBytes);
+    await run.answered();
+    await run.received(readQueues(run), messages + 1 - replaced, replaced);
+  },
+  async 'mass-disconnect'(run) {
+    const watchers = run.each((name) => run.mqtt(name).subscribe(TOPIC));
+    const will = { topic: TOPIC, payload: '<0>' };
+    const devices = Array.from({ length: run.shape.messages }, (_, n) =>
+      run.mqtt(`device${n}`, { keepAliveSeconds: 1, will }),
+    );
+    await run.answered();
+    // Half of them close, the others fall silent, and the server learns of all at the same moment.
+    run.pair.primary.longTurn(1_600);
+    for (const [n, { socket }] of devices.entries()) if (n % 2 === 0) socket.close();
+    await run.until('all wills arrive', () =>
+      watchers.every(({ received }) => received.length === devices.length),
+    );
+  },
   async deletion(run) {
     await fillQueues(run);
     await run.commit(run.each((name) => ({ type: 'endQueue', name })));
