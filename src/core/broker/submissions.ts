@@ -20,7 +20,11 @@ import type { Recipients } from './route-cache.ts';
 import type { State } from './state.ts';
 
 type Rejection = Extract<SubmitOutcome, { type: 'rejected' }>;
-type PlannedSends = Map<Submission, Readonly<{ message: Message; recipients: Recipients }>>;
+type Route = Readonly<{ message: Message; recipients: Recipients }>;
+type PlannedSends = Map<Submission, Route>;
+
+/** Number of queues that a transaction fills at a time. */
+const QUEUES_AT_A_TIME = 32;
 
 const ACCEPTED: SubmitOutcome = { type: 'accepted', duplicates: 0 };
 const DUPLICATE: SubmitOutcome = { type: 'accepted', duplicates: 1 };
@@ -48,15 +52,13 @@ export class Submissions {
 
   /** Each send takes one op ID, and then each rejected message one. */
   transact(op: Extract<Op, { type: 'transact' }>, { seq, index }: OpId): SubmitOutcome {
-    const { router, groups, duplicateIds } = this.#state;
+    const { groups, duplicateIds } = this.#state;
     const { sender, sends, settles, rejects, at } = op;
     const planned = this.plan(op, { seq, index });
     if (!(planned instanceof Map)) return planned;
     for (const { queue, numbers } of settles) groups.at(queue)?.applySettle(numbers);
-    for (const [send, { message, recipients }] of planned) {
-      router.fanOut(message, recipients, null);
-      duplicateIds.add(sender, send, message.opId, at);
-    }
+    this.#fanOut([...planned.values()]);
+    for (const [send, { message }] of planned) duplicateIds.add(sender, send, message.opId, at);
     let next = index + sends.length;
     for (const reject of rejects) {
       const requeue = { type: 'requeue', isCounted: true, isFinal: true, at, ...reject } as const;
@@ -93,6 +95,27 @@ export class Submissions {
       planned.set(send, { message, recipients });
     }
     return planned;
+  }
+
+  /**
+   * If all messages go to the same many queues, it fills a few at a time, which then stay in the CPU's cache. Each queue
+   * gets the same messages in the same order either way.
+   */
+  #fanOut(routes: readonly Route[]): void {
+    const { router } = this.#state;
+    const { sessions = [], groups = [] } = routes[0]?.recipients ?? {};
+    const count = Math.max(sessions.length, groups.length);
+    const isUniform = ({ recipients }: Route): boolean =>
+      recipients.groups === groups && recipients.undecided === undefined;
+    if (count <= QUEUES_AT_A_TIME || router.observer !== null || !routes.every(isUniform)) {
+      for (const { message, recipients } of routes) router.fanOut(message, recipients, null);
+      return;
+    }
+    for (let at = 0; at < count; at += QUEUES_AT_A_TIME) {
+      const end = at + QUEUES_AT_A_TIME;
+      const some = { sessions: sessions.slice(at, end), groups: groups.slice(at, end) };
+      for (const { message } of routes) router.fanOut(message, some, null);
+    }
   }
 
   /**

@@ -4,7 +4,7 @@
  * Queued messages stay in memory until a checkpoint has stored them. If too much arrives during a checkpoint,
  * publishers wait. Source: PROTOCOL.md §1 (state), §5 (trimming).
  */
-import type { Clock } from '../../base/index.ts';
+import { turnsOf, type Clock } from '../../base/index.ts';
 import { Deadline } from './deadline.ts';
 import type { Replica } from './replica.ts';
 
@@ -124,7 +124,10 @@ export class Checkpointer {
     const { intervalMs, bytesMax } = this.#times;
     const { hasOrphanedPages, isMostlyBacklog } = this.#replica.broker;
     const bytes = this.#bytes + this.#replica.store.state.readBytes - this.#readAt;
-    if (bytes >= bytesMax || this.#fill >= 1) void (this.#inProgress ?? this.#begin());
+    const isDue = bytes >= bytesMax || this.#fill >= 1;
+    // A large transaction and its checkpoint must not share a turn.
+    if (isDue && turnsOf(this.#clock).apply.isSpent) this.#after(1);
+    else if (isDue) void (this.#inProgress ?? this.#begin());
     else if (hasOrphanedPages || isMostlyBacklog || (this.isSavingSpace && this.#bytes > 0))
       this.#after(intervalMs * EARLY_FRACTION);
     else if (this.#bytes > 0) this.#after(intervalMs);

@@ -10,6 +10,7 @@ import {
   contentOf,
   open,
   publish,
+  queueOf,
   subscribe,
 } from '../../support/memory/broker-harness.ts';
 import { address, filter, isMatch } from './addresses.ts';
@@ -56,4 +57,20 @@ test('a lower limit for the queues in memory is reached in steps', () => {
   for (let before = 1_000; lowering.next().done !== true; before = session.queue.length)
     expect(before - session.queue.length).toBeLessThan(200);
   expect(session.queue.length).toBeLessThanOrEqual(10);
+});
+
+test('a transaction for many queues gives each of them all messages, once and in order', () => {
+  const committer = new Committer();
+  const clients = Array.from({ length: 70 }, (_, n) => `c${n}`);
+  const texts = ['1', '2', '3'];
+  const fill = (target: Committer, ...ops: Parameters<Committer['commit']>): string[][] => {
+    target.commit(...clients.flatMap((clientId) => [open(clientId), subscribe(clientId, 'x')]), ...ops);
+    return Array.from(target.broker.sessions(), queueOf);
+  };
+  const sends = texts.map((text) => ({ content: contentOf('x', text), duplicateId: null }));
+  const sender = { container: 'c', connection: 1, window: 1 };
+  expect(fill(committer, { type: 'transact', sender, at: 0, sends, settles: [], rejects: [] })).toEqual(
+    fill(new Committer(), ...texts.map((text) => publish('x', text))),
+  );
+  expect(committer.broker.stats().queuedMessages).toBe(210);
 });

@@ -4,7 +4,7 @@ import type { Op } from '../../../src/core/broker/index.ts';
 import { capacityFor, open, publish, subscribe } from '../../support/memory/broker-harness.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 
-test.each(['nothing', 'switchover', 'crash'] as const)(
+test.each(['nothing', 'stop', 'crash'] as const)(
   'a lower limit with messages right behind it, and %s while the old ones go',
   async (event) => {
     const pair = await AmqpPair.start({ plant: { opened: ({ turns }) => void (turns.scale = 0.005) } });
@@ -22,7 +22,8 @@ test.each(['nothing', 'switchover', 'crash'] as const)(
     await pair.until(() => length() < 200, 5_000);
     expect(length()).toBeGreaterThan(150);
     expect(answered).toEqual([0]);
-    if (event !== 'nothing') await pair.takeOver(event);
+    if (event === 'stop') pair.primary.stop('a test');
+    if (event === 'crash') await pair.takeOver(event);
     if (event === 'crash') await pair.commit(...last);
     await pair.run(2_000);
     expect(answered).toEqual(event === 'crash' ? [0] : [0, 1, 2, 3, 4]);
