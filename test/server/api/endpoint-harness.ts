@@ -50,6 +50,7 @@ export class EndpointHarness {
       query,
       batch: null,
       isPrivate: true,
+      isLocal: true,
       afterResponse: () => undefined,
       ...more,
     };
