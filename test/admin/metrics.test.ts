@@ -166,6 +166,14 @@ test('queues have metrics on the active server', () => {
   expect(textOf(measured({ ...passive, queues }))).not.toContain('lockstep_queue_');
 });
 
+test('the lines of many queues are complete, and are written in slices', () => {
+  const queues = Array.from({ length: 1_000 }, (_, n) => ({ ...ORDERS, name: `q${n}` }));
+  const snapshot = measured({ ...active, queues });
+  const text = textOf(snapshot);
+  expect(text.match(/^lockstep_queue_messages\{/gm)).toHaveLength(1_000);
+  expect(text.split('\n').length / [...metricsText(snapshot)].length).toBeLessThan(250);
+});
+
 function textOf(snapshot: MetricsSnapshot): string {
   const work = metricsText(snapshot);
   for (let step = work.next(); ; step = work.next()) if (step.done === true) return step.value.toString();

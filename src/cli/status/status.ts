@@ -64,7 +64,8 @@ export function addStatusCommand(program: Command): void {
     .action(async (server: ServerName, options: TargetOptions & StatusOptions) => {
       process.exitCode = options.nagios ? await nagios(server, options) : await showStatus(server, options);
       // A hanging name lookup must not keep the process running.
-      setTimeout(() => process.exit(), 100).unref();
+      // A long output must have left first.
+      process.stdout.write('', () => setTimeout(() => process.exit(), 100).unref());
     });
 }
 
