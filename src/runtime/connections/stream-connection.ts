@@ -174,8 +174,10 @@ export class StreamConnection implements Connection {
         // A client without a name does not reset the timer. Otherwise a trickle of bytes could keep the
         // connection open endlessly.
         if (this.#clientId !== null) this.#keepAlive.refresh();
+        const wasWaiting = this.#hasUnread;
         this.#handler.receive(bytes);
         this.read();
+        if (wasWaiting) this.#stopIfPaced();
       },
       drained: () => {
         this.deliver();
@@ -319,6 +321,14 @@ export class StreamConnection implements Connection {
     this.write(finalBytes);
   }
 
+  /** A system call for each message of thousands of waiting producers would leave no time for the consumers. */
+  #stopIfPaced(): void {
+    if (!this.#isOpen || !this.#hasUnread || !this.#gate.isPaced || this.#stream.stopReading === undefined)
+      return;
+    this.#isPaused = true;
+    this.#stream.stopReading();
+  }
+
   #pauseOrResume(): void {
     if (!this.#isOpen || this.#isClosed) return;
     this.#slowConsumer.update(this.#isFull);
@@ -334,7 +344,7 @@ export class StreamConnection implements Connection {
     // A stream without unread bytes is not paused, because a silent client could not be told from the others.
     const mustPause =
       this.#context.isDraining() ||
-      (this.#hasUnread && (bufferedBytes >= READ_AHEAD_BYTES || this.#gate.isThrottled));
+      (this.#hasUnread && (this.#isPaused || bufferedBytes >= READ_AHEAD_BYTES || this.#gate.isThrottled));
     if (mustPause === this.#isPaused) return;
     this.#isPaused = mustPause;
     if (mustPause) return this.#stream.pause();
