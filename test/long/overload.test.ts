@@ -241,7 +241,9 @@ const INPUTS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
 test('a pair goes through large inputs without a takeover', async () => {
   const site = await start();
   for (const [name, run] of Object.entries(INPUTS)) {
-    await run(site);
+    // After a takeover, a client could wait for ever.
+    let isDone = false;
+    await Promise.all([run(site).finally(() => (isDone = true)), site.until(name, () => isDone)]);
     await site.check(name);
   }
 });
