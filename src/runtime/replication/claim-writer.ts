@@ -94,6 +94,7 @@ export class ClaimWriter {
       clock,
       batchingHint,
       mayPropose,
+      isCommitted: () => replica.committedSeq >= replica.lastSeq,
       seal: (writer) => {
         const entry = this.#seal(writer, 'batch');
         this.#bytes += entry.bytes.length;
@@ -245,6 +246,7 @@ export class ClaimWriter {
     if (this.#isStopped || through <= replica.committedSeq) return;
     this.#committedAt = this.#deps.clock.now();
     replica.commitThrough(through);
+    this.batches.onCommitted();
     committed({ epoch: epochAt(replica.store.journal.epochs, through), seq: through });
   }
 

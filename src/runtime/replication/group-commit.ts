@@ -36,6 +36,12 @@ const [STEADY_ENTRIES, STEADY_MS] = [4, 10] as const;
 const CONNECT_BURST = { sizeMin: 8, gapMs: 5, msMax: 20, entrySize: 16 } as const;
 /** How long an entry waits for more operations. After this time the current turn is the last. */
 const LINGER_MS_MAX = 1;
+/**
+ * A disk is slow once `writesMin` writes in a row have taken `msMin`. The next write then waits until the standby has
+ * finished too, or its entry would wait for a second sync there. If that takes as long as another write, the standby is
+ * too far away, and the count starts again.
+ */
+const SLOW_DISK = { msMin: 4, writesMin: 8 } as const;
 
 export type CommitCallback = ((outcome: OpOutcome) => void) | null;
 /**
@@ -52,6 +58,8 @@ export type GroupCommitDeps = Readonly<{
   batchingHint: BatchingHint;
   /** The other server knows operations of this type (rule Formats). */
   mayPropose: (operation: string) => boolean;
+  /** True if all entries that were given to the journal are committed. */
+  isCommitted: () => boolean;
   /** Turns the written operations into the next entry. */
   seal: (writer: ByteWriter) => Entry;
   /** Gives entries to the journal; `written` is called once they are durable. */
@@ -68,7 +76,11 @@ export class GroupCommit {
   /** Sealed and not yet given to the journal. */
   #sealed: SealedBatch[] = [];
   /** `writing` from the start, because the claim's own entry comes first. */
-  #journal: 'free' | 'writing' | 'over' = 'writing';
+  #journal: 'free' | 'writing' | 'waiting' | 'over' = 'writing';
+  #writeBeganAt = Infinity;
+  #slowWrites = 0;
+  /** The deadline for `waiting`: see `SLOW_DISK`. */
+  readonly #waitEnd: Deadline;
   #isFlushDue = false;
   /** A client is waiting for an operation in the open batch. */
   #isUrgent = false;
@@ -87,6 +99,10 @@ export class GroupCommit {
   constructor(deps: GroupCommitDeps) {
     this.#deps = deps;
     this.#later = new Deadline(deps.clock, () => this.flushPending());
+    this.#waitEnd = new Deadline(deps.clock, () => {
+      this.#slowWrites = 0;
+      this.#endWait();
+    });
     this.#burstEnd = new Deadline(deps.clock, () => this.flushPending());
   }
 
@@ -161,10 +177,20 @@ export class GroupCommit {
    */
   written(commit: () => void): void {
     if (this.#journal === 'over') return;
+    const now = this.#deps.clock.now();
+    const tookMs = now - this.#writeBeganAt;
+    this.#slowWrites = tookMs >= SLOW_DISK.msMin ? this.#slowWrites + 1 : 0;
     this.#journal = 'free';
     commit();
     if (this.#sealed.length > 0) this.#flush();
+    else if (this.#slowWrites >= SLOW_DISK.writesMin && !this.#deps.isCommitted())
+      this.#waitUntil(now + tookMs);
     else if (this.#isUrgent) this.#flushSoon();
+  }
+
+  /** Call this when the commit index has advanced. */
+  onCommitted(): void {
+    if (this.#journal === 'waiting' && this.#deps.isCommitted()) this.#endWait();
   }
 
   /** The claim has ended: nothing more is written. */
@@ -172,6 +198,20 @@ export class GroupCommit {
     this.#journal = 'over';
     this.#later.stop();
     this.#burstEnd.stop();
+    this.#waitEnd.stop();
+  }
+
+  #waitUntil(at: number): void {
+    if (this.#journal !== 'free') return;
+    this.#journal = 'waiting';
+    this.#waitEnd.set(at);
+  }
+
+  #endWait(): void {
+    this.#journal = 'free';
+    this.#waitEnd.clear();
+    // The batch has waited long enough, so it does not linger.
+    void Promise.resolve().then(() => this.#flush());
   }
 
   #flushPendingAt(at: number): void {
@@ -234,6 +274,7 @@ export class GroupCommit {
     if (first === undefined) return;
     this.#deps.batchingHint.isBusy = together.length > 1 || first.callbacks.length >= BUSY_OPS_MIN;
     this.#journal = 'writing';
+    this.#writeBeganAt = this.#deps.clock.now();
     this.#deps.write(together);
   }
 
