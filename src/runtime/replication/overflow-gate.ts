@@ -24,6 +24,8 @@ import type { CommitCallback, GroupCommit } from './group-commit.ts';
 
 /** Number of entries with drops that may wait for their commit. */
 const ENTRIES_MAX = 8;
+/** Each dead letter is a copy. After this many steps for them, about 16 MiB, the next waits for the checkpoints. */
+const DEAD_LETTER_STEPS_MAX = 16_384;
 /** Approximate memory of a held proposal, apart from its operations. */
 const HELD_BYTES = 200;
 /** Less than for reading it, so that the gate catches up with new proposals. */
@@ -56,6 +58,7 @@ export class OverflowGate {
   #lowering = 0;
   /** The estimated drops since this gate last closed an entry. */
   #drops = 0;
+  #deadLetterSteps = 0;
   #isEnded = false;
 
   constructor(deps: OverflowGateDeps) {
@@ -82,6 +85,8 @@ export class OverflowGate {
 
   /** Returns false if space must be made first. */
   #admit(op: Op): boolean {
+    if ((op.type === 'requeue' || op.type === 'fail') && op.isFinal)
+      return (this.#deadLetterSteps += this.#deps.broker.costOf(op)) <= DEAD_LETTER_STEPS_MAX;
     const drops = this.#deps.broker.overflow.dropsFor(op, this.#deps.pendingBytes());
     if (drops === null) return true;
     if (this.#lowering > 0 || drops > this.#turns.pieceSteps) return false;
@@ -124,6 +129,7 @@ export class OverflowGate {
       await waitForCapacity();
     } while (await this.#turns.run(this.#dropSome(dropOps)));
     if (this.#isEnded) return;
+    this.#deadLetterSteps = 0;
     this.#release(held, ops);
     if (this.heldBytes > 0) this.#turns.apply.later(this.#releaseMore);
   }

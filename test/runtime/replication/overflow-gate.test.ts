@@ -1,6 +1,7 @@
 /** Proposals wait while space is made for one of them. Source: src/runtime/replication/overflow-gate.ts. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Op } from '../../../src/core/broker/index.ts';
+import { Checkpointer } from '../../../src/runtime/replication/checkpointer.ts';
 import { capacityFor, open, publish, subscribe } from '../../support/memory/broker-harness.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 
@@ -31,3 +32,29 @@ test.each(['nothing', 'stop', 'crash'] as const)(
     expect(queued.map(({ message }) => Buffer.from(message.payload).toString())).toEqual(['2', '3']);
   },
 );
+
+test('large dead letters wait while the checkpoints are behind', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('q', '1', '2', '3');
+  // As if each had 10 MB.
+  vi.spyOn(pair.server.broker, 'costOf').mockReturnValue(10_000);
+  let catchUp = (): void => undefined;
+  const behind = vi
+    .spyOn(Checkpointer.prototype, 'waitForCapacity')
+    .mockReturnValue(new Promise((resolve) => (catchUp = resolve)));
+  await pair.commit(
+    ...[0, 1, 2].map((number): Op => ({
+      type: 'fail',
+      name: 'q',
+      numbers: [number],
+      why: 'a test',
+      isFinal: true,
+      at: 0,
+    })),
+  );
+  behind.mockRestore();
+  expect(pair.lengthOf('DLQ.q')).toBe(1);
+  catchUp();
+  await pair.run(1_000);
+  expect(pair.lengthOf('DLQ.q')).toBe(3);
+});
