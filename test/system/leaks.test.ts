@@ -39,8 +39,8 @@ test('services, scripts and the other children get neither the state file nor wh
   for (const list of [ofService, ofScript])
     await expect.poll(() => readFile(list, 'utf8').catch(() => '')).toBe('0\n1\n2\n3\n');
   const isPrivate = (file: string): boolean => file === inherited || file.endsWith('.mdb');
-  expect(openFilesOf(String(server.pid)).filter(isPrivate).length).toBeGreaterThan(1);
-  // A child may end while it is being listed.
+  // A file may be closed, and a child may end, while it is being listed.
+  await expect.poll(() => openFilesOf(String(server.pid)).filter(isPrivate).length).toBeGreaterThan(1);
   await expect
     .poll(() => descendantsOf(String(server.pid)).flatMap(openFilesOf).filter(isPrivate))
     .toEqual([]);
