@@ -8,6 +8,8 @@
  *     2 removeUser  name
  *     3 addRule     rule (see acl-rule.ts)
  *     4 removeRule  rule
+ *     5 joinGroup   name, group (format 5)
+ *     6 leaveGroup  name, group (format 5)
  */
 import { assert, ByteReader, ByteWriter, unreachable } from '../../base/index.ts';
 import { decodeRule, encodeRule, type Rule } from './acl-rule.ts';
@@ -19,12 +21,17 @@ export type AccessOp = Readonly<
   | { type: 'removeUser'; name: string }
   | { type: 'addRule'; rule: Rule }
   | { type: 'removeRule'; rule: Rule }
+  | { type: 'joinGroup' | 'leaveGroup'; name: string; group: string }
 >;
 
-const KINDS = { setUser: 1, removeUser: 2, addRule: 3, removeRule: 4 } as const satisfies Record<
-  AccessOp['type'],
-  number
->;
+const KINDS = {
+  setUser: 1,
+  removeUser: 2,
+  addRule: 3,
+  removeRule: 4,
+  joinGroup: 5,
+  leaveGroup: 6,
+} as const satisfies Record<AccessOp['type'], number>;
 
 export function encodeAccessOp(op: AccessOp): Buffer {
   const writer = new ByteWriter(256).u8(KINDS[op.type]);
@@ -38,6 +45,10 @@ export function encodeAccessOp(op: AccessOp): Buffer {
     case 'addRule':
     case 'removeRule':
       encodeRule(writer, op.rule);
+      break;
+    case 'joinGroup':
+    case 'leaveGroup':
+      writer.text(op.name).text(op.group);
       break;
     default:
       unreachable(op);
@@ -57,6 +68,10 @@ export function decodeAccessOp(bytes: Uint8Array): AccessOp {
       return { type: 'removeUser', name: reader.text() };
     case KINDS.addRule:
       return { type: 'addRule', rule: decodeRule(reader) };
+    case KINDS.joinGroup:
+      return { type: 'joinGroup', name: reader.text(), group: reader.text() };
+    case KINDS.leaveGroup:
+      return { type: 'leaveGroup', name: reader.text(), group: reader.text() };
     default:
       assert(kind === KINDS.removeRule, `an access operation of unknown kind ${kind}`);
       return { type: 'removeRule', rule: decodeRule(reader) };

@@ -1,31 +1,28 @@
 /**
- * Users and access rules, as both servers have them. Only committed operations change them, and checkpoints
+ * Users, groups and access rules, as both servers have them. Only committed operations change them, and checkpoints
  * store them. Anything that comes and goes between two checkpoints leaves no trace. Source: PROTOCOL.md §1
  * (state).
  */
 import { unreachable } from '../../base/index.ts';
 import type { AccessOp } from './access-op.ts';
 import { AclChecker, type AclSubject, type RuleCounter } from './acl-checker.ts';
+import { directoryGroupKeys, groupKey } from './group-name.ts';
+import { Memberships } from './memberships.ts';
 import { RuleSet } from './rule-set.ts';
 import { EVERYBODY, ruleKey, type Rule } from './acl-rule.ts';
 import {
   ACCESS_KINDS,
   accessKey,
+  membershipFrom,
   ruleFrom,
   ruleValue,
   userFrom,
   userValue,
+  type AccessChangeSink,
+  type AccessEntry,
   type AccessOpId,
 } from './stored.ts';
 import type { User } from './user.ts';
-
-/** Collects the changes to store. */
-export interface AccessChangeSink {
-  put(key: Uint8Array, value: Uint8Array): void;
-  drop(key: Uint8Array): void;
-}
-
-type AccessEntry<T> = Readonly<{ opId: AccessOpId; item: T }>;
 
 const lacksScram = ({ credential }: User): boolean =>
   credential.password !== null && credential.scram === null;
@@ -35,6 +32,9 @@ export class AccessState {
   readonly #rules = new Map<string, AccessEntry<Rule>>();
   /** The same rules, keyed by the user they apply to. */
   readonly #rulesOf = new Map<string, RuleSet>();
+  /** The rules for groups, by `groupKey`. */
+  readonly #rulesOfGroup = new Map<string, RuleSet>();
+  readonly #memberships: Memberships;
   /** Users and rules that no checkpoint has stored. */
   readonly #unstoredUsers = new Set<AccessEntry<User>>();
   readonly #unstoredRules = new Set<AccessEntry<Rule>>();
@@ -47,9 +47,14 @@ export class AccessState {
 
   constructor(checkpoints: AccessChangeSink) {
     this.#checkpoints = checkpoints;
+    this.#memberships = new Memberships(checkpoints);
   }
 
-  /** A new object after every change of a rule, which may make earlier results obsolete. */
+  get memberships(): Pick<Memberships, 'count' | 'groupsOf' | 'hasMembers'> {
+    return this.#memberships;
+  }
+
+  /** A new object after every change of a rule or a group, which may make earlier results obsolete. */
   get rulesVersion(): object {
     return this.#rulesVersion;
   }
@@ -89,9 +94,15 @@ export class AccessState {
     return this.#users.get(name)?.item ?? null;
   }
 
-  /** Number of the rules for families of queues that name this user, or `*`. */
-  familyCountOf(who: string): number {
-    return this.#rulesOf.get(who)?.families?.size ?? 0;
+  /** Number of the rules for families of queues that name the same user or group as this one. */
+  familyCountOf(rule: Rule): number {
+    const [sets, key] = this.#placeOf(rule);
+    return sets.get(key)?.families?.size ?? 0;
+  }
+
+  /** Returns the rules for a group, however they spell it. */
+  rulesOfGroup(group: string): readonly Rule[] {
+    return this.#rulesOfGroup.get(groupKey(group))?.rules ?? [];
   }
 
   hasRule(rule: Rule): boolean {
@@ -109,17 +120,25 @@ export class AccessState {
 
   /**
    * `anonymousName`: the rules of this name apply to clients without a user, in addition to those for
-   * everybody; null: there is no such name.
+   * everybody; null: there is no such name. `directoryGroups`: the DNs of the groups of an account in the directory; null
+   * for other clients.
    */
-  aclOf(subject: AclSubject, anonymousName: string | null = null): AclChecker {
+  aclOf(
+    subject: AclSubject,
+    anonymousName: string | null = null,
+    directoryGroups: readonly string[] | null = null,
+  ): AclChecker {
     const name = subject.user ?? anonymousName;
     const own = name === null ? undefined : this.#rulesOf.get(name);
     const common = this.#rulesOf.get(EVERYBODY);
-    const rules = [own, common].filter((set) => set !== undefined);
+    const ofGroups = [...this.#groupKeysOf(subject, directoryGroups)].map((key) =>
+      this.#rulesOfGroup.get(key),
+    );
+    const rules = [own, common, ...ofGroups].filter((set) => set !== undefined);
     return new AclChecker(subject, rules, this.#rules.size === 0, this.#ruleCounter);
   }
 
-  /** Returns false if there was nothing to remove. */
+  /** Returns false if there was nothing to remove, or no user to join a group. */
   apply(op: AccessOp, opId: AccessOpId): boolean {
     switch (op.type) {
       case 'setUser':
@@ -127,7 +146,17 @@ export class AccessState {
         this.#setUser({ opId, item: { name: op.name, credential: op.credential } }, true);
         return true;
       case 'removeUser':
+        for (const group of this.#memberships.groupsOf(op.name))
+          this.#memberships.remove({ name: op.name, group });
         return this.#removeUser(op.name);
+      case 'joinGroup':
+        if (!this.#users.has(op.name)) return false;
+        this.#memberships.add({ opId, item: { name: op.name, group: op.group } }, true);
+        this.#noteRegrouping(op.group);
+        return true;
+      case 'leaveGroup':
+        this.#noteRegrouping(op.group);
+        return this.#memberships.remove(op);
       case 'addRule':
         if (!this.#rules.has(ruleKey(op.rule))) this.#setRule({ opId, item: op.rule }, true);
         return true;
@@ -141,6 +170,8 @@ export class AccessState {
   /** Restores a stored value whose key is of one of the `ACCESS_KINDS`. The bytes are copied. */
   restore(kind: number, opId: AccessOpId, value: Uint8Array): void {
     if (kind === ACCESS_KINDS.user) this.#setUser({ opId, item: userFrom(value) }, false);
+    else if (kind === ACCESS_KINDS.membership)
+      this.#memberships.add({ opId, item: membershipFrom(value) }, false);
     else this.#setRule({ opId, item: ruleFrom(value) }, false);
   }
 
@@ -152,6 +183,7 @@ export class AccessState {
       this.#checkpoints.put(accessKey('rule', opId), ruleValue(item));
     this.#unstoredUsers.clear();
     this.#unstoredRules.clear();
+    this.#memberships.collect();
   }
 
   /** Returns everything as keys and values, stored or not, for a digest. */
@@ -160,6 +192,25 @@ export class AccessState {
       yield { key: accessKey('user', opId), value: userValue(item) };
     for (const { opId, item } of this.#rules.values())
       yield { key: accessKey('rule', opId), value: ruleValue(item) };
+    yield* this.#memberships.entries();
+  }
+
+  #groupKeysOf({ user }: AclSubject, directoryGroups: readonly string[] | null): Iterable<string> {
+    if (user === null || this.#rulesOfGroup.size === 0) return [];
+    return directoryGroups === null
+      ? this.#memberships.groupsOf(user).map(groupKey)
+      : directoryGroupKeys(directoryGroups);
+  }
+
+  /** A user who joins a group can lose permissions too, because its rules may deny. */
+  #noteRegrouping(group: string): void {
+    if (!this.#rulesOfGroup.has(groupKey(group))) return;
+    this.#rulesVersion = {};
+    this.#permissionRevocation = {};
+  }
+
+  #placeOf({ who, isGroup }: Rule): readonly [sets: Map<string, RuleSet>, key: string] {
+    return isGroup ? [this.#rulesOfGroup, groupKey(who)] : [this.#rulesOf, who];
   }
 
   #setUser(entry: AccessEntry<User>, isUnstored: boolean): void {
@@ -184,8 +235,9 @@ export class AccessState {
     if (this.#rules.size === 0 || rule.effect === 'deny') this.#permissionRevocation = {};
     this.#rules.set(ruleKey(rule), entry);
     if (isUnstored) this.#unstoredRules.add(entry);
-    const same = this.#rulesOf.get(rule.who) ?? new RuleSet();
-    this.#rulesOf.set(rule.who, same);
+    const [sets, key] = this.#placeOf(rule);
+    const same = sets.get(key) ?? new RuleSet();
+    sets.set(key, same);
     same.add(rule);
     this.#rulesVersion = {};
   }
@@ -194,9 +246,10 @@ export class AccessState {
     const entry = this.#rules.get(ruleKey(rule));
     if (entry === undefined) return false;
     this.#rules.delete(ruleKey(rule));
-    const same = this.#rulesOf.get(rule.who);
+    const [sets, key] = this.#placeOf(rule);
+    const same = sets.get(key);
     same?.delete(entry.item);
-    if (same?.isEmpty === true) this.#rulesOf.delete(rule.who);
+    if (same?.isEmpty === true) sets.delete(key);
     if (!this.#unstoredRules.delete(entry)) this.#checkpoints.drop(accessKey('rule', entry.opId));
     if (rule.effect === 'allow') this.#permissionRevocation = {};
     this.#rulesVersion = {};

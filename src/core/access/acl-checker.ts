@@ -38,7 +38,7 @@ type Action = Exclude<RuleAction, 'both'>;
 export type RuleCounter = { rules: number };
 
 /**
- * The permissions of a client, valid until the rules change. `rules`: those for its user and those for
+ * The permissions of a client, valid until the rules change. `rules`: those for its user, its groups and
  * everybody.
  */
 export class AclChecker {

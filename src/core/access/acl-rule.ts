@@ -1,6 +1,6 @@
 /**
- * An ACL rule: allows or denies an action on certain topics for a user and a client ID. The order of rules doesn't
- * matter, because a rule that denies always takes precedence.
+ * An ACL rule: allows or denies an action on certain topics for a user or group and a client ID. The order of rules
+ * doesn't matter, because a rule that denies always takes precedence.
  *
  * In the filter and in the pattern for client IDs, `%u` stands for the user's name and `%c` for the client
  * ID.
@@ -12,6 +12,7 @@ import {
   type ByteReader,
   type ByteWriter,
 } from '../../base/index.ts';
+import { groupNameIssue } from './group-name.ts';
 import { userNameIssue, hasControlCharacters } from './user.ts';
 
 export type RuleAction = 'publish' | 'subscribe' | 'both';
@@ -20,6 +21,8 @@ export type Rule = Readonly<{
   effect: 'allow' | 'deny';
   /** A user's name. `*`: everybody, including anonymous clients. */
   who: string;
+  /** Since format 5: `who` names a group. A prefix would not do, because a user may have any name. */
+  isGroup?: true | undefined;
   action: RuleAction;
   /** A topic filter, or since format 5 a family of queues: see queue-family.ts. */
   filter: string;
@@ -34,8 +37,8 @@ const FILTER_BYTES_MAX = 1024;
 const PATTERN_BYTES_MAX = 256;
 
 /** Returns the error in a rule that came from outside; null if it is valid. */
-export function ruleIssue({ who, filter, clientId }: Rule): string | null {
-  const name = who === EVERYBODY ? null : userNameIssue(who);
+export function ruleIssue({ who, isGroup, filter, clientId }: Rule): string | null {
+  const name = isGroup ? groupNameIssue(who) : who === EVERYBODY ? null : userNameIssue(who);
   if (name !== null) return `the name ${name}`;
   if (clientId !== null && (clientId === '' || Buffer.byteLength(clientId) > PATTERN_BYTES_MAX))
     return `the client ID pattern is empty or has more than ${PATTERN_BYTES_MAX} bytes`;
@@ -69,24 +72,40 @@ function filterIssue(filter: string): string | null {
 }
 
 /** Returns the arguments for `lockstep rule add`. Two rules are the same if these are. */
-export const ruleArguments = ({ effect, who, action, filter, clientId }: Rule): readonly string[] => [
+export const ruleArguments = ({
   effect,
+  who,
+  isGroup,
+  action,
+  filter,
+  clientId,
+}: Rule): readonly string[] => [
+  effect,
+  ...(isGroup ? ['--group'] : []),
   who,
   action,
   filter,
   ...(clientId === null ? [] : ['--client-id', clientId]),
 ];
 
+/** Release 0.4.0 would misread these rules, so they need format 5. */
+export const needsFifthFormat = ({ isGroup, filter }: Rule): boolean => isGroup ?? isQueueFamily(filter);
+
+export const isRuleOfUser = ({ who, isGroup }: Rule, name: string): boolean => !isGroup && who === name;
+
 /** The rule as text, for use as a map key. */
 export const ruleKey = (rule: Rule): string => JSON.stringify(ruleArguments(rule));
 
 /**
- * Writes u8 effect (0: allow, 1: deny), u8 action (0: publish, 1: subscribe, 2: both), who, filter, u8 (1:
- * client ID follows), client ID.
+ * Writes u8 effect (0: allow, 1: deny), u8 action (0: publish, 1: subscribe, 2: both), who, filter, u8 flags (1:
+ * client ID follows, 2: who is a group), client ID.
  */
-export function encodeRule(writer: ByteWriter, { effect, who, action, filter, clientId }: Rule): void {
+export function encodeRule(
+  writer: ByteWriter,
+  { effect, who, isGroup, action, filter, clientId }: Rule,
+): void {
   writer.u8(EFFECTS.indexOf(effect)).u8(ACTIONS.indexOf(action)).text(who).text(filter);
-  writer.u8(clientId === null ? 0 : 1);
+  writer.u8((clientId === null ? 0 : 1) + (isGroup ? 2 : 0));
   if (clientId !== null) writer.text(clientId);
 }
 
@@ -96,5 +115,7 @@ export function decodeRule(reader: ByteReader): Rule {
   const action = ACTIONS[reader.u8()] ?? 'publish';
   const who = reader.text();
   const filter = reader.text();
-  return { effect, who, action, filter, clientId: reader.u8() === 0 ? null : reader.text() };
+  const flags = reader.u8();
+  const rule: Rule = { effect, who, action, filter, clientId: (flags & 1) === 0 ? null : reader.text() };
+  return (flags & 2) === 0 ? rule : { isGroup: true, ...rule };
 }

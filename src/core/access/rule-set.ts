@@ -1,4 +1,4 @@
-/** The set of rules for one user, or for everybody, compiled for checks. */
+/** The set of rules for one user, one group or everybody, compiled for checks. */
 import { isQueueFamily } from '../../base/index.ts';
 import { levelsOf, type Levels } from './filters.ts';
 import { queueFamilyOf, type QueueFamily } from './queue-family.ts';
@@ -29,6 +29,10 @@ export class RuleSet {
 
   get isEmpty(): boolean {
     return this.#compiled.size + (this.families?.size ?? 0) === 0;
+  }
+
+  get rules(): Rule[] {
+    return [...this.#compiled.keys(), ...(this.families?.keys() ?? [])];
   }
 
   add(rule: Rule): void {

@@ -265,7 +265,7 @@ function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
       const issue = ruleIssue(body.rule);
       if (issue !== null) return refusedChange('LS_ACCESS_CHANGE', issue);
       if (state.hasRule(body.rule)) return null;
-      if (isQueueFamily(body.rule.filter) && state.familyCountOf(body.rule.who) >= ACCESS_MAX.familiesPerUser)
+      if (isQueueFamily(body.rule.filter) && state.familyCountOf(body.rule) >= ACCESS_MAX.familiesPerUser)
         return refusedChange(
           'LS_ACCESS_FULL',
           `${ACCESS_MAX.familiesPerUser} families of queues for one user`,
