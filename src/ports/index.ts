@@ -9,6 +9,14 @@ export {
 } from './arbiter.ts';
 export { type ClientNetwork, type LinkStatus } from './client-network.ts';
 export { type Channel, type ChannelEvents } from './channel.ts';
+export {
+  type Directory,
+  type DirectoryAnswer,
+  type DirectoryEntry,
+  type DirectoryFailure,
+  type DirectoryServerCheck,
+  type DirectoryStep,
+} from './directory.ts';
 export { type Gateway } from './gateway.ts';
 export { JournalError, type CutTail, type Journal } from './journal.ts';
 export {

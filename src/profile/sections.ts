@@ -15,8 +15,9 @@ import {
 import { mailOptions, triggersOption } from '../features/alerts/options.ts';
 import { backchannelOptions, pairIdentityOptions, peerOptions } from '../io/backchannel/options.ts';
 import { journalOptions } from '../io/journal/options.ts';
+import { ldapOptions } from '../io/ldap/options.ts';
 import { listenerOptions, tlsOptions } from '../io/net/options.ts';
-import { accessOptions } from '../runtime/access/options.ts';
+import { accessOptions, directoryLoginOptions } from '../runtime/access/options.ts';
 import { amqpOptions } from '../runtime/connections/amqp/options.ts';
 import { mqttOptions } from '../runtime/connections/mqtt/options.ts';
 import {
@@ -58,6 +59,7 @@ export const profileOptions = {
   mqtt: live(editable(mqttOptions)),
   amqp: editable(amqpOptions),
   access: editable(accessOptions),
+  ldap: live({ ...ldapOptions, ...directoryLoginOptions }),
   admin: adminOptions,
   web: webOptions,
   log: editable({ ...logOptions, level: live(logOptions.level) }),
@@ -93,6 +95,7 @@ export const sectionDescriptions: Readonly<Record<string, string>> = {
   amqp: 'Addresses, logins and limits for AMQP 1.0 clients, such as JMS programs. listeners.amqp opens their port.',
   access:
     'Access for clients. Users and rules are not set here: use `lockstep user` and `lockstep rule` while the servers are running.',
+  ldap: 'Logins with accounts from LDAP or Active Directory. docs/setup/ldap.md shows how to set them up.',
   admin: "Port for operators' commands.",
   web: 'Web console: a page that shows both servers.',
   log: 'The log and its file.',

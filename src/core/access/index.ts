@@ -5,6 +5,15 @@
  */
 export { AccessState } from './access-state.ts';
 export { decodeAccessOp, encodeAccessOp, type AccessOp } from './access-op.ts';
+export {
+  accountNameOf,
+  DIRECTORY_PREFIX,
+  directoryUser,
+  domainOf,
+  foldName,
+  parseLoginName,
+  type LoginName,
+} from './directory-names.ts';
 export { isOverlap, levelsOf } from './filters.ts';
 export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
 export { ACCESS_MAX } from './limits.ts';

@@ -12,6 +12,7 @@ export {
   type ScramLogin,
 } from './access.ts';
 export { AccessController } from './access-controller.ts';
+export { type DirectoryAccess, type DirectoryAccount } from './directory-access.ts';
 export { HashSemaphore } from './hash-semaphore.ts';
 export { PasswordVerifier } from './password-verifier.ts';
 export { accessErrors, describeClient } from './errors.ts';

@@ -2,7 +2,7 @@
  * Profile section `access`: who may connect at all. Users and rules are not in the profile: they are replicated, and
  * change while the servers run.
  */
-import { choice, text, type Options } from '../../base/index.ts';
+import { choice, milliseconds, text, type Options } from '../../base/index.ts';
 
 export const accessOptions = {
   anonymous: choice(
@@ -31,3 +31,25 @@ export const accessOptions = {
 } as const;
 
 export type AccessOptions = Options<typeof accessOptions>;
+
+/** The keys of the section `ldap` that say how long its answers are valid, and who may ask. */
+export const directoryLoginOptions = {
+  recheckWithin: milliseconds(
+    60_000,
+    'Time within which a disabled, deleted or regrouped account loses its access, even on open connections. A login is repeated without asking the directory for this long.',
+    { min: 1_000, max: 86_400_000, relation: 'same' },
+  ),
+  outageGrace: milliseconds(
+    14_400_000,
+    'Time for which accounts that had logged in keep their access while the directory is down, even after a failover. 0: no password hashes are stored, and an outage ends their access.',
+    { min: 0, max: 604_800_000, relation: 'same' },
+  ),
+  loginsWithoutTls: choice(
+    'deny',
+    ['allow', 'deny'] as const,
+    'Directory logins on ports without TLS. With allow, anyone who can read the network learns the passwords of company accounts.',
+    { relation: 'same' },
+  ),
+} as const;
+
+export type DirectoryLoginOptions = Options<typeof directoryLoginOptions>;

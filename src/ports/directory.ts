@@ -1,0 +1,55 @@
+/** The servers of an LDAP directory. Nothing is cached, and no promise rejects. */
+
+/** An account that may log in. */
+export type DirectoryEntry = Readonly<{
+  /** `entryUUID` or `objectGUID`. An account that is deleted and created again gets another one. */
+  id: string;
+  dn: string;
+  /** The name in the entry, folded. */
+  name: string;
+  /** Folded and sorted, including nested groups. */
+  groups: readonly string[];
+  /** Changes with the password. If the directory does not record that, it changes with the entry. */
+  passwordVersion: string;
+}>;
+
+/**
+ * The steps of a login, in order. `bind` is that of the service account. `name` fails if no single entry has the name,
+ * and `account` if the entry is disabled, expired or locked.
+ */
+export type DirectoryStep =
+  | 'connect'
+  | 'tls'
+  | 'bind'
+  | 'search'
+  | 'name'
+  | 'account'
+  | 'password'
+  | 'groups';
+
+export type DirectoryFailure = Readonly<{
+  /** `unavailable`: there is no answer about the account, so a client should retry. */
+  type: 'refused' | 'unavailable';
+  step: DirectoryStep;
+  /** What happened and what to do. It contains neither the password nor the name as typed. */
+  why: string;
+  /** The name in the entry, if one was found. */
+  name?: string;
+}>;
+
+/** `server`: the URL of the server that answered. */
+export type DirectoryAnswer =
+  | Readonly<{ type: 'found'; entry: DirectoryEntry; server: string }>
+  | DirectoryFailure;
+
+export type DirectoryServerCheck = Readonly<{ server: string; ms: number; failure: DirectoryFailure | null }>;
+
+export interface Directory {
+  /** Finds the account, binds as it, and reads its groups. */
+  login(name: string, password: Uint8Array): Promise<DirectoryAnswer>;
+  /** The same without a bind, for the name in an entry. */
+  find(name: string): Promise<DirectoryAnswer>;
+  /** Connects to each server, binds as the service account, and reads the bases. */
+  checkServers(): Promise<readonly DirectoryServerCheck[]>;
+  close(): void;
+}

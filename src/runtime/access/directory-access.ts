@@ -1,0 +1,45 @@
+/** The interface through which clients and operators log in with directory accounts. No promise rejects. */
+import type { DirectoryAnswer, DirectoryFailure, DirectoryServerCheck } from '../../ports/index.ts';
+
+export type DirectoryAccount = Readonly<{
+  /** The owner of sessions, and the name in lists and logs: see `directoryUser`. */
+  user: string;
+  /** The name in the entry, folded. It takes the place of `%u`. */
+  name: string;
+  /** Folded, including nested groups. */
+  groups: readonly string[];
+  /** A login is valid while the account has the same fingerprint. It changes with the entry's ID and password. */
+  fingerprint: string;
+}>;
+
+export type DirectoryLogin = Readonly<{
+  name: string;
+  password: Uint8Array;
+  /** The client's address. */
+  address: string;
+  /** Returns true if a local account has this folded name. It is then refused, and not looked up. */
+  isLocal: (name: string) => boolean;
+  isWanted: () => boolean;
+}>;
+
+export type DirectoryLoginResult =
+  | Readonly<{ type: 'accepted'; account: DirectoryAccount }>
+  | DirectoryFailure;
+
+/** Works on both servers. Only what the active server learns is replicated. */
+export interface DirectoryAccess {
+  /** False while `ldap.servers` is empty. */
+  readonly isEnabled: boolean;
+  /** Uses the login cache. The caller must check that the connection has TLS, or that `ldap.loginsWithoutTls` allows it. */
+  login(login: DirectoryLogin): Promise<DirectoryLoginResult>;
+  /**
+   * Returns the account as last checked, and keeps it among those that are checked. Null if it has no access: it was
+   * refused, or not confirmed in time.
+   */
+  current(user: string): DirectoryAccount | null;
+  /** `listener` is called when an account may have lost its access, or has other groups. */
+  onChange(listener: () => void): void;
+  /** Asks the directory, and neither reads nor changes the cache. */
+  tryLogin(name: string, password: Uint8Array): Promise<DirectoryAnswer>;
+  checkServers(): Promise<readonly DirectoryServerCheck[]>;
+}
