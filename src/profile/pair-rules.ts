@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { AnyOption, OptionTree } from '../base/index.ts';
+import { withoutUnusedAmqp } from '../features/forwards/options.ts';
 import { withReleasedDefaults } from '../runtime/queues/options.ts';
 import { isLoopbackHost } from './host.ts';
 import { isOption, profileKeys, type ProfileKey, type Profile } from './sections.ts';
@@ -34,12 +35,18 @@ export const effectiveValuesOf = (profile: Profile): EffectiveValues =>
       .filter(({ path }) => foreignKind(path, profile) === null)
       .map(({ key, path, option }) => [
         key,
-        effectiveValue(option, key === 'queues' ? releasedQueues(profile) : valueAt(profile, path)),
+        effectiveValue(option, RELEASED_FORMS[key]?.(profile) ?? valueAt(profile, path)),
       ]),
   );
 
-const releasedQueues = ({ queues }: Profile): unknown =>
-  Object.fromEntries(Object.entries(queues).map(([name, queue]) => [name, withReleasedDefaults(queue)]));
+const mapValues = <T>(named: Readonly<Record<string, T>>, map: (one: T) => unknown): unknown =>
+  Object.fromEntries(Object.entries(named).map(([name, one]) => [name, map(one)]));
+
+/** The values of these keys as earlier releases have them. */
+const RELEASED_FORMS: Readonly<Record<string, (profile: Profile) => unknown>> = {
+  queues: ({ queues }) => mapValues(queues, withReleasedDefaults),
+  forwards: ({ forwards }) => mapValues(forwards, withoutUnusedAmqp),
+};
 
 export function effectiveValue(option: AnyOption, value: unknown): unknown {
   if (option.relation === 'names') return namesIn(option, value);

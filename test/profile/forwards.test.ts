@@ -142,8 +142,8 @@ test.each([
     'from: [a/#, "a+/b"], to: "mqtt://b"',
     /found "a\+\/b", expected topic filters/,
   ],
-  ['a shared subscription', 'from: "$share/g/a/#", to: "mqtt://b"', /without \$share, \$SYS and \$queue/],
-  ["the server's own topics", 'from: "$SYS/#", to: "mqtt://b"', /without \$share, \$SYS and \$queue/],
+  ['a shared subscription', 'from: "$share/g/a/#", to: "mqtt://b"', /without \$share and \$SYS/],
+  ["the server's own topics", 'from: "$SYS/#", to: "mqtt://b"', /without \$share and \$SYS/],
   [
     'a strange field',
     `${MQTT}, topic: "x/{{levle.2}}"`,

@@ -1,4 +1,4 @@
 /** The options of forwards, and the rules between them. */
 export { checkForwards } from './core/check.ts';
 export { forwardWarnings } from './core/warnings.ts';
-export { forwardsOption, type Forward, type Forwards } from './core/forward-options.ts';
+export { forwardsOption, withoutUnusedAmqp, type Forward, type Forwards } from './core/forward-options.ts';

@@ -13,6 +13,7 @@ import {
 } from './destination-address.ts';
 import { columnSource } from './column-source.ts';
 import { CLOUD_LIMITS } from './cloud-limits.ts';
+import { fetchQueueOf, QUEUE_PREFIX } from './effective-settings.ts';
 import { forwardsOption, type Forward, type Forwards } from './forward-options.ts';
 import { mappedFilter } from './mapped-filter.ts';
 import { unknownTopicField } from './topic-template.ts';
@@ -34,14 +35,19 @@ const ALPN_BYTES_MAX = 255;
 
 const SYSTEMS: Readonly<Record<DestinationKind, string>> = {
   mqtt: 'an MQTT broker',
+  amqp: 'an AMQP broker',
   sql: 'a database',
   http: 'an HTTP service',
 };
 /** The sections that only one kind of system has. */
-const SECTIONS = { mqtt: 'mqtt', back: 'mqtt', sql: 'sql', http: 'http' } as const satisfies Record<
-  string,
-  DestinationKind
->;
+const SECTIONS = {
+  mqtt: 'mqtt',
+  back: 'mqtt',
+  amqp: 'amqp',
+  fetch: 'amqp',
+  sql: 'sql',
+  http: 'http',
+} as const satisfies Record<string, DestinationKind>;
 
 export const checkForwards = (forwards: Forwards): ForwardIssue[] => [
   ...Object.entries(forwards).flatMap(([name, forward]) =>
@@ -60,6 +66,7 @@ function issuesOf(forward: Forward): ForwardIssue[] {
     ...inapplicableKeyIssues(forward, kind),
     ...fileIssues(forward),
     ...(kind === 'mqtt' ? [...mqttIssues(forward), ...cloudIssues(forward), ...backIssues(forward)] : []),
+    ...(kind === 'amqp' ? amqpIssues(forward) : []),
     ...(kind === 'sql' ? tableIssues(forward) : []),
   ];
 }
@@ -86,18 +93,20 @@ function addressIssues({ to }: Forward): ForwardIssue[] {
 }
 
 /** Checks the choice of messages to forward, for any kind of system. */
-function sourceIssues({ from, back, topic }: Forward): ForwardIssue[] {
+function sourceIssues({ from, back, fetch, topic }: Forward): ForwardIssue[] {
   const unknown = unknownTopicField(topic);
   return [
-    ...(from.length === 0 && back.from.length === 0
-      ? [{ path: ['from'], found: null, wanted: 'at least one topic filter, for example plant/#' }]
+    ...(from.length === 0 && back.from.length === 0 && fetch.from + fetch.queue === ''
+      ? [
+          {
+            path: ['from'],
+            found: null,
+            wanted: 'at least one topic filter, for example plant/#, or a queue, for example $queue/ORDERS',
+          },
+        ]
       : []),
     ...from.flatMap((found) => {
-      const wanted = /^\$(share|SYS|queue)(\/|$)/.test(found)
-        ? 'topic filters without $share, $SYS and $queue. A forward always gets its own copy of each message'
-        : isTopicFilter(found)
-          ? null
-          : FILTER;
+      const wanted = sourceWanted(found, from.length === 1);
       return wanted === null ? [] : [{ path: ['from'], found, wanted }];
     }),
     ...from
@@ -115,6 +124,42 @@ function sourceIssues({ from, back, topic }: Forward): ForwardIssue[] {
   ];
 }
 
+/** Returns null if a forward can take messages from this. */
+function sourceWanted(source: string, isAlone: boolean): string | null {
+  if (/^\$(share|SYS)(\/|$)/.test(source))
+    return 'topic filters without $share and $SYS. A forward always gets its own copy of their messages';
+  if (!`${source}/`.startsWith(QUEUE_PREFIX)) return isTopicFilter(source) ? null : FILTER;
+  return isAlone
+    ? queueWanted(source.slice(QUEUE_PREFIX.length))
+    : 'one queue and nothing else. Use one forward for each queue';
+}
+
+/** Returns null if a forward can read or fill a queue of this name. */
+function queueWanted(name: string): string | null {
+  if (!/^[^+#\p{Cc}\p{Cs}]{1,200}$/u.test(name))
+    return 'the name of one queue, with 1 to 200 characters and without + and #';
+  return /^(DLQ\.|forward\/|temp\/)/.test(name)
+    ? 'a queue whose name does not start with DLQ., forward/ or temp/'
+    : null;
+}
+
+function amqpIssues(forward: Forward): ForwardIssue[] {
+  const { from, user, passwordFile, amqp, fetch } = forward;
+  const issues: ForwardIssue[] = [];
+  const addIssue = (key: string, found: unknown, wanted: string | null): void => {
+    if (wanted !== null) issues.push({ path: key.split('.'), found, wanted });
+  };
+  const queue = fetchQueueOf(forward);
+  if (passwordFile !== '' && user === '') addIssue('user', null, 'the user name for passwordFile');
+  if (from.length === 0 && amqp.address !== '' && queue !== null)
+    addIssue('from', null, 'the messages to send to amqp.address, for example $queue/ORDERS');
+  if (queue === null && fetch.queue !== '') addIssue('fetch.from', null, 'the queue at the other broker');
+  else if (fetch.queue === '' && /^\/|:\/\/|::/.test(fetch.from))
+    addIssue('fetch.queue', null, `the queue here for the messages of ${fetch.from}`);
+  else if (queue !== null) addIssue('fetch.queue', queue, queueWanted(queue));
+  return issues;
+}
+
 /** Finds settings that have no effect, because they are for another kind of system. */
 const inapplicableKeyIssues = (forward: Forward, kind: DestinationKind): ForwardIssue[] =>
   Object.entries(SECTIONS).flatMap(([section, its]) => {
@@ -130,7 +175,7 @@ const inapplicableKeyIssues = (forward: Forward, kind: DestinationKind): Forward
   });
 
 function fileIssues({ to: [first = ''], certificateFile, keyFile, caFile }: Forward): ForwardIssue[] {
-  const secured = { 'mqtt:': 'mqtts', 'http:': 'https' }[/^\w+:/.exec(first)?.[0] ?? ''];
+  const secured = { 'mqtt:': 'mqtts', 'amqp:': 'amqps', 'http:': 'https' }[/^\w+:/.exec(first)?.[0] ?? ''];
   const files = Object.entries({ certificateFile, keyFile, caFile }).filter(([, file]) => file !== '');
   if (secured !== undefined)
     return files.map(([key]) => ({

@@ -3,11 +3,13 @@
  * checked with `URL`, which also reads it when a forward connects.
  */
 
-export type DestinationKind = 'mqtt' | 'sql' | 'http';
+export type DestinationKind = 'mqtt' | 'amqp' | 'sql' | 'http';
 
 const KINDS: Readonly<Record<string, DestinationKind>> = {
   mqtt: 'mqtt',
   mqtts: 'mqtt',
+  amqp: 'amqp',
+  amqps: 'amqp',
   postgres: 'sql',
   postgresql: 'sql',
   http: 'http',
@@ -20,11 +22,13 @@ const ALIASES: Readonly<Record<string, string>> = {
   ssl: 'mqtts',
   tls: 'mqtts',
   'mqtt+ssl': 'mqtts',
+  'amqp+ssl': 'amqps',
+  amqpssl: 'amqps',
   pg: 'postgres',
   timescaledb: 'postgres',
 };
 
-const KNOWN = 'mqtt://, mqtts://, postgres://, http:// or https://';
+const KNOWN = 'mqtt://, mqtts://, amqp://, amqps://, postgres://, http:// or https://';
 
 const SCHEME = /^([a-z][a-z\d+.-]*):\/\//i;
 const HOST_PORT = /^(\[[\da-f:.]+\]|[^\s:/?#@[\]]+)(?::(\d{1,5}))?(?=[/?#]|$)/i;
@@ -95,6 +99,8 @@ export function addressIssue(address: string): Readonly<{ found: string; wanted:
       found: `jdbc:${redactedAddress(address.slice('jdbc:'.length))}`,
       wanted: `an address such as ${example('sql', '')}: remove jdbc:`,
     };
+  if (/^failover:/i.test(address))
+    return { found: 'failover:…', wanted: 'a list of addresses, for example [amqps://a, amqps://b]' };
   const wanted = wantedFor(address);
   return wanted === null ? null : { found: redactedAddress(address), wanted };
 }
@@ -120,6 +126,10 @@ function wantedFor(address: string): string | null {
   if (login !== null && kind !== 'sql') return 'an address without a user name. Write it to the key user';
   if (kind === 'mqtt' && !/^\/?$/.test(rest))
     return mayHavePassword(address) ? WITHOUT_PASSWORD : 'an address without a path';
+  if (kind === 'amqp' && !/^\/?$/.test(rest))
+    return mayHavePassword(address)
+      ? WITHOUT_PASSWORD
+      : 'an address without a path or parameters. Write the queue to amqp.address, and a virtual host to amqp.virtualHost';
   if (kind !== 'sql') return null;
   if (!/^\/[^/?#]+/.test(rest))
     return `the name of the database at the end, for example ${example(kind, scheme)}`;
@@ -143,6 +153,7 @@ function isDecodable({ href }: URL): boolean {
 const example = (kind: DestinationKind, scheme: string): string =>
   ({
     mqtt: `${scheme}://broker.example.org:${scheme === 'mqtt' ? 1883 : 8883}`,
+    amqp: `${scheme}://broker.example.org:${scheme === 'amqp' ? 5672 : 5671}`,
     sql: 'postgres://lockstep@db.example.org/site',
     http: `${scheme}://api.example.org/messages`,
   })[kind];

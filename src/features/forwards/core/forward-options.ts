@@ -17,12 +17,16 @@ const DAY_MS = 86_400_000;
 const optional = { isEmptyAllowed: true };
 
 const forwardOption = {
-  from: list('a topic filter', 'Topics whose messages are forwarded, for example `plant/#`.', {
-    countMax: 100,
-  }),
+  from: list(
+    'a topic filter',
+    'Topics whose messages are forwarded, for example `plant/#`. Or one queue, for example `$queue/ORDERS`: its messages leave it when the other system has accepted them.',
+    {
+      countMax: 100,
+    },
+  ),
   to: list(
     'an address',
-    'Address of the other system: mqtt:// or mqtts://, postgres://, http:// or https://. If there are several, the next one is tried when the current one fails.',
+    'Address of the other system: mqtt:// or mqtts://, amqp:// or amqps://, postgres://, http:// or https://. If there are several, the next one is tried when the current one fails.',
     { countMax: 8 },
   ),
   topic: text(
@@ -50,11 +54,11 @@ const forwardOption = {
   expired: choice(
     'auto',
     ['auto', 'drop', 'send'] as const,
-    'Messages that expire in the queue. drop: they are not sent, so that no old command arrives. send: they are sent, because old readings are still useful. auto: drop for MQTT, otherwise send.',
+    'Messages that expire in the queue. drop: they are not sent, so that no old command arrives. send: they are sent, because old readings are still useful. auto: drop for MQTT and AMQP, otherwise send. Those of a `$queue/` are never sent.',
   ),
   inFlightMax: count(
     100,
-    'Maximum number of messages that the other system has not confirmed yet. If the profile does not set it, HTTP and PostgreSQL get batches of up to 1,000, and MQTT 3.1.1 with QoS 2 has one message in flight. If it is set, MQTT 3.1.1 with QoS 2 has at most 20, because Mosquitto silently drops QoS 2 messages above its `max_inflight_messages`.',
+    'Maximum number of messages that the other system has not confirmed yet. If the profile does not set it, AMQP has 1,000, HTTP and PostgreSQL get batches of up to 1,000, and MQTT 3.1.1 with QoS 2 has one message in flight. If it is set, MQTT 3.1.1 with QoS 2 has at most 20, because Mosquitto silently drops QoS 2 messages above its `max_inflight_messages`.',
     {
       min: 1,
       max: 10_000,
@@ -131,6 +135,18 @@ const forwardOption = {
     topic: text('{{topic}}', 'Topic here for these messages, with the same fields as `topic`.'),
     qos: choice('1', ['1', '2'] as const, 'QoS with which they are requested.'),
   },
+  amqp: {
+    address: text(
+      '',
+      'Queue or other address at the other broker, for example `/queues/orders` at RabbitMQ. Empty: the name of the queue in `from`, or for topics, `topic`.',
+      optional,
+    ),
+    virtualHost: text('', 'Virtual host of RabbitMQ. Empty: its default one.', optional),
+  },
+  fetch: {
+    from: text('', 'Queue at the other AMQP broker whose messages are moved here. Empty: none.', optional),
+    queue: text('', 'Queue here for these messages. Empty: the one with the name in `fetch.from`.', optional),
+  },
   sql: {
     table: text('', 'Table that gets a row for each message, for example `readings`.', optional),
     columns: named(
@@ -158,10 +174,14 @@ const forwardOption = {
 
 export const forwardsOption = named(
   forwardOption,
-  'Forwards of messages to other MQTT brokers, PostgreSQL or HTTP services. Messages wait on both servers while the other system is not available. docs/features/forwards.md has examples.',
+  'Forwards of messages to other MQTT or AMQP brokers, PostgreSQL or HTTP services. Messages wait on both servers while the other system is not available. docs/features/forwards.md has examples.',
   { relation: 'same', countMax: 32, hasOwnFiles: true },
 );
 
 /** `isInFlightMaxSet`: true if the profile names that key. It is no part of the profile's values. */
 export type Forward = ValuesOf<typeof forwardOption> & Readonly<{ isInFlightMaxSet?: boolean }>;
 export type Forwards = Readonly<Record<string, Forward>>;
+
+/** Leaves out unused sections that earlier releases don't have, so that both servers find their forwards the same. */
+export const withoutUnusedAmqp = ({ amqp, fetch, ...others }: Forward): Partial<Forward> =>
+  Object.values({ ...amqp, ...fetch }).every((value) => value === '') ? others : { amqp, fetch, ...others };

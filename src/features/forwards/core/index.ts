@@ -7,3 +7,10 @@ export { CapacityForecast } from './capacity-forecast.ts';
 export { secretRedactor } from './redact-secrets.ts';
 export { mappedTopic, unknownTopicField } from './topic-template.ts';
 export { unexpectedFailure, type ForwardFailure } from './forward-failure.ts';
+export {
+  dropsExpired,
+  fetchQueueOf,
+  forwardedQueue,
+  inFlightMaxOf,
+  remoteAddressOf,
+} from './effective-settings.ts';

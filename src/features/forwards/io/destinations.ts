@@ -36,6 +36,7 @@ export function openForwarding({ pairId }: ForwardingDeps): Forwarding {
       case 'sql':
         return new PostgresDestination(target, payloads, pairId);
       case 'mqtt':
+      case 'amqp':
       case null:
         throw new TypeError('this kind of destination takes no batches');
     }

@@ -184,6 +184,7 @@ export class ForwardAdmin {
         const failure = await testMqttConnection({ target, pair: pair(), forwarding, clock: context.clock });
         return failure ?? { kind: 'works', warnings: [] };
       }
+      case 'amqp':
       case 'sql':
       case 'http':
       case null: {

@@ -102,6 +102,10 @@ export class ForwardHealth {
     this.#transition(true, isOpen ? this.#failure : null);
   }
 
+  onBlocked(failure: ForwardFailure | null): void {
+    this.#transition(this.#isConnected, failure);
+  }
+
   /** Messages have left the queue. `isConfirmed`: the other system has taken them. */
   onProgress(isConfirmed: boolean): void {
     this.#progressAt = this.#deps.now();

@@ -2,10 +2,11 @@
  * The link of one forward to its destination. It sends queued messages, and settles those that the other system has.
  */
 import type { Clock, Random } from '../../../base/index.ts';
-import type { Message, Op, OpOutcome, Session } from '../../../core/broker/index.ts';
+import type { Message, MessageQueue, Op, OpOutcome, Session } from '../../../core/broker/index.ts';
 import type { ForwardPosition, ForwardFailure } from '../core/index.ts';
 import type { ForwardTarget } from '../ports.ts';
 import type { ForwardMetadata } from './forward-metadata.ts';
+import type { ForwardMarks } from './forward-marks.ts';
 import type { MessageRetryPolicy } from './message-retry-policy.ts';
 
 export interface ForwardLink {
@@ -17,13 +18,23 @@ export interface ForwardLink {
   close(): void;
 }
 
+/** The messages to send, in their order. Both servers have the same numbers. A message can leave at any time. */
+export type ForwardQueue = Pick<MessageQueue, 'from' | 'get' | 'since' | 'next' | 'length' | 'skip'>;
+
+export type ForwardReader = Pick<
+  Session,
+  'clientId' | 'qos2' | 'unsentFrom' | 'isDurable' | 'groupDeliveries'
+> &
+  Readonly<{ queue: ForwardQueue }>;
+
 /** What a link needs from the server. Nothing happens any more when the server stops being active. */
 export type ForwardLinkDeps = Readonly<{
   target: ForwardTarget;
   /** The label of the pair: see `pairLabel`. */
   pair: string;
   /** Reads the forward's queue. Its `clientId` is the one for the operations `settle`, `assign` and so on. */
-  reader: Session;
+  reader: ForwardReader;
+  marks: Pick<ForwardMarks, 'sender' | 'of' | 'resume'>;
   retries: MessageRetryPolicy;
   metadata: Pick<ForwardMetadata, 'content' | 'update'>;
   /** An error in a callback of the clock or of a proposal goes to `onError`. */
@@ -49,12 +60,16 @@ export type ForwardLinkDeps = Readonly<{
   startsClean: boolean;
   /** The connection works. `hasLostSession`: the other system has no session with this pair any more. */
   onConnected: (hasLostSession: boolean) => void;
-  /** The other broker has answered all filters of `back.from`. `refusal`: null if it has granted them. */
+  /** The other broker has answered all filters of `back.from`, or `fetch.from`. `refusal`: null if messages can arrive. */
   onSubscribed: (refusal: ForwardFailure | null) => void;
   /** The other system no longer has messages that it has confirmed. */
   onMessagesLost: (what: string) => void;
   /** The other system has taken this many messages. */
   onConfirmed: (count: number) => void;
+  /** This many fetched messages are committed. */
+  onFetched: (count: number) => void;
+  /** The connection works, but the other system takes no messages. Null: it does again. */
+  onBlocked: (failure: ForwardFailure | null) => void;
   /** The other system refuses these messages permanently, so they are set aside. `numbers`: in the queue. */
   onRefused: (numbers: readonly number[], why: string) => void;
   /** These messages have expired, so they are dropped. */

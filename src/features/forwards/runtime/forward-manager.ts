@@ -69,6 +69,8 @@ export type ForwardManagerDeps = Readonly<{
   metadata: ReplicatedMetadata;
   log: Log;
   positionOf: (message: Message) => ForwardPosition;
+  /** Returns the ID of the claim under which this journal entry was written. */
+  claimAt: (seq: number) => string;
   epochs: () => Readonly<{ current: number; forced: number }>;
   disk: () => DiskSpace | null;
 }>;
@@ -217,17 +219,18 @@ export class ForwardManager implements BrokerPlugin {
   }
 
   #forwarderDeps(name: string, forward: Forward): ConstructorParameters<typeof Forwarder>[0] {
-    const { pair, broker, log, positionOf, epochs } = this.deps;
+    const { pair, pairId, broker, log, positionOf, claimAt, epochs } = this.deps;
     const { context } = this;
     const { clock, random } = context;
     return {
-      ...{ broker, log, positionOf, epochs, clock, random },
+      ...{ broker, log, positionOf, claimAt, epochs, clock, random },
       propose: (op, done) => context.propose(op, done),
       proposeLater: (op, done) => context.proposeLater(op, done),
       isHoldingBack: () => context.isThrottling(),
       isSkipping: () => this.skipping.has(name),
       published: () => context.traffic.messagesIn,
       pair: pair(),
+      sender: `${pairId()}/${name}`,
       openLink: this.#linkOpener(name, forward),
       target: { name, forward },
       addresses: forward.to,
@@ -253,6 +256,7 @@ export class ForwardManager implements BrokerPlugin {
         });
       // The port reports an unknown kind as a failure of this forward.
       case null:
+      case 'amqp':
       case 'sql':
       case 'http':
         return batchLinkOpener({ forward, forwarding, pairId, metadata });

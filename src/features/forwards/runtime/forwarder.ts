@@ -11,6 +11,7 @@ import { dropMessages, dropOldestMessages, type DropMessagesDeps } from './drop-
 import { forwardQueueName } from './flow-meter.ts';
 import { guardCallback } from './guard-callback.ts';
 import type { ForwardLink, ForwardLinkDeps, LinkOpener } from './forward-link.ts';
+import { ForwardMarks, type ForwardMarksDeps } from './forward-marks.ts';
 import type { ForwardMetadata } from './forward-metadata.ts';
 import { MessageRetryPolicy } from './message-retry-policy.ts';
 import { isStaleSession, sessionNameOf, sessionsAfterConnect } from './mqtt/remote-sessions.ts';
@@ -29,7 +30,7 @@ export type ForwarderDeps = Readonly<{
   openLink: LinkOpener;
   addresses: readonly string[];
   target: Omit<ForwardLinkDeps['target'], 'address'>;
-  broker: DropMessagesDeps['broker'];
+  broker: DropMessagesDeps['broker'] & ForwardMarksDeps['broker'];
   metadata: ForwardMetadata;
   log: Log;
   clock: Clock;
@@ -39,6 +40,7 @@ export type ForwarderDeps = Readonly<{
   /** True while an operator takes messages out of the queue, which no link may send. */
   isSkipping: () => boolean;
 }> &
+  Pick<ForwardMarksDeps, 'sender' | 'claimAt'> &
   Pick<
     ForwardLinkDeps,
     'pair' | 'now' | 'toWall' | 'published' | 'positionOf' | 'propose' | 'proposeLater' | 'isHoldingBack'
@@ -72,6 +74,7 @@ export class Forwarder {
   #hasSession = true;
   /** Messages taken since this server became active. */
   sent = 0;
+  fetched = 0;
 
   /** `previous`: the one that has run this forward with its earlier settings, and has stopped. */
   constructor(deps: ForwarderDeps, reader: Session, previous?: Forwarder) {
@@ -219,10 +222,16 @@ export class Forwarder {
     const startsClean =
       epoch === 0 || epoch < epochs().forced || isStaleSession(metadata.content, session, target);
     let hasLeftSession = false;
-    return {
+    const link: ForwardLinkDeps = {
       ...{ pair, now, toWall, published, positionOf, isHoldingBack, random, metadata, startsClean, onError },
       target,
       reader: this.reader,
+      marks: new ForwardMarks({
+        ...this.#deps,
+        reader: this.reader,
+        propose: (op, done) => link.propose(op, done),
+        onConfirmed: (count) => (this.sent += count),
+      }),
       retries: this.#retries,
       clock: {
         now: () => clock.now(),
@@ -251,6 +260,8 @@ export class Forwarder {
         this.#failures = 0;
         this.health.onProgress(true);
       },
+      onFetched: (count) => (this.fetched += count),
+      onBlocked: (failure) => this.health.onBlocked(failure),
       onRefused: (numbers, why) => {
         const name = forwardQueueName(target.name);
         propose({ type: 'fail', name, numbers, why, isFinal: true, at: now() }, null);
@@ -263,6 +274,7 @@ export class Forwarder {
         else this.#backOff(failure);
       },
     };
+    return link;
   }
 
   /** Returns true if the forward has left its session at another broker. `isPresent`: a session continues. */

@@ -48,6 +48,8 @@ export class ForwardsPlugin implements ServerPlugin {
         pair: host.pairLabel,
         pairId: () => replication.replica.store.identity.pairId ?? '',
         positionOf: ({ opId: { seq, index } }) => ({ epoch: epochOf(seq), seq, index }),
+        claimAt: (at) =>
+          replication.replica.store.journal.epochs.findLast(({ firstSeq }) => firstSeq <= at)?.claimId ?? '',
         epochs: () => {
           const { journal, identity } = replication.replica.store;
           return { current: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };

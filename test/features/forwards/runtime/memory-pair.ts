@@ -47,6 +47,7 @@ export class MemoryPair {
   #forwards: ForwardManager | null = null;
   #drops: DropTotals | null = null;
   #streams: MemoryStream[] = [];
+  readonly #claims: Readonly<{ id: string; firstSeq: number }>[] = [];
   readonly lines: LogLine[] = [];
   /** How long it takes to commit. */
   commitMs = 1;
@@ -189,6 +190,7 @@ export class MemoryPair {
 
   async #serve(): Promise<void> {
     this.epoch += 1;
+    this.#claims.push({ id: `claim-${this.epoch}`, firstSeq: this.#brokers[0].appliedSeq + 1 });
     const { serving, forwards, drops } = this.#server(this.#brokers);
     this.#drops = drops;
     this.#serving = serving;
@@ -235,6 +237,7 @@ export class MemoryPair {
               metadata: notesFor(context),
               log: { write: (line) => void this.lines.push(line) },
               positionOf: ({ opId }) => ({ epoch: 1, ...opId }),
+              claimAt: (seq) => this.#claims.findLast(({ firstSeq }) => firstSeq <= seq)?.id ?? '',
               epochs: () => ({ current: this.epoch, forced: this.forced }),
               disk: () => null,
             },

@@ -3,10 +3,10 @@
  * connections. They count towards its limit. Above that limit, a broker refuses messages, or with MQTT 3.1.1 confirms
  * and drops them.
  */
-import type { Session } from '../../../../core/broker/index.ts';
 import { packetIdOf } from '../../../../core/mqtt/index.ts';
+import type { ForwardReader } from '../forward-link.ts';
 
-type Reader = Pick<Session, 'queue' | 'qos2' | 'unsentFrom'>;
+type Reader = Pick<ForwardReader, 'queue' | 'qos2' | 'unsentFrom'>;
 
 export class UnreleasedPacketIds {
   readonly #queue: Reader['queue'];
