@@ -23,23 +23,23 @@ export const PEERS = [
   'rabbitmq4',
 ] as const;
 /** Number of ports that a broker uses, from its first one. */
-const PORTS = 24;
+export const PEER_PORTS = 24;
 /** The distance of RabbitMQ's AMQP port from its first one, as in the script. */
-const AMQP_OFFSET = 3;
-const SCRIPT = join(projectDirectory, 'scripts/bench/peers/run-peer.sh');
+export const AMQP_OFFSET = 3;
+export const PEER_SCRIPT = join(projectDirectory, 'scripts/bench/peers/run-peer.sh');
 
 /** Returns null if packages are missing, and adds a note for each point. */
 export async function startedPeer(session: Session, name: string): Promise<Subject> {
   const environment = {
     ...process.env,
     PEER_STATE: join(session.directory, 'peers'),
-    PEER_PORT: String(await freePorts(PORTS)),
+    PEER_PORT: String(await freePorts(PEER_PORTS)),
     MQLOAD: native('mqload'),
   };
   const run = async (action: string): Promise<string> => {
     // A broker that keeps running would keep a pipe open.
     const options = { env: environment, encoding: 'utf8', timeout: 300_000 } as const;
-    const { stdout } = await promisify(execFile)(SCRIPT, [name, action], options);
+    const { stdout } = await promisify(execFile)(PEER_SCRIPT, [name, action], options);
     return stdout.trim();
   };
   session.closeLater(async () => {
