@@ -2,12 +2,12 @@
  * Bundles the program, because Node needs much longer to load a thousand small files than a few large ones. The code
  * is not minified, and a comment names the source file of each part: see src/io/system/bundle.ts.
  */
-import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { build, type BuildOptions } from 'esbuild';
 import { directImports } from './direct-imports.ts';
 import { UNBUNDLED } from './libraries.ts';
 import { licences } from './licences.ts';
+import { sbom, SBOM } from './sbom.ts';
 import { silentYaml } from './silent-yaml.ts';
 
 export type Output = Readonly<{ path: string; contents: Uint8Array | string }>;
@@ -23,9 +23,6 @@ const COMMON = {
 
 /** `processes`: the entry points of child processes and threads. Returns the files of dist/. */
 export async function bundle(processes: readonly string[]): Promise<Output[]> {
-  const { optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as {
-    optionalDependencies: object;
-  };
   // All files are in one directory, so that the code finds the others, and package.json two levels up.
   const program = {
     ...COMMON,
@@ -34,7 +31,7 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     outdir: 'dist/cli',
     entryNames: '[name]',
     // ws uses utf-8-validate only if it is installed.
-    external: [...UNBUNDLED, ...Object.keys(optionalDependencies), 'utf-8-validate'],
+    external: [...UNBUNDLED, 'utf-8-validate'],
     plugins: [directImports, silentYaml],
     // CommonJS libraries load the modules of Node with `require`.
     banner: {
@@ -60,15 +57,18 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     build({ ...web, entryPoints: ['src/web/initial-html.tsx'], platform: 'node', target: 'node20' }),
   ]);
   const outputs = results.flatMap(({ outputFiles }) => outputFiles);
+  const libraries = librariesOf(results.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   return [
     ...outputs,
     // A server sends the compressed scripts as they are.
     ...outputs
       .filter(({ path }) => /\/dist\/web\/(?!initial-html)[^/]+\.js$/.test(path))
       .map(({ path, contents }) => ({ path: `${path}.gz`, contents: gzipSync(contents, { level: 9 }) })),
-    {
-      path: 'dist/THIRD-PARTY-LICENSES.txt',
-      contents: licences(results.flatMap(({ metafile }) => Object.keys(metafile.inputs))),
-    },
+    { path: 'dist/THIRD-PARTY-LICENSES.txt', contents: licences(libraries) },
+    { path: SBOM, contents: sbom(libraries) },
   ];
 }
+
+/** Returns the directories of the libraries to which these files belong. */
+const librariesOf = (files: readonly string[]): string[] =>
+  [...new Set(files.flatMap((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []))].sort();

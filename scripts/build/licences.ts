@@ -4,13 +4,7 @@ import { join } from 'node:path';
 
 type Manifest = Readonly<{ name: string; version: string; license?: string }>;
 
-/** `inputs`: the paths of all bundled files. */
-export function licences(inputs: readonly string[]): string {
-  const packages = new Set(
-    inputs.flatMap((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
-  );
-  return [...packages].sort().map(licenceOf).join('\n\n');
-}
+export const licences = (directories: readonly string[]): string => directories.map(licenceOf).join('\n\n');
 
 function licenceOf(directory: string): string {
   const read = (file: string): string => readFileSync(join(directory, file), 'utf8');

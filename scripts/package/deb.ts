@@ -37,6 +37,8 @@ export function makeDeb(tree: string, work: string, to: string, compression = 'x
     `Architecture: ${deb}`,
     'Maintainer: Lockstep maintainers',
     `Depends: ${[`libc6 (>= ${GLIBC})`, ...needs.map((need) => need.deb), 'passwd'].join(', ')}`,
+    // For floating addresses. Every Debian has Perl.
+    'Recommends: iproute2, iputils-arping',
     'Section: net',
     'Priority: optional',
     `Description: ${SUMMARY}`,

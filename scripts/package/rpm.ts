@@ -32,6 +32,8 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_${GLIBC})(64bit) ${needs.map((need) => need.rpm).join(' ')}
 Requires(post): /usr/sbin/useradd
+# For floating addresses: ip, arping and perl.
+Recommends: iproute iputils /usr/bin/perl perl(Socket)
 
 %description
 ${DESCRIPTION}

@@ -17,9 +17,10 @@ import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { UNBUNDLED } from '../build/libraries.ts';
 import { CROSS_COMPILER, type ArchitectureName } from './architecture.ts';
-import { armNode } from './arm-node.ts';
+import { ARM_VERSIONS, armNode } from './arm-node.ts';
 import { nodeInside } from './node.ts';
 import { run } from './run.ts';
+import { localNodeComponents, nodeComponents, writeSbom } from './sbom.ts';
 
 /**
  * Unused files in the packages that Lockstep needs: sources, leftovers from building, and add-ons for other
@@ -82,6 +83,7 @@ export function stageTree(
 
   if (isArm) putArmNode(join(tree, 'bin'));
   else putNode(node, join(tree, 'bin'));
+  writeSbom(tree, isArm ? nodeComponents(ARM_VERSIONS) : localNodeComponents(node));
   copyFileSync(join(import.meta.dirname, 'system/lockstep.sh'), join(tree, 'bin/lockstep'));
   chmodSync(join(tree, 'bin/lockstep'), 0o755);
   // Sets permissions independently of the umask, because the service runs as its own user.
@@ -89,9 +91,12 @@ export function stageTree(
 }
 
 function withoutBundled(manifest: string): string {
-  const about = JSON.parse(manifest) as { dependencies: Record<string, string> };
-  const kept = Object.entries(about.dependencies).filter(([name]) => UNBUNDLED.includes(name));
-  return JSON.stringify({ ...about, dependencies: Object.fromEntries(kept) });
+  const about = JSON.parse(manifest) as Record<'dependencies' | 'optionalDependencies', object>;
+  for (const group of ['dependencies', 'optionalDependencies'] as const)
+    about[group] = Object.fromEntries(
+      Object.entries(about[group]).filter(([name]) => UNBUNDLED.includes(name)),
+    );
+  return JSON.stringify(about);
 }
 
 /** Copies the program, its libraries to the directory where it finds them, and all licences. */

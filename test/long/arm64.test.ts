@@ -9,15 +9,17 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { idOf } from '../../scripts/build/sbom.ts';
 import { CROSS_COMPILER } from '../../scripts/package/architecture.ts';
 import { makeDeb } from '../../scripts/package/deb.ts';
 import { GLIBC } from '../../scripts/package/root.ts';
 import { makeRpm } from '../../scripts/package/rpm.ts';
 import { run } from '../../scripts/package/run.ts';
+import { nodeComponents } from '../../scripts/package/sbom.ts';
 import { makeNpmPackage, stageTree } from '../../scripts/package/tree.ts';
 import { requestWitnessInfo, witnessKey } from '../../src/io/witness-client/index.ts';
 import { witnessFile } from '../../src/setup/index.ts';
-import { workplace } from '../support/processes/package-contents.ts';
+import { listedInSbom, workplace } from '../support/processes/package-contents.ts';
 
 const QEMU = 'qemu-aarch64-static';
 const mayEmulate = [QEMU, CROSS_COMPILER.CXX, 'micromamba', 'rpmbuild'].every(
@@ -52,6 +54,11 @@ describe.runIf(mayEmulate)('on 64-bit Arm', () => {
   test('the packages name their processor and their libraries', () => {
     expect(run('dpkg-deb', ['--field', at.deb, 'Architecture', 'Depends'])).toMatch(/arm64\n.*libatomic1/);
     expect(run('rpm', ['-qp', '--qf', '%{ARCH} [%{REQUIRES} ]', at.rpm])).toMatch(/^aarch64 .*libatomic/);
+  });
+
+  test('the SBOM has the libraries that this Node reports', () => {
+    const versions = JSON.parse(run(QEMU, node('-p', 'JSON.stringify(process.versions)')));
+    expect(listedInSbom(at.program)).toEqual(expect.arrayContaining(nodeComponents(versions).map(idOf)));
   });
 
   test('every add-on is for Arm, and needs no newer C library than the packages require', () => {

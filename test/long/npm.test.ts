@@ -4,11 +4,14 @@
  *
  * @module-tag long
  */
+import { readdirSync } from 'node:fs';
 import { lstat, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { idOf, manifestIn } from '../../scripts/build/sbom.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { NpmProject, waitUntilUp, packed } from '../support/processes/npm-project.ts';
+import { listedInSbom } from '../support/processes/package-contents.ts';
 
 const SOURCES = {
   'a git URL': async (): Promise<string> => `git+file://${projectDirectory.replace(/\/$/, '')}`,
@@ -19,9 +22,20 @@ const SOURCES = {
   },
 };
 
+/** Compares all packages below this directory with the lock file, from which the SBOM is made. */
+function expectTestedVersions(directory: string): void {
+  const installed = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((path) => /node_modules\/(@[^/]+\/)?(?!lockstep-mq)[^@/]+\/package\.json$/.test(path))
+    .map((path) => idOf(manifestIn(join(directory, dirname(path)))));
+  const tested = listedInSbom(projectDirectory);
+  expect(installed.join(' ')).toContain('lmdb@');
+  expect(installed.filter((id) => !tested.includes(id))).toEqual([]);
+}
+
 test.each(Object.entries(SOURCES))('from %s into a project', async (_, source) => {
   const folder = await NpmProject.create();
   await folder.install(await source());
+  expectTestedVersions(folder.path);
   await waitUntilUp(folder.pair());
   await folder.publish('one');
   await folder.expectDelivery('one');
@@ -33,6 +47,7 @@ test.each(Object.entries(SOURCES))('from %s with --global, and again over that',
   for (const round of ['first', 'second']) {
     await folder.install('--global', '--prefix', prefix, await source());
     expect((await lstat(join(prefix, 'lib/node_modules/lockstep-mq'))).isDirectory()).toBe(true);
+    expectTestedVersions(prefix);
     const pair = folder.pair([join(prefix, 'bin/lockstep')]);
     await waitUntilUp(pair);
     await (round === 'first' ? folder.publish('one') : folder.expectDelivery('one'));

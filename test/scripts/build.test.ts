@@ -2,11 +2,15 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { version as liblmdb } from 'lmdb';
 import { expect, test } from 'vitest';
 import { UNBUNDLED } from '../../scripts/build/libraries.ts';
+import { idOf, SBOM } from '../../scripts/build/sbom.ts';
+import { pinned, rangedLibraries } from '../../scripts/pin-dependencies.ts';
 import { builtFile } from '../support/built-files.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
+const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const IMPORTED_PACKAGE = /(?:^import .*from |^\} from |import\()'(?!\.|node:)((?:@[\w-]+\/)?[\w-]+)/gm;
 
 /** Returns the source files and packages that Node loads with these files of dist/cli. */
@@ -63,24 +67,49 @@ test('the package has the changelog and the licences, and no maps, declarations 
   });
   const files = [...listing.matchAll(/"path": "(.*)"/g)].map(([, path = '']) => path);
   expect(files).toEqual(
-    expect.arrayContaining(['CHANGELOG.md', 'dist/THIRD-PARTY-LICENSES.txt', 'dist/cli/main.js']),
+    expect.arrayContaining([
+      'CHANGELOG.md',
+      'dist/THIRD-PARTY-LICENSES.txt',
+      'dist/sbom.cdx.json',
+      'dist/cli/main.js',
+    ]),
   );
   expect(files.filter((path) => /\.(map|tsx?)$|node_modules|\/\./.test(path))).toEqual([]);
 });
 
 test('package.json has every library that the program imports under dependencies, the bundled ones with their versions', () => {
-  const manifestIn = (directory: string) => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
-  const { dependencies, optionalDependencies } = manifestIn('.');
+  const { dependencies } = manifest;
   const imported = readdirSync('src', { recursive: true, encoding: 'utf8' })
     .filter((file) => /\.tsx?$/.test(file))
     .flatMap((file) => [...readFileSync(join('src', file), 'utf8').matchAll(IMPORTED_PACKAGE)])
     .map(([, name = '']) => name);
-  const listed = Object.keys({ ...dependencies, ...optionalDependencies });
+  const listed = [...Object.keys(dependencies), ...UNBUNDLED];
   // Only ws loads bufferutil.
   expect(new Set([...imported, 'bufferutil'])).toEqual(new Set(listed));
   const licences = readFileSync('dist/THIRD-PARTY-LICENSES.txt', 'utf8');
   for (const [name, version] of Object.entries<string>(dependencies))
     expect(licences.includes(`==== ${name} ${version} (`), name).toBe(!UNBUNDLED.includes(name));
+});
+
+test('package.json pins the versions of the lock file, also those of indirect dependencies', () => {
+  expect(manifest, 'run npx tsx scripts/pin-dependencies.ts').toEqual(pinned(manifest));
+  const pins = { ...manifest.dependencies, ...manifest.optionalDependencies };
+  const unpinned = rangedLibraries(manifest).filter(({ name, version }) => pins[name] !== version);
+  // A name has only one pin, and lmdb asks for an older msgpackr: see docs/internals/dependencies.md.
+  expect(unpinned.map(({ name }) => name)).toEqual(['msgpackr']);
+});
+
+test("the SBOM has each library of the lock file, the bundled ones, and those in lmdb's add-on", () => {
+  const { components } = JSON.parse(readFileSync(SBOM, 'utf8'));
+  const partsOf = (whole: string): string[] =>
+    components.filter(({ properties }) => properties?.[0].value === whole).map(idOf);
+  const locked = Object.entries(JSON.parse(readFileSync('package-lock.json', 'utf8')).packages)
+    .filter(([path, { dev }]) => path !== '' && !dev)
+    .map(([path, { version }]) => `${path.split('node_modules/').at(-1)}@${version}`);
+  expect(components.map(idOf)).toEqual(expect.arrayContaining(locked));
+  const licensed = readFileSync('dist/THIRD-PARTY-LICENSES.txt', 'utf8').match(/(?<=^==== )\S+ \S+/gm);
+  expect(new Set(partsOf('dist'))).toEqual(new Set(licensed.map((id) => id.replace(' ', '@'))));
+  expect(partsOf('lmdb')).toContain(`liblmdb@${liblmdb.major}.${liblmdb.minor}.${liblmdb.patch}`);
 });
 
 test('after a change of Node, a server says how to rebuild the add-on', async () => {

@@ -13,7 +13,7 @@ import { makeImage } from '../../scripts/package/image/image.ts';
 import { run } from '../../scripts/package/run.ts';
 import { namespaceInitPid } from '../../src/features/services/io/programs/process-isolation.ts';
 import { machine, createSwitch, type Plugged } from '../support/machines/network-namespace.ts';
-import { stagedTree, workplace } from '../support/processes/package-contents.ts';
+import { listedInSbom, stagedTree, workplace } from '../support/processes/package-contents.ts';
 import { ClientProcess } from '../support/processes/client-process.ts';
 import { mayBoot } from '../support/machines/two-machines.ts';
 
@@ -69,6 +69,12 @@ describe.runIf(mayBoot)('the container image', () => {
     root = join(work, 'root');
     config = unpack(makeImage(stagedTree(work), work, work, 0), join(work, 'layout'), root);
     return () => rmSync(work, { recursive: true });
+  });
+
+  test("its SBOM also has Debian's packages", () => {
+    expect(listedInSbom(join(root, 'usr/lib/lockstep/current')).map((id) => id.split('@')[0])).toEqual(
+      expect.arrayContaining(['zod', 'lmdb', 'liblmdb', 'node', 'openssl', 'libc6', 'busybox', 'tini']),
+    );
   });
 
   function container(

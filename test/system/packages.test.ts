@@ -11,7 +11,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { makeDeb } from '../../scripts/package/deb.ts';
 import { makeRpm } from '../../scripts/package/rpm.ts';
 import { DebianMachine } from '../support/machines/debian.ts';
-import { stagedTree, workplace } from '../support/processes/package-contents.ts';
+import { listedInSbom, stagedTree, workplace } from '../support/processes/package-contents.ts';
 import { mayBoot } from '../support/machines/two-machines.ts';
 
 const VERSIONS = ['1.0.0', '2.0.0'] as const;
@@ -58,6 +58,17 @@ describe.runIf(mayBoot)('on Debian alone', () => {
     expect(
       await machine.runOrThrow("stat -c '%a %U:%G' /etc/lockstep /var/lib/lockstep /var/log/lockstep"),
     ).toBe('750 root:lockstep\n700 lockstep:lockstep\n750 lockstep:lockstep\n');
+  });
+
+  test('its SBOM has its Node and its libraries, and no add-ons for other systems', async () => {
+    const program = '/usr/lib/lockstep/package';
+    const { node, openssl, v8 } = JSON.parse(
+      await machine.runOrThrow(`${program}/bin/node -p 'JSON.stringify(process.versions)'`),
+    );
+    const listed = listedInSbom(join(machine.root, program));
+    expect(listed).toEqual(expect.arrayContaining([`node@${node}`, `openssl@${openssl}`, `v8@${v8}`]));
+    expect(listed.join(' ')).toMatch(/lmdb-linux-x64@.* fs-ext@.* zod@.* lz4@/);
+    expect(listed.join(' ')).not.toMatch(/darwin|vitest/);
   });
 
   test('its service is one of a protected pair', async () => {
@@ -176,6 +187,9 @@ describe.runIf(mayBoot)('on Debian alone', () => {
     expect(rpm('--install', join(machine.root, 'root/lockstep.rpm'))).toContain('nothing was started');
     expect(await machine.runOrThrow('lockstep --version')).toBe('2.0.0\n');
     expect(rpm('--verify', 'lockstep')).toBe('');
+    expect(rpm('--query', '--recommends', 'lockstep')).toBe(
+      '/usr/bin/perl\niproute\niputils\nperl(Socket)\n',
+    );
     rpm('--erase', 'lockstep');
     await machine.runOrThrow('test -e /etc/lockstep -a ! -e /usr/lib/lockstep -a ! -e /usr/bin/lockstep');
   });

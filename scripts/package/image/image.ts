@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { architectureOf } from '../architecture.ts';
 import { SUMMARY, versionOf } from '../root.ts';
 import { run } from '../run.ts';
+import { debianComponents, writeSbom } from '../sbom.ts';
 import { DATA, layOutBase, PROFILES, PROGRAM, START, USER_ID } from './base.ts';
 import { writeImage } from './layout.ts';
 
@@ -57,7 +58,10 @@ export function makeImage(tree: string, work: string, to: string, compression = 
   const volumes = [`./${PROFILES}`, `./${DATA}`];
   tar(0, '-cf', base, '-C', root, ...volumes.map((path) => `--exclude=${path}`), '.');
   tar(USER_ID, '-rf', base, '-C', root, ...volumes);
-  tar(0, '-cf', program, `--transform=s,^\\.,./${PROGRAM},S`, '-C', tree, '.');
+  const own = join(place, 'tree');
+  run('cp', ['-al', tree, own]);
+  writeSbom(own, debianComponents(root));
+  tar(0, '-cf', program, `--transform=s,^\\.,./${PROGRAM},S`, '-C', own, '.');
 
   const file = join(to, `lockstep-${version}-image-${architecture.deb}.tar`);
   // With `localhost`, an engine that has not loaded the image never downloads a stranger's image of this name.

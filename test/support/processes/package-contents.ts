@@ -5,8 +5,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { idOf, SBOM } from '../../../scripts/build/sbom.ts';
 import { nodeInside } from '../../../scripts/package/node.ts';
 import { run } from '../../../scripts/package/run.ts';
+import { localNodeComponents, writeSbom } from '../../../scripts/package/sbom.ts';
 import { makeNpmPackage, stageTree } from '../../../scripts/package/tree.ts';
 import { isInstalled } from '../../../scripts/test/requirements.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
@@ -35,14 +37,10 @@ export function stagedTree(work: string): string {
   const sum = createHash('sha256');
   for (const name of MADE_BY) sum.update(readFileSync(join(projectDirectory, name)));
   const place = join(CACHE, `tree-${sum.digest('hex').slice(0, 12)}`);
+  // Without micromamba, the package gets the Node that runs the tests.
+  const node = isInstalled('micromamba') ? nodeInside() : dirname(dirname(process.execPath));
   if (!existsSync(place)) {
-    // Without micromamba, the package gets the Node that runs the tests.
-    stageTree(
-      npmPackage,
-      tree,
-      'x64',
-      isInstalled('micromamba') ? nodeInside() : dirname(dirname(process.execPath)),
-    );
+    stageTree(npmPackage, tree, 'x64', node);
     // Another test may have created it meanwhile.
     if (!existsSync(place)) renameSync(tree, place);
   }
@@ -51,6 +49,11 @@ export function stagedTree(work: string): string {
   for (const name of readdirSync(tree))
     if (!LASTING.includes(name)) rmSync(join(tree, name), { recursive: true });
   run('tar', ['-xf', npmPackage, '-C', tree, '--strip-components=1', '--exclude=package/scripts']);
+  writeSbom(tree, localNodeComponents(node));
   run('chmod', ['-R', 'u=rwX,go=rX', tree]);
   return tree;
 }
+
+/** Returns `name@version` for each component in the SBOM of the program in this directory. */
+export const listedInSbom = (program: string): string[] =>
+  JSON.parse(readFileSync(join(program, SBOM), 'utf8')).components.map(idOf);
