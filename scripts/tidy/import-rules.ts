@@ -54,7 +54,16 @@ const AREAS: Readonly<Record<string, Area>> = {
   web: { may: ['base', 'core/events', 'core/verdict', 'admin', 'server'] },
   cli: {
     may: [
-      ...['base', 'core/doctor', 'core/events', 'core/mqtt', 'core/pair', 'core/translation', 'core/verdict'],
+      ...[
+        'base',
+        'core/access',
+        'core/doctor',
+        'core/events',
+        'core/mqtt',
+        'core/pair',
+        'core/translation',
+        'core/verdict',
+      ],
       ...[
         'io/credentials',
         'io/events',

@@ -52,3 +52,4 @@ export { openAdmin, type AdminOptions } from './server.ts';
 export { isServing, type ListenerAddresses, type ServerStatus } from './status.ts';
 export { readOnlyToken } from './token.ts';
 export { jsonLine, type EncodedLists } from './json-line.ts';
+export { AddedAccess } from './added-access.ts';

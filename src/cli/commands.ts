@@ -36,6 +36,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
   },
   'Users and permissions:': {
     user: async () => (await import('./access/user.ts')).addUserCommand,
+    group: async () => (await import('./access/group.ts')).addGroupCommand,
     rule: async () => (await import('./access/rule.ts')).addRuleCommand,
     access: async () => (await import('./access/access-file.ts')).addAccessCommand,
     operator: async () => (await import('./access/operator.ts')).addOperatorCommand,

@@ -47,7 +47,7 @@ const hasHelpFlag = (args: readonly string[]): boolean => args.includes('--help'
 /** Commands about the pair. Those that stop, start or change one server always need its name. */
 const PAIR_COMMANDS = [
   'apply',
-  ...['retained', 'watch'],
+  ...['retained', 'watch', 'group', 'directory'],
   ...['status', 'web', 'doctor', 'log', 'report', 'switchover', 'wait', 'token', 'drill', 'backup', 'user'],
   ...['rule', 'operator', 'queue', 'trigger', 'service', 'forward', 'repository', 'access', 'clients'],
 ];

@@ -143,6 +143,10 @@ export const accessApiErrors = {
   LS_ACCESS_NO_USER: (name: string) => `there is no user ${name}`,
   LS_ACCESS_USER_THERE: (name: string) =>
     `user ${name} already exists; to change the password, use lockstep user passwd`,
+  LS_ACCESS_NOT_LOCAL: (name: string) =>
+    `there is no local user ${name}. Add it with lockstep user add. For an account of the directory, change the group there`,
+  LS_ACCESS_NO_MEMBER: (name: string, group: string) =>
+    `the group ${group} has no local user ${name}; see lockstep group list`,
   LS_ACCESS_NO_RULE: (rule: string) => `this rule does not exist: ${rule}`,
   LS_ACCESS_FULL: (what: string) => `the limit of ${what} is reached`,
   LS_OPERATOR_GUESSED: (name: string, address: string) =>

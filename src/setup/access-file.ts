@@ -5,12 +5,22 @@
  *     users:
  *       ann: her password             # or hashed by Mosquitto: $7$…
  *       press-3:                      # no password: identified by a certificate
+ *     groups:
+ *       Order Desk: [ann, press-3]
  *     rules:                          # in the words of `lockstep rule add`
  *       - allow ann both plant/#
  */
 import { isMap, isScalar, isSeq, stringify, type Node } from 'yaml';
 import { isQueueFamily, shellQuote, shellSplit, text, typedTextIssue } from '../base/index.ts';
-import { ACCESS_MAX, userNameIssue, ruleIssue, ruleArguments, type Rule } from '../core/access/index.ts';
+import {
+  ACCESS_MAX,
+  groupNameIssue,
+  userNameIssue,
+  ruleIssue,
+  ruleArguments,
+  type Membership,
+  type Rule,
+} from '../core/access/index.ts';
 import { coerceValue, parseYaml, type Profile } from '../profile/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 
@@ -20,7 +30,11 @@ export type NewUser = Readonly<{
   password: string | null;
 }>;
 
-export type AccessFile = Readonly<{ users: readonly NewUser[]; rules: readonly Rule[] }>;
+export type AccessFile = Readonly<{
+  users: readonly NewUser[];
+  rules: readonly Rule[];
+  members?: readonly Membership[];
+}>;
 
 export function accessText({ users, rules }: AccessFile, head: readonly string[]): string {
   const content = {
@@ -51,6 +65,7 @@ export function parseAccessFile(file: string, content: string): AccessFile {
   };
   const users: NewUser[] = [];
   const rules: Rule[] = [];
+  const members: Membership[] = [];
   const sections =
     broken === null && isMap<Node, Node | null>(document.contents) ? document.contents.items : [];
   for (const { key, value } of sections) {
@@ -74,6 +89,7 @@ export function parseAccessFile(file: string, content: string): AccessFile {
         if (why !== null) issues.push({ at, why });
         users.push({ name: userName, password });
       }
+    else if (name === 'groups') readGroups(value, (node) => coerce(NAME, node), { members, issues });
     else if (name === 'rules' && isSeq<Node>(value))
       for (const node of value.items) {
         const rule = parseRule(coerce(NAME, node));
@@ -92,16 +108,38 @@ export function parseAccessFile(file: string, content: string): AccessFile {
       issues.push(
         name === 'users' && glued !== undefined
           ? { at: value?.range[0] ?? 0, why: `a space is missing after the colon of \`${glued}\`` }
-          : { at: key.range[0], why: 'expected `users:` with names and passwords, or `rules:` with a list' },
+          : {
+              at: key.range[0],
+              why: 'expected `users:` with names and passwords, `groups:`, or `rules:` with a list',
+            },
       );
     }
   }
-  if (issues.length === 0) return { users, rules };
+  if (issues.length === 0) return { users, rules, ...(members.length > 0 ? { members } : {}) };
   const lines = issues.map(({ at, why }) => {
     const { line, col } = counter.linePos(at);
     return `${file}:${line}:${col}: ${why}`;
   });
   throw new SetupError('LS_SETUP_ACCESS', setupErrors.LS_SETUP_ACCESS(lines));
+}
+
+function readGroups(
+  section: Node | null,
+  textOf: (node: Node) => string,
+  { members, issues }: Readonly<{ members: Membership[]; issues: { at: number; why: string }[] }>,
+): void {
+  const expected = 'expected a group with a list of its users, for example `Order Desk: [ann, bob]`';
+  if (!isMap<Node, Node | null>(section)) {
+    if (!isNull(section)) issues.push({ at: section?.range?.[0] ?? 0, why: expected });
+    return;
+  }
+  for (const { key, value } of section.items) {
+    const [group, at] = [textOf(key), key.range?.[0] ?? 0];
+    const odd = typedTextIssue(group.normalize()) ?? groupNameIssue(group);
+    if (odd !== null) issues.push({ at, why: `the name ${odd}` });
+    if (isSeq<Node>(value)) for (const user of value.items) members.push({ name: textOf(user), group });
+    else if (!isNull(value)) issues.push({ at, why: expected });
+  }
 }
 
 type ExistingAccess = Readonly<{ users: readonly Readonly<{ name: string }>[]; rules: readonly Rule[] }>;
@@ -125,6 +163,19 @@ export function checkAccessLimits(
   if (lines.length > 0) throw new SetupError('LS_SETUP_ACCESS', setupErrors.LS_SETUP_ACCESS(lines));
 }
 
+/** Throws a `SetupError` if a member of a group is neither a user of the file nor of the pair. */
+export function checkMembers(
+  file: string,
+  { users, members = [] }: AccessFile,
+  existing: ExistingAccess,
+): void {
+  const known = new Set([...existing.users, ...users].map(({ name }) => name));
+  const lines = members
+    .filter(({ name }) => !known.has(name))
+    .map(({ name, group }) => `${file}: the group ${group} lists ${name}, but there is no such local user`);
+  if (lines.length > 0) throw new SetupError('LS_SETUP_ACCESS', setupErrors.LS_SETUP_ACCESS(lines));
+}
+
 type Names = Pick<Profile['access'], 'anonymousName' | 'certificateNames'>;
 
 /**
@@ -139,7 +190,7 @@ export function unknownNames(
 ): string[] {
   const known = new Set(['*', anonymousName, ...[...existing.users, ...users].map(({ name }) => name)]);
   const inAnyCase = new Map([...known].map((name) => [name.toLowerCase(), name]));
-  const unknown = rules.filter(({ who }) => !known.has(who));
+  const unknown = rules.filter(({ who, isGroup }) => !isGroup && !known.has(who));
   const lines = unknown.flatMap((rule) => {
     const { who } = rule;
     const near = inAnyCase.get(who.toLowerCase());
@@ -186,16 +237,31 @@ function truncatedPasswordIssue(content: string, from: number, node: Node | null
 function parseRule(line: string): Rule | string {
   const words = shellSplit(line);
   if (words === null) return 'a quote is not closed';
-  const [effect, who = '', action, filter, flag, clientId, ...more] = words;
+  // Without the flag, a rule has an even number of words, even if a user has this name.
+  const isGroup = words.includes('--group') && words.length % 2 === 1;
+  const [effect, who = '', action, filter, flag, clientId, ...more] = isGroup
+    ? words.toSpliced(words.indexOf('--group'), 1)
+    : words;
   if (effect !== 'allow' && effect !== 'deny') return 'a rule must start with allow or deny';
   if (action !== 'publish' && action !== 'subscribe' && action !== 'both')
-    return 'the third word of a rule must be publish, subscribe or both';
+    return words.includes('--group')
+      ? "publish, subscribe or both must follow the group. If its name contains a space, put the name in 'quotes'"
+      : 'the third word of a rule must be publish, subscribe or both';
   if (filter === undefined)
     return 'a rule must end with a topic filter. If the filter is only #, put the whole rule in quotes, because # starts a comment';
   if (more.length > 0 || (flag !== undefined && (flag !== '--client-id' || clientId === undefined)))
     return "the rule has too many words. If the filter contains a space, put the filter in 'quotes'";
-  const rule: Rule = { effect, who, action, filter, clientId: clientId ?? null };
-  const odd = [who, filter, clientId ?? ''].map(typedTextIssue).find((issue) => issue !== null);
+  const rule: Rule = {
+    effect,
+    who,
+    action,
+    filter,
+    clientId: clientId ?? null,
+    ...(isGroup ? { isGroup } : {}),
+  };
+  const odd = [isGroup ? who.normalize() : who, filter, clientId ?? '']
+    .map(typedTextIssue)
+    .find((issue) => issue !== null);
   return odd ?? ruleIssue(rule) ?? starWildcardIssue(filter) ?? rule;
 }
 

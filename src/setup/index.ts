@@ -2,7 +2,15 @@
  * Sets up a new pair: turns a few answers into the files for both machines. The questions and instructions
  * are printed in `cli/`.
  */
-export { parseAccessFile, checkAccessLimits, accessText, unknownNames, type NewUser } from './access-file.ts';
+export {
+  parseAccessFile,
+  checkAccessLimits,
+  checkMembers,
+  type AccessFile,
+  accessText,
+  unknownNames,
+  type NewUser,
+} from './access-file.ts';
 export { suggestDefaults, type SuggestedDefaults } from './suggested-defaults.ts';
 export { collectAnswers, checkSeed, checkFloatingFree, type Prompter } from './answers.ts';
 export { setupErrors, SetupError } from './errors.ts';

@@ -2,17 +2,20 @@
 import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
-import { isServing, LIST_MS_MAX } from '../../admin/index.ts';
-import { errorText, isQueueFamily, pluralText, required, type ServerName } from '../../base/index.ts';
+import { AddedAccess, isServing, LIST_MS_MAX } from '../../admin/index.ts';
+import { errorText, pluralText, required, type ServerName } from '../../base/index.ts';
+import { needsFifthFormat } from '../../core/access/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { useSideProcess } from '../../io/side-process/index.ts';
 import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
 import {
   parseAccessFile,
   checkAccessLimits,
+  checkMembers,
   setupErrors,
   SetupError,
   unknownNames,
+  type AccessFile,
   type NewUser,
 } from '../../setup/index.ts';
 import { requestAccessChange, type AccessChange } from './active-server.ts';
@@ -25,11 +28,9 @@ const PROGRESS_INTERVAL_MS = 5_000;
 /** Maximum number of unknown names to list. */
 const UNKNOWN_NAMES_MAX = 10;
 
-type Rule = Extract<AccessChange, { type: 'addRule' }>['rule'];
-
 export function addAccessCommand(program: Command): void {
   const access = program.command('access').description('add users and rules from a file');
-  serverCommand(access, 'add', 'add the users and rules of a file')
+  serverCommand(access, 'add', 'add the users, groups and rules of a file')
     .argument('<file>', 'file in the format of `lockstep import`')
     .option(...YES_TO_FORMAT)
     .action(addAll);
@@ -44,10 +45,10 @@ async function addAll(
     const why = `can't be read (${errorText(error)})`;
     throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
   });
-  const { users, rules } = parseAccessFile(file, content);
+  const { users, rules, members = [] } = parseAccessFile(file, content);
   const profile = await profileOf(server, options, 'look');
-  const done = { users: 0, rules: 0, there: 0 };
-  const total = users.length + rules.length;
+  const done = { added: new AddedAccess(), there: 0 };
+  const total = users.length + members.length + rules.length;
   const id = randomBytes(8).toString('hex');
   const { own, peer } = clientsOf(profile);
   // Asks the active server first for each change.
@@ -55,31 +56,33 @@ async function addAll(
   const servers = status !== null && isServing(status) ? { own, peer } : { own: peer, peer: own };
   const there = await servers.own.get('/access', {}, { timeoutMs: LIST_MS_MAX });
   checkAccessLimits(file, { users, rules }, there);
+  checkMembers(file, { users, rules, members }, there);
   warnOfUnknownNames(unknownNames(file, { users, rules }, there, profile.access));
   const raiseFormat =
-    rules.some(({ filter }) => isQueueFamily(filter)) && (await confirmFormat(servers, 5, options));
+    (members.length > 0 || rules.some(needsFifthFormat)) && (await confirmFormat(servers, 5, options));
   const add = async (change: AccessChange, count: number): Promise<boolean> => {
     const report = await requestAccessChange(servers, change, { id, isLast: count === total });
     if (report.kind === 'done' && report.warning !== undefined && 'rule' in change)
       printRuleWarning(change.rule, report.warning);
-    if (report.kind === 'done') done[change.type === 'addUser' ? 'users' : 'rules'] += 1;
+    if (report.kind === 'done') done.added.count(change);
     else if (report.code === 'LS_ACCESS_USER_THERE') done.there += 1;
     else {
       const what = 'name' in change ? `user ${change.name}` : `the rule for ${change.rule.who}`;
-      console.error(`${what} was not added: ${report.why} [${report.code}]`);
+      console.error(
+        `${what} was not added${'group' in change ? ` to ${change.group}` : ''}: ${report.why} [${report.code}]`,
+      );
       process.exitCode = exitCode('refused');
       return false;
     }
     return true;
   };
-  const summary = (): string =>
-    `Added: ${pluralText(done.users, 'user')} and ${pluralText(done.rules, 'rule')}.`;
+  const summary = (): string => `Added: ${done.added.text}.`;
   let isComplete = true;
   let [count, reportedAt] = [0, performance.now()];
   // The side process hashes one password per CPU, and this process only four at the same time.
   const side = useSideProcess();
   try {
-    for await (const change of changesIn(users, rules, raiseFormat)) {
+    for await (const change of changesIn({ users, rules, members }, raiseFormat)) {
       count += 1;
       const isAdded = add(change, count);
       // Without its last rules, a file may deny too little.
@@ -117,8 +120,7 @@ function warnOfUnknownNames(names: readonly string[]): void {
  * CPUs.
  */
 async function* changesIn(
-  users: readonly NewUser[],
-  rules: readonly Rule[],
+  { users, rules, members = [] }: AccessFile,
   raiseFormat: boolean,
 ): AsyncGenerator<AccessChange> {
   const pendingHashes: Promise<Credential>[] = [];
@@ -131,9 +133,10 @@ async function* changesIn(
     }
     yield { type: 'addUser', name, credential: await required(pendingHashes.shift(), 'a pending hash') };
   }
-  // If the pair can't have families yet, no rule must allow what one of them would deny.
-  for (const rule of rules) if (isQueueFamily(rule.filter)) yield { type: 'addRule', rule, raiseFormat };
-  for (const rule of rules) if (!isQueueFamily(rule.filter)) yield { type: 'addRule', rule };
+  for (const member of members) yield { type: 'joinGroup', ...member, raiseFormat };
+  // If the pair can't have families or groups yet, no rule must allow what one of them would deny.
+  for (const rule of rules) if (needsFifthFormat(rule)) yield { type: 'addRule', rule, raiseFormat };
+  for (const rule of rules) if (!needsFifthFormat(rule)) yield { type: 'addRule', rule };
 }
 
 type Credential = Extract<AccessChange, { type: 'addUser' }>['credential'];

@@ -66,20 +66,19 @@ export function requestAccessChange(
 
 /** Refuses new names that clients would not send in this form. Existing ones can still be changed and removed. */
 function refuseSuspiciousNames(change: AccessChange): void {
-  const texts =
-    change.type === 'addUser'
-      ? { 'the name': change.name }
-      : change.type === 'addRule'
-        ? {
-            'the name': change.rule.who,
-            'the filter': change.rule.filter,
-            'the pattern': change.rule.clientId,
-          }
-        : {};
-  for (const [what, text] of Object.entries(texts)) {
+  for (const [what, text] of Object.entries(newTextsIn(change))) {
     const why = text === null ? null : typedTextIssue(text);
     if (why !== null) throw new CliError('LS_CLI_TEXT', cliErrors.LS_CLI_TEXT(what, why), exitCode('usage'));
   }
+}
+
+/** In the name of a group, accents match however they are composed. */
+function newTextsIn(change: AccessChange): Record<string, string | null> {
+  if (change.type === 'addUser') return { 'the name': change.name };
+  if (change.type === 'joinGroup') return { 'the group': change.group.normalize() };
+  if (change.type !== 'addRule') return {};
+  const { who, isGroup, filter, clientId } = change.rule;
+  return { 'the name': isGroup ? who.normalize() : who, 'the filter': filter, 'the pattern': clientId };
 }
 
 export const listAccess = async (

@@ -1,6 +1,7 @@
 /** Manages access rules. Their order does not matter: if a rule denies something, no other rule allows it. */
 import { Argument, Option, type Command } from 'commander';
-import { isQueueFamily, shellQuote, type ServerName } from '../../base/index.ts';
+import { shellQuote, type ServerName } from '../../base/index.ts';
+import { appliesTo, groupKey, needsFifthFormat, ruleArguments } from '../../core/access/index.ts';
 import { changeAccess, listAccess, nullIfUnavailable, type AccessChange } from './active-server.ts';
 import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
 import {
@@ -12,7 +13,7 @@ import {
 } from '../target-options.ts';
 
 type Rule = ResponseOf<'GET /access'>['rules'][number];
-type RuleOptions = TargetOptions & Readonly<{ clientId?: string; yes?: boolean }>;
+type RuleOptions = TargetOptions & Readonly<{ clientId?: string; group?: true; yes?: boolean }>;
 
 export function addRuleCommand(program: Command): void {
   const rule = program
@@ -30,15 +31,27 @@ export function addRuleCommand(program: Command): void {
     serverCommand(rule, 'remove', 'remove a rule; write it as shown by `rule list`'),
     'removeRule',
   );
-  serverCommand(rule, 'list', 'list the rules in the format of `rule add` and `rule remove`').action(
-    async (server: ServerName, options: TargetOptions) => {
-      const { rules, warnings = [] } = await listAccess(server, options);
-      if (rules.length === 0)
-        console.log('there are no rules, so every client that can connect has access to all topics');
-      for (const line of rules.map(ruleLine).sort()) console.log(line);
-      for (const one of warnings) printRuleWarning(one.rule, one.text);
-    },
-  );
+  serverCommand(rule, 'list', 'list the rules in the format of `rule add` and `rule remove`')
+    .option('--user <name>', 'only the rules that apply to this local user, including those of its groups')
+    .action(listRules);
+}
+
+async function listRules(
+  server: ServerName,
+  { user, ...options }: TargetOptions & Readonly<{ user?: string }>,
+): Promise<void> {
+  const { users, rules, warnings = [] } = await listAccess(server, options);
+  if (rules.length === 0)
+    console.log('there are no rules, so every client that can connect has access to all topics');
+  const found = users.find(({ name }) => name === user);
+  if (user !== undefined && found === undefined)
+    console.error(
+      `There is no local user ${user}. For an account of the directory, use \`lockstep directory test\`.`,
+    );
+  const groups = new Set(found?.groups?.map(groupKey));
+  const applies = (rule: Rule): boolean => user === undefined || appliesTo(rule, user, groups);
+  for (const line of rules.filter(applies).map(ruleLine).sort()) console.log(line);
+  for (const one of warnings) if (applies(one.rule)) printRuleWarning(one.rule, one.text);
 }
 
 function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): void {
@@ -52,6 +65,7 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
       '<filter>',
       "topic filter, '$queue/NAME', or a family of queues with their dead letters, such as 'queues#HR.*'; %u stands for the user name, %c for the client ID",
     )
+    .option('--group', '<who> is a group of local users or of the directory: its name, or its whole DN')
     .addOption(
       new Option(
         '--client-id <pattern>',
@@ -67,9 +81,16 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
         filter: string,
         options: RuleOptions,
       ) => {
-        const rule: Rule = { effect, who, action, filter, clientId: options.clientId ?? null };
+        const rule: Rule = {
+          effect,
+          who,
+          action,
+          filter,
+          clientId: options.clientId ?? null,
+          isGroup: options.group,
+        };
         const change: AccessChange =
-          type === 'addRule' && isQueueFamily(filter)
+          type === 'addRule' && needsFifthFormat(rule)
             ? {
                 type,
                 rule,
@@ -83,7 +104,8 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
         const done = type === 'addRule' ? 'added' : 'removed';
         const text = `${done} rule ${ruleLine(rule)}`;
         const isDone = await changeAccess(server, options, change, text);
-        if (isDone && type === 'addRule' && who !== '*') await warnOfUnknownUser(server, options, who);
+        if (!isDone || type !== 'addRule' || who === '*') return;
+        await (rule.isGroup ? warnOfEmptyGroup : warnOfUnknownUser)(server, options, who);
       },
     );
 }
@@ -98,10 +120,16 @@ async function warnOfUnknownUser(server: ServerName, options: TargetOptions, who
   );
 }
 
+async function warnOfEmptyGroup(server: ServerName, options: TargetOptions, group: string): Promise<void> {
+  const found = await nullIfUnavailable(() => listAccess(server, options));
+  const key = groupKey(group);
+  if (found === null || found.users.some(({ groups = [] }) => groups.map(groupKey).includes(key))) return;
+  console.log(
+    'This group has no local users; `lockstep group add` adds them. If it is a group of the directory, `lockstep doctor` checks that it exists.',
+  );
+}
+
 export const printRuleWarning = (rule: Rule, text: string): void =>
   console.error(`Warning for the rule ${ruleLine(rule)}: ${text}. [LS_ACCESS_LITERAL]`);
 
-const ruleLine = ({ effect, who, action, filter, clientId }: Rule): string =>
-  [effect, who, action, filter, ...(clientId === null ? [] : ['--client-id', clientId])]
-    .map(shellQuote)
-    .join(' ');
+export const ruleLine = (rule: Rule): string => ruleArguments(rule).map(shellQuote).join(' ');

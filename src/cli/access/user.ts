@@ -1,7 +1,8 @@
 /** Manages users. Passwords are hashed here and never sent to a server. */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import { pluralText, type ServerName } from '../../base/index.ts';
+import { pluralText, shellQuote, type ServerName } from '../../base/index.ts';
+import { isRuleOfUser } from '../../core/access/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
 import { changeAccess, listAccess } from './active-server.ts';
 import { readNewPassword } from '../terminal/password.ts';
@@ -26,7 +27,7 @@ export function addUserCommand(program: Command): void {
       );
       if (!done) return;
       printPassword(generated);
-      const rules = (await listAccess(server, options)).rules.filter(({ who }) => who === name);
+      const rules = (await listAccess(server, options)).rules.filter((rule) => isRuleOfUser(rule, name));
       if (rules.length > 0)
         console.error(`${name} already has ${pluralText(rules.length, 'rule')}; see \`lockstep rule list\``);
     });
@@ -51,9 +52,9 @@ export function addUserCommand(program: Command): void {
     async (server: ServerName, options: TargetOptions) => {
       const { users } = await listAccess(server, options);
       if (users.length === 0) console.log('there are no users');
-      for (const { name, hasPassword, hasScram } of users)
+      for (const { name, hasPassword, hasScram, groups } of users)
         console.log(
-          `${name}  (${hasPassword ? `password${hasScram ? ', SCRAM' : ''}` : 'certificate only'})`,
+          `${name}  (${hasPassword ? `password${hasScram ? ', SCRAM' : ''}` : 'certificate only'})${groups === undefined ? '' : `  groups: ${groups.map(shellQuote).join(' ')}`}`,
         );
     },
   );

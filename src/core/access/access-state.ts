@@ -100,9 +100,13 @@ export class AccessState {
     return sets.get(key)?.families?.size ?? 0;
   }
 
-  /** Returns the rules for a group, however they spell it. */
-  rulesOfGroup(group: string): readonly Rule[] {
-    return this.#rulesOfGroup.get(groupKey(group))?.rules ?? [];
+  /** Returns null if no rule names this group. */
+  spellingInRules(group: string): string | null {
+    return this.#rulesOfGroup.get(groupKey(group))?.who ?? null;
+  }
+
+  *groupsInRules(): Generator<string> {
+    for (const { who } of this.#rulesOfGroup.values()) yield who;
   }
 
   hasRule(rule: Rule): boolean {
@@ -236,7 +240,7 @@ export class AccessState {
     this.#rules.set(ruleKey(rule), entry);
     if (isUnstored) this.#unstoredRules.add(entry);
     const [sets, key] = this.#placeOf(rule);
-    const same = sets.get(key) ?? new RuleSet();
+    const same = sets.get(key) ?? new RuleSet(rule.who);
     sets.set(key, same);
     same.add(rule);
     this.#rulesVersion = {};

@@ -12,7 +12,7 @@ import {
   type ByteReader,
   type ByteWriter,
 } from '../../base/index.ts';
-import { groupNameIssue } from './group-name.ts';
+import { groupKey, groupNameIssue } from './group-name.ts';
 import { userNameIssue, hasControlCharacters } from './user.ts';
 
 export type RuleAction = 'publish' | 'subscribe' | 'both';
@@ -92,6 +92,10 @@ export const ruleArguments = ({
 export const needsFifthFormat = ({ isGroup, filter }: Rule): boolean => isGroup ?? isQueueFamily(filter);
 
 export const isRuleOfUser = ({ who, isGroup }: Rule, name: string): boolean => !isGroup && who === name;
+
+/** `groupKeys`: those of the user's groups. */
+export const appliesTo = ({ who, isGroup }: Rule, user: string, groupKeys: ReadonlySet<string>): boolean =>
+  isGroup ? groupKeys.has(groupKey(who)) : who === user || who === EVERYBODY;
 
 /** The rule as text, for use as a map key. */
 export const ruleKey = (rule: Rule): string => JSON.stringify(ruleArguments(rule));

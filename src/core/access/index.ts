@@ -18,8 +18,22 @@ export { isOverlap, levelsOf } from './filters.ts';
 export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
 export { ACCESS_MAX } from './limits.ts';
 export { type AclChecker } from './acl-checker.ts';
-export { groupKey, groupNameIssue, isDn, isInGroup, shortGroupName } from './group-name.ts';
-export { isRuleOfUser, needsFifthFormat, ruleIssue, ruleArguments, type Rule } from './acl-rule.ts';
+export {
+  directoryGroupKeys,
+  groupKey,
+  groupNameIssue,
+  isDn,
+  isInGroup,
+  shortGroupName,
+} from './group-name.ts';
+export {
+  appliesTo,
+  isRuleOfUser,
+  needsFifthFormat,
+  ruleIssue,
+  ruleArguments,
+  type Rule,
+} from './acl-rule.ts';
 export { ruleWarning } from './rule-warning.ts';
 export { decoyRecord, SCRAM_METHOD, scramRecord, ScramServer, type ScramStep } from './scram.ts';
 export { ACCESS_KINDS, type Membership } from './stored.ts';

@@ -20,6 +20,8 @@ type Trees = Readonly<Record<Rule['effect'], RuleTree<CompiledRule>>>;
 const noRules = (): Trees => ({ allow: new RuleTree(), deny: new RuleTree() });
 
 export class RuleSet {
+  /** As the first rule has spelled it. */
+  readonly who: string;
   readonly publish = noRules();
   readonly subscribe = noRules();
   /** The rules for families of queues; null until there is one. */
@@ -27,12 +29,12 @@ export class RuleSet {
   /** Keyed by the rule objects that were added. */
   readonly #compiled = new Map<Rule, CompiledRule>();
 
-  get isEmpty(): boolean {
-    return this.#compiled.size + (this.families?.size ?? 0) === 0;
+  constructor(who: string) {
+    this.who = who;
   }
 
-  get rules(): Rule[] {
-    return [...this.#compiled.keys(), ...(this.families?.keys() ?? [])];
+  get isEmpty(): boolean {
+    return this.#compiled.size + (this.families?.size ?? 0) === 0;
   }
 
   add(rule: Rule): void {

@@ -11,7 +11,10 @@ import type { AccessState } from './access-state.ts';
 import type { Rule } from './acl-rule.ts';
 import { QUEUES } from './queue-family.ts';
 
-type State = Readonly<{ access: Pick<AccessState, 'user'>; queues: { get(name: string): object | null } }>;
+type State = Readonly<{
+  access: Pick<AccessState, 'user' | 'memberships'>;
+  queues: { get(name: string): object | null };
+}>;
 
 const QUEUE_SCHEME = /^(?:\$?queues?:\/*|\$queues?[/.])/i;
 /** These may be ordinary topics of MQTT. */
@@ -23,10 +26,10 @@ const WILDCARD = /\*|(?:^|[./])>$/;
  * section `amqp`; null without an AMQP listener.
  */
 export function ruleWarning(rule: Rule, { access, queues }: State, topicNames: string | null): string | null {
-  const { effect, who, action, filter } = rule;
+  const { effect, action, filter } = rule;
   const hasQueue = (name: string): boolean => queues.get(name) !== null;
-  if (/^(?:everybody|everyone|all)$/i.test(who) && access.user(who) === null)
-    return `it applies only to a user named ${who}. For all clients, write *`;
+  const inName = nameWarning(rule, access);
+  if (inName !== null) return inName;
   if (
     topicNames !== null &&
     effect === 'deny' &&
@@ -45,6 +48,17 @@ export function ruleWarning(rule: Rule, { access, queues }: State, topicNames: s
     return `* and > are not wildcards here, so it ${effect === 'deny' ? 'denies' : 'allows'} only a queue with exactly this name. ${queueAdvice(name)}`;
   const foreign = hasQueue(name) ? null : foreignQueueName(name);
   return foreign?.isCertain === true ? foreign.why : null;
+}
+
+function nameWarning({ who, isGroup }: Rule, access: State['access']): string | null {
+  if (isGroup ? access.memberships.hasMembers(who) : access.user(who) !== null) return null;
+  const only = `it applies only to a ${isGroup ? 'group' : 'user'} named ${who}`;
+  if (/^(?:everybody|everyone|all|authenticated users)$/i.test(who))
+    return `${only}. For all clients, write *`;
+  const group = who.replace(/^(?:groups?[:#=]|[@%])/i, '');
+  return group !== who || (!isGroup && access.memberships.hasMembers(who))
+    ? `${only}. For the group ${group}, write --group ${shellQuote(group)}`
+    : null;
 }
 
 function topicWarning(

@@ -20,6 +20,7 @@ import {
   userNameIssue,
   ruleIssue,
   isMosquitto,
+  needsFifthFormat,
   ruleArguments,
   ruleWarning,
   type Rule,
@@ -36,18 +37,28 @@ import { accessApiErrors } from '../errors.ts';
 import { addToTopN } from '../top-n.ts';
 import type { ServerContext } from '../context.ts';
 import { refuseUnlessActive, endpoint, refusedResult } from './admin-endpoint.ts';
+import { groupAsStored, joinRefusal, leaveRefusal, ruleAsStored } from './access-groups.ts';
 import { hashIfPlain } from './hash-password.ts';
 import { raiseFormatSchema, requireFormat } from './require-format.ts';
 
 const rule = z.strictObject({
   effect: z.enum(['allow', 'deny']),
   who: z.string(),
+  isGroup: z.literal(true).optional().describe('`who` is the name or DN of a group.'),
   action: z.enum(['publish', 'subscribe', 'both']),
   filter: z
     .string()
     .describe('A topic filter, or a family of queues with their dead letters, such as `queues#HR.*`.'),
   clientId: z.nullable(z.string()),
 });
+
+const userRow = z.object({
+  name: z.string(),
+  hasPassword: z.boolean(),
+  hasScram: z.boolean(),
+  groups: listOf(z.string()).optional().describe('Absent if the user is in no group.'),
+});
+type UserRow = z.infer<typeof userRow>;
 
 /** A pair can have 100,000 users and as many rules. */
 const FIRST_MAX = 1_000;
@@ -67,7 +78,7 @@ export const accessEndpoint = endpoint({
       .optional()
       .describe('`access.anonymous`, as this server runs with it. Absent in older releases.'),
     passwordless: z.enum(['allow', 'deny']).optional().describe('The same for `access.passwordless`.'),
-    users: listOf(z.object({ name: z.string(), hasPassword: z.boolean(), hasScram: z.boolean() })),
+    users: listOf(userRow),
     rules: listOf(z.object(rule.shape)),
     warnings: listOf(z.object({ rule: z.object(rule.shape), text: z.string() }))
       .optional()
@@ -93,7 +104,7 @@ export const accessEndpoint = endpoint({
       counts: { users: access.userCount, rules: access.ruleCount },
       anonymous: profile.access.anonymous,
       passwordless: profile.access.passwordless,
-      users: await turnsOf(clock).run(userRows(access.users(), max)),
+      users: await turnsOf(clock).run(userRows(access, max)),
       rules,
       warnings,
     };
@@ -105,20 +116,20 @@ const warningOf = ({ broker, amqp, profile }: ServerContext, one: Rule): string 
 
 const isBefore = (a: User, b: User): boolean => a.name < b.name;
 
-type UserRow = Readonly<{ name: string; hasPassword: boolean; hasScram: boolean }>;
-
 /** Sorts by name. The first few are found without sorting all users. */
-function* userRows(users: readonly User[], max: number | null): SlicedWork<UserRow[]> {
+function* userRows(access: AccessState, max: number | null): SlicedWork<UserRow[]> {
   const all = new SortedMap<User>();
   const first: User[] = [];
-  for (const user of users) {
+  for (const user of access.users()) {
     if (max === null) all.set(user.name, user);
     else addToTopN(first, user, isBefore, max);
     yield;
   }
   const rows: UserRow[] = [];
   for (const { name, credential } of max === null ? all.valuesFrom('') : first) {
-    rows.push({ name, hasPassword: credential.password !== null, hasScram: credential.scram !== null });
+    const row = { name, hasPassword: credential.password !== null, hasScram: credential.scram !== null };
+    const groups = access.memberships.groupsOf(name).sort();
+    rows.push(groups.length === 0 ? row : { ...row, groups });
     yield;
   }
   return rows;
@@ -147,6 +158,13 @@ const change = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('removeUser'), name: z.string() }),
   z.strictObject({ type: z.literal('addRule'), rule, raiseFormat: raiseFormatSchema }),
   z.strictObject({ type: z.literal('removeRule'), rule }),
+  z.strictObject({
+    type: z.literal('joinGroup'),
+    name: z.string(),
+    group: z.string(),
+    raiseFormat: raiseFormatSchema,
+  }),
+  z.strictObject({ type: z.literal('leaveGroup'), name: z.string(), group: z.string() }),
 ]);
 type RequestedChange = z.infer<typeof change>;
 type WithHashedPassword<A> = A extends { credential: unknown }
@@ -169,7 +187,7 @@ type Report = z.infer<typeof changed>;
 
 export const accessChangeEndpoint = endpoint({
   role: 'decide',
-  meaning: 'Adds, changes or removes a user or a rule.',
+  meaning: 'Adds, changes or removes a user, a member of a group, or a rule.',
   requestSchema: change,
   expectedBody: 'a change of users or rules',
   responseSchema: changed,
@@ -182,12 +200,15 @@ export const accessChangeEndpoint = endpoint({
           order: 'access',
           why:
             'name' in body
-              ? `${body.type} ${body.name}`
+              ? `${body.type} ${body.name}${'group' in body ? `: ${body.group}` : ''}`
               : `${body.type} for ${body.rule.who}: ${ruleArguments(body.rule).join(' ')}`,
         },
   handle: async (server, body, context) => {
     const { batch, principal } = context;
-    const made = await applyChange(server, await withHashedPassword(body, context));
+    const made = await applyChange(
+      server,
+      asStored(await withHashedPassword(body, context), server.broker.access),
+    );
     if (batch !== null && isAddition(body)) server.batches.recordChange(batch, principal.name, body, made);
     return made;
   },
@@ -200,8 +221,13 @@ async function withHashedPassword(body: RequestedChange, context: RequestContext
   return { ...body, credential: await hashIfPlain(body.credential, context, made) };
 }
 
+function asStored(body: Change, state: AccessState): Change {
+  if ('rule' in body) return { ...body, rule: ruleAsStored(body.rule, state) };
+  return 'group' in body ? { ...body, group: groupAsStored(body, state) ?? body.group } : body;
+}
+
 const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean =>
-  type === 'addUser' || type === 'addRule';
+  type === 'addUser' || type === 'addRule' || type === 'joinGroup';
 
 /** Users imported from Mosquitto need these, since older releases don't know their hashes. */
 const FOREIGN_FORMATS = { journal: 2, store: 2 };
@@ -211,8 +237,8 @@ async function applyChange(server: ServerContext, body: Change): Promise<Report>
   const refusal = refusalOf(body, broker.access);
   if (body.type === 'removeUser') return removed(server, body.name, refusal);
   if (refusal !== null) return refusal;
-  const isFamily = body.type === 'addRule' && isQueueFamily(body.rule.filter);
-  const notRaised = isFamily ? await requireFormat(server, 5, body) : null;
+  const needsFormat = body.type === 'joinGroup' || (body.type === 'addRule' && needsFifthFormat(body.rule));
+  const notRaised = needsFormat ? await requireFormat(server, 5, body) : null;
   if (notRaised !== null) return notRaised;
   const isForeign = 'credential' in body && isMosquitto(body.credential.password);
   const why = isForeign ? await replication.formats.raise(FOREIGN_FORMATS) : null;
@@ -261,6 +287,10 @@ function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
       return userRefusal(body, state);
     case 'removeUser':
       return state.user(body.name) === null ? refusedChange('LS_ACCESS_NO_USER', body.name) : null;
+    case 'joinGroup':
+      return joinRefusal(body, state);
+    case 'leaveGroup':
+      return leaveRefusal(body, state);
     case 'addRule': {
       const issue = ruleIssue(body.rule);
       if (issue !== null) return refusedChange('LS_ACCESS_CHANGE', issue);
@@ -268,7 +298,7 @@ function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
       if (isQueueFamily(body.rule.filter) && state.familyCountOf(body.rule) >= ACCESS_MAX.familiesPerUser)
         return refusedChange(
           'LS_ACCESS_FULL',
-          `${ACCESS_MAX.familiesPerUser} families of queues for one user`,
+          `${ACCESS_MAX.familiesPerUser} families of queues for one ${body.rule.isGroup ? 'group' : 'user'}`,
         );
       const isFull = state.ruleCount >= ACCESS_MAX.rules;
       return isFull ? refusedChange('LS_ACCESS_FULL', `${ACCESS_MAX.rules} rules`) : null;
@@ -312,6 +342,10 @@ function doneText(body: Change): string {
       return `The password of user ${body.name} was changed`;
     case 'removeUser':
       return `User ${body.name} was removed`;
+    case 'joinGroup':
+      return `User ${body.name} was added to the group ${body.group}`;
+    case 'leaveGroup':
+      return `User ${body.name} was removed from the group ${body.group}`;
     case 'addRule':
       return `A rule was added: ${ruleArguments(body.rule).join(' ')}`;
     case 'removeRule':

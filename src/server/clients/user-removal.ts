@@ -4,7 +4,7 @@
  */
 import type { UserRemovalResult } from '../../admin/index.ts';
 import { turnsOf, type Clock } from '../../base/index.ts';
-import type { AccessOp, Rule } from '../../core/access/index.ts';
+import { isRuleOfUser, type AccessOp, type Rule } from '../../core/access/index.ts';
 import type { Broker, Session } from '../../core/broker/index.ts';
 import type { AccessOptions } from '../../runtime/access/index.ts';
 import type { Connections } from '../../runtime/connections/index.ts';
@@ -40,7 +40,7 @@ export class UserRemoval {
    */
   opsFor(name: string): AccessOp[] {
     const { access } = this.#deps.broker;
-    const own = this.#isStillUsed(name) ? [] : access.rules().filter(({ who }) => who === name);
+    const own = this.#isStillUsed(name) ? [] : access.rules().filter((rule) => isRuleOfUser(rule, name));
     const of = (effect: Rule['effect']): AccessOp[] =>
       own.filter((rule) => rule.effect === effect).map((rule) => ({ type: 'removeRule', rule }));
     const isLast = own.length > 0 && own.length === access.ruleCount;

@@ -1,6 +1,6 @@
 /** Records one event for all users and rules of a file, because one for each would push older events out of the log. */
-import type { ChangeBatch } from '../../admin/index.ts';
-import { pluralText, type Cancel, type Clock } from '../../base/index.ts';
+import { AddedAccess, type ChangeBatch } from '../../admin/index.ts';
+import type { Cancel, Clock } from '../../base/index.ts';
 import type { EventPayload } from '../../core/events/index.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { EventPayload } from '../../core/events/index.ts';
  */
 const IDLE_TIMEOUT_MS = 60_000;
 
-type OpenBatch = { users: number; rules: number; readonly by: string; cancel: Cancel };
+type OpenBatch = { readonly added: AddedAccess; readonly by: string; cancel: Cancel };
 
 export type AccessBatchesDeps = Readonly<{ clock: Clock; emit: (event: EventPayload) => void }>;
 
@@ -28,10 +28,10 @@ export class AccessBatches {
     change: object,
     report: Readonly<{ kind: 'done' } | { kind: string; code: string; why: string }>,
   ): void {
-    const open = this.#open.get(id) ?? { users: 0, rules: 0, by, cancel: () => undefined };
+    const open = this.#open.get(id) ?? { added: new AddedAccess(), by, cancel: () => undefined };
     open.cancel();
     this.#open.set(id, open);
-    if (report.kind === 'done') open['rule' in change ? 'rules' : 'users'] += 1;
+    if (report.kind === 'done') open.added.count(change);
     // The command continues if a user already exists.
     if ('why' in report && report.code !== 'LS_ACCESS_USER_THERE')
       this.#end(id, `${report.kind}: ${report.why}`);
@@ -49,8 +49,8 @@ export class AccessBatches {
     if (open === undefined) return;
     open.cancel();
     this.#open.delete(id);
-    const { users, rules, by } = open;
-    const why = `${pluralText(users, 'user')} and ${pluralText(rules, 'rule')} from a file`;
+    const { added, by } = open;
+    const why = `${added.text} from a file`;
     this.#deps.emit({ type: 'order', fields: { order: 'access', why, by, outcome } });
   }
 }

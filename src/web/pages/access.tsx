@@ -4,7 +4,6 @@
  */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { FAMILY_PREFIX, isQueueFamily } from '../../base/index.ts';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
 import {
@@ -18,14 +17,14 @@ import {
 } from '../components/index.ts';
 import { whyForbidden, type CurrentUser } from '../session.ts';
 import { usePolling } from '../use-polling.ts';
-import { asSentence, countText, localDateText } from '../format.ts';
+import { localDateText } from '../format.ts';
 import { withInstanceHint } from '../instance-hint.ts';
+import { More, ROWS_MAX, Rules, type AccessProps } from './access-rules.tsx';
 import { FormatButton } from './queues/format-button.tsx';
 
 type Operator = ResponseTo<'GET /operators'>['operators'][number];
 type AccessPage = ResponseTo<'GET /access'>;
 type User = AccessPage['users'][number];
-type Rule = AccessPage['rules'][number];
 
 const ROLES: Readonly<Record<CurrentUser['role'], string>> = {
   look: 'see everything except messages',
@@ -33,8 +32,6 @@ const ROLES: Readonly<Record<CurrentUser['role'], string>> = {
   run: 'switch over, restart a server, reload certificates and mute alerts',
   decide: 'do everything',
 };
-/** A long list would make the page slow. The search finds the others. */
-const ROWS_MAX = 100;
 
 export function AccessPage(): JSX.Element {
   const operators = usePolling('operators', () => get('/operators', { on: 'active' }));
@@ -198,8 +195,6 @@ function PersonButton({ label, known, others = [], done }: PersonProps): JSX.Ele
 
 /* Users. */
 
-type AccessProps = Listed & Readonly<{ access: AccessPage | null }>;
-
 function Users({ access, isStale, refresh }: AccessProps): JSX.Element {
   const users = access?.users ?? [];
   const columns: readonly TableColumn<User>[] = [
@@ -209,10 +204,23 @@ function Users({ access, isStale, refresh }: AccessProps): JSX.Element {
       cell: ({ hasPassword }) => (hasPassword ? 'a password' : 'a certificate, or the name alone'),
     },
     {
+      name: 'groups',
+      cell: ({ groups = [] }) => (
+        <>
+          {groups.map((group) => (
+            <div key={group}>{group}</div>
+          ))}
+        </>
+      ),
+    },
+    {
       name: 'orders',
       kind: 'act',
-      cell: ({ name }) => (
+      cell: ({ name, groups = [] }) => (
         <div class="bar">
+          {whyForbidden('decide') === null ? (
+            <GroupsButton name={name} groups={groups} done={refresh} />
+          ) : null}
           <UserButton label="Change …" known={name} done={refresh} />
           <CommandButton
             label="Remove …"
@@ -285,132 +293,42 @@ function UserButton({ label, known, done }: UserProps): JSX.Element {
   );
 }
 
-/* Rules. */
+type GroupsProps = Readonly<{ name: string; groups: readonly string[]; done: () => void }>;
 
-const EFFECTS = { allow: 'may', deny: 'must not' } as const;
-const ACTIONS = {
-  both: 'publish and subscribe to',
-  publish: 'publish to',
-  subscribe: 'subscribe to',
-} as const;
-const ruleText = ({ effect, action }: Rule): string => `${EFFECTS[effect]} ${ACTIONS[action]}`;
-
-function Rules({ access, isStale, refresh }: AccessProps): JSX.Element {
-  const rules = access?.rules ?? [];
-  const warnings = new Map(access?.warnings?.map(({ rule, text }) => [JSON.stringify(rule), text]));
-  // The list may be too long to show a new rule.
-  const lastWarning = useSignal<string | undefined>(undefined);
-  const added = (warning: string | undefined): void => {
-    lastWarning.value = rules.length < ROWS_MAX ? undefined : warning;
-    refresh();
+function GroupsButton({ name, groups, done }: GroupsProps): JSX.Element {
+  const typed = useSignal('');
+  // Empty: the user joins the group that is typed.
+  const left = useSignal('');
+  const choices = {
+    '': 'Add to a group',
+    ...Object.fromEntries(groups.map((group) => [group, `Remove from ${group}`])),
   };
-  const columns: readonly TableColumn<Rule>[] = [
-    { name: 'who', cell: ({ who, clientId }) => (clientId === null ? who : `${who}, as client ${clientId}`) },
-    {
-      name: 'rule',
-      cell: (rule) => (
-        <>
-          {ruleText(rule)} <code>{rule.filter}</code>
-          {isQueueFamily(rule.filter) ? ', with their dead letters' : null}
-          <RuleWarning text={warnings.get(JSON.stringify(rule))} />
-        </>
-      ),
-    },
-    {
-      name: 'orders',
-      kind: 'act',
-      cell: (rule) => (
-        <CommandButton
-          label="Remove …"
-          title="Remove this rule?"
-          act="Remove the rule"
-          run={() => post('/access', { type: 'removeRule', rule })}
-          closed={refresh}
-        >
-          <p>
-            {rule.who} {ruleText(rule)} <code>{rule.filter}</code>
-          </p>
-        </CommandButton>
-      ),
-    },
-  ];
   return (
-    <Card title="Rules" isStale={isStale} aside={<AddRule added={added} />}>
-      <RuleWarning text={lastWarning.value} />
-      {access?.rules.length === 0 ? <p>There are no rules.</p> : null}
-      {rules.length === 0 ? null : (
-        <DataTable columns={columns} rows={rules.slice(0, ROWS_MAX)} keyOf={(rule) => JSON.stringify(rule)} />
-      )}
-      <More count={access?.counts?.rules ?? rules.length} command="lockstep rule list" />
-    </Card>
-  );
-}
-
-const RuleWarning = ({ text }: Readonly<{ text: string | undefined }>): JSX.Element | null =>
-  text === undefined ? null : (
-    <p class="note care">
-      <b>Check this rule.</b> {asSentence(text)}
-    </p>
-  );
-
-function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => void }>): JSX.Element {
-  const who = useSignal('');
-  const effect = useSignal<Rule['effect']>('allow');
-  const action = useSignal<Rule['action']>('both');
-  const filter = useSignal('');
-  const rule = {
-    who: who.value,
-    effect: effect.value,
-    action: action.value,
-    filter: filter.value,
-    clientId: null,
-  };
-  const add = async (
-    change: Readonly<{ rule: Rule; raiseFormat?: boolean }>,
-  ): Promise<ResponseTo<'POST /access'>> => {
-    const report = await post('/access', { type: 'addRule', ...change });
-    added(report.kind === 'done' ? report.warning : undefined);
-    return report;
-  };
-  const family = { ...rule, filter: isQueueFamily(rule.filter) ? rule.filter : FAMILY_PREFIX + rule.filter };
-  const fields = (name: string): JSX.Element => (
-    <>
-      <TextField name="User, or * for everybody" value={who.value} set={(text) => (who.value = text)} />
-      <div class="bar">
-        <Select name="Effect" value={effect.value} choices={EFFECTS} set={(next) => (effect.value = next)} />
-        <Select name="Action" value={action.value} choices={ACTIONS} set={(next) => (action.value = next)} />
-      </div>
-      <TextField name={name} value={filter.value} set={(text) => (filter.value = text)} />
-    </>
-  );
-  return (
-    <div class="bar">
-      <CommandButton label="Add a rule …" title="Add a rule" act="Add the rule" run={() => add({ rule })}>
-        {fields('Topic filter')}
-      </CommandButton>
-      {whyForbidden('decide') === null ? (
-        <FormatButton
-          format={5}
-          label="Add a queue rule …"
-          title="Add a rule for a family of queues"
-          act="Add the rule"
-          run={(raiseFormat) => add({ rule: family, raiseFormat })}
-        >
-          {fields('Queues')}
-          <p class="soft">
-            A name in which * stands for any text, such as <code>HR.*</code>. The rule also covers their dead
-            letters.
-          </p>
-        </FormatButton>
+    <FormatButton
+      format={5}
+      label="Groups …"
+      title={`Change the groups of ${name}`}
+      act={left.value === '' ? 'Add to the group' : 'Remove from the group'}
+      opened={() => (left.value = '')}
+      run={(raiseFormat) =>
+        post(
+          '/access',
+          left.value === ''
+            ? { type: 'joinGroup', name, group: typed.value.trim(), raiseFormat }
+            : { type: 'leaveGroup', name, group: left.value },
+        ).finally(done)
+      }
+    >
+      <Select<string>
+        name="Change"
+        value={left.value}
+        choices={choices}
+        set={(next) => (left.value = next)}
+      />
+      {left.value === '' ? (
+        <TextField name="Group" value={typed.value} set={(text) => (typed.value = text)} />
       ) : null}
-    </div>
+      <p class="soft">The change also applies to clients that are connected.</p>
+    </FormatButton>
   );
 }
-
-const More = ({ count, command }: Readonly<{ count: number; command: string }>): JSX.Element | null =>
-  count <= ROWS_MAX ? null : (
-    <p class="soft">
-      These are the first {ROWS_MAX} of {countText(count)}. To see all:{' '}
-      <code>{withInstanceHint(command)}</code>
-    </p>
-  );

@@ -146,5 +146,5 @@ test('records that would cost a server too much, or are none, are refused', () =
     { password, scram: { ...scram, storedKey: Buffer.alloc(0) } },
   ];
   for (const input of wrong) expect(credentialIssue(input)).not.toBeNull();
-  expect(Object.values(ACCESS_KINDS)).toEqual([16, 17]);
+  expect(Object.values(ACCESS_KINDS)).toEqual([16, 17, 23]);
 });

@@ -1,0 +1,60 @@
+/** Manages the groups of local users. The directory's accounts are in the groups that the directory gives them. */
+import type { Command } from 'commander';
+import { pluralText, shellQuote, type ServerName } from '../../base/index.ts';
+import { groupKey } from '../../core/access/index.ts';
+import { changeAccess, listAccess } from './active-server.ts';
+import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
+import {
+  clientsOf,
+  ownServerCommand,
+  profileOf,
+  type ResponseOf,
+  type TargetOptions,
+} from '../target-options.ts';
+
+type Options = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
+type Group = { readonly name: string; readonly users: string[]; rules: number };
+
+export function addGroupCommand(program: Command): void {
+  const command = program.command('group').description('manage groups of users, which rules can name');
+  ownServerCommand(command, 'add <group> <users...>', 'add local users to a new or existing group')
+    .option(...YES_TO_FORMAT)
+    .action(async (group: string, names: readonly string[], options: Options) => {
+      const servers = clientsOf(await profileOf(options.on, options, 'look'));
+      const raiseFormat = await confirmFormat(servers, 5, options);
+      for (const name of names) {
+        const change = { type: 'joinGroup', name, group, raiseFormat } as const;
+        await changeAccess(options.on, options, change, `added ${name} to the group ${group}`);
+      }
+    });
+  ownServerCommand(command, 'remove <group> <users...>', 'remove local users from a group').action(
+    async (group: string, names: readonly string[], options: Options) => {
+      for (const name of names) {
+        const change = { type: 'leaveGroup', name, group } as const;
+        await changeAccess(options.on, options, change, `removed ${name} from the group ${group}`);
+      }
+    },
+  );
+  ownServerCommand(command, 'list', 'list the groups that have local users or rules').action(
+    async (options: Options) => {
+      const groups = groupsIn(await listAccess(options.on, options));
+      if (groups.length === 0) console.log('there are no groups');
+      for (const { name, users, rules } of groups)
+        console.log(
+          `${shellQuote(name)}  (${pluralText(rules, 'rule')})  ${users.map(shellQuote).join(' ') || 'no local users'}`,
+        );
+    },
+  );
+}
+
+function groupsIn({ users, rules }: ResponseOf<'GET /access'>): Group[] {
+  const all = new Map<string, Group>();
+  const groupOf = (name: string): Group => {
+    const group = all.get(groupKey(name)) ?? { name, users: [], rules: 0 };
+    all.set(groupKey(name), group);
+    return group;
+  };
+  for (const { who, isGroup } of rules) if (isGroup) groupOf(who).rules += 1;
+  for (const { name, groups = [] } of users) for (const group of groups) groupOf(group).users.push(name);
+  return [...all.values()].sort((a, b) => a.name.localeCompare(b.name));
+}

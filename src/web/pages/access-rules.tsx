@@ -1,0 +1,169 @@
+/** The rules on the Access page. */
+import { useSignal } from '@preact/signals';
+import type { JSX } from 'preact';
+import { FAMILY_PREFIX, isQueueFamily } from '../../base/index.ts';
+import type { ResponseTo } from '../responses.ts';
+import { post } from '../api.ts';
+import { TextField, CommandButton, Select, Card, DataTable, type TableColumn } from '../components/index.ts';
+import { whyForbidden } from '../session.ts';
+import { asSentence, countText } from '../format.ts';
+import { withInstanceHint } from '../instance-hint.ts';
+import { FormatButton } from './queues/format-button.tsx';
+
+type Rule = ResponseTo<'GET /access'>['rules'][number];
+export type AccessProps = Readonly<{
+  access: ResponseTo<'GET /access'> | null;
+  isStale: boolean;
+  refresh: () => void;
+}>;
+
+/** A long list would make the page slow. */
+export const ROWS_MAX = 100;
+
+const EFFECTS = { allow: 'may', deny: 'must not' } as const;
+const ACTIONS = {
+  both: 'publish and subscribe to',
+  publish: 'publish to',
+  subscribe: 'subscribe to',
+} as const;
+const ruleText = ({ effect, action }: Rule): string => `${EFFECTS[effect]} ${ACTIONS[action]}`;
+const whoText = ({ who, isGroup }: Rule): string => (isGroup ? `the group ${who}` : who);
+
+export function Rules({ access, isStale, refresh }: AccessProps): JSX.Element {
+  const rules = access?.rules ?? [];
+  const warnings = new Map(access?.warnings?.map(({ rule, text }) => [JSON.stringify(rule), text]));
+  // The list may be too long to show a new rule.
+  const lastWarning = useSignal<string | undefined>(undefined);
+  const added = (warning: string | undefined): void => {
+    lastWarning.value = rules.length < ROWS_MAX ? undefined : warning;
+    refresh();
+  };
+  const columns: readonly TableColumn<Rule>[] = [
+    {
+      name: 'who',
+      cell: (rule) => whoText(rule) + (rule.clientId === null ? '' : `, as client ${rule.clientId}`),
+    },
+    {
+      name: 'rule',
+      cell: (rule) => (
+        <>
+          {ruleText(rule)} <code>{rule.filter}</code>
+          {isQueueFamily(rule.filter) ? ', with their dead letters' : null}
+          <RuleWarning text={warnings.get(JSON.stringify(rule))} />
+        </>
+      ),
+    },
+    {
+      name: 'orders',
+      kind: 'act',
+      cell: (rule) => (
+        <CommandButton
+          label="Remove …"
+          title="Remove this rule?"
+          act="Remove the rule"
+          run={() => post('/access', { type: 'removeRule', rule })}
+          closed={refresh}
+        >
+          <p>
+            {whoText(rule)} {ruleText(rule)} <code>{rule.filter}</code>
+          </p>
+        </CommandButton>
+      ),
+    },
+  ];
+  return (
+    <Card title="Rules" isStale={isStale} aside={<AddRule added={added} />}>
+      <RuleWarning text={lastWarning.value} />
+      {access?.rules.length === 0 ? <p>There are no rules.</p> : null}
+      {rules.length === 0 ? null : (
+        <DataTable columns={columns} rows={rules.slice(0, ROWS_MAX)} keyOf={(rule) => JSON.stringify(rule)} />
+      )}
+      <More count={access?.counts?.rules ?? rules.length} command="lockstep rule list" />
+    </Card>
+  );
+}
+
+const RuleWarning = ({ text }: Readonly<{ text: string | undefined }>): JSX.Element | null =>
+  text === undefined ? null : (
+    <p class="note care">
+      <b>Check this rule.</b> {asSentence(text)}
+    </p>
+  );
+
+function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => void }>): JSX.Element {
+  const who = useSignal('');
+  const effect = useSignal<Rule['effect']>('allow');
+  const action = useSignal<Rule['action']>('both');
+  const filter = useSignal('');
+  const rule = {
+    who: who.value,
+    effect: effect.value,
+    action: action.value,
+    filter: filter.value,
+    clientId: null,
+  };
+  const add = async (
+    change: Readonly<{ rule: Rule; raiseFormat?: boolean }>,
+  ): Promise<ResponseTo<'POST /access'>> => {
+    const report = await post('/access', { type: 'addRule', ...change });
+    added(report.kind === 'done' ? report.warning : undefined);
+    return report;
+  };
+  const family = { ...rule, filter: isQueueFamily(rule.filter) ? rule.filter : FAMILY_PREFIX + rule.filter };
+  const fields = (name: string, subject = 'User, or * for everybody'): JSX.Element => (
+    <>
+      <TextField name={subject} value={who.value} set={(text) => (who.value = text)} />
+      <div class="bar">
+        <Select name="Effect" value={effect.value} choices={EFFECTS} set={(next) => (effect.value = next)} />
+        <Select name="Action" value={action.value} choices={ACTIONS} set={(next) => (action.value = next)} />
+      </div>
+      <TextField name={name} value={filter.value} set={(text) => (filter.value = text)} />
+    </>
+  );
+  return (
+    <div class="bar">
+      <CommandButton label="Add a rule …" title="Add a rule" act="Add the rule" run={() => add({ rule })}>
+        {fields('Topic filter')}
+      </CommandButton>
+      {whyForbidden('decide') === null ? (
+        <>
+          <FormatButton
+            format={5}
+            label="Add a queue rule …"
+            title="Add a rule for a family of queues"
+            act="Add the rule"
+            run={(raiseFormat) => add({ rule: family, raiseFormat })}
+          >
+            {fields('Queues')}
+            <p class="soft">
+              A name in which * stands for any text, such as <code>HR.*</code>. The rule also covers their
+              dead letters.
+            </p>
+          </FormatButton>
+          <FormatButton
+            format={5}
+            label="Add a group rule …"
+            title="Add a rule for a group"
+            act="Add the rule"
+            run={(raiseFormat) => add({ rule: { ...rule, isGroup: true }, raiseFormat })}
+          >
+            {fields('Topics or queues', 'Group')}
+            <p class="soft">
+              A topic filter, a queue such as <code>$queue/orders</code>, or a family such as{' '}
+              <code>queues#HR.*</code>. The rule applies to the group's local users and to its accounts in the
+              directory.
+            </p>
+          </FormatButton>
+        </>
+      ) : null}
+    </div>
+  );
+}
+
+export const More = ({ count, command }: Readonly<{ count: number; command: string }>): JSX.Element | null =>
+  count <= ROWS_MAX ? null : (
+    <p class="soft">
+      These are the first {ROWS_MAX} of {countText(count)}. To see all:{' '}
+      <code>{withInstanceHint(command)}</code>
+    </p>
+  );
