@@ -14,6 +14,7 @@ import { isMap, isScalar, isSeq, stringify, type Node } from 'yaml';
 import { isQueueFamily, shellQuote, shellSplit, text, typedTextIssue } from '../base/index.ts';
 import {
   ACCESS_MAX,
+  DIRECTORY_PREFIX,
   groupNameIssue,
   userNameIssue,
   ruleIssue,
@@ -190,7 +191,9 @@ export function unknownNames(
 ): string[] {
   const known = new Set(['*', anonymousName, ...[...existing.users, ...users].map(({ name }) => name)]);
   const inAnyCase = new Map([...known].map((name) => [name.toLowerCase(), name]));
-  const unknown = rules.filter(({ who, isGroup }) => !isGroup && !known.has(who));
+  const unknown = rules.filter(
+    ({ who, isGroup }) => !isGroup && !known.has(who) && !who.startsWith(DIRECTORY_PREFIX),
+  );
   const lines = unknown.flatMap((rule) => {
     const { who } = rule;
     const near = inAnyCase.get(who.toLowerCase());

@@ -1,7 +1,7 @@
 /** The file of users and rules, as people write it. Source: docs/setup/from-mosquitto.md. */
 import { expect, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
-import { parseAccessFile, checkAccessLimits, unknownNames } from '../../src/setup/index.ts';
+import { parseAccessFile, checkAccessLimits, checkMembers, unknownNames } from '../../src/setup/index.ts';
 
 /** Returns the errors of a file, line by line. */
 function faultsIn(content: string): string[] {
@@ -152,4 +152,20 @@ test('a rule may be for a user that is there or still to come, for anonymous cli
   const certified = parseAccessFile('f', `rules:\n  - allow 'Site, Inc.' both a\n  - allow eve both a\n`);
   const any = { ...NAMES, certificateNames: 'any' } as const;
   expect(unknownNames('f', certified, THERE, any)).toEqual(['Site, Inc.', 'eve']);
+});
+
+test('a file can have groups, and rules for them', () => {
+  const file = parseAccessFile(
+    'f',
+    "groups:\n  Sales, South: [ann]\nrules:\n  - deny --group 'Sales, South' both a\n",
+  );
+  expect(file).toMatchObject({
+    members: [{ name: 'ann', group: 'Sales, South' }],
+    rules: [{ who: 'Sales, South', isGroup: true }],
+  });
+  expect(() => checkMembers('f', file, { users: [{ name: 'bob' }], rules: [] })).toThrow('lists ann');
+  expect(faultsIn('groups:\n  Sales: ann, bob\nrules:\n  - deny --group Order Desk both a\n')).toEqual([
+    expect.stringMatching(/^f:2:3: expected a group with a list/),
+    expect.stringMatching(/^f:4:5: .*put the name in 'quotes'/),
+  ]);
 });

@@ -1,7 +1,13 @@
 /** Manages access rules. Their order does not matter: if a rule denies something, no other rule allows it. */
 import { Argument, Option, type Command } from 'commander';
 import { shellQuote, type ServerName } from '../../base/index.ts';
-import { appliesTo, groupKey, needsFifthFormat, ruleArguments } from '../../core/access/index.ts';
+import {
+  appliesTo,
+  DIRECTORY_PREFIX,
+  groupKey,
+  needsFifthFormat,
+  ruleArguments,
+} from '../../core/access/index.ts';
 import { changeAccess, listAccess, nullIfUnavailable, type AccessChange } from './active-server.ts';
 import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
 import {
@@ -112,12 +118,18 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
 
 /** Warns if a rule's user does not exist, because its name may be misspelt. */
 async function warnOfUnknownUser(server: ServerName, options: TargetOptions, who: string): Promise<void> {
+  const hasDirectory = (await profileOf(server, options, 'look')).ldap.servers.length > 0;
+  if (hasDirectory && who.startsWith(DIRECTORY_PREFIX)) return;
   // The rule was added, even if no server is responding now.
   const found = await nullIfUnavailable(() => listAccess(server, options));
   if (found === null || found.users.some(({ name }) => name === who)) return;
   console.log(
     `There is no user ${who}. The rule applies to clients with a certificate for that name, or to a user that you add later. \`lockstep user list\` shows all users.`,
   );
+  if (hasDirectory)
+    console.log(
+      `It does not apply to the directory. There, write ${shellQuote(DIRECTORY_PREFIX + who)} for an account, or add --group for a group.`,
+    );
 }
 
 async function warnOfEmptyGroup(server: ServerName, options: TargetOptions, group: string): Promise<void> {

@@ -6,6 +6,7 @@
 import { unreachable } from '../../base/index.ts';
 import type { AccessOp } from './access-op.ts';
 import { AclChecker, type AclSubject, type RuleCounter } from './acl-checker.ts';
+import { directoryUser } from './directory-names.ts';
 import { directoryGroupKeys, groupKey } from './group-name.ts';
 import { Memberships } from './memberships.ts';
 import { RuleSet } from './rule-set.ts';
@@ -132,7 +133,8 @@ export class AccessState {
     anonymousName: string | null = null,
     directoryGroups: readonly string[] | null = null,
   ): AclChecker {
-    const name = subject.user ?? anonymousName;
+    const name =
+      directoryGroups === null ? (subject.user ?? anonymousName) : directoryUser(subject.user ?? '', 1);
     const own = name === null ? undefined : this.#rulesOf.get(name);
     const common = this.#rulesOf.get(EVERYBODY);
     const ofGroups = [...this.#groupKeysOf(subject, directoryGroups)].map((key) =>

@@ -1,19 +1,29 @@
-/** Checks changes that name a group, for access.ts. */
+/** Checks changes that name a group or an account of the directory, for access.ts. */
 import type { ApiRefusal } from '../../admin/index.ts';
 import {
   ACCESS_MAX,
+  accountNameOf,
+  directoryUser,
+  foldName,
+  parseLoginName,
   groupKey,
   groupNameIssue,
   type AccessState,
   type Membership,
   type Rule,
 } from '../../core/access/index.ts';
+import type { Profile } from '../../profile/index.ts';
 import { accessApiErrors } from '../errors.ts';
 import { refusedResult } from './admin-endpoint.ts';
 
-/** Operations compare names exactly, so a rule gets the spelling that its group has in other rules. */
-export const ruleAsStored = (rule: Rule, state: AccessState): Rule =>
-  rule.isGroup && !state.hasRule(rule) ? { ...rule, who: state.spellingInRules(rule.who) ?? rule.who } : rule;
+/** Operations compare names exactly, so a rule gets the spelling of its group's other rules, or that of its account. */
+export function ruleAsStored(rule: Rule, state: AccessState, ldap: Profile['ldap']): Rule {
+  if (state.hasRule(rule)) return rule;
+  if (rule.isGroup) return { ...rule, who: state.spellingInRules(rule.who) ?? rule.who };
+  const typed = state.user(rule.who) === null ? accountNameOf(foldName(rule.who)) : null;
+  const name = typed === null ? null : parseLoginName(typed, ldap);
+  return name === null ? rule : { ...rule, who: directoryUser(name.short, 1) };
+}
 
 /** Returns the group as the user's membership spells it; null if the user is not a member. */
 export function groupAsStored({ name, group }: Membership, state: AccessState): string | null {

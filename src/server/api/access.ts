@@ -17,6 +17,7 @@ import { isQueueFamily, turnsOf, unreachable, type SlicedWork } from '../../base
 import {
   ACCESS_MAX,
   credentialIssue,
+  DIRECTORY_PREFIX,
   userNameIssue,
   ruleIssue,
   isMosquitto,
@@ -205,10 +206,7 @@ export const accessChangeEndpoint = endpoint({
         },
   handle: async (server, body, context) => {
     const { batch, principal } = context;
-    const made = await applyChange(
-      server,
-      asStored(await withHashedPassword(body, context), server.broker.access),
-    );
+    const made = await applyChange(server, asStored(await withHashedPassword(body, context), server));
     if (batch !== null && isAddition(body)) server.batches.recordChange(batch, principal.name, body, made);
     return made;
   },
@@ -221,9 +219,9 @@ async function withHashedPassword(body: RequestedChange, context: RequestContext
   return { ...body, credential: await hashIfPlain(body.credential, context, made) };
 }
 
-function asStored(body: Change, state: AccessState): Change {
-  if ('rule' in body) return { ...body, rule: ruleAsStored(body.rule, state) };
-  return 'group' in body ? { ...body, group: groupAsStored(body, state) ?? body.group } : body;
+function asStored(body: Change, { broker, profile }: ServerContext): Change {
+  if ('rule' in body) return { ...body, rule: ruleAsStored(body.rule, broker.access, profile.ldap) };
+  return 'group' in body ? { ...body, group: groupAsStored(body, broker.access) ?? body.group } : body;
 }
 
 const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean =>
@@ -237,6 +235,15 @@ async function applyChange(server: ServerContext, body: Change): Promise<Report>
   const refusal = refusalOf(body, broker.access);
   if (body.type === 'removeUser') return removed(server, body.name, refusal);
   if (refusal !== null) return refusal;
+  if (
+    body.type === 'addUser' &&
+    body.name.startsWith(DIRECTORY_PREFIX) &&
+    server.profile.ldap.servers.length > 0
+  )
+    return refusedChange(
+      'LS_ACCESS_CHANGE',
+      `names that start with ${DIRECTORY_PREFIX} belong to the directory`,
+    );
   const needsFormat = body.type === 'joinGroup' || (body.type === 'addRule' && needsFifthFormat(body.rule));
   const notRaised = needsFormat ? await requireFormat(server, 5, body) : null;
   if (notRaised !== null) return notRaised;

@@ -61,7 +61,7 @@ test('two servers that apply the same operations have the same state and say the
       });
       stored.collect();
       expect(partsOf(stored)).toEqual(partsOf(other));
-      expect(store.values.size).toBe(stored.userCount + stored.ruleCount);
+      expect(store.values.size).toBe(stored.userCount + stored.ruleCount + stored.memberships.count);
       const loaded = loadedFrom(store);
       expect(partsOf(loaded)).toEqual(partsOf(other));
       for (const [n, input] of ops.entries()) {

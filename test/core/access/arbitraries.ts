@@ -41,9 +41,13 @@ const rule: fc.Arbitrary<Rule> = fc.record({
   filter: fc.constantFrom('a', '%u/#', '+/b'),
   clientId: fc.constantFrom(null, 'c-*'),
 });
+const group = fc.constantFrom('ann', 'Sales', 'SALES');
+const groupRule = fc.tuple(rule, group).map(([one, who]): Rule => ({ ...one, who, isGroup: true }));
 export const accessOp: fc.Arbitrary<AccessOp> = fc.oneof(
   fc.record({ type: fc.constant('setUser' as const), name, credential }),
   fc.record({ type: fc.constant('removeUser' as const), name }),
   fc.record({ type: fc.constant('addRule' as const), rule }),
   fc.record({ type: fc.constant('removeRule' as const), rule }),
+  fc.record({ type: fc.constantFrom('addRule', 'removeRule'), rule: groupRule }),
+  fc.record({ type: fc.constantFrom('joinGroup', 'leaveGroup'), name, group }),
 );

@@ -459,6 +459,26 @@ test('one client with thousands of subscriptions is looked at piece by piece, an
   expect(client.isOpen).toBe(true);
 });
 
+test('a connected client loses subscriptions when its user leaves a group, or joins one that is denied', async () => {
+  const server = await Guarded.open(['ann']);
+  const rule = { isGroup: true, action: 'both', clientId: null } as const;
+  server.change(
+    { type: 'addRule', rule: { ...rule, effect: 'allow', who: 'Sales', filter: '#' } },
+    { type: 'addRule', rule: { ...rule, effect: 'deny', who: 'Trainees', filter: 'b' } },
+    { type: 'joinGroup', name: 'ann', group: 'Sales' },
+  );
+  const client = await server.in('ann', 'c', { isDurable: true });
+  client.send(subscribePacket(1, 'a'), subscribePacket(2, 'b'));
+  const countAfter = async (...ops: AccessOp[]): Promise<number | undefined> => {
+    server.change(...ops);
+    await longestTurn(server);
+    return server.broker.sessionOf('c')?.subscriptions.size;
+  };
+  expect(await countAfter()).toBe(2);
+  expect(await countAfter({ type: 'joinGroup', name: 'ann', group: 'Trainees' })).toBe(1);
+  expect(await countAfter({ type: 'leaveGroup', name: 'ann', group: 'Sales' })).toBe(0);
+});
+
 test('a thousand clients of a user who is removed are disconnected some at a time', async () => {
   const server = await Guarded.open(['ann', 'bob']);
   const clients: MemoryClient[] = [];

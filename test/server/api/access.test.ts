@@ -204,3 +204,42 @@ test('a rule that only looks like a family is added and listed with a warning', 
   });
   expect((await operator.lists(10)).warnings).toEqual([{ rule: literal, text }]);
 });
+
+const SALES_RULE = { ...allow('Sales', 't'), isGroup: true } as const;
+
+test.for([
+  { type: 'addRule', rule: SALES_RULE },
+  { type: 'joinGroup', name: 'ann', group: 'Sales' },
+] as const)('$type with a group needs format 5, and the consent to it', async (change) => {
+  const { api, formats, commit } = await queueOperator();
+  commit({ type: 'access', change: user('ann') });
+  const add = (raiseFormat: boolean) => api.request('POST /access', { ...change, raiseFormat });
+  expect(await add(false)).toMatchObject({ code: 'LS_QUEUE_FORMAT' });
+  formats.whyNot = 'the other server is too old';
+  expect(await add(true)).toMatchObject({ code: 'LS_QUEUE_RELEASES' });
+  formats.whyNot = null;
+  expect([await add(true), formats.current.store]).toMatchObject([{ kind: 'done' }, 5]);
+});
+
+test('any spelling of a group or an account finds its rules and members', async () => {
+  const operator = new Operator();
+  await operator.open(
+    user('ann'),
+    { type: 'addRule', rule: SALES_RULE },
+    { type: 'joinGroup', name: 'ann', group: 'Sales' },
+  );
+  expect((await operator.lists(1)).users).toMatchObject([{ groups: ['Sales'] }]);
+  const leave = { type: 'leaveGroup', name: 'ann', group: 'SALES' } as const;
+  expect(await operator.does(leave)).toMatchObject({ kind: 'done' });
+  expect(await operator.does(leave)).toMatchObject({ code: 'LS_ACCESS_NO_MEMBER' });
+  await operator.does({ type: 'removeRule', rule: { ...SALES_RULE, who: 'sales' } });
+  await operator.does({ type: 'addRule', rule: allow('LDAP:Bob#2', 't') });
+  expect((await operator.lists(9)).rules).toEqual([allow('ldap:bob', 't')]);
+});
+
+test('removing a user keeps the rules of a group with the same name', async () => {
+  const operator = new Operator();
+  await operator.open(user('Sales'), { type: 'addRule', rule: SALES_RULE });
+  await operator.removes('Sales');
+  expect((await operator.lists(9)).rules).toEqual([SALES_RULE]);
+});

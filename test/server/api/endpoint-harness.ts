@@ -15,7 +15,12 @@ export class EndpointHarness {
 
   constructor(context: Partial<Record<keyof ServerContext, unknown>>, state: StateName = 'ACTIVE') {
     this.#server = {
-      profile: { server: 'primary', access: {}, ...(context.profile as object | undefined) },
+      profile: {
+        server: 'primary',
+        access: {},
+        ldap: { servers: [], base: '', domains: [] },
+        ...(context.profile as object | undefined),
+      },
       pair: { state, takesClients: serves(state) },
       status: { current: () => active, waitUntil: async (isSo: () => boolean) => isSo() },
       recorder: { emit: (event: EventPayload) => void this.events.push(event) },
