@@ -33,7 +33,8 @@ if (process.env._PACOTE_NO_PREPARE_ !== undefined && existsSync(join(program, 's
 }
 
 try {
-  createRequire(import.meta.url)('fs-ext');
+  // The add-on for Windows comes ready built.
+  if (process.platform !== 'win32') createRequire(import.meta.url)('fs-ext');
 } catch (error) {
   const missing = ['python3', 'make', 'c++'].filter(
     (tool) => spawnSync(tool, ['--version']).error !== undefined,
@@ -41,7 +42,7 @@ try {
   console.error(
     missing.length > 0
       ? `lockstep: the file-lock add-on (fs-ext) could not be built without ${missing.join(' and ')}. ` +
-          'Install them (Debian: apt-get install -y python3 make g++), then install again.'
+          `Install them (${process.platform === 'darwin' ? 'xcode-select --install' : 'Debian: apt-get install -y python3 make g++'}), then install again.`
       : `lockstep: the file-lock add-on (fs-ext) can't be loaded: ${error.message.split('\n')[0]}. ` +
           'Install again with --foreground-scripts to see why. Its build needs the headers of Node, and npm must ' +
           'neither omit optional packages nor block its script (--allow-scripts=fs-ext).',

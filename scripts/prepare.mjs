@@ -17,7 +17,11 @@ const env = Object.fromEntries(
     ([name]) => !/^npm_config_(global|location|prefix|allow.scripts)$/i.test(name),
   ),
 );
-const npm = (...words) => execFileSync('npm', words, { stdio: ['ignore', 'inherit', 'inherit'], env });
+// On Windows, `npm` is a batch file, which only a shell can run.
+const [program, ...first] =
+  process.platform === 'win32' ? [process.execPath, process.env.npm_execpath] : ['npm'];
+const npm = (...words) =>
+  execFileSync(program, [...first, ...words], { stdio: ['ignore', 'inherit', 'inherit'], env });
 
 // A temporary clone is only packed, so it needs no add-ons.
 if (!hasTools() && (global === 'true' || location === 'global'))

@@ -62,7 +62,7 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     ...outputs,
     // A server sends the compressed scripts as they are.
     ...outputs
-      .filter(({ path }) => /\/dist\/web\/(?!initial-html)[^/]+\.js$/.test(path))
+      .filter(({ path }) => /[\\/]dist[\\/]web[\\/](?!initial-html)[^\\/]+\.js$/.test(path))
       .map(({ path, contents }) => ({ path: `${path}.gz`, contents: gzipSync(contents, { level: 9 }) })),
     { path: 'dist/THIRD-PARTY-LICENSES.txt', contents: licences(libraries) },
     { path: SBOM, contents: sbom(libraries) },

@@ -4,6 +4,7 @@
 export const UNBUNDLED: readonly string[] = [
   'bufferutil',
   'fs-ext',
+  'fs-native-extensions',
   'lmdb',
   'msgpackr',
   'mysql2',

@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import { errorText } from '../../src/base/index.ts';
-import { fileLocks } from '../../src/io/system/index.ts';
 import { chosenNode, nodeNamed, OTHER_VERSIONS, whyOnlyOwnNode } from '../node/versions.ts';
+import { fileLocks } from '../../src/io/platform/fs-ext.ts';
 import { installMissing, isRoot, missingText, requirementsIn } from './requirements.ts';
 import { build, check, runTests } from './steps.ts';
 import { isSuite, SUITES, type Suite } from './suites.ts';

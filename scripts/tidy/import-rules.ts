@@ -34,8 +34,18 @@ const AREAS: Readonly<Record<string, Area>> = {
   ports: { may: ['base', 'core'], packages: NONE },
   runtime: { may: ['base', 'core', 'ports'], packages: NONE },
   io: { may: ['base', 'core', 'ports'] },
-  profile: { may: ['base', 'options'] },
-  setup: { may: ['base', 'core/access', 'io/certificates', 'io/system', 'io/witness-client', 'profile'] },
+  profile: { may: ['base', 'io/platform', 'options'] },
+  setup: {
+    may: [
+      'base',
+      'core/access',
+      'io/certificates',
+      'io/platform',
+      'io/system',
+      'io/witness-client',
+      'profile',
+    ],
+  },
   admin: {
     may: [
       'base',
@@ -69,6 +79,7 @@ const AREAS: Readonly<Record<string, Area>> = {
         'io/events',
         'io/log',
         'io/passwords',
+        'io/platform',
         'io/side-process',
         'io/system',
         'io/witness',

@@ -22,8 +22,8 @@ const THREAD_POOL_USERS: readonly string[] = [
   // For commands. A server passes its own functions.
   'src/io/system/safe-overwrite.ts',
   'src/io/system/incremental-sync.ts',
-  // Sets the permissions of stores when they are opened.
-  'src/io/system/private-files.ts',
+  // For the journal, the store and the side process.
+  'src/io/platform/',
 ];
 
 /** Functions of these modules that need no thread. */

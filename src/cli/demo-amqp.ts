@@ -4,10 +4,11 @@
  * beside the stores, and every command then reads the profiles as if they were on.
  */
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Profile } from '../profile/index.ts';
+import { platform } from '../io/platform/index.ts';
 
 export type DemoTarget = Readonly<{ profile: string; kind: string; home: string }>;
 
@@ -58,7 +59,7 @@ export async function offerDemoAmqp(
     isSame || taken !== null
       ? (['backoff-enabled', 'amqp-enabled'] as const)
       : (['amqp-enabled', 'backoff-enabled'] as const);
-  await rm(join(directory, off), { force: true });
+  await platform.remove(join(directory, off), { force: true });
   await enable(directory, on);
   return isSame ? null : taken;
 }

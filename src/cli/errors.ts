@@ -135,7 +135,7 @@ export function exitCodeOf(error: unknown): number {
   if (error instanceof ServerRefusal) return exitCode('refused');
   const code = lockstepCodeOf(error);
   if (code === null) return exitCode('fault');
-  if (/^LS_(PROFILE|TLS)_/.test(code)) return exitCode('profile');
+  if (/^LS_(PROFILE|TLS|PLATFORM)_/.test(code)) return exitCode('profile');
   if (code === 'LS_SETUP_VARIABLES') return exitCode('profile');
   if (code === 'LS_SETUP_ANSWERS') return exitCode('usage');
   if (/^LS_(SETUP|BACKUP|RESTORE)_/.test(code)) return exitCode('refused');

@@ -5,18 +5,18 @@
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { errorCode } from '../base/index.ts';
-import { userDirectory } from '../profile/index.ts';
+import { errorCode, decodeText } from '../base/index.ts';
+import { platform } from '../io/platform/index.ts';
 
 /** `NAME=value`, as in systemd's EnvironmentFile. */
 const LINE = /^\s*(LOCKSTEP_[A-Z]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|(.*?))\s*$/;
 
 export const configDirectories = (
   environment: NodeJS.ProcessEnv,
-): readonly [user: string, machine: string] => [
-  join(environment['XDG_CONFIG_HOME'] ?? join(userDirectory(), '.config'), 'lockstep'),
-  '/etc/lockstep',
-];
+): readonly [user: string, machine: string] => {
+  const { user, machine } = platform.directories(environment);
+  return [user.config, machine.config];
+};
 
 const serverEnvFiles = (environment: NodeJS.ProcessEnv): readonly string[] =>
   configDirectories(environment).map((directory) => join(directory, 'server.env'));
@@ -53,13 +53,8 @@ function namesIn(directory: string): string[] {
 
 /** Returns the directories for a new pair's files and data: system-wide for root, otherwise the user's. */
 export function defaultDirectories(environment: NodeJS.ProcessEnv): { directory: string; home: string } {
-  const isRoot = process.getuid?.() === 0;
-  const [user, machine] = configDirectories(environment);
-  const { LOCKSTEP_HOME: given, XDG_STATE_HOME: state = join(userDirectory(), '.local/state') } = environment;
-  return {
-    directory: isRoot ? machine : user,
-    home: resolve(given ?? (isRoot ? '/var/lib/lockstep' : join(state, 'lockstep'))),
-  };
+  const { config, state } = platform.directories(environment)[process.getuid?.() === 0 ? 'machine' : 'user'];
+  return { directory: config, home: resolve(environment['LOCKSTEP_HOME'] ?? state) };
 }
 
 /**
@@ -105,7 +100,7 @@ export function unreadableServerEnv(environment: NodeJS.ProcessEnv): string | nu
 /** Ignores an unreadable file. The profile is then unreadable too, and that error is reported. */
 function textOf(file: string): string | null {
   try {
-    return readFileSync(file, 'utf8');
+    return decodeText(readFileSync(file));
   } catch {
     return null;
   }

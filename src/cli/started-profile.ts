@@ -3,10 +3,10 @@
  * been typed into the profile since.
  */
 import { createHash } from 'node:crypto';
-import { mkdir, readFile, realpath, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, realpath, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { mkdirRecursive, PRIVATE_FILE } from '../io/system/index.ts';
 import { loadProfile, validateProfile, type Profile, type ProfileRequest } from '../profile/index.ts';
+import { mkdirRecursive, platform, PRIVATE_FILE } from '../io/platform/index.ts';
 
 /** The sections without which a profile is invalid, or no command finds the servers. */
 const BASIC_SECTIONS = /^(server|kind|pair|peer|backchannel|admin|lock|gateway|store|listeners|tls|web)$/;
@@ -23,7 +23,7 @@ export async function keepStartedProfile(request: ProfileRequest, text: string):
     const copy = await copyOf(request);
     await mkdirRecursive(request.home, mkdir);
     await writeFile(`${copy}.new`, text, { mode: PRIVATE_FILE });
-    await rename(`${copy}.new`, copy);
+    await platform.rename(`${copy}.new`, copy);
   } catch {
     // Commands then use only the profile.
   }

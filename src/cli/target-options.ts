@@ -1,5 +1,5 @@
 /** Defines the options that name the target of nearly every command: the server and the profile. */
-import { join, resolve } from 'node:path';
+import { join, resolve, basename } from 'node:path';
 import { Argument, Command, InvalidArgumentError, type CommandOptions } from 'commander';
 import type { ApiResponseBody, ApiRequestBody } from '../admin/index.ts';
 import type { ServerName } from '../base/index.ts';
@@ -127,7 +127,7 @@ export function profileFile(
 export const memberFile = (profile: string): string => join(profileDirectory(profile), 'member.yaml');
 
 const profileDirectory = (profile: string): string =>
-  profile.includes('/') ? resolve(profile) : join(projectDirectory, 'profiles', profile);
+  basename(profile) !== profile ? resolve(profile) : join(projectDirectory, 'profiles', profile);
 
 export const requestFor = (
   server: ServerName,

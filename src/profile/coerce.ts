@@ -16,8 +16,8 @@ import {
   parseYesNo,
   type AnyOption,
 } from '../base/index.ts';
+import { platform, userDirectory } from '../io/platform/index.ts';
 import { expectedText } from './describe-option.ts';
-import { userDirectory } from './install-paths.ts';
 
 /**
  * `value`: as YAML reads it. `typed`: as written, with quotes and escapes. `behind`: the rest of the line.
@@ -234,7 +234,9 @@ function pathIssue(path: string): string | null {
     return `~ works only in a shell. Write ${path.replace('~', userDirectory())}, or ./${path} if the directory has that name`;
   if (/^\$\{?\w+\}?(?=\/|$)/.test(path))
     return `${path.split('/')[0]} works only in a shell. Write the full path, or ./${path} if the directory has that name`;
-  if (/^(?:[a-z]:)?\\/i.test(path) || /^[a-z]:\//i.test(path))
+  if (platform.syntax === 'windows' && /^(?:%\w+%|\$env:|~\\)/i.test(path))
+    return `${path.split(/[\\/]/)[0]} works only in a shell. Write the full path`;
+  if (platform.syntax === 'posix' && /^(?:\\|[a-z]:[\\/])/i.test(path))
     return 'this is a Windows path. Write the path on this machine, for example /mnt/share/lockstep.lck';
   if (/^[a-z]+:\/\//i.test(path))
     return 'this is an address. Write the path where it is mounted on this machine, for example /mnt/share/lockstep.lck';

@@ -4,8 +4,9 @@
  * and takes precedence. The last configuration is stored beside the server's store, so that the server can start if
  * no enterprise server responds.
  */
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { platform } from '../io/platform/index.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { profileKeys, type Profile } from './sections.ts';
 import { readSource, type ProfileSource } from './source.ts';
@@ -72,9 +73,9 @@ export async function cacheConfiguration(
   await mkdir(directory, { recursive: true, mode: 0o700 });
   for (const { name, text } of files) {
     const file = join(directory, name);
-    await rm(`${file}.new`, { force: true });
+    await platform.remove(`${file}.new`, { force: true });
     await writeFile(`${file}.new`, text, { mode: 0o600 });
-    await rename(`${file}.new`, file);
+    await platform.rename(`${file}.new`, file);
   }
 }
 

@@ -29,7 +29,7 @@ export {
 export { readProfileSummary, type ProfileSummary } from './profile-summary.ts';
 export { pairDifferences, pairIssues } from './compare-pair.ts';
 export { hostsToChange } from './hosts-to-change.ts';
-export { homeDirectory, installPaths, projectDirectory, userDirectory } from './install-paths.ts';
+export { homeDirectory, installPaths, projectDirectory } from './install-paths.ts';
 export {
   fullProfileText,
   optionsManual,

@@ -3,25 +3,15 @@
  * empty a program's directory during an upgrade. Only a source checkout keeps its data inside itself.
  */
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { join, relative, resolve, sep } from 'node:path';
+import { join, relative, resolve, sep, isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
-
-type Environment = Readonly<Record<string, string | undefined>>;
+import { type Environment, platform } from '../io/platform/index.ts';
 
 const isBelow = (path: string, directory: string): boolean => {
   const relativePath = relative(directory, path);
-  return relativePath !== '..' && !relativePath.startsWith(`..${sep}`);
+  // A path on another drive stays absolute.
+  return !isAbsolute(relativePath) && relativePath !== '..' && !relativePath.startsWith(`..${sep}`);
 };
-
-/** Returns the user's home directory, or `/` for a user ID without `HOME` and without an entry in passwd. */
-export function userDirectory(): string {
-  try {
-    return homedir();
-  } catch {
-    return '/';
-  }
-}
 
 export class InstallPaths {
   /** Contains `dist/` and `profiles/`. */
@@ -38,10 +28,10 @@ export class InstallPaths {
 
   /** The directory to which a profile's relative paths refer. */
   home(environment: Environment): string {
-    const { LOCKSTEP_HOME: given, STATE_DIRECTORY: ofService, XDG_STATE_HOME: ofUser } = environment;
+    const { LOCKSTEP_HOME: given, STATE_DIRECTORY: ofService } = environment;
     if (given !== undefined) return resolve(given);
     if (this.isCheckout) return this.#checkoutData;
-    return resolve(ofService ?? join(ofUser ?? join(userDirectory(), '.local/state'), 'lockstep'));
+    return resolve(ofService ?? platform.directories(environment).user.state);
   }
 
   /**

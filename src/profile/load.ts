@@ -23,6 +23,7 @@ import { profileKeysOf, type Profile } from './sections.ts';
 import { readTextFile } from './text-file.ts';
 import { readSource, type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
+import { platformIssues } from './platform-issues.ts';
 
 /** Timeout for the share's directory, so that a share that hangs doesn't block the check. */
 const SHARE_TIMEOUT_MS = 5_000;
@@ -96,11 +97,14 @@ export async function validateProfile(request: ProfileRequest): Promise<Validate
   const own = readSource(file, request.text ?? (await textOf(file)), sets);
   const { source, issues: lockIssues } = withLock(await withAllLayers(own, request));
   const { values, issues } = checkSource(source);
+  const refused = purpose === 'run' ? await platformIssues(source, home) : [];
   const all = [
-    ...issues,
+    ...refused,
+    // How to correct a value that can't work here is of no use.
+    ...issues.filter(({ where }) => !refused.some((issue) => issue.where === where)),
     ...lockIssues,
     ...serverNameIssues(source, server),
-    ...(purpose === 'run'
+    ...(purpose === 'run' && refused.length === 0
       ? [
           ...dataPathIssues(source, home, paths),
           ...(isMember(source) ? [] : await lockDirectoryIssues(source, home)),
@@ -298,7 +302,7 @@ const programKeyPaths = (source: ProfileSource): string[][] =>
  */
 export async function whyNoDirectory(directory: string): Promise<string | null> {
   const script = 'process.exitCode = require("node:fs").statSync(process.argv[1]).isDirectory() ? 0 : 3';
-  const limits = { timeout: SHARE_TIMEOUT_MS, killSignal: 'SIGKILL' } as const;
+  const limits = { timeout: SHARE_TIMEOUT_MS, killSignal: 'SIGKILL', windowsHide: true } as const;
   return new Promise((settle) => {
     execFile(process.execPath, ['-e', script, directory], limits, (failure, _, stderr) => {
       if (failure === null) settle(null);

@@ -4,6 +4,7 @@
  */
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { platform } from '../io/platform/index.ts';
 import { SHIPPED_SECRET } from './cross-key-rules.ts';
 import { isLoopbackHost } from './host.ts';
 import { profileErrors, type ProfileErrorCode } from './errors.ts';
@@ -75,7 +76,7 @@ const isWeak = (secret: string): boolean =>
  */
 async function isWorldReadable(path: string): Promise<boolean> {
   const modeOf = async (each: string): Promise<number> => (await stat(each).catch(() => null))?.mode ?? 0;
-  if (((await modeOf(path)) & 0o004) === 0) return false;
+  if (!platform.hasModes || ((await modeOf(path)) & 0o004) === 0) return false;
   for (let at = dirname(path); ; at = dirname(at)) {
     if (((await modeOf(at)) & 0o001) === 0) return false;
     if (at === dirname(at)) return true;

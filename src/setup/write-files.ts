@@ -3,10 +3,10 @@
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
-import { chown, mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { chown, mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorText } from '../base/index.ts';
-import { mkdirRecursive } from '../io/system/index.ts';
+import { createPrivateFile, mkdirRecursive, platform, PRIVATE_FILE } from '../io/platform/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import type { PairDirectories, PlannedFile } from './plan.ts';
 import { serviceUser } from './service-user.ts';
@@ -41,12 +41,12 @@ export async function writeNewFiles(
         await setOwner(each);
     }
     for (const { path, text, mode } of files) {
-      await writeFile(path, text, { mode, flag: 'wx' });
+      await createFile(path, text, mode);
       written.push(path);
       await setOwner(path);
     }
   } catch (error) {
-    for (const path of written) await rm(path);
+    for (const path of written) await platform.remove(path);
     const why = `can't be created with its files (${errorText(error)})`;
     throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(directories.directory, why));
   }
@@ -84,11 +84,11 @@ async function replace(
   for (const { path, text, mode } of files) {
     const temporary = `${path}.${randomBytes(4).toString('hex')}.new`;
     try {
-      await writeFile(temporary, text, { mode, flag: 'wx' });
+      await createFile(temporary, text, mode);
       await setOwner(temporary, path);
-      await rename(temporary, path);
+      await platform.rename(temporary, path);
     } catch (error) {
-      await rm(temporary, { force: true });
+      await platform.remove(temporary, { force: true });
       const why = `can't be written (${errorText(error)})`;
       throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(path, why));
     }
@@ -101,4 +101,9 @@ async function serviceUserChown(): Promise<(path: string) => Promise<void>> {
   return async (path) => {
     if (owner !== null) await chown(path, owner.uid, owner.gid);
   };
+}
+
+async function createFile(path: string, text: string | Uint8Array, mode: number): Promise<void> {
+  const file = await (mode === PRIVATE_FILE ? createPrivateFile(path) : platform.open(path, 'wx', mode));
+  await file.writeFile(text).finally(() => file.close());
 }

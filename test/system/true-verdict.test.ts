@@ -5,8 +5,8 @@ import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { SERVERS } from '../../src/base/index.ts';
 import { pairVerdict, verdict, type PairVerdict } from '../../src/core/verdict/index.ts';
-import { tryFlock } from '../../src/io/arbitration/flock.ts';
 import { PairUnderTest, shippedTimeouts } from '../support/processes/pair.ts';
+import { platform } from '../../src/io/platform/index.ts';
 
 const LONG = { tags: ['long'], timeout: 240_000 };
 
@@ -86,7 +86,7 @@ test.each(SERVERS)('the advice fixes a damaged block of the %s', LONG, async (na
 test('another program locks the relief file, and then the lock file', LONG, async () => {
   const pair = await started();
   const relief = await open(`${pair.lockFile}.after-${(await pair.status('primary'))?.epoch}`, 'a');
-  expect(await tryFlock(relief.fd)).toBe(true);
+  expect(await platform.tryLock(relief.fd)).toBe(true);
   await reaches(pair, /^secondary: .* another program has locked/);
   expect((await pair.run('status', 'primary')).code).toBe(10);
   await relief.close();
@@ -94,7 +94,7 @@ test('another program locks the relief file, and then the lock file', LONG, asyn
 
   await rm(pair.lockFile);
   const lock = await open(pair.lockFile, 'a');
-  expect(await tryFlock(lock.fd)).toBe(true);
+  expect(await platform.tryLock(lock.fd)).toBe(true);
   expect((await reaches(pair, /^primary: another program holds the lock/)).word).toBe('AT RISK');
   expect((await pair.run('status', 'primary')).code).toBe(0);
   await lock.close();

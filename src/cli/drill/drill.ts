@@ -25,6 +25,7 @@ import {
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
+import { refusalOf } from '../../io/platform/index.ts';
 
 const POLL_MS = 50;
 /** Time to publish messages before and after each change. */
@@ -40,6 +41,8 @@ export function addDrillCommand(program: Command): void {
     .option('--for <time>', 'timeout for each step, for example 60s or 5m', parseDuration, 120_000)
     .option('--cafile <file>', "CA certificate to check the servers' certificates; not checked without it")
     .action(async (options: DrillOptions) => {
+      const refusal = refusalOf('failureDrills', '--kill and --freeze');
+      if (refusal !== null && (options.kill || options.freeze)) throw refusal;
       const profile = await profileOf(options.on, options, 'look');
       const kinds: DrillKind[] = [
         ...(options.kill ? (['kill'] as const) : []),

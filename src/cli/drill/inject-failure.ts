@@ -2,9 +2,9 @@
  * Injects the failure of a drill: kills or freezes the active server. This is only allowed if its process is
  * certainly on this machine and something will start it again.
  */
-import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { ServerStatus } from '../../admin/index.ts';
+import { platform } from '../../io/platform/index.ts';
 
 export type DrillKind = 'switchover' | 'kill' | 'freeze';
 
@@ -16,7 +16,7 @@ export function whyNotLocal({ server, host, pid, isStartedAgain }: ServerStatus)
     return `the active server, the ${server}, runs on ${host}. Start the drill there, or switch over first`;
   if (!isStartedAgain)
     return `the ${server} was started by hand, so nothing would restart it. Run it as a service, or with scripts/server.sh --daemon`;
-  if (!commandLineOf(pid).includes(`\0serve\0`))
+  if (!isServer(pid))
     return `process ${pid} of the ${server} is not visible from here, for example because it runs in a container`;
   return null;
 }
@@ -31,13 +31,7 @@ export function injectFailure({ pid }: ServerStatus, kind: 'kill' | 'freeze'): v
 
 /** Wakes a server that is still frozen. It then detects that the other server is active. */
 export function resumeFrozen({ pid }: ServerStatus): void {
-  if (commandLineOf(pid).includes(`\0serve\0`)) process.kill(pid, 'SIGCONT');
+  if (isServer(pid)) process.kill(pid, 'SIGCONT');
 }
 
-function commandLineOf(pid: number): string {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'latin1');
-  } catch {
-    return '';
-  }
-}
+const isServer = (pid: number): boolean => platform.commandOf(pid)?.includes(' serve ') === true;

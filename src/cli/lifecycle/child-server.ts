@@ -7,6 +7,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { required, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
+import { platform } from '../../io/platform/index.ts';
 
 /** Enough for a clean stop, which drains clients and notifies the other server. */
 const STOP_MS_MAX = 20_000;
@@ -53,9 +54,7 @@ export function startChildServer(server: ServerName, args: readonly string[]): C
       shutdown.isStopping = true;
       if (!isRunning()) return;
       const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
-      child.kill('SIGTERM');
-      // A suspended process (SIGSTOP) handles SIGTERM only after SIGCONT.
-      child.kill('SIGCONT');
+      platform.stopChild(child);
       await exited;
       clearTimeout(timer);
     },

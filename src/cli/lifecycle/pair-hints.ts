@@ -1,5 +1,7 @@
 /** Lists things to try once `lockstep pair` has started both servers, with the addresses of this pair. */
+import { basename } from 'node:path';
 import { hostAndPortText, installPaths, type Profile } from '../../profile/index.ts';
+import { platform } from '../../io/platform/index.ts';
 import { commandText } from './command-prefix.ts';
 
 export type PairFacts = Readonly<{
@@ -41,12 +43,13 @@ export function pairHints(active: Profile, { name, pid, page, profiles }: PairFa
       : [
           `  web console    ${page}`,
           `                 The link works once. For another: ${typed('web')}`,
-          ...(installPaths.isCheckout && !name.includes('/')
+          ...(installPaths.isCheckout && basename(name) === name
             ? [
                 `                 Its Settings page saves to profiles/${name}. To undo that: git restore profiles/${name}`,
               ]
             : []),
         ]),
+    ...(platform.caveat === null ? [] : [`${platform.caveat}.`]),
     'Press Ctrl-C here to stop both.',
     '',
   ];

@@ -7,7 +7,6 @@ import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { SERVERS } from '../../base/index.ts';
-import { mkdirRecursive } from '../../io/system/index.ts';
 import { isServing } from '../../admin/index.ts';
 import { homeDirectory, installPaths, type Profile } from '../../profile/index.ts';
 import { listeningAt } from '../../setup/index.ts';
@@ -19,6 +18,7 @@ import { pairHints } from './pair-hints.ts';
 import { startChildServer, type ChildServer } from './child-server.ts';
 import { STOP_SIGNALS, onSignals } from '../terminal/signals.ts';
 import { clientsOf, requestFor, savedProfileOf } from '../target-options.ts';
+import { mkdirRecursive } from '../../io/platform/index.ts';
 
 const POLL_MS = 250;
 

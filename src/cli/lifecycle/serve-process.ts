@@ -5,13 +5,14 @@
 import { errorText, type LogLine } from '../../base/index.ts';
 import { setNonBlocking, openServerLog, type ServerLog } from '../../io/log/index.ts';
 import { sideProcessErrors, stopWaiting, useSideProcess } from '../../io/side-process/index.ts';
-import { closeAllOnExec, stackOf } from '../../io/system/index.ts';
+import { stackOf } from '../../io/system/index.ts';
 import type { Profile, ProfileRequest } from '../../profile/index.ts';
 import { runMember } from '../../features/services/server/member/index.ts';
 import { runServer, type RunningServer } from '../../server/index.ts';
 import { cliErrors, lockstepCodeOf, exitCodeOf } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { stopSignals, onReloadSignal, onSignals } from '../terminal/signals.ts';
+import { platform } from '../../io/platform/index.ts';
 
 type ServeRequest = Readonly<{
   profile: Profile;
@@ -28,7 +29,7 @@ type ServeRequest = Readonly<{
  */
 export async function serve(request: ServeRequest, startupLines: readonly LogLine[] = []): Promise<number> {
   const { profile } = request;
-  closeAllOnExec();
+  platform.closeAllOnExec();
   const restoreBlocking = setNonBlocking([process.stdout, process.stderr]);
   const side = useSideProcess();
   const log = openServerLog({

@@ -17,6 +17,7 @@ import { exitCode } from '../exit-codes.ts';
 import { loadEnterpriseConfiguration } from './fetch-configuration.ts';
 import { serverCommand, profileFile, requestFor, type TargetOptions } from '../target-options.ts';
 import { keepStartedProfile } from '../started-profile.ts';
+import { platform } from '../../io/platform/index.ts';
 import { refuseForeignStore } from './data-owner.ts';
 
 const OPEN_FILES_MIN = 64;
@@ -37,6 +38,7 @@ export function addServeCommand(program: Command): void {
       const profile = profileIn(checked, request.home);
       const startupLines = [
         ...openingLines(profile, request.file),
+        ...caveatLines(),
         ...configured,
         ...warningsIn(checked.issues),
       ];
@@ -66,6 +68,9 @@ const openingLines = ({ server, pair, store }: Profile, file: string): LogLine[]
     `Profile: ${file}`,
     `Store: ${store.path}`,
   ].map((text) => ({ level: 'info', text }));
+
+const caveatLines = (): LogLine[] =>
+  platform.caveat === null ? [] : [{ level: 'warn', code: 'LS_PLATFORM_TRIAL', text: platform.caveat }];
 
 /** Returns errors in the profile that earlier releases accepted, so they are only warnings. */
 const warningsIn = (issues: readonly ProfileIssue[]): LogLine[] =>

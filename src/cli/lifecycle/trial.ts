@@ -2,13 +2,13 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
-import { mkdirRecursive } from '../../io/system/index.ts';
 import { homeDirectory, isLoopbackHost, snapshotOf, valueAt, type Profile } from '../../profile/index.ts';
 import { listeningAt } from '../../setup/index.ts';
 import { amqpRefusedLines, offerDemoAmqp } from '../demo-amqp.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { requestFor, savedProfileOf, type TargetOptions } from '../target-options.ts';
+import { mkdirRecursive } from '../../io/platform/index.ts';
 import { refuseForeignStore } from './data-owner.ts';
 
 /** The values of `lock.file` in profiles/. */

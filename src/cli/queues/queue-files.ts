@@ -1,12 +1,13 @@
 /** Adds the commands `export` and `import`, which stream the messages of a queue to and from a file of JSON Lines. */
 import { createReadStream } from 'node:fs';
-import { lstat, open, rename, rm } from 'node:fs/promises';
+import { lstat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { countWithNoun, errorCode, errorText } from '../../base/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { outputEnd } from '../terminal/output-end.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
+import { createPrivateFile, renameDurably, platform } from '../../io/platform/index.ts';
 import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
 import { reportStop, runTask, type Progress } from './message-task.ts';
 import { queueCommand, serversOf, type QueueFlags } from './queue-requests.ts';
@@ -70,17 +71,17 @@ async function toFile(path: string, run: Export): Promise<Progress | null> {
   if (found !== null && (!found.isFile() || found.size > 0))
     fail('it exists. Choose another name, or move it');
   const partial = `${path}.${process.pid}.partial`;
-  const file = await open(partial, 'wx', 0o600).catch(fail);
+  const file = await createPrivateFile(partial).catch(fail);
   try {
     const last = await run((text) => file.appendFile(text).catch(fail));
     if (last !== null && last.stopped === undefined) {
       await file.sync().catch(fail);
-      await rename(partial, path).catch(fail);
+      await renameDurably(partial, path).catch(fail);
     }
     return last;
   } finally {
     await file.close();
-    await rm(partial, { force: true });
+    await platform.remove(partial, { force: true });
   }
 }
 

@@ -1,6 +1,5 @@
 /** Writes a consistent copy of the pair's data to one file, without interrupting clients. */
-import { open, rename, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { AdminError, isServing } from '../../admin/index.ts';
 import { writeWithIncrementalSync } from '../../io/system/index.ts';
@@ -18,6 +17,7 @@ import {
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
+import { renameDurably, platform } from '../../io/platform/index.ts';
 
 const WITHOUT_PROFILES = 'It has no profiles or certificates. To add them, use --with-profiles.';
 
@@ -47,14 +47,13 @@ export function addBackupCommand(program: Command): void {
       try {
         const bytes = await client.backup();
         // A new file gets the right permissions.
-        await rm(temporary, { force: true });
+        await platform.remove(temporary, { force: true });
         await writeWithIncrementalSync(
           temporary,
           machines === null ? bytes : withMachineFiles(bytes, machines.files),
         );
         const { origin } = (await readMachineFiles(temporary)).head;
-        await rename(temporary, file);
-        await syncDirectory(dirname(file));
+        await renameDurably(temporary, file);
         const { size } = await stat(file);
         console.log(
           `${file}: ${bytesText(size)}, as of ${dateText(Date.now())} (entry ${origin.last.seq}), from the ${server}. It contains all messages, users and rules, so protect it like the servers.`,
@@ -62,7 +61,7 @@ export function addBackupCommand(program: Command): void {
         console.log(machines === null ? WITHOUT_PROFILES : secretsText(machines.files));
         for (const note of machines?.notes ?? []) console.error(note);
       } catch (failure) {
-        await rm(temporary, { force: true });
+        await platform.remove(temporary, { force: true });
         if (!(failure instanceof Error) || failure instanceof AdminError || !('errno' in failure))
           throw failure;
         throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(file, failure.message), exitCode('refused'));
@@ -91,12 +90,3 @@ async function backupSource(profile: Profile): Promise<{ server: ServerName; cli
 
 /** For example `20261218-0758`. */
 const compactTime = (at: number): string => minuteText(at).replaceAll(/[-:]/g, '').replace(' ', '-');
-
-async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}

@@ -1,5 +1,5 @@
 /** Sets up a machine from the profiles and certificates in a backup, after both machines of a pair were lost. */
-import { readFile, rename } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import {
@@ -19,6 +19,7 @@ import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { listInstances } from '../server-env.ts';
 import { parseServerName } from '../target-options.ts';
+import { platform } from '../../io/platform/index.ts';
 
 type RebuildOptions = Readonly<{ directory?: string; home?: string; replace: boolean }>;
 type NewFile = Readonly<{ path: string; text: Buffer; mode: number }>;
@@ -144,14 +145,14 @@ async function write(
   const renamed: string[] = [];
   try {
     for (const { path } of differing) {
-      await rename(path, path + suffix).catch((error: unknown) => {
+      await platform.rename(path, path + suffix).catch((error: unknown) => {
         throw refusal(`${path} can't be renamed (${errorText(error)})`);
       });
       renamed.push(path);
     }
     await writeNewFiles(missing, directories);
   } catch (error) {
-    for (const path of renamed) await rename(path + suffix, path);
+    for (const path of renamed) await platform.rename(path + suffix, path);
     throw error;
   }
   return found.map((file) => {

@@ -3,8 +3,8 @@
  * defaults.
  */
 import { closeSync, openSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { otherServer } from '../../base/index.ts';
-import { fileLocks } from '../../io/system/index.ts';
 import { loadProfile, type ProfileSummary } from '../../profile/index.ts';
 import {
   suggestDefaults,
@@ -15,6 +15,7 @@ import {
 } from '../../setup/index.ts';
 import { isNamed, localPairs, type LocalPair } from '../local-pairs.ts';
 import { instanceDirectory } from '../server-env.ts';
+import { platform } from '../../io/platform/index.ts';
 
 /** `instance`: the name of a further pair; undefined for the first. */
 export type NewInstance = PairDirectories & Readonly<{ instance: string | undefined }>;
@@ -38,7 +39,7 @@ export class InstancePlanner {
     let lock: number | undefined;
     try {
       lock = openSync(this.first.directory, 'r');
-      fileLocks().flockSync(lock, 'ex');
+      while (!platform.tryLockNow(lock)) await sleep(20);
     } catch {
       // The directory of a first pair may not exist yet, or the add-on is missing. Files are still never overwritten.
     }

@@ -1,5 +1,6 @@
 /** Handles signals: the first one stops a process cleanly, a later one immediately, and SIGHUP reloads files. */
 import { isatty } from 'node:tty';
+import { platform } from '../../io/platform/index.ts';
 
 /** `npm` forwards Ctrl-C, so it arrives twice in quick succession. */
 const DEBOUNCE_MS = 1_000;
@@ -23,6 +24,7 @@ export function onSignals(
     }
   };
   for (const signal of signals) process.on(signal, onSignal);
+  platform.forwardStopRequests();
   return () => {
     for (const signal of signals) process.off(signal, onSignal);
   };

@@ -1,16 +1,14 @@
 /** Finds the directory of the witness on this machine, so that commands and the service use the same one. */
 import { existsSync } from 'node:fs';
 import { chown } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { shellQuote } from '../../base/index.ts';
-import { makePrivateDirectory } from '../../io/system/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { userDirectory } from '../../profile/index.ts';
+import { makePrivateDirectory, platform } from '../../io/platform/index.ts';
 
-/** The same as in lockstep-witness.service. */
-export const MACHINE_DIRECTORY = '/var/lib/lockstep-witness';
+export const MACHINE_DIRECTORY = platform.directories(process.env).machine.witness;
 const USER = 'lockstep-witness';
 
 const isPackaged = (): boolean => projectDirectory.startsWith('/usr/lib/lockstep/');
@@ -19,7 +17,7 @@ const isPackaged = (): boolean => projectDirectory.startsWith('/usr/lib/lockstep
 export function witnessDirectory(given: string | undefined): string {
   if (given !== undefined) return resolve(given);
   if (process.getuid?.() === 0) return MACHINE_DIRECTORY;
-  const own = join(process.env['XDG_STATE_HOME'] ?? join(userDirectory(), '.local/state'), USER);
+  const own = platform.directories(process.env).user.witness;
   // Without this, a forgotten sudo would add the pair to a directory that the service never reads.
   if (!existsSync(own) && (isPackaged() || existsSync(MACHINE_DIRECTORY)))
     throw new CliError(

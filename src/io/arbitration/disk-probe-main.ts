@@ -15,11 +15,11 @@
  */
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
-import { open, readdir, realpath, rm, stat, statfs, type FileHandle } from 'node:fs/promises';
+import { open, readdir, realpath, stat, statfs, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorCode } from '../../base/index.ts';
-import { tryFlock } from './flock.ts';
+import { platform } from '../platform/index.ts';
 
 const PIECE = Buffer.alloc(4096, 'x');
 const SPEED_MS_MAX = 1_500;
@@ -47,7 +47,7 @@ async function speed(target = directory): Promise<void> {
     }
   } finally {
     await file.close();
-    await rm(path, { force: true });
+    await platform.remove(path, { force: true });
   }
   took.sort((a, b) => a - b);
   const { bavail, blocks, bsize } = await statfs(target);
@@ -78,7 +78,7 @@ async function sweep(target: string): Promise<void> {
       ({ mtimeMs }) => Date.now() - mtimeMs,
       () => 0,
     );
-    if (age > STALE_MS) await rm(path, { force: true });
+    if (age > STALE_MS) await platform.remove(path, { force: true });
   }
 }
 
@@ -87,7 +87,7 @@ async function hold(): Promise<void> {
   // World-writable, because the other server may run as another user.
   const file = await open(path, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, 0o666);
   await file.chmod(0o666).catch(() => undefined);
-  print({ isHeld: await tryFlock(file.fd) });
+  print({ isHeld: await platform.tryLock(file.fd) });
   await sleep(60_000);
   await file.close();
 }
@@ -96,10 +96,10 @@ async function take(): Promise<void> {
   const path = join(directory, argument);
   const file = await openWhenVisible(path);
   if (file === null) return print({ sees: false });
-  const isHeld = await tryFlock(file.fd);
+  const isHeld = await platform.tryLock(file.fd);
   print({ sees: true, isHeld });
-  while (!isHeld && !(await tryFlock(file.fd))) await sleep(2);
-  await rm(path, { force: true });
+  while (!isHeld && !(await platform.tryLock(file.fd))) await sleep(2);
+  await platform.remove(path, { force: true });
   print({ isFree: true });
   await file.close();
 }
@@ -129,7 +129,7 @@ const JOBS: Readonly<Record<string, () => Promise<void>>> = {
   store,
   hold,
   take,
-  remove: () => rm(join(directory, argument), { force: true }),
+  remove: () => platform.remove(join(directory, argument), { force: true }),
 };
 
 // The parent process is gone, so nothing needs the results. Ending the process releases any lock.

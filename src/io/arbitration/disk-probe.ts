@@ -41,7 +41,10 @@ export class DiskProbe {
   ) {
     this.#responseTimeoutMs = responseTimeoutMs;
     const [command = '', ...rest] = program;
-    const child = spawn(command, [...rest, ...args], { stdio: ['pipe', 'pipe', 'ignore'] });
+    const child = spawn(command, [...rest, ...args], {
+      stdio: ['pipe', 'pipe', 'ignore'],
+      windowsHide: true,
+    });
     const onEnd = (): void => {
       this.#isStopped = true;
       clearTimeout(this.#timeout);

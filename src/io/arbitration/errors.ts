@@ -16,6 +16,8 @@ export const arbitrationErrors = {
     `${directory} can't be used (EROFS), because it is mounted read-only. Mount the share with rw, and check that the file server exports it for writing`,
   LS_LOCK_CACHED: (path: string) =>
     `the mount does not allow direct reads (O_DIRECT) of ${path}, and this machine's cache may be out of date. Mount the share as described in docs/setup/share.md, with a newer kernel if necessary`,
+  LS_LOCK_UNKNOWN_MOUNT: (path: string, bypassesCache: boolean) =>
+    `${path} is on a file system that Lockstep does not know. ${bypassesCache ? "It is read like a share, past this machine's cache" : 'It refuses direct reads, so the record may come from an outdated cache'}. Use NFSv4, SMB 3 or a witness.`,
   LS_LOCK_LOCAL: (path: string, option: string) =>
     `The share is mounted with ${option}, so the other server can acquire the lock on ${path} at the same time. Mount it without that option.`,
   LS_LOCK_SHARE_HANGS: (path: string, ms: number) =>

@@ -197,7 +197,7 @@ export class KeeperArbiter implements Arbiter {
   #start(): KeeperProcess {
     const { program, server, lock, storeDirectory, timing } = this.#settings;
     const [command = '', ...args] = program;
-    const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'], windowsHide: true });
     const keeper: KeeperProcess = {
       child,
       startedAt: performance.now(),

@@ -4,6 +4,7 @@
  * share.
  * Source: PROTOCOL.md §2 Keeper.
  */
+import { ignoreStopSignals } from '../platform/index.ts';
 import { frozenServerKiller } from './frozen-server.ts';
 import { LockKeeper } from './keeper.ts';
 import { warmUpKeeper } from './keeper-warm-up.ts';
@@ -29,9 +30,7 @@ const end = (): void => {
   setTimeout(endNow, FLUSH_TIMEOUT_MS);
 };
 
-// Ctrl-C in a terminal signals every process in the group. The keeper ignores it, because the broker decides
-// when to release the lock.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
+ignoreStopSignals();
 
 const endServer = frozenServerKiller();
 let keeper: LockKeeper | null = null;

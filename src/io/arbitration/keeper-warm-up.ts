@@ -3,7 +3,7 @@
  * reads and compiles code when it first runs, and clients would wait for that during a real claim. Nothing waits
  * for the warm-up. If a keeper is killed and leaves files behind, the next one removes them.
  */
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert, type ServerName } from '../../base/index.ts';
 import {
@@ -16,6 +16,7 @@ import {
   version,
   type RecordDraft,
 } from '../../core/pair/index.ts';
+import { platform } from '../platform/index.ts';
 import type { KeeperResponse, KeeperCall, KeeperSettings } from './keeper-messages.ts';
 import { LockKeeper } from './keeper.ts';
 
@@ -25,7 +26,7 @@ const ROUNDS = 4;
 export async function warmUpKeeper(settings: KeeperSettings): Promise<void> {
   const directory = join(settings.storeDirectory, 'keeper.rehearsal');
   try {
-    await rm(directory, { recursive: true, force: true });
+    await platform.remove(directory, { recursive: true, force: true });
     await mkdir(directory, { mode: 0o700 });
     await perform({
       ...settings,
@@ -35,7 +36,7 @@ export async function warmUpKeeper(settings: KeeperSettings): Promise<void> {
   } catch {
     // The code is then compiled when it is first needed.
   } finally {
-    await rm(directory, { recursive: true, force: true }).catch(() => undefined);
+    await platform.remove(directory, { recursive: true, force: true }).catch(() => undefined);
   }
 }
 

@@ -2,7 +2,8 @@
 import { stat, type FileHandle } from 'node:fs/promises';
 import { errorCode } from '../../base/index.ts';
 import { decodeMark, encodeMark, MARK_BYTES, type Mark } from '../../core/pair/index.ts';
-import { closeSoon, readStart, writeAllAt } from './share-directory.ts';
+import { closeSoon, platform } from '../platform/index.ts';
+import { readStart, writeAllAt } from './share-directory.ts';
 
 /** The lock belongs to this descriptor and ends when it is closed. */
 export class LockFile {
@@ -29,7 +30,7 @@ export class LockFile {
         this.#file.stat({ bigint: true }),
         stat(this.path, { bigint: true }),
       ]);
-      return mine.ino === there.ino && mine.dev === there.dev;
+      return platform.isSameFile(mine, there);
     } catch (error) {
       if (errorCode(error) === 'ENOENT' || errorCode(error) === 'ESTALE') return false;
       throw error;

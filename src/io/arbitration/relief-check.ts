@@ -5,8 +5,8 @@
 import { readFile, stat } from 'node:fs/promises';
 import { errorCode } from '../../base/index.ts';
 import type { Epoch } from '../../core/pair/index.ts';
+import { deviceNumbers } from '../platform/index.ts';
 import { describeShareError } from './errors.ts';
-import { deviceNumbers } from './mount.ts';
 import type { ShareFiles } from './share-files.ts';
 
 export class ReliefCheck {

@@ -44,11 +44,16 @@ export class ShareBackend implements LockBackend {
 
   async prepare(isCheck = false): Promise<void> {
     await this.#files.renewOwnBlock(isCheck);
-    const { localLocks } = this.#files.mount;
-    if (localLocks === null || this.#hasWarned) return;
-    this.#hasWarned = true;
-    const code = 'LS_LOCK_LOCAL';
-    this.#keeper.warn(code, arbitrationErrors[code](this.#lockFile, localLocks));
+    const {
+      mount: { kind, localLocks },
+      bypassesCache,
+    } = this.#files;
+    if (this.#hasWarned) return;
+    this.#hasWarned = localLocks !== null || kind === 'unknown';
+    const { LS_LOCK_LOCAL, LS_LOCK_UNKNOWN_MOUNT } = arbitrationErrors;
+    if (localLocks !== null) this.#keeper.warn('LS_LOCK_LOCAL', LS_LOCK_LOCAL(this.#lockFile, localLocks));
+    if (kind === 'unknown')
+      this.#keeper.warn('LS_LOCK_UNKNOWN_MOUNT', LS_LOCK_UNKNOWN_MOUNT(this.#lockFile, bypassesCache));
   }
 
   /** A share that can't be written may still be readable. */

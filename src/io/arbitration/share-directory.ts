@@ -5,39 +5,68 @@
  * Source: PROTOCOL.md §2 Write ("afresh"); REASONS.md M1 to M7.
  */
 import { constants, type BigIntStats } from 'node:fs';
-import { open, stat, type FileHandle } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { stat, type FileHandle, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { randomUUID } from 'node:crypto';
 import { errorCode } from '../../base/index.ts';
+import { UNKNOWN_MOUNT, UnsupportedError, type Mount, closeSoon, platform } from '../platform/index.ts';
 import { arbitrationErrors, ShareError } from './errors.ts';
-import { LOCAL, mountOf, type Mount } from './mount.ts';
 
-const { O_CREAT, O_DIRECT, O_EXCL, O_RDONLY, O_RDWR } = constants;
+const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = constants;
 const DENIED: readonly (string | null)[] = ['EACCES', 'EPERM'];
 
 export type FileAccess = 'read' | 'read and write' | 'create' | 'replace';
 
 export class ShareDirectory {
   readonly path: string;
-  #mount: Mount = LOCAL;
+  /** Null until it is detected. */
+  #mount: Mount | null = null;
+  /** The flag that bypasses the cache, if this mount needs it. */
+  #direct = 0;
 
   constructor(path: string) {
     this.path = path;
   }
 
   get mount(): Mount {
-    return this.#mount;
+    return this.#mount ?? UNKNOWN_MOUNT;
   }
 
   /** Finds out how the directory is mounted. Rejects if the directory does not exist. */
   async detectMount(): Promise<void> {
-    this.#mount = await mountOf((await this.#statDirectory()).dev);
+    const mount = await platform.mountOf(this.path, (await this.#statDirectory()).dev);
+    if (mount.kind !== this.#mount?.kind) this.#direct = await this.#directFlagFor(mount);
+    this.#mount = mount;
+  }
+
+  get bypassesCache(): boolean {
+    return this.#direct !== 0;
+  }
+
+  async #directFlagFor({ kind }: Mount): Promise<number> {
+    const { directFlag, name } = platform;
+    if (kind === 'local') return 0;
+    if (directFlag === null) throw new UnsupportedError(name, 'remoteLock', this.path);
+    if (kind !== 'unknown') return directFlag;
+    // File systems on a shared disk allow direct access only to whole sectors. Their pairs run with a warning.
+    const probe = join(this.path, `.direct-${randomUUID()}`);
+    try {
+      await writeFile(probe, 'x', { flag: O_RDWR | O_CREAT | O_EXCL | directFlag });
+      return directFlag;
+    } catch (error) {
+      if (errorCode(error) === 'EINVAL') return 0;
+      throw asPermissionError(error, this.path, 'read and write');
+    } finally {
+      await platform.remove(probe).catch(() => undefined);
+    }
   }
 
   /** Opens an existing file for one use. */
   async open(path: string, access: 'read' | 'read and write', more = 0): Promise<FileHandle> {
     // An NFS client remembers which file a name led to, even if that file has been renamed since. Opening the
-    // directory makes it ask the server.
-    if (this.#mount.kind === 'nfs') await (await open(this.path, O_RDONLY)).close();
+    // directory makes it ask the server. An unknown file system may do the same.
+    const kind = this.#mount?.kind;
+    if (kind === 'nfs' || kind === 'unknown') await (await platform.open(this.path, O_RDONLY)).close();
     return this.#open(path, (access === 'read' ? O_RDONLY : O_RDWR) | more, access);
   }
 
@@ -94,7 +123,7 @@ export class ShareDirectory {
 
   /** Makes renames in the directory durable. */
   async sync(): Promise<void> {
-    const handle = await open(this.path, O_RDONLY);
+    const handle = await platform.open(this.path, platform.directoryAccess);
     try {
       await handle.sync();
     } catch (error) {
@@ -110,11 +139,10 @@ export class ShareDirectory {
    * if this machine were cut off.
    */
   async #open(path: string, flags: number, access: FileAccess): Promise<FileHandle> {
-    const isRemote = this.#mount.kind !== 'local';
     try {
-      return await open(path, flags | (isRemote ? O_DIRECT : 0), FILE_MODE);
+      return await platform.open(path, flags | this.#direct, FILE_MODE);
     } catch (error) {
-      if (isRemote && errorCode(error) === 'EINVAL')
+      if (this.bypassesCache && errorCode(error) === 'EINVAL')
         throw new ShareError('LS_LOCK_CACHED', arbitrationErrors.LS_LOCK_CACHED(path));
       throw asPermissionError(error, path, access);
     }
@@ -185,12 +213,4 @@ export async function writeAllAt(file: FileHandle, bytes: Uint8Array, position: 
     const { bytesWritten } = await file.write(bytes, at, bytes.length - at, position + at);
     at += bytesWritten;
   }
-}
-
-/**
- * Closes without waiting. The file was only read or is durable already, and closing takes a round trip on a
- * network share.
- */
-export function closeSoon(file: FileHandle): void {
-  file.close().catch(() => undefined);
 }

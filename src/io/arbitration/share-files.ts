@@ -6,8 +6,7 @@
  * Source: PROTOCOL.md §1 (on the share), §2 Write, Keeper; REASONS.md A13, W5, M1 to M7.
  */
 import { randomBytes } from 'node:crypto';
-import { readdir, rename, rm, stat, type FileHandle } from 'node:fs/promises';
-import { constants } from 'node:fs';
+import { readdir, stat, type FileHandle } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorCode, nullIfMissing, type ServerName } from '../../base/index.ts';
@@ -26,9 +25,9 @@ import {
   NOTE_BYTES,
   type StopNote,
 } from '../../core/pair/index.ts';
+import { type Mount, platform, writeAll } from '../platform/index.ts';
 import { arbitrationErrors, ShareError } from './errors.ts';
 import { LockFile } from './lock-file.ts';
-import type { Mount } from './mount.ts';
 import { asPermissionError, ShareDirectory, writeAllAt } from './share-directory.ts';
 import { whyNotOpen } from './share-permissions.ts';
 
@@ -63,6 +62,10 @@ export class ShareFiles {
   /** The mount as it was when this server's block was renewed. */
   get mount(): Mount {
     return this.#directory.mount;
+  }
+
+  get bypassesCache(): boolean {
+    return this.#directory.bypassesCache;
   }
 
   /** Reads both blocks afresh. */
@@ -130,7 +133,7 @@ export class ShareFiles {
   }
 
   removeRelief(of: Epoch): Promise<void> {
-    return rm(this.reliefPath(of), { force: true });
+    return platform.remove(this.reliefPath(of), { force: true });
   }
 
   /**
@@ -154,7 +157,8 @@ export class ShareFiles {
     const reading = decodeBlock(bytes);
     const content =
       reading.kind === 'good' ? { announced: reading.announced, record: reading.record } : emptyContent;
-    if (this.mount.kind === 'smb') await this.#completeInPlace(reading, content);
+    if (this.mount.kind === 'smb' || !platform.replacesOpenFiles)
+      await this.#completeInPlace(reading, content);
     else if (reading.kind === 'damaged' && bytes !== null) await this.#install(bytes);
     else await this.#install(Buffer.concat([encodeCopy(content), encodeCopy(content)]));
     this.#ownFile = await identityAt(path);
@@ -163,7 +167,7 @@ export class ShareFiles {
   /** Opens this server's own block to write copies into it. */
   async openOwnBlock(): Promise<OwnBlock> {
     const path = this.#blockPath(this.#server);
-    return new OwnBlock(await this.#directory.open(path, 'read and write', constants.O_SYNC));
+    return new OwnBlock(await this.#directory.open(path, 'read and write', platform.syncFlags?.all));
   }
 
   /**
@@ -173,7 +177,7 @@ export class ShareFiles {
   async moveAside(blocks: readonly ServerName[]): Promise<void> {
     for (const server of blocks) {
       const path = this.#blockPath(server);
-      await rename(path, `${path}.damaged-${Date.now().toString()}`).catch((error: unknown) => {
+      await platform.rename(path, `${path}.damaged-${Date.now().toString()}`).catch((error: unknown) => {
         throw asPermissionError(error, path, 'replace');
       });
     }
@@ -190,9 +194,9 @@ export class ShareFiles {
   async leaveStopNote(bytes: Uint8Array): Promise<void> {
     const path = this.#notePath(this.#server);
     if ((await identityAt(path)) === null) await this.#directory.make(path);
-    const file = await this.#directory.open(path, 'read and write', constants.O_SYNC);
+    const file = await this.#directory.open(path, 'read and write', platform.syncFlags?.all);
     try {
-      await writeAllAt(file, bytes, 0);
+      await writeAll(file, [bytes], 0);
     } finally {
       await file.close();
     }
@@ -251,12 +255,15 @@ export class ShareFiles {
    * Completes both copies of the block in place, because nothing may be renamed over a block on SMB. A client
    * that has the old file open, or had it open a moment ago, keeps reading that one under the same name. If
    * the file server refuses the rename, Linux deletes the old file first and may then fail, and the record is
-   * lost.
+   * lost. On Windows, any reader would prevent the rename.
    */
   async #completeInPlace(reading: BlockReading, content: BlockContent): Promise<void> {
     if (reading.kind === 'damaged') return;
     const path = this.#blockPath(this.#server);
-    if ((await identityAt(path)) === null) await this.#directory.make(path);
+    if ((await identityAt(path)) === null) {
+      await this.#directory.make(path);
+      if (this.mount.kind === 'local') await this.#directory.sync();
+    }
     const block = await this.openOwnBlock();
     try {
       if (reading.kind === 'good' && reading.isSettled) return;
@@ -281,7 +288,7 @@ export class ShareFiles {
     }
     // A replacement that has started since then has either been seen here, or removes `fresh`.
     await this.#newestGeneration();
-    await rename(fresh, path).catch((error: unknown) => {
+    await platform.rename(fresh, path).catch((error: unknown) => {
       throw asPermissionError(error, path, 'replace');
     });
     await this.#directory.sync();
@@ -291,7 +298,7 @@ export class ShareFiles {
     const mine = `${basename(this.#blockPath(this.#server))}.`;
     for (const name of await readdir(this.#directory.path))
       if (name.startsWith(mine) && name.endsWith('.new'))
-        await rm(join(this.#directory.path, name), { force: true });
+        await platform.remove(join(this.#directory.path, name), { force: true });
   }
 }
 
@@ -299,14 +306,14 @@ export class ShareFiles {
 export class OwnBlock {
   readonly #file: FileHandle;
 
-  /** `file`: must be opened with O_SYNC. */
+  /** `file`: must be opened with the platform's flag for synchronous writes. */
   constructor(file: FileHandle) {
     this.#file = file;
   }
 
   /** Durable on return. */
   put(copy: 1 | 2, content: BlockContent): Promise<void> {
-    return writeAllAt(this.#file, encodeCopy(content), (copy - 1) * COPY_BYTES);
+    return writeAll(this.#file, [encodeCopy(content)], (copy - 1) * COPY_BYTES);
   }
 
   /** Every copy is already durable, so callers need not wait. */

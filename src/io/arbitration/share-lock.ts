@@ -13,8 +13,8 @@ import {
   type Mark,
   type ShareReading,
 } from '../../core/pair/index.ts';
+import { platform } from '../platform/index.ts';
 import { arbitrationErrors, ShareError } from './errors.ts';
-import { tryFlock, unlockNow } from './flock.ts';
 import type { LockFile } from './lock-file.ts';
 import type { LockAttempt } from './lock-backend.ts';
 import type { ShareFiles } from './share-files.ts';
@@ -93,7 +93,7 @@ export class ShareLock {
   }
 
   abandon(): void {
-    for (const file of this.#files()) unlockNow(file.fd);
+    for (const file of this.#files()) platform.unlockNow(file.fd);
   }
 
   #files(): readonly LockFile[] {
@@ -165,7 +165,7 @@ export class ShareLock {
 async function locks(file: LockFile): Promise<boolean> {
   let isLocked = false;
   try {
-    isLocked = await tryFlock(file.fd);
+    isLocked = await platform.tryLock(file.fd);
     return isLocked;
   } finally {
     if (!isLocked) await file.close();

@@ -4,12 +4,12 @@
  * Source: PROTOCOL.md §2 Keeper; REASONS.md A13, B11.
  */
 import { constants } from 'node:fs';
-import { open, type FileHandle } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorCode } from '../../base/index.ts';
+import { platform } from '../platform/index.ts';
 import { arbitrationErrors, ShareError } from './errors.ts';
-import { tryFlock } from './flock.ts';
 
 const POLL_MS = 5;
 
@@ -29,7 +29,7 @@ export class StoreLock {
     if (this.#held !== null) return;
     const file = await this.#open();
     const until = performance.now() + waitMs;
-    while (!(await tryFlock(file.fd))) {
+    while (!(await platform.tryLock(file.fd))) {
       if (performance.now() >= until) {
         const holder = await file.readFile('utf8');
         await file.close();
@@ -57,7 +57,7 @@ export class StoreLock {
   async #open(): Promise<FileHandle> {
     const path = join(this.#directory, 'keeper.lock');
     try {
-      return await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+      return await platform.open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
     } catch (error) {
       const why = errorCode(error) ?? String(error);
       throw new ShareError('LS_LOCK_STORE', arbitrationErrors.LS_LOCK_STORE(path, why));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { errorText, nullIfMissing, type Clock, type Log } from '../../base/index.ts';
 import { PairLog } from '../../core/events/index.ts';
 import { open, readFile, writeDurably } from '../side-process/index.ts';
-import { PRIVATE_FILE } from '../system/index.ts';
+import { PRIVATE_FILE } from '../platform/index.ts';
 import { eventFileErrors } from './errors.ts';
 import { readEventFile } from './event-file.ts';
 

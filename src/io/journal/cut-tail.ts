@@ -3,12 +3,18 @@
  * its own, readable like any other. Its note is in a second file, whose name ends in `.seg.txt`.
  * Source: PROTOCOL.md §2 Tail; REASONS.md C6.
  */
-import { access, link, open, readdir, rename, rm } from 'node:fs/promises';
+import { access, link, open, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { makePrivateDirectory } from '../system/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import type { JournalPosition } from '../../core/replication/index.ts';
-import { fsyncDirectory, writeAll, writeFileDurably } from './fsync.ts';
+import {
+  renameDurably,
+  fsyncDirectory,
+  makePrivateDirectory,
+  platform,
+  writeAll,
+  writeFileDurably,
+} from '../platform/index.ts';
 import { encodeSegmentHeader, newTerminator } from './segment-header.ts';
 
 /**
@@ -32,14 +38,13 @@ export async function saveCutTail(
     }
     await handle.sync();
   } catch (error) {
-    await rm(`${path}.new`, { force: true });
+    await platform.remove(`${path}.new`, { force: true });
     throw error;
   } finally {
     await handle.close();
   }
   if (tail.note !== undefined) await writeFileDurably(`${path}.txt`, `${tail.note}\n`);
-  await rename(`${path}.new`, path);
-  await fsyncDirectory(directory);
+  await renameDurably(`${path}.new`, path);
   return path;
 }
 

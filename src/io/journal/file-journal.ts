@@ -16,6 +16,7 @@ import {
   type JournalPosition,
 } from '../../core/replication/index.ts';
 import type { CutTail, Journal } from '../../ports/index.ts';
+import { platform, SHORT_WAIT_MS } from '../platform/index.ts';
 import { saveCutTail } from './cut-tail.ts';
 import { journalErrors, JournalStoppedError, storageErrorReason } from './errors.ts';
 import type { JournalOptions } from './options.ts';
@@ -59,6 +60,8 @@ export class FileJournal implements Journal {
   #lastOperation: Promise<unknown> = Promise.resolve();
   /** The removal of trimmed files. It runs beside the other operations, so that appends don't wait for it. */
   #dropping: Promise<void> = Promise.resolve();
+  /** Trimmed segments whose files stay until the next trim, because another program has the first one open. */
+  readonly #inUse: Segment[] = [];
 
   /** `segments` must end at `position` and be durable. */
   constructor(deps: FileJournalDeps, segments: readonly Segment[], position: JournalPosition) {
@@ -174,10 +177,17 @@ export class FileJournal implements Journal {
         // The oldest segment goes first, and each removal is durable before the next, so that a crash in
         // between leaves no gap. After an error, no further segment is removed.
         await before;
+        for (const segment of [...this.#inUse]) {
+          await segment.drop(0);
+          this.#inUse.shift();
+        }
         for (let segment = dropped[0]; segment !== undefined; segment = dropped[0]) {
           await this.#recycleOrRemove(segment, how === 'everything');
           dropped.shift();
         }
+      } catch (error) {
+        if (!platform.isInUse(error)) throw error;
+        this.#inUse.push(...dropped);
       } finally {
         for (const segment of dropped) await segment.close();
       }
@@ -204,7 +214,7 @@ export class FileJournal implements Journal {
     const part = (await segment.size()) / options.segmentSize;
     if (!mustFreeSpace && pool.hasCapacity && part > FULL_PART_MIN && part <= 1)
       pool.add(await segment.release());
-    else await segment.drop();
+    else await segment.drop(SHORT_WAIT_MS);
   }
 
   async close(): Promise<void> {

@@ -3,7 +3,6 @@
  * were cut.
  */
 export { linkCutTails } from './cut-tail.ts';
-export { reserveDurably, fsyncDirectory, writeFileDurably } from './fsync.ts';
 export {
   isDiskFullError,
   JournalCorruptError,

@@ -2,11 +2,10 @@
  * Creates and opens a journal's directory.
  * Source: PROTOCOL.md §1, §2 Tail, §5.
  */
-import { makePrivateDirectory } from '../system/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
 import type { JournalPosition } from '../../core/replication/index.ts';
 import type { Journal } from '../../ports/index.ts';
-import { fsyncDirectory } from './fsync.ts';
+import { fsyncDirectory, makePrivateDirectory } from '../platform/index.ts';
 import { JournalCorruptError } from './errors.ts';
 import { FileJournal } from './file-journal.ts';
 import type { JournalOptions } from './options.ts';

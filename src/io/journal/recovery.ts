@@ -10,12 +10,12 @@
  *
  * Source: PROTOCOL.md §2 Tail; REASONS.md A6, E6.
  */
-import { readdir, rm } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nullIfMissing } from '../../base/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
 import type { JournalPosition } from '../../core/replication/index.ts';
-import { openDurable, fsyncDirectory, writeAll } from './fsync.ts';
+import { removeUnlessInUse, fsyncDirectory, openDurable, writeAll } from '../platform/index.ts';
 import { JournalCorruptError } from './errors.ts';
 import { isZero, proofOfCommit } from './scan.ts';
 import { SegmentReader } from './segment-reader.ts';
@@ -55,7 +55,7 @@ export async function recoverJournal(directory: string, committed: Seq): Promise
         `it ends with entry ${position.last.seq}, but entry ${committed} has already been applied`,
       );
     // Unfinished segments of the previous run. Nothing in them was ever acknowledged.
-    for (const name of names) if (name.endsWith('.new')) await rm(join(directory, name));
+    for (const name of names) if (name.endsWith('.new')) await removeUnlessInUse(join(directory, name));
     if (torn !== null) await segments.at(-1)?.truncate(position.last.seq, torn.offset);
     else await segments.at(-1)?.terminate();
     for (const segment of segments) await segment.sync();

@@ -5,10 +5,10 @@
  * as it is written. Filling every file with zeros would double the disk writes under load.
  * Source: PROTOCOL.md §5; the journal's options.
  */
-import { rm, statfs, type FileHandle } from 'node:fs/promises';
+import { statfs, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { createDurable, writeAll } from './fsync.ts';
+import { removeUnlessInUse, createDurable, writeAll } from '../platform/index.ts';
 
 /** Number of zeros written at a time, durably. It is small enough not to hold up an append's own sync for long. */
 const SLICE_BYTES = 512 * 1024;
@@ -97,7 +97,7 @@ export class SegmentPool {
   async #removeReady(): Promise<void> {
     for (const { path, handle } of this.#ready.splice(0)) {
       await handle.close();
-      await rm(path, { force: true });
+      await removeUnlessInUse(path);
     }
   }
 
@@ -117,11 +117,11 @@ export class SegmentPool {
       }
       if (at >= this.#size) return this.add({ path: this.#path, handle });
       await handle.close();
-      await rm(this.#path, { force: true });
+      await removeUnlessInUse(this.#path);
     } catch {
       // A full disk will be reported by the next append. Here it only means that there is no spare file.
       await handle?.close().catch(() => undefined);
-      await rm(this.#path, { force: true }).catch(() => undefined);
+      await removeUnlessInUse(this.#path).catch(() => undefined);
     }
   }
 }

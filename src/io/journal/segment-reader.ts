@@ -6,7 +6,7 @@
  */
 import type { FileHandle } from 'node:fs/promises';
 import type { Entry, JournalPosition } from '../../core/replication/index.ts';
-import { readAll, readInto } from './fsync.ts';
+import { readAll, readInto } from './read-file.ts';
 import { JournalCorruptError, storageErrorReason } from './errors.ts';
 import { scanEntries } from './scan.ts';
 import { readSegmentHeader, type HeaderReading } from './segment-header.ts';

@@ -4,11 +4,20 @@
  * returns.
  * Source: PROTOCOL.md §1 (journal), §5.
  */
-import { rename, unlink, type FileHandle } from 'node:fs/promises';
+import { type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { seq, type Seq } from '../../core/pair/index.ts';
 import { readEntry, type JournalPosition } from '../../core/replication/index.ts';
-import { createDurable, readAll, fsyncDirectory, writeAll, writeAllBlocking } from './fsync.ts';
+import {
+  renameDurably,
+  createDurable,
+  fsyncDirectory,
+  platform,
+  writeAll,
+  writeAllBlocking,
+  SHORT_WAIT_MS,
+} from '../platform/index.ts';
+import { readAll } from './read-file.ts';
 import { JournalCorruptError } from './errors.ts';
 import {
   DISK_BLOCK_BYTES,
@@ -71,8 +80,7 @@ export class Segment {
     try {
       // The header is written before the file gets its name, so that every segment found has a complete header.
       await writeAll(handle, withTerminator(encoded, header.terminator, 0), 0);
-      await rename(fresh, path);
-      await fsyncDirectory(directory);
+      await renameDurably(fresh, path);
     } catch (error) {
       await handle.close();
       throw error;
@@ -194,8 +202,7 @@ export class Segment {
   async release(): Promise<PreparedFile> {
     this.#isReleased = true;
     const path = `${this.path}.new`;
-    await rename(this.path, path);
-    await fsyncDirectory(dirname(path));
+    await renameDurably(this.path, path, SHORT_WAIT_MS);
     return { path, handle: this.#handle };
   }
 
@@ -205,10 +212,10 @@ export class Segment {
   }
 
   /** Removes the file; durable when it fulfils. Reads in progress return null. */
-  async drop(): Promise<void> {
+  async drop(waitMs?: number): Promise<void> {
     this.#isReleased = true;
     await this.close();
-    await unlink(this.path);
+    await platform.remove(this.path, undefined, waitMs);
     await fsyncDirectory(dirname(this.path));
   }
 

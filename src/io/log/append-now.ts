@@ -1,7 +1,7 @@
 /** Appends to a file without the event loop, for a process that must do nothing else any more. */
 import { spawnSync } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
-import { PRIVATE_FILE } from '../system/index.ts';
+import { PRIVATE_FILE } from '../platform/index.ts';
 
 const TIMEOUT_MS = 3_000;
 const APPEND = `fs.appendFileSync(process.argv[1], fs.readFileSync(0), { mode: ${PRIVATE_FILE} })`;
@@ -13,6 +13,7 @@ export function appendNow(file: string, bytes: Buffer): void {
     stdio: ['pipe', 'inherit', 'ignore'],
     timeout: TIMEOUT_MS,
     killSignal: 'SIGKILL',
+    windowsHide: true,
   });
   // No process could be started, for example because an upgrade has removed this Node.
   if (pid === 0) appendFileSync(file, bytes, { mode: PRIVATE_FILE });

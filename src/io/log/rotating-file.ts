@@ -10,7 +10,7 @@ import { dirname } from 'node:path';
 import { Writable } from 'node:stream';
 import { nullIfMissing } from '../../base/index.ts';
 import { mkdir, open, rename, rm, stat, type SideFile } from '../side-process/index.ts';
-import { makePrivateDirectory, PRIVATE_FILE } from '../system/index.ts';
+import { makePrivateDirectory, platform, PRIVATE_FILE } from '../platform/index.ts';
 
 export type RotatingFileOptions = Readonly<{
   path: string;
@@ -46,11 +46,16 @@ export function rotatingFile(options: RotatingFileOptions): Writable {
       const previous = await handle.stat();
       current = null;
       await handle.close();
-      await rotate(options);
+      // While another program has one of the files open, the log grows beyond its size.
+      await rotate(options).catch((error: unknown) => {
+        if (!platform.isInUse(error)) throw error;
+      });
       current = await nextFile(options.path, previous);
       const head = Buffer.from(options.head?.() ?? '');
-      if (head.length > 0) await current.handle.appendFile(head);
-      current.size += head.length;
+      if (head.length > 0 && current.size === 0) {
+        await current.handle.appendFile(head);
+        current.size += head.length;
+      }
     }
     const { handle } = current;
     await handle.appendFile(line).catch((error: unknown) => {
@@ -112,7 +117,7 @@ async function nextFile(
 async function reopenIfMoved(current: OpenFile, { path, failed }: RotatingFileOptions): Promise<OpenFile> {
   if (!current.isFile) return current;
   const found = await stat(path).catch(() => null);
-  if (found !== null && found.dev === current.dev && found.ino === current.ino) {
+  if (found !== null && platform.isSameFile(current, found)) {
     // The file may have been emptied.
     current.size = found.size;
     return current;
@@ -130,8 +135,11 @@ async function reopenIfMoved(current: OpenFile, { path, failed }: RotatingFileOp
 /** Renames every file to the next number, from the oldest, which is overwritten, to the current one. */
 async function rotate({ path, filesMax }: RotatingFileOptions): Promise<void> {
   const name = (number: number): string => (number === 0 ? path : `${path}.${number}`);
-  if (filesMax === 1) await rm(path);
-  for (let number = filesMax - 1; number > 0; number -= 1) {
-    await rename(name(number - 1), name(number)).catch(nullIfMissing);
+  if (filesMax === 1) await rm(path, {}, 0);
+  // A rotation that was interrupted has left a gap. Moving the files behind it again would push them all out.
+  let last = Math.min(1, filesMax - 1);
+  while (last < filesMax - 1 && (await stat(name(last)).catch(nullIfMissing)) !== null) last += 1;
+  for (let number = last; number > 0; number -= 1) {
+    await rename(name(number - 1), name(number), 0).catch(nullIfMissing);
   }
 }

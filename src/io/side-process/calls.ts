@@ -16,8 +16,6 @@ import {
   readdir,
   readFile,
   readlink,
-  rename,
-  rm,
   rmdir,
   stat,
   statfs,
@@ -27,8 +25,7 @@ import {
   type FileHandle,
 } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { fsyncDirectory, writeFileDurably } from '../journal/index.ts';
-import { isBeingWritten } from './open-for-writing.ts';
+import { fsyncDirectory, platform, writeFileDurably } from '../platform/index.ts';
 
 /** Open files, by number. */
 const files = new Map<number, FileHandle>();
@@ -64,15 +61,15 @@ export const CALLS = {
   access,
   chmod,
   copyFile,
-  isBeingWritten,
+  isBeingWritten: platform.isBeingWritten,
   link,
   lstat,
   mkdir,
   readdir: (path: string, encoding?: BufferEncoding): Promise<string[]> => readdir(path, encoding),
   readFile,
   readlink: (path: string): Promise<string> => readlink(path),
-  rename,
-  rm,
+  rename: platform.rename,
+  rm: platform.remove,
   rmdir: (path: string): Promise<void> => rmdir(path),
   stat,
   statfs: (path: string) => statfs(path),

@@ -3,6 +3,7 @@
  * wait for threads that are stuck on a share.
  */
 import { getPriority, setPriority } from 'node:os';
+import { ignoreStopSignals } from '../platform/index.ts';
 import { CALLS } from './calls.ts';
 import { valueKindOf, serialiseError, type FromSide, type ToSide } from './messages.ts';
 import { newThread, type Thread } from './thread.ts';
@@ -25,9 +26,7 @@ const send = (message: FromSide): void => {
   if (process.connected) process.send?.(message, undefined, undefined, () => undefined);
 };
 
-// Ctrl-C in a terminal signals every process in the group. This one ignores it, because the server decides
-// when it ends.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
+ignoreStopSignals();
 // The pipe closes when the server ends, however it ends.
 process.on('disconnect', () => {
   isDisconnected = true;

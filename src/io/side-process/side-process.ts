@@ -116,6 +116,7 @@ export class SideProcess {
       // for calls that hang.
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
       serialization: 'advanced',
+      windowsHide: true,
       env: { ...process.env, UV_THREADPOOL_SIZE: String(THREADS) },
     });
     child.on('message', (message) => this.#onMessage(message as FromSide)); // Sent by side-main.ts of the same installation.

@@ -8,20 +8,21 @@
  *
  * Source: PROTOCOL.md §1, §2 Tail, §5.
  */
-import { readdir, readFile, rename, rm } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert, CodedError, type Log, type Random } from '../../base/index.ts';
 import { storeId, type PairId } from '../../core/pair/index.ts';
 import { awaitsDecision, journalStart } from '../../core/replication/index.ts';
 import type { StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
+import { linkCutTails, storageErrorReason, type JournalOptions } from '../journal/index.ts';
 import {
-  linkCutTails,
+  removeUnlessInUse,
+  renameDurably,
   fsyncDirectory,
-  storageErrorReason,
+  makePrivateDirectory,
+  platform,
   writeFileDurably,
-  type JournalOptions,
-} from '../journal/index.ts';
-import { makePrivateDirectory } from '../system/index.ts';
+} from '../platform/index.ts';
 import { restrictStorePermissions } from './restrict-permissions.ts';
 import { StoreError, storeErrors } from './errors.ts';
 import { cutDirectoryOf, damagedJournalsIn, FileStore } from './file-store.ts';
@@ -181,7 +182,7 @@ class FileStoreRoot implements StoreRoot {
   async #cleanUp(current: string | null): Promise<void> {
     const others = (await readdir(this.#path)).filter((name) => STORE.test(name) && name !== current);
     if (current === null) await this.#refuseOrphans(others);
-    else await rm(join(this.#directory(current), REASON), { force: true });
+    else await platform.remove(join(this.#directory(current), REASON), { force: true });
     for (const id of others) {
       const isKept = (await readdir(this.#directory(id))).includes(REASON);
       await (isKept ? this.#setAside(id) : this.#remove(id));
@@ -210,8 +211,7 @@ class FileStoreRoot implements StoreRoot {
       .filter(({ number }) => number > 0)
       .sort((a, b) => b.number - a.number);
     const aside = `${id}.aside-${(kept[0]?.number ?? 0) + 1}`;
-    await rename(this.#directory(id), this.#directory(aside));
-    await fsyncDirectory(this.#path);
+    await renameDurably(this.#directory(id), this.#directory(aside));
     for (const { name } of kept.slice(ASIDE_MAX - 1))
       if (!(await this.#awaitsDecision(name))) await this.#remove(name);
   }
@@ -226,7 +226,8 @@ class FileStoreRoot implements StoreRoot {
   }
 
   async #remove(name: string): Promise<void> {
-    await rm(this.#directory(name), { recursive: true, force: true });
+    // The next start removes what is left.
+    await removeUnlessInUse(this.#directory(name));
     await fsyncDirectory(this.#path);
   }
 

@@ -3,7 +3,7 @@
  * has cut something.
  * Source: PROTOCOL.md §1, §5.
  */
-import { mkdir, readdir, rename, statfs } from 'node:fs/promises';
+import { mkdir, readdir, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { assert, type Log } from '../../base/index.ts';
 import { COPY_BYTES, covers, FIRST_FORMATS, seq, type StoreFormats } from '../../core/pair/index.ts';
@@ -13,14 +13,17 @@ import {
   createJournal,
   journalErrors,
   openJournal,
-  reserveDurably,
-  fsyncDirectory,
   storageErrorReason,
-  writeFileDurably,
   type JournalOptions,
   type JournalPaths,
 } from '../journal/index.ts';
-import { makePrivateDirectory, PRIVATE_DIRECTORY } from '../system/index.ts';
+import {
+  renameDurably,
+  makePrivateDirectory,
+  PRIVATE_DIRECTORY,
+  reserveDurably,
+  writeFileDurably,
+} from '../platform/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
 import { readIdentity, writeIdentity } from './identity-file.ts';
 import { openLmdbState } from './lmdb-state.ts';
@@ -224,7 +227,6 @@ async function setJournalAside(directory: string, why: string): Promise<string> 
   const journal = join(directory, 'journal');
   await makePrivateDirectory(journal);
   await writeFileDurably(join(journal, 'reason.txt'), `${why}\n`);
-  await rename(journal, aside);
-  await fsyncDirectory(directory);
+  await renameDurably(journal, aside);
   return aside;
 }

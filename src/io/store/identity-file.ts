@@ -21,7 +21,8 @@ import {
   type StoreFormats,
 } from '../../core/pair/index.ts';
 import type { StoreIdentity } from '../../ports/index.ts';
-import { storageErrorReason, writeFileDurably } from '../journal/index.ts';
+import { storageErrorReason } from '../journal/index.ts';
+import { writeFileDurably } from '../platform/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
 
 const integer = z.int().nonnegative();

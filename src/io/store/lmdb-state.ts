@@ -9,7 +9,7 @@
  * opened again. The same happens to change the length of its free list (see free-list.ts).
  * Source: PROTOCOL.md §1 (state), §5.
  */
-import { chmodSync, mkdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
+import { chmodSync, mkdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
 import { assert } from '../../base/index.ts';
@@ -17,7 +17,7 @@ import type { Seq } from '../../core/pair/index.ts';
 import { keyValuesIn } from '../../core/replication/index.ts';
 import type { StateChange, Snapshot, StateStore } from '../../ports/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
-import { closeAllOnExec, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../system/index.ts';
+import { flushLibraryWrites, platform, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../platform/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
 import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
 import { checkLmdbFiles, DATA_FILE, LOCK_FILE, truncated, type Unsynced } from './lmdb-file.ts';
@@ -92,7 +92,7 @@ async function discardUnsynced(path: string, unsynced: Unsynced): Promise<void> 
  */
 function openPrivateDatabase(path: string, hasShortList = false): Database {
   const database = openDatabase(path, hasShortList);
-  closeAllOnExec();
+  platform.closeAllOnExec();
   for (const name of [DATA_FILE, LOCK_FILE]) {
     const file = join(path, name);
     if (((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o077) !== 0) {
@@ -328,6 +328,7 @@ class LmdbState implements StateStore {
     // Each part may have a promise of its own. All of them succeed or fail with the transaction, and every
     // rejection must be handled.
     await Promise.all([transaction, ...parts]).catch(causeOfFailure);
+    await flushLibraryWrites(join(this.#path, DATA_FILE));
     this.#checkLength();
     // Later reads must see what was just written.
     this.#database.resetReadTxn();
@@ -336,7 +337,7 @@ class LmdbState implements StateStore {
     this.#usedBytes = treeBytes(stats);
     const isListSuspect = this.#hasShortList && this.#snapshots.size === 0;
     this.#freeList.written({ used: this.#usedBytes, file: fileBytes(stats) }, isListSuspect);
-    if (mappedBytes() > this.#mappedBytesMax) await this.#reopen(this.#hasShortList);
+    if (platform.mappedBytes() > this.#mappedBytesMax) await this.#reopen(this.#hasShortList);
     return stored.reduce((sum, { value }) => sum + CHANGE_PAGES * this.#pageBytes + (value?.length ?? 0), 0);
   }
 
@@ -375,13 +376,6 @@ async function storedPairs(
     await new Promise(setImmediate);
   }
   return pairs;
-}
-
-/** Mapped memory of this process; 0 if the system does not report it. This includes about 45 MiB of Node's own. */
-function mappedBytes(): number {
-  if (process.platform !== 'linux') return 0;
-  const kib = /^RssFile:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1];
-  return Number(kib ?? 0) * 1024;
 }
 
 /** LMDB rejects with "see commitError", which is a promise that rejects with the system's own error. */

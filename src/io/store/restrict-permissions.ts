@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Log } from '../../base/index.ts';
-import { restrictToOwner } from '../system/index.ts';
+import { restrictToOwner } from '../platform/index.ts';
 import { storeErrors } from './errors.ts';
 
 /**

@@ -4,13 +4,10 @@
  * Source: PROTOCOL.md §6.
  */
 import { constants } from 'node:fs';
-import { open, stat, type FileHandle } from 'node:fs/promises';
+import { stat, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
-import { storageErrorReason } from '../journal/index.ts';
-import { fileLocks } from '../system/index.ts';
+import { platform } from '../platform/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
-
-const BUSY = ['EAGAIN', 'EWOULDBLOCK', 'EACCES'];
 
 export class ServerLock {
   readonly #handle: FileHandle;
@@ -25,20 +22,21 @@ export class ServerLock {
    */
   static async take(root: string): Promise<ServerLock> {
     const path = join(root, 'server.lock');
-    const handle = await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+    const handle = await platform.open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
     try {
-      fileLocks().flockSync(handle.fd, 'exnb');
+      if (!platform.tryLockNow(handle.fd)) {
+        const pid = (await handle.readFile('utf8')).trim();
+        throw new StoreError('LS_STORE_BUSY', storeErrors.LS_STORE_BUSY(root, pid === '' ? 'unknown' : pid));
+      }
       const [held, named] = [await handle.stat(), await stat(path)];
-      if (held.ino !== named.ino || held.dev !== named.dev)
+      if (!platform.isSameFile(held, named))
         throw new StoreError('LS_STORE_UNUSABLE', storeErrors.LS_STORE_UNUSABLE(path, 'it was replaced'));
       await handle.truncate(0);
       await handle.write(`${process.pid.toString()}\n`, 0);
       return new ServerLock(handle);
     } catch (error) {
-      const pid = (await handle.readFile('utf8')).trim();
       await handle.close();
-      if (!BUSY.includes(storageErrorReason(error))) throw error;
-      throw new StoreError('LS_STORE_BUSY', storeErrors.LS_STORE_BUSY(root, pid === '' ? 'unknown' : pid));
+      throw error;
     }
   }
 

@@ -8,7 +8,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { covers, FIRST_FORMATS, type StoreFormats } from '../../core/pair/index.ts';
-import { storageErrorReason, writeFileDurably } from '../journal/index.ts';
+import { storageErrorReason } from '../journal/index.ts';
+import { writeFileDurably } from '../platform/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
 
 /** The program that opens a store: its version, and the formats that it knows. */

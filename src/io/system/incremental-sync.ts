@@ -2,8 +2,7 @@
  * Writes long files and syncs them incrementally. A single sync at the end would hold up everything else that
  * needs the same disk, including a server's journal.
  */
-import { open } from 'node:fs/promises';
-import { PRIVATE_FILE } from './private-files.ts';
+import { createPrivateFile, PRIVATE_FILE } from '../platform/index.ts';
 
 const SYNC_BYTES = 8 * 1024 * 1024;
 
@@ -20,7 +19,7 @@ type Opened = Readonly<{
 export async function writeWithIncrementalSync(
   file: string,
   pieces: AsyncIterable<Uint8Array>,
-  opened: (path: string, flags: string, mode: number) => Promise<Opened> = open,
+  opened: (path: string, flags: string, mode: number) => Promise<Opened> = createPrivateFile,
 ): Promise<void> {
   const handle = await opened(file, 'w', PRIVATE_FILE);
   try {

@@ -4,14 +4,10 @@
  */
 export { nameSourcesOfUncaughtErrors, sourceAt, stackOf, withSources } from './bundle.ts';
 export { isForeignFile } from './safe-overwrite.ts';
-export { mkdirRecursive } from './mkdir.ts';
-export { restrictToOwner, makePrivateDirectory, PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
 export { openFiles } from './open-files.ts';
 export { withOwnInstanceHints, INSTANCE_VARIABLE, ownInstance, instanceVariables } from './instance.ts';
 export { writeWithIncrementalSync } from './incremental-sync.ts';
 export { SystemClock } from './system-clock.ts';
 export { SystemRandom } from './system-random.ts';
-export { fileLocks } from './file-locks.ts';
-export { closeAllOnExec } from './close-on-exec.ts';
 export { extendSystemdTimeout } from './systemd-timeout.ts';
 export { isWarmUpEnabled } from './warm-up.ts';

@@ -3,13 +3,18 @@
  * and key in `pair.json`, and its record in `copy-1` and `copy-2`. Only the owner can read any of it.
  */
 import { createHash, randomUUID } from 'node:crypto';
-import { lchown, readdir, readFile, stat } from 'node:fs/promises';
+import { lchown, readdir, readFile, stat, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { errorCode, errorText, nullIfMissing } from '../../base/index.ts';
+import { errorCode, errorText, nullIfMissing, CodedError } from '../../base/index.ts';
 import { isJsonObject, isNonEmptyString } from '../../core/pair/index.ts';
-import { writeFileDurably } from '../journal/index.ts';
-import { makePrivateDirectory } from '../system/index.ts';
 import { jsonIn, WitnessError, witnessErrors } from '../witness-client/index.ts';
+import {
+  refusalUnlessLocal,
+  makePrivateDirectory,
+  mkdirRecursive,
+  PRIVATE_DIRECTORY,
+  writeFileDurably,
+} from '../platform/index.ts';
 
 export const PAIRS_MAX = 1_000;
 
@@ -44,8 +49,11 @@ export async function pairDirectories(directory: string): Promise<string[]> {
 
 /** Creates the directory if it is missing. */
 export async function prepareDirectory(directory: string): Promise<void> {
+  const refusal = await refusalUnlessLocal('remoteData', directory);
+  if (refusal !== null) throw refusal;
   await makePrivateDirectory(directory);
-  if ((await makePrivateDirectory(pairsDirectory(directory))) !== null)
+  // On Windows, this one must inherit the access of the service's account.
+  if ((await mkdirRecursive(pairsDirectory(directory), (path) => mkdir(path, PRIVATE_DIRECTORY))) !== null)
     await chownToOwner(directory, [pairsDirectory(directory)]);
 }
 
@@ -74,7 +82,7 @@ export async function inDirectory<T>(directory: string, work: () => Promise<T>):
   try {
     return await work();
   } catch (error) {
-    if (error instanceof WitnessError) throw error;
+    if (error instanceof CodedError) throw error;
     const code = 'LS_WITNESS_DIRECTORY';
     throw new WitnessError(code, witnessErrors[code](directory, describeFsError(error)));
   }

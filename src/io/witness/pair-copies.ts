@@ -1,6 +1,6 @@
 /** The files of one pair: two copies, each replaced in place and synced before the other is touched. */
 import { constants } from 'node:fs';
-import { access, open, rm, writeFile } from 'node:fs/promises';
+import { access, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode, nullIfMissing } from '../../base/index.ts';
 import {
@@ -12,8 +12,7 @@ import {
   type StoredPairState,
   type WitnessCopy,
 } from '../../core/witness/index.ts';
-import { writeFileDurably } from '../journal/index.ts';
-import { PRIVATE_FILE } from '../system/index.ts';
+import { platform, PRIVATE_FILE, writeFileDurably } from '../platform/index.ts';
 
 type CopyNumber = 1 | 2;
 const COPIES = [1, 2] as const;
@@ -72,7 +71,7 @@ export class PairCopies {
       await writeFile(file, Buffer.alloc(4096), { mode: PRIVATE_FILE, flush: true });
       return performance.now() - began;
     } finally {
-      await rm(file, { force: true });
+      await platform.remove(file, { force: true });
     }
   }
 
@@ -81,7 +80,7 @@ export class PairCopies {
   }
 
   async #read(number: CopyNumber): Promise<FoundCopy> {
-    const file = await open(this.#file(number), 'r').catch(nullIfMissing);
+    const file = await platform.open(this.#file(number), 'r').catch(nullIfMissing);
     if (file === null) return 'missing';
     try {
       const { buffer, bytesRead } = await file.read(
@@ -100,7 +99,7 @@ export class PairCopies {
   }
 
   async #write(number: CopyNumber, bytes: Buffer): Promise<void> {
-    const file = await open(this.#file(number), 'r+').catch(nullIfMissing);
+    const file = await platform.open(this.#file(number), 'r+').catch(nullIfMissing);
     // A new copy gets its name only when it is complete. Otherwise a power cut would leave damage behind.
     if (file === null) return writeFileDurably(this.#file(number), bytes.toString());
     try {

@@ -3,12 +3,11 @@
  * running. A running witness has applied a change by the time the call fulfils. They reject with a `WitnessError`.
  */
 import { randomUUID } from 'node:crypto';
-import { mkdtemp, rename, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { nullIfMissing } from '../../base/index.ts';
 import { nothingStored, initialWitnessState } from '../../core/witness/index.ts';
-import { fsyncDirectory, writeFileDurably } from '../journal/index.ts';
 import {
   jsonIn,
   lineOf,
@@ -17,6 +16,7 @@ import {
   witnessErrors,
   type PairSummary,
 } from '../witness-client/index.ts';
+import { removeUnlessInUse, fsyncDirectory, platform, writeFileDurably } from '../platform/index.ts';
 import {
   entryFile,
   chownToOwner,
@@ -68,10 +68,11 @@ export function addHostedPair(
 export function removeHostedPair(directory: string, name: string): Promise<boolean> {
   return inDirectory(directory, async () => {
     const removed = join(pairsDirectory(directory), `.removed-${randomUUID()}`);
-    if ((await rename(pairDirectory(directory, name), removed).catch(nullIfMissing)) === null) return false;
+    if ((await platform.rename(pairDirectory(directory, name), removed).catch(nullIfMissing)) === null)
+      return false;
     await fsyncDirectory(pairsDirectory(directory));
     await runningPairs(directory);
-    await rm(removed, { recursive: true, force: true });
+    await removeUnlessInUse(removed);
     return true;
   });
 }
@@ -104,10 +105,10 @@ async function create(directory: string, entry: PairEntry): Promise<void> {
     await copies.store(nothingStored, null);
     await writeEntry(directory, fresh, entry);
     await chownToOwner(directory, [...copies.files, fresh]);
-    await rename(fresh, pairDirectory(directory, entry.name));
+    await platform.rename(fresh, pairDirectory(directory, entry.name));
     for (const above of [pairsDirectory(directory), directory]) await fsyncDirectory(above);
   } finally {
-    await rm(fresh, { recursive: true, force: true });
+    await platform.remove(fresh, { recursive: true, force: true });
   }
 }
 

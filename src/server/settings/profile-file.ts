@@ -3,7 +3,7 @@
  * file has changed since, nothing is written.
  */
 import { constants } from 'node:fs';
-import { access, mkdir, readdir, readFile, realpath, rm, stat, writeFile } from 'node:fs/promises';
+import { access, mkdir, readdir, readFile, realpath, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import {
   CodedError,
@@ -13,7 +13,6 @@ import {
   otherServer,
   whyUnreadable,
 } from '../../base/index.ts';
-import { PRIVATE_DIRECTORY, PRIVATE_FILE } from '../../io/system/index.ts';
 import {
   digestOf,
   draftProfile,
@@ -33,6 +32,7 @@ import {
   type ProfileRequest,
   type ProfileSetting,
 } from '../../profile/index.ts';
+import { platform, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../../io/platform/index.ts';
 import {
   checkText,
   draftApply,
@@ -284,7 +284,8 @@ async function backUp(store: string, bytes: Uint8Array): Promise<void> {
   const name = `${new Date().toISOString().replaceAll(':', '-')}.yaml`;
   await writeFile(join(directory, name), bytes, { mode: PRIVATE_FILE });
   const names = (await readdir(directory)).sort();
-  for (const old of names.slice(0, -BACKUPS_MAX)) await rm(join(directory, old), { force: true });
+  for (const old of names.slice(0, -BACKUPS_MAX))
+    await platform.remove(join(directory, old), { force: true });
 }
 
 const refused = (code: ProfileIssue['code'], text: string): SaveError => new SaveError(code, text);

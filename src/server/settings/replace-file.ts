@@ -1,27 +1,34 @@
 /** Replaces the content of a file in one step. At no moment can anybody read it who could not read it before. */
 import { execFile } from 'node:child_process';
 import type { Stats } from 'node:fs';
-import { link, open, rename, rm, stat, type FileHandle } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { link, open, stat, type FileHandle } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { errorCode } from '../../base/index.ts';
-import { PRIVATE_FILE } from '../../io/system/index.ts';
+import {
+  createPrivateFile,
+  renameDurably,
+  renameOrOverwrite,
+  platform,
+  PRIVATE_FILE,
+} from '../../io/platform/index.ts';
 
 /** `file`: not a symbolic link. If this rejects before the directory is synced, the file is unchanged. */
 export async function replaceFile(file: string, bytes: Uint8Array): Promise<void> {
   const [temporary, original] = [`${file}.tmp`, `${file}.inode.tmp`];
-  const clear = () => Promise.all([temporary, original].map((path) => rm(path, { force: true })));
+  const clear = () =>
+    Promise.all([temporary, original].map((path) => platform.remove(path, { force: true })));
   await clear();
   const former = await stat(file);
-  const handle = await open(temporary, 'wx', PRIVATE_FILE);
+  const handle = await createPrivateFile(temporary);
   try {
     await handle.writeFile(bytes);
     const keepsInode =
-      former.nlink > 1 || ((former.mode & 0o77) !== 0 && (await mayHaveAcl(file, temporary)));
+      platform.hasModes &&
+      (former.nlink > 1 || ((former.mode & 0o77) !== 0 && (await mayHaveAcl(file, temporary))));
     await copyPermissions(handle, former, keepsInode ? PRIVATE_FILE : former.mode);
     await handle.sync();
     if (keepsInode) await rewriteInode({ file, temporary, original }, bytes);
-    else await renameDurably(temporary, file);
+    else await renameOrOverwrite(temporary, file, bytes);
   } finally {
     await handle.close();
     await clear();
@@ -59,12 +66,6 @@ async function rewriteInode(
   } finally {
     await handle.close();
   }
-}
-
-async function renameDurably(from: string, to: string): Promise<void> {
-  await rename(from, to);
-  const directory = await open(dirname(to), 'r');
-  await directory.sync().finally(() => directory.close());
 }
 
 /** An owner can't give a file to a group that it is not in. Nobody gains access through the group that it gets instead. */

@@ -7,7 +7,7 @@ import { chmod, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { epoch, seq } from '../../../src/core/pair/index.ts';
-import { mountIn } from '../../../src/io/arbitration/mount.ts';
+import { mountIn } from '../../../src/io/platform/linux-mounts.ts';
 import { held, lockAndWrite } from './arbiter-contract.ts';
 import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { ShareFixture } from './share-fixture.ts';
@@ -97,7 +97,7 @@ test('a mount is known by its device: NFS and SMB are read past their caches, an
   expect(at(0n, 35n)).toEqual({ kind: 'nfs', localLocks: null });
   expect(at(0n, 36n)).toEqual({ kind: 'nfs', localLocks: 'nolock' });
   expect(at(0n, 300n)).toEqual({ kind: 'smb', localLocks: 'nobrl' });
-  expect(at(9n, 9n).kind).toBe('local');
+  expect(at(9n, 9n).kind).toBe('unknown');
 });
 
 test('the mark follows commits without a probe, also the last one of a burst (§2 Keeper)', async () => {

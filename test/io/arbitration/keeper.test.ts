@@ -13,11 +13,11 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { version } from '../../../src/core/pair/index.ts';
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
-import { tryFlock } from '../../../src/io/arbitration/flock.ts';
 import { held, lockAndWrite, presentVersion, request } from './arbiter-contract.ts';
 import { draftNamed } from '../../support/samples/records.ts';
 import type { BrokerSettings } from './broker-process.ts';
 import { scaledTimeout } from '../../support/timeout-scale.ts';
+import { platform } from '../../../src/io/platform/index.ts';
 import { defaultTiming, ShareFixture } from './share-fixture.ts';
 
 async function setUp(): Promise<ShareFixture> {
@@ -144,7 +144,7 @@ test('a call to a frozen keeper settles within keeperTimeout: a read as unreacha
 test('a keeper waits until the former one of its store is gone, and names it (REASONS A13, B11)', async () => {
   const fixture = await setUp();
   const former = await open(join(fixture.storeDirectory('primary'), 'keeper.lock'), 'w+');
-  expect(await tryFlock(former.fd)).toBe(true);
+  expect(await platform.tryLock(former.fd)).toBe(true);
   await former.write('4711\n', 0);
   const primary = fixture.arbiter('primary', quick);
 

@@ -2,8 +2,8 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { mkdirRecursive } from '../../../src/io/system/index.ts';
 import { scratchDirectory } from '../../support/scratch-directory.ts';
+import { mkdirRecursive } from '../../../src/io/platform/index.ts';
 
 test('the first one that was made is named, and none that was there', async () => {
   const path = await scratchDirectory('made');

@@ -1,10 +1,9 @@
 /** Names the files of a server in the background, and finds its process. */
-import { execFileSync } from 'node:child_process';
-import { existsSync, openSync, readFileSync } from 'node:fs';
+import { existsSync, openSync, readFileSync, closeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorCode, type ServerName } from '../../../base/index.ts';
-import { fileLocks, PRIVATE_FILE } from '../../../io/system/index.ts';
+import { type ServerName } from '../../../base/index.ts';
+import { platform, PRIVATE_FILE } from '../../../io/platform/index.ts';
 
 const LOCK_MS_MAX = 5_000;
 const POLL_MS = 50;
@@ -26,7 +25,10 @@ export function daemonFiles(
   { profile, kind }: Readonly<{ profile: string; kind: string }>,
   { home, program }: Readonly<{ home: string; program: string }>,
 ): DaemonFiles {
-  const base = join(home, `${profile.replaceAll('/', '_')}-${server}-${kind}`);
+  const base = join(
+    home,
+    `${profile.replaceAll(platform.syntax === 'windows' ? /[\\/:]/g : '/', '_')}-${server}-${kind}`,
+  );
   return {
     pid: `${base}.pid`,
     out: `${base}.out`,
@@ -46,19 +48,19 @@ export function pidIn(file: string): number | null {
 }
 
 /** Returns null if the server has ended, even if another program has its process ID now. */
-export function runningPid(files: DaemonFiles): number | null {
+export function runningPid(files: DaemonFiles, isSupervised = () => isLocked(files.lock)): number | null {
   const pid = pidIn(files.pid);
-  return pid !== null && commandOf(pid).includes(files.command) ? pid : null;
+  // Where commands are unknown, a server ends with its supervisor.
+  return pid !== null && (platform.commandOf(pid)?.includes(files.command) ?? isSupervised()) ? pid : null;
 }
 
-/** Each argument ends with a space. Empty if the process has ended. */
-export function commandOf(pid: number): string {
+export function isLocked(path: string): boolean {
+  if (!existsSync(path)) return false;
+  const file = openSync(path, 'r');
   try {
-    return existsSync('/proc/self')
-      ? readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ')
-      : execFileSync('ps', ['-p', String(pid), '-o', 'args='], { encoding: 'utf8' }).replace('\n', ' ');
-  } catch {
-    return '';
+    return !platform.tryLockNow(file);
+  } finally {
+    closeSync(file);
   }
 }
 
@@ -67,23 +69,13 @@ export function commandOf(pid: number): string {
  * supervisor has the lock but the pid file does not name its server.
  */
 export async function takeLock(files: DaemonFiles): Promise<number | 'taken' | 'held'> {
-  const file = openSync(files.lock, 'a', PRIVATE_FILE);
+  const file = openSync(files.lock, 'a+', PRIVATE_FILE);
   // A supervisor without a server is about to start one, or to end.
   for (let waited = 0; waited < LOCK_MS_MAX; waited += POLL_MS) {
-    const isTaken = tryLock(file);
-    const pid = runningPid(files);
+    const isTaken = platform.tryLockNow(file);
+    const pid = runningPid(files, () => !isTaken);
     if (isTaken || pid !== null) return pid ?? 'taken';
     await sleep(POLL_MS);
   }
   return 'held';
-}
-
-function tryLock(file: number): boolean {
-  try {
-    fileLocks().flockSync(file, 'exnb');
-    return true;
-  } catch (error) {
-    if (errorCode(error) === 'EAGAIN' || errorCode(error) === 'EWOULDBLOCK') return false;
-    throw error;
-  }
 }

@@ -4,7 +4,6 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { errorText, type ServerName } from '../../../base/index.ts';
-import { closeAllOnExec, mkdirRecursive } from '../../../io/system/index.ts';
 import {
   homeDirectory,
   InvalidProfileError,
@@ -17,6 +16,7 @@ import { CliError, cliErrors } from '../../errors.ts';
 import { exitCode } from '../../exit-codes.ts';
 import { requestFor, type TargetOptions } from '../../target-options.ts';
 import { refuseForeignStore } from '../data-owner.ts';
+import { mkdirRecursive, platform } from '../../../io/platform/index.ts';
 import { daemonFiles, pidIn, type DaemonFiles } from './files.ts';
 import type { DaemonReport, DaemonRequest } from './supervisor.ts';
 
@@ -35,7 +35,7 @@ export async function startDaemon(
   const request = requestFor(server, options, 'look');
   await refuseForeignStore(request);
   // A file or pipe of the calling script must not stay open for as long as the server runs.
-  closeAllOnExec();
+  platform.closeAllOnExec();
   // The server reports all other errors, because an enterprise server may still supply what is missing.
   const { source, issues } = await validateProfile(request);
   if (typeof valueAt(source.values, ['store', 'path']) !== 'string' && issues.length > 0)

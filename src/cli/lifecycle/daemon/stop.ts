@@ -1,5 +1,5 @@
 /** Stops a server with a command or, if that does not reach it, with a signal. */
-import { existsSync, readdirSync, readlinkSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorCode, errorText, type ServerName } from '../../../base/index.ts';
@@ -8,7 +8,8 @@ import { exitCode } from '../../exit-codes.ts';
 import { describeRemainingServer } from '../../remaining-server.ts';
 import { startedProfile } from '../../started-profile.ts';
 import { profileOf, requestFor, type TargetOptions } from '../../target-options.ts';
-import { commandOf, pidIn, runningPid, takeLock, type DaemonFiles } from './files.ts';
+import { removeUnlessInUse, platform } from '../../../io/platform/index.ts';
+import { pidIn, runningPid, takeLock, type DaemonFiles, isLocked } from './files.ts';
 import { filesOf } from './start.ts';
 
 const STOP_SECONDS_MAX = 30;
@@ -30,7 +31,7 @@ export async function stopServer(
     const pid = runningPid(files) ?? (await storeHolder(server, options));
     const isSilent = exitCodeOf(error) === exitCode('silent');
     if (pid === null) {
-      removeStalePid(files);
+      await removeStalePid(files);
       if (!isSilent) throw error;
       throw new CliError('LS_CLI_NOT_RUNNING', cliErrors.LS_CLI_NOT_RUNNING(server), exitCode('silent'));
     }
@@ -47,21 +48,19 @@ export async function stopServer(
         : await describeRemainingServer(profile, null),
     );
   }
-  removeStalePid(files);
+  await removeStalePid(files);
 }
 
 async function terminate(server: ServerName, pid: number): Promise<void> {
   const refused = (why: string): CliError =>
     new CliError('LS_CLI_SIGNAL', cliErrors.LS_CLI_SIGNAL(pid, why), exitCode('refused'));
   try {
-    process.kill(pid, 'SIGTERM');
-    // A suspended process handles SIGTERM only after SIGCONT.
-    process.kill(pid, 'SIGCONT');
+    platform.terminate(pid);
   } catch (error) {
     if (errorCode(error) === 'EPERM') throw refused('belongs to another user; run this command as that user');
     if (errorCode(error) !== 'ESRCH') throw refused(`did not get the signal: ${errorText(error)}`);
   }
-  for (let waited = 0; commandOf(pid) !== ''; waited += POLL_MS) {
+  for (let waited = 0; platform.commandOf(pid) !== ''; waited += POLL_MS) {
     if (waited >= STOP_SECONDS_MAX * 1000)
       throw refused(
         `is still running after ${STOP_SECONDS_MAX} s; kill it with: kill -9 ${pid} (acknowledged messages are safe)`,
@@ -77,20 +76,10 @@ async function storeHolder(server: ServerName, options: TargetOptions): Promise<
   if (profile === null) return null;
   const lock = join(profile.store.path, 'server.lock');
   const pid = pidIn(lock);
-  const isLock = (descriptor: string): boolean =>
-    orNull(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`) === realpathSync(lock)) === true;
-  return orNull(() => readdirSync(`/proc/${pid}/fd`))?.some(isLock) === true ? pid : null;
+  return pid !== null && (platform.hasOpen(pid, lock) ?? isLocked(lock)) ? pid : null;
 }
 
 /** A supervisor that was killed leaves its pid file. */
-function removeStalePid(files: DaemonFiles): void {
-  if (runningPid(files) === null) orNull(() => rmSync(files.pid));
-}
-
-function orNull<T>(act: () => T): T | null {
-  try {
-    return act();
-  } catch {
-    return null;
-  }
+async function removeStalePid(files: DaemonFiles): Promise<void> {
+  if (runningPid(files) === null) await removeUnlessInUse(files.pid).catch(() => undefined);
 }

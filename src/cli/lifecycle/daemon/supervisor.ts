@@ -3,15 +3,15 @@
  * restarts the server only after `lockstep restart`, or if the lock keeper has killed it because it was frozen.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { closeSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dateText } from '../../../base/index.ts';
 import { rotatingFile } from '../../../io/log/index.ts';
-import { PRIVATE_FILE } from '../../../io/system/index.ts';
 import { exitCode } from '../../exit-codes.ts';
+import { removeUnlessInUse, renameOrOverwrite, PRIVATE_FILE } from '../../../io/platform/index.ts';
 import { takeLock, type DaemonFiles } from './files.ts';
 
 export type DaemonRequest = Readonly<{
@@ -54,6 +54,7 @@ export async function supervise(
     const child = (state.child = spawn(process.execPath, args, {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: { ...process.env, LOCKSTEP_RESTARTS: 'yes' },
+      windowsHide: true,
     }));
     const { pid = 0 } = child;
     const exited = new Promise<number | NodeJS.Signals>((settle, fail) =>
@@ -65,7 +66,7 @@ export async function supervise(
     });
     const copied = Promise.all([output.copy(child.stdout), output.copy(child.stderr)]);
     try {
-      if (pid !== 0) writePid(files.pid, pid);
+      if (pid !== 0) await writePid(files.pid, pid);
     } catch (error) {
       // A full disk must not prevent a restart.
       if (!state.hasStarted) throw error;
@@ -73,7 +74,7 @@ export async function supervise(
     const exit = await exited;
     const code = typeof exit === 'number' ? exit : 128 + constants.signals[exit];
     if (code === exitCode('again') && !state.isStopping) continue;
-    rmSync(files.pid, { force: true });
+    await removeUnlessInUse(files.pid);
     await Promise.race([copied, sleep(DRAIN_MS_MAX)]);
     if (code !== exitCode('done')) {
       const how = typeof exit === 'number' ? `ended with exit code ${exit}` : `was killed by ${exit}`;
@@ -85,9 +86,9 @@ export async function supervise(
 }
 
 /** Readers never find the file empty. */
-function writePid(file: string, pid: number): void {
+async function writePid(file: string, pid: number): Promise<void> {
   writeFileSync(`${file}.new`, `${pid}\n`);
-  renameSync(`${file}.new`, file);
+  await renameOrOverwrite(`${file}.new`, file, Buffer.from(`${pid}\n`));
 }
 
 /** Appends to the rotating output file, and remembers the last lines. */

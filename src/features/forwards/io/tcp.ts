@@ -6,15 +6,15 @@ import type { LookupAddress } from 'node:dns';
 import { connect, isIP, type Socket } from 'node:net';
 import { errorCode } from '../../../base/index.ts';
 import { lookup } from '../../../io/side-process/index.ts';
+import { platform } from '../../../io/platform/index.ts';
 
 /** The head start of each address. */
 const ATTEMPT_DELAY_MS = 250;
-/** AI_ADDRCONFIG: asks only for the families of which this machine has an address, as Node does. */
-const HINTS = process.platform === 'linux' ? 0x20 : 0;
 
 /** The signal ends the attempts. It has no effect on the socket that was returned. */
 export async function connectTcpTo(host: string, port: number, signal: AbortSignal): Promise<Socket> {
-  const addresses = isIP(host) === 0 ? alternating(await lookup(host, { hints: HINTS })) : [host];
+  const addresses =
+    isIP(host) === 0 ? alternating(await lookup(host, { hints: platform.lookupHints })) : [host];
   signal.throwIfAborted();
   return firstConnected(
     addresses.map((address) => () => connect({ host: address, port, noDelay: true })),

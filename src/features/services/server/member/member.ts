@@ -9,7 +9,7 @@ import { errorText, type Clock, type Log } from '../../../../base/index.ts';
 import { readTokenFile, authoritiesIn } from '../../../../io/credentials/index.ts';
 import { stopWaiting } from '../../../../io/side-process/index.ts';
 import { restrictStorePermissions, ServerLock } from '../../../../io/store/index.ts';
-import { extendSystemdTimeout, makePrivateDirectory, SystemClock } from '../../../../io/system/index.ts';
+import { extendSystemdTimeout, SystemClock } from '../../../../io/system/index.ts';
 import type { PeerRpc } from '../../../../ports/index.ts';
 import type { ServiceRegistry } from '../../ports/index.ts';
 import {
@@ -27,6 +27,7 @@ import { routesWith, type Endpoints } from '../../../../server/api/endpoints.ts'
 import { databaseRegistry, servicePrograms } from '../index.ts';
 import { MemberRegistry } from './member-registry.ts';
 import type { RunningServer } from '../../../../server/server.ts';
+import { makePrivateDirectory } from '../../../../io/platform/index.ts';
 
 const EXIT_OK = 0;
 /** Timeout for everything else, once the services have stopped. */

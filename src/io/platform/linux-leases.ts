@@ -4,10 +4,10 @@
  * is released immediately, so nothing ever waits for it.
  */
 import { close, constants, open } from 'node:fs';
-import { statfs } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { errorCode } from '../../base/index.ts';
-import { fileLocks } from '../system/index.ts';
+import { fileLocks } from './fs-ext.ts';
+import { kindAt } from './linux-mounts.ts';
 
 const READ = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 /** Commands of fcntl(2), with their numbers on Linux. */
@@ -18,19 +18,13 @@ const [READ_LEASE, NO_LEASE] = [0, 2];
  * process. This one is ignored instead.
  */
 const SIGURG = 23;
-/**
- * NFS and SMB, by the type that statfs(2) reports. Their file servers decide whether to grant a lease, which
- * says nothing about writers.
- */
-const SHARES: readonly number[] = [0x6969, 0xff534d42, 0xfe534d42, 0x517b];
 
 /** Also false if this is unknown. */
 export async function isBeingWritten(path: string | Buffer): Promise<boolean> {
-  if (process.platform !== 'linux') return false;
   let file: number;
   try {
-    const { type } = await statfs(path);
-    if (SHARES.includes(type >>> 0)) return false;
+    // File servers decide themselves whether to grant a lease, which says nothing about writers.
+    if (['nfs', 'smb'].includes(await kindAt(path))) return false;
     file = await promisify(open)(path, READ);
   } catch {
     return false;

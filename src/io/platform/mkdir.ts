@@ -2,6 +2,7 @@
  * Creates a directory and its missing parents. Node's own recursive `mkdir` never returns below `/proc`,
  * where nothing can be created and the system reports that something is missing (seen with Node 20).
  */
+import { dirname } from 'node:path';
 import { errorCode } from '../../base/index.ts';
 
 /**
@@ -15,8 +16,8 @@ export async function mkdirRecursive(
   try {
     return (await createIfMissing(directory, mkdir)) ? directory : null;
   } catch (error) {
-    const above = directory.replace(/\/*[^/]+\/*$/, '');
-    if (errorCode(error) !== 'ENOENT' || above === '' || above === directory) throw error;
+    const above = dirname(directory);
+    if (errorCode(error) !== 'ENOENT' || above === '.' || above === directory) throw error;
     const first = await mkdirRecursive(above, mkdir);
     const isOwn = await createIfMissing(directory, mkdir);
     return first ?? (isOwn ? directory : null);

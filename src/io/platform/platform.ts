@@ -1,0 +1,85 @@
+/** Everything in which the operating systems differ. test/io/platform/ checks each of them against this contract. */
+import type { ChildProcess } from 'node:child_process';
+import type { RmOptions } from 'node:fs';
+import type { FileHandle } from 'node:fs/promises';
+import type { Feature } from './errors.ts';
+
+export type Mount = Readonly<{
+  /** `local` only if that is certain. */
+  kind: 'nfs' | 'smb' | 'local' | 'unknown';
+  /** The mount option that keeps locks on this machine; null if there is none. */
+  localLocks: string | null;
+}>;
+
+export const UNKNOWN_MOUNT: Mount = { kind: 'unknown', localLocks: null };
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+type FileId = Readonly<{ dev: number | bigint; ino: number | bigint }>;
+type Directories = Readonly<Record<'config' | 'state' | 'witness', string>>;
+
+export type Platform = Readonly<{
+  /** For texts. Code asks for what it needs, never for the name. */
+  name: string;
+  unsupported: readonly Feature[];
+  /** What a server says at each start; null if the platform is for production. */
+  caveat: string | null;
+  /** The form of paths, and of the commands that users type. */
+  syntax: 'posix' | 'windows';
+  directories: (environment: Environment) => Readonly<{ user: Directories; machine: Directories }>;
+
+  /** Flags with which each write flushes its data, or all of the file. Null if each write needs a flush after it. */
+  syncFlags: Readonly<{ data: number; all: number }> | null;
+  /** The flag that bypasses this machine's cache; null if there is none. */
+  directFlag: number | null;
+  /** How a directory must be opened for a flush. */
+  directoryAccess: 'r' | 'r+';
+  /** A rename can replace a file that some program has open. */
+  replacesOpenFiles: boolean;
+  /** True if the error may only mean that another program has the file open. The next three calls wait for that. */
+  isInUse: (error: unknown) => boolean;
+  open: (path: string, flags: string | number, mode?: number) => Promise<FileHandle>;
+  rename: (from: string | Buffer, to: string | Buffer, waitMs?: number) => Promise<void>;
+  remove: (path: string | Buffer, options?: RmOptions, waitMs?: number) => Promise<void>;
+  /** Compares the results of `fstat` and `stat`. */
+  isSameFile: (opened: FileId, named: FileId) => boolean;
+  /** True if a program has the file open for writing; false if not, or if that is unknown. */
+  isBeingWritten: (path: string | Buffer) => Promise<boolean>;
+  /** `device`: from `stat` of the directory. Never rejects. */
+  mountOf: (directory: string, device: bigint) => Promise<Mount>;
+
+  /** The mode of a file says who can read it. */
+  hasModes: boolean;
+  /** Closes a file or directory to other users where its mode does not. False if that has failed. */
+  restrictAccess: (path: string) => Promise<boolean>;
+
+  /**
+   * Tries once to lock an open file, which stays readable. False if another descriptor has the lock. The lock ends with
+   * its descriptor, and so with its process.
+   */
+  tryLock: (fd: number) => Promise<boolean>;
+  /** Like `tryLock`, for a local disk. */
+  tryLockNow: (fd: number) => boolean;
+  unlockNow: (fd: number) => void;
+
+  /** The address of the local socket with this name in an open directory. */
+  socketAddress: (directory: string, fd: number, name: string) => string;
+  /** Listening creates the socket's file, and closing removes it. */
+  hasSocketFiles: boolean;
+  /** Asks the name service only for the families of which this machine has an address, as Node does. */
+  lookupHints: number;
+
+  /** Keeps the open files of this process from the programs that it starts. */
+  closeAllOnExec: () => void;
+  /** Asks a child with an IPC channel to stop cleanly. It sees SIGTERM. */
+  stopChild: (child: ChildProcess) => void;
+  /** Makes the system's other requests to stop arrive as SIGTERM. */
+  forwardStopRequests: () => void;
+  /** Ends any process, cleanly if the system can. Throws like `process.kill`. */
+  terminate: (pid: number) => void;
+  /** Each argument ends with a space. Empty if the process has ended; null if it runs, but nothing more is known. */
+  commandOf: (pid: number) => string | null;
+  /** Null if the system does not report it. */
+  hasOpen: (pid: number, file: string) => boolean | null;
+  /** Memory of this process that is mapped from files; 0 if the system does not report it. */
+  mappedBytes: () => number;
+}>;
