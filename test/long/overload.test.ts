@@ -189,7 +189,9 @@ async function absentSubscribers(
   await visit(messages.count);
 }
 
-const INPUTS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
+type Inputs = Readonly<Record<string, (site: Site) => Promise<void>>>;
+
+const INPUTS: Inputs = {
   'one message of 10 MB for 200 absent subscribers': (site) =>
     absentSubscribers(site, 'large', 200, { count: 1, bytes: 10 * MB }),
 
@@ -200,9 +202,6 @@ const INPUTS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     await site.until('all prices', () => all.every(({ received }) => received === 1_000));
     await Promise.all(connections.map(({ close }) => close()));
   },
-
-  'the largest transaction, for 9,700 absent subscribers': (site) =>
-    absentSubscribers(site, 'stock', 9_700, { count: 51, bytes: 100, isTransacted: true }),
 
   'a backlog of 100 MB with a time to live, for 10 subscribers': (site) =>
     absentSubscribers(site, 'documents', 10, { count: 100, bytes: MB, ttlMs: 86_400_000 }),
@@ -244,15 +243,30 @@ const INPUTS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   },
 };
 
-test('a pair goes through large inputs without a takeover', async () => {
+/** Each gets a new pair, because a process keeps freed memory for a while, which would count for the next input. */
+const LARGEST_INPUTS: Inputs = {
+  'the largest transaction, for 9,700 absent subscribers': (site) =>
+    absentSubscribers(site, 'stock', 9_700, { count: 51, bytes: 100, isTransacted: true }),
+
+  'a backlog of 1 GB with a time to live, for 2 subscribers': (site) =>
+    absentSubscribers(site, 'scans', 2, { count: 1_000, bytes: MB, ttlMs: 86_400_000 }),
+};
+
+async function goThrough(inputs: Inputs): Promise<void> {
   const site = await start();
-  for (const [name, run] of Object.entries(INPUTS)) {
+  for (const [name, run] of Object.entries(inputs)) {
     // After a takeover, a client could wait for ever.
     let isDone = false;
     await Promise.all([run(site).finally(() => (isDone = true)), site.until(name, () => isDone)]);
     await site.check(name);
   }
-});
+}
+
+test('a pair goes through large inputs without a takeover', () => goThrough(INPUTS));
+
+test.each(Object.entries(LARGEST_INPUTS))('a pair goes through %s', (name, run) =>
+  goThrough({ [name]: run }),
+);
 
 test(
   'a pair carries twice its capacity without a takeover',

@@ -58,11 +58,12 @@ export class Backpressure {
   }
 
   /**
-   * Returns a number for the present congestion of the way to the standby; null if there is none. Each client may send
-   * a little during each congestion, so that the busy ones can't keep out the others.
+   * Returns a number for the present congestion of the way to the standby or to the disk; null if there is none. Each
+   * client may send only a little during each congestion, whatever its credit, because credit doesn't count bytes.
+   * That little keeps the busy ones from shutting out the others.
    */
   congestion(): number | null {
-    if (!this.#deps.proposals.isCongested()) return null;
+    if (!this.#isCongested()) return null;
     if (!this.#wasCongested) this.#congestions += 1;
     this.#wasCongested = true;
     return this.#congestions;
@@ -77,7 +78,7 @@ export class Backpressure {
 
   /** Returns true if a caller was throttled since the last `resumed`, and the reason is gone. */
   hasThrottlingEnded(): boolean {
-    if (this.#wasCongested && !this.#deps.proposals.isCongested()) {
+    if (this.#wasCongested && !this.#isCongested()) {
       this.#wasCongested = false;
       this.#wasThrottling = true;
     }
@@ -93,6 +94,11 @@ export class Backpressure {
   resumed(): void {
     this.#wasThrottling = false;
     this.#wasDiskFull = false;
+  }
+
+  #isCongested(): boolean {
+    const { proposals } = this.#deps;
+    return proposals.isCongested() || proposals.isBehind();
   }
 
   /**

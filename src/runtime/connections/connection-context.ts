@@ -46,7 +46,7 @@ export interface ConnectionContext {
   isThrottling(): boolean;
   /** The same for acknowledgements and for clients with flow control, which are read for longer. */
   isOverloaded(): boolean;
-  /** Not null while the standby can't keep up: see `Backpressure`. `read` is called afterwards. */
+  /** Not null while the standby or the disk can't keep up: see `Backpressure`. `read` is called afterwards. */
   congestion(): number | null;
   /** Returns true while nothing may be proposed, because this server is about to stop being active. */
   readonly isDraining: () => boolean;

@@ -1,5 +1,5 @@
 /** Every connection makes progress in both directions, and its keep-alive holds under load. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { turnsOf } from '../../../src/base/index.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import {
@@ -153,3 +153,21 @@ test.each(['overflow', 'purge'])(
     expect(client.bodies).toEqual([how === 'purge' ? 'c' : 'a']);
   },
 );
+
+test('AMQP: while checkpoints are behind, a producer waits although it has credit, and a consumer goes on', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('orders', 'one');
+  const [producer, consumer] = [await pair.connect(), await pair.connect()];
+  const [scans, orders] = [await producer.sender('scans'), await consumer.receiver('orders')];
+  const isBehind = vi.spyOn(pair.server.replication.pipeline, 'isBehind').mockReturnValue(true);
+  for (let n = 0; n < 20; n += 1) producer.send(scans, 'x'.repeat(10_000));
+  consumer.flow(orders, 1);
+  await consumer.answers();
+  consumer.dispose(0);
+  await consumer.answers();
+  expect([pair.lengthOf('scans'), pair.lengthOf('orders')]).toEqual([1, 0]);
+  isBehind.mockRestore();
+  pair.server.connections.checkBackpressure();
+  await producer.answers();
+  expect(pair.lengthOf('scans')).toBe(20);
+});
