@@ -102,6 +102,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.pair }}: queue {{ $labels.queue }} has dead letters. For the reason: lockstep queue show'
+      - alert: LockstepLdapDown
+        expr: lockstep_ldap_available == 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.pair }}: no LDAP server is available. For the reason: lockstep doctor'
       - alert: LockstepForwardFills
         expr: lockstep_forward_room_seconds < 8 * 3600 and lockstep_forward_connected == 0
         for: 10m

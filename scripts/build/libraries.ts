@@ -5,6 +5,7 @@ export const UNBUNDLED: readonly string[] = [
   'bufferutil',
   'fs-ext',
   'fs-native-extensions',
+  'ldapts',
   'lmdb',
   'msgpackr',
   'mysql2',

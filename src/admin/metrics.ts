@@ -298,6 +298,11 @@ export const METRICS: readonly Metric[] = [
   gauge('gateway_answers', '1: the gateway responded to the last request.', ({ status: { gateway } }) =>
     gateway.lastAnswered === null ? null : Number(gateway.lastAnswered),
   ),
+  gauge(
+    'ldap_available',
+    '1: this server can use at least one of `ldap.servers`. Absent if there are none.',
+    ({ status: { ldap } }) => (ldap === undefined ? null : Number(ldap.state !== 'down')),
+  ),
   gauge('peer_connected', '1: this server is connected to the other one.', ({ status }) =>
     Number(status.peer.state !== 'DEAD'),
   ),

@@ -66,6 +66,8 @@ export type ServerStatus = ReportedStatus &
     salvage?: readonly SalvageReport[];
     /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
     amqpWaits?: string;
+    /** Absent without a directory. */
+    ldap?: Readonly<{ state: 'up' | 'degraded' | 'down'; why: string }>;
     /** Absent if the file, this server and the other one agree, and in older releases. */
     profile?: ProfileReport;
     /** The time (ms) by which forwards and queues are dated. Absent without them, and in older releases. */

@@ -7,7 +7,7 @@ export type DirectoryEntry = Readonly<{
   dn: string;
   /** The name in the entry, folded. */
   name: string;
-  /** Folded and sorted, including nested groups. */
+  /** DNs, sorted, including nested groups. */
   groups: readonly string[];
   /** Changes with the password. If the directory does not record that, it changes with the entry. */
   passwordVersion: string;
@@ -42,7 +42,13 @@ export type DirectoryAnswer =
   | Readonly<{ type: 'found'; entry: DirectoryEntry; server: string }>
   | DirectoryFailure;
 
-export type DirectoryServerCheck = Readonly<{ server: string; ms: number; failure: DirectoryFailure | null }>;
+export type DirectoryServerCheck = Readonly<{
+  server: string;
+  ms: number;
+  failure: DirectoryFailure | null;
+  /** Null if the service account could not bind. */
+  certificateExpiresAt: number | null;
+}>;
 
 export interface Directory {
   /** Finds the account, binds as it, and reads its groups. */

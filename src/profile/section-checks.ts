@@ -3,6 +3,7 @@ import { checkForwards, forwardWarnings } from '../features/forwards/options.ts'
 import { checkRepositories, checkSwaps } from '../features/repositories/options.ts';
 import { checkAddresses, checkRegistry, checkServices } from '../features/services/options.ts';
 import { checkTriggers } from '../features/alerts/options.ts';
+import { checkLdap } from '../io/ldap/options.ts';
 import { checkListeners } from '../io/net/options.ts';
 import { checkQueues, limitWarnings, patternWarnings, queueWarnings } from '../runtime/queues/options.ts';
 import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
@@ -13,9 +14,15 @@ import { isRecord, valueAt } from './parse-yaml.ts';
 import { foundText, profileIssue } from './issue.ts';
 
 export const sectionIssues = (source: ProfileSource): ProfileIssue[] =>
-  [listenerIssues, triggerIssues, serviceIssues, repositoryIssues, forwardIssues, queueIssues].flatMap(
-    (check) => check(source),
-  );
+  [
+    listenerIssues,
+    ldapIssues,
+    triggerIssues,
+    serviceIssues,
+    repositoryIssues,
+    forwardIssues,
+    queueIssues,
+  ].flatMap((check) => check(source));
 
 /** Returns null if one of the sections is invalid. The check of the whole profile reports that. */
 function parsed<K extends keyof Profile>(
@@ -37,6 +44,17 @@ function listenerIssues(source: ProfileSource): ProfileIssue[] {
     const text = profileErrors.LS_PROFILE_VALUE(key, foundText(found), wanted);
     return profileIssue(source.where(key.split('.'), 'value'), 'LS_PROFILE_VALUE', text, key);
   });
+}
+
+function ldapIssues(source: ProfileSource): ProfileIssue[] {
+  const values = parsed(source, ['ldap', 'amqp']);
+  if (values === null) return [];
+  const lacksPlain = values.ldap.servers.length > 0 && values.amqp.saslMechanisms === 'SCRAM-SHA-256';
+  const warning = {
+    path: ['amqp', 'saslMechanisms'],
+    wanted: 'all or PLAIN, because directory accounts need PLAIN',
+  };
+  return withWarnings(source, checkLdap(values.ldap), lacksPlain ? [warning] : []);
 }
 
 function triggerIssues(source: ProfileSource): ProfileIssue[] {

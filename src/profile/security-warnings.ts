@@ -19,7 +19,7 @@ const CHARACTERS_GOOD = 8;
 
 /** `file`: the path of the profile. It is checked only if it is on this machine. */
 export async function securityWarnings(profile: Profile, file: string): Promise<SecurityWarning[]> {
-  const { pair, enterprise, tls, mail, registry, forwards } = profile;
+  const { pair, enterprise, tls, mail, ldap, registry, forwards } = profile;
   // A secret from `--set` is not in the file.
   const written = await readTextFile(file).catch(() => '');
   const isPrivate = [pair.secret, enterprise.secret].some(
@@ -30,6 +30,7 @@ export async function securityWarnings(profile: Profile, file: string): Promise<
     ...[
       tls.keyFile,
       mail.passwordFile,
+      ldap.passwordFile,
       registry.passwordFile,
       ...Object.values(forwards).flatMap((one) => [one.passwordFile, one.keyFile, one.http.headersFile]),
     ].filter((path) => path !== ''),

@@ -18,6 +18,7 @@ import { queuesFrom } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import { AwayTimes } from './clients/away-times.ts';
 import { ClientWaits } from './clients/client-waits.ts';
+import { openDirectory } from './clients/open-directory.ts';
 import { UserRemoval } from './clients/user-removal.ts';
 import { withCommitTimeout } from './commit-timeout.ts';
 import { MetadataUpdates } from './metadata-updates.ts';
@@ -219,6 +220,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => batches.close());
   const secret = Buffer.from(random.id() + random.id(), 'hex');
   const time = (): number => connections.knownPairTime() ?? clock.wall();
+  const directory = openDirectory(opened, { ...common, time });
+  closeLater(() => directory.close());
   const operators = new OperatorAccounts({
     metadata,
     changes,
@@ -307,12 +310,14 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
           one.update(pair.takesClients);
         deadConnections.update(pair.takesClients ? 'active' : pair.peerServes ? 'standby' : 'neither');
         takeovers.update(pair, clock.wall());
+        directory.update(pair.takesClients);
         awayTimes.update(pair.takesClients);
         statusFeed.onTransition(status);
         webSessions.ensureSigningKey(pair.takesClients);
       },
     }),
     awayTimes,
+    directory,
     salvage,
     operators,
     webSessions,

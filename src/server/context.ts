@@ -27,6 +27,7 @@ import type { StatusCollector } from './monitoring/status-collector.ts';
 import type { PairEvents } from './monitoring/pair-events.ts';
 import type { DropMonitor } from './monitoring/drop-monitor.ts';
 import type { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
+import type { DirectoryAccess, DirectoryStatus } from '../runtime/access/index.ts';
 import type { SalvageMonitor } from './monitoring/salvage-monitor.ts';
 import type { TakeoverTimer } from './monitoring/takeover-timer.ts';
 import type { Trends } from './monitoring/trends.ts';
@@ -72,6 +73,7 @@ export type ServerContext = Pick<
     queueMeter: QueueMeter;
     worstQueues: Pick<WorstQueues, 'current'>;
     dropMonitor: Pick<DropMonitor, 'dropped' | 'flush'>;
+    directory: DirectoryAccess & Readonly<{ status: DirectoryStatus | null }>;
     salvage: Pick<SalvageMonitor, 'pending' | 'decide'>;
     services: ServerServices;
     forwards: ForwardAdmin;

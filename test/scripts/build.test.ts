@@ -39,7 +39,7 @@ test('a command loads only the code that it uses', () => {
   );
   expect(loadedWith('run-command', 'serve', 'serve-process')).toContain('xstate');
   expect(loadedWith('run-command', 'serve', 'serve-process')).not.toMatch(
-    /^(nodemailer|pg|mysql2)$|src\/verify/m,
+    /^(ldapts|nodemailer|pg|mysql2)$|src\/verify/m,
   );
 });
 

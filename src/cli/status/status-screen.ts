@@ -91,6 +91,7 @@ const OPTIONAL_ROWS: readonly Row[] = [
       ...(status.dropAccounts ?? []).map(dropAccountText),
     ],
   ],
+  ['LDAP', ({ ldap }) => ldap?.state ?? ''],
   ['AMQP', ({ amqpWaits }) => (amqpWaits === undefined ? '' : `not served yet: ${amqpWaits}`)],
   ['forwards', ({ forwards = [] }) => forwards.map(forwardStatusText).join('. ')],
 ];

@@ -6,7 +6,7 @@
 import { unreachable } from '../../base/index.ts';
 import type { AccessOp } from './access-op.ts';
 import { AclChecker, type AclSubject, type RuleCounter } from './acl-checker.ts';
-import { directoryUser } from './directory-names.ts';
+import { directoryUser, foldName } from './directory-names.ts';
 import { directoryGroupKeys, groupKey } from './group-name.ts';
 import { Memberships } from './memberships.ts';
 import { RuleSet } from './rule-set.ts';
@@ -30,6 +30,8 @@ const lacksScram = ({ credential }: User): boolean =>
 
 export class AccessState {
   readonly #users = new Map<string, AccessEntry<User>>();
+  /** Number of users for each folded name. */
+  readonly #foldedNames = new Map<string, number>();
   readonly #rules = new Map<string, AccessEntry<Rule>>();
   /** The same rules, keyed by the user they apply to. */
   readonly #rulesOf = new Map<string, RuleSet>();
@@ -108,6 +110,11 @@ export class AccessState {
 
   *groupsInRules(): Generator<string> {
     for (const { who } of this.#rulesOfGroup.values()) yield who;
+  }
+
+  /** Returns true if a directory would take the name of a user for this folded one. */
+  hasUserLike(folded: string): boolean {
+    return this.#foldedNames.has(folded);
   }
 
   hasRule(rule: Rule): boolean {
@@ -221,6 +228,7 @@ export class AccessState {
 
   #setUser(entry: AccessEntry<User>, isUnstored: boolean): void {
     this.#users.set(entry.item.name, entry);
+    this.#countName(entry.item.name, 1);
     if (lacksScram(entry.item)) this.#usersWithoutScram += 1;
     if (isUnstored) this.#unstoredUsers.add(entry);
   }
@@ -229,10 +237,18 @@ export class AccessState {
     const entry = this.#users.get(name);
     if (entry === undefined) return false;
     this.#users.delete(name);
+    this.#countName(name, -1);
     if (lacksScram(entry.item)) this.#usersWithoutScram -= 1;
     if (!this.#unstoredUsers.delete(entry)) this.#checkpoints.drop(accessKey('user', entry.opId));
     this.#userRevocation = {};
     return true;
+  }
+
+  #countName(name: string, change: number): void {
+    const folded = foldName(name);
+    const count = (this.#foldedNames.get(folded) ?? 0) + change;
+    if (count === 0) this.#foldedNames.delete(folded);
+    else this.#foldedNames.set(folded, count);
   }
 
   #setRule(entry: AccessEntry<Rule>, isUnstored: boolean): void {

@@ -115,6 +115,12 @@ const ADDRESS_TEXTS: Readonly<Record<string, string>> = {
   failed: 'could not be assigned there',
 };
 
+const LDAP_TEXTS: Readonly<Record<string, string>> = {
+  down: "can't use any LDAP server",
+  degraded: "can't use some LDAP servers",
+  up: 'can use all LDAP servers again',
+};
+
 const NEED_TEXTS: Readonly<Record<string, string>> = {
   gateway: 'the gateway',
   ports: 'its ports for clients',
@@ -265,6 +271,14 @@ export const eventTypes = {
       why: text('The reason; usually empty.', 'the machine with 02:42:0A:00:00:07 uses it too'),
     },
     ({ address, present, why }) => `address ${address} ${ADDRESS_TEXTS[present] ?? present}${because(why)}`,
+  ),
+  ldap: lastingHere(
+    'The LDAP servers in the profile have failed for this server, or are available again.',
+    {
+      present: choice('down; degraded: only some have failed; up.', 'down', Object.keys(LDAP_TEXTS)),
+      why: text('The reason; empty if all are up.', 'ldaps://dc1: connecting failed'),
+    },
+    ({ present, why }) => `${LDAP_TEXTS[present] ?? present}${because(why)}`,
   ),
   order: momentary(
     'This server got a command from an operator.',

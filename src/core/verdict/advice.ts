@@ -39,6 +39,7 @@ type Status = Readonly<{
   profile?: ProfileReport | undefined;
   replication?: ReplicationReport | undefined;
   amqpWaits?: string | undefined;
+  ldap?: Readonly<{ state: string; why: string }> | undefined;
   clients?: number | undefined;
   lastTakeover?: Readonly<{ at: number; clientsBefore: number | null }> | undefined;
   salvage?: Listed<SalvageReport>;
@@ -162,6 +163,7 @@ function problemsOf(status: Status, now: number): Problem[] {
   // The standby has the same queues, but no readers.
   const isActive = /^(ACTIVE|ACTIVE_SYNC|STANDALONE)$/.test(status.state);
   return [
+    ...ldapProblem(status),
     ...services
       .filter(({ state }) => state === 'failed' || state === 'stuck')
       .map(({ name, state, why }): Problem => ({
@@ -205,6 +207,17 @@ function throttlingProblem({ replication }: Status): Problem[] {
     ? []
     : [{ command: 'doctor', text: `Producers are ${text}. This load needs a faster line.` }];
 }
+
+const ldapProblem = ({ server, ldap }: Status): Problem[] =>
+  ldap === undefined || ldap.state === 'up'
+    ? []
+    : [
+        {
+          command: 'doctor',
+          text: `LDAP is ${ldap.state} for the ${server}: ${ldap.why}.`,
+          isWarning: ldap.state === 'down',
+        },
+      ];
 
 const amqpProblem = ({ server, amqpWaits }: Status): Problem[] =>
   amqpWaits === undefined

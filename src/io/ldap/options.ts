@@ -18,7 +18,7 @@ export const ldapOptions = {
   ),
   caFile: path(
     '',
-    "Certificates of the authorities that may sign the directory's certificates (PEM). Empty: the authorities that Node.js trusts.",
+    "Certificates of the authorities that may sign the directory's certificates (PEM). Empty: the authorities that this system trusts.",
     { isEmptyAllowed: true },
   ),
   bindDn: text(
@@ -62,3 +62,46 @@ export const ldapOptions = {
 } as const;
 
 export type LdapOptions = Options<typeof ldapOptions>;
+
+const isServerUrl = (url: string): boolean => /^ldaps?:\/\/[^\s/?#@,]+\/?$/i.test(url) && URL.canParse(url);
+const isDn = (dn: string): boolean => /^\s*[a-z][\w-]*\s*=./i.test(dn);
+
+/** Checks only the brackets, because the library is not loaded for a profile. */
+function isFilter(filter: string): boolean {
+  const reduced = filter.replaceAll(/\([\w.:;-]+[~<>]?=[^()]*\)|\([&|]\0+\)|\(!\0\)/g, '\0');
+  return reduced === filter ? filter === '\0' : isFilter(reduced);
+}
+
+/** Returns the keys with invalid values. */
+export function checkLdap(options: LdapOptions): Readonly<{ path: readonly string[]; wanted: string }>[] {
+  const { servers, base, groupBase, bindDn, passwordFile, nameAttribute, userFilter } = options;
+  if (servers.length === 0) return [];
+  const checks: readonly (readonly [key: keyof LdapOptions, isValid: boolean, wanted: string])[] = [
+    [
+      'servers',
+      servers.every(isServerUrl),
+      'a list of URLs without a path or a login, such as [ldaps://dc1.corp.example.com]',
+    ],
+    [
+      'servers',
+      !servers.some((url) => /^(ldap:.*:636|ldaps:.*:389)\/?$/i.test(url)),
+      'ldaps:// for port 636, and ldap:// for port 389',
+    ],
+    ['base', isDn(base), 'a DN, such as dc=corp,dc=example,dc=com'],
+    ['groupBase', groupBase === '' || isDn(groupBase), 'a DN, such as ou=groups,dc=example,dc=com'],
+    ['bindDn', bindDn !== '' || passwordFile === '', 'the account whose password is in ldap.passwordFile'],
+    ['passwordFile', bindDn === '' || passwordFile !== '', 'a file with the password of ldap.bindDn'],
+    ['nameAttribute', /^([a-z][a-z\d-]*)?$/i.test(nameAttribute), 'the name of one attribute, such as uid'],
+    [
+      'userFilter',
+      userFilter === '' || isFilter(userFilter.trim()),
+      'an LDAP filter in brackets, without spaces between its parts, such as (objectClass=person)',
+    ],
+    [
+      'userFilter',
+      !/=(\$?\{+\w+\}+|%[su])\)/.test(userFilter),
+      'a filter without a placeholder, because ldap.nameAttribute finds the name',
+    ],
+  ];
+  return checks.flatMap(([key, isValid, wanted]) => (isValid ? [] : [{ path: ['ldap', key], wanted }]));
+}

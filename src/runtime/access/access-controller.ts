@@ -12,34 +12,59 @@ import type {
   LoginOffer,
   ScramLogin,
 } from './access.ts';
+import type { ClientDirectory } from './directory-access.ts';
 import { LoginMethods, type AccessDeps } from './login-methods.ts';
+
+type Acl = Pick<AclChecker, 'mayPublish' | 'maySubscribe' | 'deniesBoth'>;
+
+const NO_ACCESS: Acl = { mayPublish: () => false, maySubscribe: () => false, deniesBoth: () => true };
 
 export class AccessController implements Access {
   readonly #deps: AccessDeps;
   readonly #logins: LoginMethods;
-  #acls = new WeakMap<ClientIdentity, AclChecker>();
+  #acls = new WeakMap<ClientIdentity, Acl>();
   /** The version of the rules that `#acls` were made from. */
   #aclsVersion: object = {};
+  #directory: ClientDirectory | null = null;
+  /** Each is replaced if its source in the state is, or if a directory account changes. */
+  #userRevocation = { source: {}, userCount: 0 };
+  #permissionRevocation = { source: {} };
 
   constructor(deps: AccessDeps) {
     this.#deps = deps;
-    this.#logins = new LoginMethods(deps);
+    this.#logins = new LoginMethods(deps, () => this.#directory);
+  }
+
+  /** Must be called before the first client connects. */
+  useDirectory(directory: ClientDirectory): void {
+    this.#directory = directory;
+    directory.onChange(() => {
+      this.#acls = new WeakMap();
+      this.#userRevocation = { ...this.#userRevocation };
+      this.#permissionRevocation = { ...this.#permissionRevocation };
+    });
   }
 
   get userRevocation(): object {
-    return this.#deps.state().userRevocation;
+    const { userRevocation: source, userCount } = this.#deps.state();
+    // A new local user ends the logins of a directory account with its name.
+    const hasNewUser = userCount !== this.#userRevocation.userCount && this.#directory?.isEnabled === true;
+    if (hasNewUser || source !== this.#userRevocation.source) this.#userRevocation = { source, userCount };
+    return this.#userRevocation;
   }
 
   get permissionRevocation(): object {
-    return this.#deps.state().permissionRevocation;
+    const source = this.#deps.state().permissionRevocation;
+    if (source !== this.#permissionRevocation.source) this.#permissionRevocation = { source };
+    return this.#permissionRevocation;
   }
 
   get rulesChecked(): number {
     return this.#deps.state().rulesChecked;
   }
 
-  get hasRules(): boolean {
-    return this.#deps.state().ruleCount > 0;
+  get mayDeny(): boolean {
+    return this.#deps.state().ruleCount > 0 || this.#directory?.isEnabled === true;
   }
 
   authenticate(credentials: ClientCredentials, isWanted: () => boolean): LoginResult | Promise<LoginResult> {
@@ -50,8 +75,8 @@ export class AccessController implements Access {
     return this.#logins.beginScramLogin(clientId);
   }
 
-  loginOffer(hasCertificate: boolean): LoginOffer {
-    return this.#logins.offer(hasCertificate);
+  loginOffer(hasCertificate: boolean, hasTls: boolean): LoginOffer {
+    return this.#logins.offer(hasCertificate, hasTls);
   }
 
   isCurrent(identity: ClientIdentity): boolean {
@@ -74,7 +99,7 @@ export class AccessController implements Access {
     return this.#aclOf(identity).deniesBoth(topic);
   }
 
-  #aclOf(identity: ClientIdentity): AclChecker {
+  #aclOf(identity: ClientIdentity): Acl {
     const state = this.#deps.state();
     if (state.rulesVersion !== this.#aclsVersion) {
       this.#acls = new WeakMap();
@@ -82,8 +107,20 @@ export class AccessController implements Access {
     }
     const known = this.#acls.get(identity);
     if (known !== undefined) return known;
-    const acl = state.aclOf(identity, this.#deps.options.anonymousName || null);
+    const acl =
+      this.#directoryAclOf(identity) ?? state.aclOf(identity, this.#deps.options.anonymousName || null);
     this.#acls.set(identity, acl);
     return acl;
+  }
+
+  /** Returns null for other users. The owner of a stored session has no login method. */
+  #directoryAclOf({ user, clientId, loginMethod }: ClientIdentity): Acl | null {
+    const state = this.#deps.state();
+    if (user === null || loginMethod.kind === 'certificate' || state.user(user) !== null) return null;
+    const owner = this.#directory?.ownerOf(user) ?? null;
+    if (owner === null) return null;
+    return owner.state === 'enabled'
+      ? state.aclOf({ user: owner.name, clientId }, null, owner.groups)
+      : NO_ACCESS;
   }
 }

@@ -11,6 +11,7 @@ export type ClientCredentials = Readonly<{
   clientId: string;
   /** The client's address, without a port. */
   address: string;
+  hasTls: boolean;
 }>;
 
 /** A client that was accepted. Pass this same object to check what it may do. */
@@ -21,10 +22,13 @@ export type ClientIdentity = Readonly<{
   clientId: string;
   /**
    * What the login is based on: a user's record (with the password that was checked, or without one), a
-   * certificate's name, or nothing.
+   * certificate's name, a directory account, or nothing.
    */
   loginMethod: Readonly<
-    { kind: 'password'; user: User } | { kind: 'certificate'; mustBeKnown: boolean } | { kind: 'none' }
+    | { kind: 'password'; user: User }
+    | { kind: 'certificate'; mustBeKnown: boolean }
+    | { kind: 'directory'; fingerprint: string }
+    | { kind: 'none' }
   >;
 }>;
 
@@ -42,9 +46,9 @@ export type LoginRefusal = Readonly<{
   type: 'refused';
   /**
    * `badCredentials`: MQTT 3.1.1 code 4, MQTT 5 0x86. `notAuthorized`: 5, 0x87. `busy`: 3, 0x89.
-   * Source: MQTT 3.1.1 §3.2.2.3; MQTT 5.0 §3.2.2.2.
+   * `unavailable`: 3, 0x88. Source: MQTT 3.1.1 §3.2.2.3; MQTT 5.0 §3.2.2.2.
    */
-  reason: 'badCredentials' | 'notAuthorized' | 'busy';
+  reason: 'badCredentials' | 'notAuthorized' | 'busy' | 'unavailable';
   code: AccessErrorCode;
   /** The text for the log. */
   text: string;
@@ -63,8 +67,13 @@ export interface ScramLogin {
   step(data: Uint8Array): ScramResponse;
 }
 
-/** The login methods that can succeed, besides name and password. */
-export type LoginOffer = Readonly<{ certificate: boolean; scram: boolean; anonymous: boolean }>;
+/** The login methods that can succeed, besides the password of a local user. */
+export type LoginOffer = Readonly<{
+  certificate: boolean;
+  scram: boolean;
+  anonymous: boolean;
+  directory: boolean;
+}>;
 
 export interface Access {
   /** A new object whenever a user may have lost access. Connected clients are then checked again. */
@@ -73,8 +82,8 @@ export interface Access {
   readonly permissionRevocation: object;
   /** The total cost of all topic checks so far, as the number of rules examined. */
   readonly rulesChecked: number;
-  /** False if there are no rules. Every accepted client may then do everything except publish to $SYS. */
-  readonly hasRules: boolean;
+  /** False without rules and a directory. Every accepted client may then do everything except publish to $SYS. */
+  readonly mayDeny: boolean;
   /**
    * Returns the result directly if nothing has to be computed, otherwise a promise that never rejects.
    * `isWanted` is called when the check's turn has come, so that nothing is computed for a client that is
@@ -83,7 +92,7 @@ export interface Access {
   authenticate(credentials: ClientCredentials, isWanted: () => boolean): LoginResult | Promise<LoginResult>;
   beginScramLogin(clientId: string): ScramLogin;
   /** For protocols in which the client chooses from the server's methods, and gives up if its choice fails. */
-  loginOffer(hasCertificate: boolean): LoginOffer;
+  loginOffer(hasCertificate: boolean, hasTls: boolean): LoginOffer;
   /** False if the user was removed or has a new password since. */
   isCurrent(identity: ClientIdentity): boolean;
   /** False if this user was removed, so that nobody owns the user's sessions. */

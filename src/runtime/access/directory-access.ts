@@ -1,12 +1,13 @@
 /** The interface through which clients and operators log in with directory accounts. No promise rejects. */
 import type { DirectoryAnswer, DirectoryFailure, DirectoryServerCheck } from '../../ports/index.ts';
+import type { AccountRecord } from './account-records.ts';
 
 export type DirectoryAccount = Readonly<{
   /** The owner of sessions, and the name in lists and logs: see `directoryUser`. */
   user: string;
   /** The name in the entry, folded. It takes the place of `%u`. */
   name: string;
-  /** Folded, including nested groups. */
+  /** DNs, including nested groups. */
   groups: readonly string[];
   /** A login is valid while the account has the same fingerprint. It changes with the entry's ID and password. */
   fingerprint: string;
@@ -37,9 +38,21 @@ export interface DirectoryAccess {
    * refused, or not confirmed in time.
    */
   current(user: string): DirectoryAccount | null;
+  /** Like `current`, for the name of an account that may have logged in on the other server. Compare its fingerprint. */
+  resume(name: string): Promise<DirectoryLoginResult>;
   /** `listener` is called when an account may have lost its access, or has other groups. */
   onChange(listener: () => void): void;
   /** Asks the directory, and neither reads nor changes the cache. */
   tryLogin(name: string, password: Uint8Array): Promise<DirectoryAnswer>;
   checkServers(): Promise<readonly DirectoryServerCheck[]>;
+}
+
+/** The owner of a session, as the directory last described it, however long ago. */
+export type DirectoryOwner = Pick<AccountRecord, 'name' | 'groups' | 'state'>;
+
+/** What the logins and sessions of clients need in addition. */
+export interface ClientDirectory extends DirectoryAccess {
+  acceptsLogins(hasTls: boolean): boolean;
+  /** Returns null unless the user is, or was, a directory account. */
+  ownerOf(user: string): DirectoryOwner | null;
 }

@@ -22,6 +22,12 @@ export const accessErrors = {
     `has a certificate for ${quoted(name)} but sent a different user name. Send the same name or none, or set access.certificateNames to ignore`,
   LS_ACCESS_BUSY: (waiting: number) =>
     `was told to retry later, because ${waiting} logins are waiting for their password check. Look for a client that logs in repeatedly`,
+  LS_ACCESS_CERTIFICATE_LDAP: (name: string) =>
+    `has a certificate for ${quoted(name)}, but only directory accounts have such names. Issue one for another name`,
+  LS_LDAP_REFUSED: (why: string) => `is no local user, and its directory login was refused: ${why}`,
+  LS_LDAP_UNAVAILABLE: (why: string) => `was told to retry its directory login later: ${why}`,
+  LS_LDAP_TLS: () =>
+    'is no local user, and directory logins need TLS. Connect it to a listener with TLS, or set ldap.loginsWithoutTls to allow',
   LS_ACCESS_SCRAM: (why: string) => `failed to authenticate with SCRAM: ${why}`,
   LS_ACCESS_WILL: (who: string, topic: string) =>
     `(${who}) was refused, because no rule allows it to publish its will message to ${quoted(topic)}. See \`lockstep rule list\``,
@@ -34,9 +40,16 @@ export const accessErrors = {
   LS_ACCESS_UNSUBSCRIBED: (who: string, filter: string) =>
     `(${who}) lost its subscription to ${quoted(filter)}, because the rules no longer allow it`,
   LS_ACCESS_REVOKED: (who: string) =>
-    `(${who}) was disconnected, because its user was removed or has a new password`,
+    `(${who}) was disconnected, because its user was removed or has a new password, or its directory login has ended`,
   LS_ACCESS_SESSION: (who: string) =>
     `(${who}) was refused, because its client ID belongs to another user's session. Give each client its own ID`,
 } as const;
 
 export type AccessErrorCode = keyof typeof accessErrors;
+
+/** Whole lines of the log. */
+export const directoryErrors = {
+  LS_LDAP_DOWN: (isAll: boolean, why: string) =>
+    `${isAll ? 'No LDAP server is available' : 'An LDAP server is not available'}: ${why}`,
+  LS_LDAP_ACCOUNT: (user: string, what: string) => `The account ${quoted(user)} ${what}`,
+} as const;

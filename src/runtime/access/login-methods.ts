@@ -1,10 +1,11 @@
 /**
- * The login methods of clients: by certificate, by password, by SCRAM, and anonymous. `authenticate` chooses the method
- * by the profile and the client's credentials. Users are looked up for each login, so a committed change applies
- * from the next one on. Source: MQTT 3.1.1 §5.4.
+ * The login methods of clients: by certificate, by password, by SCRAM, by the directory, and anonymous.
+ * `authenticate` chooses the method by the profile and the client's credentials. Users are looked up for each login,
+ * so a committed change applies from the next one on. Source: MQTT 3.1.1 §5.4.
  */
 import { assert } from '../../base/index.ts';
 import {
+  accountNameOf,
   decoyRecord,
   ScramServer,
   type AccessState,
@@ -21,9 +22,10 @@ import type {
   ScramResponse,
   ScramLogin,
 } from './access.ts';
+import type { ClientDirectory, DirectoryLoginResult } from './directory-access.ts';
 import { accessErrors, type AccessErrorCode } from './errors.ts';
 import type { AccessOptions } from './options.ts';
-import type { HashSemaphore } from './hash-semaphore.ts';
+import type { HashSemaphore } from './semaphore.ts';
 import { PasswordVerifier, type PasswordResult } from './password-verifier.ts';
 
 export type AccessDeps = Readonly<{
@@ -47,10 +49,12 @@ export type AccessDeps = Readonly<{
 export class LoginMethods {
   readonly #deps: AccessDeps;
   readonly #verifier: PasswordVerifier;
+  readonly #directory: () => ClientDirectory | null;
 
-  constructor(deps: AccessDeps) {
+  constructor(deps: AccessDeps, directory: () => ClientDirectory | null) {
     assert(deps.key.length >= 16, 'a key that nobody guesses');
     this.#deps = deps;
+    this.#directory = directory;
     this.#verifier = new PasswordVerifier(deps.hashing, deps.key, deps.semaphore);
   }
 
@@ -61,6 +65,9 @@ export class LoginMethods {
     const { certificateName, userName, clientId } = credentials;
     if (certificateName !== null && options.certificateNames !== 'ignore')
       return this.#loginByCertificate(certificateName, credentials);
+    const directory = this.#directory();
+    if (userName !== null && directory?.isEnabled === true && this.#deps.state().user(userName) === null)
+      return this.#loginByDirectory(directory, userName, credentials, isWanted);
     if (userName !== null && this.#isPasswordRequired())
       return this.#loginByPassword(userName, credentials, isWanted);
     if (options.anonymous === 'deny')
@@ -84,7 +91,7 @@ export class LoginMethods {
     return { step: (data) => scramResponse(server.step(data), found.user, clientId) };
   }
 
-  offer(hasCertificate: boolean): LoginOffer {
+  offer(hasCertificate: boolean, hasTls: boolean): LoginOffer {
     const { options } = this.#deps;
     const { userCount, usersWithoutScram } = this.#deps.state();
     const certificate = hasCertificate && options.certificateNames !== 'ignore';
@@ -93,6 +100,7 @@ export class LoginMethods {
       certificate,
       scram: !certificate && hasOnlyScramUsers,
       anonymous: options.anonymous === 'allow',
+      directory: this.#directory()?.acceptsLogins(hasTls) ?? false,
     };
   }
 
@@ -103,13 +111,21 @@ export class LoginMethods {
         return state.user(loginMethod.user.name) === loginMethod.user;
       case 'certificate':
         return !loginMethod.mustBeKnown || (user !== null && state.user(user) !== null);
+      case 'directory': {
+        const account = this.#directory()?.current(user ?? '');
+        return account?.fingerprint === loginMethod.fingerprint && !state.hasUserLike(account.name);
+      }
       case 'none':
         return true;
     }
   }
 
   isKnown(user: string): boolean {
-    return this.#deps.options.certificateNames === 'any' || this.#deps.state().user(user) !== null;
+    const [state, directory] = [this.#deps.state(), this.#directory()];
+    if (state.user(user) !== null) return true;
+    const owner = directory?.isEnabled === true ? directory.ownerOf(user) : null;
+    if (owner === null) return this.#deps.options.certificateNames === 'any';
+    return owner.state !== 'deleted' && !state.hasUserLike(owner.name);
   }
 
   /**
@@ -124,6 +140,12 @@ export class LoginMethods {
     const mustBeKnown = this.#deps.options.certificateNames === 'known';
     if (mustBeKnown && this.#deps.state().user(name) === null)
       return refused('notAuthorized', 'LS_ACCESS_CERTIFICATE', accessErrors.LS_ACCESS_CERTIFICATE(name));
+    if (!mustBeKnown && this.#directory()?.isEnabled === true && accountNameOf(name) !== null)
+      return refused(
+        'notAuthorized',
+        'LS_ACCESS_CERTIFICATE_LDAP',
+        accessErrors.LS_ACCESS_CERTIFICATE_LDAP(name),
+      );
     if (userName !== null && userName !== name) {
       const text = accessErrors.LS_ACCESS_CERTIFICATE_NAME(name);
       return refused('badCredentials', 'LS_ACCESS_CERTIFICATE_NAME', text);
@@ -152,6 +174,20 @@ export class LoginMethods {
     return typeof outcome === 'string' ? toAdmission(outcome) : outcome.then(toAdmission);
   }
 
+  #loginByDirectory(
+    directory: ClientDirectory,
+    name: string,
+    { password, clientId, address, hasTls }: ClientCredentials,
+    isWanted: () => boolean,
+  ): LoginResult | Promise<LoginResult> {
+    if (!directory.acceptsLogins(hasTls))
+      return refused('badCredentials', 'LS_LDAP_TLS', accessErrors.LS_LDAP_TLS());
+    const isLocal = (folded: string): boolean => this.#deps.state().hasUserLike(folded);
+    return directory
+      .login({ name, password: password ?? new Uint8Array(0), address, isLocal, isWanted })
+      .then((result) => directoryAdmission(result, clientId));
+  }
+
   #toAdmission(outcome: PasswordResult, user: User | null, clientId: string): LoginResult {
     if (outcome === 'busy')
       return refused('busy', 'LS_ACCESS_BUSY', accessErrors.LS_ACCESS_BUSY(this.#verifier.waiting));
@@ -173,6 +209,17 @@ const refused = (reason: LoginRefusal['reason'], code: AccessErrorCode, text: st
   code,
   text,
 });
+
+/** Unreadable groups are no fault of the client, which may stop trying after a wrong password. */
+function directoryAdmission(result: DirectoryLoginResult, clientId: string): LoginResult {
+  if (result.type === 'accepted') {
+    const { user, fingerprint } = result.account;
+    return { type: 'admitted', user, clientId, loginMethod: { kind: 'directory', fingerprint } };
+  }
+  return result.type === 'unavailable' || result.step === 'groups'
+    ? refused('unavailable', 'LS_LDAP_UNAVAILABLE', accessErrors.LS_LDAP_UNAVAILABLE(result.why))
+    : refused('badCredentials', 'LS_LDAP_REFUSED', accessErrors.LS_LDAP_REFUSED(result.why));
+}
 
 function scramResponse(step: ScramStep, user: User | null, clientId: string): ScramResponse {
   switch (step.type) {

@@ -53,3 +53,7 @@ export const directoryLoginOptions = {
 } as const;
 
 export type DirectoryLoginOptions = Options<typeof directoryLoginOptions>;
+
+/** With the keys of src/io/ldap/options.ts that logins need. */
+export type DirectorySettings = DirectoryLoginOptions &
+  Readonly<{ servers: readonly string[]; base: string; domains: readonly string[] }>;

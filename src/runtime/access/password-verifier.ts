@@ -18,7 +18,7 @@ import {
   type User,
 } from '../../core/access/index.ts';
 import type { PasswordHashing } from '../../ports/index.ts';
-import { HashSemaphore } from './hash-semaphore.ts';
+import { HashSemaphore } from './semaphore.ts';
 import { FairLoginQueue } from './fair-login-queue.ts';
 
 /** Maximum number of waiting checks. Later clients are told to come back. */

@@ -58,7 +58,7 @@ export class AccessReview {
     }
     if (access.permissionRevocation === this.#lastPermissionsLost) return;
     this.#lastPermissionsLost = access.permissionRevocation;
-    if (!access.hasRules) return;
+    if (!access.mayDeny) return;
     const generation = this.#generation;
     // A subscription that was granted before the change may not be committed yet. When this barrier is
     // committed, everything proposed earlier is too.
@@ -69,7 +69,7 @@ export class AccessReview {
 
   /** Checks the session of a client that has just connected, because it may have belonged to another user. */
   checkSession(session: Session): void {
-    if (this.#deps.access.hasRules && session.subscriptions.size > 0)
+    if (this.#deps.access.mayDeny && session.subscriptions.size > 0)
       this.#begin(this.#reviewSession(session));
   }
 

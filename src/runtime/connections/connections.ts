@@ -254,6 +254,11 @@ export class Connections {
     return this.#isServing;
   }
 
+  /** True during a switchover, when nothing may be proposed. */
+  get isDraining(): boolean {
+    return this.#drain.isDraining;
+  }
+
   get pairClock(): Pick<PairClock, 'toWall' | 'fromWall'> {
     return this.#pairClock;
   }
@@ -280,6 +285,19 @@ export class Connections {
   /** Returns when and why the client last disconnected; null if it is not known. */
   lastDisconnectOf(clientId: string, protocol: 'mqtt' | 'amqp' = 'mqtt'): LastDisconnect | null {
     return this.#table.lastDisconnectOf(clientId, protocol);
+  }
+
+  /** Returns the user of each connection, durable session and queue that a client owns. */
+  *users(): Generator<string | null> {
+    const { broker } = this.#deps;
+    for (const { identity } of this.#table.all) yield identity?.user ?? null;
+    for (const { user } of broker.sessions()) yield user;
+    for (const { terms } of broker.queues.all()) yield terms?.owner?.user ?? null;
+  }
+
+  /** Call this if access has changed without an entry. */
+  reviewAccess(): void {
+    if (this.#isServing) this.#review.check();
   }
 
   /** See `end-sessions.ts`. */

@@ -14,6 +14,7 @@ export type ClientLoginDeps = Readonly<{
   certificateName: string | null;
   /** The client's address, without a port. */
   address: string;
+  hasTls: boolean;
   /** Returns true while the connection is open. */
   isOpen: () => boolean;
   /** Called when a delayed check is complete. */
@@ -42,19 +43,23 @@ export class ClientLogin {
     return this.#isWaiting;
   }
 
+  get hasTls(): boolean {
+    return this.#deps.hasTls;
+  }
+
   get hasCertificate(): boolean {
     return this.#deps.certificateName !== null;
   }
 
   /** Starts the check. Calls `onResult` if it takes a while. `willTopic`: null without a will. */
   authenticate(
-    credentials: Omit<ClientCredentials, 'certificateName' | 'address'>,
+    credentials: Omit<ClientCredentials, 'certificateName' | 'address' | 'hasTls'>,
     willTopic: string | null,
   ): void {
-    const { clientAdmission, certificateName, address, isOpen, onResult } = this.#deps;
+    const { clientAdmission, certificateName, address, hasTls, isOpen, onResult } = this.#deps;
     this.#willTopic = willTopic;
     const admission = clientAdmission.access.authenticate(
-      { certificateName, address, ...credentials },
+      { certificateName, address, hasTls, ...credentials },
       isOpen,
     );
     if (!(admission instanceof Promise)) {

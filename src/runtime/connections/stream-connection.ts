@@ -79,6 +79,7 @@ export class StreamConnection implements Connection {
       clientAdmission,
       certificateName: stream.certificateName,
       address: stream.remote.replace(/:\d+$/, ''),
+      hasTls: stream.transport === 'tls' || stream.transport === 'wss',
       isOpen: () => this.#isOpen,
       onResult: () => this.read(),
     });

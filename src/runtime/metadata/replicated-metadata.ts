@@ -4,12 +4,12 @@
  * client can name, so every release keeps, replicates and removes them.
  * Source: docs/reference/versions.md.
  */
-import type { Cancel, Clock, ServerName } from '../../base/index.ts';
+import { turnsOf, type Cancel, type Clock, type ServerName } from '../../base/index.ts';
 import { NO_PROPERTIES, type Broker, type Op, type OpId } from '../../core/broker/index.ts';
 import type { Proposals } from '../proposals.ts';
 
 export type ReplicatedMetadataDeps = Readonly<{
-  broker: Pick<Broker, 'retainedAt'>;
+  broker: Pick<Broker, 'retainedAt' | 'retainedMatching'>;
   proposals: Pick<Proposals, 'propose'>;
   clock: Clock;
   /** Returns the pair time (ms since 1970). */
@@ -32,6 +32,15 @@ export class ReplicatedMetadata {
   read(name: string): string | null {
     const kept = this.#deps.broker.retainedAt(addressOf(name));
     return kept === null ? null : Buffer.from(kept.payload).toString('utf8');
+  }
+
+  /** Returns the last level of each note whose name has these levels before it. `prefix` ends with a slash. */
+  async namesBelow(prefix: string): Promise<string[]> {
+    const start = addressOf(prefix);
+    const found = await turnsOf(this.#deps.clock).run(
+      this.#deps.broker.retainedMatching(`${start}+`, Infinity),
+    );
+    return found.map((address) => address.slice(start.length));
   }
 
   /**

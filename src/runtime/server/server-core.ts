@@ -153,6 +153,7 @@ export class ServerCore {
   readonly connections: Connections;
   readonly admission: Admission;
   readonly amqp: AmqpService;
+  readonly access: AccessController;
   readonly metadata: ReplicatedMetadata;
   readonly declarations: QueueDeclarer;
   readonly drops: PluginHost['drops'];
@@ -241,6 +242,7 @@ export class ServerCore {
     this.#queues = settings.queues;
     const autoQueues = (this.#autoQueues = { ...(settings.autoQueues ?? AUTO_QUEUE_DEFAULTS) });
     this.broker = broker;
+    this.access = settings.access(broker);
     this.replication = replication;
     const now = (): number => this.connections.now();
     this.metadata = new ReplicatedMetadata({ broker, proposals: replication.pipeline, clock, now });
@@ -348,7 +350,7 @@ export class ServerCore {
       broker,
       proposals: replication.pipeline,
       mayPropose: (type) => replication.formats.mayPropose(type),
-      access: settings.access(broker),
+      access: this.access,
       listeners,
       clock,
       random,

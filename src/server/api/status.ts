@@ -178,6 +178,10 @@ export const statusEndpoint = endpoint({
       .describe(
         'Messages that were set aside although they were or may have been acknowledged, until an operator sends or dismisses them.',
       ),
+    ldap: z
+      .object({ state: z.enum(['up', 'degraded', 'down']), why: z.string() })
+      .optional()
+      .describe('Whether this server can use all, some or none of `ldap.servers`.'),
     amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z
       .object({
@@ -244,6 +248,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
+    ...(server.directory.status === null ? {} : { ldap: server.directory.status }),
     ...(salvage.length === 0 ? {} : { salvage }),
     ...(report === null ? {} : { profile: report }),
     ...(pairTime === null ? {} : { pairTime }),

@@ -457,16 +457,16 @@ test('a rule that is changed is in force with the next question', async () => {
   const identity = await rig.login('ann', 'right');
   if (identity.type !== 'admitted') throw new Error('not admitted');
   const may = (): boolean[] => [rig.gate.mayPublish(identity, 'b'), rig.gate.maySubscribe(identity, 'a/+')];
-  expect([rig.gate.hasRules, ...may()]).toEqual([false, true, true]);
+  expect([rig.gate.mayDeny, ...may()]).toEqual([false, true, true]);
   rig.do({ type: 'addRule', rule: RULE });
-  expect([rig.gate.hasRules, ...may()]).toEqual([true, false, true]);
+  expect([rig.gate.mayDeny, ...may()]).toEqual([true, false, true]);
   rig.do({ type: 'addRule', rule: { ...RULE, effect: 'deny', filter: 'a/x' } });
   expect(may()).toEqual([false, false]);
   rig.do(
     { type: 'removeRule', rule: { ...RULE, effect: 'deny', filter: 'a/x' } },
     { type: 'removeRule', rule: RULE },
   );
-  expect([rig.gate.hasRules, ...may()]).toEqual([false, true, true]);
+  expect([rig.gate.mayDeny, ...may()]).toEqual([false, true, true]);
 });
 
 /** Runs an RFC 5802 client with this password until the last answer. */

@@ -67,6 +67,7 @@ const RULES: Readonly<Partial<Record<Trigger['on'], readonly Rule[]>>> = {
   ],
   need: [emptyIf('met', 'yes'), emptyIf('met', 'yes', 'todo')],
   service: [emptyIf('present', 'runs')],
+  ldap: [emptyIf('present', 'up')],
   drill: [emptyIf('outcome', 'passed')],
   synchronisation: [emptyIf('success', 'yes')],
   salvage: [['present', (when) => when.isOnly('present', 'decided'), AT_END]],

@@ -37,13 +37,18 @@ export class SaslLogin {
   /** Returns only mechanisms that can succeed, because a client tries one and then gives up. */
   mechanisms(): readonly string[] {
     const { amqp, clientAdmission } = this.#context;
-    const { login, transport } = this.#connection;
-    const { certificate, scram, anonymous } = clientAdmission.access.loginOffer(login.hasCertificate);
-    const isPlainSafe = transport === 'tls' || transport === 'wss' || amqp.plainWithoutTls === 'allow';
+    const { hasCertificate, hasTls } = this.#connection.login;
+    const { certificate, scram, anonymous, directory } = clientAdmission.access.loginOffer(
+      hasCertificate,
+      hasTls,
+    );
+    const isPlainSafe = hasTls || amqp.plainWithoutTls === 'allow';
+    // Clients prefer SCRAM, but the directory needs the password itself.
+    const isScramForAll = scram && !(directory && isPlainSafe);
     const offered = Object.entries({
       EXTERNAL: certificate,
       [SCRAM_METHOD]:
-        amqp.saslMechanisms === 'all' ? scram : amqp.saslMechanisms === SCRAM_METHOD && !certificate,
+        amqp.saslMechanisms === 'all' ? isScramForAll : amqp.saslMechanisms === SCRAM_METHOD && !certificate,
       PLAIN: amqp.saslMechanisms !== SCRAM_METHOD && isPlainSafe,
       ANONYMOUS: anonymous,
     }).flatMap(([name, isOffered]) => (isOffered ? [name] : []));
@@ -118,7 +123,7 @@ export class SaslLogin {
 
   /** After `auth`, Qpid JMS stops its failover. So a busy server must not send it. */
   #refuse(refused: LoginRefusal): void {
-    this.#fail(refused.reason === 'busy' ? 'sys-temp' : 'auth', refused);
+    this.#fail(refused.reason === 'busy' || refused.reason === 'unavailable' ? 'sys-temp' : 'auth', refused);
   }
 
   #fail(code: 'auth' | 'sys-temp', error: ConnectionError): void {

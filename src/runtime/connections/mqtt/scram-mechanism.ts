@@ -16,6 +16,7 @@ export const REFUSAL_REASONS: Readonly<Record<LoginRefusal['reason'], Reason>> =
   badCredentials: REASON.badUserNameOrPassword,
   notAuthorized: REASON.notAuthorized,
   busy: REASON.serverBusy,
+  unavailable: REASON.serverUnavailable,
 };
 
 /** `login`: the login of the connection, which gets the client's identity. */

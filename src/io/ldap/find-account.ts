@@ -1,0 +1,99 @@
+/** Finds the one entry that a login name stands for. */
+import { domainOf, foldName, parseLoginName } from '../../core/access/index.ts';
+import { STATE_ATTRIBUTES } from './account-state.ts';
+import type { LdapConnection } from './ldap-connection.ts';
+import type { LdapEntry } from './ldap-entry.ts';
+import type { LdapOptions } from './options.ts';
+import { refusal } from './step-error.ts';
+
+export const ID_ATTRIBUTES = ['objectGUID', 'entryUUID', 'nsUniqueId'];
+export const PASSWORD_TIME_ATTRIBUTES = ['pwdLastSet', 'pwdChangedTime'];
+export const CHANGE_TIME_ATTRIBUTES = ['entryCSN', 'modifyTimestamp'];
+const GROUP_ATTRIBUTES = ['memberOf', 'objectSid', 'primaryGroupID', 'uid', 'gidNumber'];
+
+export type FoundAccount = Readonly<{ entry: LdapEntry; name: string }>;
+
+const nameAttributeOf = ({ nameAttribute, kind }: LdapOptions): string =>
+  nameAttribute || (kind === 'activeDirectory' ? 'sAMAccountName' : 'uid');
+
+/** Accepts every spelling. As in Windows, a user principal name takes precedence. */
+export async function findByLoginName(
+  connection: LdapConnection,
+  options: LdapOptions,
+  typed: string,
+): Promise<FoundAccount> {
+  const login = parseLoginName(typed, options);
+  if (login === null) throw refusal('name', 'the name is empty or has another domain. Check ldap.domains');
+  const attribute = nameAttributeOf(options);
+  const { full, short } = login;
+  let entry =
+    options.kind === 'activeDirectory' && full.includes('@')
+      ? await findEntry(connection, options, 'userPrincipalName', full)
+      : null;
+  for (const value of new Set([full, short]))
+    entry ??= await findEntry(connection, options, attribute, value);
+  if (entry === null) throw notFound(options);
+  const name = nameIn(entry, attribute);
+  // Rules and sessions use this name, so it must lead to no other entry.
+  if (name !== full && (await findByName(connection, options, name)).entry.dn !== entry.dn)
+    throw refusal('name', `another entry has the same name as ${entry.dn}. Rename one of them`);
+  return { entry, name };
+}
+
+/** Accepts only the name that `findByLoginName` returns. */
+export async function findByName(
+  connection: LdapConnection,
+  options: LdapOptions,
+  name: string,
+): Promise<FoundAccount> {
+  const attribute = nameAttributeOf(options);
+  const entry = await findEntry(connection, options, attribute, name);
+  if (entry === null || nameIn(entry, attribute) !== name) throw notFound(options);
+  return { entry, name };
+}
+
+export const accountFilters = ({ kind, userFilter }: LdapOptions): string[] => [
+  kind === 'activeDirectory' ? '(&(objectCategory=person)(objectClass=user))' : '(objectClass=*)',
+  ...(userFilter === '' ? [] : [userFilter.trim()]),
+];
+
+async function findEntry(
+  connection: LdapConnection,
+  options: LdapOptions,
+  attribute: string,
+  value: string,
+): Promise<LdapEntry | null> {
+  const { base, kind } = options;
+  const found = await connection.search('search', {
+    base,
+    anyOf: [[attribute, value]],
+    filters: accountFilters(options),
+    attributes: [
+      ...new Set([nameAttributeOf(options), ...GROUP_ATTRIBUTES]),
+      ...[ID_ATTRIBUTES, PASSWORD_TIME_ATTRIBUTES, CHANGE_TIME_ATTRIBUTES, STATE_ATTRIBUTES].flat(),
+    ],
+  });
+  // A global catalogue also returns the accounts of child domains.
+  const [entry, other] = found.filter(({ dn }) => kind === 'ldap' || domainOf(dn) === domainOf(base));
+  if (entry !== undefined && other !== undefined)
+    throw refusal(
+      'name',
+      `both ${entry.dn} and ${other.dn} have this name. Narrow ldap.base or ldap.userFilter`,
+    );
+  return entry ?? null;
+}
+
+/** Of several names, the one in the DN counts, so that a new alias changes nothing. */
+function nameIn(entry: LdapEntry, attribute: string): string {
+  const names = entry.all(attribute).map(foldName).sort();
+  const name =
+    names.find((one) => foldName(entry.dn).startsWith(foldName(`${attribute}=${one},`))) ?? names[0];
+  if (name === undefined) throw refusal('name', `${entry.dn} shows no ${attribute}. Let ldap.bindDn read it`);
+  return name;
+}
+
+const notFound = (options: LdapOptions): Error =>
+  refusal(
+    'name',
+    `no account below ${options.base} has this ${nameAttributeOf(options)}${options.userFilter === '' ? '' : ' and matches ldap.userFilter'}. Check the name, ldap.base and ldap.kind`,
+  );

@@ -1,0 +1,146 @@
+/** Logins by search and bind, on the first server of the directory that answers. Source: RFC 4513 §5.1. */
+import { isUtf8 } from 'node:buffer';
+import type { Clock } from '../../base/index.ts';
+import type {
+  Directory,
+  DirectoryAnswer,
+  DirectoryFailure,
+  DirectoryServerCheck,
+} from '../../ports/index.ts';
+import { whyDisabled } from './account-state.ts';
+import {
+  accountFilters,
+  CHANGE_TIME_ATTRIBUTES,
+  findByLoginName,
+  findByName,
+  ID_ATTRIBUTES,
+  PASSWORD_TIME_ATTRIBUTES,
+  type FoundAccount,
+} from './find-account.ts';
+import type { LdapConnection } from './ldap-connection.ts';
+import type { LdapEntry } from './ldap-entry.ts';
+import { LdapServer } from './ldap-server.ts';
+import type { LdapOptions } from './options.ts';
+import { readGroups, requireReadableGroups } from './read-groups.ts';
+import { hasResult, refusal, StepError } from './step-error.ts';
+
+/** The results with which servers refuse a bind, as opposed to failing. Source: RFC 4511 §A.2. */
+const BIND_REFUSALS = [19, 32, 48, 49, 50, 53];
+
+type Lookup = (connection: LdapConnection) => Promise<FoundAccount>;
+
+export class LdapDirectory implements Directory {
+  readonly #options: LdapOptions;
+  readonly #clock: Clock;
+  readonly #servers: readonly LdapServer[];
+
+  constructor(options: LdapOptions, clock: Clock) {
+    this.#options = options;
+    this.#clock = clock;
+    this.#servers = options.servers.map((url) => new LdapServer(url, options, clock));
+  }
+
+  async login(name: string, password: Uint8Array): Promise<DirectoryAnswer> {
+    // A bind without a password succeeds as an anonymous one, and some servers stop reading at a NUL.
+    if (password.length === 0 || password.includes(0) || !isUtf8(password))
+      return refusal('password', 'the password is empty or is not text').failure;
+    return this.#ask(
+      (connection) => findByLoginName(connection, this.#options, name),
+      Buffer.from(password).toString(),
+    );
+  }
+
+  find(name: string): Promise<DirectoryAnswer> {
+    return this.#ask((connection) => findByName(connection, this.#options, name), null);
+  }
+
+  checkServers(): Promise<readonly DirectoryServerCheck[]> {
+    return Promise.all(this.#servers.map((server) => this.#check(server)));
+  }
+
+  close(): void {
+    for (const server of this.#servers) server.closeIdle();
+  }
+
+  async #check(server: LdapServer): Promise<DirectoryServerCheck> {
+    const options = this.#options;
+    const start = this.#clock.now();
+    let certificateExpiresAt: number | null = null;
+    server.closeIdle();
+    const failure = await server.request(async (connection) => {
+      certificateExpiresAt = connection.certificateExpiresAt;
+      await connection.search('search', {
+        base: options.base,
+        scope: 'base',
+        filters: accountFilters(options),
+        attributes: ['cn'],
+      });
+      if (options.groups !== 'none') await requireReadableGroups(connection, options);
+      return null;
+    });
+    return { server: server.url, ms: Math.round(this.#clock.now() - start), failure, certificateExpiresAt };
+  }
+
+  /** A refusal is final, because each further bind would count towards a lockout. */
+  async #ask(lookup: Lookup, password: string | null): Promise<DirectoryAnswer> {
+    const failures: DirectoryFailure[] = [];
+    for (const server of this.#servers.toSorted((a, b) => Number(a.hasFailed) - Number(b.hasFailed))) {
+      const answer = await server.request(async (connection) =>
+        this.#answer(server, connection, await lookup(connection), password),
+      );
+      if (answer.type !== 'unavailable') return answer;
+      failures.push(answer);
+    }
+    const why = [...new Set(failures.map((failure) => failure.why))].join('. ') || 'ldap.servers is empty';
+    return { type: 'unavailable', step: failures[0]?.step ?? 'connect', why };
+  }
+
+  async #answer(
+    server: LdapServer,
+    connection: LdapConnection,
+    found: FoundAccount,
+    password: string | null,
+  ): Promise<DirectoryAnswer> {
+    const { name } = found;
+    let { entry } = found;
+    try {
+      const id = entry.first(...ID_ATTRIBUTES);
+      const passwordTime = entry.first(...PASSWORD_TIME_ATTRIBUTES);
+      if (id === null)
+        throw refusal('search', `${entry.dn} shows no entryUUID or objectGUID. Let ldap.bindDn read it`);
+      if (password !== null) {
+        await this.#bind(server, entry, password);
+        // In OpenLDAP, a bind can change the entry: it removes a lock that has run out.
+        if (this.#options.kind === 'ldap') ({ entry } = await findByName(connection, this.#options, name));
+      }
+      this.#requireEnabled(entry);
+      const groups = await readGroups(connection, this.#options, entry);
+      const passwordVersion = passwordTime ?? entry.first(...CHANGE_TIME_ATTRIBUTES) ?? '';
+      return {
+        type: 'found',
+        server: server.url,
+        entry: { id, dn: entry.dn, name, groups, passwordVersion },
+      };
+    } catch (error) {
+      if (error instanceof StepError && error.failure.type === 'refused') return { name, ...error.failure };
+      throw error;
+    }
+  }
+
+  async #bind(server: LdapServer, entry: LdapEntry, password: string): Promise<void> {
+    try {
+      await server.verifyPassword(entry.dn, password);
+    } catch (error) {
+      if (!hasResult(error, BIND_REFUSALS) || error.failure.step !== 'password') throw error;
+      this.#requireEnabled(entry);
+      throw refusal('password', `${error.message}. Check the password`);
+    }
+  }
+
+  #requireEnabled(entry: LdapEntry): void {
+    if (this.#options.kind === 'activeDirectory' && entry.first('userAccountControl') === null)
+      throw refusal('search', `${entry.dn} shows no userAccountControl. Let ldap.bindDn read it`);
+    const why = whyDisabled(entry, this.#clock.wall());
+    if (why !== null) throw refusal('account', why);
+  }
+}

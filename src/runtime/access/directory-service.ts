@@ -1,0 +1,199 @@
+/** Runs the directory logins of one server: follows the settings, checks accounts and servers regularly, and reports. */
+import type { Cancel, Clock, Log } from '../../base/index.ts';
+import type { Directory, DirectoryAnswer, DirectoryServerCheck } from '../../ports/index.ts';
+import { AccountRecords, type AccountRecordsDeps } from './account-records.ts';
+import type { CachedPasswordsDeps } from './cached-passwords.ts';
+import type {
+  ClientDirectory,
+  DirectoryAccount,
+  DirectoryLogin,
+  DirectoryLoginResult,
+  DirectoryOwner,
+} from './directory-access.ts';
+import { DirectoryAccounts, userOf, type DirectoryAccountsDeps } from './directory-accounts.ts';
+import { DirectoryLogins } from './directory-logins.ts';
+import { directoryErrors } from './errors.ts';
+import type { DirectorySettings } from './options.ts';
+import { RepeatedTask } from './repeated-task.ts';
+
+/** Changes within this time share one review of the clients. */
+const NOTIFY_MS = 100;
+/** Time between two checks of the servers, and the same while one can't be reached. */
+const PROBE_MS = 30_000;
+const RETRY_MS = 3_000;
+
+/** `degraded`: some servers fail. `why`: empty if none does. */
+export type DirectoryStatus = Readonly<{ state: 'up' | 'degraded' | 'down'; why: string }>;
+
+export type DirectoryServiceDeps = AccountRecordsDeps &
+  Omit<CachedPasswordsDeps, 'records'> &
+  Pick<DirectoryAccountsDeps, 'usersInUse'> &
+  Readonly<{ onStatus: (status: DirectoryStatus) => void; clock: Clock; log: Log }>;
+
+const UP: DirectoryStatus = { state: 'up', why: '' };
+
+export class DirectoryService implements ClientDirectory {
+  readonly #deps: DirectoryServiceDeps;
+  readonly #accounts: DirectoryAccounts;
+  readonly #logins: DirectoryLogins;
+  readonly #recheck: RepeatedTask;
+  readonly #probe: RepeatedTask;
+  readonly #listeners: (() => void)[] = [];
+  #options: DirectorySettings;
+  #directory: Directory;
+  #status = UP;
+  #downSince: number | null = null;
+  #cancelNotify: Cancel | null = null;
+  #wasActive = false;
+  #isClosed = false;
+
+  constructor(deps: DirectoryServiceDeps, options: DirectorySettings, directory: Directory) {
+    const { clock, log } = deps;
+    this.#deps = deps;
+    this.#options = options;
+    this.#directory = directory;
+    const records = new AccountRecords({ ...deps, isActive: () => !this.#isClosed && deps.isActive() });
+    const shared = { ...deps, records, options: () => this.#options };
+    this.#accounts = new DirectoryAccounts({
+      ...shared,
+      onChange: (user, what) => {
+        log.write({
+          level: 'info',
+          code: 'LS_LDAP_ACCOUNT',
+          text: directoryErrors.LS_LDAP_ACCOUNT(user, what),
+        });
+        this.#notify();
+      },
+    });
+    this.#logins = new DirectoryLogins({
+      ...shared,
+      accounts: this.#accounts,
+      directory: () => this.#directory,
+      outageMs: () => (this.#downSince === null ? 0 : clock.now() - this.#downSince),
+      onAnswer: (isAvailable) => {
+        if (this.#setAvailable(isAvailable)) this.#probe.runSoon();
+      },
+    });
+    this.#recheck = new RepeatedTask(clock, () => this.#checkAccounts());
+    this.#probe = new RepeatedTask(clock, () => this.#updateStatus());
+  }
+
+  get isEnabled(): boolean {
+    return this.#options.servers.length > 0;
+  }
+
+  /** Null without a directory. */
+  get status(): DirectoryStatus | null {
+    return this.isEnabled ? this.#status : null;
+  }
+
+  acceptsLogins(hasTls: boolean): boolean {
+    return this.isEnabled && (hasTls || this.#options.loginsWithoutTls === 'allow');
+  }
+
+  login(login: DirectoryLogin): Promise<DirectoryLoginResult> {
+    return this.#logins.login(login);
+  }
+
+  current(user: string): DirectoryAccount | null {
+    return this.isEnabled ? this.#accounts.current(user) : null;
+  }
+
+  resume(name: string): Promise<DirectoryLoginResult> {
+    return this.#logins.resume(name);
+  }
+
+  ownerOf(user: string): DirectoryOwner | null {
+    const record = this.#accounts.recordOf(user);
+    return record === null || userOf(record) === user ? record : { ...record, state: 'deleted' };
+  }
+
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  tryLogin(name: string, password: Uint8Array): Promise<DirectoryAnswer> {
+    return this.#directory.login(name, password);
+  }
+
+  checkServers(): Promise<readonly DirectoryServerCheck[]> {
+    return this.#directory.checkServers();
+  }
+
+  configure(options: DirectorySettings, directory: Directory): void {
+    this.#directory.close();
+    this.#options = options;
+    this.#directory = directory;
+    this.#logins.forgetResults();
+    this.#accounts.cancelTimers();
+    this.#notify();
+    this.#probe.runSoon();
+    this.#recheck.runSoon();
+  }
+
+  /** A server that takes over checks the accounts immediately. */
+  update(isActive: boolean): void {
+    if (isActive && !this.#wasActive) this.#recheck.runSoon();
+    this.#wasActive = isActive;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#recheck.stop();
+    this.#probe.stop();
+    this.#cancelNotify?.();
+    this.#accounts.cancelTimers();
+    this.#directory.close();
+  }
+
+  /** Runs twice within the stated time, which leaves half of it for the requests. */
+  async #checkAccounts(): Promise<number> {
+    const directory = (): Directory | null =>
+      this.isEnabled && !this.#isClosed && this.#downSince === null ? this.#directory : null;
+    await this.#accounts.checkAll(directory, this.isEnabled && this.#options.outageGrace > 0);
+    return this.#options.recheckWithin / 2;
+  }
+
+  async #updateStatus(): Promise<number> {
+    const directory = this.#directory;
+    const checks = await directory.checkServers();
+    if (directory !== this.#directory || this.#isClosed) return 0;
+    const failures = checks.flatMap(({ failure }) => failure ?? []);
+    const state = failures.length === 0 ? 'up' : failures.length < checks.length ? 'degraded' : 'down';
+    // A server that hides its groups still answers, and its accounts must be refused.
+    this.#setAvailable(state !== 'down' || failures.some(({ step }) => step === 'groups'));
+    this.#report({ state, why: [...new Set(failures.map(({ why }) => why))].join('. ') });
+    const isUnreachable = failures.some(({ step }) => step === 'connect');
+    return Math.min(isUnreachable ? RETRY_MS : PROBE_MS, this.#options.recheckWithin / 2);
+  }
+
+  /** Returns true if this is a change. */
+  #setAvailable(isAvailable: boolean): boolean {
+    if (isAvailable === (this.#downSince === null)) return false;
+    this.#downSince = isAvailable ? null : this.#deps.clock.now();
+    if (isAvailable) this.#recheck.runSoon();
+    return true;
+  }
+
+  #report(status: DirectoryStatus): void {
+    const { log, onStatus } = this.#deps;
+    const previous = this.#status;
+    this.#status = status;
+    if (status.state === previous.state) return;
+    onStatus(status);
+    if (status.state !== 'up')
+      log.write({
+        level: 'warn',
+        code: 'LS_LDAP_DOWN',
+        text: directoryErrors.LS_LDAP_DOWN(status.state === 'down', status.why),
+      });
+    else if (this.isEnabled) log.write({ level: 'info', text: 'All LDAP servers are available again' });
+  }
+
+  #notify(): void {
+    this.#cancelNotify ??= this.#deps.clock.after(NOTIFY_MS, () => {
+      this.#cancelNotify = null;
+      for (const listener of this.#listeners) listener();
+    });
+  }
+}

@@ -1,0 +1,160 @@
+/**
+ * The directory client with Debian's slapd. Source: docs/setup/ldap.md.
+ *
+ * @module-tag integration
+ */
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { LdapDirectory } from '../../../src/io/ldap/index.ts';
+import { ldapOptions, type LdapOptions } from '../../../src/io/ldap/options.ts';
+import { SystemClock } from '../../../src/io/system/index.ts';
+import type { DirectoryAnswer } from '../../../src/ports/index.ts';
+import { BASE, groupDn, hasSlapd, passwordOf, Slapd, userDn } from '../../support/servers/slapd.ts';
+import { TestAuthority } from '../../support/test-authority.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
+
+const DEFAULTS = Object.fromEntries(Object.entries(ldapOptions).map(([key, one]) => [key, one.default]));
+
+function open(slapd: Slapd, more: Partial<LdapOptions> = {}): LdapDirectory {
+  const directory = new LdapDirectory(
+    { ...DEFAULTS, timeout: 20_000, ...slapd.settings, ...more } as LdapOptions,
+    new SystemClock(),
+  );
+  onTestFinished(() => directory.close());
+  return directory;
+}
+
+const outcome = (answer: DirectoryAnswer): string =>
+  answer.type === 'found' ? answer.entry.name : `${answer.type} at ${answer.step}`;
+const login = (directory: LdapDirectory, name = 'ann', password = passwordOf('ann')): Promise<string> =>
+  directory.login(name, Buffer.from(password)).then(outcome);
+
+describe.skipIf(!hasSlapd)('with slapd', () => {
+  test.each(['ldap', 'ldaps'] as const)(
+    '%s:// sends passwords only over TLS, even after a restart',
+    async (scheme) => {
+      const slapd = await Slapd.create();
+      const directory = open(slapd, { servers: [slapd.urls[scheme]] });
+      expect(await login(directory)).toBe('ann');
+      await slapd.stop();
+      expect(await login(directory)).toBe('unavailable at connect');
+      await slapd.start();
+      expect(await login(directory)).toBe('ann');
+      await slapd.stop();
+      const binds = slapd.lines.filter((line) => /BIND dn="(uid=ann|cn=lockstep).* ssf=/.test(line));
+      expect(new Set(binds.map((line) => line.endsWith(' ssf=0')))).toEqual(new Set([false]));
+    },
+  );
+
+  test.each(['ldap', 'ldaps'] as const)(
+    '%s:// refuses a wrong certificate before any bind',
+    async (scheme) => {
+      const slapd = await Slapd.create();
+      const servers = [slapd.urls[scheme]];
+      const caFile = TestAuthority.create('another').certificateFile;
+      expect(await login(open(slapd, { servers, caFile }))).toBe('unavailable at tls');
+      for (const certificate of [{ names: ['DNS:localhost'] }, { days: -1 }]) {
+        await slapd.stop();
+        await slapd.start({ certificate });
+        expect(await login(open(slapd, { servers }))).toBe('unavailable at tls');
+      }
+      expect(slapd.lines.join()).not.toContain('BIND dn="cn=lockstep');
+    },
+  );
+
+  test('every spelling leads to one entry, and names stay text', async () => {
+    const slapd = await Slapd.create();
+    const directory = open(slapd);
+    await slapd.set(userDn('ann'), 'uid', 'ann', 'a.smith');
+    for (const name of ['ANN', ' ann ', 'ａｎｎ', 'CORP\\Ann', 'ann@corp', 'ann@Corp.Example', 'a.smith'])
+      expect(await login(directory, name), name).toBe('ann');
+    for (const name of ['*', 'an*', 'ann)(uid=*', '\\61nn', 'OTHER\\ann', 'ann@other', userDn('ann'), ''])
+      expect(await login(directory, name), name).toBe('refused at name');
+    for (const password of ['', 'wrong', '\0', `${passwordOf('ann')}\0`])
+      expect(await login(directory, 'ann', password)).toBe('refused at password');
+    const [odd, dn] = ['müller, j. (*)', userDn('müller\\, j. (*)')];
+    await slapd.addUser(odd, {}, dn);
+    await slapd.addGroup('odd', [dn]);
+    expect(await directory.login(odd, Buffer.from(passwordOf(odd)))).toMatchObject({
+      entry: { name: odd, groups: [groupDn('odd')] },
+    });
+    await slapd.addUser('ann', { uid: ['ann', 'twin'] }, `cn=ann,ou=people,${BASE}`);
+    for (const name of ['ann', 'twin']) expect(await login(directory, name)).toBe('refused at name');
+  });
+
+  test('groups are nested, may form a cycle, and come in pages; referrals are not followed', async () => {
+    const slapd = await Slapd.create({ lines: ['sizelimit size=100 size.prtotal=unlimited'] });
+    const many = Array.from({ length: 110 }, (_, n) => `g${n}`);
+    for (const name of many) await slapd.addGroup(name, [userDn('ann')]);
+    await slapd.set(groupDn('orders'), 'member', userDn('ann'), groupDn('staff'));
+    await slapd.set(userDn('ann'), 'gidNumber', '7');
+    await slapd.add(groupDn('primary'), { objectClass: 'posixGroup', gidNumber: '7' });
+    await slapd.add(groupDn('posix'), { objectClass: 'posixGroup', gidNumber: '8', memberUid: 'ann' });
+    await slapd.add(groupDn('unique'), { objectClass: 'groupOfUniqueNames', uniqueMember: userDn('ann') });
+    await slapd.add(`ou=far,ou=people,${BASE}`, {
+      objectClass: ['referral', 'extensibleObject'],
+      ref: `${slapd.urls.ldap}/${BASE}`,
+    });
+    const groups = [...many, 'orders', 'staff', 'primary', 'posix', 'unique'].map(groupDn).sort();
+    expect(await open(slapd).find('ann')).toMatchObject({ entry: { groups } });
+    expect(await open(slapd).find('bob')).toMatchObject({ entry: { groups: [] } });
+    expect(await login(open(slapd, { base: `ou=far,ou=people,${BASE}` }))).toBe('unavailable at search');
+  });
+
+  test.each([
+    ['a size limit', ['sizelimit 1']],
+    ['hidden groups', [`access to dn.subtree="ou=groups,${BASE}" by * none`]],
+    ['hidden members', ['access to attrs=member by * none']],
+    ['one hidden group', [`access to dn.base="${groupDn('second')}" by * none`, 'overlay memberof']],
+  ])('a login is refused with %s', async (_, lines) => {
+    const slapd = await Slapd.create({ lines });
+    await slapd.addGroup('second', [userDn('ann')]);
+    expect(await login(open(slapd))).toBe('refused at groups');
+    expect(await login(open(slapd, { groups: 'none' }))).toBe('ann');
+  });
+
+  test('locked, expired and filtered accounts are found out without their password', async () => {
+    const slapd = await Slapd.create();
+    const directory = open(slapd, { userFilter: '(!(employeeType=left))' });
+    for (const [attribute, value, step] of [
+      ['pwdAccountLockedTime', '000001010000Z', 'account'],
+      ['pwdEndTime', '20200101000000Z', 'account'],
+      ['shadowExpire', '1', 'account'],
+      ['employeeType', 'left', 'name'],
+    ] as const) {
+      await slapd.set(userDn('ann'), attribute, value);
+      expect(outcome(await directory.find('ann')), attribute).toBe(`refused at ${step}`);
+      expect(await login(directory), attribute).toBe(`refused at ${step}`);
+      await slapd.set(userDn('ann'), attribute);
+      expect(await login(directory)).toBe('ann');
+    }
+  });
+
+  test('a wrong setting is an outage, so that no account counts as deleted', async () => {
+    const slapd = await Slapd.create();
+    for (const [more, step] of [
+      [{ bindDn: userDn('bob') }, 'bind'],
+      [{ passwordFile: `${slapd.settings.passwordFile}.missing` }, 'bind'],
+      [{ caFile: slapd.settings.passwordFile }, 'tls'],
+      [{ base: `ou=typo,${BASE}` }, 'search'],
+    ] as const) {
+      expect(await login(open(slapd, more))).toBe(`unavailable at ${step}`);
+      expect(await open(slapd, more).checkServers()).toMatchObject([{ failure: { step } }]);
+    }
+  });
+
+  test('a frozen server is asked last until it has passed a check', async () => {
+    const first = await Slapd.create();
+    const second = await Slapd.create({ authority: first.authority });
+    const directory = open(first, {
+      servers: [first.urls.ldap, second.urls.ldaps],
+      timeout: scaledTimeout(700),
+    });
+    expect(await directory.find('ann')).toMatchObject({ server: first.urls.ldap });
+    first.freeze();
+    expect(await login(directory)).toBe('ann');
+    first.thaw();
+    expect(await directory.find('ann')).toMatchObject({ server: second.urls.ldaps });
+    expect(await directory.checkServers()).toMatchObject([{ failure: null }, { failure: null }]);
+    expect(await directory.find('ann')).toMatchObject({ server: first.urls.ldap });
+  });
+});
