@@ -246,6 +246,11 @@ function forwardMetrics(): readonly Metric[] {
       each(({ sent }) => sent),
     ),
     counter(
+      'forward_fetched',
+      'Messages fetched from the other broker.',
+      each(({ fetched }) => fetched ?? null),
+    ),
+    counter(
       'forward_dropped',
       'Messages of the forward that were dropped for any reason since this server became active.',
       each(({ dropped }) => dropped),

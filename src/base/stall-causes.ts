@@ -11,5 +11,6 @@ export const STALL_CAUSES = [
   'group',
   'tooLarge',
   'paused',
+  'forward',
 ] as const;
 export type StallCause = (typeof STALL_CAUSES)[number];

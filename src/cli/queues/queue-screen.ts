@@ -81,7 +81,7 @@ export function clientLines(
     count > 0 ? [`             and ${countWithNoun(count, `more ${what}`)}`] : [];
   return [
     ...consumers.map((one) => {
-      const who = `${clientText(one)}${one.selector === null ? '' : `, selector ${stripUnprintable(one.selector)}`}`;
+      const who = `${one.forward === undefined ? clientText(one) : `forward ${one.forward}`}${one.selector === null ? '' : `, selector ${stripUnprintable(one.selector)}`}`;
       return one.isBrowser
         ? `browser      ${who}`
         : `consumer     ${who}: ${countText(one.unacknowledged)} unacknowledged, ${countText(one.acknowledged)} acknowledged${last(one.lastAcknowledgedAt)}`;

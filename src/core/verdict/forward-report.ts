@@ -26,6 +26,8 @@ export type ForwardReport = QueueFacts &
     unreachable: string | null;
     blocked?: string | undefined;
     missing?: string | undefined;
+    queue?: string | undefined;
+    fetched?: number | undefined;
   }>;
 
 /** True if the active server has not declared its queue. Older releases show this only by the missing time. */
@@ -34,12 +36,14 @@ export const collectsNothing = ({ state, since, isCollecting }: ForwardReport): 
 
 /** For example `not connected since 02:10: a.example.com is not responding; 812,400 queued, space for 31 h`. */
 export function forwardText(forward: ForwardReport, now: number): string {
-  const { waiting, oldestAt, roomMs, aside, name, todo } = forward;
+  const { waiting, oldestAt, roomMs, aside, name, todo, queue, fetched } = forward;
+  const where = queue === undefined ? '' : ` in ${queue}`;
   const oldest = oldestAt === null ? '' : `, the oldest since ${sinceText(oldestAt, now)}`;
   const space = roomMs === null || forward.state === 'runs' ? '' : `, space for ${spanText(roomMs)}`;
   return [
     forwardStateText(forward, now),
-    waiting === 0 ? 'nothing queued' : `${numberText(waiting)} queued${oldest}${space}`,
+    waiting === 0 ? `nothing queued${where}` : `${numberText(waiting)} queued${where}${oldest}${space}`,
+    ...(fetched === undefined ? [] : [`${numberText(fetched)} fetched`]),
     ...(aside === 0 ? [] : [`${numberText(aside)} set aside (lockstep forward aside ${name})`]),
     ...forwardNotes(forward),
     ...(todo === '' ? [] : [`do now: ${todo.replace(/\.$/, '')}`]),

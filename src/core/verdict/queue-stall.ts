@@ -20,6 +20,7 @@ export const STALL_LABELS: Readonly<Record<StallCause, string>> = {
   group: 'held by a group',
   tooLarge: 'too large',
   paused: 'paused',
+  forward: 'not forwarded',
 };
 
 /** `why` and `todo` are the two halves of a sentence: see `stallText`. */
@@ -40,6 +41,8 @@ export type ConsumerFacts = Readonly<{
   isIdle: boolean;
   /** Messages of its message groups wait until it can take them. */
   holdsGroup: boolean;
+  /** Present if it is a forward. `failure`: why it is not sending. */
+  forward?: Readonly<{ name: string; failure: Pick<QueueStall, 'why' | 'todo'> | null }> | undefined;
 }>;
 
 export type StallFacts = Readonly<{
@@ -86,7 +89,13 @@ export function stallOf(facts: StallFacts): QueueStall | null {
     };
   if (ready + unacknowledged + retrying === 0) return delayed === 0 ? null : delayedStall(facts);
   if (consumers.length > 0)
-    return failingStall(facts) ?? heldStall(facts) ?? unwantedStall(facts) ?? slowStall(facts);
+    return (
+      forwardStall(facts) ??
+      failingStall(facts) ??
+      heldStall(facts) ??
+      unwantedStall(facts) ??
+      slowStall(facts)
+    );
   if (ready + retrying === 0) return null;
   return {
     cause: 'noConsumer',
@@ -106,6 +115,24 @@ const delayedStall = ({ delayed, delayedMs }: StallFacts): QueueStall => ({
   why: `${countWithNoun(delayed, 'message is', 'messages are')} delayed by the producer, and the next is due in ${durationText(delayedMs)}`,
   todo: "wait, or check the producer's delivery delay",
 });
+
+/** A forward without messages holds up none while another consumer works. */
+function forwardStall(facts: StallFacts): QueueStall | null {
+  const { consumers } = facts;
+  const stuck = consumers.filter((one) => one.forward && (one.forward.failure !== null || isHung(one)));
+  const { forward } = stuck.find((one) => one.unacknowledged > 0 || stuck.length === consumers.length) ?? {};
+  if (forward === undefined) return null;
+  const { why, todo } = forward.failure ?? {
+    why: 'the other system has not confirmed its messages',
+    todo: '',
+  };
+  return {
+    cause: 'forward',
+    why: `forward ${forward.name} is not sending: ${why}${fullText(facts)}`,
+    todo:
+      todo.replace(/^./, (first) => first.toLowerCase()) || 'check the other system, and the network to it',
+  };
+}
 
 function failingStall(facts: StallFacts): QueueStall | null {
   const { ready, retrying, retryingMs, rates, failuresPerSecond, consumers } = facts;
@@ -189,7 +216,9 @@ function slowStall(facts: StallFacts): QueueStall | null {
   return {
     cause: 'slow',
     why: `the consumers are too slow: ${rateText(rates.received)} messages arrive per second, ${rateText(perSecond)} are acknowledged${outlook}`,
-    todo: 'add consumers, or make them faster',
+    todo: consumers.every(({ forward }) => forward)
+      ? "check the other system, and the forward's inFlightMax, rateMax and catchUpRate"
+      : 'add consumers, or make them faster',
   };
 }
 

@@ -233,10 +233,11 @@ export class Connections {
     const clients = [...this.#table.all].filter(({ isLeaving }) => !isLeaving).length;
     const reason = { type: successor === 'peer' ? 'movedToPeer' : 'serverStops' } as const;
     for (const connection of [...this.#table.all]) connection.close(reason);
-    this.#deps.broker.groupDispatch.reset();
     for (const { context } of this.#protocols.values()) context.clients.clear();
     this.#table.clear();
     this.#forEachPlugin((plugin) => plugin.end?.());
+    // Plugins can have consumers too.
+    this.#deps.broker.groupDispatch.reset();
     this.#delivery.clear();
     this.#readQueue.clear();
     this.#sweep.clear();

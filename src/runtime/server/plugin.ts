@@ -1,7 +1,7 @@
 /** How a feature with queues of its own, such as forwards, plugs into a server. */
 import type { Log } from '../../base/index.ts';
 import type { Broker, DeclaredQueue } from '../../core/broker/index.ts';
-import type { Admission, BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import type { Admission, BrokerPlugin, ConnectionContext, Destinations } from '../connections/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
 import type { QueueDeclarer, DropTotals } from '../queues/index.ts';
 import type { Replication } from '../replication/index.ts';
@@ -13,6 +13,7 @@ export type PluginHost = Readonly<{
   metadata: ReplicatedMetadata;
   declarations: Pick<QueueDeclarer, 'whyNot' | 'redeclare'>;
   drops: Pick<DropTotals, 'of' | 'sinceActive' | 'countPurged' | 'forget' | 'onEnded'>;
+  ensureQueue: Destinations['ensureQueue'];
   pairLabel: () => string;
   log: Log;
 }>;

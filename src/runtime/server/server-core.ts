@@ -340,6 +340,7 @@ export class ServerCore {
         metadata,
         declarations,
         drops,
+        ensureQueue: (name) => this.destinations.ensureQueue(name),
         pairLabel: pair,
         log,
       });

@@ -10,7 +10,7 @@ import {
   type QueuedMessage,
 } from '../../core/broker/index.ts';
 import { toMqtt } from '../../core/translation/index.ts';
-import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import { backlogOf, deadLetterOwnerOf, forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { ServerContext } from '../context.ts';
 import { forwardApiErrors, queueApiErrors } from '../errors.ts';
 import { doneResult, endpoint, refusedResult, type AuditEntry } from './admin-endpoint.ts';
@@ -133,7 +133,7 @@ const auditEntry = ({ source, name }: Where, part: string): AuditEntry => ({
 type Found = Readonly<{ queue: MessageQueue | null; hasDeadLetters: boolean }>;
 
 /** The sessions from which this server reads the queues of forwards belong to no client, so they are not found. */
-function find({ broker, connections }: ServerContext, { source, name }: Where): Found | ApiRefusal {
+function find({ broker, connections, profile }: ServerContext, { source, name }: Where): Found | ApiRefusal {
   if (source === 'session') {
     const session = broker.sessionOf(name) ?? connections.connectionOf(name)?.session ?? null;
     return session === null
@@ -151,9 +151,11 @@ function find({ broker, connections }: ServerContext, { source, name }: Where): 
           ),
         )
       : refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(name));
-  if (source === 'queue' || source === 'forward')
-    return { queue: owner.queue, hasDeadLetters: isDeadLetterQueue(owner.name) };
-  return { queue: broker.queues.get(deadLetterQueueOf(owner.name))?.queue ?? null, hasDeadLetters: true };
+  if (source === 'forward')
+    return { queue: backlogOf(broker, profile.forwards, name)?.queue ?? null, hasDeadLetters: false };
+  if (source === 'queue') return { queue: owner.queue, hasDeadLetters: isDeadLetterQueue(owner.name) };
+  const letters = deadLetterQueueOf(isForward ? deadLetterOwnerOf(broker, profile.forwards, name) : name);
+  return { queue: broker.queues.get(letters)?.queue ?? null, hasDeadLetters: true };
 }
 
 export function browsedViewOf(

@@ -19,6 +19,7 @@ const client = {
 
 const consumerSchema = z.object({
   ...client,
+  forward: z.string().optional().describe('Its name, if it is a forward. `protocol` then has no meaning.'),
   selector: z.string().nullable(),
   isBrowser: z.boolean(),
   unacknowledged: z.number(),
@@ -59,6 +60,7 @@ function* consumersOf(
       clientId: view.clientId.slice(0, TEXT_MAX),
       protocol: member.consumer?.client === undefined ? 'mqtt' : 'amqp',
       selector: (view.selector ?? group.declared?.terms?.selector)?.slice(0, TEXT_MAX) ?? null,
+      ...(view.forward && { forward: view.forward.name }),
       ...{ user, address, isBrowser, unacknowledged, acknowledged, lastAcknowledgedAt },
     } as const;
     consumerCount += 1;

@@ -49,8 +49,10 @@ export function consumerViewOf(
   const counters = dispatcher.counters.consumers.get(member);
   if (consumer === null || counters === undefined) return null;
   const mqtt = consumer.client === undefined ? connections.connectionOf(clientId) : null;
+  const forward = consumer.client?.forward;
   return {
     clientId,
+    forward: forward && { name: forward.name, failure: forward.failure() },
     user: consumer.client?.user ?? mqtt?.identity?.user ?? null,
     address: consumer.client?.address ?? mqtt?.remote ?? null,
     selector: consumer.selector?.text ?? null,

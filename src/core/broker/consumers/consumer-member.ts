@@ -4,6 +4,7 @@ import type { Group } from '../groups/group.ts';
 import type { Groups } from '../groups/groups.ts';
 import type { TransientDelivery } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
+import type { MayPropose, Op } from '../operations/op.ts';
 import { plainSubscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import {
@@ -83,7 +84,21 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   take(): ConsumedMessage | null {
-    const unacked = this.groupDeliveries.take();
+    return this.#consume(this.groupDeliveries.take());
+  }
+
+  reclaim(number: number, now: number): ConsumedMessage | null {
+    const { waiting } = this.groupDeliveries;
+    return this.#membership.group.dispatcher.reclaim(this, number, now)
+      ? this.#consume(this.groupDeliveries.takeExcess(waiting)[0] ?? null)
+      : null;
+  }
+
+  takeOps(mayPropose: MayPropose, now: number): readonly Op[] {
+    return this.#membership.group.dispatcher.takeOps(mayPropose, now);
+  }
+
+  #consume(unacked: UnackedDelivery | null): ConsumedMessage | null {
     const delivery = unacked?.takeDelivery() ?? this.pendingQos0.shift();
     if (delivery === undefined) return null;
     const { message, history } = delivery;

@@ -7,12 +7,14 @@
  * after that is committed after them.
  */
 import type { Message } from '../operations/message.ts';
+import type { MayPropose, Op } from '../operations/op.ts';
+import type { ConsumerClient } from '../queues/consumer-capacity.ts';
 import type { Fault, LostConsumer, UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
 export type ConsumerOptions = Readonly<{
   /** Shown to operators as a reader of the queue. */
   clientId: string;
-  client?: Readonly<{ user: string | null; address: string }>;
+  client?: ConsumerClient;
   /**
    * `acknowledge`: a message stays queued until its outcome. `presettled`: `take` returns it when its removal is
    * committed. `browse`: it gets each message once and removes none.
@@ -59,6 +61,10 @@ export type ConsumerEnd = 'clean' | 'interrupted' | 'lost';
 export interface QueueConsumer {
   /** Returns the next message to send; null if there is none now. Take only what the credit allows. */
   take(): ConsumedMessage | null;
+  /** Takes a message that it had earlier, whatever its credit; null if it is gone, or another consumer has it. */
+  reclaim(number: number, now: number): ConsumedMessage | null;
+  /** Returns the operations for the queue's outcomes so far, for a caller that must propose them before its own. */
+  takeOps(mayPropose: MayPropose, now: number): readonly Op[];
   /**
    * Call this whenever `credit` or the wish to drain may have changed, and at the end of each `onReady`. Messages that
    * were not taken and exceed the credit go back to the queue.

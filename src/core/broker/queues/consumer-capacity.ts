@@ -6,6 +6,13 @@ import type { Selector } from '../../selector/index.ts';
 import type { Delivery } from '../operations/delivery.ts';
 import type { Message, Qos } from '../operations/message.ts';
 
+/** Who a consumer is, for operators. `forward`: present if it is one. Its `failure` returns why it is not sending. */
+export type ConsumerClient = Readonly<{
+  user: string | null;
+  address: string | null;
+  forward?: Readonly<{ name: string; failure: () => Readonly<{ why: string; todo: string }> | null }>;
+}>;
+
 /** The connection that delivers from a member's session, as seen by its groups. */
 export interface Consumer {
   /** It gets only the messages that match. */
@@ -13,7 +20,7 @@ export interface Consumer {
   /** True if it gets copies, and the messages stay in the queue. */
   readonly isBrowser?: boolean;
   /** For operators. Absent for an MQTT session, whose connection is found by its client ID. */
-  readonly client?: Readonly<{ user: string | null; address: string }> | undefined;
+  readonly client?: ConsumerClient | undefined;
   /** For operators: how an MQTT client reads the queue of its own session. Times are pair time (ms). */
   progress?(): Readonly<{
     inFlight: number;

@@ -137,14 +137,17 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   peek(reader: CursorReader, now: number): AvailableMessage<Unacked> | null {
     if (this.delays.dueAt <= now) this.delays.takeDue(now, (from, to) => this.reread(from, to));
     if (this.#toReread !== null) this.#tellCursors(this.#toReread);
-    let cursor = this.#cursors.get(reader);
-    if (cursor === undefined) {
-      // Most groups never use one of their two queues.
-      if (this.queue.length === 0) return null;
-      this.#cursors.set(reader, (cursor = new Cursor(this, reader)));
-    }
+    // Most groups never use one of their two queues.
+    if (this.queue.length === 0 && !this.#cursors.has(reader)) return null;
+    const cursor = this.#cursorOf(reader);
     const queued = cursor.peek(now);
     return queued && { source: this, cursor, queued, history: this.#historyOf(queued.number) };
+  }
+
+  /** Returns this message out of turn; null if it is not available. */
+  pick(reader: CursorReader, number: number): AvailableMessage<Unacked> | null {
+    const queued = this.isAvailable(number, false) ? this.queue.get(number) : null;
+    return queued && { source: this, cursor: this.#cursorOf(reader), queued, history: null };
   }
 
   /** Returns true if messages of this member's message groups wait until it has capacity. */
@@ -313,6 +316,12 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     this.index?.clear();
     this.#maybeSentThrough = this.#toReread = this.#toRestore = this.waiting = null;
     this.annotationBytes = 0;
+  }
+
+  #cursorOf(reader: CursorReader): Cursor {
+    let cursor = this.#cursors.get(reader);
+    if (cursor === undefined) this.#cursors.set(reader, (cursor = new Cursor(this, reader)));
+    return cursor;
   }
 
   #tellCursors({ from, to }: Readonly<{ from: number; to: number }>): void {

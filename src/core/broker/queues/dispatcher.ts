@@ -244,6 +244,16 @@ export class Dispatcher implements DeliveryOwner {
     return false;
   }
 
+  /** Gives the member this message of the durable queue, out of turn. Returns false if it is not available. */
+  reclaim(member: GroupMember, number: number, now: number): boolean {
+    const consumer = this.#attached.get(member);
+    const available = consumer && this.#group.durable?.source.pick(this.#selections.of(consumer), number);
+    if (!available) return false;
+    this.#dispatchedAt = now;
+    this.#assign(available, { member, delivery: this.#deliveryFor(member, available.queued) });
+    return true;
+  }
+
   /** Returns true if the member has capacity and the last `dispatch` has found nothing more for it. */
   hasNothingFor(member: GroupMember): boolean {
     const consumer = this.#attached.get(member);

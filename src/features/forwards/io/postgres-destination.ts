@@ -8,6 +8,7 @@ import { errorCode } from '../../../base/index.ts';
 import {
   comparePositions,
   secretRedactor,
+  forwardedQueue,
   parsePosition,
   positionText,
   type ForwardPosition,
@@ -112,7 +113,12 @@ export class PostgresDestination implements BatchDestination {
     if (last === undefined) return { kind: this.#ready === null ? 'moved' : 'taken' };
     const mark = this.#move(
       after === null ? '' : positionText(after),
-      positionText(after !== null && comparePositions(after, last) > 0 ? after : last),
+      // A forward from a queue replaces a position that is ahead, which one of its own could match later.
+      positionText(
+        after !== null && forwardedQueue(this.#target.forward) === null && comparePositions(after, last) > 0
+          ? after
+          : last,
+      ),
       refused.map(positionText).join(' '),
     );
     return this.#insert(batch, async ({ opened, table }, rows) => {

@@ -32,7 +32,10 @@ export class BacklogThrottle {
     this.#last = now;
     if (now.published !== last.published) this.#publishedAt = now.at;
     const fromRate = Math.min(((now.at - last.at) * catchUpRate) / 1000, CREDIT_FROM_RATE_MAX - this.#credit);
-    this.#credit = Math.min(this.#credit + Math.max(0, fromRate) + now.next - last.next, CREDIT_MAX);
+    this.#credit = Math.min(
+      this.#credit + Math.max(0, fromRate) + Math.max(0, now.next - last.next),
+      CREDIT_MAX,
+    );
     return catchUpRate === 0 || now.at - this.#publishedAt >= QUIET_MS ? Infinity : Math.floor(this.#credit);
   }
 
@@ -48,6 +51,6 @@ export class BacklogThrottle {
 
   #sample(): Sample {
     const { clock, reader, published } = this.#link;
-    return { at: clock.now(), next: reader.queue.next, published: published() };
+    return { at: clock.now(), next: reader.arrivals?.() ?? reader.queue.next, published: published() };
   }
 }

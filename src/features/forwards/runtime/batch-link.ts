@@ -8,6 +8,8 @@ import { toMqtt } from '../../../core/translation/index.ts';
 import {
   columnSource,
   comparePositions,
+  dropsExpired,
+  inFlightMaxOf,
   mappedTopic,
   parsePosition,
   positionText,
@@ -33,14 +35,11 @@ export type BatchLinkDeps = Readonly<{
 
 /** Returns the opener for the links of one forward. */
 export function batchLinkOpener(batchDeps: BatchLinkDeps): LinkOpener {
-  const { http, inFlightMax, isInFlightMaxSet } = batchDeps.forward;
-  const size = new BatchSize(
-    http.body === 'single' ? 1 : isInFlightMaxSet === true ? inFlightMax : MESSAGES_MAX,
-  );
+  const { forward } = batchDeps;
+  const size = new BatchSize(forward.http.body === 'single' ? 1 : inFlightMaxOf(forward));
   return (deps) => new BatchLink(deps, batchDeps, size);
 }
 
-const MESSAGES_MAX = 1_000;
 const BYTES_MAX = 1024 * 1024;
 /** Number of messages to examine in one turn of the event loop. */
 const SCANNED_MAX = 10_000;
@@ -59,6 +58,8 @@ class BatchLink implements ForwardLink {
   readonly #propertyNames: readonly string[];
   /** The last position that the other system has; null if it does not know. */
   #at: ForwardPosition | null = null;
+  /** False if that position proves nothing about the queued messages. */
+  #isTrusted = true;
   /** Earlier positions that it has refused, according to the server that was active before. */
   #refusedBefore: ReadonlySet<string> = new Set();
   /** Dead letters that may still be in the queue. The other system must not count them as stored. */
@@ -149,6 +150,8 @@ class BatchLink implements ForwardLink {
     if (!this.#shouldContinue) return false;
     const batch = this.#nextBatch(Math.min(capacity, this.#throttle.allowance()));
     this.#throttle.recordSent(batch.length);
+    // After a takeover, an expired message behind the position would count as stored.
+    if (batch.length > 0 && this.#expired.length > 0 && this.#at !== null) await this.#commit();
     if (batch.length > 0) return this.#send(batch);
     return (
       ((this.#next !== plan.from && retries.isActive) || reader.queue.from(this.#next) !== null) &&
@@ -163,6 +166,7 @@ class BatchLink implements ForwardLink {
     const { through, refused } = result;
     this.#warnOfLostMessages(through);
     this.#at = through;
+    this.#isTrusted = through === null || this.#deps.isTrusted(through);
     this.#refusedBefore = new Set(refused.map(positionText));
     this.#isOpen = true;
     this.#deps.onConnected(false);
@@ -175,14 +179,15 @@ class BatchLink implements ForwardLink {
     const batch: QueuedMessage[] = [];
     let bytes = 0;
     let scanned = 0;
+    const isDropping = dropsExpired(target.forward);
     for (const queued of reader.queue.since(this.#next)) {
       const { number, message } = queued;
       bytes += message.bytes + message.address.length;
       if (scanned === SCANNED_MAX || batch.length >= messagesMax || (scanned > 0 && bytes > BYTES_MAX)) break;
       scanned += 1;
       const position = positionOf(message);
-      const isPassed = this.#at !== null && comparePositions(position, this.#at) <= 0;
-      const isExpired = target.forward.expired === 'drop' && message.hasExpired(now());
+      const isPassed = this.#isTrusted && this.#at !== null && comparePositions(position, this.#at) <= 0;
+      const isExpired = isDropping && message.hasExpired(now());
       // A batch that fails is taken from the queue again, so nothing within it may leave before.
       if (batch.length > 0 && isExpired) break;
       this.#next = number + 1;
@@ -216,7 +221,7 @@ class BatchLink implements ForwardLink {
   async #send(batch: readonly QueuedMessage[]): Promise<boolean> {
     const { clock, reader, target, retries, positionOf } = this.#deps;
     const [first, last] = [batch[0], batch.at(-1)];
-    if (first === undefined || last === undefined) return true;
+    if (first === undefined || last === undefined || !this.#shouldContinue) return true;
     const sentAt = clock.now();
     this.#rateLimiter.sent(sentAt, batch.length);
     this.#refused = this.#refused.filter(({ number }) => reader.queue.get(number) !== null);

@@ -8,6 +8,7 @@ import { deadLetterQueueOf, type DeclaredQueueView } from '../../../core/broker/
 import type { DiskSpace } from '../../../ports/index.ts';
 import { dropOldestMessages, type DropMessagesDeps } from './drop-messages.ts';
 import { forwardQueueName } from './flow-meter.ts';
+import { isReference } from './message-reference.ts';
 
 /** Forwards leave this part of a disk to everything else. */
 const DISK_PART = 1 / 4;
@@ -62,7 +63,7 @@ export class DiskQuota {
     this.#isDropping = dropOldestMessages(
       this.#deps,
       { name: longest.name, reason: 'disk' },
-      (_, before) => before < excess,
+      ({ message }, before) => before < excess && !isReference(message),
       () => {
         this.#isDropping = false;
         this.trim();

@@ -1,5 +1,11 @@
 /** Drops messages of a forward, or its dead letters, and counts them. */
-import { queuedBytes, type Broker, type DropReason, type QueuedMessage } from '../../../core/broker/index.ts';
+import {
+  queuedBytes,
+  type Broker,
+  type DropReason,
+  type QueuedMessage,
+  type Session,
+} from '../../../core/broker/index.ts';
 import type { ForwardLinkDeps } from './forward-link.ts';
 
 /** Number and size of the messages in one operation. */
@@ -25,7 +31,16 @@ export function dropMessages(
   broker.drops.count(name, reason, numbers.length);
   const reader = broker.attachReader(name);
   if (reader === null) return propose({ type: 'settleShared', group, numbers }, done);
-  const { clientId, qos2 } = reader;
+  removeMessages(propose, reader, numbers, done);
+}
+
+/** Removes messages from a forward's own queue, without counting them. */
+export function removeMessages(
+  propose: DropMessagesDeps['propose'],
+  { clientId, qos2 }: Session,
+  numbers: readonly number[],
+  done: (() => void) | null,
+): void {
   // The other system may have some of them with QoS 2. Their packet identifiers must still be released.
   const isPerhapsSent = (number: number): boolean => number < qos2.assignedThrough;
   propose({ type: 'settle', clientId, numbers: numbers.filter(isPerhapsSent) }, null);

@@ -8,6 +8,8 @@ const MINUTE_MS = 60_000;
 export type FlowMeterDeps = Readonly<{
   broker: Pick<Broker, 'queues'>;
   clock: Clock;
+  /** Returns the name of the queue in which the messages of a forward wait. */
+  queueOf: (name: string) => string;
   /** By how many bytes the disks let a queue of this size grow. */
   spaceFor: (queueBytes: number) => number;
   /** The forwards by name, with the number of messages that each has sent. */
@@ -44,7 +46,10 @@ export class FlowMeter {
     const found = this.#declaredQueue(name);
     if (found === null) return null;
     const { settings, queue } = found;
-    const bytes = Math.min(settings.bounds.bytes - queue.bytes, this.#deps.spaceFor(queue.bytes));
+    const bytes = Math.min(
+      settings.bounds.bytes - queue.bytes,
+      settings.readers === 'server' ? this.#deps.spaceFor(queue.bytes) : Infinity,
+    );
     const size = queue.length === 0 ? 0 : queue.bytes / queue.length;
     const messages = Math.min(settings.bounds.messages - queue.length, size === 0 ? Infinity : bytes / size);
     return this.#forecasts.get(name)?.timeLeftMs(this.#deps.clock.now(), messages) ?? null;
@@ -69,7 +74,7 @@ export class FlowMeter {
   }
 
   #declaredQueue(name: string): DeclaredQueueView | null {
-    return this.#deps.broker.queues.get(forwardQueueName(name));
+    return this.#deps.broker.queues.get(this.#deps.queueOf(name));
   }
 }
 

@@ -1,12 +1,14 @@
 /** The administration of forwards: lists them for operators, and runs their commands. */
 import {
+  DEAD_LETTER_SETTINGS,
   deadLetterQueueOf,
+  sourceQueueOf,
   type MessageQueue,
   type Op,
   type QueuedMessage,
   type DeclaredQueueView,
 } from '../../../core/broker/index.ts';
-import { destinationKindOf, unexpectedFailure } from '../core/index.ts';
+import { destinationKindOf, fetchQueueOf, unexpectedFailure, type ForwardFailure } from '../core/index.ts';
 import type { ForwardTarget, ConnectionTestResult } from '../ports.ts';
 import { MessageChange, MessageSearch, type DropTotals } from '../../../runtime/queues/index.ts';
 import type {
@@ -19,6 +21,7 @@ import type {
 import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardManager } from './forward-manager.ts';
 import { testMqttConnection } from './mqtt/test-connection.ts';
+import { backlogOf, deadLetterOwnerOf, queueReadBy } from './shown-queues.ts';
 
 /** Number of messages that one operation moves. */
 const BATCH_MAX = 1_000;
@@ -64,51 +67,63 @@ export class ForwardAdmin {
   }
 
   async pause(name: string, by: string, why: string): Promise<RefusalReason> {
-    const { running } = this.#forwards;
+    const { running, sources } = this.#forwards;
     if (!running.has(name)) return this.#whyNotRunning(name);
     await this.#forwards.metadataOf(name).update({ pause: { by, why, at: this.#now() } });
     // A change of the profile may have replaced the forwarder meanwhile.
-    running.get(name)?.pause();
+    if (sources.get(name) === null) running.get(name)?.pause();
+    else await running.get(name)?.disconnect();
+    if (this.#forwards.isServing) sources.update();
     return null;
   }
 
   async resume(name: string): Promise<RefusalReason> {
-    const { running } = this.#forwards;
+    const { running, sources } = this.#forwards;
     if (!running.has(name)) return this.#whyNotRunning(name);
     await this.#forwards.metadataOf(name).update({ pause: null });
+    if (this.#forwards.isServing) sources.update();
     running.get(name)?.resume();
     return null;
   }
 
   /** Sets the oldest messages aside: those that arrived before `before`, or `count`. */
   async skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<MoveResult> {
-    const { running, skipping } = this.#forwards;
+    const { deps, running, skipping, sources } = this.#forwards;
     const forwarder = running.get(name);
-    const deadLetters = this.#deadLetters(name);
-    if (forwarder === undefined || deadLetters === null) return NOTHING_MOVED;
+    const { broker } = deps;
+    const backlog = backlogOf(broker, deps.forwards(), name);
+    if (forwarder === undefined || backlog === null) return NOTHING_MOVED;
+    const deadLetters = broker.queues.get(deadLetterQueueOf(backlog.name));
     // A link must not send what is about to leave the queue.
     skipping.add(name);
     forwarder.pause();
     const why = 'an operator skipped it';
-    const fail = { type: 'fail', name: forwardQueueName(name), why, isFinal: true, at: this.#now() } as const;
-    const { bounds } = deadLetters.settings;
+    const fail = { type: 'fail', name: backlog.name, why, isFinal: true, at: this.#now() } as const;
+    const { bounds } = deadLetters?.settings ?? DEAD_LETTER_SETTINGS;
     const space = {
-      messages: bounds.messages - deadLetters.queue.length,
-      bytes: bounds.bytes - deadLetters.queue.bytes,
+      messages: bounds.messages - (deadLetters?.queue.length ?? 0),
+      bytes: bounds.bytes - (deadLetters?.queue.bytes ?? 0),
     };
     const hasSpace = (): boolean => space.messages >= 0 && space.bytes >= 0;
     const messages = await this.#inBatches(
-      forwarder.reader.queue,
-      ({ message }, done) => {
+      backlog.queue,
+      ({ number, message }, done) => {
         if ('count' in what ? done >= what.count : (message.arrivedAt ?? Infinity) >= what.before)
           return false;
         space.messages -= 1;
         space.bytes -= message.bytes + DEAD_LETTER_BYTES + Buffer.byteLength(fail.name);
-        return hasSpace();
+        if (!hasSpace() || backlog.settings.readers === 'server') return hasSpace();
+        // Other consumers keep the messages that they have.
+        return (
+          sources.get(name)?.holds(number) === true ||
+          broker.groupDispatch.withdraw(backlog.name, number) ||
+          'pass'
+        );
       },
       (numbers) => ({ ...fail, numbers }),
     );
     skipping.delete(name);
+    if (this.#forwards.isServing) sources.update();
     running.get(name)?.resume();
     return { messages, isFull: !hasSpace() };
   }
@@ -123,7 +138,7 @@ export class ForwardAdmin {
     const move = new MessageChange(
       // Like the other commands here, it never resolves if this server stops being active.
       { context, commit, isActive: () => true },
-      { type: 'move', to: forwardQueueName(name) },
+      { type: 'move', to: sourceQueueOf(deadLetters.name) },
       new MessageSearch(context, { queue: deadLetters.name }),
     );
     while (!move.isDone) await move.step();
@@ -170,10 +185,20 @@ export class ForwardAdmin {
     // Some systems respond at one of their addresses only.
     for (const address of forward.to) {
       const result = await this.#testAddress({ name, forward, address }).catch(unexpectedFailure);
-      if (result.kind === 'works') return result;
+      if (result.kind === 'works')
+        return {
+          ...result,
+          warnings: [...result.warnings, ...this.#queueWarnings(queueReadBy(forwards, name))],
+        };
       failures.push(result);
     }
     return failures[0] ?? unknown;
+  }
+
+  #queueWarnings(queue: string | null): string[] {
+    return queue === null || this.#forwards.deps.broker.queues.get(queue) !== null
+      ? []
+      : [`this pair has no queue ${queue} yet. Check the name in \`from\`, where case matters`];
   }
 
   async #testAddress(target: ForwardTarget): Promise<ConnectionTestResult> {
@@ -197,12 +222,15 @@ export class ForwardAdmin {
   #statusOf(name: string): ForwardStatus {
     const { deps, running, reachability, flow, standby } = this.#forwards;
     const { broker } = deps;
-    const queue = broker.queues.get(forwardQueueName(name))?.queue ?? null;
-    const aside = broker.queues.get(deadLetterQueueOf(forwardQueueName(name)))?.queue.length ?? 0;
+    const forwards = deps.forwards();
+    const read = queueReadBy(forwards, name);
+    const queue = backlogOf(broker, forwards, name)?.queue;
+    const aside =
+      broker.queues.get(deadLetterQueueOf(deadLetterOwnerOf(broker, forwards, name)))?.queue.length ?? 0;
     const forwarder = running.get(name);
     const pause = this.#forwards.metadataOf(name).content.pause;
     const state = this.#stateOf(name);
-    const failure = forwarder?.failure ?? null;
+    const failure = this.#inputFailure(name) ?? forwarder?.failure ?? null;
     const whyPaused = pause === null ? '' : `paused by ${pause.by}: ${pause.why}`;
     const why = {
       runs: '',
@@ -214,14 +242,14 @@ export class ForwardAdmin {
     }[state];
     const todo = state === 'leftOver' ? `Remove its messages with \`lockstep forward end ${name}\`.` : '';
     const blocked = Object.entries(standby?.unreachable ?? {}).find(([its]) => its === name)?.[1];
-    const missing = forwarder?.health.missing ?? null;
+    const missing = forwarder?.health.missing ?? why;
     return {
       name,
       state,
       since: state === 'paused' ? (pause?.at ?? 0) : (forwarder?.health.since ?? this.#forwards.since),
       to: forwarder?.address ?? null,
       isConnected: forwarder?.health.isReached ?? false,
-      isCollecting: queue !== null,
+      isCollecting: broker.queues.get(forwardQueueName(name)) !== null,
       why,
       todo: todo === '' ? ((failure ?? forwarder?.health.refusal)?.todo ?? '') : todo,
       waiting: queue?.length ?? 0,
@@ -233,8 +261,10 @@ export class ForwardAdmin {
       aside,
       roomMs: flow.timeUntilFullMs(name),
       unreachable: reachability.reasons.get(name) ?? null,
+      ...(read === null ? {} : { queue: read }),
+      ...(forwarder && fetchQueueOf(forwarder.forward) !== null && { fetched: forwarder.fetched }),
       ...(blocked === undefined ? {} : { blocked }),
-      ...(missing === null ? {} : { missing }),
+      ...(missing === why ? {} : { missing }),
     };
   }
 
@@ -244,33 +274,46 @@ export class ForwardAdmin {
     if (!isServing) return 'stands by';
     if (this.#forwards.metadataOf(name).content.pause !== null) return 'paused';
     const forwarder = running.get(name);
-    if (forwarder?.health.isRunning === true) return 'runs';
-    return forwarder?.health.failure?.kind === 'setUp' ? 'stopped' : 'waits';
+    const failure = this.#inputFailure(name);
+    if (failure === null && forwarder?.health.isRunning === true) return 'runs';
+    return (failure ?? forwarder?.health.failure)?.kind === 'setUp' ? 'stopped' : 'waits';
+  }
+
+  /** Why the forward gets no messages from its queue, or from the other broker's if it only fetches. */
+  #inputFailure(name: string): ForwardFailure | null {
+    const { running, sources } = this.#forwards;
+    const { forward, health } = running.get(name) ?? {};
+    const onlyFetches = forward?.from.length === 0 && fetchQueueOf(forward) !== null;
+    return onlyFetches && health?.isConnected === true ? health.refusal : sources.failureOf(name);
   }
 
   /** Null if there is none, or if this server is not active. */
   #deadLetters(name: string): DeclaredQueueView | null {
     const { deps, isServing } = this.#forwards;
-    return isServing ? deps.broker.queues.get(deadLetterQueueOf(forwardQueueName(name))) : null;
+    const owner = deadLetterOwnerOf(deps.broker, deps.forwards(), name);
+    return isServing ? deps.broker.queues.get(deadLetterQueueOf(owner)) : null;
   }
 
   /**
    * Takes the oldest messages out of a queue, some at a time, because there may be millions. `shouldTake` gets the
-   * number of those before. Returns how many there were.
+   * number of those before; with `pass`, the message stays and the next one is checked. Returns how many there were.
    */
   async #inBatches(
     queue: MessageQueue,
-    shouldTake: (queued: QueuedMessage, before: number) => boolean,
+    shouldTake: (queued: QueuedMessage, before: number) => boolean | 'pass',
     opFor: (numbers: readonly number[]) => Op,
   ): Promise<number> {
-    let done = 0;
+    let [done, from] = [0, 0];
     for (;;) {
       const numbers: number[] = [];
-      for (const queued of queue.since(0)) {
-        if (numbers.length === BATCH_MAX || !shouldTake(queued, done + numbers.length)) break;
-        numbers.push(queued.number);
+      let checked = 0;
+      for (const queued of queue.since(from)) {
+        const answer = checked < BATCH_MAX && shouldTake(queued, done + numbers.length);
+        if (answer === false) break;
+        if (answer === true) numbers.push(queued.number);
+        [checked, from] = [checked + 1, queued.number + 1];
       }
-      if (numbers.length === 0) return done;
+      if (checked === 0) return done;
       await this.#commit(opFor(numbers));
       done += numbers.length;
     }

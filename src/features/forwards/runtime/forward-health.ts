@@ -7,6 +7,8 @@ import type { ForwardFailure } from '../core/index.ts';
 const MISSING_MS = 3_600_000;
 /** A forward does not count as running if messages wait and none has left for this long. */
 const STALLED_MS = 15_000;
+/** The same if the other system is known to take none. */
+const BLOCKED_MS = 2_000;
 
 export type ForwardHealthDeps = Readonly<{
   /** The name of the forward. */
@@ -24,6 +26,8 @@ export class ForwardHealth {
   #failure: ForwardFailure | null = null;
   /** The problem started while the forward was connected, so a new connection does not show that it is fixed. */
   #isPersistent = false;
+  /** Why the other system takes no messages on this connection. */
+  #blocked: ForwardFailure | null = null;
   #since: number;
   /** When a message last left the queue. */
   #progressAt: number;
@@ -56,7 +60,7 @@ export class ForwardHealth {
 
   /** Why it does not run; null if it does, or if no reason is known yet. */
   get failure(): ForwardFailure | null {
-    return this.#failure;
+    return (this.#stalledSince === null ? null : this.#blocked) ?? this.#failure;
   }
 
   /** Pair time since which it has been running or not. */
@@ -103,7 +107,7 @@ export class ForwardHealth {
   }
 
   onBlocked(failure: ForwardFailure | null): void {
-    this.#transition(this.#isConnected, failure);
+    this.#blocked = failure;
   }
 
   /** Messages have left the queue. `isConfirmed`: the other system has taken them. */
@@ -124,6 +128,7 @@ export class ForwardHealth {
     const state = this.#isConnected ? "can't send its messages" : 'is not connected';
     this.#isPersistent = this.#isConnected || (this.#isPersistent && failure?.kind === 'setUp');
     this.#isStable = false;
+    this.#blocked = null;
     this.#transition(false, failure);
     if (failure === null) this.#since = this.#progressAt = now();
     if (failure === null || !isLogged || this.#isLogged) return;
@@ -144,7 +149,7 @@ export class ForwardHealth {
   get #stalledSince(): number | null {
     const { queue, now } = this.#deps;
     const since = queue.length === 0 ? Infinity : Math.max(queue.oldestAt ?? 0, this.#progressAt);
-    return now() - since >= STALLED_MS ? since : null;
+    return now() - since >= (this.#blocked === null ? STALLED_MS : BLOCKED_MS) ? since : null;
   }
 
   #recover(): void {

@@ -19,13 +19,17 @@ export interface ForwardLink {
 }
 
 /** The messages to send, in their order. Both servers have the same numbers. A message can leave at any time. */
-export type ForwardQueue = Pick<MessageQueue, 'from' | 'get' | 'since' | 'next' | 'length' | 'skip'>;
+type ForwardQueue = Pick<MessageQueue, 'from' | 'get' | 'since' | 'next' | 'length' | 'skip'>;
 
 export type ForwardReader = Pick<
   Session,
   'clientId' | 'qos2' | 'unsentFrom' | 'isDurable' | 'groupDeliveries'
 > &
-  Readonly<{ queue: ForwardQueue }>;
+  Readonly<{
+    queue: ForwardQueue;
+    /** Counts the messages that have arrived in the queue of `from`. Absent if the forward reads topics. */
+    arrivals?: () => number;
+  }>;
 
 /** What a link needs from the server. Nothing happens any more when the server stops being active. */
 export type ForwardLinkDeps = Readonly<{
@@ -47,6 +51,8 @@ export type ForwardLinkDeps = Readonly<{
   /** Returns the number of messages that clients have published to this server. */
   published: () => number;
   positionOf: (message: Message) => ForwardPosition;
+  /** Returns true if a database with this position has all messages up to it, except those that it has refused. */
+  isTrusted: (through: ForwardPosition) => boolean;
   propose: (op: Op, done: ((outcome: OpOutcome) => void) | null) => void;
   /** For operations that no client waits for, such as `settle`. */
   proposeLater: (op: Op, done: (() => void) | null) => void;

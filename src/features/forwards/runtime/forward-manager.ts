@@ -7,7 +7,7 @@ import {
   type DeclaredQueue,
   type Message,
 } from '../../../core/broker/index.ts';
-import { kindOfForward, type ForwardPosition } from '../core/index.ts';
+import { forwardedQueue, kindOfForward, type ForwardPosition } from '../core/index.ts';
 import type { Forward, Forwards } from '../options.ts';
 import type { Forwarding, ForwardTarget } from '../ports.ts';
 import type { DiskSpace } from '../../../ports/index.ts';
@@ -18,15 +18,20 @@ import { MessageExpirySweep } from '../../../runtime/queues/index.ts';
 import { batchLinkOpener } from './batch-link.ts';
 import type { StandbyForwardsReport } from './forward-status.ts';
 import { DiskQuota } from './disk-quota.ts';
+import { removeMessages } from './drop-messages.ts';
 import { FlowMeter, forwardQueueName } from './flow-meter.ts';
 import { Forwarder } from './forwarder.ts';
 import type { LinkOpener } from './forward-link.ts';
 import { ForwardMetadata } from './forward-metadata.ts';
 import { mqttLinkOpener } from './mqtt/mqtt-link.ts';
+import { leadingReferences } from './message-reference.ts';
+import { QueueSources, type QueueSourcesDeps } from './queue-sources.ts';
 import { ReachabilityCheck } from './reachability-check.ts';
 
 /** The limits of a declared queue without limits. */
 const ANY = 0xffff_ffff;
+/** For the references of a forward that reads a queue. */
+const NO_LIMITS = { messagesMax: 0, sizeMax: 2 ** 50, full: 'dropOldest' } as const;
 
 /**
  * Returns the queues that the forwards of a profile need. Each has a second one for its dead letters, which can hold
@@ -34,7 +39,8 @@ const ANY = 0xffff_ffff;
  */
 export const forwardQueues = (forwards: Forwards): DeclaredQueue[] =>
   Object.entries(forwards).flatMap(([name, forward]) => {
-    const { messagesMax, sizeMax, full } = forward.limits;
+    const hasTopics = forwardedQueue(forward) === null;
+    const { messagesMax, sizeMax, full } = hasTopics ? forward.limits : NO_LIMITS;
     const bounds = { messages: messagesMax === 0 ? ANY : messagesMax, bytes: sizeMax, whenFull: full };
     const qos = kindOfForward(forward) === 'mqtt' && forward.mqtt.qos === '2' ? 2 : 1;
     const least = DEAD_LETTER_SETTINGS.bounds;
@@ -46,7 +52,7 @@ export const forwardQueues = (forwards: Forwards): DeclaredQueue[] =>
     return [
       {
         name: forwardQueueName(name),
-        settings: { readers: 'server', filters: forward.from, qos, bounds, failuresMax: 0 },
+        settings: { readers: 'server', filters: hasTopics ? forward.from : [], qos, bounds, failuresMax: 0 },
       },
       {
         name: deadLetterQueueOf(forwardQueueName(name)),
@@ -73,7 +79,8 @@ export type ForwardManagerDeps = Readonly<{
   claimAt: (seq: number) => string;
   epochs: () => Readonly<{ current: number; forced: number }>;
   disk: () => DiskSpace | null;
-}>;
+}> &
+  Pick<QueueSourcesDeps, 'ensureQueue' | 'raiseFormat'>;
 
 export class ForwardManager implements BrokerPlugin {
   readonly deps: ForwardManagerDeps;
@@ -85,6 +92,7 @@ export class ForwardManager implements BrokerPlugin {
   /** The forwards that are getting the retained messages. */
   readonly #filling = new Set<string>();
   readonly reachability: ReachabilityCheck;
+  readonly sources: QueueSources;
   readonly flow: FlowMeter;
   readonly #quota: DiskQuota;
   readonly #sweep: MessageExpirySweep;
@@ -121,8 +129,14 @@ export class ForwardManager implements BrokerPlugin {
     this.#sweep = new MessageExpirySweep(context, function* () {
       for (const { sweptQueue } of running.values()) yield sweptQueue;
     });
+    this.sources = new QueueSources({
+      ...deps,
+      ...{ context, running },
+      isPaused: (name) => this.metadataOf(name).content.pause !== null,
+    });
     this.flow = new FlowMeter({
       ...{ broker, clock },
+      queueOf: (name) => this.sources.get(name)?.queue ?? forwardQueueName(name),
       spaceFor: (queueBytes) => this.#quota.spaceFor(queueBytes),
       sent: () => Object.keys(forwards()).map((name) => [name, this.running.get(name)?.sent ?? 0] as const),
     });
@@ -135,6 +149,11 @@ export class ForwardManager implements BrokerPlugin {
     this.flow.start();
     this.#restartSweep();
     this.#quota.check();
+    this.sources.update();
+  }
+
+  claimed(): void {
+    this.sources.update();
   }
 
   /** Starts the forwards. Called when their queues are declared. */
@@ -183,6 +202,7 @@ export class ForwardManager implements BrokerPlugin {
     this.#quota.stop();
     this.standby = null;
     for (const forwarder of this.running.values()) forwarder.stop();
+    this.sources.stop();
     for (const byName of [this.running, this.skipping, this.#filling, this.#metadataByName]) byName.clear();
     this.reachability.start();
   }
@@ -204,18 +224,26 @@ export class ForwardManager implements BrokerPlugin {
     for (const [name, { isStopped }] of this.running)
       if (isStopped && !Object.hasOwn(forwards, name)) this.running.delete(name);
     if (!this.#isDeclared || this.#isDraining) return;
+    this.sources.update();
+    const finishing = [...this.running.values()].filter(({ isFinishing }) => isFinishing);
     for (const [name, forward] of Object.entries(forwards)) {
       const previous = this.running.get(name);
       const reader =
         previous?.isStopped === false ? null : this.deps.broker.attachReader(forwardQueueName(name));
-      if (reader === null) continue;
+      const source = this.sources.get(name);
+      // A forward that was renamed must give its messages back first, so that they keep their order.
+      if (reader === null || finishing.some((one) => forwardedQueue(one.forward) === source?.queue)) continue;
+      const unused = source === null ? [...leadingReferences(reader.queue)] : [];
+      if (unused.length > 0) removeMessages(this.context.propose, reader, unused, null);
       this.running.set(name, new Forwarder(this.#forwarderDeps(name, forward), reader, previous));
       this.context.addReader(reader, () => {
         this.#quota.trim();
+        source?.refill();
         this.running.get(name)?.deliver();
       });
-      if (forward.retained === 'all') void this.#sendRetained(name, forward);
+      if (forward.retained === 'all' && source === null) void this.#sendRetained(name, forward);
     }
+    this.sources.ensureQueues();
   }
 
   #forwarderDeps(name: string, forward: Forward): ConstructorParameters<typeof Forwarder>[0] {
@@ -234,6 +262,7 @@ export class ForwardManager implements BrokerPlugin {
       openLink: this.#linkOpener(name, forward),
       target: { name, forward },
       addresses: forward.to,
+      source: this.sources.get(name),
       metadata: this.metadataOf(name),
       toWall: (at) => context.pairClock.toWall(at),
       now: () => context.pairClock.now(),

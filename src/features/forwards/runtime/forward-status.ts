@@ -41,6 +41,10 @@ export type ForwardStatus = Readonly<{
   blocked?: string;
   /** Which messages the other system has lost, if found in the last hour, and which subscriptions it refuses. */
   missing?: string;
+  /** The queue that it reads. */
+  queue?: string;
+  /** Messages fetched since this server became active. Absent if it fetches none. */
+  fetched?: number;
 }>;
 
 /** What the active server must know about the standby. `unreachable`: the reasons, by the name of the forward. */

@@ -4,15 +4,24 @@
  */
 import { errorText, type Cancel, type Clock, type Log, type Random } from '../../../base/index.ts';
 import { isOverdue, type QueuedMessage, type Session } from '../../../core/broker/index.ts';
-import { CLOUD_LIMITS, kindOfForward, unexpectedFailure, type ForwardFailure } from '../core/index.ts';
+import {
+  CLOUD_LIMITS,
+  dropsExpired,
+  inFlightMaxOf,
+  kindOfForward,
+  unexpectedFailure,
+  type ForwardFailure,
+} from '../core/index.ts';
 import { withTimeout } from '../../../ports/index.ts';
 import type { SweptQueue } from '../../../runtime/queues/index.ts';
-import { dropMessages, dropOldestMessages, type DropMessagesDeps } from './drop-messages.ts';
+import { dropOldestMessages, type DropMessagesDeps } from './drop-messages.ts';
 import { forwardQueueName } from './flow-meter.ts';
 import { guardCallback } from './guard-callback.ts';
 import type { ForwardLink, ForwardLinkDeps, LinkOpener } from './forward-link.ts';
 import { ForwardMarks, type ForwardMarksDeps } from './forward-marks.ts';
 import type { ForwardMetadata } from './forward-metadata.ts';
+import { linkMessages, type LinkMessages } from './link-messages.ts';
+import type { QueueSource } from './queue-source.ts';
 import { MessageRetryPolicy } from './message-retry-policy.ts';
 import { isStaleSession, sessionNameOf, sessionsAfterConnect } from './mqtt/remote-sessions.ts';
 import { retryBackoffMs } from './retry-backoff.ts';
@@ -23,6 +32,8 @@ const STABLE_MS = 15_000;
 const CHECK_MS = 10_000;
 /** How long a forward that was changed or removed waits for the answers to what it has sent. */
 const FINISH_MS_MAX = 5_000;
+/** The same for one that is paused, and gives its messages back to their queue. */
+const ANSWERS_MS_MAX = 2_000;
 const HELD_BACK_MS = 20;
 
 export type ForwarderDeps = Readonly<{
@@ -31,6 +42,8 @@ export type ForwarderDeps = Readonly<{
   addresses: readonly string[];
   target: Omit<ForwardLinkDeps['target'], 'address'>;
   broker: DropMessagesDeps['broker'] & ForwardMarksDeps['broker'];
+  /** Null unless the forward reads a queue. */
+  source: QueueSource | null;
   metadata: ForwardMetadata;
   log: Log;
   clock: Clock;
@@ -50,6 +63,8 @@ export class Forwarder {
   readonly #deps: ForwarderDeps;
   readonly reader: Session;
   readonly health: ForwardHealth;
+  readonly inFlightMax: number;
+  readonly #messages: LinkMessages;
   readonly #retries: MessageRetryPolicy;
   #link: ForwardLink | null = null;
   /** Handles an unexpected error of that link. */
@@ -82,13 +97,16 @@ export class Forwarder {
     this.#deps = deps;
     this.reader = reader;
     const { name, forward } = target;
-    const { queue } = reader;
-    this.health = new ForwardHealth({ name, queue, log, now });
+    this.inFlightMax = inFlightMaxOf(forward);
+    this.#messages = linkMessages(deps, reader, deps.source);
+    const { queue } = this.#messages.reader;
+    this.health = new ForwardHealth({ name, queue: reader.queue, log, now });
     // A database has one position for all messages, and packet identifiers with QoS 2 must not be used twice.
     const mayOvertake = kindOfForward(forward) !== 'sql' && forward.mqtt.qos === '1';
     this.#retries = new MessageRetryPolicy({ name, queue, mayOvertake, now: () => clock.now() });
     this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
-    if (previous !== undefined) [this.sent, this.#notBefore] = [previous.sent, previous.#notBefore];
+    if (previous !== undefined)
+      [this.sent, this.fetched, this.#notBefore] = [previous.sent, previous.fetched, previous.#notBefore];
     this.resume();
   }
 
@@ -98,6 +116,19 @@ export class Forwarder {
 
   get isStopped(): boolean {
     return this.#isStopped;
+  }
+
+  get isFinishing(): boolean {
+    return this.#finished !== null && !this.#isStopped;
+  }
+
+  get isSending(): boolean {
+    return this.health.isConnected && !this.#isDraining;
+  }
+
+  /** True if messages have failed, and none was accepted since. */
+  get hasRefusals(): boolean {
+    return this.#retries.lastFailure !== null;
   }
 
   /** The address in use, or the next one to try. */
@@ -116,14 +147,14 @@ export class Forwarder {
 
   /** Its queue, if expired messages must leave it although no link sends; otherwise null. */
   get sweptQueue(): SweptQueue | null {
-    const { forward } = this.#deps.target;
-    const { expired } = forward;
-    const isDropping = expired === 'drop' || (expired === 'auto' && kindOfForward(forward) === 'mqtt');
-    if (!isDropping || this.health.isRunning || this.#finished !== null) return null;
+    if (!dropsExpired(this.forward) || this.health.isRunning || this.#finished !== null) return null;
     const { queue, qos2, unsentFrom } = this.reader;
     // A message with QoS 2 that the other broker may have is still delivered. Source: MQTT5-4.3.3-7.
     const from = Math.min(unsentFrom, qos2.assignedThrough);
-    return { queue, expire: (numbers) => this.#expire(numbers.filter((number) => number >= from)) };
+    return {
+      queue,
+      expire: (numbers) => this.#messages.onExpired(numbers.filter((number) => number >= from)),
+    };
   }
 
   deliver(): void {
@@ -176,6 +207,14 @@ export class Forwarder {
     else this.#timer = clock.after(this.#notBefore - clock.now(), () => this.resume());
   }
 
+  /** Ends the connection after a short wait for answers. It connects again unless an operator has paused it. */
+  async disconnect(): Promise<void> {
+    if (this.#link !== null)
+      await withTimeout(this.#deps.clock, ANSWERS_MS_MAX, this.#link.drain().catch(this.#onError));
+    this.pause();
+    this.resume();
+  }
+
   /** Ends the connection until `resume`. */
   pause(): void {
     // A CONNECT may be on its way.
@@ -215,7 +254,8 @@ export class Forwarder {
 
   #linkDeps(onError: ForwardLinkDeps['onError']): ForwardLinkDeps {
     const { metadata, epochs, clock, random } = this.#deps;
-    const { pair, now, toWall, published, positionOf, propose, proposeLater, isHoldingBack } = this.#deps;
+    const { pair, now, toWall, published, isHoldingBack } = this.#deps;
+    const { reader, positionOf, propose, proposeLater, onRefused } = this.#messages;
     const target = { ...this.#deps.target, address: this.address };
     const session = sessionNameOf(target, pair);
     const { epoch } = metadata.content;
@@ -223,12 +263,12 @@ export class Forwarder {
       epoch === 0 || epoch < epochs().forced || isStaleSession(metadata.content, session, target);
     let hasLeftSession = false;
     const link: ForwardLinkDeps = {
-      ...{ pair, now, toWall, published, positionOf, isHoldingBack, random, metadata, startsClean, onError },
+      ...this.#messages,
+      ...{ pair, now, toWall, published, isHoldingBack, random, metadata, startsClean, onError },
       target,
-      reader: this.reader,
       marks: new ForwardMarks({
         ...this.#deps,
-        reader: this.reader,
+        ...{ reader, positionOf },
         propose: (op, done) => link.propose(op, done),
         onConfirmed: (count) => (this.sent += count),
       }),
@@ -249,6 +289,7 @@ export class Forwarder {
         hasLeftSession = this.#recordConnection(session, !hasLostSession && !startsClean);
         if (hasLostSession && this.#hasSession && !hasLeftSession) this.#warnOfLostSession();
         this.#hasSession = !startsClean;
+        this.#deps.source?.refill();
       },
       onSubscribed: (refusal) => this.health.onSubscribed(refusal),
       onMessagesLost: (what) => {
@@ -260,14 +301,15 @@ export class Forwarder {
         this.#failures = 0;
         this.health.onProgress(true);
       },
-      onFetched: (count) => (this.fetched += count),
+      onFetched: (count) => {
+        this.fetched += count;
+        if (target.forward.from.length === 0) link.onConfirmed(0);
+      },
       onBlocked: (failure) => this.health.onBlocked(failure),
       onRefused: (numbers, why) => {
-        const name = forwardQueueName(target.name);
-        propose({ type: 'fail', name, numbers, why, isFinal: true, at: now() }, null);
+        onRefused(numbers, why);
         this.health.onProgress(false);
       },
-      onExpired: (numbers) => this.#expire(numbers),
       onClosed: (failure) => {
         this.#forgetLink();
         if (failure === null) void this.#epochSaved.then(() => this.resume());
@@ -328,12 +370,6 @@ export class Forwarder {
     this.health.onClosed(failure, failure.kind === 'setUp' || rounds > 1);
   }
 
-  #expire(numbers: readonly number[]): void {
-    const { name } = this.#deps.target;
-    if (numbers.length > 0)
-      dropMessages(this.#deps, { name: forwardQueueName(name), reason: 'expired' }, numbers, null);
-  }
-
   #closeLink(): void {
     const link = this.#link;
     this.#forgetLink();
@@ -372,7 +408,7 @@ export class Forwarder {
   }
 
   #dropOld(): void {
-    if (this.#finished !== null) return;
+    if (this.#finished !== null || this.#deps.source !== null) return;
     const { clock, target, now } = this.#deps;
     const { ageMax } = target.forward.limits;
     const isOld = (queued: QueuedMessage): boolean =>

@@ -2,7 +2,7 @@
 import { required } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
 import type { Forwards } from '../options.ts';
-import { seq } from '../../../core/pair/index.ts';
+import { AMQP_FORMATS, seq } from '../../../core/pair/index.ts';
 import { epochAt } from '../../../core/replication/index.ts';
 import type { Forwarding } from '../ports.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
@@ -53,6 +53,10 @@ export class ForwardsPlugin implements ServerPlugin {
         epochs: () => {
           const { journal, identity } = replication.replica.store;
           return { current: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };
+        },
+        ensureQueue: (name) => context.mayPropose('submit') && host.ensureQueue(name) === null,
+        raiseFormat: () => {
+          if (!context.mayPropose('submit')) void replication.formats.raise(AMQP_FORMATS, true);
         },
         disk: () => replication.disk,
       },

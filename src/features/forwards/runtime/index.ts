@@ -4,3 +4,4 @@ export { ForwardAdmin } from './forward-admin.ts';
 export { forwardQueueName } from './flow-meter.ts';
 export { ForwardsPlugin } from './forwards-plugin.ts';
 export { ForwardManager, forwardQueues } from './forward-manager.ts';
+export { backlogOf, deadLetterOwnerOf } from './shown-queues.ts';

@@ -6,7 +6,7 @@ import { deadLetterQueueOf } from '../../../core/broker/index.ts';
 import { addressOrigin } from '../core/index.ts';
 import { serves } from '../../../core/pair/index.ts';
 import type { ForwardReport } from '../../../core/verdict/index.ts';
-import { forwardQueueName, withOtherProfile } from '../runtime/index.ts';
+import { deadLetterOwnerOf, forwardQueueName, withOtherProfile } from '../runtime/index.ts';
 import { withCommitTimeout, unconfirmedResult } from '../../../server/commit-timeout.ts';
 import { forwardApiErrors } from '../../../server/errors.ts';
 import type { ServerContext } from '../../../server/context.ts';
@@ -77,6 +77,11 @@ export const forwardSchema = z.object({
     .describe(
       'Which messages the other system has lost, if a loss was detected in the last hour, and which subscriptions it refuses.',
     ),
+  queue: z
+    .string()
+    .optional()
+    .describe('The queue that it reads. `waiting`, `aside` and `fill` are those of that queue.'),
+  fetched: z.number().optional().describe('Messages fetched since this server became active.'),
   fill: fillSchema.optional(),
   ...queueFacts,
 });
@@ -90,6 +95,7 @@ export function forwardReportsOf(
     to: status.to === null ? null : addressOrigin(status.to),
     roomMs: status.roomMs !== null && status.roomMs < TIME_TO_FULL_MS_MAX ? status.roomMs : null,
     ...factsOf(forwardQueueName(status.name)),
+    ...(status.queue !== undefined && { fill: factsOf(status.queue).fill }),
   }));
 }
 
@@ -105,7 +111,9 @@ export const forwardsEndpoint = endpoint({
     forwards: listOf(forwardSchema),
     from: listOf(z.string())
       .optional()
-      .describe('Filters of the topics that the forward sends. Absent if it is not in the profile.'),
+      .describe(
+        'Filters of the topics that the forward sends, or its queue. Absent if it is not in the profile.',
+      ),
     aside: listOf(deadLetterSchema).optional(),
   }),
   handle: async (server, _, { query }) => {
@@ -118,7 +126,7 @@ export const forwardsEndpoint = endpoint({
       throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('the name of a forward'));
     return {
       ...common,
-      aside: await turnsOf(server.clock).run(listDeadLetters(server.broker, forwardQueueName(name))),
+      aside: await turnsOf(server.clock).run(listDeadLetters(server.broker, ownerOf(server, name))),
     };
   },
 });
@@ -215,7 +223,7 @@ export const forwardQueueEndpoint = endpoint({
       const { waiting, aside } = status;
       return refusal === null ? doneResult({ messages: waiting + aside, aside }) : refusedBy(refusal);
     }
-    const queue = forwardQueueName(name);
+    const queue = ownerOf(server, name);
     if (body.type !== 'skip' && body.numbers !== undefined) {
       const [command, numbers] = [
         body.type === 'retry' ? returnDeadLetters : discardDeadLetters,
@@ -240,12 +248,13 @@ export const forwardQueueEndpoint = endpoint({
 
 /** Waits as long as the dead letters of the forward change, because millions of messages take many commits. */
 async function whileMoving<T>(
-  { broker, pair, clock }: ServerContext,
+  server: ServerContext,
   name: string,
   work: Promise<T>,
 ): Promise<T | 'unconfirmed'> {
+  const { broker, pair, clock } = server;
   const progress = (): string => {
-    const letters = broker.queues.get(deadLetterQueueOf(forwardQueueName(name)))?.queue;
+    const letters = broker.queues.get(deadLetterQueueOf(ownerOf(server, name)))?.queue;
     return `${letters?.next ?? 0} ${letters?.length ?? 0}`;
   };
   for (;;) {
@@ -254,6 +263,9 @@ async function whileMoving<T>(
     if (result !== 'unconfirmed' || !pair.takesClients || progress() === before) return result;
   }
 }
+
+const ownerOf = ({ broker, profile }: ServerContext, name: string): string =>
+  deadLetterOwnerOf(broker, profile.forwards, name);
 
 const noSuchForward = (name: string): string => `there is no forward ${name}`;
 

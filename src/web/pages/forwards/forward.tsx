@@ -14,7 +14,7 @@ import {
 import { countText, localDateText, shortSpanText, sizeText } from '../../format.ts';
 import { forwardsIn, ForwardState, type ForwardRow } from '../../forwards.tsx';
 import { withInstanceHint } from '../../instance-hint.ts';
-import { nameText } from '../../item-link.tsx';
+import { ItemLink, nameText } from '../../item-link.tsx';
 import { whyForbidden } from '../../session.ts';
 import { activeServer, isStale, type PairResponse } from '../../state.ts';
 import { SLOW_POLL_MS, usePolling } from '../../use-polling.ts';
@@ -75,7 +75,7 @@ const numbersOf = ({ rate, waiting, waitingBytes, aside }: ForwardRow) => [
 ];
 
 function ForwardFacts({ forward }: Readonly<{ forward: ForwardRow }>): JSX.Element {
-  const { name, state, to, todo, sent, oldestAt, roomMs } = forward;
+  const { name, state, to, todo, sent, oldestAt, roomMs, queue, fetched } = forward;
   const { data } = usePolling(
     activeServer.value ?? '',
     () => get('/forwards', { name, on: 'active' }),
@@ -87,12 +87,15 @@ function ForwardFacts({ forward }: Readonly<{ forward: ForwardRow }>): JSX.Eleme
       rows={[
         ['state', <ForwardState key="state" forward={forward} />],
         ['do now', todo === '' ? null : withInstanceHint(todo)],
-        ['topics', filterList(data?.from)],
+        queue === undefined
+          ? ['topics', filterList(data?.from)]
+          : ['queue', <ItemLink key="queue" page="queues" name={queue} />],
         ['destination', to === null ? null : <code>{to}</code>],
         [
           'sent',
           state === 'stands by' ? null : `${countWithNoun(sent, 'message')} since this server became active`,
         ],
+        ['fetched', fetched === undefined ? null : countWithNoun(fetched, 'message')],
         ['oldest', oldestAt === null ? null : `queued since ${localDateText(oldestAt)}`],
         ['space for', roomMs === null ? null : `${shortSpanText(roomMs)} without the destination`],
         [

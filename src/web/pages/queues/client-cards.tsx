@@ -41,7 +41,9 @@ export function ClientCards({
     {
       name: 'commands',
       kind: 'act',
-      cell: (one) => whyForbidden('decide') === null && <DisconnectButton consumer={one} changed={changed} />,
+      cell: (one) =>
+        !isForward(one) &&
+        whyForbidden('decide') === null && <DisconnectButton consumer={one} changed={changed} />,
     },
   ];
   const producerColumns: TableColumn<Producer>[] = [
@@ -87,21 +89,32 @@ function ClientTable<T extends Consumer | Producer>({
   );
 }
 
+const isForward = (client: Consumer | Producer): client is Consumer & { forward: string } =>
+  'forward' in client;
+
 const WHO: readonly TableColumn<Consumer | Producer>[] = [
   {
     name: 'client',
-    cell: (client) => (
-      <a href={clientAddress(client)} onClick={() => scrollTo(0, 0)}>
-        <bdi>{nameText(client.clientId)}</bdi>
-      </a>
-    ),
+    cell: (client) =>
+      isForward(client) ? (
+        <ItemLink page="forwards" name={client.forward} />
+      ) : (
+        <a href={clientAddress(client)} onClick={() => scrollTo(0, 0)}>
+          <bdi>{nameText(client.clientId)}</bdi>
+        </a>
+      ),
   },
-  { name: 'user', kind: 'named', cell: ({ user }) => (user === null ? 'anonymous' : nameText(user)) },
+  {
+    name: 'user',
+    kind: 'named',
+    cell: (client) => (isForward(client) ? null : client.user === null ? 'anonymous' : nameText(client.user)),
+  },
   {
     name: 'address',
-    cell: ({ address, protocol }) => (
+    cell: (client) => (
       <>
-        {address} <span class="soft">{protocol.toUpperCase()}</span>
+        {client.address}{' '}
+        <span class="soft">{isForward(client) ? 'forward' : client.protocol.toUpperCase()}</span>
       </>
     ),
   },

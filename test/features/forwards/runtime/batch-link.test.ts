@@ -172,6 +172,7 @@ function pair({ hasMarks = true, address = 'postgres://db/site', ...forward }: S
           isHoldingBack: () => harness.isHoldingBack,
           published: () => harness.published,
           startsClean: false,
+          isTrusted: () => true,
           marks: { sender: '', of: () => '', resume: () => undefined },
           onFetched: () => undefined,
           onBlocked: () => undefined,

@@ -239,6 +239,8 @@ export class MemoryPair {
               positionOf: ({ opId }) => ({ epoch: 1, ...opId }),
               claimAt: (seq) => this.#claims.findLast(({ firstSeq }) => firstSeq <= seq)?.id ?? '',
               epochs: () => ({ current: this.epoch, forced: this.forced }),
+              ensureQueue: () => false,
+              raiseFormat: () => undefined,
               disk: () => null,
             },
             context,

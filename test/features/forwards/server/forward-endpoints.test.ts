@@ -142,7 +142,12 @@ test.each([
     return { messages: 10, isFull: false };
   };
   const forwards = { list: () => [sight], skip };
-  const given = new EndpointHarness({ forwards, broker: { queues: { get: () => ({ queue }) } }, clock });
+  const given = new EndpointHarness({
+    forwards,
+    broker: { queues: { get: () => ({ queue }) } },
+    clock,
+    profile: { forwards: RUNNING },
+  });
   const answer = given.request('POST /forward-queue', { type: 'skip', name: 'cloud', oldest: { count: 10 } });
   await clock.run(11 * COMMIT_MS_MAX);
   expect(await answer).toMatchObject({ kind });

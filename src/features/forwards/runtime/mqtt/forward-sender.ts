@@ -4,7 +4,7 @@
  * with QoS 2 that it already has. Source: MQTT 3.1.1 §4.3, §4.4; MQTT 5.0 §4.3, §4.4, §4.9.
  */
 import type { QueuedMessage } from '../../../../core/broker/index.ts';
-import type { CloudLimits, ForwardFailure } from '../../core/index.ts';
+import { dropsExpired, type CloudLimits, type ForwardFailure } from '../../core/index.ts';
 import {
   packetIdOf,
   REASON,
@@ -134,7 +134,7 @@ export class ForwardSender {
   #deliverNow(): void {
     const { link, backlog } = this.#deps;
     // At pair time 0, nothing has expired.
-    const now = link.target.forward.expired === 'send' ? 0 : link.now();
+    const now = dropsExpired(link.target.forward) ? link.now() : 0;
     const { queue } = link.reader;
     const allowed = this.#throttle.allowance();
     const capacity = allowed < Math.min(THROTTLED_BATCH, queue.length - this.#repeatable) ? 0 : allowed;
