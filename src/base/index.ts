@@ -105,3 +105,4 @@ export {
   type QueueSettingValues,
 } from './queue-settings.ts';
 export { STALL_CAUSES, type StallCause } from './stall-causes.ts';
+export { textHash } from './text-hash.ts';

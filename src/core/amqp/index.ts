@@ -1,6 +1,6 @@
 /**
- * AMQP 1.0 without sockets, clock or broker. `AmqpConnection` is the server's side of a connection, and `AmqpClient`
- * a client for tests. `AmqpReader` and `AmqpWriter` are the codec for values.
+ * AMQP 1.0 without sockets, clock or broker. `AmqpConnection` is the server's side of a connection, `OutboundConnection`
+ * that of a forward, and `AmqpClient` a client for tests. `AmqpReader` and `AmqpWriter` are the codec for values.
  */
 export { AmqpClient, type AmqpClientLink, type ClientLinkEvents } from './client.ts';
 export { AmqpConnection, type AmqpHandler } from './connection.ts';
@@ -16,7 +16,13 @@ export {
 export { AmqpFrameDecoder, PROTOCOL_HEADER, type ProtocolLayer } from './frame-decoder.ts';
 export { encodeAmqpFrame } from './frame-writer.ts';
 export { IncomingLink, type IncomingDelivery, type IncomingHandler } from './incoming-link.ts';
-export { type AmqpLimits, type AmqpLink, type LinkEnd, type TransferBudget } from './link.ts';
+export {
+  type AmqpLimits,
+  type AmqpLink,
+  type LinkAnswer,
+  type LinkEnd,
+  type TransferBudget,
+} from './link.ts';
 export { OutgoingLink, type OutgoingDelivery, type OutgoingHandler } from './outgoing-link.ts';
 export {
   type AmqpAttach,
@@ -46,3 +52,10 @@ export {
 } from './value.ts';
 export { AmqpWriter, encodeAmqpValue } from './writer.ts';
 export { amqpIdText, AmqpMessage, NO_SECTION, unlessMalformed, type AmqpProperties } from './message.ts';
+export { OutboundConnection, type OutboundEnd } from './outbound-connection.ts';
+export {
+  FORWARD_LINK,
+  FORWARD_TEXT_MAX,
+  forwardAnnotationOf,
+  withForwardAnnotation,
+} from './forward-extension.ts';

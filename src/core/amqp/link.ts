@@ -1,6 +1,6 @@
 /**
- * What links of both directions share: attach, refusal and detach. The client always starts a link, and the server
- * answers. Source: AMQP 1.0 §2.6.3 to §2.6.6.
+ * What links of both directions share: attach, refusal and detach. The client starts a link, and the server
+ * answers. On an `OutboundConnection`, "client" means the other broker. Source: AMQP 1.0 §2.6.3 to §2.6.6.
  */
 import { violationError, type AmqpError } from './delivery-state.ts';
 import type { AmqpViolation } from './errors.ts';
@@ -22,6 +22,8 @@ export type AmqpLimits = Readonly<{
   idleTimeout: number;
 }>;
 
+export type SessionLimits = Pick<AmqpLimits, 'handleMax' | 'sessionsMax' | 'linksMax' | 'messageSizeMax'>;
+
 /** Accounts for the memory of messages whose last frame has not arrived. */
 export interface TransferBudget {
   /** Returns null if the bytes may be kept. Otherwise it returns the limit, as in `amqp.x is 32 MiB`, and counts nothing. */
@@ -31,7 +33,7 @@ export interface TransferBudget {
 
 /** What a link needs from its session. */
 export interface LinkSession {
-  readonly limits: AmqpLimits;
+  readonly limits: SessionLimits;
   readonly budget: TransferBudget;
   readonly writer: AmqpFrameWriter;
   /** The channel for frames to the client. */

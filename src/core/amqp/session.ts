@@ -7,7 +7,7 @@ import { transactionOf, violationError, type AmqpError } from './delivery-state.
 import { CONDITION, overAmqpLimit, unexpectedAmqp, type AmqpViolation } from './errors.ts';
 import type { AmqpFrameWriter, OutgoingTransfer } from './frame-writer.ts';
 import { IncomingLink } from './incoming-link.ts';
-import type { AmqpLimits, AmqpLink, LinkEnd, TransferBudget } from './link.ts';
+import type { AmqpLink, LinkEnd, SessionLimits, TransferBudget } from './link.ts';
 import { OutgoingLink, type SendingSession, type SentDelivery } from './outgoing-link.ts';
 import type {
   AmqpAttach,
@@ -21,6 +21,7 @@ import type {
 /** In frames. Credit and the socket limit what a client sends, so the window doesn't have to. */
 const INCOMING_WINDOW = 65_536;
 const OUTGOING_WINDOW = 0x7fff_ffff;
+export const SESSION_WINDOWS = { incomingWindow: INCOMING_WINDOW, outgoingWindow: OUTGOING_WINDOW } as const;
 
 /** Memory for a link in addition to its attach, and for all links of a connection, including those that were refused. */
 const [LINK_BYTES, ALL_LINKS_BYTES_MAX] = [1024, 32 * 1024 * 1024] as const;
@@ -37,7 +38,9 @@ const tooManyLinks = (limit: string): AmqpViolation =>
 const LINKS_MEMORY = `the links of a connection have ${ALL_LINKS_BYTES_MAX} bytes of memory`;
 
 export type AmqpSessionDeps = Readonly<{
-  limits: AmqpLimits;
+  /** True if this side has sent its begin and attach first, so the peer's get no answer. */
+  isOutbound?: boolean;
+  limits: SessionLimits;
   budget: TransferBudget;
   writer: AmqpFrameWriter;
   firstSerial: number;
@@ -63,7 +66,7 @@ export function lowestFree(
 }
 
 export class AmqpSession implements SendingSession {
-  readonly limits: AmqpLimits;
+  readonly limits: SessionLimits;
   readonly budget: TransferBudget;
   readonly writer: AmqpFrameWriter;
   readonly firstSerial: number;
@@ -99,12 +102,12 @@ export class AmqpSession implements SendingSession {
     this.#handleMax = begin.handleMax;
     this.#nextIncomingId = begin.nextOutgoingId;
     this.#remoteIncomingWindow = begin.incomingWindow;
+    if (deps.isOutbound === true) return;
     this.writer.frame(channel, {
       type: 'begin',
       remoteChannel,
       nextOutgoingId: this.#nextOutgoingId,
-      incomingWindow: INCOMING_WINDOW,
-      outgoingWindow: OUTGOING_WINDOW,
+      ...SESSION_WINDOWS,
       handleMax: deps.limits.handleMax,
     });
   }
@@ -144,6 +147,7 @@ export class AmqpSession implements SendingSession {
   }
 
   sendAttach(attach: Partial<AmqpAttach>): void {
+    if (this.#deps.isOutbound === true) return;
     if (this.writer.frame(this.channel, { ...attach, type: 'attach' })) return;
     const what = `accepts frames of ${this.writer.frameSizeMax} bytes`;
     const remedy = "Raise the client's max-frame-size";

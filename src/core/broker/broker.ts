@@ -278,7 +278,7 @@ export class Broker {
   }
 
   /** `load` replaces this object. */
-  get submissions(): Pick<OpApplier['submissions'], 'spaceFor'> {
+  get submissions(): Pick<OpApplier['submissions'], 'spaceFor' | 'planner'> {
     return this.#applier.submissions;
   }
 

@@ -6,7 +6,7 @@ import { queuedBytes } from './checkpoint/stored-page.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import { isDeadLetterQueue } from './operations/dead-letters.ts';
 import { QUEUE_PREFIX } from './operations/declared-queue.ts';
-import { Message, NO_OP_ID, type OpId } from './operations/message.ts';
+import { Message, NO_OP_ID, type MessageContent, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import type {
   QueuedNumbers,
@@ -78,6 +78,19 @@ export class Submissions {
     return this.plan({ ...work, settles: [] }, NO_OP_ID, new PlannedSpace(true)) instanceof Map
       ? 'later'
       : 'never';
+  }
+
+  /** Returns a function that says why `submit` would reject a message, after those of its earlier calls; null if not. */
+  planner(): (sender: Sender, content: MessageContent) => Rejection['why'] | null {
+    const { router } = this.#state;
+    const space = new PlannedSpace();
+    router.selectors.renew();
+    return ({ container }, content) => {
+      const message = new Message(NO_OP_ID, content);
+      return (
+        this.#whyNever(message)?.why ?? (router.plan(message, container, space) === null ? 'full' : null)
+      );
+    };
   }
 
   /** Returns the sends that are no duplicates, or else why the transaction is rejected. Changes nothing. */

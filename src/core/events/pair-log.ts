@@ -2,7 +2,7 @@
  * The latest events of both servers, including those of machines that were replaced. It is a set of lines, so
  * two servers can exchange theirs in any order and any number of times. Lines of later releases are kept too.
  */
-import { SERVERS, type ServerName } from '../../base/index.ts';
+import { textHash, SERVERS, type ServerName } from '../../base/index.ts';
 import { parseEvent, parseJson, subjectOf } from './event.ts';
 
 /** For each server: at least as much as its own event log holds. */
@@ -75,7 +75,7 @@ export class PairLog {
     const hour = hourOf(entry);
     this.#entries.set(entry.line, entry);
     this.#sizes[entry.server] += entry.line.length;
-    this.#digests[hour] = ((this.#digests[hour] ?? 0) + hashOf(entry.line)) | 0;
+    this.#digests[hour] = ((this.#digests[hour] ?? 0) + textHash(entry.line)) | 0;
   }
 
   #latest(sizeMax: number): Entry[] {
@@ -105,10 +105,3 @@ function entryOf(line: string): Entry | null {
 }
 
 const hourOf = ({ server, at }: Entry): string => `${server} ${Math.floor(at / HOUR_MS)}`;
-
-/** FNV-1a. */
-function hashOf(line: string): number {
-  let hash = 0x811c9dc5;
-  for (let n = 0; n < line.length; n += 1) hash = Math.imul(hash ^ line.charCodeAt(n), 0x01000193);
-  return hash;
-}

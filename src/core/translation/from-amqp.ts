@@ -40,6 +40,8 @@ export type IncomingTerms = Readonly<{
   needsTo: boolean;
   /** True if the sender is a JMS library, which gives each send its own message-id and creation-time. */
   setsJmsHeaders: boolean;
+  /** True if it is from a broker that may not have reduced the ttl. An earlier absolute-expiry-time then applies. */
+  hasWaited?: boolean;
   /** Converts a client's absolute time to pair time. */
   clock: Readonly<{ fromWall(at: number): number }>;
 }>;
@@ -75,11 +77,20 @@ export const contentAt = (
   arrivedAt?: number,
 ): MessageContent => ({ address, payload, qos, isRetained: false, properties, expiresAt, arrivedAt, header });
 
+/** Replaces the delivery delay of a message that has spent some or all of it at another broker. */
+export function withDelay(content: MessageContent, now: number, delayMs: number): MessageContent {
+  const { header } = content;
+  const deliverAt = delayMs > 0 ? timeOf(now + delayMs) : null;
+  return header === undefined || header.deliverAt === deliverAt
+    ? content
+    : { ...content, header: { ...header, deliverAt } };
+}
+
 function incomingOf(
   message: AmqpMessage,
   sent: SentFields,
   now: number,
-  { naming, clock }: IncomingTerms,
+  { naming, clock, hasWaited = false }: IncomingTerms,
 ): IncomingMessage {
   const { isDurable, priority, groupId, messageId } = sent;
   // A program that sends a dead letter back does not repeat its first send.
@@ -88,8 +99,9 @@ function incomingOf(
   checkLength('_AMQ_DUPL_ID', explicitId);
   const isJmsId = messageId?.startsWith('ID:') === true && messageId.length <= ID_LENGTH_MAX;
   // Some libraries send 0 for "never". In Qpid JMS, a time to live of Long.MAX_VALUE overflows to a negative time.
-  const expiresAt =
-    sent.ttl > 0 ? now + sent.ttl : sent.expiryTime > 0 ? timeOf(clock.fromWall(sent.expiryTime)) : null;
+  const isAbsolute = sent.expiryTime > 0 && (sent.ttl === 0 || hasWaited);
+  const absolute = isAbsolute ? timeOf(clock.fromWall(sent.expiryTime)) : null;
+  const expiresAt = sent.ttl > 0 ? Math.min(now + sent.ttl, absolute ?? Infinity) : absolute;
   return {
     to: sent.to,
     toKind: sent.toKind,

@@ -15,11 +15,12 @@ export {
   type DestinationKind,
   type Naming,
 } from './addresses.ts';
-export { contentAt, readAmqpMessage, type IncomingMessage } from './from-amqp.ts';
+export { contentAt, readAmqpMessage, withDelay, type IncomingMessage } from './from-amqp.ts';
 export { mqttText } from './mqtt-text.ts';
 export { mergeAnnotations, toAmqp, type OutgoingTerms } from './to-amqp.ts';
 export { bodyIncludes, toMqtt } from './to-mqtt.ts';
-export { withoutExpiry } from './without-expiry.ts';
+export { withoutExpiry, withoutUserId, withTo } from './changed-properties.ts';
+export { hopOf, hopsAfter, storedHops, withStoredHops } from './hops.ts';
 export { jmsViewOf } from './jms-view.ts';
 export { exportLine, importLine } from './message-line.ts';
 export { LineError } from './typed-json.ts';

@@ -34,6 +34,8 @@ export type OutgoingTerms = Readonly<{
   annotations: Uint8Array | null;
   naming: Naming;
   headers: GeneratedHeaders;
+  /** Only for a forward: see `hops.ts`. */
+  hops?: string | null;
 }>;
 
 /** Message annotations by their key, each with its encoded value. */
@@ -43,6 +45,9 @@ const ALL = { count: Infinity, bytes: Infinity } as const;
 const UINT_MAX = 0xffff_ffff;
 const ADDED_BYTES_MAX = 16 * 1024;
 const DEAD_LETTER_PROPERTY = /^dead-letter-(?:queue|reason|time)$/;
+
+export const HOPS_PROPERTY = 'lockstep-hops';
+export const HOPS_ANNOTATION = `x-opt-${HOPS_PROPERTY}`;
 
 /** Shared, so that the headers of many messages take one block of memory. */
 const writer = new AmqpWriter(8192);
@@ -66,7 +71,9 @@ export const bufferOf = (bytes: Uint8Array): Buffer =>
 export function toAmqp(message: Message, terms: OutgoingTerms): readonly [Buffer, Buffer] {
   const payload = bufferOf(message.payload);
   const isMqtt = message.header === undefined;
-  const isUnchanged = !isMqtt && message.properties.length === 0 && terms.annotations === null;
+  const { hops = null } = terms;
+  const isUnchanged =
+    !isMqtt && message.properties.length === 0 && terms.annotations === null && hops === null;
   if (isUnchanged && hasUsualHeader(message, terms)) return [USUAL_HEADER, payload];
   writeHeader(message, terms);
   if (isUnchanged) return [writer.take(), payload];
@@ -74,6 +81,7 @@ export function toAmqp(message: Message, terms: OutgoingTerms): readonly [Buffer
   const added = annotationsIn(terms.annotations);
   for (const { name, value } of properties.user)
     if (DEAD_LETTER_PROPERTY.test(name)) added.set(`x-opt-${name}`, encodeAmqpValue(value));
+  if (hops !== null) added.set(HOPS_ANNOTATION, encodeAmqpValue(hops));
   if (isMqtt) writeMqttSections(message, properties, added, terms);
   const start = isMqtt || added.size === 0 ? 0 : rewriteAnnotations(payload, added);
   return [writer.take(), payload.subarray(start)];
@@ -104,18 +112,20 @@ function annotationsIn(map: Uint8Array | null): Annotations {
 /** `name`: null if the key is not text. */
 type Entry = Readonly<{ name: string | null; key: Buffer; value: Buffer }>;
 
+/** Returns the next value in its encoded form. */
+export function nextBytes(reader: AmqpReader): Buffer {
+  const { at } = reader;
+  reader.skip();
+  return reader.between(at, reader.at);
+}
+
 /** Returns the entries of the map that the reader is at, as far as they are well-formed. */
 function entriesOf(reader: AmqpReader): readonly Entry[] {
   const entries: Entry[] = [];
-  const next = (): Buffer => {
-    const { at } = reader;
-    reader.skip();
-    return reader.between(at, reader.at);
-  };
   unlessMalformed(() => {
     for (reader.openMap(); reader.left > 0;) {
       const isText = reader.peek() === 'symbol' || reader.peek() === 'string';
-      const [key, value] = [next(), next()];
+      const [key, value] = [nextBytes(reader), nextBytes(reader)];
       // After the format code, the size has one byte or four.
       entries.push({
         name: isText ? key.toString('utf8', ((key[0] ?? 0) & 0x10) === 0 ? 2 : 5) : null,
@@ -141,12 +151,28 @@ function writeHeader({ header, qos, expiresAt }: Message, { deliveryCount, now }
 function rewriteAnnotations(payload: Buffer, added: Annotations): number {
   const message = unlessMalformed(() => new AmqpMessage(payload));
   if (message === undefined) return 0;
-  const { annotationsAt, bareStart } = message;
-  writeAnnotations(
-    annotationsAt === NO_SECTION ? [] : entriesOf(message.reader(annotationsAt, bareStart)),
-    added,
-  );
-  return bareStart;
+  writeAnnotations(ownAnnotations(message), added);
+  return message.bareStart;
+}
+
+const ownAnnotations = (message: AmqpMessage): readonly Entry[] =>
+  message.annotationsAt === NO_SECTION
+    ? []
+    : entriesOf(message.reader(message.annotationsAt, message.bareStart));
+
+/** Returns the encoded value of a message annotation. */
+export const annotationOf = (message: AmqpMessage, key: string): Buffer | undefined =>
+  ownAnnotations(message).find(({ name }) => name === key)?.value;
+
+/** Returns the payload of a stored message without this annotation. */
+export function withoutAnnotation(message: AmqpMessage, key: string): Buffer {
+  const own = ownAnnotations(message);
+  const kept = own.filter(({ name }) => name !== key);
+  if (kept.length === own.length) return message.bytes;
+  const bare = message.bytes.subarray(message.bareStart);
+  if (kept.length === 0) return bare;
+  writeAnnotations(kept, new Map());
+  return Buffer.concat([writer.take(), bare]);
 }
 
 function writeAnnotations(own: readonly Entry[], added: Annotations): void {

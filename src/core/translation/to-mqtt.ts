@@ -23,7 +23,7 @@ import {
 } from '../broker/index.ts';
 import { valueJson, valueText } from './json.ts';
 import { FIELD_BYTES_MAX, mqttText } from './mqtt-text.ts';
-import { bufferOf } from './to-amqp.ts';
+import { bufferOf, HOPS_PROPERTY } from './to-amqp.ts';
 
 /** `contentType`: null if the sender's applies. */
 type Body = Readonly<{ payload: Uint8Array; isText: boolean; contentType: string | null }>;
@@ -95,7 +95,7 @@ function userPropertiesOf(
   };
   for (const [name, value] of Object.entries(standard))
     if (value !== null && !all.has(name)) all.set(name, value);
-  for (const { name, value } of added) all.set(name, value);
+  for (const { name, value } of added) if (name !== HOPS_PROPERTY) all.set(name, value);
   const user: NamedProperties['user'] = [];
   for (const [name, value] of all)
     if (value !== null) user.push({ name: mqttText(name), value: mqttText(valueText(value)) });

@@ -76,7 +76,7 @@ export interface BatchDestination {
   close(): Promise<void>;
 }
 
-/** The details that a client sends to an MQTT broker when it connects. */
+/** The details that a client sends to a broker when it connects. */
 export type ForwardCredentials = Readonly<{
   user: string | null;
   password: Buffer | null;
@@ -85,9 +85,9 @@ export type ForwardCredentials = Readonly<{
 }>;
 
 export interface Forwarding {
-  /** Opens a connection to an MQTT broker. Reloads certificates and authorities. Never rejects. */
+  /** Opens a connection to an MQTT or AMQP broker. Reloads certificates and authorities. Never rejects. */
   dial(target: ForwardTarget, events: StreamEvents): Promise<ByteStream | ForwardFailure>;
-  /** Reloads the password of an MQTT forward, or creates a token. Never rejects. */
+  /** Reloads the password for a broker, or creates a token. Never rejects. */
   credentials(target: ForwardTarget): Promise<ForwardCredentials | ForwardFailure>;
   /** The database or HTTP service at this address. */
   batchDestination(target: ForwardTarget): BatchDestination;

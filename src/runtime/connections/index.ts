@@ -24,3 +24,10 @@ export {
   type TopicSelection,
   type Transaction,
 } from './destinations.ts';
+export {
+  type Intake,
+  type IntakeMessage,
+  type IntakeObstacle,
+  type IntakeSource,
+  type PositionKey,
+} from './intake.ts';

@@ -26,3 +26,4 @@ export { DispatchTimer } from './dispatch-timer.ts';
 export { BacklogIndexer } from './backlog-indexer.ts';
 export { createNameReview } from './name-review.ts';
 export { temporarySizeQuota } from './temporary-quota.ts';
+export { ForwardIntake } from './forward-intake.ts';

@@ -1,7 +1,14 @@
 /** How a feature with queues of its own, such as forwards, plugs into a server. */
 import type { Log } from '../../base/index.ts';
 import type { Broker, DeclaredQueue } from '../../core/broker/index.ts';
-import type { Admission, BrokerPlugin, ConnectionContext, Destinations } from '../connections/index.ts';
+import type {
+  Admission,
+  AmqpOptions,
+  BrokerPlugin,
+  ConnectionContext,
+  Destinations,
+  Intake,
+} from '../connections/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
 import type { QueueDeclarer, DropTotals } from '../queues/index.ts';
 import type { Replication } from '../replication/index.ts';
@@ -9,6 +16,8 @@ import type { Replication } from '../replication/index.ts';
 export type PluginHost = Readonly<{
   broker: Broker;
   admission: Admission;
+  intake: Intake;
+  amqp: AmqpOptions;
   replication: Replication;
   metadata: ReplicatedMetadata;
   declarations: Pick<QueueDeclarer, 'whyNot' | 'redeclare'>;

@@ -53,6 +53,7 @@ import {
   DestinationManager,
   BacklogIndexer,
   DispatchTimer,
+  ForwardIntake,
   MessageAdmission,
   QueueDeclarer,
   QueueMessages,
@@ -310,6 +311,7 @@ export class ServerCore {
       sweep?: SettingsSweep;
       drops?: DropTotals;
       destinations?: Destinations;
+      intake?: ForwardIntake;
       publisher?: OperatorPublisher;
       watches?: Watches;
       messages?: QueueMessages;
@@ -320,6 +322,7 @@ export class ServerCore {
       amqp: settings.amqp,
       admission,
       destinations: () => this.destinations,
+      intake: () => required(late.intake, 'the intake'),
       containerId: pair,
       version: program,
       peerReference: settings.clients.peerReference,
@@ -341,6 +344,8 @@ export class ServerCore {
         declarations,
         drops,
         ensureQueue: (name) => this.destinations.ensureQueue(name),
+        intake: amqp.intake(),
+        amqp: settings.amqp,
         pairLabel: pair,
         log,
       });
@@ -375,6 +380,7 @@ export class ServerCore {
           ));
         },
         (context) => createNameReview(context, amqp.isEnabled ? settings.amqp.topicNames : null),
+        (context) => (late.intake = new ForwardIntake(context, this.metadata)),
         (context) => new BacklogIndexer(context),
         (context) => new DispatchTimer(context),
         (context) => (late.publisher = new OperatorPublisher(context, admission)),

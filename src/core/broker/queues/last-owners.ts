@@ -2,6 +2,7 @@
  * The last owners of message groups: which consumer got each group's latest message. It keeps only a hash of each ID,
  * so its memory does not depend on their length. Groups with the same hash may get the same consumer.
  */
+import { textHash } from '../../../base/index.ts';
 
 /** At least this many of the groups that were used last are remembered, and at most twice as many. */
 const REMEMBERED = 10_000;
@@ -11,18 +12,18 @@ export class LastOwners<Owner> {
   #earlier = new Map<number, Owner>();
 
   get(id: string): Owner | null {
-    const key = hashOf(id);
+    const key = textHash(id);
     return this.#recent.get(key) ?? this.#earlier.get(key) ?? null;
   }
 
   set(id: string, owner: Owner): void {
-    if (this.#recent.set(hashOf(id), owner).size < REMEMBERED) return;
+    if (this.#recent.set(textHash(id), owner).size < REMEMBERED) return;
     this.#earlier = this.#recent;
     this.#recent = new Map();
   }
 
   delete(id: string): void {
-    for (const owners of [this.#recent, this.#earlier]) owners.delete(hashOf(id));
+    for (const owners of [this.#recent, this.#earlier]) owners.delete(textHash(id));
   }
 
   /** Gives a newcomer an equal share of the groups, from the owners that have more than that. */
@@ -48,11 +49,4 @@ export class LastOwners<Owner> {
       if (other === owner || this.#recent.has(key)) this.#earlier.delete(key);
     for (const [key, other] of this.#recent) if (other === owner) this.#recent.delete(key);
   }
-}
-
-/** FNV-1a. */
-function hashOf(id: string): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < id.length; at += 1) hash = Math.imul(hash ^ id.charCodeAt(at), 0x01000193);
-  return hash;
 }

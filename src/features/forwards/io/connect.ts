@@ -13,6 +13,8 @@ import { connectTcpTo } from './tcp.ts';
 const PORTS: Readonly<Record<string, number>> = {
   'mqtt:': 1883,
   'mqtts:': 8883,
+  'amqp:': 5672,
+  'amqps:': 5671,
   'postgres:': 5432,
   'postgresql:': 5432,
   'http:': 80,
@@ -35,7 +37,7 @@ export function hostPortOf(address: string): HostPort {
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port,
     name: `${hostname}:${port}`,
-    isSecured: protocol === 'mqtts:' || protocol === 'https:',
+    isSecured: protocol === 'mqtts:' || protocol === 'amqps:' || protocol === 'https:',
   };
 }
 

@@ -1,4 +1,4 @@
-/** The credentials that a forward sends to an MQTT broker: a password from a file, or a token made from a key in it. */
+/** The credentials that a forward sends to a broker: a password from a file, or a token made from a key in it. */
 import { errorText } from '../../../base/index.ts';
 import type { ForwardFailure } from '../core/index.ts';
 import type { ForwardCredentials, ForwardTarget } from '../ports.ts';

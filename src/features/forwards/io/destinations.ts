@@ -1,5 +1,5 @@
 /**
- * Creates the connections to all kinds of destination: MQTT brokers, PostgreSQL and HTTP services. Source:
+ * Creates the connections to all kinds of destination: brokers, PostgreSQL and HTTP services. Source:
  * features/forwards/ports.ts.
  */
 import { errorCode } from '../../../base/index.ts';

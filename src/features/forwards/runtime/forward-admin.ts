@@ -20,6 +20,7 @@ import type {
 } from './forward-status.ts';
 import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardManager } from './forward-manager.ts';
+import { testAmqpConnection } from './amqp/test-connection.ts';
 import { testMqttConnection } from './mqtt/test-connection.ts';
 import { backlogOf, deadLetterOwnerOf, queueReadBy } from './shown-queues.ts';
 
@@ -210,6 +211,7 @@ export class ForwardAdmin {
         return failure ?? { kind: 'works', warnings: [] };
       }
       case 'amqp':
+        return testAmqpConnection({ ...context, target, pair: pair(), forwarding });
       case 'sql':
       case 'http':
       case null: {

@@ -15,6 +15,7 @@ import { queueRetained } from './queue-retained.ts';
 import type { Admission, BrokerPlugin, ConnectionContext } from '../../../runtime/connections/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import { MessageExpirySweep } from '../../../runtime/queues/index.ts';
+import { amqpLinkOpener, type AmqpLinkDeps } from './amqp/amqp-link.ts';
 import { batchLinkOpener } from './batch-link.ts';
 import type { StandbyForwardsReport } from './forward-status.ts';
 import { DiskQuota } from './disk-quota.ts';
@@ -63,6 +64,8 @@ export const forwardQueues = (forwards: Forwards): DeclaredQueue[] =>
 
 export type ForwardManagerDeps = Readonly<{
   admission: Admission;
+  intake: AmqpLinkDeps['intake'];
+  amqp: AmqpLinkDeps['amqp'];
   /** Returns the forwards of the running profile. Call `changed` when they change. */
   forwards: () => Forwards;
   /** Declares their queues again: see `QueueDeclarer.redeclare`. */
@@ -283,9 +286,10 @@ export class ForwardManager implements BrokerPlugin {
           isDiskFull: () => this.context.isDiskFull(),
           isCongested: () => this.context.congestion() !== null,
         });
+      case 'amqp':
+        return amqpLinkOpener({ ...this.deps, context: this.context });
       // The port reports an unknown kind as a failure of this forward.
       case null:
-      case 'amqp':
       case 'sql':
       case 'http':
         return batchLinkOpener({ forward, forwarding, pairId, metadata });

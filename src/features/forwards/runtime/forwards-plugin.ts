@@ -44,6 +44,8 @@ export class ForwardsPlugin implements ServerPlugin {
         ...{ admission, broker, metadata, log },
         forwards: () => this.#options,
         redeclare: () => host.declarations.redeclare(),
+        intake: host.intake,
+        amqp: host.amqp,
         forwarding: this.#forwarding,
         pair: host.pairLabel,
         pairId: () => replication.replica.store.identity.pairId ?? '',

@@ -11,7 +11,10 @@ import type { AmqpContext } from './context.ts';
 import { FormatGate, type AmqpFormats } from './format-gate.ts';
 import { LiteralWarnings } from './literal-warnings.ts';
 
-export type AmqpProtocolDeps = Pick<AmqpContext, 'options' | 'amqp' | 'admission' | 'destinations'> &
+export type AmqpProtocolDeps = Pick<
+  AmqpContext,
+  'options' | 'amqp' | 'admission' | 'destinations' | 'intake'
+> &
   Pick<AmqpHandlerDeps, 'containerId' | 'version' | 'peerReference'> &
   Readonly<{
     /** False if this server has no AMQP listener. Its stores then keep their format. */
@@ -39,6 +42,7 @@ export class AmqpProtocol implements Protocol, AmqpService {
       amqp,
       admission: deps.admission,
       destinations,
+      intake: deps.intake,
       literalWarnings: new LiteralWarnings(common),
       unfinished: { bytes: 0 },
       paused: new Set<never>(),

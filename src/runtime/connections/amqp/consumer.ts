@@ -3,6 +3,7 @@
  * credit and the socket allow, and passes the client's outcomes to the broker. Source: AMQP 1.0 §2.6.7, §3.4, §4.4.2.
  */
 import {
+  FORWARD_LINK,
   NO_FIELDS,
   RELEASED,
   type AmqpError,
@@ -24,7 +25,7 @@ import {
   type QueueConsumer,
   type UnackedDelivery,
 } from '../../../core/broker/index.ts';
-import { mergeAnnotations, mqttText, toAmqp } from '../../../core/translation/index.ts';
+import { mergeAnnotations, mqttText, storedHops, toAmqp } from '../../../core/translation/index.ts';
 import type { Transaction } from '../destinations.ts';
 import type { AmqpLinkView } from './amqp-service.ts';
 import { ClientSession } from './client-session.ts';
@@ -291,6 +292,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
       annotations,
       naming: this.#host.addressing.naming,
       headers: this.#host.context.broker.headers,
+      hops: this.link.attach.desired.includes(FORWARD_LINK.capability) ? storedHops(message) : null,
     });
   }
 

@@ -2,6 +2,7 @@
 import type { Admission } from '../admission.ts';
 import type { ConnectionContext } from '../connection-context.ts';
 import type { Destinations } from '../destinations.ts';
+import type { Intake } from '../intake.ts';
 import type { MqttOptions } from '../mqtt/options.ts';
 import type { LiteralWarnings } from './literal-warnings.ts';
 import type { AmqpOptions } from './options.ts';
@@ -12,6 +13,7 @@ export interface AmqpContext extends ConnectionContext {
   readonly amqp: AmqpOptions;
   readonly admission: Admission;
   readonly destinations: () => Destinations;
+  readonly intake: () => Intake;
   readonly literalWarnings: LiteralWarnings;
   /** Size of the open transactions and unfinished messages of all connections. */
   readonly unfinished: { bytes: number };

@@ -11,6 +11,7 @@ import {
   type IncomingDelivery,
   type IncomingHandler,
   type IncomingLink,
+  type LinkAnswer,
   type LinkEnd,
 } from '../../../core/amqp/index.ts';
 import {
@@ -41,6 +42,7 @@ import {
   submitRefusal,
   violationRefusal,
 } from './errors.ts';
+import { FORWARD_CREDIT_FACTOR, ForwardedMessages, positionKeyOf } from './forwarded-messages.ts';
 import type { HostedLink, LinkHost } from './link-host.ts';
 import {
   detachNode,
@@ -63,7 +65,7 @@ export type ProducerDeps = Readonly<{ host: LinkHost; transactions: Transactions
 /** Answers the attach of a client that wants to send. */
 export function attachProducer(link: IncomingLink, target: AmqpTarget | null, deps: ProducerDeps): void {
   const { host } = deps;
-  const accept = (node: LinkNode): boolean => new Producer(link, node, deps).accept(target?.address ?? null);
+  const accept = (node: LinkNode): boolean => new Producer(link, node, deps).open(target?.address ?? null);
   if (target?.isDynamic === true) return openDynamic(host, link, target.capabilities, accept);
   if (target === null || target.address === null || target.address === '')
     return void accept({ destination: null, handle: null });
@@ -89,6 +91,8 @@ class Producer implements IncomingHandler, HostedLink {
   readonly #host: LinkHost;
   readonly #transactions: Transactions;
   readonly #session: ClientSession;
+  /** Null unless the client is another pair's forward. */
+  readonly #forwarded: ForwardedMessages | null;
   #address: string | null = null;
   /** The address of the last message on an anonymous link. */
   #last: (Pick<IncomingMessage, 'to' | 'toKind'> & Readonly<{ destination: Destination }>) | null = null;
@@ -106,6 +110,8 @@ class Producer implements IncomingHandler, HostedLink {
     this.#host = host;
     this.#transactions = transactions;
     this.#session = ClientSession.of(link, host.context.clock);
+    const key = positionKeyOf(link, host, node.destination?.address ?? '');
+    this.#forwarded = key && new ForwardedMessages(link, host, key, this.#settle.bind(this));
   }
 
   /** True if the client can't send, because the queue or a disk is full. */
@@ -115,7 +121,17 @@ class Producer implements IncomingHandler, HostedLink {
   }
 
   /** Returns false if the link has ended. */
-  accept(written: string | null): boolean {
+  open(written: string | null): boolean {
+    if (this.#forwarded === null) return this.#accept(written, {});
+    this.#forwarded.open((answer) => {
+      if (this.#accept(written, answer)) return;
+      this.#forwarded?.end();
+      this.#node.handle?.release();
+    });
+    return true;
+  }
+
+  #accept(written: string | null, answer: LinkAnswer): boolean {
     const { destination, isDynamic = false } = this.#node;
     const address =
       isDynamic && destination !== null
@@ -129,7 +145,7 @@ class Producer implements IncomingHandler, HostedLink {
       expiryPolicy: 'link-detach',
       capabilities,
     });
-    if (!this.link.accept({ target }, this)) return false;
+    if (!this.link.accept({ target, ...answer }, this)) return false;
     this.#address = address;
     this.#host.add(this);
     this.updateCredit();
@@ -145,7 +161,7 @@ class Producer implements IncomingHandler, HostedLink {
       queue: destination !== null && isQueue(destination) ? destination.name : null,
       selector: null,
       credit: this.link.credit,
-      unsettled: this.#uncommitted,
+      unsettled: this.#forwarded?.waiting.length ?? this.#uncommitted,
     };
   }
 
@@ -159,7 +175,9 @@ class Producer implements IncomingHandler, HostedLink {
     if (!this.link.isAttached) return;
     const { context } = this.#host;
     const isPaused = context.isThrottling() || context.isDiskFull() || this.#node.handle?.isFull === true;
-    const capacity = isPaused ? 0 : context.amqp.credit;
+    const capacity = isPaused
+      ? 0
+      : context.amqp.credit * (this.#forwarded === null ? 1 : FORWARD_CREDIT_FACTOR);
     const blocked = this.#blocked;
     if (blocked !== null && !isPaused && !context.destinations().isFull(blocked.queue)) {
       this.#unblock();
@@ -178,6 +196,8 @@ class Producer implements IncomingHandler, HostedLink {
     const { traffic, pairClock } = this.#host.context;
     traffic.messagesIn += 1;
     traffic.payloadIn += delivery.payload.length;
+    if (this.#forwarded !== null)
+      return this.#forwarded.receive(delivery, () => this.#submissionOf(delivery, pairClock.now()));
     // The client does not wait for the blocked message, or has given up.
     this.#rejectBlocked();
     this.#receive(delivery, pairClock.now());
@@ -198,6 +218,7 @@ class Producer implements IncomingHandler, HostedLink {
     if (this.#session.paused.delete(this) && this.waitsForSpace) this.#session.onFull();
     this.#unblock();
     this.#host.context.paused.delete(this);
+    this.#forwarded?.end();
     this.#host.remove(this);
     leaveNode(this.#host, this.#node, end);
   }

@@ -15,7 +15,7 @@ import {
   type MessageContent,
   type Op,
 } from '../../../core/broker/index.ts';
-import { withoutExpiry, type importLine } from '../../../core/translation/index.ts';
+import { withoutExpiry, withStoredHops, type importLine } from '../../../core/translation/index.ts';
 import type { ConnectionContext } from '../../connections/index.ts';
 import type { DropTotals } from '../drop-totals.ts';
 
@@ -57,12 +57,13 @@ export function leaving(queue: string, stored: MessageContent): ReturnType<typeo
 export const ownerOf = (name: string): string =>
   isDeadLetterQueue(name) ? name.slice(deadLetterQueueOf('').length) : name;
 
-/** Returns a message as it enters this queue. One that was sent to a topic keeps it. */
+/** Returns a message as it enters this queue. One that was sent to a topic keeps it. It may pass each forward again. */
 export function entering(
   { broker, pairClock }: ConnectionContext,
   name: string,
-  { content, letter }: ReturnType<typeof importLine>,
+  { content: given, letter }: ReturnType<typeof importLine>,
 ): MessageContent {
+  const content = withStoredHops(given, null);
   const owner = broker.queues.get(ownerOf(name));
   const hasAddress = owner?.settings.readers === 'clients' && owner.origin !== 'subscription';
   const addressed =
@@ -97,7 +98,7 @@ export class BatchTarget {
   }
 
   /** Returns null if the message fits without pushing another out. */
-  obstacleFor(content: MessageContent): Obstacle | null {
+  obstacleFor(content: MessageContent): 'gone' | 'tooLarge' | 'full' | null {
     const bounds = this.#bounds;
     if (bounds === undefined) return 'gone';
     if (sizeOf(content) > bounds.bytes) return 'tooLarge';

@@ -37,6 +37,8 @@ const JOURNAL = { segmentSize: 8 * 1024, retain: 32 * 1024 };
 
 export type SimPairOptions = Readonly<{
   seed: number;
+  /** Two pairs can share one. */
+  clock: SimClock;
   lock: LockKind;
   timing: PairOptions;
   mqtt: MqttOptions;
@@ -88,7 +90,7 @@ export class SimPair {
     const random = new SimRandom(seed);
     const subSeed = (): number => random.below(2 ** 32);
     this.timing = timing;
-    this.clock = new SimClock();
+    this.clock = options.clock ?? new SimClock();
     this.share = new SimShare({
       clock: this.clock,
       clockOf: (server) => this.machines[server].clock,

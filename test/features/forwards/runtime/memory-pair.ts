@@ -19,7 +19,8 @@ import {
   forwardQueues,
 } from '../../../../src/features/forwards/runtime/index.ts';
 import { ReplicatedMetadata } from '../../../../src/runtime/metadata/index.ts';
-import { QueueDeclarer, DropTotals } from '../../../../src/runtime/queues/index.ts';
+import { QueueDeclarer, DropTotals, ForwardIntake } from '../../../../src/runtime/queues/index.ts';
+import { defaultAmqp } from '../../../../src/verify/simulator/pair/sim-pair.ts';
 import type { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { open as openSession } from '../../../support/memory/broker-harness.ts';
 import { forwardWith } from '../../../support/samples/forward-options.ts';
@@ -242,6 +243,8 @@ export class MemoryPair {
               ensureQueue: () => false,
               raiseFormat: () => undefined,
               disk: () => null,
+              intake: new ForwardIntake(context, notesFor(context)),
+              amqp: defaultAmqp,
             },
             context,
           )),

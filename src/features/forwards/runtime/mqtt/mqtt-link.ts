@@ -16,7 +16,8 @@ import {
 import type { Forwarding } from '../../ports.ts';
 import type { ForwardLink, ForwardLinkDeps, LinkOpener } from '../forward-link.ts';
 import { disconnectFailure, STATUS_ADVICE, whyNotAccepted } from './reason-codes.ts';
-import { BrokerConnection, forwardClientId, hostOf } from './broker-connection.ts';
+import { BrokerConnection, forwardClientId } from './broker-connection.ts';
+import { hostOf } from '../remote-stream.ts';
 import { RemoteCapabilities } from './remote-capabilities.ts';
 import { PublishEncoder } from './publish-encoder.ts';
 import { ForwardReceiver, type ReceiverHost } from './forward-receiver.ts';

@@ -6,7 +6,8 @@
 import { kindOfForward } from '../../core/index.ts';
 import type { ForwardTarget } from '../../ports.ts';
 import type { StoredForwardState } from '../forward-metadata.ts';
-import { forwardClientId, hostOf } from './broker-connection.ts';
+import { forwardClientId } from './broker-connection.ts';
+import { hostOf } from '../remote-stream.ts';
 
 const LEFT_MAX = 8;
 

@@ -2,7 +2,7 @@
 import { CLOUD_LIMITS, type ForwardFailure } from '../../core/index.ts';
 import { subscribePacket, type ProtocolLevel } from '../../../../core/mqtt/index.ts';
 import type { ForwardTarget } from '../../ports.ts';
-import { hostOf } from './broker-connection.ts';
+import { hostOf } from '../remote-stream.ts';
 
 export class RemoteSubscriptions {
   readonly #target: ForwardTarget;

@@ -7,7 +7,8 @@ import { CLOUD_LIMITS, unexpectedFailure, type ForwardFailure } from '../../core
 import type { ServerPacket } from '../../../../core/mqtt/index.ts';
 import type { Forwarding, ForwardTarget } from '../../ports.ts';
 import { disconnectFailure, whyNotAccepted } from './reason-codes.ts';
-import { BrokerConnection, forwardClientId, hostOf } from './broker-connection.ts';
+import { BrokerConnection, forwardClientId } from './broker-connection.ts';
+import { hostOf } from '../remote-stream.ts';
 import { RemoteCapabilities } from './remote-capabilities.ts';
 import { RemoteSubscriptions } from './subscriptions.ts';
 

@@ -1,0 +1,45 @@
+/** Changes single fields in the section `properties` of an AMQP message. All other values keep their bytes. */
+import { AmqpMessage, AmqpWriter, DESCRIPTOR, NO_SECTION, unlessMalformed } from '../amqp/index.ts';
+import type { MessageContent } from '../broker/index.ts';
+import { nextBytes } from './to-amqp.ts';
+
+/** The positions of user-id, to and absolute-expiry-time. Source: AMQP 1.0 §3.2.4. */
+const [USER_FIELD, TO_FIELD, EXPIRY_FIELD] = [1, 2, 8] as const;
+
+/** Removes the expiry of a message. JMS libraries check its absolute-expiry-time themselves, so that goes too. */
+export function withoutExpiry(content: MessageContent): MessageContent {
+  const { header, payload } = content;
+  const changed = header && unlessMalformed(() => withField(new AmqpMessage(payload), EXPIRY_FIELD, null));
+  return { ...content, payload: changed ?? payload, expiresAt: null };
+}
+
+/** Sets the address by which a link without a target routes the message. */
+export const withTo = (sections: Buffer, to: string): Buffer =>
+  unlessMalformed(() => withField(new AmqpMessage(sections), TO_FIELD, to)) ?? sections;
+
+/** Removes the user-id, unless it is that of this user. */
+export function withoutUserId(message: AmqpMessage, except: string): Buffer {
+  const { userId = null } = message.properties();
+  const isOwn = typeof userId === 'object' && userId?.type === 'binary' && userId.value.toString() === except;
+  if (userId === null || isOwn) return message.bytes;
+  return unlessMalformed(() => withField(message, USER_FIELD, null)) ?? message.bytes;
+}
+
+function withField(message: AmqpMessage, field: number, value: string | null): Buffer {
+  const { bytes, propertiesAt, bareStart, bodyStart } = message;
+  const reader = propertiesAt === NO_SECTION ? null : message.reader(propertiesAt, bodyStart);
+  const writer = new AmqpWriter();
+  if (reader === null) writer.descriptor(DESCRIPTOR.properties);
+  else reader.openList();
+  const list = writer.open();
+  let count = 0;
+  for (; count <= field || (reader?.left ?? 0) > 0; count += 1) {
+    const old = reader === null || reader.skipNull() ? null : nextBytes(reader);
+    if (count === field && old === null && value === null) return bytes;
+    if (count === field) writer.string(value);
+    else if (old === null) writer.null();
+    else writer.raw(old);
+  }
+  const [start, end] = reader === null ? [bareStart, bareStart] : [propertiesAt, reader.at];
+  return Buffer.concat([bytes.subarray(0, start), writer.closeList(list, count).take(), bytes.subarray(end)]);
+}

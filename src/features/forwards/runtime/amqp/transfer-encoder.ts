@@ -1,0 +1,67 @@
+/** Encodes the messages of a forward for an AMQP broker. The bare message stays as it is, if the broker can take it so. */
+import { withForwardAnnotation } from '../../../../core/amqp/index.ts';
+import { Message, type GeneratedHeaders } from '../../../../core/broker/index.ts';
+import {
+  hopOf,
+  hopsAfter,
+  toAmqp,
+  withoutExpiry,
+  withTo,
+  type Naming,
+} from '../../../../core/translation/index.ts';
+import { dropsExpired, mappedTopic, remoteAddressOf } from '../../core/index.ts';
+import type { ForwardLinkDeps } from '../forward-link.ts';
+import type { RemoteBroker } from './failures.ts';
+import { forRabbitMq, RABBITMQ } from './rabbitmq.ts';
+
+export const LOOP = 'it has passed this forward before, so the forwards of several brokers form a loop';
+
+export type Transfer = Readonly<{ type: 'transfer'; parts: readonly Buffer[]; bytes: number }>;
+export type Unsendable = Readonly<{ type: 'expired' } | { type: 'refused'; why: string }>;
+
+export type TransferEncoderDeps = Readonly<{
+  link: ForwardLinkDeps;
+  naming: Naming;
+  headers: GeneratedHeaders;
+  broker: RemoteBroker;
+  messageSizeMax: number;
+  /** True if the other broker is a pair that commits the position. */
+  keepsPosition: boolean;
+}>;
+
+/** `isFirst`: as in `ForwardAnnotation`. */
+export type TransferEncoder = (message: Message, isFirst: boolean) => Transfer | Unsendable;
+
+export function transferEncoder(deps: TransferEncoderDeps): TransferEncoder {
+  const { link, naming, headers, broker, messageSizeMax, keepsPosition } = deps;
+  const { name, forward } = link.target;
+  const hop = hopOf(link.pair, name, 'send');
+  const needsTo = remoteAddressOf(forward) === null;
+  // A template can be a whole address, such as that of an exchange.
+  const scheme = /^(?:\/|\w+:\/\/)/.test(forward.topic) ? '' : 'topic://';
+  return (message, isFirst) => {
+    const { opId, header, expiresAt, content, address } = message;
+    const now = link.now();
+    const isExpired = expiresAt !== null && expiresAt <= now;
+    if (isExpired && dropsExpired(forward)) return { type: 'expired' };
+    const hops = hopsAfter(content, hop, header === undefined ? headers.messageId(opId) : null);
+    if (hops === null) return { type: 'refused', why: LOOP };
+    const terms = { deliveryCount: 0, now, annotations: null, naming, headers, hops };
+    const alive = isExpired ? withoutExpiry(content) : content;
+    const sent = broker.product === RABBITMQ ? forRabbitMq(alive, forward.user) : alive;
+    const pieces = toAmqp(sent === content ? message : new Message(opId, sent), terms);
+    const delayMs = Math.max(Math.ceil((header?.deliverAt ?? 0) - now), 0);
+    const marked = keepsPosition
+      ? withForwardAnnotation(pieces, { position: link.marks.of(message), isFirst, delayMs })
+      : pieces;
+    const parts: readonly Buffer[] = needsTo
+      ? [withTo(Buffer.concat(marked), scheme + mappedTopic(forward.topic, address))]
+      : marked;
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+    if (bytes <= messageSizeMax) return { type: 'transfer', parts, bytes };
+    return {
+      type: 'refused',
+      why: `it is larger than the ${messageSizeMax} bytes that ${broker.where} accepts`,
+    };
+  };
+}

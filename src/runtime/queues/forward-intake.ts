@@ -1,0 +1,173 @@
+/**
+ * Implements `Intake`. A batch is decided on the state that it will meet, so none of its messages is refused, and the
+ * positions in the same entry are true. Other proposals wait for that decision. So all links share one batch at a time,
+ * and none is started for messages that can't be stored.
+ */
+import { turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
+import { queueAddress, type Broker, type Op, type Sender } from '../../core/broker/index.ts';
+import type {
+  BrokerPlugin,
+  ConnectionContext,
+  Intake,
+  IntakeMessage,
+  IntakeObstacle,
+  IntakeSource,
+  PositionKey,
+} from '../connections/index.ts';
+import { batchLimit, BatchTarget, sizeOf } from './messages/batch.ts';
+import { positionOps, readPosition, type PositionNotes } from './sender-positions.ts';
+
+/** The pause after a batch, and the one before blocked messages are checked again. */
+const [PAUSE_MS, RETRY_MS] = [5, 50] as const;
+/** Batches are this many times smaller while the standby can't keep up. */
+const CONGESTION_FACTOR = 16;
+const QUEUES = queueAddress('');
+
+const keyText = ({ user, name }: PositionKey): string => JSON.stringify([user, name]);
+
+export class ForwardIntake implements Intake, BrokerPlugin {
+  readonly #context: ConnectionContext;
+  readonly #notes: PositionNotes;
+  /** The sources that may have messages, in the order of their turns. */
+  readonly #scheduled = new Set<IntakeSource>();
+  readonly #owners = new Map<string, IntakeSource>();
+  /** True while a check or a batch is in progress, or will start in a moment. */
+  #isBusy = false;
+  #cancelTimer: Cancel | null = null;
+  #cancelCheck: Cancel | null = null;
+
+  constructor(context: ConnectionContext, notes: PositionNotes) {
+    this.#context = context;
+    this.#notes = notes;
+  }
+
+  claimPosition(source: IntakeSource, key: PositionKey, done: (position: string | null) => void): void {
+    this.#owners.get(keyText(key))?.replaced?.();
+    this.#owners.set(keyText(key), source);
+    this.#context.propose({ type: 'barrier' }, () => done(readPosition(this.#notes, key)));
+  }
+
+  releasePosition(source: IntakeSource, key: PositionKey): void {
+    if (this.#owners.get(keyText(key)) === source) this.#owners.delete(keyText(key));
+  }
+
+  schedule(source: IntakeSource): void {
+    this.#scheduled.add(source);
+    if (!this.#isBusy) this.#checkAfter(0);
+  }
+
+  end(): void {
+    this.#cancelTimer?.();
+    this.#cancelCheck?.();
+    this.#isBusy = false;
+    this.#scheduled.clear();
+    this.#owners.clear();
+  }
+
+  #checkAfter(ms: number): void {
+    const { clock } = this.#context;
+    // A new message does not wait for the blocked ones of other links.
+    this.#isBusy = ms !== RETRY_MS;
+    this.#cancelTimer?.();
+    this.#cancelTimer = clock.after(ms, () => {
+      this.#isBusy = true;
+      this.#cancelCheck = turnsOf(clock).start(this.#check());
+    });
+  }
+
+  *#check(): SlicedWork<void> {
+    const context = this.#context;
+    const ready: IntakeSource[] = [];
+    for (const source of this.#scheduled) {
+      const [first] = source.waiting;
+      const result = first && new IntakeBatch(context).add(source.sender, first);
+      if (first === undefined) this.#scheduled.delete(source);
+      else if (typeof result === 'string') source.blocked(first, result);
+      else ready.push(source);
+      yield;
+    }
+    if (this.#scheduled.size === 0) this.#isBusy = false;
+    else if (ready.length === 0) this.#checkAfter(RETRY_MS);
+    else if (context.isOverloaded() || context.isDraining()) this.#checkAfter(PAUSE_MS);
+    else this.#commit(ready);
+  }
+
+  #commit(sources: readonly IntakeSource[]): void {
+    const taken = new Map<IntakeSource, IntakeMessage[]>();
+    this.#context.proposeExclusive(
+      () => this.#decide(sources, taken),
+      () => {
+        this.#checkAfter(PAUSE_MS);
+        for (const [source, messages] of taken) source.stored(messages);
+      },
+    );
+  }
+
+  #decide(sources: readonly IntakeSource[], taken: Map<IntakeSource, IntakeMessage[]>): Op[] {
+    const batch = new IntakeBatch(this.#context);
+    const positions = new Map<PositionKey, string>();
+    for (const source of sources) {
+      if (!batch.hasSpace) break;
+      const { waiting, sender, positionKey } = source;
+      const end = waiting.findIndex((message) => !batch.hasSpace || batch.add(sender, message) !== null);
+      const messages = waiting.splice(0, end < 0 ? waiting.length : end);
+      if (messages.length === 0) continue;
+      taken.set(source, messages);
+      const position = messages.at(-1)?.position;
+      if (positionKey !== undefined && position !== undefined) positions.set(positionKey, position);
+      this.#scheduled.delete(source);
+      this.#scheduled.add(source);
+    }
+    return [...batch.ops, ...positionOps(this.#notes, positions)];
+  }
+}
+
+class IntakeBatch {
+  readonly ops: Op[] = [];
+  hasSpace = true;
+  readonly #context: ConnectionContext;
+  readonly #count: ReturnType<typeof batchLimit>;
+  readonly #plan: ReturnType<Broker['submissions']['planner']>;
+  readonly #targets = new Map<string, BatchTarget>();
+
+  constructor(context: ConnectionContext) {
+    this.#context = context;
+    this.#count = batchLimit(context.clock);
+    this.#plan = context.broker.submissions.planner();
+  }
+
+  /** Returns null if the message was added. */
+  add(sender: Sender, { content, deadLetterQueue }: IntakeMessage): IntakeObstacle | null {
+    const context = this.#context;
+    if (context.isDiskFull()) return 'diskFull';
+    const target = this.#targetAt(
+      deadLetterQueue === undefined ? content.address : queueAddress(deadLetterQueue),
+    );
+    const obstacle =
+      target?.obstacleFor(content) ?? (deadLetterQueue === undefined ? this.#plan(sender, content) : null);
+    if (obstacle !== null) return obstacle === 'gone' ? 'unknown' : obstacle;
+    target?.add(content);
+    const toQueueOnly = target?.ops.splice(0) ?? [];
+    // Distinct messages may have the same ID, for example if they are from different sites.
+    const submit = {
+      type: 'submit',
+      sender,
+      at: context.pairClock.now(),
+      content,
+      duplicateId: null,
+    } as const;
+    this.ops.push(...(deadLetterQueue === undefined ? [submit] : toQueueOnly));
+    const factor = context.congestion() === null ? 1 : CONGESTION_FACTOR;
+    this.hasSpace = this.#count(context.broker.costOf(submit), factor * sizeOf(content));
+    return null;
+  }
+
+  /** Returns null for a topic. */
+  #targetAt(address: string): BatchTarget | null {
+    if (!address.startsWith(QUEUES)) return null;
+    const target =
+      this.#targets.get(address) ?? new BatchTarget(this.#context.broker, address.slice(QUEUES.length));
+    this.#targets.set(address, target);
+    return target;
+  }
+}

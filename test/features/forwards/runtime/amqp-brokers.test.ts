@@ -1,0 +1,167 @@
+/** AMQP forwards between a simulated pair and brokers that are made with rhea. */
+import type { AmqpError, EventContext, Message, Sender } from 'rhea';
+import { expect, test } from 'vitest';
+import { textMessage } from '../../../support/memory/amqp-pair.ts';
+import {
+  adminOf,
+  bodiesIn,
+  fetchesFrom,
+  messagesIn,
+  nothing,
+  orders,
+  reasonsIn,
+  sendsTo,
+  Sites,
+  statusOf,
+  type ForwardFields,
+} from './amqp-sites.ts';
+
+type Answer = (context: EventContext) => void;
+
+const RABBITMQ = { properties: { product: 'RabbitMQ', version: '4.2.0' } };
+const reject =
+  (error?: AmqpError): Answer =>
+  ({ delivery }) =>
+    delivery?.reject(error);
+const detach =
+  (condition: string): Answer =>
+  ({ receiver }) =>
+    receiver?.close({ condition });
+
+/** `refusal`: returns null to accept. */
+async function sendingTo(
+  refusal: (body: unknown) => Answer | null,
+  open: object = {},
+  more: ForwardFields = {},
+) {
+  const sites = new Sites();
+  const taken: Message[] = [];
+  const broker = sites.rhea('far', open).on('message', (context: EventContext) => {
+    const answer = refusal(context.message?.body);
+    if (answer !== null) return answer(context);
+    if (context.message) taken.push(context.message);
+    context.delivery?.accept();
+  });
+  const forward = { ...sendsTo('far'), ackTimeout: 3_000, ...more };
+  const pair = await sites.pair('here', { forward });
+  const bodies = (): unknown[] => taken.map(({ body }): unknown => body);
+  return { sites, pair, broker, taken, bodies };
+}
+
+test('messages wait in order while the broker does not take them, and the status says why', async () => {
+  let answer: Answer | null = nothing;
+  const { sites, pair, bodies } = await sendingTo(() => answer, RABBITMQ);
+  await pair.fill('Q', ...orders(5));
+  const answers: Record<string, Answer> = {
+    'has not confirmed a message': nothing,
+    released: ({ delivery }) => delivery?.release(),
+    modified: ({ delivery }) => delivery?.modified({ delivery_failed: true, undeliverable_here: true }),
+    'has rejected the message': reject(),
+    'limit-exceeded': reject({ condition: 'amqp:resource-limit-exceeded' }),
+    unauthorized: reject({ condition: 'amqp:unauthorized-access' }),
+    'not-found': detach('amqp:not-found'),
+  };
+  for (const [text, next] of Object.entries(answers)) {
+    answer = next;
+    await sites.until(() => statusOf(pair).includes(text));
+  }
+  answer = null;
+  await sites.until(() => pair.lengthOf('Q') === 0);
+  expect([bodies(), reasonsIn(pair)]).toEqual([orders(5), '']);
+});
+
+test.each([
+  ['rejected as invalid', reject({ condition: 'amqp:invalid-field' })],
+  ['rejected without a reason', reject()],
+  ['too large for the link', detach('amqp:link:message-size-exceeded')],
+  ['the cause of an internal error', detach('amqp:internal-error')],
+])('a message that is %s becomes a dead letter, and the others arrive', async (_, answer) => {
+  const { sites, pair, bodies } = await sendingTo((body) => (body === 'bad' ? answer : null));
+  await pair.fill('Q', 'bad', ...orders(5));
+  await sites.until(() => pair.lengthOf('Q') === 0);
+  expect([bodies(), bodiesIn(pair, 'DLQ.Q')]).toEqual([orders(5), ['bad']]);
+});
+
+test("RabbitMQ gets its virtual host, and no other user's user-id", async () => {
+  const { sites, pair, broker, taken } = await sendingTo(() => null, RABBITMQ, {
+    user: 'ann',
+    amqp: { virtualHost: 'shop' },
+  });
+  await sites.until(() => statusOf(pair).includes('offers no login'));
+  let [isKnown, host] = [false, ''];
+  const mechanisms = broker.sasl_server_mechanisms as {
+    enable_plain(check: (user: string, password: string) => boolean): void;
+  };
+  mechanisms.enable_plain((user, password) => isKnown && user === 'ann' && password === 'a secret password');
+  broker
+    .on('error', nothing)
+    .on('connection_open', ({ connection }: EventContext) => (host = String(connection.hostname)));
+  await sites.until(() => statusOf(pair).includes('refuses the user or password'));
+  isKnown = true;
+  await pair.fill('Q', ...['ann', 'bob'].map((user) => textMessage('x', { user_id: user, subject: 's' })));
+  await sites.until(() => taken.length === 2);
+  expect([host, ...taken.map((one) => `${one.user_id ?? ''}/${one.subject}`)]).toEqual([
+    'vhost:shop',
+    'ann/s',
+    '/s',
+  ]);
+});
+
+test('RabbitMQ 3 gets no messages for a queue that was deleted, because it would drop them', async () => {
+  const { sites, pair, broker, bodies } = await sendingTo(() => null, {
+    properties: { product: 'RabbitMQ', version: '3.10.8' },
+  });
+  await pair.fill('Q', 'first');
+  broker
+    .removeAllListeners('sender_open')
+    .on('sender_open', ({ sender }: EventContext) => sender?.close({ condition: 'amqp:not-found' }));
+  await pair.fill('Q', 'second');
+  await sites.until(() => statusOf(pair).includes('not-found'));
+  expect([bodies(), bodiesIn(pair)]).toEqual([['first'], ['second']]);
+});
+
+test('a loop through another broker ends, unless a program there has given the message a new ID', async () => {
+  const { sites, pair, taken } = await sendingTo(() => null);
+  await pair.fill('Q', textMessage('round', { message_id: 'ID:1' }));
+  await pair.fill('Q', { ...taken[0] }, { ...taken[0], message_id: 'ID:2' });
+  await sites.until(() => pair.lengthOf('Q') === 0);
+  expect(taken.map((one) => one.message_id)).toEqual(['ID:1', 'ID:2']);
+  expect(reasonsIn(pair)).toContain('loop');
+});
+
+test('fetching goes on while sending is refused, and keeps even a malformed message', async () => {
+  const sites = new Sites();
+  const storedAtOutcome: number[] = [];
+  const broker = sites.rhea('far').removeAllListeners('receiver_open');
+  broker.on('receiver_open', detach('amqp:unauthorized-access'));
+  broker.on('accepted', () =>
+    storedAtOutcome.push(messagesIn(pair).length + messagesIn(pair, 'DLQ.Q').length),
+  );
+  const opened = new Promise<Sender | undefined>((resolve) =>
+    broker.once('sendable', ({ sender }: EventContext) => resolve(sender)),
+  );
+  const pair = await sites.pair('here', { forward: { ...fetchesFrom('far'), from: ['plant/#'] } });
+  const sender = await sites.finish(opened);
+  sender?.send(Buffer.from('no sections'), 'tag', 0);
+  await sites.until(() => storedAtOutcome.length === 1);
+  sender?.send({ body: 'old', ttl: 60_000, absolute_expiry_time: new Date(sites.clock.wall() + 10_000) });
+  await sites.until(() => storedAtOutcome.length === 2);
+  expect([storedAtOutcome, bodiesIn(pair, 'DLQ.Q')]).toEqual([[1, 2], ['no sections']]);
+  expect(messagesIn(pair)[0]?.expiresAt).toBeLessThan(pair.server.connections.now() + 11_000);
+  expect(statusOf(pair)).toContain('unauthorized');
+});
+
+test('a test names a broker that is frozen or has another protocol', async () => {
+  const sites = new Sites();
+  const pair = await sites.pair('here', { forward: { ...sendsTo('far'), ackTimeout: 2_000 } });
+  for (const [answer, why] of [
+    ['', 'far has not responded for 2 s'],
+    ['AMQP\0\0\x09\x01', 'far does not answer in AMQP 1.0'],
+  ] as const) {
+    sites.brokers.set('far', (stream) => ({
+      data: () => stream.write(Buffer.from(answer)),
+      closed: nothing,
+    }));
+    expect(await sites.finish(adminOf(pair).testConnection('far'))).toMatchObject({ why });
+  }
+});
