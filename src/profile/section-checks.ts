@@ -128,7 +128,12 @@ function forwardIssues(source: ProfileSource): ProfileIssue[] {
   return withWarnings(
     source,
     checkForwards(values.forwards),
-    forwardWarnings(values.forwards, isSet, topicNamesIn(source)),
+    forwardWarnings(
+      values.forwards,
+      isSet,
+      topicNamesIn(source),
+      Object.keys(valueAt(source.values, ['queues']) ?? {}),
+    ),
   );
 }
 

@@ -6,6 +6,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { validateProfile, loadProfile, pairIssues, type Profile } from '../../src/profile/index.ts';
+import { effectiveValuesOf } from '../../src/profile/pair-rules.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const HEAD = `server: primary
@@ -99,7 +100,7 @@ test.each([
   [
     'an unknown scheme',
     'from: a/#, to: "kafka://b:9092"',
-    /starts with mqtt:\/\/, mqtts:\/\/, postgres:\/\/, http:\/\/ or https:/,
+    /starts with mqtt:\/\/, mqtts:\/\/, amqp:\/\/, amqps:\/\/, postgres:\/\/, http:\/\/ or https:/,
   ],
   [
     'a wrong port',
@@ -347,4 +348,39 @@ test('files may be elsewhere on the other server, and everything else must be th
   expect(await differing('passwordFile: /a', 'passwordFile: /b')).not.toContain('forwards');
   expect(await differing('rateMax: 1', 'rateMax: 2')).toMatch(/forwards: found others/);
   expect(await differing('passwordFile: /a', 'passwordFile: ""')).toMatch(/forwards: found others/);
+});
+
+const AMQP = 'to: [amqps://a, amqps://b]';
+const QUEUE = `from: $queue/ORDERS.NEW, ${AMQP}`;
+
+test.each([
+  [QUEUE, /^$/],
+  [`from: plant/#, ${AMQP}`, /^$/],
+  [`${AMQP}, fetch: { from: /amq/queue/orders, queue: ORDERS }`, /^$/],
+  [`from: [$queue/A, a/#], ${AMQP}`, /one queue and nothing else/],
+  [`from: $queue/#, ${AMQP}`, /the name of one queue/],
+  [`from: $queue/DLQ.A, ${AMQP}`, /does not start with DLQ\./],
+  [`from: $queue/ORDERS.*, ${AMQP}`, /the exact name of one queue/],
+  [`from: $queue/billing, ${AMQP}`, /\$queue\/BILLING, because case matters/],
+  [`from: ORDERS, ${AMQP}`, /\$queue\/ORDERS if you mean the queue/],
+  [`from: queue://ORDERS, ${AMQP}`, /^.*\$queue\/ORDERS if you mean the queue.*$/],
+  ['from: BILLING, to: http://a', /\$queue\/BILLING if you mean the queue/],
+  ['from: $queue/A, to: mqtt://a', /the key topic too/],
+  ['from: $queue/A, to: amqp://a/orders', /Write the queue to amqp\.address/],
+  ['from: $queue/A, to: "failover:(amqp://a,amqp://b)"', /a list of addresses/],
+  ['from: $queue/A, to: amqp://a:15672', /the port for AMQP/],
+  [`${QUEUE}, limits: { ageMax: 1 h }`, /only the limits of the queue ORDERS\.NEW apply/],
+  [`${QUEUE}, topic: orders`, /Write that to amqp\.address/],
+  [`${QUEUE}, fetch: { from: ORDERS.NEW }`, /would loop/],
+  [`${QUEUE} }\n  y: { ${QUEUE}`, /forwards\.y\.from: .*share the messages with forwards\.x/],
+  [`${AMQP}, fetch: { from: /amq/queue/orders }`, /fetch\.queue: .*the queue here/],
+  [`${MQTT}, fetch: { from: A }`, /this key is for an AMQP broker/],
+])('queues and AMQP: %s', async (forward, text) => {
+  expect(await faults(`  x: { ${forward} }\nqueues: { BILLING: {} }\n`)).toMatch(text);
+});
+
+test('a forward without AMQP has the digest that release 0.4.0 computes', async () => {
+  expect(effectiveValuesOf(await load(`  x: { ${MQTT} }\n`))['forwards']).toBe(
+    '60eca11da5d68ae234b293ac6ea9fd5f59e0c8c0fb548288ab658e0f5296ea2d',
+  );
 });

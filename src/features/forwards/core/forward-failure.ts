@@ -31,3 +31,10 @@ export function unexpectedFailure(error: unknown): ForwardFailure {
     todo: 'Check the settings of this forward. If they are right, report this with the log line LS_FORWARD_ERROR',
   };
 }
+
+/**
+ * Chooses among the failures of several addresses. Some systems respond at one address only, as a pair does, and its
+ * answer says more than the closed ports of the others.
+ */
+export const mainFailure = (failures: readonly ForwardFailure[]): ForwardFailure | undefined =>
+  failures.find(({ kind, isPause }) => kind !== 'later' || isPause) ?? failures[0];

@@ -6,7 +6,7 @@ export { comparePositions, parsePosition, positionText, type ForwardPosition } f
 export { CapacityForecast } from './capacity-forecast.ts';
 export { secretRedactor } from './redact-secrets.ts';
 export { mappedTopic, unknownTopicField } from './topic-template.ts';
-export { unexpectedFailure, type ForwardFailure } from './forward-failure.ts';
+export { mainFailure, unexpectedFailure, type ForwardFailure } from './forward-failure.ts';
 export {
   dropsExpired,
   fetchQueueOf,

@@ -12,6 +12,8 @@ import {
 import { usesMqtt311, type ForwardIssue } from './check.ts';
 import { columnSource } from './column-source.ts';
 import type { Forward, Forwards } from './forward-options.ts';
+import { forwardedQueue } from './effective-settings.ts';
+import { queueWarnings } from './queue-warnings.ts';
 import { levelFields } from './topic-template.ts';
 
 /** PostgreSQL cuts longer names. */
@@ -23,20 +25,28 @@ const QOS_2_IN_FLIGHT_MAX = 20;
 const USUAL_SCHEMES: Readonly<Record<string, string>> = {
   'mqtt:8883': 'mqtts',
   'mqtts:1883': 'mqtt',
+  'amqp:5671': 'amqps',
+  'amqps:5672': 'amqp',
   'http:443': 'https',
   'https:80': 'http',
 };
 
-/** `isSet`: returns true if the profile contains the key. */
+/** `isSet`: returns true if the profile contains the key. `queues`: the names of its queues. */
 export const forwardWarnings = (
   forwards: Forwards,
   isSet: (path: readonly string[]) => boolean,
   topicNames?: string,
+  queues: readonly string[] = [],
 ): ForwardIssue[] =>
   Object.entries(forwards).flatMap(([name, forward]) =>
     [
       ...addressWarnings(forward),
-      ...filterWarnings(['from'], forward.from, topicNames),
+      ...queueWarnings(forward, forwards, (key) => isSet(['forwards', name, key]), queues),
+      ...filterWarnings(
+        ['from'],
+        topicsOf(forward).filter((filter) => !/^queue:/i.test(filter)),
+        topicNames,
+      ),
       ...filterWarnings(['back', 'from'], forward.back.from),
       ...textWarnings(forward),
       ...prefixWarnings(forward),
@@ -47,6 +57,9 @@ export const forwardWarnings = (
       ...(isSet(['forwards', name, 'inFlightMax']) ? inFlightWarnings(forward) : []),
     ].map((warning) => ({ ...warning, path: ['forwards', name, ...warning.path] })),
   );
+
+const topicsOf = (forward: Forward): readonly string[] =>
+  forwardedQueue(forward) === null ? forward.from : [];
 
 const filterWarnings = (
   path: readonly string[],
@@ -92,6 +105,8 @@ function hostWanted(address: string): string | null {
 
 function portWanted(address: string): string | null {
   const { scheme, port } = parseDestination(address);
+  if (destinationKindOf(address) === 'amqp' && /^(1883|8883|1567[12])$/.test(port))
+    return "the port for AMQP, usually 5672, or 5671 with TLS. This one is usually for MQTT or RabbitMQ's web pages";
   const other = USUAL_SCHEMES[`${scheme}:${port}`];
   if (other === undefined) return null;
   return `${other}:// or another port, because port ${port} is usually ${other.endsWith('s') ? 'for TLS' : 'without TLS'}`;
@@ -136,9 +151,18 @@ function databaseWanted(
   ];
 }
 
-function textWarnings({ topic, user, back, mqtt, sql }: Forward): ForwardIssue[] {
+function textWarnings({ topic, user, back, mqtt, amqp, fetch, sql }: Forward): ForwardIssue[] {
   const templates = { topic, 'back.topic': back.topic };
-  const texts = { user, 'mqtt.clientId': mqtt.clientId, 'mqtt.status': mqtt.status, 'sql.table': sql.table };
+  const texts = {
+    user,
+    'mqtt.clientId': mqtt.clientId,
+    'mqtt.status': mqtt.status,
+    'amqp.address': amqp.address,
+    'amqp.virtualHost': amqp.virtualHost,
+    'fetch.from': fetch.from,
+    'fetch.queue': fetch.queue,
+    'sql.table': sql.table,
+  };
   return Object.entries({ ...templates, ...texts }).flatMap(([key, text]): ForwardIssue[] => {
     const path = key.split('.');
     const isTemplate = key in templates;
@@ -165,7 +189,9 @@ const prefixWarnings = ({ topic, back, mqtt }: Forward): ForwardIssue[] =>
     }));
 
 /** Finds levels that none of the forwarded topics can have. */
-function levelWarnings({ from, topic, back, sql }: Forward): ForwardIssue[] {
+function levelWarnings(forward: Forward): ForwardIssue[] {
+  const { topic, back, sql } = forward;
+  const from = topicsOf(forward);
   const beyond = (
     filters: readonly string[],
     path: string[],

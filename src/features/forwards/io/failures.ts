@@ -2,6 +2,8 @@
 import { errorCode, errorText } from '../../../base/index.ts';
 import type { ForwardFailure } from '../core/index.ts';
 
+export const REFUSES_CONNECTIONS = 'refuses connections';
+
 /** Longest reason. Other systems supply some of it. */
 const TEXT_MAX = 300;
 
@@ -40,7 +42,7 @@ const REASONS: readonly Reason[] = [
   {
     codes: /^ECONNREFUSED$/,
     failure: (hostPort) =>
-      temporaryFailure(`${hostPort} refuses connections`, 'Check that the service is running there'),
+      temporaryFailure(`${hostPort} ${REFUSES_CONNECTIONS}`, 'Check that the service is running there'),
   },
   {
     codes: /^(ENOTFOUND|EAI_AGAIN)$/,

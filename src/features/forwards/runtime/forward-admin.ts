@@ -8,7 +8,13 @@ import {
   type QueuedMessage,
   type DeclaredQueueView,
 } from '../../../core/broker/index.ts';
-import { destinationKindOf, fetchQueueOf, unexpectedFailure, type ForwardFailure } from '../core/index.ts';
+import {
+  destinationKindOf,
+  fetchQueueOf,
+  mainFailure,
+  unexpectedFailure,
+  type ForwardFailure,
+} from '../core/index.ts';
 import type { ForwardTarget, ConnectionTestResult } from '../ports.ts';
 import { MessageChange, MessageSearch, type DropTotals } from '../../../runtime/queues/index.ts';
 import type {
@@ -182,8 +188,7 @@ export class ForwardAdmin {
     const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
     const unknown = { kind: 'setUp', why: `the profile has no forward ${name}`, todo: '' } as const;
     if (forward === undefined) return unknown;
-    const failures: ConnectionTestResult[] = [];
-    // Some systems respond at one of their addresses only.
+    const failures: ForwardFailure[] = [];
     for (const address of forward.to) {
       const result = await this.#testAddress({ name, forward, address }).catch(unexpectedFailure);
       if (result.kind === 'works')
@@ -193,7 +198,7 @@ export class ForwardAdmin {
         };
       failures.push(result);
     }
-    return failures[0] ?? unknown;
+    return mainFailure(failures) ?? unknown;
   }
 
   #queueWarnings(queue: string | null): string[] {

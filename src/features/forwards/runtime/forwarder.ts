@@ -9,6 +9,7 @@ import {
   dropsExpired,
   inFlightMaxOf,
   kindOfForward,
+  mainFailure,
   unexpectedFailure,
   type ForwardFailure,
 } from '../core/index.ts';
@@ -16,7 +17,7 @@ import { withTimeout } from '../../../ports/index.ts';
 import type { SweptQueue } from '../../../runtime/queues/index.ts';
 import { dropOldestMessages, type DropMessagesDeps } from './drop-messages.ts';
 import { forwardQueueName } from './flow-meter.ts';
-import { guardCallback } from './guard-callback.ts';
+import { guardCallback, guardClock } from './guard-callback.ts';
 import type { ForwardLink, ForwardLinkDeps, LinkOpener } from './forward-link.ts';
 import { ForwardMarks, type ForwardMarksDeps } from './forward-marks.ts';
 import type { ForwardMetadata } from './forward-metadata.ts';
@@ -74,6 +75,8 @@ export class Forwarder {
   #address = 0;
   /** Failures since messages were last taken, or since a connection has lasted. */
   #failures = 0;
+  /** The last of them for each address, the newest first. */
+  #lastFailures: readonly ForwardFailure[] = [];
   /** Until the next attempt, or until the connection has lasted. */
   #timer: Cancel = () => undefined;
   #cancelAgeCheck: Cancel;
@@ -273,13 +276,7 @@ export class Forwarder {
         onConfirmed: (count) => (this.sent += count),
       }),
       retries: this.#retries,
-      clock: {
-        now: () => clock.now(),
-        wall: () => clock.wall(),
-        // A tiny delay can round to no time at all, and the link would then set it again without end.
-        after: (ms, act) => clock.after(Math.ceil(ms), guardCallback(act, onError)),
-        soon: (act) => clock.soon(guardCallback(act, onError)),
-      },
+      clock: guardClock(clock, onError),
       propose: (op, done) => propose(op, done && guardCallback(done, onError)),
       proposeLater: (op, done) => proposeLater(op, done && guardCallback(done, onError)),
       onConnected: (hasLostSession) => {
@@ -367,7 +364,9 @@ export class Forwarder {
   #backOff(failure: ForwardFailure): void {
     this.#retries.endRound();
     const rounds = this.#scheduleRetry();
-    this.health.onClosed(failure, failure.kind === 'setUp' || rounds > 1);
+    const count = Math.min(this.#failures, this.#deps.addresses.length);
+    this.#lastFailures = [failure, ...this.#lastFailures].slice(0, count);
+    this.health.onClosed(mainFailure(this.#lastFailures) ?? failure, failure.kind === 'setUp' || rounds > 1);
   }
 
   #closeLink(): void {

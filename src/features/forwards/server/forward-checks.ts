@@ -1,7 +1,8 @@
 /** Checks the forwards from this machine. Otherwise a firewall that knows only one server is noticed at a takeover. */
 import { errorText } from '../../../base/index.ts';
 import { okFinding, errorFinding, warningFinding, type Finding } from '../../../core/doctor/index.ts';
-import { openForwarding } from '../io/index.ts';
+import { kindOfForward } from '../core/index.ts';
+import { openForwarding, REFUSES_CONNECTIONS } from '../io/index.ts';
 import { readFile } from '../../../io/side-process/index.ts';
 import type { Forwarding } from '../ports.ts';
 import type { Profile } from '../../../profile/index.ts';
@@ -41,19 +42,21 @@ export async function checkForwardReachability(
   const targets = Object.entries(forwards).flatMap(([name, forward]) =>
     forward.to.map((address) => ({ name, forward, address })),
   );
-  const found = await Promise.all(
-    targets.map(async (target) => {
-      const why = await forwarding.checkReachable(target);
-      if (why === null) return [];
-      return [
-        warningFinding(
+  const results = await Promise.all(
+    targets.map(async (target) => ({ ...target, why: await forwarding.checkReachable(target) })),
+  );
+  const reached = new Set(results.flatMap(({ name, why }) => (why === null ? name : [])));
+  const found = results.flatMap(({ name, forward, why }) =>
+    // The standby of another pair keeps its ports closed.
+    why === null ||
+    (kindOfForward(forward) === 'amqp' && reached.has(name) && why.endsWith(REFUSES_CONNECTIONS))
+      ? []
+      : warningFinding(
           'forwards',
-          `Forward ${target.name}: ${why}. While this server is active, messages for this address stay queued.`,
+          `Forward ${name}: ${why}. While this server is active, messages for this address stay queued.`,
           'Start the other system, or allow the connection from both servers in its firewall.',
         ),
-      ];
-    }),
   );
-  if (targets.length === 0 || found.flat().length > 0) return found.flat();
+  if (targets.length === 0 || found.length > 0) return found;
   return [okFinding('forwards', 'All systems to which messages are forwarded can be reached.')];
 }

@@ -271,3 +271,13 @@ test('a forward can change between a queue and topics while messages wait', asyn
   await recover();
   expect(far.rows).toEqual([...orders(2), 'warm', ...orders(6)]);
 });
+
+test('the closed port of a standby does not hide why the active server refuses', async () => {
+  const refusal = { kind: 'setUp', why: 'b refuses the password', todo: '' } as const;
+  const { clock, pair } = await forwardHarness({ to: ['mqtt://a', 'mqtt://b', 'mqtt://c'] }, undefined, {
+    dial: async ({ address }) => (address === 'mqtt://b' ? refusal : AWAY),
+  });
+  await clock.run(500);
+  expect(pair.admin.list()).toMatchObject([{ state: 'stopped', why: refusal.why }]);
+  expect(await pair.admin.testConnection('far')).toEqual(refusal);
+});

@@ -44,3 +44,18 @@ test('an address out of reach is something to think about, although another one 
   ]);
   expect(await checkForwardReachability({}, { checkReachable })).toEqual([]);
 });
+
+test.each([
+  [[null, 'b:5671 refuses connections'], ['fine']],
+  [[null, 'b:5671 is not responding'], ['think']],
+  [
+    ['a:5671 refuses connections', 'b:5671 refuses connections'],
+    ['think', 'think'],
+  ],
+])('only the standby of another pair may refuse connections: %j', async (answers, gravities) => {
+  const to = ['amqps://a', 'amqps://b'];
+  const found = await checkForwardReachability(forward({ to }), {
+    checkReachable: async ({ address }) => answers[to.indexOf(address)] ?? null,
+  });
+  expect(found.map(({ gravity }) => gravity)).toEqual(gravities);
+});
