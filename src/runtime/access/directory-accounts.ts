@@ -54,11 +54,17 @@ export class DirectoryAccounts {
     return { user, name, groups, fingerprint };
   }
 
-  /** Records a login. `isSamePassword`: earlier logins had this password, although its version may differ. */
-  accept(entry: DirectoryEntry, askedAt: number, isSamePassword: boolean): AccountRecord {
+  /**
+   * Records a login. Returns null if a check has contradicted it meanwhile. `isSamePassword`: earlier logins had this
+   * password, although its version may differ.
+   */
+  accept(entry: DirectoryEntry, askedAt: number, isSamePassword: boolean): AccountRecord | null {
     const { name, id, groups, passwordVersion } = entry;
     const previous = this.#deps.records.get(name);
     const isSameEntry = previous?.id === id;
+    const wasLoggedOut = isSameEntry && previous.fingerprint === null && previous.writtenAt > askedAt;
+    if (wasLoggedOut && (previous.state !== 'enabled' || previous.passwordVersion !== passwordVersion))
+      return null;
     const kept =
       isSameEntry && (isSamePassword || previous.passwordVersion === passwordVersion) ? previous : LOGGED_OUT;
     const record: AccountRecord = {

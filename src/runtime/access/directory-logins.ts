@@ -139,8 +139,10 @@ export class DirectoryLogins {
     if (answer === null) return { result: TOO_MANY, validMs: 0 };
     onAnswer(answer.type !== 'unavailable');
     const { recheckWithin } = options();
-    if (answer.type === 'found')
-      return { result: await this.#accept(request, answer.entry, askedAt), validMs: recheckWithin };
+    if (answer.type === 'found') {
+      const result = await this.#accept(request, answer.entry, askedAt);
+      return { result, validMs: result.type === 'accepted' ? recheckWithin : 0 };
+    }
     if (answer.type === 'unavailable')
       return { result: await this.#fromCache(request, answer), validMs: OUTAGE_RESULT_MS };
     await this.#applyRefusal(request, answer);
@@ -157,6 +159,7 @@ export class DirectoryLogins {
     const isSamePassword = hasChanged && (await this.#passwords.matches(entry.name, password));
     records.setNameFor(login, entry.name);
     const record = accounts.accept(entry, askedAt, isSamePassword);
+    if (record === null) return CHANGED;
     const result = this.#accepted(entry.name) ?? CHANGED;
     const stored = options().outageGrace > 0 ? this.#passwords.store(record, password) : null;
     // A client that was accepted must get back in after a failover. One that has a hash need not wait for its comparison.

@@ -16,7 +16,7 @@ export const hasSlapd = spawnSync('slapd', ['-VV'], { env }).error === undefined
 export const BASE = 'dc=corp,dc=example';
 export const userDn = (name: string): string => `uid=${name},ou=people,${BASE}`;
 export const groupDn = (name: string): string => `cn=${name},ou=groups,${BASE}`;
-export const passwordOf = (name: string): string => `pässword of ${name}`;
+export const passwordOf = (name: string): string => `the secret of ${name}`;
 const ADMIN = `cn=admin,${BASE}`;
 const SERVICE = `cn=lockstep,${BASE}`;
 
