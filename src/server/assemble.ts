@@ -18,7 +18,7 @@ import { queuesFrom } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import { AwayTimes } from './clients/away-times.ts';
 import { ClientWaits } from './clients/client-waits.ts';
-import { openDirectory } from './clients/open-directory.ts';
+import { isPeerOlder, openDirectory } from './clients/open-directory.ts';
 import { UserRemoval } from './clients/user-removal.ts';
 import { withCommitTimeout } from './commit-timeout.ts';
 import { MetadataUpdates } from './metadata-updates.ts';
@@ -310,7 +310,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
           one.update(pair.takesClients);
         deadConnections.update(pair.takesClients ? 'active' : pair.peerServes ? 'standby' : 'neither');
         takeovers.update(pair, clock.wall());
-        directory.update(pair.takesClients);
+        directory.update(pair.takesClients, isPeerOlder(opened));
         awayTimes.update(pair.takesClients);
         statusFeed.onTransition(status);
         webSessions.ensureSigningKey(pair.takesClients);

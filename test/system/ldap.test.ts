@@ -84,6 +84,8 @@ test.skipIf(!hasSlapd)(
       once(amqp, 'connection_error'),
       slapd.set(userDn('ann'), 'pwdAccountLockedTime', '000001010000Z'),
     ]);
+    // After any other condition, Qpid JMS would not try again.
+    expect(amqp.error).toMatchObject({ condition: 'amqp:connection:forced' });
     await expect(login('ann')).rejects.toMatchObject({ code: 4 });
     expect((await pair.status(server))?.ldap?.state).toBe('up');
 

@@ -68,7 +68,7 @@ export class DirectoryLogins {
     isLocal,
     isWanted,
   }: DirectoryLogin): Promise<DirectoryLoginResult> {
-    const { records, accounts, options, key } = this.#deps;
+    const { records, accounts, options, outageMs, key } = this.#deps;
     const login = userNameIssue(name) === null ? parseLoginName(name, options()) : null;
     if (login === null)
       return refused('name', 'the name is invalid or has another domain. Check ldap.domains');
@@ -87,7 +87,8 @@ export class DirectoryLogins {
       isWanted,
       isValid: (earlier) =>
         earlier.type !== 'accepted' ||
-        accounts.current(earlier.account.user)?.fingerprint === earlier.account.fingerprint,
+        (outageMs() <= options().outageGrace &&
+          accounts.current(earlier.account.user)?.fingerprint === earlier.account.fingerprint),
       run: (isGuessed, isAnyWaiting) =>
         this.#decide({ login, account, password, isWanted: isAnyWaiting }, isGuessed),
     });

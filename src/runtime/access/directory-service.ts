@@ -45,6 +45,7 @@ export class DirectoryService implements ClientDirectory {
   #downSince: number | null = null;
   #cancelNotify: Cancel | null = null;
   #wasActive = false;
+  #hasWarnedOfPeer = false;
   #isClosed = false;
 
   constructor(deps: DirectoryServiceDeps, options: DirectorySettings, directory: Directory) {
@@ -132,7 +133,15 @@ export class DirectoryService implements ClientDirectory {
   }
 
   /** A server that takes over checks the accounts immediately. */
-  update(isActive: boolean): void {
+  update(isActive: boolean, isPeerOlder: boolean): void {
+    const warns = isPeerOlder && this.isEnabled;
+    if (warns && !this.#hasWarnedOfPeer)
+      this.#deps.log.write({
+        level: 'warn',
+        code: 'LS_LDAP_RELEASES',
+        text: directoryErrors.LS_LDAP_RELEASES(),
+      });
+    this.#hasWarnedOfPeer = warns;
     if (isActive && !this.#wasActive) this.#recheck.runSoon();
     this.#wasActive = isActive;
   }

@@ -26,6 +26,8 @@ export const accessErrors = {
     `has a certificate for ${quoted(name)}, but only directory accounts have such names. Issue one for another name`,
   LS_LDAP_REFUSED: (why: string) => `is no local user, and its directory login was refused: ${why}`,
   LS_LDAP_UNAVAILABLE: (why: string) => `was told to retry its directory login later: ${why}`,
+  LS_LDAP_ENDED: (who: string) =>
+    `(${who}) was disconnected, because its directory login is no longer valid. It must log in again`,
   LS_LDAP_TLS: () =>
     'is no local user, and directory logins need TLS. Connect it to a listener with TLS, or set ldap.loginsWithoutTls to allow',
   LS_ACCESS_SCRAM: (why: string) => `failed to authenticate with SCRAM: ${why}`,
@@ -40,7 +42,7 @@ export const accessErrors = {
   LS_ACCESS_UNSUBSCRIBED: (who: string, filter: string) =>
     `(${who}) lost its subscription to ${quoted(filter)}, because the rules no longer allow it`,
   LS_ACCESS_REVOKED: (who: string) =>
-    `(${who}) was disconnected, because its user was removed or has a new password, or its directory login has ended`,
+    `(${who}) was disconnected, because its user was removed or has a new password`,
   LS_ACCESS_SESSION: (who: string) =>
     `(${who}) was refused, because its client ID belongs to another user's session. Give each client its own ID`,
 } as const;
@@ -51,5 +53,7 @@ export type AccessErrorCode = keyof typeof accessErrors;
 export const directoryErrors = {
   LS_LDAP_DOWN: (isAll: boolean, why: string) =>
     `${isAll ? 'No LDAP server is available' : 'An LDAP server is not available'}: ${why}`,
+  LS_LDAP_RELEASES: () =>
+    "The other server's release has no directory logins. If it takes over, these accounts lose their access and may lose their subscriptions. Upgrade it",
   LS_LDAP_ACCOUNT: (user: string, what: string) => `The account ${quoted(user)} ${what}`,
 } as const;

@@ -109,8 +109,9 @@ export class AccessReview {
       const { identity } = connection;
       const isRevoked = identity !== null && !access.isCurrent(identity);
       if (isRevoked) {
-        const text = accessErrors.LS_ACCESS_REVOKED(describeClient(identity.user, identity.clientId));
-        connection.close({ type: 'accessRevoked', error: { code: 'LS_ACCESS_REVOKED', text } });
+        const code = identity.loginMethod.kind === 'directory' ? 'LS_LDAP_ENDED' : 'LS_ACCESS_REVOKED';
+        const text = accessErrors[code](describeClient(identity.user, identity.clientId));
+        connection.close({ type: 'accessRevoked', error: { code, text } });
       }
       yield 1;
     }

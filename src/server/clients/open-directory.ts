@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Log } from '../../base/index.ts';
+import { covers, FIFTH_FORMATS } from '../../core/pair/index.ts';
 import { LdapDirectory } from '../../io/ldap/index.ts';
 import { NodeScrypt } from '../../io/passwords/index.ts';
 import type { RunningProfile } from '../../profile/index.ts';
@@ -18,6 +19,10 @@ type Deps = Readonly<{
   clock: Clock;
   log: Log;
 }>;
+
+/** Directory logins need no new format, but came with the same release as this one. */
+export const isPeerOlder = ({ pair: { peerRelease } }: ServerCore): boolean =>
+  peerRelease !== null && !covers(peerRelease.knows, FIFTH_FORMATS);
 
 export function openDirectory(
   { access, connections, metadata, pair }: ServerCore,

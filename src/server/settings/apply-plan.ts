@@ -73,6 +73,10 @@ export function planApply(
   }
   planMail(own, other);
   planMail(other, own);
+  if (own.keys.has('ldap.servers') && !('ldap.servers' in theirs.keys) && hasValue(own, 'ldap.servers'))
+    throw applyError('LS_APPLY_LDAP', otherServer(me));
+  planLdapFiles(own, other);
+  planLdapFiles(other, own);
   const missing = NEEDED_ON_BOTH.filter((key) => own.keys.has(key)).flatMap((key) =>
     entriesOf(mine, key).filter((entry) => !entriesOf(theirs, key).includes(entry)),
   );
@@ -149,11 +153,27 @@ function stepFor(
 
 /** Each server has its own mail server. One that has none gets the other's, because a trigger may need it. */
 function planMail(from: Side, to: Side): void {
-  const hasMail = ({ found }: Side): boolean => found.keys['mail.host']?.leaves?.[0]?.value !== '';
+  const hasMail = (side: Side): boolean => hasValue(side, 'mail.host');
   if (!hasMail(from) || hasMail(to) || !(from.keys.has('mail.host') || 'triggers' in to.values)) return;
   for (const [key, { file, leaves }] of Object.entries(from.found.keys))
     if (key.startsWith('mail.') && (to.found.keys[key]?.file ?? file) !== file) give(to, key, leaves);
 }
+
+/** The paths may differ between the servers, but the other keys of `ldap` work only together with them. */
+function planLdapFiles(from: Side, to: Side): void {
+  const getsSettings = to.keys.has('ldap.servers') || to.keys.has('ldap.bindDn');
+  for (const key of ['ldap.caFile', 'ldap.passwordFile']) {
+    const there = to.found.keys[key];
+    if (there === undefined || !(getsSettings || from.keys.has(key))) continue;
+    if (there.isEdited) to.keys.add(key);
+    else if (hasValue(from, key) ? !hasValue(to, key) : from.keys.has(key))
+      give(to, key, from.found.keys[key]?.leaves);
+  }
+}
+
+/** Returns false for an empty text or list in the file. */
+const hasValue = ({ found }: Side, key: string): boolean =>
+  String(found.keys[key]?.leaves?.[0]?.value) !== '';
 
 function give(to: Side, key: string, leaves: readonly Leaf[] | undefined): void {
   if (leaves === undefined) return;

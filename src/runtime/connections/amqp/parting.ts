@@ -39,6 +39,9 @@ export function partingFor(reason: Exclude<DisconnectReason, { type: 'lost' }>, 
     case 'stalled':
       return partingAfter(CONDITION.connectionForced, reason.error);
     case 'accessRevoked':
+      // Qpid JMS gives up after unauthorized-access, but the directory may accept its next login.
+      if (reason.error.code === 'LS_LDAP_ENDED')
+        return partingAfter(CONDITION.connectionForced, reason.error);
       return partingAfter(CONDITION.unauthorizedAccess, reason.error);
     default:
       return unreachable(reason);

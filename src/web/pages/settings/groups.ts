@@ -2,7 +2,7 @@
 
 /** A key belongs to the first group that matches it. */
 export const SETTING_GROUPS = [
-  { name: 'access', title: 'Who may connect', keys: /^access\./ },
+  { name: 'access', title: 'Who may connect', keys: /^(access|ldap)\./ },
   { name: 'listeners', title: 'Where clients connect', keys: /^listeners\./ },
   {
     name: 'messages',
