@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { pipeline, Readable } from 'node:stream';
 import type { SecureContextOptions, TlsOptions } from 'node:tls';
 import { gzipSync } from 'node:zlib';
-import { errorText, STEP_BYTES, turnsOf, type Clock, type Log } from '../base/index.ts';
+import { errorText, STEP_BYTES, turnsOf, type Cancel, type Clock, type Log } from '../base/index.ts';
 import { isSecure, TlsPort } from '../io/tls-port/index.ts';
 import { parseBatchHeader } from './batch-header.ts';
 import { readJsonBody, CLIENT_BYTES_MAX } from './request-body.ts';
@@ -37,6 +37,8 @@ export type ApiPortOptions = Readonly<{
    * reason.
    */
   authenticate: (request: IncomingMessage) => Principal | null | Promise<Principal | null>;
+  /** Calls `end` if the operator loses access while a stream is open. */
+  whenRevoked?: (principal: Principal, end: () => void) => Cancel;
   /** Handles a request that is not for an endpoint, and returns true. Returns false for all others. */
   intercept: (path: string, request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
   /** Returns the path of the endpoint or file that a request's path stands for. By default, they are the same. */
@@ -135,6 +137,7 @@ async function handleRequest(
           });
         }),
     });
+    if (isStreamed(found)) endWhenRevoked(context, principal, response);
     await sendResult(context, response, route, found);
   } catch (error) {
     const adminError =
@@ -145,6 +148,12 @@ async function handleRequest(
       log.write({ level: 'error', text: adminError.message, code: adminError.code });
     sendError(context, request, response, adminError);
   }
+}
+
+function endWhenRevoked({ whenRevoked }: PortContext, principal: Principal, response: ServerResponse): void {
+  if (whenRevoked === undefined || response.destroyed) return;
+  const cancel = whenRevoked(principal, () => response.destroy());
+  response.once('close', cancel);
 }
 
 /** Bytes for a route with JSON are encoded already. */
@@ -237,6 +246,9 @@ const STATUS_OF: Readonly<Partial<Record<AdminErrorCode, number>>> = {
   LS_ADMIN_TLS: 403,
   LS_ADMIN_PROXY: 403,
   LS_ADMIN_ROLE: 403,
+  LS_ADMIN_NO_ROLE: 403,
+  LS_ADMIN_DIRECTORY_TLS: 403,
+  LS_ADMIN_DIRECTORY: 503,
   LS_ADMIN_WAIT: 429,
   LS_ADMIN_LINK: 401,
   LS_ADMIN_EARLY: 503,

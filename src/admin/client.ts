@@ -28,6 +28,8 @@ type CallOptions = Readonly<{
   batch?: ChangeBatch | null;
   /** What to do if the server is too old for this request. */
   ifOld?: string;
+  /** The body contains a password. */
+  needsTls?: boolean;
 }>;
 
 type PathOf<O, M extends string> = { [K in keyof O]: K extends `${M} ${infer P}` ? P : never }[keyof O];
@@ -100,9 +102,9 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
   async post<P extends PathOf<O, 'POST'>>(
     path: P,
     body: ApiRequestBody<O[`POST ${P}`]['requestSchema']>,
-    { timeoutMs = COMMAND_MS_MAX + this.#endMs, batch = null, ifOld }: CallOptions = {},
+    { timeoutMs = COMMAND_MS_MAX + this.#endMs, batch = null, ifOld, needsTls = false }: CallOptions = {},
   ): Promise<ApiResponseBody<O[`POST ${P}`]['responseSchema']>> {
-    const found = await this.#request({ method: 'POST', path, timeoutMs, batch }, body, ifOld);
+    const found = await this.#request({ method: 'POST', path, timeoutMs, batch, needsTls }, body, ifOld);
     return found as ApiResponseBody<O[`POST ${P}`]['responseSchema']>; // As above.
   }
 
@@ -121,7 +123,7 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
       path: path + queryText(query),
       timeoutMs: method === 'GET' ? LIST_MS_MAX : COMMAND_MS_MAX,
       // These can contain a password.
-      needsTls: method === 'POST' && ['/access', '/operators'].includes(path),
+      needsTls: method === 'POST' && ['/access', '/operators', '/directory-test'].includes(path),
     };
     if (!isText && method !== 'GET') return this.#request(spec, body);
     const { status, text } = await this.#transport
@@ -179,7 +181,14 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
 }
 
 /** A command shows these codes of a server as its own. */
-const REFUSALS = ['LS_ADMIN_RESTART', 'LS_ADMIN_PROFILE', 'LS_ADMIN_ROLE', 'LS_ADMIN_WAIT'] as const;
+const REFUSALS = [
+  'LS_ADMIN_RESTART',
+  'LS_ADMIN_PROFILE',
+  'LS_ADMIN_ROLE',
+  'LS_ADMIN_WAIT',
+  'LS_ADMIN_NO_ROLE',
+  'LS_ADMIN_DIRECTORY',
+] as const;
 
 /** Omits parameters that are null. */
 function queryText(query: Readonly<Record<string, string | number | null | undefined>> = {}): string {

@@ -26,6 +26,12 @@ export const adminErrors = {
     `${address} runs an older release that does not support this: ${todo}`,
   LS_ADMIN_ROLE: (name: string, role: string, wanted: string) =>
     `${name} has the role ${role}, but this requires ${wanted}`,
+  LS_ADMIN_NO_ROLE: (name: string) =>
+    `${name} is not an operator, because ldap.roles names none of its groups. \`lockstep directory test\` shows them`,
+  LS_ADMIN_DIRECTORY: () =>
+    "the login can't be checked, because the directory is unavailable. Try again, or log in as a local operator. `lockstep doctor` shows the reason",
+  LS_ADMIN_DIRECTORY_TLS: () =>
+    'this is not a local operator, and accounts of the directory need TLS. Open the page with https://. A proxy must send X-Forwarded-Proto',
   LS_ADMIN_WAIT: (name: string) =>
     `too many wrong passwords for ${name}, or too many logins at the same time. Try again in a minute`,
   LS_ADMIN_LINK: () =>

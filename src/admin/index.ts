@@ -33,6 +33,7 @@ export {
   plainPassword,
   type OperatorAuthenticator,
   type OperatorChange,
+  type OperatorLogin,
 } from './operators.ts';
 export {
   type ApiResponseBody,

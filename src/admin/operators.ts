@@ -60,17 +60,18 @@ export type OperatorChange =
 
 export const base64 = (some: Uint8Array): string => Buffer.from(some).toString('base64');
 
+export type OperatorLogin = Readonly<{
+  name: string;
+  password: string;
+  address: string;
+  isEncrypted: boolean;
+  /** Returns true while the connection is open. */
+  isWanted: () => boolean;
+}>;
+
 /** Authenticates operators, with data that both servers have. */
 export interface OperatorAuthenticator {
   /** Returns null for a wrong name or password, and `wait` after too many of them or during too many logins. */
-  byPassword(
-    login: Readonly<{
-      name: string;
-      password: string;
-      address: string;
-      /** Returns true while the connection is open. */
-      isWanted: () => boolean;
-    }>,
-  ): Promise<Principal | 'wait' | null>;
+  byPassword(login: OperatorLogin): Promise<Principal | 'wait' | null>;
   byToken(token: string): Principal | null;
 }

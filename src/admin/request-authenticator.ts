@@ -3,6 +3,7 @@
  * accepted over TLS.
  */
 import type { IncomingMessage } from 'node:http';
+import { DIRECTORY_PREFIX } from '../core/access/index.ts';
 import { isSecure } from '../io/tls-port/index.ts';
 import { AdminError, adminErrors } from './errors.ts';
 import { isToken, type OperatorAuthenticator } from './operators.ts';
@@ -62,6 +63,7 @@ async function byPassword(
     name,
     password,
     address: socket.remoteAddress ?? '',
+    isEncrypted: isSecure(socket),
     isWanted: () => !socket.destroyed,
   });
   if (principal === 'wait') throw new AdminError('LS_ADMIN_WAIT', adminErrors.LS_ADMIN_WAIT(name));
@@ -91,9 +93,10 @@ const ownOrigin = (scheme: string, host: string): string | null =>
 
 /** Returns the operator's name for the log, without spaces and control characters. */
 function operatorNameIn({ headers }: IncomingMessage): string {
-  const header = String(headers[NAME_HEADER] ?? '');
-  const name = decoded(header)
-    .replaceAll(/[\p{C}\p{Z}]/gu, '')
+  const given = decoded(String(headers[NAME_HEADER] ?? ''));
+  // The other server's web console passes on accounts of the directory, in which a space makes a difference.
+  const name = given
+    .replaceAll(given.startsWith(DIRECTORY_PREFIX) ? /(?! )[\p{C}\p{Z}]/gu : /[\p{C}\p{Z}]/gu, '')
     .slice(0, NAME_LENGTH_MAX);
   return name === '' ? 'someone with pair.secret' : name;
 }

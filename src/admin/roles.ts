@@ -11,7 +11,13 @@ export const ROLE_MEANINGS: Readonly<Record<OperatorRole, string>> = {
 };
 
 /** An operator who has logged in, or somebody who knows the pair's secret (`hasSecret`) and gives any name. */
-export type Principal = Readonly<{ name: string; role: OperatorRole; hasSecret?: true }>;
+export type Principal = Readonly<{
+  name: string;
+  role: OperatorRole;
+  hasSecret?: true;
+  /** Only for accounts of the directory. It changes with the entry, its password and its role. */
+  directoryMark?: string;
+}>;
 
 export const hasRole = (role: OperatorRole, required: OperatorRole): boolean =>
   ROLES.indexOf(role) >= ROLES.indexOf(required);

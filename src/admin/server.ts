@@ -18,10 +18,11 @@ import { AdminError, adminErrors } from './errors.ts';
 import { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 import { openApi } from './openapi.ts';
 import type { ApiRoutes } from './endpoint-schema.ts';
-import { createAdminError, openApiPort, sendJson, type ApiPort } from './api-port.ts';
+import { createAdminError, openApiPort, sendJson, type ApiPort, type ApiPortOptions } from './api-port.ts';
 import { ADMIN_KEY, ENTERPRISE_KEY } from './token.ts';
 
 export type AdminOptions = AuthenticatorOptions &
+  Pick<ApiPortOptions, 'whenRevoked'> &
   Readonly<{
     host: string;
     port: number;

@@ -29,6 +29,8 @@ export type AdminAddress = Readonly<{
   tls?: 'offered' | 'required';
   /** Replaces the secret. Called before each request. Rejects with a sentence that names the file. */
   login?: () => Promise<AdminCredentials>;
+  /** Added to each timeout, for a login that the server may have to wait for. */
+  loginMs?: number;
   /** The operator, for the log. */
   by?: string;
   /** Time that the server's services may take to stop before a switchover. */
@@ -61,7 +63,7 @@ export class AdminTransport {
   /** Throws LS_ADMIN_SILENT with the likely cause, unless the error already has a code. */
   throwNoResponse(error: unknown, timeoutMs: number): never {
     if (error instanceof AdminError) throw error;
-    const [why, todo] = explainNoResponse(error, timeoutMs);
+    const [why, todo] = explainNoResponse(error, timeoutMs + (this.#target.loginMs ?? 0));
     const text = adminErrors.LS_ADMIN_SILENT(this.address, why, todo);
     throw error instanceof RequestTimeoutError || isConnectionReset(error)
       ? new InterruptedRequestError('LS_ADMIN_SILENT', text)
@@ -144,8 +146,9 @@ export class AdminTransport {
    * process exits silently.
    */
   #send(spec: AdminRequest, body: string, connection: RequestOptions): Promise<IncomingMessage> {
-    const { method, path, timeoutMs, isLong = false, batch = null } = spec;
-    const { secret, by = '' } = this.#target;
+    const { method, path, isLong = false, batch = null } = spec;
+    const { secret, by = '', loginMs = 0 } = this.#target;
+    const timeoutMs = spec.timeoutMs + loginMs;
     const { user, token = adminToken(secret) } = this.#login ?? {};
     return new Promise((resolve, reject) => {
       const headers = {

@@ -40,6 +40,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     rule: async () => (await import('./access/rule.ts')).addRuleCommand,
     access: async () => (await import('./access/access-file.ts')).addAccessCommand,
     operator: async () => (await import('./access/operator.ts')).addOperatorCommand,
+    directory: async () => (await import('./access/directory.ts')).addDirectoryCommand,
     token: async () => (await import('./status/token.ts')).addTokenCommand,
   },
   'Alerts, programs and files:': {

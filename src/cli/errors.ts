@@ -48,6 +48,7 @@ export const cliErrors = {
     `nothing was done, because ${what} was not confirmed${flag === null ? ' with yes' : `. Without a terminal, add ${flag}`}`,
   LS_CLI_KEPT: (found: string) =>
     `nothing is set aside here under ${found}; \`lockstep salvage list\` shows the numbers and IDs of this machine`,
+  LS_CLI_DIRECTORY: (step: string, why: string) => `failed at the step "${step}": ${why}`,
   LS_CLI_DRILL: (why: string) => `the drill did not start: ${why}`,
   LS_CLI_SALVAGE: (published: number, why: string) =>
     `publishing stopped after ${pluralText(published, 'message')}: ${why}. Run the same command again to continue`,

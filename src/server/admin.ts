@@ -18,6 +18,7 @@ export async function openAdminPorts(server: ServerContext): Promise<readonly Ap
     ...profile.admin,
     secret: profile.pair.secret,
     operatorAuthenticator: operators,
+    whenRevoked: (principal, end) => server.directoryOperators.whenRevoked(principal, end),
     certificate,
     routes,
     status: () => server.status.current(),

@@ -23,6 +23,7 @@ import { UserRemoval } from './clients/user-removal.ts';
 import { withCommitTimeout } from './commit-timeout.ts';
 import { MetadataUpdates } from './metadata-updates.ts';
 import { AccessBatches } from './operators/access-batches.ts';
+import { DirectoryOperators } from './operators/directory-operators.ts';
 import { OperatorAccounts } from './operators/operator-accounts.ts';
 import { openTrustedAddresses } from './operators/trusted-addresses.ts';
 import { latestEvents, withCopies } from './api/events.ts';
@@ -189,6 +190,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     version,
     healthChecks: () => pair.health.all(),
     addresses: () => services.addresses,
+    access: () => broker.access,
     pauses: () => pauses.longest(),
     certificates: () => certificates.flatMap(({ current }) => current.expiries),
     emit,
@@ -222,7 +224,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const time = (): number => connections.knownPairTime() ?? clock.wall();
   const directory = openDirectory(opened, { ...common, time });
   closeLater(() => directory.close());
+  const directoryOperators: DirectoryOperators = new DirectoryOperators({
+    ...{ directory, clock, log },
+    options: () => running.current.ldap,
+    isReady: () => webSessions.isReady,
+  });
   const operators = new OperatorAccounts({
+    directoryOperators,
     metadata,
     changes,
     time,
@@ -231,7 +239,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     clock,
     log,
   });
-  const webSessions = new WebSessions({ secret: profile.pair.secret, metadata, operators, time });
+  const webSessions = new WebSessions({
+    secret: profile.pair.secret,
+    metadata,
+    operators,
+    directoryOperators,
+    time,
+  });
   const other = peerAdminClient(profile);
   const started = (): ServerContext => required(late.server, 'the parts of a server that has started');
   const worstQueues = new WorstQueues({
@@ -318,6 +332,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     }),
     awayTimes,
     directory,
+    directoryOperators,
     salvage,
     operators,
     webSessions,

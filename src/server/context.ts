@@ -17,6 +17,7 @@ import type { CaKey } from './replacement/ca-key.ts';
 import type { Machines } from './replacement/machines.ts';
 import type { MetadataUpdates } from './metadata-updates.ts';
 import type { AccessBatches } from './operators/access-batches.ts';
+import type { DirectoryOperators } from './operators/directory-operators.ts';
 import type { OperatorAccounts } from './operators/operator-accounts.ts';
 import type { OpenSettings } from './settings/open-settings.ts';
 import type { ProfileCall, ProfileThread } from './settings/profile-thread.ts';
@@ -73,6 +74,7 @@ export type ServerContext = Pick<
     queueMeter: QueueMeter;
     worstQueues: Pick<WorstQueues, 'current'>;
     dropMonitor: Pick<DropMonitor, 'dropped' | 'flush'>;
+    directoryOperators: DirectoryOperators;
     directory: DirectoryAccess & Readonly<{ status: DirectoryStatus | null }>;
     salvage: Pick<SalvageMonitor, 'pending' | 'decide'>;
     services: ServerServices;

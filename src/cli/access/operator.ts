@@ -77,10 +77,11 @@ export function addOperatorCommand(program: Command): void {
   ownServerCommand(operator, 'list', 'list the operators with their roles').action(
     async ({ on, ...options }: Target) => {
       const profile = await profileOf(on, options, 'look');
-      const { operators } = await readFromActive(profile, (client) => client.get('/operators'));
-      if (operators.length === 0) console.log('there are no operators');
+      const { operators, groups = [] } = await readFromActive(profile, (client) => client.get('/operators'));
+      if (operators.length + groups.length === 0) console.log('there are no operators');
       for (const { name, role, until } of operators)
         console.log(`${name}  ${role}  (${until === null ? 'password' : `token until ${dateOf(until)}`})`);
+      for (const { name, role } of groups) console.log(`${name}  ${role}  (group in the directory)`);
     },
   );
 }

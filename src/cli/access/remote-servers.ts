@@ -52,6 +52,9 @@ function collectFingerprints(typed: string, before: readonly string[] = []): str
   return [...before, ...added];
 }
 
+/** Time for a server to check a password at the directory, whose first servers may not answer. */
+const DIRECTORY_MS_MAX = 8_000;
+
 /** A command asks for the password only once. */
 const reached = new Map<string, Promise<Servers>>();
 
@@ -73,11 +76,19 @@ export function remoteServers(flags: RemoteFlags): Promise<Servers> | null {
 }
 
 async function reach(flags: RemoteFlags): Promise<Servers> {
-  const { own, peer } = await clientsFor(flags).catch((error: unknown) => {
+  const clients = await clientsFor(flags).catch((error: unknown) => {
     if (error instanceof CliError) throw error;
     throw new CliError('LS_CLI_REMOTE', cliErrors.LS_CLI_REMOTE(errorText(error)), exitCode('usage'));
   });
+  const { own, peer } = clients(flags.user === undefined ? 0 : DIRECTORY_MS_MAX);
   // A server that hangs, or does not know the operators yet, must not hold up each request.
+  let active = await findActive(clients(0));
+  if (active === -1 && flags.user !== undefined) active = await findActive({ own, peer });
+  return active === 1 ? { own: peer, peer: own } : { own, peer };
+}
+
+/** Returns 0 for `own`, 1 for `peer`, and -1 for neither. */
+async function findActive({ own, peer }: Servers): Promise<number> {
   const answers = await Promise.allSettled(
     [...new Set([own, peer])].map((client) => client.get('/declared-queues', { only: 'yes' })),
   );
@@ -89,10 +100,10 @@ async function reach(flags: RemoteFlags): Promise<Servers> {
       one.reason.code !== 'LS_ADMIN_SILENT'
     )
       throw one.reason;
-  return active === 1 ? { own: peer, peer: own } : { own, peer };
+  return active;
 }
 
-async function clientsFor(flags: RemoteFlags): Promise<Servers> {
+async function clientsFor(flags: RemoteFlags): Promise<(loginMs: number) => Servers> {
   const { servers = '', user, caFile = '', fingerprint: fingerprints = [] } = flags;
   if (/\bhttp:\/\//i.test(servers)) throw new Error('a login is sent only over TLS, so leave out http://');
   const [first, second, ...more] = (servers.match(/[^\s,;]+/g) ?? []).map((typed) =>
@@ -101,10 +112,12 @@ async function clientsFor(flags: RemoteFlags): Promise<Servers> {
   if (first === undefined || more.length > 0) throw new Error('--servers needs one or two addresses');
   const ca = fingerprints.length > 0 ? [] : await authoritiesIn(caFile);
   const login = { ca, fingerprints, user, token: await secretOf(flags) };
-  const clientAt = (address: typeof first): ServerClient =>
-    new AdminClient({ ...address, secret: '', login: () => Promise.resolve(login) });
-  const own = clientAt(first);
-  return { own, peer: second === undefined ? own : clientAt(second) };
+  return (loginMs) => {
+    const clientAt = (address: typeof first): ServerClient =>
+      new AdminClient({ ...address, secret: '', loginMs, login: () => Promise.resolve(login) });
+    const own = clientAt(first);
+    return { own, peer: second === undefined ? own : clientAt(second) };
+  };
 }
 
 function secretOf({ user, passwordFile, tokenFile }: RemoteFlags): Promise<string> {

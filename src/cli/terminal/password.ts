@@ -28,8 +28,14 @@ export async function promptPassword(name: string): Promise<string> {
   return password;
 }
 
+/** Reads a password that exists already, so the rules for new ones don't apply. */
+export const readPipedPassword = async (): Promise<string> =>
+  decodeLine(await readPipedInput(INPUT_BYTES_MAX));
+
 /** Decodes the line that was piped, in any encoding that a shell or an editor may use. */
-export const decodePassword = (input: Uint8Array): string => checked(decodeText(input).replace(/\r?\n$/, ''));
+const decodeLine = (input: Uint8Array): string => decodeText(input).replace(/\r?\n$/, '');
+
+export const decodePassword = (input: Uint8Array): string => checked(decodeLine(input));
 
 function checked(password: string): string {
   const why = passwordIssue(password);
@@ -37,7 +43,7 @@ function checked(password: string): string {
   return password;
 }
 
-const passwordError = (why: string): CliError =>
+export const passwordError = (why: string): CliError =>
   new CliError('LS_CLI_PASSWORD', cliErrors.LS_CLI_PASSWORD(why), exitCode('usage'));
 
 /** Reads a line for each prompt. readline would show the characters, so its output is discarded. */

@@ -22,6 +22,7 @@ export type DoctorCheck =
   | 'clocks'
   | 'timeouts'
   | 'forwards'
+  | 'directory'
   | 'server';
 
 export type Finding = Readonly<{

@@ -68,7 +68,7 @@ export const PAIR_CONDITIONS = ['PROTECTED', 'AT RISK', 'ALONE', 'CATCHING UP', 
 const STATES = ['WAITING', 'ACTIVE_SYNC', 'PASSIVE_SYNC', 'ACTIVE', 'PASSIVE', 'STANDALONE', 'STOPPED'];
 const YES_NO = ['yes', 'no'];
 const DOCTOR_CHECKS =
-  'share witness lease gateway ports clients locks room services disk peer profiles clocks server forwards'.split(
+  'share witness lease gateway ports clients locks room services disk peer profiles clocks server forwards directory'.split(
     ' ',
   );
 const COMMANDS = [

@@ -57,6 +57,18 @@ export const accountFilters = ({ kind, userFilter }: LdapOptions): string[] => [
   ...(userFilter === '' ? [] : [userFilter.trim()]),
 ];
 
+export async function requireSomeAccount(connection: LdapConnection, options: LdapOptions): Promise<void> {
+  const { base } = options;
+  const attribute = nameAttributeOf(options);
+  const filters = [`(${attribute}=*)`, ...accountFilters(options)];
+  const some = await connection.search('search', { base, filters, attributes: [attribute], countMax: 1 });
+  if (some.length === 0)
+    throw refusal(
+      'search',
+      `no account with a ${attribute} is visible below ${base}. Check ldap.base, ldap.kind, ldap.userFilter and the permissions of ldap.bindDn`,
+    );
+}
+
 async function findEntry(
   connection: LdapConnection,
   options: LdapOptions,

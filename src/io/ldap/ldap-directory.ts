@@ -1,6 +1,6 @@
 /** Logins by search and bind, on the first server of the directory that answers. Source: RFC 4513 §5.1. */
 import { isUtf8 } from 'node:buffer';
-import type { Clock } from '../../base/index.ts';
+import { required, type Clock } from '../../base/index.ts';
 import type {
   Directory,
   DirectoryAnswer,
@@ -15,13 +15,14 @@ import {
   findByName,
   ID_ATTRIBUTES,
   PASSWORD_TIME_ATTRIBUTES,
+  requireSomeAccount,
   type FoundAccount,
 } from './find-account.ts';
 import type { LdapConnection } from './ldap-connection.ts';
 import type { LdapEntry } from './ldap-entry.ts';
 import { LdapServer } from './ldap-server.ts';
 import type { LdapOptions } from './options.ts';
-import { readGroups, requireReadableGroups } from './read-groups.ts';
+import { findGroups, readGroups, requireReadableGroups } from './read-groups.ts';
 import { hasResult, refusal, StepError } from './step-error.ts';
 
 /** The results with which servers refuse a bind, as opposed to failing. Source: RFC 4511 §A.2. */
@@ -56,6 +57,15 @@ export class LdapDirectory implements Directory {
 
   checkServers(): Promise<readonly DirectoryServerCheck[]> {
     return Promise.all(this.#servers.map((server) => this.#check(server)));
+  }
+
+  /** For `doctor`: checks that this server shows an account, and returns the DNs of the groups with these names. */
+  inspect(url: string, groups: readonly string[]): Promise<string[] | DirectoryFailure> {
+    const server = this.#servers.find((one) => one.url === url);
+    return required(server, 'a server of the profile').request(async (connection) => {
+      await requireSomeAccount(connection, this.#options);
+      return findGroups(connection, this.#options, groups);
+    });
   }
 
   close(): void {

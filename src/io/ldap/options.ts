@@ -1,8 +1,15 @@
 /** The keys of the profile section `ldap` that say where the directory is, and how accounts are found in it. */
-import { choice, list, milliseconds, path, text, type Options } from '../../base/index.ts';
+import { choice, list, milliseconds, path, text, type ValuesOf } from '../../base/index.ts';
 
 const same = { relation: 'same' } as const;
 const optional = { isEmptyAllowed: true, ...same };
+
+const groupsWithRole = (role: string): ReturnType<typeof list> =>
+  list(
+    'groups',
+    `Groups whose accounts are operators with the role ${role}: names or whole DNs, in quotes if they contain a comma.`,
+    { countMax: 64, ...same },
+  );
 
 export const ldapOptions = {
   servers: list(
@@ -54,6 +61,12 @@ export const ldapOptions = {
     same,
   ),
   groupBase: text('', 'DN below which groups are searched. Empty: the domain (dc=…) of ldap.base.', optional),
+  roles: {
+    look: groupsWithRole('look'),
+    member: groupsWithRole('member'),
+    run: groupsWithRole('run'),
+    decide: groupsWithRole('decide'),
+  },
   timeout: milliseconds(
     2_000,
     'Timeout for connecting to a directory server, and for each request. The next server is then asked.',
@@ -61,10 +74,12 @@ export const ldapOptions = {
   ),
 } as const;
 
-export type LdapOptions = Options<typeof ldapOptions>;
+export type LdapOptions = ValuesOf<typeof ldapOptions>;
 
 const isServerUrl = (url: string): boolean => /^ldaps?:\/\/[^\s/?#@,]+\/?$/i.test(url) && URL.canParse(url);
 const isDn = (dn: string): boolean => /^\s*[a-z][\w-]*\s*=./i.test(dn);
+/** YAML splits a DN without quotes at its commas. */
+const isGroupName = (name: string): boolean => (isDn(name) ? name.includes(',') : /^[^\\*]+$/.test(name));
 
 /** Checks only the brackets, because the library is not loaded for a profile. */
 function isFilter(filter: string): boolean {
@@ -103,5 +118,14 @@ export function checkLdap(options: LdapOptions): Readonly<{ path: readonly strin
       'a filter without a placeholder, because ldap.nameAttribute finds the name',
     ],
   ];
-  return checks.flatMap(([key, isValid, wanted]) => (isValid ? [] : [{ path: ['ldap', key], wanted }]));
+  const inRoles = Object.entries(options.roles)
+    .filter(([, groups]) => !groups.every(isGroupName))
+    .map(([role]) => ({
+      path: ['ldap', 'roles', role],
+      wanted: "names of groups without a domain or a *, or whole DNs in 'quotes'",
+    }));
+  return [
+    ...checks.flatMap(([key, isValid, wanted]) => (isValid ? [] : [{ path: ['ldap', key], wanted }])),
+    ...inRoles,
+  ];
 }

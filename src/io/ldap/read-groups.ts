@@ -58,6 +58,26 @@ export async function requireReadableGroups(connection: LdapConnection, options:
     );
 }
 
+/** Returns the DNs of the groups that have one of these names, and that `readGroups` could return. */
+export async function findGroups(
+  connection: LdapConnection,
+  options: LdapOptions,
+  names: readonly string[],
+): Promise<string[]> {
+  const search = { base: groupBaseOf(options), filters: [IS_GROUP], attributes: ['groupType'] };
+  const pending =
+    options.groups === 'none' ? [] : names.map((name) => ['cn', name.trim().normalize()] as const);
+  const dns = new Set<string>();
+  while (pending.length > 0) {
+    const found = await connection.search('groups', {
+      anyOf: pending.splice(0, VALUES_PER_SEARCH),
+      ...search,
+    });
+    for (const { dn } of found.filter(isSecurityGroup)) dns.add(dn);
+  }
+  return [...dns].sort();
+}
+
 async function nestedGroups(
   connection: LdapConnection,
   options: LdapOptions,

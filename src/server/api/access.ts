@@ -42,7 +42,7 @@ import { groupAsStored, joinRefusal, leaveRefusal, ruleAsStored } from './access
 import { hashIfPlain } from './hash-password.ts';
 import { raiseFormatSchema, requireFormat } from './require-format.ts';
 
-const rule = z.strictObject({
+export const ruleSchema = z.strictObject({
   effect: z.enum(['allow', 'deny']),
   who: z.string(),
   isGroup: z.literal(true).optional().describe('`who` is the name or DN of a group.'),
@@ -80,8 +80,8 @@ export const accessEndpoint = endpoint({
       .describe('`access.anonymous`, as this server runs with it. Absent in older releases.'),
     passwordless: z.enum(['allow', 'deny']).optional().describe('The same for `access.passwordless`.'),
     users: listOf(userRow),
-    rules: listOf(z.object(rule.shape)),
-    warnings: listOf(z.object({ rule: z.object(rule.shape), text: z.string() }))
+    rules: listOf(z.object(ruleSchema.shape)),
+    warnings: listOf(z.object({ rule: z.object(ruleSchema.shape), text: z.string() }))
       .optional()
       .describe(
         'The listed rules that probably cover something else than intended. Absent in older releases.',
@@ -157,8 +157,8 @@ const change = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('addUser'), name: z.string(), credential }),
   z.strictObject({ type: z.literal('setPassword'), name: z.string(), credential }),
   z.strictObject({ type: z.literal('removeUser'), name: z.string() }),
-  z.strictObject({ type: z.literal('addRule'), rule, raiseFormat: raiseFormatSchema }),
-  z.strictObject({ type: z.literal('removeRule'), rule }),
+  z.strictObject({ type: z.literal('addRule'), rule: ruleSchema, raiseFormat: raiseFormatSchema }),
+  z.strictObject({ type: z.literal('removeRule'), rule: ruleSchema }),
   z.strictObject({
     type: z.literal('joinGroup'),
     name: z.string(),

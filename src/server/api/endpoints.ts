@@ -19,6 +19,7 @@ import { declaredQueuesEndpoint } from './declared-queues.ts';
 import { queueHistoryEndpoint } from './queue-history.ts';
 import { queueCommandEndpoint } from './queue-commands.ts';
 import { queueMessagesEndpoint } from './queue-messages.ts';
+import { directoryTestEndpoint } from './directory-test.ts';
 import { doctorEndpoint } from './doctor.ts';
 import { drillEndpoint } from './drill.ts';
 import { eventsEndpoint } from './events.ts';
@@ -87,6 +88,7 @@ export const endpoints = {
   'POST /restart': restartEndpoint,
   'POST /trigger-test': triggerTestEndpoint,
   'POST /triggers': triggerMuteEndpoint,
+  'POST /directory-test': directoryTestEndpoint,
   'POST /doctor': doctorEndpoint,
   'POST /drill': drillEndpoint,
   'POST /stop': stopEndpoint,

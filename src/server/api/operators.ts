@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { listOf, operatorChange, resultSchema, ROLES, timestamp } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { passwordRecord } from '../../io/passwords/index.ts';
+import { groupsWithRoles } from '../operators/directory-operators.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { hashIfPlain } from './hash-password.ts';
 
@@ -18,8 +19,15 @@ export const operatorsEndpoint = endpoint({
         until: timestamp.nullable().describe('Expiry of the token; null for an operator with a password.'),
       }),
     ),
+    groups: listOf(z.object({ name: z.string(), role: z.enum(ROLES) }))
+      .optional()
+      .describe('The groups of `ldap.roles`. Absent without a directory.'),
   }),
-  handle: ({ pair, operators }) => ({ isServing: serves(pair.state), operators: operators.all }),
+  handle: ({ pair, operators, profile: { ldap } }) => ({
+    isServing: serves(pair.state),
+    operators: operators.all,
+    groups: ldap.servers.length === 0 ? undefined : groupsWithRoles(ldap.roles),
+  }),
 });
 
 export const operatorChangeEndpoint = endpoint({

@@ -65,8 +65,8 @@ export const webSessionEndpoint = endpoint({
       .nullable()
       .describe('Null: the link is not valid.'),
   }),
-  handle: ({ webSessions }, { link }) => {
-    const principal = webSessions.redeemLoginLink(link);
+  handle: async ({ webSessions }, { link }) => {
+    const principal = await webSessions.redeemLoginLink(link);
     return { session: principal === null ? null : webSessions.issue(principal) };
   },
 });

@@ -27,6 +27,7 @@ import {
   type Pauses,
   type ServerFinding,
 } from '../../core/doctor/index.ts';
+import type { AccessState } from '../../core/access/index.ts';
 import type { HealthCheck } from '../../core/pair/index.ts';
 import { stat } from '../../io/side-process/index.ts';
 import type { LineProbe, RpcResult, PeerRpc } from '../../ports/index.ts';
@@ -41,6 +42,7 @@ import {
 import { peerAdminClient } from '../peer-client.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
 import { checkForwardReachability } from '../../features/forwards/server/index.ts';
+import { checkDirectory } from './directory-checks.ts';
 import { examineMachine, type MachineReport } from './machine-checks.ts';
 import { LineTest } from './line-test.ts';
 import { LockHolder, testLock } from './lock-test.ts';
@@ -62,6 +64,7 @@ export type DoctorDeps = Readonly<{
   peerHost: () => string;
   caKey: () => Promise<CaKeyState>;
   addresses: () => readonly FloatingAddressStatus[];
+  access: () => AccessState;
   pauses: () => Pauses;
   clock: Clock;
 }>;
@@ -114,7 +117,11 @@ export class Doctor {
     const profile = this.#deps.running.current;
     const running = { healthChecks: [], certificates: [], addresses: [] };
     const { findings } = await examineMachine({ profile, running, isQuick: true });
-    return [...findings, ...(await checkForwardReachability(profile.forwards))];
+    return [
+      ...findings,
+      ...(await checkForwardReachability(profile.forwards)),
+      ...(await checkDirectory(profile)),
+    ];
   }
 
   async examine(isQuick: boolean): Promise<DoctorReport> {
@@ -166,10 +173,10 @@ export class Doctor {
   }
 
   #checkMachine(isQuick: boolean): Promise<MachineReport> {
-    const { healthChecks, certificates, addresses } = this.#deps;
+    const { healthChecks, certificates, addresses, access } = this.#deps;
     const profile = this.#deps.running.current;
     const running = { healthChecks: healthChecks(), certificates: certificates(), addresses: addresses() };
-    return examineMachine({ profile, running, isQuick });
+    return examineMachine({ profile, running: { ...running, access: access() }, isQuick });
   }
 
   #inEffect(): Profile {

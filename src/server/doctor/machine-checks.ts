@@ -26,6 +26,7 @@ import {
   type ShareKind,
   type SyncLatency,
 } from '../../core/doctor/index.ts';
+import type { AccessState } from '../../core/access/index.ts';
 import type { HealthCheck } from '../../core/pair/index.ts';
 import { addressesOf, DiskProbe } from '../../io/arbitration/index.ts';
 import { NetError, probePort } from '../../io/net/index.ts';
@@ -35,6 +36,7 @@ import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import { gatewayAt } from '../clients/client-network.ts';
 import { createClientListeners } from '../clients/listeners.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
+import { checkDirectory } from './directory-checks.ts';
 import { floatingAddressFindings } from './floating-address-checks.ts';
 import { checkForwardFiles, checkForwardReachability } from '../../features/forwards/server/index.ts';
 import { checkWitness } from './witness-checks.ts';
@@ -46,6 +48,7 @@ export type MachineCheckRequest = Readonly<{
     healthChecks: readonly HealthCheck[];
     certificates: readonly CertificateExpiry[];
     addresses: readonly FloatingAddressStatus[];
+    access?: AccessState;
   }> | null;
   /** Checks without writing anything, in less than a second. */
   isQuick: boolean;
@@ -69,9 +72,10 @@ const DISK_TIMES = 50;
 export async function examineMachine(request: MachineCheckRequest): Promise<MachineReport> {
   const { profile, running, isQuick, user = null } = request;
   const { lock, store, timing } = profile;
-  const [arbiter, onDisk] = await Promise.all([
+  const [arbiter, onDisk, ofDirectory] = await Promise.all([
     lock.kind === 'witness' ? examineWitness(request) : examineShare(request),
     isQuick ? null : measureDisk('store', store.path, DISK_TIMES, user),
+    isQuick ? [] : checkDirectory(profile, running?.access),
   ]);
   const healthChecks = (running?.healthChecks ?? []).filter(({ need, isMet }) =>
     need === 'lock' || need === 'acknowledgements'
@@ -98,6 +102,7 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
       : await floatingAddressFindings(running.addresses)),
     ...(await checkForwardFiles(profile.forwards)),
     ...(isQuick ? [] : await checkForwardReachability(profile.forwards)),
+    ...ofDirectory,
   ];
   return { ...arbiter, findings };
 }

@@ -7,15 +7,17 @@ import {
   tokenHash,
   type OperatorAuthenticator,
   type OperatorChange,
+  type OperatorLogin,
   type ApiRefusal,
   type OperatorRole,
   type Principal,
 } from '../../admin/index.ts';
 import type { Clock, Log } from '../../base/index.ts';
-import { credentialIssue, type ScryptCost, type User } from '../../core/access/index.ts';
+import { credentialIssue, foldName, type ScryptCost, type User } from '../../core/access/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { PasswordVerifier } from '../../runtime/access/index.ts';
 import { accessApiErrors } from '../errors.ts';
+import type { DirectoryOperators } from './directory-operators.ts';
 import { LoginRateLimiter } from './login-rate-limiter.ts';
 import type { TrustedAddressStore } from './trusted-addresses.ts';
 import type { MetadataUpdates } from '../metadata-updates.ts';
@@ -42,6 +44,8 @@ export type OperatorAccountsDeps = Readonly<{
   metadata: Pick<ReplicatedMetadata, 'read'>;
   changes: MetadataUpdates;
   passwordVerifier: PasswordVerifier;
+  /** Gets the logins whose names are not local. */
+  directoryOperators: Pick<DirectoryOperators, 'isEnabled' | 'byPassword'>;
   trustedAddresses: TrustedAddressStore;
   /**
    * Pair time in milliseconds since 1970. Tokens expire by it, so that both servers refuse them at the same time,
@@ -107,12 +111,24 @@ export class OperatorAccounts implements OperatorAuthenticator {
     return { role: stored.role, mark: tokenHash(credential).slice(0, FINGERPRINT_LENGTH) };
   }
 
-  async byPassword({
+  /** `folded`: from `foldName`. */
+  hasNameLike(folded: string): boolean {
+    return Object.keys(this.#read().operators).some((name) => name.toLowerCase() === folded);
+  }
+
+  byPassword(login: OperatorLogin): Promise<Principal | 'wait' | null> {
+    const { directoryOperators } = this.#deps;
+    return directoryOperators.isEnabled && !this.hasNameLike(foldName(login.name))
+      ? directoryOperators.byPassword(login, (name) => this.hasNameLike(name))
+      : this.#byLocalPassword(login);
+  }
+
+  async #byLocalPassword({
     name,
     password,
     address,
     isWanted,
-  }: Parameters<OperatorAuthenticator['byPassword']>[0]): Promise<Principal | 'wait' | null> {
+  }: OperatorLogin): Promise<Principal | 'wait' | null> {
     const user = this.#read().users.get(name) ?? null;
     const attempt = { name, password, address, record: user };
     const admission = this.#rateLimiter.begin(attempt);

@@ -55,6 +55,7 @@ export async function openWebServer(
       certificate,
       routes: proxyRoutes(routes, server),
       authenticate: (request) => front.authenticate(request),
+      whenRevoked: (principal, end) => server.directoryOperators.whenRevoked(principal, end),
       intercept: (path, request, response) => front.handle(path, request, response),
       resolvePath: (path) => front.proxies.resolvePath(path, isEndpoint),
       isFromProxy: (request) => front.proxies.allowsPlain(request),
@@ -99,7 +100,7 @@ export class WebServer {
   }
 
   /** Only a session or an operator's token gives access to this port. Pages of other sites have neither. */
-  authenticate({ headers }: IncomingMessage): Principal | null {
+  authenticate({ headers }: IncomingMessage): Principal | null | Promise<Principal | null> {
     const [, credential = ''] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
     const { webSessions, operators } = this.#server;
     const principal = isToken(credential) ? operators.byToken(credential) : webSessions.verify(credential);
@@ -176,7 +177,7 @@ export class WebServer {
       return { pass: credentials.token, until: Number.MAX_SAFE_INTEGER, ...principal };
     }
     if ('link' in credentials) {
-      const principal = webSessions.redeemLoginLink(credentials.link);
+      const principal = await webSessions.redeemLoginLink(credentials.link);
       return principal === null
         ? this.#redeemOnOther(credentials.link)
         : requireSession(webSessions.issue(principal));
@@ -184,6 +185,8 @@ export class WebServer {
     const principal = await operators.byPassword({
       ...credentials,
       address: this.proxies.browserAddress(request),
+      // `handle` has refused proxies that are not trusted.
+      isEncrypted: isSecure(request.socket) || hasProxyEndedTls(request),
       isWanted: () => !request.socket.destroyed,
     });
     if (principal === 'wait')

@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { ROLES, type Principal } from '../../admin/index.ts';
 import { isSameSecret } from '../../io/tls-port/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import type { DirectoryOperators } from '../operators/directory-operators.ts';
 import type { OperatorAccounts } from '../operators/operator-accounts.ts';
 
 const METADATA_KEY = 'web key';
@@ -23,6 +24,8 @@ const claimsSchema = z.object({
   until: z.number(),
   /** From `OperatorAccounts.fingerprintOf`; null for a user who knows the pair's secret. */
   mark: z.string().nullable(),
+  /** An earlier release refuses such a session, because no local operator has its `mark`. */
+  directoryMark: z.string().optional(),
 });
 type Claims = z.infer<typeof claimsSchema>;
 export type WebSession = Readonly<{ pass: string; until: number } & Principal>;
@@ -32,6 +35,7 @@ export type WebSessionsDeps = Readonly<{
   secret: string;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   operators: Pick<OperatorAccounts, 'fingerprintOf'>;
+  directoryOperators: Pick<DirectoryOperators, 'resume'>;
   /** Returns the pair time (ms since 1970), which both servers share. */
   time: () => number;
 }>;
@@ -76,33 +80,37 @@ export class WebSessions {
   }
 
   /** Null if the code was used before, is too old, or comes from another server or a former operator. */
-  redeemLoginLink(code: string): Principal | null {
+  redeemLoginLink(code: string): Principal | null | Promise<Principal | null> {
     const found = this.#links.get(code);
     this.#links.delete(code);
     if (found === undefined || found.until < this.#deps.time()) return null;
+    if (found.principal.directoryMark !== undefined)
+      return this.#deps.directoryOperators.resume(found.principal);
     return found.mark === this.#fingerprintOf(found.principal) ? found.principal : null;
   }
 
   /** Null if the pair has no key yet, because no server has been active since the last upgrade. */
   issue(principal: Principal): WebSession | null {
-    const { name, role } = principal;
+    const { name, role, directoryMark } = principal;
     const until = this.#deps.time() + WEB_SESSION_MS;
-    const written: Claims = { name, role, until, mark: this.#fingerprintOf(principal) };
+    const written: Claims = { name, role, until, mark: this.#fingerprintOf(principal), directoryMark };
     const text = Buffer.from(JSON.stringify(written)).toString('base64url');
     const signature = this.#sign(text);
     return signature === null ? null : { pass: `${PREFIX}${text}.${signature}`, until, name, role };
   }
 
-  /** Null if the session is not valid. */
-  verify(token: string): Principal | null {
+  /** Null if the session is not valid. Only an account of the directory may have to wait. */
+  verify(token: string): Principal | null | Promise<Principal | null> {
     const [, text = '', given = ''] = /^lsp_([\w-]+)\.([\w-]+)$/.exec(token) ?? [];
     const signature = this.#sign(text);
     if (text === '' || signature === null || !isSameSecret(given, signature)) return null;
     // It was written by `issue`, perhaps of another release.
     const read = claimsSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString('utf8')));
     if (!read.success || read.data.until < this.#deps.time()) return null;
-    const { name, mark } = read.data;
-    if (mark === null) return { name, role: read.data.role };
+    const { name, role, mark, directoryMark } = read.data;
+    if (directoryMark !== undefined)
+      return this.#deps.directoryOperators.resume({ name, role, directoryMark });
+    if (mark === null) return { name, role };
     const operator = this.#deps.operators.fingerprintOf(name);
     return operator?.mark === mark ? { name, role: operator.role } : null;
   }

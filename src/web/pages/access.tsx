@@ -42,6 +42,7 @@ export function AccessPage(): JSX.Element {
       {access.data === null ? null : <WhoMayConnect access={access.data} />}
       <Operators
         rows={operators.data?.operators ?? null}
+        groups={operators.data?.groups ?? []}
         isStale={operators.isStale}
         refresh={operators.refresh}
       />
@@ -90,9 +91,11 @@ type Listed = Readonly<{ isStale: boolean; refresh: () => void }>;
 
 function Operators({
   rows,
+  groups,
   isStale,
   refresh,
-}: Listed & Readonly<{ rows: readonly Operator[] | null }>): JSX.Element {
+}: Listed &
+  Readonly<{ rows: readonly Operator[] | null; groups: readonly Omit<Operator, 'until'>[] }>): JSX.Element {
   const columns: readonly TableColumn<Operator>[] = [
     { name: 'operator', cell: ({ name }) => name },
     { name: 'may', cell: ({ role }) => ROLES[role] },
@@ -130,12 +133,17 @@ function Operators({
       aside={<PersonButton label="Add an operator …" known={null} others={rows ?? []} done={refresh} />}
     >
       {rows === null ? <p class="soft">Not known yet.</p> : null}
-      {rows?.length === 0 ? (
+      {rows?.length === 0 && groups.length === 0 ? (
         <p>There are no operators. Commands can be run only on the servers' own machines.</p>
       ) : null}
       {rows === null || rows.length === 0 ? null : (
         <DataTable columns={columns} rows={rows} keyOf={({ name }) => name} />
       )}
+      {groups.map(({ name, role }) => (
+        <p key={`${role} ${name}`}>
+          Members of <b>{name}</b> in the directory may {ROLES[role]}.
+        </p>
+      ))}
       <p class="soft">
         Programs sign in with a token: <code>{withInstanceHint('lockstep operator token')}</code>
       </p>

@@ -38,9 +38,14 @@ export async function accountsWith(...names: readonly string[]) {
     notes.set(name, text);
     done();
   };
+  let directoryOperators = { isEnabled: false };
+  const useDirectory = (given: typeof directoryOperators): void => void (directoryOperators = given);
   const start = (): OperatorAccounts =>
     new OperatorAccounts({
       metadata: { read },
+      get directoryOperators() {
+        return directoryOperators;
+      },
       changes: new MetadataUpdates({ write }, clock),
       time: () => time.pair,
       passwordVerifier: new PasswordVerifier(hashing, Buffer.alloc(32, 1)),
@@ -58,5 +63,5 @@ export async function accountsWith(...names: readonly string[]) {
     return typeof who === 'object' ? (who?.name ?? null) : who;
   };
   const restart = (): void => void (accounts = start());
-  return { accounts, time, come, lines, restart, kept, hashing, notes: { read, write } };
+  return { accounts, time, come, lines, restart, useDirectory, kept, hashing, notes: { read, write } };
 }

@@ -1,0 +1,130 @@
+/** Operators who log in with an account of the directory. Their groups give them a role, by `ldap.roles`. */
+import {
+  AdminError,
+  adminErrors,
+  ROLES,
+  tokenHash,
+  type OperatorLogin,
+  type OperatorRole,
+  type Principal,
+} from '../../admin/index.ts';
+import type { Cancel, Clock, Log } from '../../base/index.ts';
+import { accountNameOf, DIRECTORY_PREFIX, isInGroup, parseLoginName } from '../../core/access/index.ts';
+import type { Profile } from '../../profile/index.ts';
+import type { DirectoryAccess, DirectoryAccount } from '../../runtime/access/index.ts';
+import { accessApiErrors } from '../errors.ts';
+import { LoginRateLimiter } from './login-rate-limiter.ts';
+
+/** Interval at which the account behind an open stream is marked as in use, and compared with `ldap.roles`. */
+const STREAM_CHECK_MS = 500;
+
+export type DirectoryOperatorsDeps = Readonly<{
+  directory: Pick<DirectoryAccess, 'isEnabled' | 'login' | 'current' | 'resume' | 'onChange'>;
+  options: () => Profile['ldap'];
+  /** False while this server has no data of the pair, and so can't tell which names are local. */
+  isReady: () => boolean;
+  clock: Clock;
+  log: Log;
+}>;
+
+/** Returns the highest role that one of these groups gives; null if none does. */
+export const roleOf = (groups: readonly string[], roles: Profile['ldap']['roles']): OperatorRole | null =>
+  ROLES.findLast((role) => roles[role].some((group) => isInGroup(groups, group))) ?? null;
+
+export const groupsWithRoles = (roles: Profile['ldap']['roles']): { name: string; role: OperatorRole }[] =>
+  ROLES.flatMap((role) => roles[role].map((name) => ({ name, role })));
+
+export class DirectoryOperators {
+  readonly #deps: DirectoryOperatorsDeps;
+  readonly #rateLimiter: LoginRateLimiter<never>;
+  readonly #streamChecks = new Set<() => void>();
+
+  constructor(deps: DirectoryOperatorsDeps) {
+    this.#deps = deps;
+    this.#rateLimiter = new LoginRateLimiter({
+      now: () => deps.clock.now(),
+      trustedAddresses: {},
+      save: () => undefined,
+      onLockout: ({ name, address }) => {
+        const text = accessApiErrors.LS_OPERATOR_GUESSED(DIRECTORY_PREFIX + name, address);
+        deps.log.write({ level: 'warn', code: 'LS_OPERATOR_GUESSED', text });
+      },
+    });
+    deps.directory.onChange(() => {
+      for (const check of this.#streamChecks) check();
+    });
+  }
+
+  get isEnabled(): boolean {
+    const { directory, options } = this.#deps;
+    return directory.isEnabled && groupsWithRoles(options().roles).length > 0;
+  }
+
+  /** Rejects with `AdminError` if the login fails for another reason than its name or password. */
+  async byPassword(
+    login: OperatorLogin,
+    isLocal: (name: string) => boolean,
+  ): Promise<Principal | 'wait' | null> {
+    const { directory, options, isReady } = this.#deps;
+    if (!login.isEncrypted && options().loginsWithoutTls === 'deny')
+      throw new AdminError('LS_ADMIN_DIRECTORY_TLS', adminErrors.LS_ADMIN_DIRECTORY_TLS());
+    if (!isReady()) throw new AdminError('LS_ADMIN_EARLY', adminErrors.LS_ADMIN_EARLY());
+    const name = parseLoginName(login.name, options());
+    if (name === null) return null;
+    const attempt = { ...login, name: name.short, record: null };
+    // A password that was refused is tried again, because the account may have been enabled since.
+    if (this.#rateLimiter.begin(attempt) === 'wait') return 'wait';
+    const result = await directory.login({ ...login, password: Buffer.from(login.password), isLocal });
+    if (result.type === 'unavailable')
+      throw new AdminError('LS_ADMIN_DIRECTORY', adminErrors.LS_ADMIN_DIRECTORY());
+    if (result.type !== 'accepted') {
+      // An unknown name may be a password in the wrong field, so it must not reach the log.
+      if (result.name !== undefined) this.#rateLimiter.recordFailure(attempt);
+      return null;
+    }
+    this.#rateLimiter.recordSuccess(attempt);
+    const principal = this.#principalOf(result.account);
+    if (principal === null)
+      throw new AdminError('LS_ADMIN_NO_ROLE', adminErrors.LS_ADMIN_NO_ROLE(result.account.user));
+    return principal;
+  }
+
+  /** Checks a login again, which may come from the other server or from before a restart. Null if it has ended. */
+  async resume({ name, directoryMark }: Principal): Promise<Principal | null> {
+    const { directory } = this.#deps;
+    if (!this.isEnabled) return null;
+    let account = directory.current(name);
+    if (account === null) {
+      const result = await directory.resume(accountNameOf(name) ?? '');
+      if (result.type === 'accepted') account = result.account;
+    }
+    const principal = this.#principalOf(account);
+    return principal?.directoryMark === directoryMark ? principal : null;
+  }
+
+  /** Calls `end` when this operator's account loses its access, or has another password or role. */
+  whenRevoked({ name, directoryMark }: Principal, end: () => void): Cancel {
+    const { directory, clock } = this.#deps;
+    if (directoryMark === undefined) return () => undefined;
+    const check = (): void => {
+      cancelTimer();
+      if (this.#principalOf(directory.current(name))?.directoryMark === directoryMark)
+        cancelTimer = clock.after(STREAM_CHECK_MS, check);
+      else end();
+    };
+    let cancelTimer = clock.after(STREAM_CHECK_MS, check);
+    this.#streamChecks.add(check);
+    return () => {
+      cancelTimer();
+      this.#streamChecks.delete(check);
+    };
+  }
+
+  #principalOf(account: DirectoryAccount | null): Principal | null {
+    if (account === null) return null;
+    const role = roleOf(account.groups, this.#deps.options().roles);
+    return role === null
+      ? null
+      : { name: account.user, role, directoryMark: tokenHash(`${role} ${account.fingerprint}`) };
+  }
+}
