@@ -17,6 +17,7 @@ export const FORWARD_LINK = {
 
 /** For a sender's name and for a position, because the receiver stores them. */
 export const FORWARD_TEXT_MAX = 256;
+export const HOPS_TEXT_MAX = 1024;
 
 const ANNOTATION = 'x-opt-lockstep-forward';
 
@@ -27,6 +28,8 @@ export type ForwardAnnotation = Readonly<{
   isFirst: boolean;
   /** The rest of the message's delivery delay. */
   delayMs: number;
+  /** See `core/translation/hops.ts`. */
+  hops: string;
 }>;
 
 const writer = new AmqpWriter(8192);
@@ -34,14 +37,15 @@ const writer = new AmqpWriter(8192);
 /** Returns the pieces of a message with this delivery annotation. `head` starts with a header. */
 export function withForwardAnnotation(
   [head, rest]: readonly [Buffer, Buffer],
-  { position, isFirst, delayMs }: ForwardAnnotation,
+  { position, isFirst, delayMs, hops }: ForwardAnnotation,
 ): Buffer[] {
   const reader = new AmqpReader(head);
   reader.skip();
   writer.raw(head.subarray(0, reader.at));
   const map = writer.descriptor(DESCRIPTOR.deliveryAnnotations).open();
   const list = writer.symbol(ANNOTATION).open();
-  writer.string(position).boolean(isFirst).value(amqp.ulong(delayMs)).closeList(list, 3).closeMap(map, 1);
+  writer.string(position).boolean(isFirst).value(amqp.ulong(delayMs)).string(hops);
+  writer.closeList(list, 4).closeMap(map, 1);
   return [writer.take(), head.subarray(reader.at), rest];
 }
 
@@ -55,5 +59,7 @@ export const forwardAnnotationOf = (payload: Buffer): ForwardAnnotation | null =
     if (!reader.skipIfText(ANNOTATION)) return null;
     reader.openList();
     const [position, isFirst, delayMs] = [reader.text(), reader.boolean() === true, reader.number() ?? 0];
-    return position === null || position.length > FORWARD_TEXT_MAX ? null : { position, isFirst, delayMs };
+    const hops = reader.text() ?? '';
+    if (position === null || position.length > FORWARD_TEXT_MAX || hops.length > HOPS_TEXT_MAX) return null;
+    return { position, isFirst, delayMs, hops };
   }) ?? null;

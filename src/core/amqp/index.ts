@@ -57,5 +57,6 @@ export {
   FORWARD_LINK,
   FORWARD_TEXT_MAX,
   forwardAnnotationOf,
+  HOPS_TEXT_MAX,
   withForwardAnnotation,
 } from './forward-extension.ts';

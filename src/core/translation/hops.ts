@@ -1,10 +1,17 @@
 /**
- * The hops of a message: the AMQP forwards that it has passed, by which they detect a loop. Between brokers they are a
+ * The hops of a message: the AMQP forwards that it has passed, by which they detect a loop. Other brokers get them as a
  * message annotation. A pair that gets them from a forward keeps them beside the message, where consumers don't see them.
  * They are valid only with the same message-id. So a message that a program sends again starts without hops.
  */
 import { textHash } from '../../base/index.ts';
-import { amqpIdText, AmqpMessage, AmqpReader, NO_SECTION, unlessMalformed } from '../amqp/index.ts';
+import {
+  amqpIdText,
+  AmqpMessage,
+  AmqpReader,
+  HOPS_TEXT_MAX,
+  NO_SECTION,
+  unlessMalformed,
+} from '../amqp/index.ts';
 import { userProperty, withUserProperties, type MessageContent } from '../broker/index.ts';
 import { annotationOf, HOPS_ANNOTATION, HOPS_PROPERTY, withoutAnnotation } from './to-amqp.ts';
 
@@ -39,15 +46,14 @@ export function hopsAfter(
   return passed.includes(hop) || passed.length >= HOPS_MAX ? null : `${hops},${hop}`;
 }
 
-/** Removes the annotation, and keeps `hops` beside the message: by default those of the annotation; null: none. */
-export function withStoredHops(content: MessageContent, hops?: string | null): MessageContent {
+/** Removes the annotation, and keeps `hops` beside the message; null: none. */
+export function withStoredHops(content: MessageContent, hops: string | null): MessageContent {
   const message = sectionsOf(content);
   if (message === undefined) return content;
-  const kept = hops === undefined ? sentHops(message, null) : hops;
   return {
     ...content,
     payload: withoutAnnotation(message, HOPS_ANNOTATION),
-    properties: withUserProperties(content.properties, { [HOPS_PROPERTY]: kept ?? undefined }),
+    properties: withUserProperties(content.properties, { [HOPS_PROPERTY]: hops ?? undefined }),
   };
 }
 
@@ -59,7 +65,7 @@ function sentHops(message: AmqpMessage | undefined, generatedId: string | null):
   const id = shortHash(unlessMalformed(() => messageIdOf(message)) ?? '');
   const value = annotationOf(message, HOPS_ANNOTATION);
   const hops = (value && unlessMalformed(() => new AmqpReader(value).text())) ?? '';
-  return hops.startsWith(`${id},`) && hops.length <= 8 * (HOPS_MAX + 1) && HOPS.test(hops) ? hops : id;
+  return hops.startsWith(`${id},`) && hops.length <= HOPS_TEXT_MAX && HOPS.test(hops) ? hops : id;
 }
 
 function messageIdOf(message: AmqpMessage): string | null {

@@ -86,6 +86,11 @@ export abstract class RemoteStream {
 
   protected abstract onData(bytes: Buffer): void;
 
+  /** The broker has closed the stream without a reason. */
+  protected closedFailure(): ForwardFailure {
+    return { kind: 'unclear', why: `${this.where} closed the connection`, todo: '' };
+  }
+
   protected emitIdle(): void {
     if (!this.isStopped) this.#events.onIdle();
   }
@@ -101,8 +106,7 @@ export abstract class RemoteStream {
         (['utf8', 'base64', 'hex'] as const).map((form) => password.toString(form)),
       );
     const { onError } = this.#events;
-    const why = `${this.where} closed the connection`;
-    const closed = guardCallback(() => this.fail({ kind: 'unclear', why, todo: '' }), onError);
+    const closed = guardCallback(() => this.fail(this.closedFailure()), onError);
     const stream = await forwarding.dial(target, {
       data: guardCallback((bytes: Buffer) => this.onData(bytes), onError),
       drained: guardCallback(() => this.emitIdle(), onError),

@@ -91,7 +91,7 @@ export class ForwardedMessages implements IntakeSource<Forwarded> {
     if (limit !== null)
       return this.#refuse(delivery, overLimit(`too many messages wait for their commit: ${limit}`));
     const content = withDelay(
-      withStoredHops(submission.content),
+      withStoredHops(submission.content, annotation.hops),
       context.pairClock.now(),
       annotation.delayMs,
     );

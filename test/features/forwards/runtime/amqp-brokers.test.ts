@@ -148,7 +148,8 @@ test('fetching goes on while sending is refused, and keeps even a malformed mess
   await sites.until(() => storedAtOutcome.length === 2);
   expect([storedAtOutcome, bodiesIn(pair, 'DLQ.Q')]).toEqual([[1, 2], ['no sections']]);
   expect(messagesIn(pair)[0]?.expiresAt).toBeLessThan(pair.server.connections.now() + 11_000);
-  expect(statusOf(pair)).toContain('unauthorized');
+  await pair.fill('topic://plant/1', 'waits');
+  await sites.until(() => statusOf(pair).includes('unauthorized'));
 });
 
 test('a test names a broker that is frozen or has another protocol', async () => {

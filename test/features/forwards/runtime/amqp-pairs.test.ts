@@ -155,3 +155,13 @@ test('one connection lasts through a quiet time, and through a large message on 
   await sites.until(() => branch.lengthOf('Q') === 0);
   expect([office.lengthOf('Q'), sites.streams.length]).toEqual([1, 1]);
 });
+
+test('a message expires while the other pair gives no credit', async () => {
+  const sites = new Sites();
+  const office = await sites.pair('office', { limits: { messagesMax: 1 } });
+  await office.fill('Q', 'first');
+  const branch = await sites.pair('branch', { forward: sendsTo('office') });
+  await branch.fill('Q', textMessage('short', { ttl: 1_000 }), 'long');
+  await sites.until(() => statusOf(branch).includes('no credit'));
+  expect(bodiesIn(branch)).toEqual(['long']);
+});

@@ -16,7 +16,10 @@ async function forward(pair: AmqpPair, user: string, container: string) {
   const handle = await client.sender('Q', { desired: [FORWARD_LINK.capability], properties });
   const send = (position: string, isFirst: boolean, fields = {}): void => {
     const pieces = [rhea.message.encode(textMessage(position, fields)), Buffer.alloc(0)] as const;
-    client.send(handle, Buffer.concat(withForwardAnnotation(pieces, { position, isFirst, delayMs: 0 })));
+    client.send(
+      handle,
+      Buffer.concat(withForwardAnnotation(pieces, { position, isFirst, delayMs: 0, hops: '' })),
+    );
   };
   return { client, send, position: client.answerTo(handle).properties.get(FORWARD_LINK.position) };
 }

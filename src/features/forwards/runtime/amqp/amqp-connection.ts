@@ -6,11 +6,13 @@ import {
   type IncomingLink,
   type OutgoingLink,
 } from '../../../../core/amqp/index.ts';
+import type { ForwardFailure } from '../../core/index.ts';
 import type { ForwardCredentials } from '../../ports.ts';
 import { guardCallback } from '../guard-callback.ts';
 import { RemoteStream, type RemoteStreamDeps, type RemoteStreamEvents } from '../remote-stream.ts';
 import type { AttachRequest } from './attach-requests.ts';
-import { endFailure, type RemoteBroker } from './failures.ts';
+import { endFailure, NEEDS_SPACE, type RemoteBroker } from './failures.ts';
+import { RABBITMQ } from './rabbitmq.ts';
 
 /** The longest message that the journal takes. */
 const MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
@@ -116,6 +118,17 @@ export class AmqpBrokerConnection extends RemoteStream implements RemoteBroker {
       turns.count(bytes.length / STEP_BYTES);
       this.#read();
     });
+  }
+
+  protected override closedFailure(): ForwardFailure {
+    const failure = super.closedFailure();
+    if (!this.#isAttached)
+      return {
+        ...failure,
+        todo: 'If that lasts, check the port, whether it needs amqps://, and amqp.virtualHost',
+      };
+    // RabbitMQ 3 does this when a queue is full, so the message in flight must not be blamed.
+    return this.product === RABBITMQ ? { ...failure, kind: 'later', todo: NEEDS_SPACE } : failure;
   }
 
   #read(): void {

@@ -178,14 +178,18 @@ export class AmqpSender {
     const allowed = Math.min(this.#rateLimiter.allowance(clock.now()), this.#throttle.allowance());
     const expired: number[] = [];
     let [count, leftOut] = [0, 0];
-    while (count < planned && this.#outgoing.canSend && connection.backlog < BACKLOG_MAX) {
+    while (count < planned && connection.backlog < BACKLOG_MAX) {
       const queued = reader.queue.from(this.#cursor);
       if (queued === null) this.#outgoing.drained();
       if (queued === null || !this.#sent.hasSpaceFor(queued) || this.#mustYield(count, allowed)) break;
-      if (!this.#isQueueTested()) break;
       const next = this.#encode(queued.message, this.#sent.size === 0);
       turns.count(1 + queued.message.bytes / STEP_BYTES);
-      if (next.type === 'transfer' ? leftOut > 0 : isHoldingBack()) break;
+      // Messages expire even without credit.
+      const mayProceed =
+        next.type === 'transfer'
+          ? leftOut === 0 && this.#outgoing.canSend && this.#isQueueTested()
+          : !isHoldingBack();
+      if (!mayProceed) break;
       this.#cursor = queued.number + 1;
       if (next.type === 'transfer') {
         this.#outgoing.send(next.parts, queued);

@@ -22,7 +22,7 @@ export type RemoteBroker = Readonly<{
 
 const PERMISSIONS = 'Give the user of this forward the permission there';
 const ADDRESS = 'Create the queue there, or correct amqp.address, fetch.from or amqp.virtualHost';
-const NEEDS_SPACE = 'Check that the queue there exists and has space';
+export const NEEDS_SPACE = 'Check that the queue there exists and has space';
 
 const SETUP_ADVICE = new Map<string, string>([
   [CONDITION.unauthorizedAccess, PERMISSIONS],

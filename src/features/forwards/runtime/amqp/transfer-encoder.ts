@@ -46,13 +46,20 @@ export function transferEncoder(deps: TransferEncoderDeps): TransferEncoder {
     if (isExpired && dropsExpired(forward)) return { type: 'expired' };
     const hops = hopsAfter(content, hop, header === undefined ? headers.messageId(opId) : null);
     if (hops === null) return { type: 'refused', why: LOOP };
-    const terms = { deliveryCount: 0, now, annotations: null, naming, headers, hops };
+    const terms = {
+      deliveryCount: 0,
+      now,
+      annotations: null,
+      naming,
+      headers,
+      hops: keepsPosition ? null : hops,
+    };
     const alive = isExpired ? withoutExpiry(content) : content;
     const sent = broker.product === RABBITMQ ? forRabbitMq(alive, forward.user) : alive;
     const pieces = toAmqp(sent === content ? message : new Message(opId, sent), terms);
     const delayMs = Math.max(Math.ceil((header?.deliverAt ?? 0) - now), 0);
     const marked = keepsPosition
-      ? withForwardAnnotation(pieces, { position: link.marks.of(message), isFirst, delayMs })
+      ? withForwardAnnotation(pieces, { position: link.marks.of(message), isFirst, delayMs, hops })
       : pieces;
     const parts: readonly Buffer[] = needsTo
       ? [withTo(Buffer.concat(marked), scheme + mappedTopic(forward.topic, address))]
