@@ -24,6 +24,8 @@ import type { ConnectionContext } from './connection-context.ts';
  * and a reset loses nothing.
  */
 const READ_AHEAD_BYTES = 16 * 1024;
+/** If more clients than this have to wait, their bytes stay with the system instead. */
+const READ_AHEAD_CLIENTS_MAX = 256;
 /**
  * Maximum size for all clients that have left, including the overhead of a connection. Above it, clients are
  * forgotten when they leave.
@@ -183,7 +185,7 @@ export class StreamConnection implements Connection {
         const wasWaiting = this.#hasUnread;
         this.#handler.receive(bytes);
         this.read();
-        if (wasWaiting) this.#stopIfPaced();
+        if (wasWaiting || this.#isPaused) this.#stopReadingUnderLoad();
       },
       drained: () => {
         this.deliver();
@@ -327,10 +329,14 @@ export class StreamConnection implements Connection {
     this.write(finalBytes);
   }
 
-  /** A system call for each message of thousands of waiting producers would leave no time for the consumers. */
-  #stopIfPaced(): void {
-    if (!this.#isOpen || !this.#hasUnread || !this.#gate.isPaced || this.#stream.stopReading === undefined)
-      return;
+  /**
+   * A system call for each message of thousands of waiting producers would leave no time for the consumers. It would
+   * also hold up the heartbeats: while 1,024 sockets have bytes, libuv polls up to 48 times before it runs a timer.
+   */
+  #stopReadingUnderLoad(): void {
+    if (!this.#isOpen || !this.#hasUnread || this.#stream.stopReading === undefined) return;
+    const { readQueue, throttled } = this.#context;
+    if (!this.#gate.isPaced && readQueue.size + throttled.size <= READ_AHEAD_CLIENTS_MAX) return;
     this.#isPaused = true;
     this.#stream.stopReading();
   }

@@ -28,8 +28,12 @@ export class WorkQueue<T> {
     this.#budget = this.#turns[deps.budget];
   }
 
+  get size(): number {
+    return this.#lanes.usual.size + this.#lanes.express.size;
+  }
+
   get isEmpty(): boolean {
-    return this.#lanes.usual.size + this.#lanes.express.size === 0;
+    return this.size === 0;
   }
 
   /** True if the budget for this turn is used up. The work in progress should then stop and be deferred. */

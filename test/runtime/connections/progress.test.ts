@@ -85,7 +85,7 @@ test.each(['backpressure', 'a spent budget', 'a full backlog'])(
     reader.isReading = load !== 'a full backlog';
     publish(20);
     server.proposals.isDiskBehind = load === 'backpressure';
-    if (load === 'a spent budget') turnsOf(server.clock).scale = 0;
+    if (load === 'a spent budget') turnsOf(server.clock).read.stepsMax = 0;
     else writer.send(publishPacket('t', 'more', 21));
     await server.clock.run(14_999);
     expect(reader.isOpen).toBe(true);
@@ -170,4 +170,26 @@ test('AMQP: while checkpoints are behind, a producer waits although it has credi
   pair.server.connections.checkBackpressure();
   await producer.answers();
   expect(pair.lengthOf('scans')).toBe(20);
+});
+
+test.each([
+  ['backpressure', 44],
+  ['a spent budget', 300],
+])('with %s, the server stops reading ahead if hundreds of clients wait', async (load, stopped) => {
+  const { server } = await start({ connectionRateMax: 0 });
+  const stopReading = vi.fn();
+  const devices = Array.from({ length: 300 }, (_, n) =>
+    Object.assign(server.connected(`d${n}`), { stopReading }),
+  );
+  server.proposals.isDiskBehind = load === 'backpressure';
+  if (load === 'a spent budget') turnsOf(server.clock).read.stepsMax = 0;
+  for (const id of [1, 2])
+    for (const device of devices) if (!device.isPaused) device.send(publishPacket('u', 'm', id));
+  expect(stopReading).toHaveBeenCalledTimes(stopped);
+  server.proposals.isDiskBehind = false;
+  turnsOf(server.clock).read.stepsMax = Infinity;
+  server.connections.checkBackpressure();
+  await server.clock.run(1);
+  expect(server.proposals.ops).toHaveLength(load === 'backpressure' ? 300 : 600);
+  expect(devices.filter(({ isPaused }) => isPaused)).toEqual([]);
 });
