@@ -100,6 +100,29 @@ export class DuplicateIds {
   }
 }
 
+/** Encodes an ID only when it is read, because a checkpoint collects up to `TOTAL_MAX` of them in one turn. */
+class StoredId {
+  readonly #kind: Kind;
+  readonly #entry: Entry;
+  readonly #writer: ByteWriter;
+
+  constructor(kind: Kind, entry: Entry, writer: ByteWriter) {
+    this.#kind = kind;
+    this.#entry = entry;
+    this.#writer = writer;
+  }
+
+  get key(): Buffer {
+    return stateKey('duplicateId', this.#entry.opId);
+  }
+
+  get value(): Buffer {
+    const { scope, text, address, connection, at } = this.#entry;
+    const writer = this.#writer.u8(this.#kind === 'resend' ? 1 : 2);
+    return writer.text(scope.name).text(text).text(address).u64(connection).u64(at).take();
+  }
+}
+
 /** The IDs of one kind. The oldest entry of all is also the oldest of its scope. */
 class IdList {
   readonly #kind: Kind;
@@ -173,25 +196,13 @@ class IdList {
   collect(): void {
     for (let entry = this.#newest; entry !== null && !entry.isStored; entry = entry.older) {
       entry.isStored = true;
-      this.#checkpoints.push(this.#storedForm(entry));
+      this.#checkpoints.push(new StoredId(this.#kind, entry, this.#writer));
     }
   }
 
   *entries(): Iterable<Readonly<{ key: Uint8Array; value: Uint8Array }>> {
-    for (let entry = this.#oldest; entry !== null; entry = entry.newer) yield this.#storedForm(entry);
-  }
-
-  #storedForm({
-    opId,
-    scope,
-    text,
-    address,
-    connection,
-    at,
-  }: Entry): Readonly<{ key: Buffer; value: Buffer }> {
-    const writer = this.#writer.u8(this.#kind === 'resend' ? 1 : 2);
-    writer.text(scope.name).text(text).text(address).u64(connection).u64(at);
-    return { key: stateKey('duplicateId', opId), value: writer.take() };
+    for (let entry = this.#oldest; entry !== null; entry = entry.newer)
+      yield new StoredId(this.#kind, entry, this.#writer);
   }
 
   #removeOldestOf(scope: Scope): void {

@@ -14,7 +14,6 @@ import {
   holdersFrom,
   holdersValue,
   stateKey,
-  LazyChange,
   messageFrom,
   messageValue,
   opIdText,
@@ -42,6 +41,21 @@ type KnownTimes = MessageTimes & Readonly<{ isVerified: boolean }>;
 const BODY_MEMORY_BYTES = 300;
 
 const memoryOf = ({ address, bytes }: Message): number => 2 * BODY_MEMORY_BYTES + address.length + bytes;
+
+/** Encodes a body when it is read, and does not keep that copy for the rest of the checkpoint. */
+class StoredBody implements KeyChange {
+  readonly key: Uint8Array;
+  readonly #message: Message;
+
+  constructor(key: Uint8Array, message: Message) {
+    this.key = key;
+    this.#message = message;
+  }
+
+  get value(): Uint8Array {
+    return messageValue(this.#message);
+  }
+}
 
 export class SharedBodies {
   readonly #reader: StateReader;
@@ -132,7 +146,7 @@ export class SharedBodies {
       const { opId, holders, isStored, message } = body;
       const keys = { body: stateKey('message', opId), holders: stateKey('holders', opId) };
       if (holders > 0) {
-        if (!isStored && message !== null) yield new LazyChange(keys.body, () => messageValue(message));
+        if (!isStored && message !== null) yield new StoredBody(keys.body, message);
         yield { key: keys.holders, value: holdersValue(holders) };
       } else if (isStored) {
         yield { key: keys.body, value: null };
