@@ -114,6 +114,15 @@ static void leave_silent(u64 now) {
   }
 }
 
+/* The one subscriber of many publishers must not wait for all their system calls, or it is the bottleneck itself. */
+static void serve_subscriber(void) {
+  static unsigned calls;
+  if (NC <= MANY || !cfg.wildcard || ++calls % 32) return;
+  conn *c = &C[0];
+  if (c->state == S_UP) on_event(c, EPOLLIN);
+  if (c->state == S_UP && c->out.len && !c->armed_out) conn_flush(c, now_ns());
+}
+
 static void tick(u64 now) {
   static u64 last_look;
   if (NC > MANY && now < last_look + MSEC) return;
@@ -129,7 +138,7 @@ static void tick(u64 now) {
     } else {
       if (c->role == PUB) pub_pump(c, now);
       if (cfg.keepalive && now - c->last_tx > (u64)cfg.keepalive * NSEC / 2) { u8 ping[2] = {T_PINGREQ << 4, 0}; put(&c->out, ping, 2); }
-      if (c->out.len && !c->armed_out) conn_flush(c, now);
+      if (c->out.len && !c->armed_out) { conn_flush(c, now); serve_subscriber(); }
     }
     if (fatal_err) return;
   }
@@ -162,6 +171,7 @@ static void loop_once(u64 until) {
     if (NC <= MANY || c->role != PUB || c->state != S_UP || fatal_err) continue;
     pub_pump(c, now_ns());
     if (c->out.len && !c->armed_out) conn_flush(c, now_ns());
+    serve_subscriber();
   }
 }
 
