@@ -14,12 +14,14 @@ import { citedRules } from './tidy/rules.ts';
 import { statementLedger } from './tidy/statements.ts';
 import { restrictedSyntax } from './tidy/syntax.ts';
 import { takenThreads } from './tidy/threads.ts';
+import { platformQuestions } from './tidy/platform.ts';
 
 const project = openProject(projectDirectory);
 const findings = [
   ...(await forbiddenImports(project)),
   ...takenThreads(project),
   ...restrictedSyntax(project),
+  ...platformQuestions(project),
   ...citedRules(project),
   ...proofNames(project),
   ...statementLedger(project, coverage),

@@ -53,7 +53,7 @@ export {
   type Relation,
   type ValuesOf,
 } from './option.ts';
-export { addInstanceToHints, systemdUnitOf } from './instance-hints.ts';
+export { addInstanceToHints, PAIR_COMMANDS, systemdUnitOf } from './instance-hints.ts';
 export { type Random } from './random.ts';
 export { ReceiveBuffer } from './receive-buffer.ts';
 export { ThrottledWarnings } from './throttled-warnings.ts';

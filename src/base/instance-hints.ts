@@ -8,7 +8,7 @@ export const systemdUnitOf = (name: string): string =>
   `lockstep@${name}${/\.[a-z]+$/.test(name) ? '.service' : ''}`;
 
 /** The commands that take `--pair`. A test compares them with the program. */
-const COMMANDS = [
+export const PAIR_COMMANDS = [
   'access|apply|backup|certificates|clients|doctor|drill|force-active|forward|import|log|operator|profiles',
   'pub|queue|registry|reload|replace|report|repository|restart|restore|retained|rule|salvage|serve|server',
   'service|status|stop|sub|switchover|tails|token|trigger|user|wait|watch|web|witness file',
@@ -17,7 +17,7 @@ const COMMANDS = [
 const QUOTED = String.raw`(?<![\w\\])(?:'[^'\n]*(?:'\\''[^'\n]*)*'|"[^"\\\n]*(?:\\.[^"\\\n]*)*")`;
 const UNIT = String.raw`\b(systemctl [a-z-]+(?: --now)?|journalctl -u) lockstep(?![\w@-]|\.\w)`;
 const NAMES_ITS_PAIR = String.raw`(?: \S+){0,4} --(?:profile|pair)\b`;
-const COMMAND = String.raw`(?<![\w/.-])(lockstep) (?=(?:${COMMANDS})(?![\w-])(?!${NAMES_ITS_PAIR}))`;
+const COMMAND = String.raw`(?<![\w/.-])(lockstep) (?=(?:${PAIR_COMMANDS})(?![\w-])(?!${NAMES_ITS_PAIR}))`;
 const HINT = new RegExp(`${QUOTED}|${UNIT}|${COMMAND}`, 'g');
 
 /** `name`: undefined for the first pair, whose texts stay as they are. */

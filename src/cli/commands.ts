@@ -4,6 +4,7 @@
  */
 import { Command, Help, type Option } from 'commander';
 import { version } from '../profile/index.ts';
+import { platform } from '../io/platform/index.ts';
 import { parseDuration } from './terminal/duration.ts';
 
 type AddCommand = (program: Command) => void;
@@ -110,6 +111,10 @@ export async function createProgram(commandName = ''): Promise<Command> {
     )
     .version(version)
     .configureHelp({ optionDescription, subcommandTerm })
+    .configureOutput({
+      writeOut: (text) => void process.stdout.write(platform.translateHints(text)),
+      writeErr: (text) => void process.stderr.write(platform.translateHints(text)),
+    })
     .exitOverride()
     .showSuggestionAfterError(!HINTS.has(commandName))
     .showHelpAfterError(HINTS.get(commandName) ?? false);

@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { CommanderError } from 'commander';
 import { errorCode, errorText, trimmedText } from '../base/index.ts';
 import { nameSourcesOfUncaughtErrors, withSources } from '../io/system/index.ts';
+import { platform } from '../io/platform/index.ts';
 import { selectPair } from './select-pair.ts';
 import { exitCode } from './exit-codes.ts';
 import { lockstepCodeOf, exitCodeOf } from './errors.ts';
@@ -28,7 +29,11 @@ export async function runCommand(): Promise<void> {
   const { LOCKSTEP_SERVER: serverVariable } = process.env;
   if (serverVariable !== undefined) process.env['LOCKSTEP_SERVER'] = trimmedText(serverVariable);
   try {
-    const chosen = await selectPair(process.argv.slice(2), process.env);
+    const given = platform.typedArguments(process.argv.slice(2));
+    // The manual and the web console write commands for sh.
+    if (platform.syntax === 'windows' && given.some((arg) => arg.startsWith("'")))
+      console.error('Warning: cmd passes single quotes on as part of the text. Use double quotes.');
+    const chosen = await selectPair(given, process.env);
     const own = process.env['LOCKSTEP_SERVER'];
     const typed = moveServerToFlag(chosen);
     if (isForMember(typed, own)) {

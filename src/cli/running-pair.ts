@@ -7,6 +7,7 @@ import { loadProfile, serviceStopMsMax, type Profile, type ProfileRequest } from
 import type { Endpoints, ServerClient } from '../server/index.ts';
 import { cliErrors } from './errors.ts';
 import { basicProfile, startedProfile } from './started-profile.ts';
+import { withServerAddress } from './copied-profile.ts';
 
 type Clients = Readonly<{ own: ServerClient; peer: ServerClient }>;
 
@@ -18,7 +19,7 @@ const warnedFiles = new Set<string>();
 export async function reachingProfile(request: ProfileRequest): Promise<Profile> {
   const started = await startedProfile(request);
   try {
-    const saved = await loadProfile(request);
+    const saved = await withServerAddress(await loadProfile(request), request);
     if (started !== null) runningClients.set(saved, await reachingClients(saved, started));
     return saved;
   } catch (error) {

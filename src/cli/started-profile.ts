@@ -3,10 +3,10 @@
  * been typed into the profile since.
  */
 import { createHash } from 'node:crypto';
-import { mkdir, readFile, realpath, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { loadProfile, validateProfile, type Profile, type ProfileRequest } from '../profile/index.ts';
-import { mkdirRecursive, platform, PRIVATE_FILE } from '../io/platform/index.ts';
+import { mkdirRecursive, platform, createPrivateFile, SHORT_WAIT_MS } from '../io/platform/index.ts';
 
 /** The sections without which a profile is invalid, or no command finds the servers. */
 const BASIC_SECTIONS = /^(server|kind|pair|peer|backchannel|admin|lock|gateway|store|listeners|tls|web)$/;
@@ -22,8 +22,9 @@ export async function keepStartedProfile(request: ProfileRequest, text: string):
   try {
     const copy = await copyOf(request);
     await mkdirRecursive(request.home, mkdir);
-    await writeFile(`${copy}.new`, text, { mode: PRIVATE_FILE });
-    await platform.rename(`${copy}.new`, copy);
+    const file = await createPrivateFile(`${copy}.new`, 'w');
+    await file.writeFile(text).finally(() => file.close());
+    await platform.rename(`${copy}.new`, copy, SHORT_WAIT_MS);
   } catch {
     // Commands then use only the profile.
   }

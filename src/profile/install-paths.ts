@@ -17,12 +17,15 @@ export class InstallPaths {
   /** Contains `dist/` and `profiles/`. */
   readonly program: string;
   readonly isCheckout: boolean;
+  /** A checkout or the zip for Windows: no installer has put `lockstep` on the PATH. */
+  readonly isUnpacked: boolean;
   /** Where a checkout keeps its data. The first release always kept it there. */
   readonly #checkoutData: string;
 
   constructor(program: string) {
     this.program = program;
     this.isCheckout = existsSync(join(program, 'src'));
+    this.isUnpacked = this.isCheckout || existsSync(join(program, 'bin/node.exe'));
     this.#checkoutData = join(program, 'run');
   }
 

@@ -8,7 +8,7 @@ import { ownPageOf } from './web-addresses.ts';
 /** `hasWebConsole`: its port is open. Returns the function to call after each transition. */
 export function addressLogger(server: ServerContext, hasWebConsole: boolean): () => void {
   const { pair, certificates, log } = server;
-  const command = installPaths.isCheckout ? `scripts/server.sh ${server.profile.server}` : 'lockstep';
+  const command = installPaths.isUnpacked ? `scripts/server.sh ${server.profile.server}` : 'lockstep';
   let tookClients = false;
   return () => {
     const isNew = pair.takesClients && !tookClients;

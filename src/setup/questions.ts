@@ -4,7 +4,7 @@
  * here.
  */
 import { isIP } from 'node:net';
-import { resolve } from 'node:path';
+import { resolve, isAbsolute } from 'node:path';
 import { parseYesNo, SERVERS } from '../base/index.ts';
 import {
   parseHostAndPort,
@@ -69,7 +69,7 @@ const share: InitQuestion = {
   isAlwaysAsked: true,
   read: async (typed, { name }, machine) => {
     const given = typed.trim();
-    if (!given.startsWith('/'))
+    if (!isAbsolute(given))
       throw new Error(
         `found "${given}", expected the directory where the share is mounted on this machine, starting with /`,
       );

@@ -24,6 +24,7 @@ import { takenThreads } from '../../scripts/tidy/threads.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import type { StatementCoverage } from '../conformance/coverage.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
+import { platformQuestions } from '../../scripts/tidy/platform.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -447,4 +448,26 @@ test.each<[string, Files, Partial<StatementCoverage>, string]>([
 ])('a statement that %s is found', async (_, files, more, finding) => {
   const faulty = await project({ ...STATEMENTS, ...files });
   expect(words(statementLedger(faulty, ledgerOf(more)))).toEqual([expect.stringContaining(finding)]);
+});
+
+test('only src/io/platform asks about the operating system', async () => {
+  const questions = [
+    'process.platform;',
+    "process['platform'];",
+    'const { platform } = process;',
+    "import { platform as p } from 'node:os';",
+    'os.type();',
+    "platform.name === 'Windows';",
+    'flags | constants.O_DSYNC;',
+    'const { O_DIRECT } = constants;',
+    "import { rename } from 'node:fs/promises';",
+    'fs.renameSync(a, b);',
+    "require('fs-ext');",
+    'read(`/proc/${pid}/stat`);',
+  ];
+  const text = [...questions, 'platform.rename(a, b); // process.platform'].join('\n');
+  const found = platformQuestions(await project({ 'src/cli/a.ts': text, 'src/io/platform/a.ts': text }));
+  expect(found.map(({ file, line }) => `${file}:${line}`)).toEqual(
+    questions.map((_, n) => `src/cli/a.ts:${n + 1}`),
+  );
 });

@@ -1,6 +1,6 @@
 /** Manages the groups of local users. The directory's accounts are in the groups that the directory gives them. */
 import type { Command } from 'commander';
-import { pluralText, shellQuote, type ServerName } from '../../base/index.ts';
+import { pluralText, type ServerName } from '../../base/index.ts';
 import { groupKey } from '../../core/access/index.ts';
 import { changeAccess, listAccess } from './active-server.ts';
 import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
@@ -11,6 +11,7 @@ import {
   type ResponseOf,
   type TargetOptions,
 } from '../target-options.ts';
+import { platform } from '../../io/platform/index.ts';
 
 type Options = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
 type Group = { readonly name: string; readonly users: string[]; rules: number };
@@ -41,7 +42,7 @@ export function addGroupCommand(program: Command): void {
       if (groups.length === 0) console.log('there are no groups');
       for (const { name, users, rules } of groups)
         console.log(
-          `${shellQuote(name)}  (${pluralText(rules, 'rule')})  ${users.map(shellQuote).join(' ') || 'no local users'}`,
+          `${platform.quote(name)}  (${pluralText(rules, 'rule')})  ${users.map(platform.quote).join(' ') || 'no local users'}`,
         );
     },
   );

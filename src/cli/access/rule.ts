@@ -1,6 +1,6 @@
 /** Manages access rules. Their order does not matter: if a rule denies something, no other rule allows it. */
 import { Argument, Option, type Command } from 'commander';
-import { shellQuote, type ServerName } from '../../base/index.ts';
+import { type ServerName } from '../../base/index.ts';
 import {
   appliesTo,
   DIRECTORY_PREFIX,
@@ -17,6 +17,7 @@ import {
   type TargetOptions,
   type ResponseOf,
 } from '../target-options.ts';
+import { platform } from '../../io/platform/index.ts';
 
 type Rule = ResponseOf<'GET /access'>['rules'][number];
 type RuleOptions = TargetOptions & Readonly<{ clientId?: string; group?: true; yes?: boolean }>;
@@ -128,7 +129,7 @@ async function warnOfUnknownUser(server: ServerName, options: TargetOptions, who
   );
   if (hasDirectory)
     console.log(
-      `It does not apply to the directory. There, write ${shellQuote(DIRECTORY_PREFIX + who)} for an account, or add --group for a group.`,
+      `It does not apply to the directory. There, write ${platform.quote(DIRECTORY_PREFIX + who)} for an account, or add --group for a group.`,
     );
 }
 
@@ -144,4 +145,4 @@ async function warnOfEmptyGroup(server: ServerName, options: TargetOptions, grou
 export const printRuleWarning = (rule: Rule, text: string): void =>
   console.error(`Warning for the rule ${ruleLine(rule)}: ${text}. [LS_ACCESS_LITERAL]`);
 
-export const ruleLine = (rule: Rule): string => ruleArguments(rule).map(shellQuote).join(' ');
+export const ruleLine = (rule: Rule): string => platform.quoteArguments(ruleArguments(rule));

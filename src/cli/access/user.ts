@@ -1,12 +1,13 @@
 /** Manages users. Passwords are hashed here and never sent to a server. */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import { pluralText, shellQuote, type ServerName } from '../../base/index.ts';
+import { pluralText, type ServerName } from '../../base/index.ts';
 import { isRuleOfUser } from '../../core/access/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
 import { changeAccess, listAccess } from './active-server.ts';
 import { readNewPassword } from '../terminal/password.ts';
 import { serverCommand, type TargetOptions } from '../target-options.ts';
+import { platform } from '../../io/platform/index.ts';
 
 type PasswordOptions = TargetOptions &
   Readonly<{ password?: boolean; passwordStdin: boolean; generate: boolean; scramIterations?: number }>;
@@ -54,7 +55,7 @@ export function addUserCommand(program: Command): void {
       if (users.length === 0) console.log('there are no users');
       for (const { name, hasPassword, hasScram, groups } of users)
         console.log(
-          `${name}  (${hasPassword ? `password${hasScram ? ', SCRAM' : ''}` : 'certificate only'})${groups === undefined ? '' : `  groups: ${groups.map(shellQuote).join(' ')}`}`,
+          `${name}  (${hasPassword ? `password${hasScram ? ', SCRAM' : ''}` : 'certificate only'})${groups === undefined ? '' : `  groups: ${groups.map(platform.quote).join(' ')}`}`,
         );
     },
   );

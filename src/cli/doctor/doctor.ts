@@ -31,6 +31,7 @@ import {
   savedProfileOf,
   type TargetOptions,
 } from '../target-options.ts';
+import { isCopy } from '../copied-profile.ts';
 
 type DoctorOptions = TargetOptions & Readonly<{ on: ServerName } & Record<'all' | 'quick' | 'json', boolean>>;
 
@@ -108,7 +109,7 @@ async function runChecks(
     const isUnavailable =
       error instanceof AdminError &&
       ['LS_ADMIN_SILENT', 'LS_ADMIN_NO_TLS', 'LS_ADMIN_OLD'].includes(error.code);
-    if (!isUnavailable) throw error;
+    if (!isUnavailable || isCopy(profile)) throw error;
   }
   const { examineWithoutServer } = await import('../../server/index.ts');
   return examineWithoutServer(profile, { isQuick, whyRefused, home: homeDirectory(process.env) });

@@ -3,11 +3,11 @@
  * The drill passes only if every acknowledged message was delivered, the pair is protected again, and the original
  * server is active again.
  */
-import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
-import { errorText, otherServer, type ServerName } from '../../base/index.ts';
+import { errorText, otherServer, type ServerName, decodeText } from '../../base/index.ts';
 import type { ServerEndpoint } from '../../client/index.ts';
 import { DrillClient } from '../../drill/index.ts';
 import type { Profile } from '../../profile/index.ts';
@@ -25,7 +25,7 @@ import {
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
-import { refusalOf } from '../../io/platform/index.ts';
+import { requireFeature } from '../../io/platform/index.ts';
 
 const POLL_MS = 50;
 /** Time to publish messages before and after each change. */
@@ -41,15 +41,15 @@ export function addDrillCommand(program: Command): void {
     .option('--for <time>', 'timeout for each step, for example 60s or 5m', parseDuration, 120_000)
     .option('--cafile <file>', "CA certificate to check the servers' certificates; not checked without it")
     .action(async (options: DrillOptions) => {
-      const refusal = refusalOf('failureDrills', '--kill and --freeze');
-      if (refusal !== null && (options.kill || options.freeze)) throw refusal;
+      if (options.kill || options.freeze) requireFeature('failureDrills', '--kill and --freeze');
       const profile = await profileOf(options.on, options, 'look');
       const kinds: DrillKind[] = [
         ...(options.kill ? (['kill'] as const) : []),
         ...(options.freeze ? (['freeze'] as const) : []),
       ];
       const drill = new Drill(profile, options.for);
-      const authority = options.cafile === undefined ? null : await readFile(options.cafile);
+      const authority =
+        options.cafile === undefined ? null : Buffer.from(decodeText(await readFile(options.cafile)));
       const endpoints = endpointsFor(profile, authority);
       const hasPassed = await drill.run(kinds.length === 0 ? ['switchover'] : kinds, endpoints);
       process.exitCode = exitCode(hasPassed ? 'done' : 'refused');

@@ -12,6 +12,7 @@ import {
 } from '../target-options.ts';
 import { notConfirmedError, readAnswer } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
+import { isCopy } from '../copied-profile.ts';
 import { RESTART_MS_MAX, restartServer } from './restart.ts';
 
 type ApplyOptions = TargetOptions &
@@ -48,6 +49,10 @@ export function addApplyCommand(program: Command): void {
       const plan = await request();
       if (plan === null) return;
       if (options.json) return console.log(jsonText(plan));
+      if (isCopy(profile))
+        console.log(
+          `This applies the profile on the ${server}'s machine, not the copy here. To change a setting from here, use lockstep profiles set.`,
+        );
       printLines([...planLines(plan, profile), ...warningLines(plan.warnings)]);
       if (options.dryRun) return;
       const restarts = await confirm(plan, options);

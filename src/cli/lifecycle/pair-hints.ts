@@ -24,7 +24,7 @@ export function pairHints(active: Profile, { name, pid, page, profiles }: PairFa
   return [
     '',
     `The pair is running. ${server} is active${ports}.`,
-    `To see a failover, run each of these in a terminal of its own${installPaths.isCheckout ? `, in ${installPaths.program}` : ''}:`,
+    `To see a failover, run each of these in a terminal of its own${installPaths.isUnpacked ? `, in ${installPaths.program}` : ''}:`,
     `  receive        ${typed("sub 'try/#'")}`,
     `  send           ${typed("pub try/it 'hello {n}' --every 1s")}`,
     `  kill a server  kill -9 ${pid}`,

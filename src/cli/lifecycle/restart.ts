@@ -25,6 +25,7 @@ import {
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
+import { isCopy } from '../copied-profile.ts';
 
 const POLL_MS = 100;
 export const RESTART_MS_MAX = 300_000;
@@ -69,7 +70,7 @@ export async function restartServer(
     throw new CliError('LS_CLI_RESTART', cliErrors.LS_CLI_RESTART(cost), exitCode('refused'));
   // Two machines can have the same name, and each has only the key of its own server.
   const { LOCKSTEP_SERVER: here = server } = process.env;
-  const isHere = before?.host === hostname() && here === server;
+  const isHere = before?.host === hostname() && here === server && !isCopy(profile);
   if (isHere && !options.anyway) await refuseInvalidProfile(before, options);
   if (cost !== null) console.log(cost);
   const startedAt = performance.now();

@@ -1,7 +1,8 @@
 /** Implements scripts/server.sh: starts one server, or passes a command on to it. */
 import type { Command } from 'commander';
-import { shellQuote, type ServerName } from '../../base/index.ts';
+import { type ServerName } from '../../base/index.ts';
 import { withProfile, type TargetOptions } from '../target-options.ts';
+import { platform } from '../../io/platform/index.ts';
 import { startDaemon, stopServer } from './daemon/index.ts';
 import { prepareTrial } from './trial.ts';
 
@@ -57,8 +58,8 @@ export function addServerCommand(program: Command, run: (args: string[]) => Prom
       await prepareTrial(server, options);
       const args = ['serve', server, ...target, ...(options.newPair ? ['--new-pair'] : [])];
       if (!options.daemon) return run(args);
+      const self = script === undefined ? 'lockstep server' : platform.quoteProgram(script);
       const stop = [
-        ...(script === undefined ? ['lockstep', 'server'] : [script]),
         ...[server, 'stop'],
         ...(options.pair === undefined ? ['--profile', options.profile] : ['--pair', options.pair]),
         ...(options.kind === 'peer' ? [] : ['--kind', options.kind]),
@@ -66,7 +67,7 @@ export function addServerCommand(program: Command, run: (args: string[]) => Prom
       ];
       const { pid, log } = await startDaemon(server, options, args);
       console.log(
-        `${server} is running in the background as process ${pid}; log: ${log}; stop it with: ${stop.map(shellQuote).join(' ')}`,
+        `${server} is running in the background as process ${pid}; log: ${log}; stop it with: ${self} ${platform.quoteArguments(stop)}`,
       );
     });
 }

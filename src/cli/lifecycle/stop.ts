@@ -16,6 +16,7 @@ import {
   type ServerClient,
 } from '../target-options.ts';
 import { describeRemainingServer, statusOf } from '../remaining-server.ts';
+import { isCopy } from '../copied-profile.ts';
 
 /** Time to stop after the services have ended. Draining has its own, much lower limit. */
 const STOP_SECONDS_MAX = 60;
@@ -33,7 +34,7 @@ export function addStopCommand(program: Command): void {
       if (cost !== null) console.log(cost);
       const { pid } = await own.post('/stop', { why: options.why }, { timeoutMs: QUICK_MS_MAX });
       // In another container, the same process ID is often in use too.
-      const isLocal = (status?.host ?? hostname()) === hostname() && isRunning(pid);
+      const isLocal = !isCopy(profile) && (status?.host ?? hostname()) === hostname() && isRunning(pid);
       await waitUntilStopped({
         server,
         pid,

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createSecureContext, type ConnectionOptions } from 'node:tls';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { errorText, type ServerName } from '../../base/index.ts';
+import { errorText, type ServerName, decodeText } from '../../base/index.ts';
 import {
   FailoverClient,
   type FailoverClientEvents,
@@ -178,7 +178,9 @@ async function tlsFor({ certFile, keyFile }: ClientFlags, caFile: string): Promi
   if (certFile === undefined && keyFile === undefined) return { ca };
   return asUsageError('the client certificate', async () => {
     if (certFile === undefined) throw new Error('--key-file needs --cert-file');
-    const [cert, key] = await Promise.all([readFile(certFile), readFile(keyFile ?? certFile)]);
+    const [cert, key] = await Promise.all(
+      [certFile, keyFile ?? certFile].map(async (file) => decodeText(await readFile(file))),
+    );
     return { secureContext: createSecureContext({ ca, cert, key }) };
   });
 }

@@ -1,4 +1,5 @@
 /** Splits input into lines, each of which becomes a message. */
+import { platform } from '../../io/platform/index.ts';
 import { usageError } from './client-options.ts';
 
 /** Leaves space for the topic in the longest packet of MQTT. */
@@ -15,7 +16,7 @@ const UTF8_BOM = Buffer.from([0xef, 0xbb, 0xbf]);
  */
 export async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let isFirst = true;
-  for await (const rawLine of split(input)) {
+  for await (const rawLine of split(platform.recodesPipes ? asUtf8(input) : input)) {
     if (isFirst && UTF16.test(rawLine.toString('latin1', 0, 64)))
       throw usageError('standard input', 'it is UTF-16. Save it as UTF-8');
     // Files that were joined have a mark each.
@@ -27,6 +28,16 @@ export async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<Buf
       );
     isFirst = false;
     if (line.length > 0) yield line;
+  }
+}
+
+/** Windows PowerShell writes its files in UTF-16, with a byte order mark. */
+async function* asUtf8(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const decoder = new TextDecoder('utf-16le');
+  let isUtf16: boolean | undefined;
+  for await (const chunk of input) {
+    isUtf16 ??= chunk[0] === 0xff && chunk[1] === 0xfe;
+    yield isUtf16 ? Buffer.from(decoder.decode(chunk, { stream: true })) : chunk;
   }
 }
 

@@ -8,6 +8,7 @@ import { exitCode } from '../exit-codes.ts';
 import { outputEnd } from '../terminal/output-end.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { createPrivateFile, renameDurably, platform } from '../../io/platform/index.ts';
+import { jsonForOutput } from '../terminal/json-text.ts';
 import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
 import { reportStop, runTask, type Progress } from './message-task.ts';
 import { queueCommand, serversOf, type QueueFlags } from './queue-requests.ts';
@@ -57,7 +58,9 @@ async function exportMessages(name: string, numbers: number[], flags: ExportFlag
 
 function toStandardOutput(run: Export): Promise<Progress | null> {
   const write = (text: string): Promise<void> =>
-    new Promise((resolve) => void process.stdout.write(text, (error) => (error ? undefined : resolve())));
+    new Promise(
+      (resolve) => void process.stdout.write(jsonForOutput(text), (error) => (error ? undefined : resolve())),
+    );
   return Promise.race([outputEnd().then(() => null), run(write)]);
 }
 

@@ -17,7 +17,7 @@ import {
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
-import { renameDurably, platform } from '../../io/platform/index.ts';
+import { renameDurably, platform, requireFeature } from '../../io/platform/index.ts';
 
 const WITHOUT_PROFILES = 'It has no profiles or certificates. To add them, use --with-profiles.';
 
@@ -36,6 +36,7 @@ export function addBackupCommand(program: Command): void {
       false,
     )
     .action(async (options: BackupOptions) => {
+      if (options.withProfiles) requireFeature('serverFiles', 'backup --with-profiles');
       const profile = await profileOf(options.on, options, 'look');
       const name = `${profile.pair.name}-${compactTime(Date.now())}${options.withProfiles ? '-with-profiles' : ''}`;
       const file = options.output ?? `${name}.backup`;

@@ -25,7 +25,6 @@ import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
 import { profileFile, profileOf, type TargetOptions } from '../target-options.ts';
-import { platform } from '../../io/platform/index.ts';
 
 /** The files of a pair that no profile names. server.env is the last, because it makes a machine part of the pair. */
 const PAIR_FILES = ['ca.crt', 'ca.key', 'ca.key.elsewhere', 'member.yaml', 'server.env'];
@@ -166,8 +165,7 @@ async function savedFiles(paths: readonly string[]): Promise<SavedFile[]> {
     if (found?.isFile() !== true) continue;
     if (found.size > FILE_BYTES_MAX) throw unreadable(path, 'it is larger than 16 MiB');
     const content = await orMissing(path, readFile(path, 'base64'));
-    if (content !== null)
-      files.push({ path, content, isPublic: platform.hasModes && (found.mode & 0o004) !== 0, paths: [] });
+    if (content !== null) files.push({ path, content, isPublic: (found.mode & 0o004) !== 0, paths: [] });
   }
   return files;
 }

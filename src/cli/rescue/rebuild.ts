@@ -19,7 +19,7 @@ import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { listInstances } from '../server-env.ts';
 import { parseServerName } from '../target-options.ts';
-import { platform } from '../../io/platform/index.ts';
+import { platform, requireFeature } from '../../io/platform/index.ts';
 
 type RebuildOptions = Readonly<{ directory?: string; home?: string; replace: boolean }>;
 type NewFile = Readonly<{ path: string; text: Buffer; mode: number }>;
@@ -40,6 +40,7 @@ const refusal = (why: string): CliError =>
   new CliError('LS_CLI_REBUILD', cliErrors.LS_CLI_REBUILD(why), exitCode('refused'));
 
 async function rebuild(server: ServerName, backup: string, options: RebuildOptions): Promise<void> {
+  requireFeature('serverFiles', 'rebuild');
   const { head, saved } = await readMachineFiles(backup);
   const machine = saved?.machines[server];
   if (saved === null || machine === undefined)

@@ -13,6 +13,7 @@ import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { clientsOf, serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 import { ownsItsData } from '../server-env.ts';
+import { refuseCopy } from '../copied-profile.ts';
 
 type RestoreOptions = TargetOptions & Readonly<{ replace: boolean }>;
 
@@ -21,7 +22,7 @@ export function addRestoreCommand(program: Command): void {
     .argument('<file>', 'file written by `lockstep backup`')
     .option('--replace', 'set the existing store aside; required if it has messages', false)
     .action(async (server: ServerName, file: string, { replace, ...options }: RestoreOptions) => {
-      const profile = await profileOf(server, options, 'look');
+      const profile = refuseCopy(await profileOf(server, options, 'look'), 'restore');
       await refuseRunning(profile);
       const { at, pair, origin, isKept } = await restoreBackup({
         file,

@@ -20,6 +20,7 @@ import { CliError, cliErrors } from '../errors.ts';
 import { republishSalvaged } from './salvage-send.ts';
 import { listSalvageItems, type SalvageItem } from './tails.ts';
 import { serverCommand, profileOf, type BodyOf, type TargetOptions } from '../target-options.ts';
+import { refuseCopy } from '../copied-profile.ts';
 
 /** Number of topics or messages that are shown without `--all`. */
 const SHOWN_MAX = 100;
@@ -126,7 +127,7 @@ async function salvageItemsOf(
   server: ServerName,
   options: StoreOptions,
 ): Promise<{ root: string; items: SalvageItem[] }> {
-  const root = options.store ?? (await profileOf(server, options, 'look')).store.path;
+  const root = options.store ?? refuseCopy(await profileOf(server, options, 'look'), 'salvage').store.path;
   return { root, items: await listSalvageItems(root) };
 }
 

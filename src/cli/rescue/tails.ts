@@ -8,6 +8,7 @@ import type { Command } from 'commander';
 import { bytesText, type ServerName } from '../../base/index.ts';
 import { findSetAside, type SetAsideItem } from '../../rescue/index.ts';
 import { serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
+import { refuseCopy } from '../copied-profile.ts';
 
 export type SalvageItem = SetAsideItem & Readonly<{ bytes: number; at: Date }>;
 
@@ -17,7 +18,7 @@ export function addTailsCommand(program: Command): void {
   serverCommand(program, 'tails', description, { hidden: true })
     .option('--store <directory>', 'store directory; default: from the profile')
     .action(async (server: ServerName, options: TargetOptions & { store?: string }) => {
-      const root = options.store ?? (await profileOf(server, options, 'look')).store.path;
+      const root = options.store ?? refuseCopy(await profileOf(server, options, 'look'), 'tails').store.path;
       const items = await listSalvageItems(root);
       if (items.length === 0) console.log(`nothing is set aside in ${root}`);
       for (const { kind, path, bytes, at, why } of items)

@@ -21,6 +21,7 @@ import {
   type TargetOptions,
 } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
+import { refuseCopy } from '../copied-profile.ts';
 
 type CertificatesOptions = TargetOptions &
   Readonly<{
@@ -53,6 +54,8 @@ export function addCertificatesCommand(program: Command): void {
   for (const [name, [flags, meaning]] of Object.entries(MODES))
     command.addOption(new Option(flags, meaning).conflicts(Object.keys(MODES).filter((one) => one !== name)));
   command.option('--yes', 'do not ask', false).action(async (options: CertificatesOptions) => {
+    const profile = await savedProfileOf('primary', { ...options, set: [] }).catch(() => null);
+    if (profile !== null && !options.fingerprint) refuseCopy(profile, 'certificates');
     const run = options.fingerprint
       ? fingerprints
       : options.copyKey

@@ -33,11 +33,12 @@ import {
   type Flag,
   type Replacement,
 } from '../../setup/index.ts';
-import { readTextFile } from '../../profile/index.ts';
+import { readTextFile, isLoopbackHost } from '../../profile/index.ts';
 import { InstancePlanner } from './instance-planner.ts';
 import { stepsAfterInit, stepsAfterJoin, stepsAfterReplacement } from './init-hints.ts';
 import { terminalPrompter } from './prompt.ts';
 import { startCommand, defaultDirectories } from '../server-env.ts';
+import { requireFeature } from '../../io/platform/index.ts';
 
 type InitOptions = Readonly<
   Partial<Record<Flag, string>> & { from?: string; directory?: string; portOffset?: number }
@@ -106,6 +107,7 @@ async function createPair(
 ): Promise<void> {
   const server = answers.on === 'secondary' ? 'secondary' : 'primary';
   const other = otherServer(server);
+  if (!isLoopbackHost(answers[other])) requireFeature('remotePeer', 'init');
   const newInstance = planner.instanceFor(answers.name);
   const pairs = planner.summaries();
   checkFloatingFree(answers, pairs);

@@ -37,6 +37,7 @@ import {
   type TargetOptions,
 } from '../target-options.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
+import { refuseCopy } from '../copied-profile.ts';
 
 type ReplaceOptions = TargetOptions & Readonly<{ address?: string; clientAddress?: string; file: boolean }>;
 
@@ -76,7 +77,7 @@ async function replace(lost: ServerName, options: ReplaceOptions): Promise<void>
     throw refusal(
       `this machine is the ${lost}. Name the server that is lost, and run the command on the other one`,
     );
-  const profile = await profileOf(survivor, options, 'look');
+  const profile = refuseCopy(await profileOf(survivor, options, 'look'), 'replace');
   const { own } = clientsOf(profile);
   await requireAlone(own, survivor);
   const fileOf = (server: ServerName): string => profileFile(server, options);

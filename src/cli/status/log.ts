@@ -1,7 +1,7 @@
 /** Shows the event log of both servers. */
 import type { Command } from 'commander';
 import { eventLine, describeEvent, type PairEvent } from '../../core/events/index.ts';
-import { withOwnInstanceHints } from '../../io/system/index.ts';
+import { withLocalHints } from '../../io/system/index.ts';
 import { dateText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readMergedEvents } from './merged-events.ts';
@@ -30,6 +30,6 @@ export function addLogCommand(program: Command): void {
 }
 
 function eventLogLine(event: PairEvent): string {
-  const text = withOwnInstanceHints(describeEvent(event)).replaceAll(/\s+/g, ' ');
+  const text = withLocalHints(describeEvent(event)).replaceAll(/\s+/g, ' ');
   return `${dateText(event.at)}  ${event.server.padEnd(9)}  ${text}`;
 }

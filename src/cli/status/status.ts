@@ -16,7 +16,7 @@ import {
   wrongSecretAdvice,
   verdict,
 } from '../../core/verdict/index.ts';
-import { withOwnInstanceHints } from '../../io/system/index.ts';
+import { withLocalHints } from '../../io/system/index.ts';
 import { lockLocation, installPaths, witnessAddress, type Profile } from '../../profile/index.ts';
 import { remoteClients, type RemoteOptions } from './remote.ts';
 import { exitCode, type ExitReason } from '../exit-codes.ts';
@@ -134,7 +134,7 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
   });
   const others =
     length > 1 ? `\nThis machine has ${length} pairs. To see all of them, run lockstep pairs.` : '';
-  return { text: `${withOwnInstanceHints(text)}${others}`, code: statusExitCode(pair) };
+  return { text: `${withLocalHints(text)}${others}`, code: statusExitCode(pair) };
 }
 
 /** Returns the server whose store on this machine was restored, and has not been active since. */

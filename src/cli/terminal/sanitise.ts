@@ -1,16 +1,16 @@
 /** Sanitises output, to protect the terminal from control characters in names of clients, files and operators. */
-import { withOwnInstanceHints } from '../../io/system/index.ts';
+import { withLocalHints } from '../../io/system/index.ts';
 
 /** Control characters except for tabs and line ends, and characters that change the writing direction. */
 const CONTROL_CHARACTERS = /[^\P{Cc}\t\n]|[\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
 export const sanitise = (text: string): string => text.replaceAll(CONTROL_CHARACTERS, ' ');
 
-/** Applies `sanitise` to everything that is printed from now on, and adds the name of a further pair to hints. */
+/** Applies `sanitise` to everything that is printed from now on, and makes its hints fit this pair and this machine. */
 export function sanitiseOutput(output: Pick<Console, 'log' | 'error'> = console): void {
   for (const method of ['log', 'error'] as const) {
     const print = output[method].bind(output);
     output[method] = (...args: readonly unknown[]) =>
-      print(...args.map((arg) => (typeof arg === 'string' ? sanitise(withOwnInstanceHints(arg)) : arg)));
+      print(...args.map((arg) => (typeof arg === 'string' ? sanitise(withLocalHints(arg)) : arg)));
   }
 }

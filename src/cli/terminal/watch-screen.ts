@@ -1,5 +1,6 @@
 /** Repeats a screen for `--watch`, until the process gets a signal. In a terminal, each one replaces the last. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { platform } from '../../io/platform/index.ts';
 import { sanitise } from './sanitise.ts';
 
 const REFRESH_MS = 2_000;
@@ -13,7 +14,8 @@ export async function watchScreen(render: () => Promise<Screen>): Promise<number
   process.once('SIGTERM', () => ended.abort());
   process.stdout.on('error', () => ended.abort());
   for (;;) {
-    const { text, code } = await render();
+    const { text: written, code } = await render();
+    const text = platform.translateHints(written);
     process.stdout.write(process.stdout.isTTY ? inPlace(text) : `${text}\n\n`);
     await sleep(REFRESH_MS, null, { signal: ended.signal }).catch(() => null);
     if (ended.signal.aborted) return code;

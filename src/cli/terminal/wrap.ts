@@ -1,16 +1,19 @@
 /** Wraps text for a screen of 80 columns. */
-import { withOwnInstanceHints } from '../../io/system/index.ts';
+import { withLocalHints } from '../../io/system/index.ts';
+import { platform } from '../../io/platform/index.ts';
 
 export const WIDTH = 80;
 /** A word. A `salvage` command with an ID counts as one, because operators copy it. */
 const WORD = /lockstep (?:[^ ]+ ){3,5}m[0-9a-f]{7}\b[^ ]*|[^ ]+/g;
+/** On Windows, so does every command that fits into a line, with the rest of its clause. */
+const COMMAND = /(?<![^ ])(lockstep (?:"[^"]*"|[^"])+?(?:[.,;](?= )|$))/;
 
 /** Splits words that are longer than a line. Replaces control characters, which a reason may contain, by spaces. */
 export function wrapLines(text: string, width = WIDTH): string[] {
-  const words =
-    withOwnInstanceHints(text)
-      .replaceAll(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
-      .match(WORD) ?? [];
+  const line = withLocalHints(text).replaceAll(/[\u0000-\u001f\u007f-\u009f]+/g, ' ');
+  const words = (platform.syntax === 'windows' ? line.split(COMMAND) : [line]).flatMap((part, n) =>
+    n % 2 === 1 && part.length <= width ? [part] : (part.match(WORD) ?? []),
+  );
   return fillLines(
     words.flatMap((word) => word.match(new RegExp(`.{1,${width}}`, 'gu')) ?? []),
     width,

@@ -10,6 +10,8 @@ export type SyncLatency = Readonly<{ usualMs: number; slowMs: number }> | Readon
 export type DiskFacts = Readonly<{
   path: string;
   mountinfo: string | null;
+  /** The server would not start on any other disk. */
+  isLocal?: boolean;
   /** Null if it was not measured. */
   latency: SyncLatency | null;
   diskTimeoutMs: number;
@@ -19,8 +21,14 @@ const SLOW_MS = 100;
 const BARRIERS_OFF = /^(nobarrier|barrier=0)$/;
 const IN_MEMORY = ['tmpfs', 'ramfs'];
 
-export function diskFindings({ path, mountinfo, latency, diskTimeoutMs }: DiskFacts): Finding[] {
-  const found = [storeLocationFinding(path, mountinfo)];
+export function diskFindings({
+  path,
+  mountinfo,
+  isLocal = false,
+  latency,
+  diskTimeoutMs,
+}: DiskFacts): Finding[] {
+  const found = isLocal ? [] : [storeLocationFinding(path, mountinfo)];
   if (latency !== null) found.push(latencyFinding(path, latency, diskTimeoutMs));
   return found.filter((one) => one !== null);
 }

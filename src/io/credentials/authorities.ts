@@ -2,7 +2,7 @@
  * The certificate authorities that this system trusts. Node has a list of its own, and does not know the
  * authorities that an administrator has installed, for example with `update-ca-certificates`.
  */
-import { rootCertificates } from 'node:tls';
+import tls from 'node:tls';
 import { errorText } from '../../base/index.ts';
 import { pemFile } from '../net/index.ts';
 import { readFile } from '../side-process/index.ts';
@@ -28,7 +28,9 @@ export async function trustedAuthorities(file: string): Promise<string[]> {
     const text = await readFile(bundle, 'utf8').catch(() => null);
     if (text !== null) return [text, ...own];
   }
-  return [...rootCertificates, ...own];
+  // Windows has a store in place of a file. Node reads it from version 22.15 on.
+  const { getCACertificates } = tls as { getCACertificates?: (type: 'system') => string[] };
+  return [...tls.rootCertificates, ...(getCACertificates?.('system') ?? []), ...own];
 }
 
 /**

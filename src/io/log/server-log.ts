@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { Writable } from 'node:stream';
 import winston from 'winston';
 import { errorText, type Log, type LogLevel, type LogLine } from '../../base/index.ts';
-import { withOwnInstanceHints } from '../system/index.ts';
+import { withLocalHints } from '../system/index.ts';
 import { appendNow } from './append-now.ts';
 import { logErrors } from './errors.ts';
 import { jsonLine, textLine, type LineStyle } from './line.ts';
@@ -88,11 +88,11 @@ export function openServerLog(options: ServerLogOptions): ServerLog {
       logger.log({
         level: line.level,
         message: line.text,
-        line: { ...line, text: withOwnInstanceHints(line.text) },
+        line: { ...line, text: withLocalHints(line.text) },
       });
     },
     writeLast: (line) => {
-      const text = `${form({ ...line, text: withOwnInstanceHints(line.text) }, new Date(), style)}\n`;
+      const text = `${form({ ...line, text: withLocalHints(line.text) }, new Date(), style)}\n`;
       options.output.write(text);
       try {
         if (file !== null) appendNow(options.file, Buffer.concat([...file.waiting, Buffer.from(text)]));

@@ -28,6 +28,7 @@ const FEATURES = {
     'drills that kill or freeze a server',
     'Run the drill without these options, for a switchover, or on the Linux machine of the active server',
   ],
+  serverFiles: ["commands that need the files of a server's machine", 'Run this one on that Linux machine'],
   longSocketPaths: ['a witness whose directory has such a long path', 'Use one of at most 75 bytes'],
 } as const;
 

@@ -31,5 +31,5 @@ export {
   restrictToOwner,
 } from './private-files.ts';
 export { ignoreStopSignals } from './signals.ts';
-export { refusalOf, refusalUnlessLocal } from './unsupported.ts';
+export { refusalOf, refusalUnlessLocal, requireFeature } from './unsupported.ts';
 export { userDirectory } from './user-directory.ts';

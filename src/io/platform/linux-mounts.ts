@@ -6,17 +6,17 @@
  */
 import { readFile, statfs } from 'node:fs/promises';
 import { parseMounts } from '../../base/index.ts';
+import { shareKindOf } from '../../core/doctor/index.ts';
 import { UNKNOWN_MOUNT, type Mount } from './platform.ts';
 
 type Kind = Mount['kind'];
 
-/** The file systems that are known: their kind, their names in the mount table, and their numbers in statfs(2). */
-const FILE_SYSTEMS: readonly (readonly [Kind, RegExp, readonly number[]])[] = [
-  ['nfs', /^nfs4?$/, [0x6969]],
-  ['smb', /^(cifs|smb3)$/, [0xff534d42, 0xfe534d42, 0x517b]],
+/** By their numbers in statfs(2). The local ones: ext, XFS, Btrfs, ZFS, F2FS, bcachefs, tmpfs, ramfs and overlay. */
+const FILE_SYSTEMS: readonly (readonly [Kind, readonly number[]])[] = [
+  ['nfs', [0x6969]],
+  ['smb', [0xff534d42, 0xfe534d42, 0x517b]],
   [
     'local',
-    /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|tmpfs|ramfs|overlay|rootfs|jfs|ubifs|vfat|exfat|ntfs3)$/,
     [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0xca451a4e, 0x01021994, 0x858458f6, 0x794c7630],
   ],
 ];
@@ -34,7 +34,7 @@ export async function mountOf(directory: string, device: bigint): Promise<Mount>
 
 export async function kindAt(path: string | Buffer): Promise<Kind> {
   const { type } = await statfs(path, { bigint: true });
-  return FILE_SYSTEMS.find(([, , numbers]) => numbers.includes(Number(type & 0xffffffffn)))?.[0] ?? 'unknown';
+  return FILE_SYSTEMS.find(([, numbers]) => numbers.includes(Number(type & 0xffffffffn)))?.[0] ?? 'unknown';
 }
 
 /**
@@ -45,7 +45,8 @@ export function mountIn(table: string, device: bigint): Mount {
   const [major, minor] = deviceNumbers(device);
   const mount = parseMounts(table).find(({ device: found }) => found === `${major}:${minor}`);
   if (mount === undefined) return UNKNOWN_MOUNT;
-  const kind = FILE_SYSTEMS.find(([, names]) => names.test(mount.type))?.[0] ?? 'unknown';
+  const kind = shareKindOf(mount);
+  if (kind === 'other') return UNKNOWN_MOUNT;
   return { kind, localLocks: LOCAL_LOCKS.find((option) => mount.options.includes(option)) ?? null };
 }
 

@@ -17,6 +17,7 @@ export const linux: Platform = {
   syncFlags: { data: constants.O_DSYNC, all: constants.O_SYNC },
   directFlag: constants.O_DIRECT,
   isBeingWritten,
+  hasKernelTables: true,
   mountOf,
   // The path of a socket may have only 107 bytes. The open directory gives a short one.
   socketAddress: (directory, fd, name) =>

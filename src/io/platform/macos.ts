@@ -19,6 +19,7 @@ export const macos: Platform = {
   syncFlags: null,
   directFlag: null,
   isBeingWritten: () => Promise.resolve(false),
+  hasKernelTables: false,
   // With -l, df prints a line below its heading only for a local file system.
   mountOf: (directory) =>
     promisify(execFile)('/bin/df', ['-l', '--', directory], { timeout: 5_000 }).then(

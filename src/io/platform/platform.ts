@@ -27,6 +27,17 @@ export type Platform = Readonly<{
   syntax: 'posix' | 'windows';
   directories: (environment: Environment) => Readonly<{ user: Directories; machine: Directories }>;
 
+  /** Quotes an argument for the shells of this platform. Files and other machines get `shellQuote`. */
+  quote: (word: string) => string;
+  quoteArguments: (words: readonly string[]) => string;
+  quoteProgram: (path: string) => string;
+  /** Rewrites the commands in a text, which all code and all servers write for sh. A second call changes nothing. */
+  translateHints: (text: string) => string;
+  /** Removes what a command needs only for a shell. */
+  typedArguments: (args: readonly string[]) => readonly string[];
+  /** The shell may change the encoding of what it redirects. */
+  recodesPipes: boolean;
+
   /** Flags with which each write flushes its data, or all of the file. Null if each write needs a flush after it. */
   syncFlags: Readonly<{ data: number; all: number }> | null;
   /** The flag that bypasses this machine's cache; null if there is none. */
@@ -44,6 +55,8 @@ export type Platform = Readonly<{
   isSameFile: (opened: FileId, named: FileId) => boolean;
   /** True if a program has the file open for writing; false if not, or if that is unknown. */
   isBeingWritten: (path: string | Buffer) => Promise<boolean>;
+  /** The kernel lists mounts and limits in /proc. Without that, servers run only on local disks. */
+  hasKernelTables: boolean;
   /** `device`: from `stat` of the directory. Never rejects. */
   mountOf: (directory: string, device: bigint) => Promise<Mount>;
 

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { open, rename, rm, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { errorCode } from '../../base/index.ts';
+import { errorCode, shellQuote } from '../../base/index.ts';
 import { fileLocks } from './fs-ext.ts';
 import type { Platform } from './platform.ts';
 import { userDirectory } from './user-directory.ts';
@@ -26,6 +26,13 @@ export const posix = {
     // The same as in the units for systemd.
     machine: { config: '/etc/lockstep', state: '/var/lib/lockstep', witness: '/var/lib/lockstep-witness' },
   }),
+
+  quote: shellQuote,
+  quoteArguments: (words) => words.map(shellQuote).join(' '),
+  quoteProgram: shellQuote,
+  translateHints: (text) => text,
+  typedArguments: (args) => args,
+  recodesPipes: false,
 
   directoryAccess: 'r',
   replacesOpenFiles: true,

@@ -8,6 +8,11 @@ import { UnsupportedError, type Feature } from './errors.ts';
 export const refusalOf = (feature: Feature, where: string): UnsupportedError | null =>
   platform.unsupported.includes(feature) ? new UnsupportedError(platform.name, feature, where) : null;
 
+export function requireFeature(feature: Feature, where: string): void {
+  const refusal = refusalOf(feature, where);
+  if (refusal !== null) throw refusal;
+}
+
 /** Null if the directory is on a local disk, or need not be. It need not exist. */
 export async function refusalUnlessLocal(
   feature: 'remoteLock' | 'remoteData',

@@ -38,6 +38,7 @@ export const windowsFiles = {
   // Before libuv 1.51, the two calls may report different devices.
   isSameFile: (opened, named) => opened.ino === named.ino,
   isBeingWritten: () => Promise.resolve(false),
+  hasKernelTables: false,
   mountOf: (directory) => realpath(directory).then(mountAt, () => UNKNOWN_MOUNT),
 
   hasModes: false,

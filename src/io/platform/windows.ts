@@ -4,11 +4,13 @@ import { errorCode } from '../../base/index.ts';
 import type { Platform } from './platform.ts';
 import { userDirectory } from './user-directory.ts';
 import { windowsFiles } from './windows-files.ts';
+import { windowsShell } from './windows-shell.ts';
 
 const STOP_MESSAGE = 'stop';
 
 export const windows: Platform = {
   ...windowsFiles,
+  ...windowsShell,
   name: 'Windows',
   unsupported: [
     'remotePeer',
@@ -20,10 +22,12 @@ export const windows: Platform = {
     'repositories',
     'scripts',
     'failureDrills',
+    'serverFiles',
   ],
   caveat:
     'On Windows, a pair is only a trial: it promises nothing after a power cut. Production servers run on Linux',
   syntax: 'windows',
+  recodesPipes: true,
   directories: ({
     LOCALAPPDATA: user = win32.join(userDirectory(), 'AppData', 'Local'),
     ProgramData: machine = 'C:\\ProgramData',

@@ -5,7 +5,7 @@
 export { nameSourcesOfUncaughtErrors, sourceAt, stackOf, withSources } from './bundle.ts';
 export { isForeignFile } from './safe-overwrite.ts';
 export { openFiles } from './open-files.ts';
-export { withOwnInstanceHints, INSTANCE_VARIABLE, ownInstance, instanceVariables } from './instance.ts';
+export { withLocalHints, INSTANCE_VARIABLE, ownInstance, instanceVariables } from './instance.ts';
 export { writeWithIncrementalSync } from './incremental-sync.ts';
 export { SystemClock } from './system-clock.ts';
 export { SystemRandom } from './system-random.ts';

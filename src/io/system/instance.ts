@@ -4,6 +4,7 @@
  * docs/setup/several-pairs.md.
  */
 import { addInstanceToHints } from '../../base/index.ts';
+import { platform } from '../platform/index.ts';
 
 /** The variable with the name of a further pair. Trigger scripts already get `LOCKSTEP_PAIR`, for any pair. */
 export const INSTANCE_VARIABLE = 'LOCKSTEP_INSTANCE';
@@ -17,4 +18,6 @@ export function instanceVariables(): Readonly<Record<string, string>> {
   return name === undefined ? {} : { [INSTANCE_VARIABLE]: name };
 }
 
-export const withOwnInstanceHints = (text: string): string => addInstanceToHints(ownInstance(), text);
+/** Makes the commands in a text fit the pair of this process and the shells of this machine. */
+export const withLocalHints = (text: string): string =>
+  platform.translateHints(addInstanceToHints(ownInstance(), text));

@@ -25,6 +25,7 @@ import {
   type LeaseFacts,
   type ShareKind,
   type SyncLatency,
+  warningFinding,
 } from '../../core/doctor/index.ts';
 import type { AccessState } from '../../core/access/index.ts';
 import type { HealthCheck } from '../../core/pair/index.ts';
@@ -39,6 +40,7 @@ import type { FloatingAddressStatus } from '../../features/services/runtime/inde
 import { checkDirectory } from './directory-checks.ts';
 import { floatingAddressFindings } from './floating-address-checks.ts';
 import { checkForwardFiles, checkForwardReachability } from '../../features/forwards/server/index.ts';
+import { platform } from '../../io/platform/index.ts';
 import { checkWitness } from './witness-checks.ts';
 
 export type MachineCheckRequest = Readonly<{
@@ -83,17 +85,21 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
       : need !== 'share' || lock.kind === 'share',
   );
   const findings = [
+    ...(platform.caveat === null || isQuick
+      ? []
+      : [warningFinding('disk', `${platform.caveat}.`, 'Keep no messages here that you need.')]),
     ...arbiter.findings,
     ...diskFindings({
       path: onDisk?.path ?? store.path,
       mountinfo: await textOf('/proc/self/mountinfo'),
+      isLocal: !platform.hasKernelTables,
       latency: onDisk?.latency ?? null,
       diskTimeoutMs: timing.diskTimeout,
     }),
     // If nothing could be stored, another finding reports this.
     ...(onDisk === null || 'why' in onDisk.latency ? [] : [diskSpaceFinding(store.path, onDisk.space)]),
     ...(running === null ? await withoutServer(profile) : healthCheckFindings(healthChecks)),
-    ...(running === null
+    ...(running === null || !platform.hasKernelTables
       ? []
       : [openFilesFinding((await openFiles())?.max ?? null, profile.mqtt.connectionsMax)]),
     ...(running?.certificates ?? []).map((end) => certificateFinding(end, Date.now())),
@@ -122,7 +128,7 @@ async function examineShare({ profile, isQuick, user = null }: MachineCheckReque
   };
   const mount = shareMount(facts);
   const findings = [
-    ...mountFindings(facts),
+    ...(platform.hasKernelTables ? mountFindings(facts) : []),
     ...leaseFindings(facts),
     ...(onShare === null ? [] : [shareLatencyFinding(directory, onShare.latency, timing.keeperTimeout)]),
     await gatewayOf(profile, facts),
