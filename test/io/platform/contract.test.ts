@@ -109,7 +109,7 @@ describe.each(['Linux', 'Windows', 'macOS'] as const)('%s', (system) => {
     const [block, lock] = [await files.openOwnBlock(), await files.openLock()];
     for (const copy of [1, 2] as const) await durably(/lock\.primary$/, () => block.put(copy, emptyContent));
     await durably(/lock$/, () =>
-      lock.writeMark({ holder: 'primary', stamp: { epoch: epoch(1), seq: seq(1) }, at: 0 }),
+      lock.writeMark({ holder: 'primary', stamp: { epoch: epoch(1), seq: seq(1) }, at: 'now' }),
     );
     await durably(/stopped$/, () => files.leaveStopNote(Buffer.from('note')));
     await Promise.all([block.close(), lock.close()]);
