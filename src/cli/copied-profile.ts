@@ -19,5 +19,5 @@ export async function withServerAddress(profile: Profile, request: ProfileReques
   const server = otherServer(request.server);
   const file = join(dirname(dirname(request.file)), server, basename(request.file));
   const { peer } = await loadProfile({ ...request, server, file, sets: [] });
-  return loadProfile({ ...request, sets: [...request.sets, `admin.host=${JSON.stringify(peer.host)}`] });
+  return loadProfile({ ...request, sets: [...request.sets, `admin.host=${peer.host}`] });
 }
