@@ -12,6 +12,7 @@ import { lockstepCodeOf } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { profileOf } from '../target-options.ts';
 import { parseDuration } from '../terminal/duration.ts';
+import { platform } from '../../io/platform/index.ts';
 import {
   clientCommand,
   parseCount,
@@ -147,7 +148,9 @@ async function payloadsFor(
   }
   if (operator) throw usageError('--operator', 'it needs a message or --file');
   if (count !== undefined) throw usageError('--count', 'it needs a message');
-  if (fstatSync(0).isDirectory()) throw usageError('standard input', 'it is a directory');
+  // The shells of Windows refuse that themselves, and its `fstat` fails for some kinds of input.
+  if (platform.syntax === 'posix' && fstatSync(0).isDirectory())
+    throw usageError('standard input', 'it is a directory');
   if (process.stdin.isTTY) console.error('Each line that you type is a message. Press Ctrl-D to finish.');
   return linesOf(process.stdin);
 }

@@ -11,13 +11,16 @@ const PLAIN = /^(?!@)[\w./\\:=+@-]+$/;
  * Double quotes don't protect these from PowerShell. It also removes the quotes of a word without spaces before a batch
  * file gets it.
  */
-const NEEDS_VERBATIM = /^""$|^".*(?:[$`"&|<>^\u201c-\u201e].*|\\)"$/s;
+const NEEDS_VERBATIM = /^"(?:|.*[$`"\u201c-\u201e].*|.*\\|\S*[&|<>^]\S*)"$/s;
 
 function quote(word: string): string {
   if (PLAIN.test(word)) return word;
   // PowerShell sees no variable in $"queue/orders".
-  const [, rest] = /^\$(.+)$/s.exec(word) ?? [];
-  return rest === undefined || NEEDS_VERBATIM.test(inQuotes(rest)) ? inQuotes(word) : `$${inQuotes(rest)}`;
+  const [start = '', ...parts] = word.split('$');
+  const quoted = parts.map(inQuotes);
+  const canSplit =
+    word !== '' && (start === '' || PLAIN.test(start)) && !quoted.some((part) => NEEDS_VERBATIM.test(part));
+  return canSplit ? [start, ...quoted].join('$') : inQuotes(word);
 }
 
 function inQuotes(word: string): string {
@@ -32,7 +35,7 @@ const SH_WORD = String.raw`'[^'\n]*'(?:\\''[^'\n]*')*`;
 /** A command, or advice on how to write its arguments, with the rest of its line or of its backticks. */
 const HINT = String.raw`(?<![\w/.-])(?:lockstep(?:\.cmd)? (?:--pair|${PAIR_COMMANDS}|witness|rebuild|init)|server\.bat|write(?= ['-]))(?= )(?: ${SH_WORD}|"[^"\n]*"|[^\x60\n])*`;
 const WORD = new RegExp(
-  String.raw`(?<= )(?:${SH_WORD}|\$?(?:"[^"\n]*"(?:\w(?="))?)+|(?:@|[\w./-]*%)[\w./%-]*[\w%]|(?<=--[\w-]+ )[\w.:/-]+(?:,[\w.:/-]*\w)+)`,
+  String.raw`(?<= )(?:${SH_WORD}|[^\s"$]*(?:\$"[^"\n]*")+|(?:"[^"\n]*"(?:\w(?="))?)+|(?:@|[\w./-]*%)[\w./%-]*[\w%]|(?<=--[\w-]+ )[\w.:/-]+(?:,[\w.:/-]*\w)+)`,
   'g',
 );
 
@@ -57,7 +60,7 @@ function translateHints(text: string): string {
 
 const translateCommand = (command: string): string =>
   command.replaceAll(WORD, (found, at: number) => {
-    const word = /^\$?"/.test(found) ? found : quote(shellSplit(found)?.[0] ?? found);
+    const word = found.endsWith('"') ? found : quote(shellSplit(found)?.[0] ?? found);
     const needsMark = NEEDS_VERBATIM.test(word) && !command.endsWith(`${VERBATIM} `, at);
     return needsMark ? `${VERBATIM} ${word}` : word;
   });

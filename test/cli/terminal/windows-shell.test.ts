@@ -14,7 +14,7 @@ test.each([
     'lockstep queue end "@a" --servers "a:1,b:1", then 1,000',
   ],
   ["lockstep queue end 'a&&b'", 'lockstep queue end --% "a&&b"'],
-  ["lockstep pub 'a$b' '{\"a\":1}'", 'lockstep pub --% "a$b" --% "{""a"":1}"'],
+  ["lockstep pub 'a$b' '{\"a\":1}'", 'lockstep pub a$"b" --% "{""a"":1}"'],
   ['lockstep queue end %PATH%', 'lockstep queue end --% "%"P"ATH%"'],
   ['kill -9 12', 'taskkill /f /pid 12'],
   ['run scripts/server.sh primary web', 'run scripts\\server.bat primary web'],

@@ -98,7 +98,7 @@ describe.each(['Linux', 'Windows', 'macOS'] as const)('%s', (system) => {
     disk.flushed = [];
     await state.checkpoint([{ key: Buffer.from('a'), value: Buffer.from('b') }], seq(1));
     expect(disk.flushed.filter((path) => path.endsWith('data.mdb'))).toHaveLength(system === 'Linux' ? 0 : 1);
-    const options = Object.entries(vi.mocked(openLmdb).mock.lastCall![0]);
+    const options = Object.entries(vi.mocked(openLmdb).mock.lastCall?.[0] ?? {});
     expect(options.filter(([name]) => /sync|flush/i.test(name))).toEqual([['overlappingSync', false]]);
   });
 
@@ -205,7 +205,7 @@ describe('while a backup program on Windows has a file open', () => {
   test('the witness waits if it may not even write', async () => {
     const copies = new PairCopies(home);
     await copies.store(nothingStored, 1);
-    disk.held.set(copies.files[0]!, 'reads');
+    disk.held.set(copies.files[0], 'reads');
     const stored = durably(/copy-1$/, () => copies.store(nothingStored, 2));
     await vi.waitUntil(() => disk.refusals > 1, { interval: 10, timeout: 20_000 });
     disk.held.clear();
@@ -218,7 +218,7 @@ describe('while a backup program on Windows has a file open', () => {
     const directory = join(home, store.identity.storeId, 'journal');
     const segments = () => readdirSync(directory).filter((name) => name.endsWith('.seg'));
     const before = segments();
-    disk.held.set(join(directory, before[0]!), 'writes');
+    disk.held.set(join(directory, before[0]), 'writes');
     for (const through of [200, 401]) await store.journal.trim(seq(through));
     expect(segments()).toEqual(before);
     disk.held.clear();

@@ -21,16 +21,16 @@ export const disk = {
   realPath: '',
 };
 
-const opened = new Map<number, { path: string; isSynchronous: boolean }>();
+const opened: Record<number, { path: string; isSynchronous: boolean }> = {};
 
 function flushed(fd: number): void {
-  const { path } = opened.get(fd)!;
+  const { path } = opened[fd];
   disk.unflushed.delete(path);
   disk.flushed.push(path);
 }
 
 function written(fd: number): void {
-  const { path, isSynchronous } = opened.get(fd)!;
+  const { path, isSynchronous } = opened[fd];
   if (isSynchronous) disk.flushed.push(path);
   else disk.unflushed.add(path);
 }
@@ -62,12 +62,12 @@ export function watchedPromises(real: typeof fs.promises) {
     const plain = typeof flags === 'number' ? flags & ~(O_SYNC | O_DIRECT) : flags;
     const handle = await real.open(path, isDirectory ? 'r' : plain, mode);
     const { fd } = handle;
-    opened.set(fd, { path, isSynchronous: disk.system === 'Linux' && (Number(flags) & O_DSYNC) !== 0 });
+    opened[fd] = { path, isSynchronous: disk.system === 'Linux' && (Number(flags) & O_DSYNC) !== 0 };
     for (const name of ['write', 'writev', 'writeFile', 'appendFile', 'truncate'] as const) {
       const call = handle[name].bind(handle) as (...args: unknown[]) => Promise<never>;
       handle[name] = (...args: unknown[]) =>
         call(...args).finally(() =>
-          name === 'truncate' ? disk.unflushed.add(opened.get(fd)!.path) : written(fd),
+          name === 'truncate' ? disk.unflushed.add(opened[fd].path) : written(fd),
         );
     }
     handle.sync = handle.datasync = async () => {
@@ -92,7 +92,7 @@ export function watchedPromises(real: typeof fs.promises) {
       if (disk.held.has(from) || disk.held.has(to)) refuse('EPERM');
       await real.rename(from, to);
       if (disk.unflushed.has(from)) disk.renamedEarly.push(to);
-      for (const file of opened.values()) if (file.path === from) file.path = to;
+      for (const file of Object.values(opened)) if (file.path === from) file.path = to;
       disk.unflushed.add(dirname(to));
     },
   };
