@@ -25,8 +25,6 @@ function partsOf(text: string): DnPart[] | null {
   return matches.map(([, attribute = '', value = '']) => [attribute, unescaped(value)]);
 }
 
-export const isDn = (text: string): boolean => partsOf(text) !== null;
-
 /** Returns the first value of a DN, and any other name unchanged. */
 export const shortGroupName = (name: string): string => partsOf(name)?.[0]?.[1] ?? name;
 
@@ -59,7 +57,7 @@ export function groupNameIssue(name: string): string | null {
   if (name.includes('*')) return 'has a *, but groups have no wildcards';
   if (hasControlCharacters(name)) return 'has control characters';
   if (Buffer.byteLength(name) > NAME_BYTES_MAX) return `has more than ${NAME_BYTES_MAX} bytes`;
-  if (!isDn(name) && /\\|^\s*cn\s*=/i.test(name))
+  if (partsOf(name) === null && /\\|^\s*cn\s*=/i.test(name))
     return 'is neither a plain name nor a whole DN. Leave out the domain and CN=, or copy the DN from `lockstep directory test`';
   return null;
 }

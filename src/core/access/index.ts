@@ -18,14 +18,7 @@ export { isOverlap, levelsOf } from './filters.ts';
 export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
 export { ACCESS_MAX } from './limits.ts';
 export { type AclChecker } from './acl-checker.ts';
-export {
-  directoryGroupKeys,
-  groupKey,
-  groupNameIssue,
-  isDn,
-  isInGroup,
-  shortGroupName,
-} from './group-name.ts';
+export { directoryGroupKeys, groupKey, groupNameIssue, isInGroup, shortGroupName } from './group-name.ts';
 export {
   appliesTo,
   isRuleOfUser,

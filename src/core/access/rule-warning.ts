@@ -9,6 +9,7 @@ import {
 } from '../../base/index.ts';
 import type { AccessState } from './access-state.ts';
 import type { Rule } from './acl-rule.ts';
+import { DIRECTORY_PREFIX } from './directory-names.ts';
 import { QUEUES } from './queue-family.ts';
 
 type State = Readonly<{
@@ -55,6 +56,8 @@ function nameWarning({ who, isGroup }: Rule, access: State['access']): string | 
   const only = `it applies only to a ${isGroup ? 'group' : 'user'} named ${who}`;
   if (/^(?:everybody|everyone|all|authenticated users)$/i.test(who))
     return `${only}. For all clients, write *`;
+  if (who.startsWith(DIRECTORY_PREFIX) && who.includes('\\'))
+    return 'no account has this name. Write it without a domain, as `lockstep directory test` shows it';
   const group = who.replace(/^(?:groups?[:#=]|[@%])/i, '');
   return group !== who || (!isGroup && access.memberships.hasMembers(who))
     ? `${only}. For the group ${group}, write --group ${shellQuote(group)}`

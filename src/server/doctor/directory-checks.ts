@@ -1,5 +1,4 @@
 /** Checks the LDAP directory from this machine. It uses connections of its own, so no server needs to be running. */
-import { ROLES } from '../../admin/index.ts';
 import { pluralText } from '../../base/index.ts';
 import { directoryGroupKeys, groupKey, shortGroupName, type AccessState } from '../../core/access/index.ts';
 import {
@@ -15,6 +14,7 @@ import { enabledListeners, LISTENER_KINDS } from '../../io/net/index.ts';
 import { SystemClock } from '../../io/system/index.ts';
 import type { DirectoryFailure, DirectoryServerCheck } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
+import { groupsWithRoles } from '../operators/directory-operators.ts';
 
 /** The other server waits for these checks. */
 const TIMEOUT_MS_MAX = 10_000;
@@ -42,13 +42,11 @@ export async function checkDirectory(
     listenerFinding(profile),
   ];
   if (working !== undefined) {
-    const named = ROLES.flatMap((role) =>
-      ldap.roles[role].map((name): NamedGroup => ({
-        name,
-        where: `ldap.roles.${role}`,
-        hasLocalUsers: false,
-      })),
-    );
+    const named = groupsWithRoles(ldap.roles).map(({ name, role }) => ({
+      name,
+      where: `ldap.roles.${role}`,
+      hasLocalUsers: false,
+    }));
     for (const name of access?.groupsInRules() ?? []) {
       if (named.length === GROUPS_MAX) break;
       named.push({ name, where: 'a rule', hasLocalUsers: access?.memberships.hasMembers(name) === true });

@@ -94,3 +94,8 @@ test.for(['Sales', '@Sales', 'group:Sales'])('a rule for the user %s gets a warn
   const state = { access: stateWith().state, queues: { get: () => null } };
   expect(ruleWarning(rule('deny', who, 't'), state, null)).toContain('--group Sales');
 });
+
+test('a rule for an account of another domain gets a warning', () => {
+  const state = { access: stateWith().state, queues: { get: () => null } };
+  expect(ruleWarning(rule('deny', 'ldap:OTHER\\ann', 't'), state, null)).toContain('without a domain');
+});

@@ -4,6 +4,7 @@
  * @module-tag integration
  */
 import { expect, test } from 'vitest';
+import { checkLdap } from '../../../src/io/ldap/options.ts';
 import { defaultsOf } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { profileOptions } from '../../../src/profile/index.ts';
 import { checkDirectory } from '../../../src/server/doctor/directory-checks.ts';
@@ -31,6 +32,10 @@ test('each mistake is one finding, which names it', async () => {
   const role = (...run: string[]) => ({ roles: { ...ldap.roles, run } });
   const both = { servers: [expiring.urls.ldap, slapd.urls.ldaps] };
   expect(await problems(role('ORDERS', groupDn('staff')))).toBe('');
+  // The profile refuses a DN that YAML has split.
+  expect(checkLdap({ ...ldap, ...slapd.settings, ...role('cn=staff', 'dc=corp') })).toMatchObject([
+    { path: ['ldap', 'roles', 'run'] },
+  ]);
   for (const [change, expected] of [
     [role('order'), /^think: .*"order" in ldap.roles.run was not found.*$/],
     [role('staff'), /^think: .*stands for both.*$/],
