@@ -45,6 +45,11 @@ export class ForwardHealth {
     return this.#isConnected;
   }
 
+  /** False also if it is connected only for fetching. */
+  get canSend(): boolean {
+    return this.#isConnected && (this.#blocked === null || this.#blocked.isPause === true);
+  }
+
   /** True if it is connected, or between two attempts at a system that accepts connections but not the messages. */
   get isReached(): boolean {
     const failure = this.#failure;
@@ -60,7 +65,7 @@ export class ForwardHealth {
 
   /** Why it does not run; null if it does, or if no reason is known yet. */
   get failure(): ForwardFailure | null {
-    return (this.#stalledSince === null ? null : this.#blocked) ?? this.#failure;
+    return (this.isRunning ? null : this.#blocked) ?? this.#failure;
   }
 
   /** Pair time since which it has been running or not. */
@@ -107,7 +112,7 @@ export class ForwardHealth {
   }
 
   onBlocked(failure: ForwardFailure | null): void {
-    this.#blocked = failure;
+    this.#transition(this.#isConnected, this.#failure, failure);
   }
 
   /** Messages have left the queue. `isConfirmed`: the other system has taken them. */
@@ -128,8 +133,7 @@ export class ForwardHealth {
     const state = this.#isConnected ? "can't send its messages" : 'is not connected';
     this.#isPersistent = this.#isConnected || (this.#isPersistent && failure?.kind === 'setUp');
     this.#isStable = false;
-    this.#blocked = null;
-    this.#transition(false, failure);
+    this.#transition(false, failure, null);
     if (failure === null) this.#since = this.#progressAt = now();
     if (failure === null || !isLogged || this.#isLogged) return;
     this.#isLogged = true;
@@ -142,7 +146,7 @@ export class ForwardHealth {
   }
 
   get #isHealthy(): boolean {
-    return this.#isConnected && this.#failure === null;
+    return this.canSend && this.#failure === null;
   }
 
   /** Since when messages wait and none leaves; null if that is not so, or only for a moment. */
@@ -160,8 +164,9 @@ export class ForwardHealth {
     log.write({ level: 'info', text: `Forward ${name} is connected again` });
   }
 
-  #transition(isConnected: boolean, failure: ForwardFailure | null): void {
+  #transition(isConnected: boolean, failure: ForwardFailure | null, blocked = this.#blocked): void {
     const wasWell = this.#isHealthy;
+    this.#blocked = blocked;
     this.#isConnected = isConnected;
     this.#failure = failure;
     if (this.#isHealthy !== wasWell) this.#since = this.#deps.now();

@@ -126,7 +126,7 @@ export class Forwarder {
   }
 
   get isSending(): boolean {
-    return this.health.isConnected && !this.#isDraining;
+    return this.health.canSend && !this.#isDraining;
   }
 
   /** True if messages have failed, and none was accepted since. */

@@ -79,7 +79,7 @@ export class QueueSource {
    * references, so that those which are still there later keep their positions.
    */
   check(isPaused: boolean): void {
-    const { context, name, client } = this.#deps;
+    const { context, name, client, own } = this.#deps;
     const isAttached = context.broker.queues
       .readersOf(this.queue)
       .some(({ consumer }) => consumer?.client === client);
@@ -95,7 +95,11 @@ export class QueueSource {
       onReady: () => this.#take(),
     });
     this.refill();
-    this.#discard([...this.#held].flatMap(([number, held]) => (held?.isQueued === true ? [] : number)));
+    this.#discard(
+      [...this.#held].flatMap(([number, held]) =>
+        held?.isQueued === true && own.queue.get(number) !== null ? [] : number,
+      ),
+    );
   }
 
   /** Call this when references were committed, or when the demand may have risen. */

@@ -25,9 +25,10 @@ store: { path: store }
 
 /** Each block that starts with `forwards:`, without its indentation. */
 const examples = [
-  ...readFileSync(join(projectDirectory, 'docs/features/forwards.md'), 'utf8').matchAll(
-    /^( +)forwards:\n(?:\1 .*\n)+/gm,
-  ),
+  ...['forwards.md', 'queue-forwards.md']
+    .map((page) => readFileSync(join(projectDirectory, 'docs/features', page), 'utf8'))
+    .join('')
+    .matchAll(/^( +)forwards:\n(?:\1 .*\n)+/gm),
 ].map(([text, indent = '']) => text.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));
 
 async function forwardsIn(example: string): Promise<Readonly<Record<string, Forward>>> {
