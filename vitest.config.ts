@@ -92,6 +92,6 @@ export default defineConfig({
     maxWorkers: availableParallelism() >= 6 ? 4 : process.env['TEST_SUITE'] === 'standard' ? 3 : 2,
     sequence: { sequencer: SlowestFirst },
     slowTestThreshold: 5_000,
-    reporters: ['./test/support/reporters/summary.ts', './test/support/reporters/watchdog.ts'],
+    reporters: ['summary', 'watchdog', 'recorder'].map((name) => `./test/support/reporters/${name}.ts`),
   },
 });

@@ -4,8 +4,9 @@
  */
 import { join } from 'node:path';
 import { errorText } from '../../src/base/index.ts';
-import { chosenNode, nodeNamed, OTHER_VERSIONS, whyOnlyOwnNode } from '../node/versions.ts';
 import { fileLocks } from '../../src/io/platform/fs-ext.ts';
+import { chosenNode } from '../node/versions.ts';
+import { runLong } from './long.ts';
 import { installMissing, isRoot, missingText, requirementsIn } from './requirements.ts';
 import { build, check, runTests } from './steps.ts';
 import { isSuite, SUITES, type Suite } from './suites.ts';
@@ -45,18 +46,9 @@ function hasFileLocks(): boolean {
 }
 
 async function run(suite: Suite): Promise<boolean> {
+  if (suite === 'long') return runLong(args);
   const node = chosenNode(suite === 'standard' ? 'own' : 'packages');
   if (!isFullRun || suite === 'integration') return runTests(suite, args, node);
-  if (suite === 'long') return [await runOnOtherVersions(), await runTests(suite, [], node)].every(Boolean);
   console.log('Checking types and lint while the tests run. Tests with real servers come first.');
   return (await Promise.all([check(), runTests(suite, [], node)])).every(Boolean);
-}
-
-async function runOnOtherVersions(): Promise<boolean> {
-  const why = whyOnlyOwnNode();
-  if (why !== null) console.error(`Node ${OTHER_VERSIONS.join(', ')} are not tested, because ${why}.`);
-  const results: boolean[] = [];
-  for (const major of why === null ? OTHER_VERSIONS : [])
-    results.push(await runTests('standard', [], nodeNamed(major)));
-  return results.every(Boolean);
 }

@@ -5,7 +5,7 @@ import { suiteOf } from '../../../scripts/test/suites.ts';
 const suite = process.env['TEST_SUITE'];
 
 /** Vitest counts the tests of other suites as skipped. */
-const testsOf = (module: TestModule): TestCase[] =>
+export const testsOf = (module: TestModule): TestCase[] =>
   [...module.children.allTests()].filter(({ tags }) => suite === undefined || suiteOf(tags) === suite);
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
