@@ -7,6 +7,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ServerName } from '../../src/base/index.ts';
+import { IDLE_TIMEOUT_MS } from '../../src/verify/simulator/jms/failover-connection.ts';
 import { freePorts } from '../../test/support/free-ports.ts';
 import { Backchannel } from '../../test/support/machines/network.ts';
 import { PairUnderTest, shippedTimeouts, type ServerUnderTest } from '../../test/support/processes/pair.ts';
@@ -16,6 +17,8 @@ import type { Capabilities } from './isolate.ts';
 import { StatePoller } from './state-poller.ts';
 
 export const BOTH: readonly ServerName[] = ['primary', 'secondary'];
+/** A queue that gets the messages of all MQTT publishers. */
+export const ARCHIVE = 'archive';
 const DISK = '512m';
 const BALLOON = 'balloon';
 const UNASKED_MAX = 4;
@@ -31,6 +34,7 @@ export type PairSetup = Readonly<{ timeouts?: 'default' | 'short' | undefined; h
 export class ChaosPair {
   readonly pair: PairUnderTest;
   readonly backchannel: Backchannel;
+  readonly amqpPorts: Record<ServerName, number> = { primary: 0, secondary: 0 };
   readonly watch: StatePoller;
   readonly ends: { at: number; server: ServerName; pid: number; how: number | string }[] = [];
   /** Processes that stopped without a reason. */
@@ -67,6 +71,9 @@ export class ChaosPair {
     const port = hasWitness ? await freePorts(1) : null;
     const pair = await PairUnderTest.create([
       'journal.segmentSize=1 MiB',
+      'listeners.amqp.enabled=true',
+      `amqp.idleTimeout=${IDLE_TIMEOUT_MS}`,
+      `queues={ ${ARCHIVE}: { from: 'orders/#', failuresMax: 0 } }`,
       ...(timeouts === undefined ? [] : shippedTimeouts(timeouts)),
       ...(port === null ? [] : witnessSettings(port, gateway)),
     ]);
@@ -80,6 +87,11 @@ export class ChaosPair {
     if (port !== null) stage.#witness = new WitnessUnderTest(pair, port, gateway);
     await stage.#witness?.startEmpty();
     for (const name of BOTH) {
+      stage.amqpPorts[name] = await freePorts(1);
+      pair.serverSettings[name].push(
+        `listeners.amqp.host=${pair.hosts[name].host}`,
+        `listeners.amqp.port=${stage.amqpPorts[name]}`,
+      );
       if (needs.disks) await stage.#mount(name);
       if (needs.clock !== null) await stage.#loadClock(name, needs.clock);
     }

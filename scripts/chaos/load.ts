@@ -1,10 +1,10 @@
 /**
  * Ordinary clients that use the pair: publishers with several topics each, a durable consumer that stays
- * connected, one that is offline during the faults, and a retained message that changes constantly.
- * Everything that publishers send and receive is recorded.
+ * connected, one that is offline during the faults, the consumer of a queue, a retained message that changes
+ * constantly, and JMS programs. Everything that publishers send and receive is recorded.
  */
 import type { IClientOptions, MqttClient } from 'mqtt';
-import type { ServerName } from '../../src/base/index.ts';
+import { required, type ServerName } from '../../src/base/index.ts';
 import {
   connect,
   connected,
@@ -13,8 +13,10 @@ import {
   Subscriber,
 } from '../../test/support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../../test/support/processes/pair.ts';
+import { ARCHIVE, type ChaosPair } from './chaos-pair.ts';
 import { orderViolations } from './checkers/order.ts';
 import type { WireEvent } from './checkers/wire.ts';
+import { JmsLoad } from './jms-load.ts';
 
 export type Rate = Readonly<{ perSecond: number; bytes: number }>;
 
@@ -41,16 +43,19 @@ const IMPATIENT: IClientOptions = { keepalive: 2, connectTimeout: 1_000 };
 
 export class Load {
   readonly wire: WireEvent[] = [];
+  readonly jms: JmsLoad;
   readonly #pair: PairUnderTest;
   readonly #publishers: Publisher[] = [];
   readonly #consumers: Subscriber[] = [];
+  #sleeper: Subscriber | null = null;
   #latest: Latest | null = null;
   #still = 0;
   readonly flowing: Promise<void>;
 
   /** `flowing`: resolves when messages are acknowledged, so a server must be active. */
-  constructor(pair: PairUnderTest, rate: Rate) {
-    this.#pair = pair;
+  constructor(stage: ChaosPair, rate: Rate, seed: number) {
+    this.#pair = stage.pair;
+    this.jms = new JmsLoad(stage, seed);
     this.flowing = this.#begin(rate);
     // The error is reported to the code that waits for it.
     this.flowing.catch(() => undefined);
@@ -61,26 +66,38 @@ export class Load {
   }
 
   /**
-   * Stops the publishers, waits until both durable consumers have received everything acknowledged, and
+   * Stops the publishers, waits until all durable consumers have received everything acknowledged, and
    * returns the result. Rejects if publishers get no answer although the pair is protected again.
    */
   async finish(): Promise<QueueVerdict> {
     await this.flowing;
-    await this.#flows();
+    await Promise.all([this.#flows(), this.jms.finish()]);
     await this.#latest?.end();
     for (const publisher of this.#publishers)
       await publisher.finish().catch((failure: unknown) => {
         if (!this.#standsStill(publisher)) throw failure;
         this.#still += 1;
       });
-    await this.#consumer('sleeper').granted();
+    this.#sleeper?.client.reconnect();
     for (const consumer of this.#consumers)
       // The result shows which messages are missing.
       await consumer.drained(this.#publishers, 60_000).catch(() => undefined);
     return this.#verdict();
   }
 
+  /** Lets the consumer that is offline fetch what has been acknowledged so far, and leave again. */
+  async wakeSleeper(): Promise<void> {
+    const sleeper = required(this.#sleeper, 'the consumer that is offline');
+    const goals = this.#publishers.map(({ id, acked }) => ({ id, count: acked.size }));
+    sleeper.client.reconnect();
+    const hasAll = (): boolean =>
+      goals.every(({ id, count }) => (sleeper.received.get(id)?.at(-1) ?? 0) >= count);
+    await this.#pair.until('the backlog of the consumer that was offline', async () => hasAll() || null);
+    await sleeper.end();
+  }
+
   async end(): Promise<void> {
+    this.jms.end();
     await this.#latest?.end();
     for (const client of [...this.#publishers, ...this.#consumers]) await client.end();
   }
@@ -104,7 +121,8 @@ export class Load {
     const sleeper = this.#consumer('sleeper');
     await sleeper.granted();
     await sleeper.end();
-    this.#consumers.pop();
+    this.#sleeper = sleeper;
+    await this.#consumer(ARCHIVE).granted(1, `$queue/${ARCHIVE}`);
     for (const id of PUBLISHERS) {
       const publisher = new Publisher(this.#pair, id, TOPICS, IMPATIENT);
       this.#publishers.push(publisher);
@@ -175,14 +193,17 @@ export class Load {
       duplicates: sum('duplicates'),
       lost: sum('lost'),
       unexpected: sum('unexpected'),
-      order: this.#consumers.flatMap(({ received }) =>
-        this.#publishers.flatMap(({ id }) =>
-          orderViolations(
-            received.get(id) ?? [],
-            this.wire.filter(({ publisher }) => publisher === id),
-          ).map((fault) => `${id}: ${fault}`),
+      // In a queue, later messages pass one that waits for its redelivery.
+      order: this.#consumers
+        .filter(({ client }) => client.options.clientId !== ARCHIVE)
+        .flatMap(({ received }) =>
+          this.#publishers.flatMap(({ id }) =>
+            orderViolations(
+              received.get(id) ?? [],
+              this.wire.filter(({ publisher }) => publisher === id),
+            ).map((fault) => `${id}: ${fault}`),
+          ),
         ),
-      ),
       retained: (await this.#latest?.fault()) ?? null,
     };
   }

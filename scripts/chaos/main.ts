@@ -90,13 +90,13 @@ async function run(): Promise<number> {
   return broken === 0 ? 0 : 1;
 }
 
-function told({ ms, queue, strikes, broken, kept, plan }: RoundResult, repeat: string): string {
+function told({ ms, queue, jms, strikes, broken, kept, plan }: RoundResult, repeat: string): string {
   const gaps = strikes.map(({ gapMs }) => gapMs?.toFixed(0) ?? '-').join(', ');
   const counts =
     queue === null
       ? 'no verdict'
       : `${queue.acknowledged} acknowledged, ${queue.lost} lost, ${queue.duplicates} duplicates`;
-  const head = `${(ms / 1000).toFixed(1)} s, gaps ${gaps} ms, ${counts}`;
+  const head = `${(ms / 1000).toFixed(1)} s, gaps ${gaps} ms, ${counts}; AMQP: ${jms.accepted} accepted, ${jms.commits} commits`;
   if (broken.length === 0) return head;
   return [
     head,

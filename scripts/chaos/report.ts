@@ -16,6 +16,8 @@ export type Totals = Readonly<{
   rounds: number;
   broken: number;
   acknowledged: number;
+  amqpAccepted: number;
+  commits: number;
   lost: number;
   unexpected: number;
   duplicates: number;
@@ -32,6 +34,8 @@ export function totals(results: readonly RoundResult[]): Totals {
     rounds: results.length,
     broken: sum(({ broken }) => (broken.length > 0 ? 1 : 0)),
     acknowledged: sum(({ queue }) => queue?.acknowledged ?? 0),
+    amqpAccepted: sum(({ jms }) => jms.accepted),
+    commits: sum(({ jms }) => jms.commits),
     lost: sum(({ queue }) => queue?.lost ?? 0),
     unexpected: sum(({ queue }) => queue?.unexpected ?? 0),
     duplicates: sum(({ queue }) => queue?.duplicates ?? 0),
@@ -55,9 +59,10 @@ export function markdownReport(run: Run): string {
   return [
     '# Chaos on a real pair',
     '',
-    `${all.rounds} rounds (seed ${run.seed}, ${minutes.toFixed(1)} minutes): ${all.acknowledged} messages acknowledged, **${all.lost} lost**, ` +
+    `${all.rounds} rounds (seed ${run.seed}, ${minutes.toFixed(1)} minutes): ${all.acknowledged} MQTT messages acknowledged, **${all.lost} lost**, ` +
       `${all.unexpected} unexpected, **${all.doubleService} cases of double service**, ${all.order} out of order, ${all.duplicates} duplicates; ` +
-      `${all.unknown} never acknowledged (${all.still} clients stopped sending on their own); **${all.broken} rounds broke a promise**.`,
+      `${all.unknown} never acknowledged (${all.still} clients stopped sending on their own); ` +
+      `${all.amqpAccepted} AMQP messages accepted, ${all.commits} commits; **${all.broken} rounds broke a promise**.`,
     ...run.missing.map((what) => `\nLeft out: ${what}.`),
     '',
     'A round has one to three faults and counts for each of them; a gap is the longest time without an acknowledgement from one fault to the',

@@ -8,11 +8,12 @@ import { otherServer } from '../../src/base/index.ts';
 import { doubleService } from './checkers/double-service.ts';
 import { unequalStores } from './checkers/equal-stores.ts';
 import type { Capabilities } from './isolate.ts';
+import type { JmsCounts } from './jms-load.ts';
 import { KINDS, serversOf } from './kinds.ts';
 import { Load, type QueueVerdict } from './load.ts';
 import { needsOf, planText, type Plan, type Step } from './plan.ts';
 import { BOTH, ChaosPair, type PairSetup } from './chaos-pair.ts';
-import { readStore, type StoreContents } from './stores.ts';
+import { readStore } from './stores.ts';
 
 export type InjectedFault = Readonly<{
   step: Step;
@@ -31,6 +32,7 @@ export type RoundResult = Readonly<{
   strikes: readonly InjectedFault[];
   /** Null if the round could not be completed. */
   queue: QueueVerdict | null;
+  jms: JmsCounts;
   doubleService: readonly string[];
   /** The broken guarantees; empty if the round passed. */
   broken: readonly string[];
@@ -55,7 +57,7 @@ export async function runRound(
   const began = performance.now();
   const needs = needsOf(plan);
   const stage = await ChaosPair.open(abilities, needs, setup);
-  const load = new Load(stage.pair, needs.disks ? HEAVY : RATE);
+  const load = new Load(stage, needs.disks ? HEAVY : RATE, plan.seed + plan.round);
   const strikes: Omit<InjectedFault, 'gapMs'>[] = [];
   const broken: string[] = [];
   let queue: QueueVerdict | null = null;
@@ -64,26 +66,13 @@ export async function runRound(
     await reachMoment(stage, load, plan);
     for (const step of plan.steps) strikes.push(await strike(stage, step));
     await stage.recover(RECOVERY_MS);
-    queue = await load.finish();
-    await load.end();
-    await quiet(stage);
-    await stage.watch.end();
-    await stage.kill();
-    const [primary, secondary] = await Promise.all([
-      contents(stage, 'primary'),
-      contents(stage, 'secondary'),
-    ]);
-    services = doubleService({
-      wire: load.wire,
-      samples: stage.watch.samples,
-      epochs: [primary.epochs, secondary.epochs],
-      published: primary.published,
-    });
-    broken.push(...queueFaults(queue), ...services, ...unequalStores(primary, secondary));
+    const found = await finalCheck(stage, load);
+    ({ queue, services } = found);
+    broken.push(...found.faults);
   } catch (failure) {
     broken.push(failure instanceof Error ? (failure.message.split('\n')[0] ?? '') : String(failure));
   }
-  broken.push(...stage.unexpectedExits);
+  broken.push(...stage.unexpectedExits, ...load.jms.violations);
   const kept = broken.length === 0 ? null : await keep(stage, load, { plan, strikes, broken, queue }, keepIn);
   await load.end();
   await stage.close();
@@ -93,9 +82,35 @@ export async function runRound(
     ms: performance.now() - began,
     strikes: strikes.map((one, n) => ({ ...one, gapMs: longestGap(acks, one.at, strikes[n + 1]?.at) })),
     queue,
+    jms: load.jms.counts,
     doubleService: services,
     broken,
     kept,
+  };
+}
+
+/** Stops the clients and the protected pair, and compares their records. The JMS programs collect their own violations. */
+export async function finalCheck(
+  stage: ChaosPair,
+  load: Load,
+): Promise<Readonly<{ queue: QueueVerdict; services: string[]; faults: string[] }>> {
+  const queue = await load.finish();
+  await load.end();
+  await quiet(stage);
+  await stage.watch.end();
+  await stage.kill();
+  const primary = await readStore(stage.pair.storePath('primary'), (broker) => load.jms.checkStored(broker));
+  const secondary = await readStore(stage.pair.storePath('secondary'));
+  const services = doubleService({
+    wire: load.wire,
+    samples: stage.watch.samples,
+    epochs: [primary.epochs, secondary.epochs],
+    published: primary.published,
+  });
+  return {
+    queue,
+    services,
+    faults: [...queueFaults(queue), ...services, ...unequalStores(primary, secondary)],
   };
 }
 
@@ -132,9 +147,6 @@ async function quiet({ pair }: ChaosPair): Promise<void> {
   };
   await pair.until('two equal stamps', look, QUIET_MS);
 }
-
-const contents = ({ pair }: ChaosPair, name: (typeof BOTH)[number]): Promise<StoreContents> =>
-  readStore(pair.storePath(name));
 
 function queueFaults({ lost, unexpected, order, retained }: QueueVerdict): string[] {
   return [

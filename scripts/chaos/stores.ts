@@ -24,7 +24,8 @@ export type StoreContents = Readonly<{
   digest: string;
 }>;
 
-export async function readStore(root: string): Promise<StoreContents> {
+/** `inspect` gets the state while its file is open. */
+export async function readStore(root: string, inspect?: (broker: Broker) => void): Promise<StoreContents> {
   const current = (await readFile(join(root, 'current'), 'utf8')).trim();
   const journal = await readJournal(join(root, current, 'journal'));
   return {
@@ -32,7 +33,7 @@ export async function readStore(root: string): Promise<StoreContents> {
     lastSeq: journal.end.last.seq,
     epochs: journal.end.epochs,
     published: publishedIn(journal.entries),
-    digest: await digestOf(join(root, current, 'state'), journal.entries),
+    digest: await digestOf(join(root, current, 'state'), journal.entries, inspect),
   };
 }
 
@@ -64,14 +65,20 @@ function publishedIn(entries: readonly Entry[]): Map<string, Set<number>> {
 }
 
 /** Returns the last stored state, with all later entries of the journal applied. */
-async function digestOf(path: string, entries: readonly Entry[]): Promise<string> {
+async function digestOf(
+  path: string,
+  entries: readonly Entry[],
+  inspect?: (broker: Broker) => void,
+): Promise<string> {
   const state = await openLmdbState(path);
   try {
     const broker = new Broker();
     broker.load(state);
     for (const { kind, seq, body } of entries)
       if (seq > state.appliedSeq && kind === 'batch') broker.apply(body, seq);
-    return broker.digest();
+    const digest = broker.digest();
+    inspect?.(broker);
+    return digest;
   } finally {
     await state.close();
   }

@@ -25,10 +25,11 @@ for (const [index, plan] of plans.entries())
     { tags: index % 3 === 1 ? [] : ['long'] },
     async () => {
       const out = await mkdtemp(join(tmpdir(), 'lockstep-chaos-'));
-      const { broken, queue, kept } = await runRound(plan, abilities(false), out);
+      const { broken, queue, jms, kept } = await runRound(plan, abilities(false), out);
       // Keeps the data of a failed round.
       onTestFinished(() => (kept === null ? rm(out, { recursive: true }) : undefined));
       expect(broken, kept ?? '').toEqual([]);
       expect(queue?.acknowledged).toBeGreaterThan(50);
+      expect(jms.commits).toBeGreaterThan(0);
     },
   );

@@ -136,6 +136,7 @@ export class Publisher {
   }
 
   async end(): Promise<void> {
+    if (this.#timer !== null) clearInterval(this.#timer);
     await this.client.endAsync(true);
   }
 }
@@ -165,9 +166,9 @@ export class Subscriber {
   }
 
   /** Resolves when a server has accepted the subscription. Broken connections in between are expected. */
-  async granted(qos: 1 | 2 = 1): Promise<void> {
+  async granted(qos: 1 | 2 = 1, filter = `${TOPIC}/#`): Promise<void> {
     const isGranted = (): Promise<boolean> =>
-      this.client.subscribeAsync(`${TOPIC}/#`, { qos }).then(
+      this.client.subscribeAsync(filter, { qos }).then(
         () => true,
         () => false,
       );

@@ -5,7 +5,7 @@
 import { otherServer, type Cancel, type ServerName } from '../../../base/index.ts';
 import { AmqpClient, CONDITION, type AmqpError, type ClientLinkEvents } from '../../../core/amqp/index.ts';
 import type { SimClientDeps } from '../clients/sim-client.ts';
-import type { ClientSocket } from '../network/sim-listener.ts';
+import type { ClientSocket, SimListener } from '../network/sim-listener.ts';
 import type { JmsLog } from './jms-log.ts';
 
 /** Both sides announce this. */
@@ -17,8 +17,9 @@ const RECONNECT_MS = { min: 20, max: 300 };
 /** Valid reasons for a server to close: it stops, it has received nothing, or it still has the previous connection. */
 const CLOSE_CONDITIONS: readonly string[] = [CONDITION.connectionForced, CONDITION.invalidField];
 
-export type JmsDeps = Pick<SimClientDeps, 'clientId' | 'clock' | 'random' | 'ports' | 'isSilent'> &
+export type JmsDeps = Pick<SimClientDeps, 'clientId' | 'clock' | 'random' | 'isSilent'> &
   Readonly<{
+    ports: Readonly<Record<ServerName, Pick<SimListener, 'connect'>>>;
     log: JmsLog;
     /** The name of the client library, if it is not Qpid JMS. */
     product?: string;

@@ -38,10 +38,14 @@ export type ProgramDeps = JmsDeps & Readonly<{ isFinishing: () => boolean }>;
 /** `isIdle`: returns true if all its messages have their outcomes. */
 export type JmsProgram = Readonly<{ connection: FailoverConnection; isIdle: () => boolean }>;
 
-export function jmsPrograms(depsOf: (clientId: string) => ProgramDeps): readonly JmsProgram[] {
+/** `pauseMsMax`: for the producer and the sender of batches. */
+export function jmsPrograms(
+  depsOf: (clientId: string) => ProgramDeps,
+  pauseMsMax = PAUSE_MS_MAX,
+): readonly JmsProgram[] {
   return [
-    producer(depsOf('jms-producer')),
-    batchSender(depsOf('jms-batches')),
+    producer(depsOf('jms-producer'), pauseMsMax),
+    batchSender(depsOf('jms-batches'), pauseMsMax),
     mover(depsOf('jms-mover')),
     consumer(depsOf('jms-worker-1'), { address: WORK }),
     consumer(depsOf('jms-worker-2'), { address: WORK }),
@@ -57,29 +61,30 @@ function sendBursts(
   deps: ProgramDeps,
   sender: JmsSender,
   create: () => JmsMessage,
+  pauseMsMax = PAUSE_MS_MAX,
 ): void {
-  session.later(PAUSE_MS_MAX, () => {
+  session.later(pauseMsMax, () => {
     if (deps.isFinishing()) return;
     for (let n = session.random.below(MESSAGES_MAX); n >= 0 && sender.unsettled < UNSETTLED_MAX; n -= 1)
       sender.send(create());
-    sendBursts(session, deps, sender, create);
+    sendBursts(session, deps, sender, create, pauseMsMax);
   });
 }
 
-function producer(deps: ProgramDeps): JmsProgram {
+function producer(deps: ProgramDeps, pauseMsMax: number): JmsProgram {
   const { log, random } = deps;
   const sender = new JmsSender();
   const create = (): JmsMessage =>
     log.create({ kind: 'plain', to: random.oneOf([INBOX, INBOX, WORK, log.isSubscribed ? EVENTS : WORK]) });
   const connection = new FailoverConnection(deps, (session) => {
     sender.attach(session);
-    sendBursts(session, deps, sender, create);
+    sendBursts(session, deps, sender, create, pauseMsMax);
   });
   return { connection, isIdle: () => sender.unsettled === 0 };
 }
 
 /** Repeats a transaction until it knows that it is committed, as the manual recommends. */
-function batchSender(deps: ProgramDeps): JmsProgram {
+function batchSender(deps: ProgramDeps, pauseMsMax: number): JmsProgram {
   const { log, random } = deps;
   let batch: readonly JmsMessage[] = [];
   const connection = new FailoverConnection(deps, (session) => {
@@ -93,7 +98,7 @@ function batchSender(deps: ProgramDeps): JmsProgram {
       for (const message of batch) transacted.send(message, message.id);
       transacted.end((isCommitted) => {
         if (isCommitted) batch = [];
-        session.later(PAUSE_MS_MAX, () => transacted.begin(send));
+        session.later(pauseMsMax, () => transacted.begin(send));
       });
     };
     transacted.begin(send);

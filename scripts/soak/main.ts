@@ -1,0 +1,27 @@
+/**
+ * `npm run soak -- [--minutes 60] [--out run/soak]` runs a pair with MQTT, AMQP, transactions and clients that come and
+ * go. In the second half, it kills the active server every ten minutes, or three times in a shorter run. Exit code 1:
+ * a message is not accounted for, or the use of memory, files or disk has grown.
+ */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { Soak } from './soak.ts';
+
+const { values } = parseArgs({
+  options: { minutes: { type: 'string', default: '60' }, out: { type: 'string', default: 'run/soak' } },
+});
+const minutes = Number(values.minutes);
+if (!(minutes > 0)) throw new Error(`--minutes is ${values.minutes}; expected a number above 0`);
+mkdirSync(values.out, { recursive: true });
+
+const interrupted = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => interrupted.abort());
+const { report, broken, samples, consoles } = await Soak.run(minutes, interrupted.signal);
+const files = { 'report.md': report, 'samples.json': JSON.stringify(samples), 'consoles.txt': consoles };
+for (const [name, text] of Object.entries(files)) writeFileSync(join(values.out, name), `${text}\n`);
+console.log(
+  `\n${report}\n\nThe soak ${broken.length === 0 ? 'passed' : 'FAILED'}. Its files are in ${values.out}.`,
+);
+// After a failure, clients may still be waiting for a server.
+process.exit(broken.length === 0 ? 0 : 1);

@@ -1,0 +1,127 @@
+/** The soak: the pair and the clients of chaos run for a long time, beside further clients that come and go. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { errorText, type ServerName } from '../../src/base/index.ts';
+import { memoryMiB } from '../bench/processes.ts';
+import { BOTH, ChaosPair } from '../chaos/chaos-pair.ts';
+import { abilities } from '../chaos/isolate.ts';
+import { Load } from '../chaos/load.ts';
+import { finalCheck } from '../chaos/round.ts';
+import { growthFaults, levelsTable, PERIODS, type Use, type UseSample } from './levels.ts';
+import { Visitors } from './visitors.ts';
+
+const RATE = { perSecond: 300, bytes: 1_024 };
+/** The journal reaches this size during the warm-up. */
+const JOURNAL = ['journal.segmentSize=8 MiB', 'journal.retain=32 MiB'];
+const STEP_MS = 10_000;
+const FAILOVER_MS = 600_000;
+const RECOVERY_MS = 120_000;
+/** In a shorter run, the warm-up takes more than the first period. */
+const LEVEL_MINUTES_MIN = 30;
+
+export type SoakResult = Readonly<{
+  report: string;
+  broken: readonly string[];
+  samples: readonly UseSample[];
+  consoles: string;
+}>;
+
+export class Soak {
+  readonly #stage: ChaosPair;
+  readonly #load: Load;
+  readonly #visitors: Visitors;
+  readonly #samples: UseSample[] = [];
+  readonly #broken: string[] = [];
+  #failovers = 0;
+
+  private constructor(stage: ChaosPair) {
+    this.#stage = stage;
+    for (const name of BOTH) {
+      stage.pair.serverSettings[name].push(...JOURNAL);
+      stage.start(name);
+    }
+    this.#load = new Load(stage, RATE, 1);
+    this.#visitors = new Visitors(stage);
+  }
+
+  static async run(minutes: number, signal: AbortSignal): Promise<SoakResult> {
+    const stage = await ChaosPair.open(
+      abilities(false),
+      { disks: false, clock: null },
+      { timeouts: 'default', hasWitness: true },
+    );
+    return new Soak(stage).#run(minutes, signal).finally(() => stage.close());
+  }
+
+  async #run(minutes: number, signal: AbortSignal): Promise<SoakResult> {
+    const [stage, broken, samples] = [this.#stage, this.#broken, this.#samples];
+    const lines: string[] = [];
+    try {
+      await this.#load.flowing;
+      await this.#carry(minutes * 60_000, signal);
+      const { queue, faults } = await finalCheck(stage, this.#load);
+      const [jms, visitors] = [this.#load.jms.counts, this.#visitors.counts];
+      broken.push(...faults);
+      lines.push(
+        `- ${minutes} minutes on Node ${process.versions.node}, with ${this.#failovers} failovers by kill -9`,
+        `- MQTT: ${queue.acknowledged} acknowledged, ${queue.lost} lost, ${queue.duplicates} duplicates, ${queue.unknown} never acknowledged`,
+        `- JMS programs: ${jms.accepted} accepted, ${jms.commits} commits`,
+        `- ${visitors.clients} clients came and went, and received their ${visitors.messages} messages`,
+      );
+      if (minutes >= LEVEL_MINUTES_MIN) broken.push(...growthFaults(samples));
+      else lines.push(`- Growth is checked only in runs of ${LEVEL_MINUTES_MIN} minutes or more`);
+    } catch (failure) {
+      broken.push(errorText(failure).split('\n')[0] ?? '');
+    }
+    await this.#load.end();
+    broken.push(...stage.unexpectedExits, ...this.#load.jms.violations);
+    const report = [levelsTable(samples), '', ...lines, ...broken.map((what) => `- BROKEN: ${what}`)].join(
+      '\n',
+    );
+    return { report, broken, samples, consoles: stage.pair.transcript() };
+  }
+
+  async #carry(ms: number, signal: AbortSignal): Promise<void> {
+    const [{ pair }, periodMs] = [this.#stage, ms / PERIODS];
+    let { active, passive } = await pair.waitUntilProtected(RECOVERY_MS);
+    const startedAt = performance.now();
+    const nextFailover = (): number => ms / 2 + this.#failovers * Math.min(FAILOVER_MS, periodMs);
+    for (let at = 0; at < ms || nextFailover() < ms; at = performance.now() - startedAt) {
+      if (at >= nextFailover()) {
+        await this.#failOver(active, passive);
+        [active, passive] = [passive, active];
+      }
+      await Promise.all([this.#visitors.visit(active), this.#load.wakeSleeper()]);
+      await pause(Math.min(STEP_MS, periodMs / 2), null, { signal });
+      const sample = {
+        period: 1 + Math.floor(at / periodMs),
+        active: this.#useOf(active),
+        passive: this.#useOf(passive),
+      };
+      this.#samples.push(sample);
+      console.log(`${(at / 60_000).toFixed(1)} min: ${JSON.stringify(sample)}`);
+      const states = pair.server(active).states();
+      if (states.slice(states.indexOf('ACTIVE')).length > 1)
+        throw new Error(`the ${active} left ACTIVE without a fault: ${states.join(', ')}`);
+    }
+  }
+
+  async #failOver(active: ServerName, passive: ServerName): Promise<void> {
+    this.#stage.signal(active, 'SIGKILL');
+    await this.#stage.pair.waitForState(passive, 'STANDALONE');
+    await this.#stage.recover(RECOVERY_MS);
+    this.#failovers += 1;
+  }
+
+  #useOf(name: ServerName): Use {
+    const { pair } = this.#stage;
+    const { pid } = pair.server(name);
+    return {
+      // Without the pages of the store's file, which the kernel frees as it needs.
+      'memory MiB': Math.round(memoryMiB(pid, 'RssAnon')),
+      'open files': readdirSync(`/proc/${pid}/fd`).length,
+      'disk MiB': parseInt(spawnSync('du', ['-sm', pair.storePath(name)], { encoding: 'utf8' }).stdout, 10),
+    };
+  }
+}
