@@ -1,5 +1,4 @@
 /** The description of a benchmark: its question, its setup and its units. */
-import type { Aim } from './aims.ts';
 import type { Columns } from './report.ts';
 import type { Session } from './session.ts';
 
@@ -15,8 +14,6 @@ export type Bench = Readonly<{
   takesOthers: boolean;
   /** Default for --runs. */
   runs: number;
-  /** Limits for figures. The report says which ones were reached. */
-  aims?: readonly Aim[];
   /** Further options and their defaults. */
   options?: Readonly<Record<string, Readonly<{ default: string; text: string }>>>;
   run: (session: Session) => Promise<void>;

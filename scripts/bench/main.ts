@@ -5,7 +5,6 @@
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs, type ParseArgsConfig } from 'node:util';
-import { aimsTable } from './aims.ts';
 import type { Bench } from './bench.ts';
 import { build, buildsFor } from './build.ts';
 import { PEERS } from './peers.ts';
@@ -142,8 +141,8 @@ function print(chosen: Bench, report: Report, on: ReturnType<typeof machine>, ru
   console.log(`${chosen.question}\n\n    ${command()}\n`);
   console.log(`${chosen.setup} ${times}; ${machineLine(on)}.\n`);
   console.log(report.markdown());
-  const aims = aimsTable(chosen.aims ?? [], report.rows);
-  if (aims !== null) console.log(`\n${aims}`);
+  for (const [broker, version] of Object.entries(report.versions))
+    console.log(`\n${broker}: version ${version}`);
 }
 
 function asJson(chosen: Bench, report: Report, on: ReturnType<typeof machine>): unknown {
@@ -155,6 +154,7 @@ function asJson(chosen: Bench, report: Report, on: ReturnType<typeof machine>): 
     columns: chosen.columns,
     command: command(),
     machine: on,
+    versions: report.versions,
     points: report.rows,
   };
 }

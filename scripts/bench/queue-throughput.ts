@@ -1,5 +1,4 @@
 /** Measures the throughput of queues: with AMQP beside MQTT and RabbitMQ, and with transactions beside none. */
-import type { Aim } from './aims.ts';
 import type { AmqpShape } from './amqp-load.ts';
 import { withAmqpLoad } from './amqp-sockets.ts';
 import { startedAmqpPair, type Subject } from './brokers.ts';
@@ -15,25 +14,12 @@ const PLAIN: AmqpShape = { payload: 256, producers: 16, window: 64, batch: null 
 const NAMES = {
   mqtt: 'pair: queues 256 B 16×64 MQTT',
   amqp: 'pair: queues 256 B 16×64 AMQP',
-  rabbitMq: 'rabbitmq: queues 256 B 16×64 AMQP',
-  quorum: 'rabbitmq4: queues 256 B 16×64 AMQP',
   ten: 'pair: queues 256 B 16×10 AMQP',
   transacted: 'pair: queues 256 B 16×10 AMQP in transactions',
 } as const;
 
-export const QUEUE_AIMS: readonly Aim[] = [
-  { point: NAMES.amqp, figure: 'active CPU', max: 1.3, times: NAMES.mqtt },
-  { point: NAMES.quorum, figure: 'delivered', max: 0.4, times: NAMES.amqp },
-  { point: NAMES.rabbitMq, figure: 'acknowledged', max: 0.2, times: NAMES.amqp },
-  { point: NAMES.rabbitMq, figure: 'delivered', max: 0.2, times: NAMES.amqp },
-];
-
-/** Uses a pair of its own, because an AMQP listener raises the formats. `others`: the brokers that are running. */
-export async function measureQueues(
-  session: Session,
-  others: readonly Subject[],
-  seconds: number,
-): Promise<void> {
+/** Uses a pair of its own, because an AMQP listener raises the formats. */
+export async function measureQueues(session: Session, seconds: number): Promise<void> {
   if (!Object.values(NAMES).some((name) => session.isWanted(name))) return;
   const pair = await startedAmqpPair(session).catch((failure: unknown) => {
     if (session.program === null) throw failure;
@@ -50,20 +36,16 @@ export async function measureQueues(
   await session.warmedUp([
     { name: NAMES.mqtt, measure: () => measureMqtt(session, pair, seconds) },
     amqpPoint(NAMES.amqp, pair, PLAIN),
-    ...others
-      .filter(({ name }) => name === 'rabbitmq')
-      .map((subject) => amqpPoint(NAMES.rabbitMq, subject, PLAIN)),
-    // This form of address creates no queue, so it reaches only the quorum queues that run-peer.sh has declared.
-    ...others
-      .filter(({ name }) => name === 'rabbitmq4')
-      .map((subject) => ({
-        name: NAMES.quorum,
-        measure: () => measureAmqp(subject, PLAIN, seconds, (n) => `/queues/amqp-${n}`),
-      })),
     amqpPoint(NAMES.ten, pair, { ...PLAIN, window: 10 }),
     amqpPoint(NAMES.transacted, pair, { ...PLAIN, batch: 10 }),
   ]);
   await pair.end();
+}
+
+export function measurePeerQueues(session: Session, peer: Subject, seconds: number): Promise<void> {
+  // This form of address creates no queue, so it reaches only the quorum queues that run-peer.sh has declared.
+  const measure = (): Promise<Sample> => measureAmqp(peer, PLAIN, seconds, (n) => `/queues/amqp-${n}`);
+  return session.warmedUp([{ name: NAMES.amqp.replace('pair', peer.name), measure }]);
 }
 
 async function measureMqtt(
@@ -92,7 +74,7 @@ async function measureMqtt(
   });
 }
 
-async function measureAmqp(
+export async function measureAmqp(
   subject: Subject,
   shape: AmqpShape,
   seconds: number,

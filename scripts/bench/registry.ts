@@ -7,6 +7,7 @@ import { crowd } from './benches/crowd.ts';
 import { folder } from './benches/folder.ts';
 import { forward } from './benches/forward.ts';
 import { gap } from './benches/gap.ts';
+import { jms } from './benches/jms.ts';
 import { latency } from './benches/latency.ts';
 import { limits } from './benches/limits.ts';
 import { matching } from './benches/matching.ts';
@@ -15,6 +16,7 @@ import { powerCut } from './benches/power-cut.ts';
 import { profile } from './benches/profile.ts';
 import { program } from './benches/program.ts';
 import { slowDisk } from './benches/slow-disk.ts';
+import { slowLine } from './benches/slow-line.ts';
 import { startup } from './benches/startup.ts';
 import { sync } from './benches/sync.ts';
 import { throughput } from './benches/throughput.ts';
@@ -22,9 +24,11 @@ import { tls } from './benches/tls.ts';
 
 export const BENCHES: readonly Bench[] = [
   throughput,
+  jms,
   latency,
   overload,
   slowDisk,
+  slowLine,
   gap,
   powerCut,
   sync,
@@ -49,7 +53,7 @@ export const COMMON_OPTIONS: Readonly<Record<string, string>> = {
   quick: 'one short run of each point, to check that it works; its figures mean nothing',
   'against COMMIT[,COMMIT…]':
     'also measure the servers of earlier commits; each run starts with this checkout, and the others follow',
-  'against BROKER[,BROKER…]': `also measure other brokers (throughput, latency, crowd): ${PEERS.join(', ')}. Each needs its packages (scripts/bench/peers/run-peer.sh), and is skipped if they are missing`,
+  'against BROKER[,BROKER…]': `also measure other brokers (throughput, jms, latency, gap, crowd): ${PEERS.join(', ')}. Each runs alone, after Lockstep. If one is not installed, the report says how to install it`,
   'set KEY=VALUE': 'option of the servers; can be repeated',
   'json FILE': 'also write all figures as JSON',
   'directory DIR':

@@ -32,6 +32,8 @@ type Row = {
 export class Report {
   /** The build that is being measured; null if there is only one. */
   build: string | null = null;
+  /** Those of the other brokers. */
+  readonly versions: Record<string, string> = {};
   #columns: Columns;
   readonly #rows = new Map<string, Row>();
 

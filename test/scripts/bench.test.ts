@@ -1,6 +1,5 @@
 /** The reports of benchmarks match their runs. Source: scripts/bench/. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { aimsTable } from '../../scripts/bench/aims.ts';
 import { partOf, stacksIn } from '../../scripts/bench/profiling/cpu-profile.ts';
 import { flameGraph } from '../../scripts/bench/profiling/flame-graph.ts';
 import { Report } from '../../scripts/bench/report.ts';
@@ -139,18 +138,4 @@ test('a flame graph is as wide as the work, without what was idle, and names may
   expect(graph).toContain('<title>write&lt;T&gt;  87.5 %</title>');
   expect(graph).toContain('<title>(anonymous) io/journal/durable.js 100.0 %</title>');
   expect(graph).not.toContain('idle');
-});
-
-test('an aim counts the median, the worst run or a multiple of another point, and is left out if not measured', () => {
-  const report = new Report({ cost: 's' });
-  for (const cost of [1, 2, 9]) report.add('pair', { figures: { cost } });
-  report.add('other', { figures: { cost: 4 } });
-  const aim = { point: 'pair', figure: 'cost', max: 2 };
-  const aims = [aim, { ...aim, isForEachRun: true }, { ...aim, times: 'other' }, { ...aim, times: 'absent' }];
-  expect(aimsTable(aims, report.rows)?.split('\n').slice(2)).toEqual([
-    '| pair, cost | 2 | 2 | reached |',
-    '| pair, cost of the worst run | 9 | 2 | missed |',
-    '| pair, cost, as a multiple of other | 0.5 | 2 | reached |',
-  ]);
-  expect(aimsTable([{ ...aim, point: 'absent' }], report.rows)).toBeNull();
 });

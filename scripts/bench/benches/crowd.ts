@@ -7,10 +7,11 @@ import { startedPair, type Subject } from '../brokers.ts';
 import { arrivals } from '../clients.ts';
 import { bareNode } from '../baseline/bare.ts';
 import { isLossless, watchedLoad, type Traffic } from '../load.ts';
+import { withEachPeer } from '../peers.ts';
 import { watch } from '../processes.ts';
 import type { Cost, Sample } from '../report.ts';
 import type { Point, Session } from '../session.ts';
-import { subjects } from './throughput.ts';
+import { ownSubjects } from './throughput.ts';
 
 /** More than are ever in flight, so that messages are sent on time even if the server is late. */
 const WINDOW = 64;
@@ -78,15 +79,6 @@ export const crowd: Bench = {
   needsBuild: true,
   takesOthers: true,
   runs: 3,
-  aims: [
-    { point: 'pair: 2000 × 1/s', figure: 'CPU', max: 12 },
-    { point: 'pair: 2000 × 1/s', figure: 'ack p50', max: 4 },
-    { point: 'pair: 2000 × 10/s', figure: 'CPU', max: 1.2, times: 'mosquitto: 2000 × 10/s' },
-    { point: 'pair: 2000 × 10/s', figure: 'ack p99', max: 50, isForEachRun: true },
-    { point: 'pair: 5 × 2/s, each to 1000', figure: 'each', max: 0.04 },
-    { point: 'pair: 500 connections a second', figure: 'each', max: 0.5 },
-    { point: 'fresh pair: 2000 × 1/s', figure: 'CPU', max: 1.25, times: 'pair: 2000 × 1/s' },
-  ],
   options: {
     publishers: { default: '2000', text: 'number of publishers' },
     seconds: {
@@ -96,19 +88,26 @@ export const crowd: Bench = {
     connects: { default: '500', text: 'new connections per second' },
   },
   async run(session) {
-    const found = await subjects(session);
-    const publishers = session.either(session.number('publishers'), 50);
-    const bare = await bareNode(session);
-    for (const scenario of scenariosFor(publishers)) {
-      const { traffic, bareSubscribers: subscribers } = scenario;
-      const points = found.map((subject) => point(session, subject, scenario));
-      if (subscribers !== undefined)
-        points.push(point(session, bare, { ...scenario, traffic: { ...traffic, subscribers } }));
-      await session.warmedUp(points, traffic.rate === publishers ? [fresh(session, scenario)] : []);
-    }
-    await session.warmedUp([...found, bare].map((subject) => arriving(session, subject)));
+    await measureAll(session, await ownSubjects(session), await bareNode(session));
+    await withEachPeer(session, (peer) => measureAll(session, [peer]));
   },
 };
+
+/** `bare`: only in the turn of Lockstep. */
+async function measureAll(session: Session, found: readonly Subject[], bare?: Subject): Promise<void> {
+  const publishers = session.either(session.number('publishers'), 50);
+  for (const scenario of scenariosFor(publishers)) {
+    const { traffic, bareSubscribers: subscribers } = scenario;
+    const points = found.map((subject) => point(session, subject, scenario));
+    if (bare !== undefined && subscribers !== undefined)
+      points.push(point(session, bare, { ...scenario, traffic: { ...traffic, subscribers } }));
+    await session.warmedUp(
+      points,
+      bare !== undefined && traffic.rate === publishers ? [fresh(session, scenario)] : [],
+    );
+  }
+  await session.warmedUp(found.concat(bare ?? []).map((subject) => arriving(session, subject)));
+}
 
 const point = (session: Session, subject: Subject, { name, traffic, times = 1 }: Scenario): Point => ({
   name: `${subject.name}: ${name}`,

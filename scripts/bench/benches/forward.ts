@@ -46,10 +46,6 @@ export const forward: Bench = {
   needsBuild: true,
   takesOthers: false,
   runs: 31,
-  aims: [
-    { point: 'backlog, sending', figure: 'ack p99', max: 1.1, times: 'no backlog' },
-    { point: 'restarted with a backlog', figure: 'memory', max: 1.1, times: 'restarted without' },
-  ],
   options: {
     messages: { default: '10000000', text: 'number of messages in the backlog' },
     clients: { default: '2000', text: 'number of clients that publish' },

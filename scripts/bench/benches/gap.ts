@@ -7,8 +7,9 @@ import { Backchannel } from '../../../test/support/machines/network.ts';
 import type { PairUnderTest } from '../../../test/support/processes/pair.ts';
 import type { Bench } from '../bench.ts';
 import { endpoint, endpointsFrom, pairRoles, unstartedPair } from '../brokers.ts';
-import { costOf, isLossless, startLoad } from '../load.ts';
+import { costOf, isLossless, startLoad, type LoadReport } from '../load.ts';
 import { publishAll, subscribed } from '../mqtt-load.ts';
+import { withEachPeer, type Peer } from '../peers.ts';
 import { watch } from '../processes.ts';
 import type { Sample } from '../report.ts';
 import { sleep, type Session } from '../session.ts';
@@ -90,13 +91,12 @@ export const gap: Bench = {
   question:
     'How long do clients wait between two acknowledgements when the active server fails or stops, by cause?',
   setup:
-    'A pair with the default timing. One publisher with QoS 1 (500 messages of 256 B per second, at most 64 unacknowledged) and one durable subscriber know both servers. They replace a broken connection immediately. If the server is frozen, they give up a connection after 200 ms without an acknowledgement. Each run has traffic, then the cause, then traffic again. It compares acknowledged with delivered messages, and ends when the pair is protected again. "Queued" messages wait for a durable session that is offline; "sessions" are durable and connected. The causes take turns.',
+    'A pair with the default timing. One publisher with QoS 1 (500 messages of 256 B per second, at most 64 unacknowledged) and one durable subscriber know both servers. They replace a broken connection immediately. If the server is frozen, they give up a connection after 200 ms without an acknowledgement. Each run has traffic, then the cause, then traffic again. It compares acknowledged with delivered messages, and ends when the pair is protected again. "Queued" messages wait for a durable session that is offline; "sessions" are durable and connected. The causes take turns. With `--against`, the node that has the clients and has created their queue is killed. A single node is started again immediately, and one of a cluster after the run.',
   unit: 'ms, the longest time between two acknowledgements (or deliveries) of a run',
   columns: { gap: 'ms', 'delivery gap': 'ms', lost: '', 'out of order': '' },
   needsBuild: true,
-  takesOthers: false,
+  takesOthers: true,
   runs: 30,
-  aims: [{ point: 'kill -9: 1k sessions', figure: 'gap', max: 80 }],
   options: {
     seconds: {
       default: '6',
@@ -119,6 +119,11 @@ export const gap: Bench = {
       );
       await all.end();
     }
+    await withEachPeer(session, (peer) =>
+      session.alternate([
+        { name: `kill -9: nothing queued, ${peer.name}`, measure: () => peerRound(session, peer) },
+      ]),
+    );
   },
 };
 
@@ -161,16 +166,35 @@ async function round(session: Session, all: Pair, cause: Cause, sessions: number
   const processes = { ...cost(), load: costOf(found) };
   await cause.undone(all, active);
   if (!isLossless(found)) process.exitCode = 1;
-  return {
-    figures: {
-      gap: found.gapAckMs ?? NaN,
-      'delivery gap': found.gapDelivMs ?? NaN,
-      lost: found.lost,
-      'out of order': found.order,
-    },
-    processes,
-  };
+  return { figures: figuresOf(found), processes };
 }
+
+async function peerRound(session: Session, { endpoints, run }: Peer): Promise<Sample> {
+  await run('start');
+  let onFlow = (): void => undefined;
+  const flow = new Promise<void>((resolve) => (onFlow = resolve));
+  // It runs until `finish`, and then waits for the acknowledgements of a broker that is not back yet.
+  const traffic = startLoad(
+    session,
+    { mode: 'failover', endpoints, seconds: 600, rate: RATE, more: ['--drain', 30] },
+    onFlow,
+  );
+  await Promise.race([flow, traffic.report]);
+  await sleep(BEFORE_MS);
+  await run('kill');
+  if (endpoints.length === 1) await run('start');
+  await sleep(session.number('seconds') * 1000);
+  const found = await traffic.finish();
+  if (found.acked < found.sent) throw new Error('the broker has not acknowledged all messages');
+  return { figures: figuresOf(found) };
+}
+
+const figuresOf = (found: LoadReport): Sample['figures'] => ({
+  gap: found.gapAckMs ?? NaN,
+  'delivery gap': found.gapDelivMs ?? NaN,
+  lost: found.lost,
+  'out of order': found.order,
+});
 
 /** The clients of these sessions are connected, and have been for a while. */
 async function flowing(pair: PairUnderTest, active: ServerName, sessions: number): Promise<void> {

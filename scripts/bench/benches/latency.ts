@@ -2,10 +2,11 @@
 import type { Bench } from '../bench.ts';
 import type { Subject } from '../brokers.ts';
 import { costOf, isLossless, load } from '../load.ts';
+import { withEachPeer } from '../peers.ts';
 import { watch } from '../processes.ts';
 import { median } from '../statistics.ts';
 import type { Point, Session } from '../session.ts';
-import { subjects } from './throughput.ts';
+import { ownSubjects } from './throughput.ts';
 
 const PUBLISHERS = 16;
 const RATES = [1_000, 10_000];
@@ -38,29 +39,33 @@ export const latency: Bench = {
     seconds: { default: '20', text: 'measured seconds of each run, after a warm-up of one second' },
   },
   async run(session) {
-    const found = await subjects(session);
-    const halves = new Map<string, number>();
-    for (const { name, endpoints } of found) {
-      const rates: number[] = [];
-      for (let run = 0; run < session.either(3, 1); run += 1) {
-        const traffic = {
-          endpoints,
-          seconds: session.either(5, 1),
-          publishers: PUBLISHERS,
-          subscribers: PUBLISHERS,
-        };
-        rates.push((await load(session, traffic)).acksPerSec);
-      }
-      halves.set(name, median(rates) / 2);
-      session.progress(`${name}: at most ${Math.round(median(rates))}/s`);
-    }
-    for (const rate of RATES)
-      await session.alternate(found.map((subject) => point(session, subject, `${rate}/s`, rate)));
-    await session.alternate(
-      found.map((subject) => point(session, subject, 'half of the maximum', halves.get(subject.name) ?? 0)),
-    );
+    await measureAll(session, await ownSubjects(session));
+    await withEachPeer(session, (peer) => measureAll(session, [peer]));
   },
 };
+
+async function measureAll(session: Session, found: readonly Subject[]): Promise<void> {
+  const halves = new Map<string, number>();
+  for (const { name, endpoints } of found) {
+    const rates: number[] = [];
+    for (let run = 0; run < session.either(3, 1); run += 1) {
+      const traffic = {
+        endpoints,
+        seconds: session.either(5, 1),
+        publishers: PUBLISHERS,
+        subscribers: PUBLISHERS,
+      };
+      rates.push((await load(session, traffic)).acksPerSec);
+    }
+    halves.set(name, median(rates) / 2);
+    session.progress(`${name}: at most ${Math.round(median(rates))}/s`);
+  }
+  for (const rate of RATES)
+    await session.alternate(found.map((subject) => point(session, subject, `${rate}/s`, rate)));
+  await session.alternate(
+    found.map((subject) => point(session, subject, 'half of the maximum', halves.get(subject.name) ?? 0)),
+  );
+}
 
 const point = (
   session: Session,

@@ -3,7 +3,6 @@ import { SHORT_TIMEOUTS } from '../../../src/core/pair/options.ts';
 import { ConnectedClients, type Device } from '../../../test/support/clients/client-waits.ts';
 import {
   AMQP_LISTENER,
-  BOTH_ROLES,
   mosquitto,
   mqttJs,
   paho,
@@ -20,8 +19,6 @@ type SetUp = Readonly<{
   lock: 'share' | 'witness';
   sets: readonly string[];
   floating: readonly Device[];
-  /** The aim for clients with the floating address. */
-  secondsMax?: number;
 }>;
 
 const ALL = [mosquitto('floating address'), mqttJs('floating address'), paho('floating address')];
@@ -29,8 +26,8 @@ const ALL = [mosquitto('floating address'), mqttJs('floating address'), paho('fl
 const AMQP = [rhea, proton];
 const SHORT = Object.entries(SHORT_TIMEOUTS).map(([key, ms]) => `timing.${key}=${ms}`);
 const SET_UPS: readonly SetUp[] = [
-  { name: 'witness, default timeouts', lock: 'witness', sets: [], floating: ALL, secondsMax: 5 },
-  { name: 'witness, short timeouts', lock: 'witness', sets: SHORT, floating: ALL, secondsMax: 2.5 },
+  { name: 'witness, default timeouts', lock: 'witness', sets: [], floating: ALL },
+  { name: 'witness, short timeouts', lock: 'witness', sets: SHORT, floating: ALL },
   { name: 'share, default timeouts', lock: 'share', sets: [], floating: [mqttJs('floating address')] },
 ];
 /** The keep-alive of the manual, which is a multiple of both heartbeat intervals. */
@@ -46,13 +43,6 @@ export const powerCut: Bench = {
   needsBuild: true,
   takesOthers: false,
   runs: 10,
-  aims: SET_UPS.flatMap(({ name, floating, secondsMax: max }) =>
-    [...floating, ...AMQP.map((device) => device('floating address'))].flatMap((device) =>
-      max === undefined
-        ? []
-        : BOTH_ROLES.map((figure) => ({ point: `${name}: ${device.name}`, figure, max })),
-    ),
-  ),
   async run(session) {
     if (process.getuid?.() !== 0) throw new Error('power-cut makes network namespaces; run it as root');
     for (const setUp of SET_UPS) {

@@ -18,11 +18,6 @@ export const program: Bench = {
   needsBuild: true,
   takesOthers: false,
   runs: 9,
-  aims: [
-    { point: '--version', figure: 'time', max: 0.333, times: '--version (3be50bc)' },
-    { point: 'status', figure: 'time', max: 0.333, times: 'status (3be50bc)' },
-    { point: 'a protected pair', figure: 'cpu', max: 0.5, times: 'a protected pair (3be50bc)' },
-  ],
   async run(session) {
     for (let run = 1; run <= session.options.runs; run += 1) {
       const began = performance.now();

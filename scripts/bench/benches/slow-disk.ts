@@ -16,7 +16,6 @@ export const slowDisk: Bench = {
   needsBuild: true,
   takesOthers: false,
   runs: 3,
-  aims: [{ point: 'pair: 1000 × 5/s, 8 ms for a sync', figure: 'ack p50', max: 16 }],
   options: {
     sync: { default: '8', text: 'delay of each sync, in ms' },
     seconds: { default: '10', text: 'measured seconds of each run, after a warm-up of three seconds' },

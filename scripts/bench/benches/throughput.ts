@@ -3,9 +3,9 @@ import type { Bench } from '../bench.ts';
 import { startedAlone, startedPair, type Subject } from '../brokers.ts';
 import { barePair } from '../baseline/bare.ts';
 import { costOf, isLossless, load, type Traffic } from '../load.ts';
-import { startedPeer } from '../peers.ts';
+import { withEachPeer } from '../peers.ts';
 import { watch } from '../processes.ts';
-import { measureQueues, QUEUE_AIMS } from '../queue-throughput.ts';
+import { measurePeerQueues, measureQueues } from '../queue-throughput.ts';
 import type { Point, Session } from '../session.ts';
 
 type Shape = Readonly<{ payload: number; publishers: number; window: number; to: Readers }>;
@@ -20,8 +20,8 @@ const PUBLISHERS = [1, 16, 200];
 const WINDOWS = [1, 10, 100];
 const READERS: readonly Readers[] = ['one', 'fan-out 10', 'fan-out 100', 'shared by 8'];
 
-const SINGLE: Shape = { payload: 256, publishers: 1, window: 1, to: 'each' };
-const BUSY: Shape = { payload: 256, publishers: 16, window: 64, to: 'each' };
+export const SINGLE: Shape = { payload: 256, publishers: 1, window: 1, to: 'each' };
+export const BUSY: Shape = { payload: 256, publishers: 16, window: 64, to: 'each' };
 
 /** The shapes for the comparison with other brokers. */
 const COMPARED: readonly Shape[] = [
@@ -71,31 +71,16 @@ function trafficOf({ payload, publishers, window, to }: Shape): Omit<Traffic, 'e
   }
 }
 
-/** Returns all brokers to measure, already started. Those that can't be started are noted. */
-export async function subjects(session: Session): Promise<readonly Subject[]> {
-  // Other brokers are measured once in a round, not again with each earlier build.
-  const others = session.program === null ? session.options.against : [];
-  const starts = new Map<string, () => Promise<Subject>>([
-    ['pair', () => startedPair(session)],
-    ['standalone', () => startedAlone(session)],
-    ...others.map((name) => [name, () => startedPeer(session, name)] as const),
-  ]);
-  const found: Subject[] = [];
-  for (const [name, start] of starts)
-    try {
-      found.push(await start());
-    } catch (failure) {
-      if (session.isClosing) break;
-      session.report.note(name, failure instanceof Error ? failure.message : String(failure));
-    }
-  return found;
-}
+export const ownSubjects = async (session: Session): Promise<Subject[]> => [
+  await startedPair(session),
+  await startedAlone(session),
+];
 
 export const throughput: Bench = {
   name: 'throughput',
   question: 'How many messages per second are acknowledged and delivered, and at what cost?',
   setup:
-    'MQTT 3.1.1, QoS 1, durable subscribers. A name such as 16×64 means 16 publishers with up to 64 unacknowledged messages each. In a pair, both servers fsync before the acknowledgement; a single server does so alone. All brokers of a run start first and are warmed up. Then they are measured in turn, while the others are idle. The load generator and the brokers share the machine. `bare Node, twice` does only what a pair must do at 1×1: two processes write each message to a file each, and then one of them acknowledges and delivers it. The points `queues` give each publisher a queue with one reader, on a pair with an AMQP listener, and on RabbitMQ 3.10 with `--against rabbitmq`, or on quorum queues of RabbitMQ 4.2 with `--against rabbitmq4`. Their AMQP messages are durable and have the IDs of Qpid JMS, so the pair checks them for duplicates. With transactions, each publisher commits ten messages and waits for the outcome. The load generator for AMQP is written in TypeScript, and needs more CPU time than the one for MQTT.',
+    'MQTT 3.1.1, QoS 1, durable subscribers. A name such as 16×64 means 16 publishers with up to 64 unacknowledged messages each. In a pair, both servers fsync before the acknowledgement; a single server does so alone. Each broker is warmed up first. The load generator and the brokers share the machine. `bare Node, twice` does only what a pair must do at 1×1: two processes write each message to a file each, and then one of them acknowledges and delivers it. The points `queues` give each publisher a queue with one reader, on a pair with an AMQP listener, and on the quorum queues of RabbitMQ 4. Their AMQP messages are durable and have the IDs of Qpid JMS, so the pair checks them for duplicates. With transactions, each publisher commits ten messages and waits for the outcome. The load generator for AMQP is written in TypeScript, and needs more CPU time than the one for MQTT.',
   unit: 'messages per second; CPU seconds per 100,000 acknowledged messages; MiB',
   columns: {
     acknowledged: '1/s',
@@ -108,40 +93,44 @@ export const throughput: Bench = {
   needsBuild: true,
   takesOthers: true,
   runs: 5,
-  aims: [
-    {
-      point: 'pair: 256 B 1×1 one reader each',
-      figure: 'ack p50',
-      max: 1.4,
-      times: 'activemq: 256 B 1×1 one reader each',
-    },
-    ...QUEUE_AIMS,
-  ],
   options: { seconds: { default: '8', text: 'measured seconds of each run, after a warm-up of one second' } },
   async run(session) {
-    const found = await subjects(session);
-    const seconds = session.either(session.number('seconds'), 1);
-    const warmUp = async ({ name, endpoints }: Subject, shape: Shape): Promise<void> => {
-      if (!shapes(session).some((each) => session.isWanted(`${name}: ${nameOf(each)}`))) return;
-      session.progress(`warming up ${name}`);
-      await load(session, { ...trafficOf(shape), endpoints, seconds: session.either(6, 1) });
-    };
-    for (const subject of found) await warmUp(subject, BUSY);
-    const bare = await barePair(session);
-    if (session.isWanted(`${bare.name}: ${nameOf(SINGLE)}`)) await warmUp(bare, SINGLE);
-    for (const shape of shapes(session)) {
-      const measured = shape === SINGLE ? [...found, bare] : found;
-      await session.alternate(measured.map((subject) => point(session, subject, shape, seconds)));
-    }
-    await measureQueues(session, found, seconds);
+    await measureShapes(session, await ownSubjects(session), await barePair(session));
+    await session.clear();
+    await measureQueues(session, secondsOf(session));
+    await withEachPeer(session, async (peer) => {
+      await measureShapes(session, [peer]);
+      if (peer.amqpPort !== undefined) await measurePeerQueues(session, peer, secondsOf(session));
+    });
   },
 };
 
-const point = (session: Session, subject: Subject, shape: Shape, seconds: number): Point => ({
+const secondsOf = (session: Session): number => session.either(session.number('seconds'), 1);
+
+/** `bare` gets only single messages. */
+async function measureShapes(session: Session, found: readonly Subject[], bare?: Subject): Promise<void> {
+  const warmUp = async ({ name, endpoints }: Subject, shape: Shape): Promise<void> => {
+    if (!shapes(session).some((each) => session.isWanted(`${name}: ${nameOf(each)}`))) return;
+    session.progress(`warming up ${name}`);
+    await load(session, { ...trafficOf(shape), endpoints, seconds: session.either(6, 1) });
+  };
+  for (const subject of found) await warmUp(subject, BUSY);
+  if (bare !== undefined && session.isWanted(`${bare.name}: ${nameOf(SINGLE)}`)) await warmUp(bare, SINGLE);
+  for (const shape of shapes(session)) {
+    const measured = shape === SINGLE && bare !== undefined ? [...found, bare] : found;
+    await session.alternate(measured.map((subject) => throughputPoint(session, subject, shape)));
+  }
+}
+
+export const throughputPoint = (session: Session, subject: Subject, shape: Shape): Point => ({
   name: `${subject.name}: ${nameOf(shape)}`,
   measure: async () => {
     const cost = watch(await subject.roles());
-    const found = await load(session, { ...trafficOf(shape), endpoints: subject.endpoints, seconds });
+    const found = await load(session, {
+      ...trafficOf(shape),
+      endpoints: subject.endpoints,
+      seconds: secondsOf(session),
+    });
     const processes = { ...cost(), load: costOf(found) };
     if (!isLossless(found) && !session.options.against.includes(subject.name)) process.exitCode = 1;
     return {

@@ -7,16 +7,16 @@
 #         activemq-ha-100ms  the same with lockAcquireSleepInterval 100 ms
 #         mosquitto          mosquitto 2.0, persistence on, max_queued_messages 0 (no limit)
 #         mosquitto-default  the same with the default limit (1000; drops beyond it)
-#         rabbitmq           RabbitMQ 3.10, MQTT plug-in, classic queues
-#         rabbitmq-qq        the same, mqtt.durable_queue_type = quorum, one node
-#         rabbitmq-cluster   three RabbitMQ nodes (1 2 3), quorum queues
+#         rabbitmq           RabbitMQ 3.10, MQTT plug-in, classic queues; only for tests
 #         rabbitmq4          RabbitMQ 4.2, one node, quorum queues, installed in $RABBITMQ4:
 #                            micromamba create -p DIR -c conda-forge rabbitmq-server=4.2
+#         rabbitmq4-cluster  three such nodes (1 2 3)
 #         nats               NATS JetStream 2.9 with MQTT, file store, one node
 #         nats-r3            three NATS nodes (1 2 3), MQTT stream_replicas 3
 # ACTION  start [NODE]   start (all nodes, or one) and wait until it serves
 #         stop [NODE]    end it (SIGTERM, after 20 s SIGKILL), only pids started here
-#         kill NODE      SIGKILL one node (default: the only one)
+#         kill NODE      SIGKILL one node (default: the first)
+#         version        the broker's version
 #         reset          stop and remove its data
 #         pids [NODE]    process ids
 #         endpoints      MQTT endpoints, host:port,...
@@ -43,8 +43,8 @@ case $NAME in
     [ -f /usr/share/activemq/bin/activemq.jar ] && [ -f /usr/share/java/mqtt-client.jar ] && command -v java >/dev/null ||
       missing activemq libmqtt-client-java openjdk-17-jre-headless ;;
   mosquitto | mosquitto-default) [ -x /usr/sbin/mosquitto ] || missing mosquitto ;;
-  rabbitmq | rabbitmq-qq | rabbitmq-cluster) [ -d /usr/lib/rabbitmq ] || missing rabbitmq-server ;;
-  rabbitmq4) [ -x "${RABBITMQ4:-/nonexistent}/lib/rabbitmq/sbin/rabbitmq-server" ] ||
+  rabbitmq) [ -d /usr/lib/rabbitmq ] || missing rabbitmq-server ;;
+  rabbitmq4 | rabbitmq4-cluster) [ -x "${RABBITMQ4:-/nonexistent}/lib/rabbitmq/sbin/rabbitmq-server" ] ||
     { echo "not installed: micromamba create -p DIR -c conda-forge rabbitmq-server=4.2, and set RABBITMQ4=DIR" >&2; exit 3; } ;;
   nats | nats-r3) [ -x /usr/sbin/nats-server ] || command -v nats-server >/dev/null || missing nats-server ;;
   *) echo "unknown broker $NAME" >&2; exit 2 ;;
@@ -52,7 +52,7 @@ esac
 case $NAME in
   activemq) NODES=a ;;
   activemq-ha*) NODES="a b" ;;
-  rabbitmq-cluster | nats-r3) NODES="1 2 3" ;;
+  rabbitmq4-cluster | nats-r3) NODES="1 2 3" ;;
   *) NODES=1 ;;
 esac
 num() { case $1 in a) echo 1 ;; b) echo 2 ;; *) echo "$1" ;; esac; }
@@ -68,7 +68,7 @@ start_activemq() { # node
   mkdir -p "$d/ext" "$d/conf"
   ln -sf /usr/share/java/{mqtt-client,hawtdispatch,hawtdispatch-transport,hawtbuf}.jar "$d/ext/"
   cp "$HERE/log4j.properties" "$d/conf/"
-  sed -e "s|@STORE@|$store|; s|@LOCKSLEEP@|$sleep|; s|@DIR@|$d|; s|@PORT@|$(port "$n")|" "$HERE/activemq.xml.in" >"$d/conf/activemq.xml"
+  sed -e "s|@STORE@|$store|; s|@LOCKSLEEP@|$sleep|; s|@OPENWIRE@|$(($(port "$n") + 6))|; s|@DIR@|$d|; s|@PORT@|$(port "$n")|" "$HERE/activemq.xml.in" >"$d/conf/activemq.xml"
   # heap: upstream's default maximum
   java -Xms1G -Xmx1G -Dorg.apache.activemq.UseDedicatedTaskRunner=true \
     -Dlog4j.configuration="file:$d/conf/log4j.properties" \
@@ -98,7 +98,7 @@ rabbit_env() { # node: environment of one RabbitMQ node
   unset RABBITMQ_ADVANCED_CONFIG_FILE
 }
 RSBIN=$(echo /usr/lib/rabbitmq/lib/rabbitmq_server-*/sbin)
-[ "$NAME" = rabbitmq4 ] && { RSBIN=$RABBITMQ4/lib/rabbitmq/sbin; PATH=$RABBITMQ4/bin:$PATH; }
+[[ $NAME = rabbitmq4* ]] && { RSBIN=$RABBITMQ4/lib/rabbitmq/sbin; PATH=$RABBITMQ4/bin:$PATH; }
 
 rabbit_definitions() { # the queues of queue-throughput.ts; those that a link creates would be classic
   local queue='{"name":"amqp-%g","vhost":"/","durable":true,"auto_delete":false,"arguments":{"x-queue-type":"quorum"}}'
@@ -111,9 +111,9 @@ start_rabbitmq() {
   local n=$1 d=$D/$1 qt=classic extra= i
   mkdir -p "$d/log" "$d/gen" "$d/schema"
   [ -f "$D/.erlang.cookie" ] || { head -c 15 /dev/urandom | od -An -tx1 | tr -d ' \n' >"$D/.erlang.cookie"; chmod 400 "$D/.erlang.cookie"; }
-  case $NAME in rabbitmq-qq | rabbitmq-cluster | rabbitmq4) qt=quorum ;; esac
+  case $NAME in rabbitmq4*) qt=quorum ;; esac
   [ "$NAME" = rabbitmq4 ] && { rabbit_definitions >"$d/definitions.json"; extra="load_definitions = $d/definitions.json"; }
-  if [ "$NAME" = rabbitmq-cluster ]; then
+  if [ "$NAME" = rabbitmq4-cluster ]; then
     extra='cluster_formation.peer_discovery_backend = classic_config'
     for i in $NODES; do extra="$extra\\ncluster_formation.classic_config.nodes.$i = ${NAME//-/_}$i@localhost"; done
   fi
@@ -190,13 +190,24 @@ case $ACTION in
     [ -x "$MQLOAD" ] || cc -O2 -o "$MQLOAD" "$HERE/../load/mqload.c" || exit 2
     for n in ${NODE:-$NODES}; do
       start_node "$n"
-      # nodes started at once can miss each other in the Raft group of the MQTT plug-in
-      if [ -z "$NODE" ]; then case $NAME in rabbitmq-cluster) wait_ready "$n" || exit 1 ;; activemq-ha*) sleep 3 ;; esac; fi
+      # nodes started at once can form separate clusters
+      if [ -z "$NODE" ]; then case $NAME in rabbitmq4-cluster) wait_ready "$n" || exit 1 ;; activemq-ha*) sleep 3 ;; esac; fi
     done
-    [ "${NOWAIT:-0}" = 1 ] || wait_ready ${NODE:-$NODES} ;;
+    [ "${NOWAIT:-0}" = 1 ] || wait_ready ${NODE:-$NODES} || exit 1
+    # a quorum queue gets its members from the nodes that are there when it is declared
+    if [ "$NAME" = rabbitmq4-cluster ] && [ ! -e "$D/definitions.json" ]; then
+      rabbit_definitions >"$D/definitions.json"
+      rabbit_env 1
+      "$RSBIN/rabbitmqctl" await_online_nodes 3 && "$RSBIN/rabbitmqctl" import_definitions "$D/definitions.json"
+    fi ;;
   stop) for n in ${NODE:-$NODES}; do stop_node "$n" & done; wait
     if [ -z "$NODE" ] && [ -s "$D/epmd.pid" ]; then p=$(cat "$D/epmd.pid"); alive "$p" && kill "$p"; rm -f "$D/epmd.pid"; fi ;;
-  kill) p=$(pidof_node "${NODE:-$NODES}") && kill -KILL "$p" ;;
+  kill) p=$(pidof_node "${NODE:-${NODES%% *}}") && kill -KILL "$p" && while alive "$p"; do sleep 0.01; done ;;
+  version) case $NAME in
+      rabbitmq*) basename "$RSBIN"/../plugins/rabbit-[0-9]* .ez | cut -d- -f2 ;;
+      nats*) dpkg-query -Wf '${Version}' nats-server ;;
+      *) dpkg-query -Wf '${Version}' "${NAME%%-*}" ;;
+    esac ;;
   reset) "$0" "$NAME" stop; rm -rf "${D:?}" ;;
   pids) for n in ${NODE:-$NODES}; do pidof_node "$n"; done ;;
   endpoints) endpoints ;;

@@ -9,9 +9,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../../src/base/index.ts';
-import { ClientProcess } from '../processes/client-process.ts';
+import { ClientProcess, type RegisterCleanUp } from '../processes/client-process.ts';
 import type { PairUnderTest } from '../processes/pair.ts';
-import { machine, type Machine } from './network-namespace.ts';
+import { persistentMachine, type Machine } from './network-namespace.ts';
 
 const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
 const LASTS_S = 3_600;
@@ -51,16 +51,24 @@ export class SlowLine {
   }
 
   /** The servers must not be running yet. `mtu`: that of both machines. */
-  static async between(pair: PairUnderTest, line: LineSettings, mtu = 1_500): Promise<SlowLine> {
-    const machines = { primary: await machine(LASTS_S), secondary: await machine(LASTS_S) };
+  static async between(
+    pair: PairUnderTest,
+    line: LineSettings,
+    mtu = 1_500,
+    later: RegisterCleanUp = onTestFinished,
+  ): Promise<SlowLine> {
+    const machines = {
+      primary: await persistentMachine(LASTS_S),
+      secondary: await persistentMachine(LASTS_S),
+    };
+    for (const name of SERVERS) later(machines[name].end);
     const settings = { ...DEFAULTS, ...line };
     const script = join(import.meta.dirname, 'slow-line.py');
-    const program = new ClientProcess([
-      ...machines.primary.inside,
-      'python3',
-      script,
-      JSON.stringify(settings),
-    ]);
+    const program = new ClientProcess(
+      [...machines.primary.inside, 'python3', script, JSON.stringify(settings)],
+      {},
+      later,
+    );
     await program.waitForLine('ready');
     machines.primary.run('ip', 'link', 'set', 'secondary', 'netns', String(machines.secondary.pid));
     for (const name of SERVERS) {
@@ -76,7 +84,7 @@ export class SlowLine {
         `peer.host=${peer}`,
         'admin.host=0.0.0.0',
       );
-      await forward(machines[name], [pair.ports[name].mqtt, pair.ports[name].admin]);
+      await forward(machines[name], [pair.ports[name].mqtt, pair.ports[name].admin], later);
     }
     program.writeLine('');
     return new SlowLine(pair, program, settings);
@@ -107,11 +115,12 @@ export class SlowLine {
 async function forward(
   { inside: [program = '', ...args] }: Machine,
   ports: readonly number[],
+  later: RegisterCleanUp,
 ): Promise<void> {
   const child = spawn(program, [...args, process.execPath, '-e', FORWARDER], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
-  onTestFinished(() => void child.kill('SIGKILL'));
+  later(() => void child.kill('SIGKILL'));
   for (const port of ports) {
     const server = createServer().listen(port, '127.0.0.1');
     await once(server, 'listening');
