@@ -6,6 +6,7 @@ import { encodeTextLike, decodeText } from '../../src/base/index.ts';
 import { shortProfileText } from '../../src/profile/index.ts';
 import { profileKeysOf } from '../../src/profile/sections.ts';
 import { applyChanges, type ProfileChange } from '../../src/profile/write.ts';
+import { forms } from '../support/forms.ts';
 
 const MADE = shortProfileText('The profile of the primary.', {
   server: 'primary',
@@ -40,19 +41,24 @@ test('a value in a shipped profile is replaced, and nothing else', () => {
   ]);
 });
 
-test('each option of the console can be written into a shipped profile, a long one, and one that init made', () => {
-  const keys = profileKeysOf(parse(SHIPPED)).filter(({ option }) => option.isChangeable);
-  expect(keys.length).toBeGreaterThan(70);
-  for (const { key, path, option } of keys) {
-    const value = option.kind === 'text' ? 'a: b # c, {d}' : '7';
-    for (const text of [SHIPPED, LONG, MADE]) {
-      const tree: unknown = parse(one(text, key, value));
-      expect(path.reduce<unknown>((node, name) => Reflect.get(Object(node), name), tree)).toBe(
-        option.kind === 'text' ? value : 7,
-      );
-    }
-  }
-});
+for (const { count, tags } of forms(1, 3))
+  test(
+    `each option of the console can be written into a shipped profile, a long one, and one that init made, in ${count} of them`,
+    { tags },
+    () => {
+      const keys = profileKeysOf(parse(SHIPPED)).filter(({ option }) => option.isChangeable);
+      expect(keys.length).toBeGreaterThan(70);
+      for (const [index, { key, path, option }] of keys.entries()) {
+        const value = option.kind === 'text' ? 'a: b # c, {d}' : '7';
+        for (const text of [SHIPPED, LONG, MADE].filter((_, n) => (index + n) % 3 < count)) {
+          const tree: unknown = parse(one(text, key, value));
+          expect(path.reduce<unknown>((node, name) => Reflect.get(Object(node), name), tree)).toBe(
+            option.kind === 'text' ? value : 7,
+          );
+        }
+      }
+    },
+  );
 
 test('a missing key gets its comment, at the end of its section', () => {
   expect(one(MADE, 'listeners.mqtt.port', '1884')).toBe(

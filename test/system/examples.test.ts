@@ -94,7 +94,7 @@ test('the JMS page shows its example as it is', () => {
 
 test(
   'pub --text gives a message the content type that makes it a TextMessage',
-  { tags: ['integration'] },
+  { tags: ['long'] },
   async () => {
     const { pair, publish, amqp } = await startPair();
     const [host, port] = amqp[1]?.split(':') ?? [];

@@ -42,25 +42,30 @@ test('a sync that fails during a clean stop makes the exit code 7', async () => 
   expect(server.lines.join('\n')).toContain('LS_SERVER_STOPPED');
 });
 
-test.each([
+for (const [what, code] of [
   ['an exception', "throw new Error('a bug')"],
   ['an exit with another code', 'process.exit(8)'],
   ['a signal at the last moment', "process.on('exit', () => process.kill(process.pid, 'SIGTERM'))"],
-])('after a failed sync, the exit code is 7 despite %s', async (_, code) => {
-  const pair = await freshPair();
-  const disk = await failingSync(pair.home);
-  // Runs the code as soon as the server reports its failure.
-  const whenFailed = `const { write } = process.stdout; process.stdout.write = (text, ...rest) => {
+])
+  test(
+    `after a failed sync, the exit code is 7 despite ${what}`,
+    { tags: what === 'an exception' ? [] : ['long'] },
+    async () => {
+      const pair = await freshPair();
+      const disk = await failingSync(pair.home);
+      // Runs the code as soon as the server reports its failure.
+      const whenFailed = `const { write } = process.stdout; process.stdout.write = (text, ...rest) => {
     if (String(text).includes('LS_SERVER_STOPPED')) process.nextTick(() => { ${code} });
     return write.call(process.stdout, text, ...rest);
   }; console.log('planted')`;
-  const server = await startAlone(pair, whenFailed, disk.environment);
-  server.kill('SIGUSR2');
-  await server.line(/planted/);
-  await disk.failNext();
-  server.kill('SIGTERM');
-  expect(await server.ended, pair.transcript()).toBe(7);
-});
+      const server = await startAlone(pair, whenFailed, disk.environment);
+      server.kill('SIGUSR2');
+      await server.line(/planted/);
+      await disk.failNext();
+      server.kill('SIGTERM');
+      expect(await server.ended, pair.transcript()).toBe(7);
+    },
+  );
 
 const stateFileOf = async (pair: PairUnderTest, name: ServerName): Promise<string> =>
   join(

@@ -2,4 +2,8 @@
 import { test } from 'vitest';
 import { twoPairs } from './forwarding/two-pairs.ts';
 
-test('two pairs that forward everything to each other have each message once', () => twoPairs(1));
+test(
+  'two pairs that forward everything to each other have each message once',
+  { tags: ['integration'] },
+  () => twoPairs(1),
+);

@@ -19,37 +19,41 @@ async function killActive(pair: PairUnderTest): Promise<void> {
   pair.start(active);
 }
 
-test('MQTT.js with QoS 2 both ways through kill -9 of the active, there and back: every message exactly once, in order', async () => {
-  const { pair } = await protectedPair();
-  const subscriber = await Subscriber.subscribe(pair, 'subscriber', 2);
-  onTestFinished(() => subscriber.end());
-  // Exactly-once delivery is only guaranteed for durable sessions.
-  const publishers = ['one', 'two'].map((id) => new Publisher(pair, id, 1, { clean: false }));
-  for (const publisher of publishers) {
-    publisher.qos = 2;
-    onTestFinished(() => publisher.end());
-    await connected(publisher.client);
-    publisher.start(200);
-  }
-  const flows = async (more: number): Promise<void> => {
-    const acked = (): number => publishers.reduce((sum, publisher) => sum + publisher.acked.size, 0);
-    const goal = acked() + more;
-    await pair.until(`${more} more messages`, async () => (acked() >= goal ? true : null));
-  };
-  for (let kills = 0; kills < 3; kills += 1) {
+test(
+  'MQTT.js with QoS 2 both ways through kill -9 of the active, there and back: every message exactly once, in order',
+  { tags: ['long'] },
+  async () => {
+    const { pair } = await protectedPair();
+    const subscriber = await Subscriber.subscribe(pair, 'subscriber', 2);
+    onTestFinished(() => subscriber.end());
+    // Exactly-once delivery is only guaranteed for durable sessions.
+    const publishers = ['one', 'two'].map((id) => new Publisher(pair, id, 1, { clean: false }));
+    for (const publisher of publishers) {
+      publisher.qos = 2;
+      onTestFinished(() => publisher.end());
+      await connected(publisher.client);
+      publisher.start(200);
+    }
+    const flows = async (more: number): Promise<void> => {
+      const acked = (): number => publishers.reduce((sum, publisher) => sum + publisher.acked.size, 0);
+      const goal = acked() + more;
+      await pair.until(`${more} more messages`, async () => (acked() >= goal ? true : null));
+    };
+    for (let kills = 0; kills < 3; kills += 1) {
+      await flows(200);
+      await killActive(pair);
+    }
     await flows(200);
-    await killActive(pair);
-  }
-  await flows(200);
-  for (const publisher of publishers) await publisher.finish();
-  await subscriber.drained(publishers);
-  expect(checkDelivery(publishers, subscriber), pair.transcript()).toEqual({
-    lost: 0,
-    unexpected: 0,
-    duplicates: 0,
-    outOfOrder: 0,
-  });
-});
+    for (const publisher of publishers) await publisher.finish();
+    await subscriber.drained(publishers);
+    expect(checkDelivery(publishers, subscriber), pair.transcript()).toEqual({
+      lost: 0,
+      unexpected: 0,
+      duplicates: 0,
+      outOfOrder: 0,
+    });
+  },
+);
 
 const isInstalled = ['mosquitto_pub', 'mosquitto_sub'].every(
   (program) => spawnSync(program, ['--help']).error === undefined,

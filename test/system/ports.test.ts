@@ -31,7 +31,7 @@ const ENDINGS = {
   'a stall': () => undefined,
 };
 
-// The short form follows a stray input only with a reset.
+// The short form follows a stray input only with a reset, and stops one stage after a PROXY header.
 for (const { count, tags } of forms(1, 3))
   test(
     `no connection ends more than itself, on any port (stray inputs with ${count} of 3 endings)`,
@@ -54,6 +54,7 @@ async function tryAllPorts(strayEndings: number): Promise<void> {
   for (const program of programs)
     for (const port of program.ports)
       for (const [index, stage] of port.stages.entries()) {
+        if (strayEndings === 1 && port.stages[0] === PROXY && index > 1) break;
         const where = `${port.name}, in ${stage.name}`;
         const before = port.stages.slice(0, index);
         await tryInputs(program, () => clientAfter(port.number, before), stage, strayEndings).catch(

@@ -76,7 +76,7 @@ for (const [release, commit, tag] of [
 
 test(
   'the standby waits for the lock of a dead machine with release 0.1.0',
-  { tags: ['integration'] },
+  { tags: ['long'] },
   async ({ skip }) => {
     const first = (await releasedProgram(FIRST)) ?? skip();
     const { pair, traffic, freeLock } = await primaryDies(first);

@@ -101,72 +101,76 @@ const connected = (client: MqttClient): Promise<MqttClient> =>
 const serialOf = async (machine: UserEnvironment, server: ServerName): Promise<string> =>
   new X509Certificate(await readFile(join(machine.directory, server, 'server.crt'))).serialNumber;
 
-test('a destroyed primary is replaced by the manual, and the new machine has every message and audit entry', async () => {
-  const { root, machines, servers, connect, setUpNew } = await setUp(1, 'witness');
-  const survivor = machines.secondary;
-  const session = { clientId: 'office', clean: false };
-  const office = await connected(await connect(1, survivor, session));
-  await office.subscribeAsync('orders', { qos: 1 });
-  await office.endAsync();
-  const sent: string[] = [];
-  const send = async (client: MqttClient): Promise<void> => {
-    const texts = Array.from({ length: 20 }, (_, n) => `order ${sent.length + n}`);
-    await Promise.all(texts.map((text) => client.publishAsync('orders', text, { qos: 1 })));
-    sent.push(...texts);
-  };
-  await send(await connected(await connect(1, survivor)));
-  const audit = async (machine: UserEnvironment): Promise<string[]> =>
-    (await machine.lockstep('log', '--orders', '--json')).split('\n');
-  const before = await audit(survivor);
-  expect(before.join()).toContain('ann');
+test(
+  'a destroyed primary is replaced by the manual, and the new machine has every message and audit entry',
+  { tags: ['integration'] },
+  async () => {
+    const { root, machines, servers, connect, setUpNew } = await setUp(1, 'witness');
+    const survivor = machines.secondary;
+    const session = { clientId: 'office', clean: false };
+    const office = await connected(await connect(1, survivor, session));
+    await office.subscribeAsync('orders', { qos: 1 });
+    await office.endAsync();
+    const sent: string[] = [];
+    const send = async (client: MqttClient): Promise<void> => {
+      const texts = Array.from({ length: 20 }, (_, n) => `order ${sent.length + n}`);
+      await Promise.all(texts.map((text) => client.publishAsync('orders', text, { qos: 1 })));
+      sent.push(...texts);
+    };
+    await send(await connected(await connect(1, survivor)));
+    const audit = async (machine: UserEnvironment): Promise<string[]> =>
+      (await machine.lockstep('log', '--orders', '--json')).split('\n');
+    const before = await audit(survivor);
+    expect(before.join()).toContain('ann');
 
-  await destroy(servers.primary);
-  await rm(join(root, 'a'), { recursive: true });
-  await servers.secondary.line(/Secondary Server switched to STANDALONE/);
-  await survivor.lockstep('wait', 'serving');
-  const device = await connected(await connect(2, survivor));
-  await send(device);
-  await type(survivor, manual.code('Replace a machine', 2));
-  await send(device);
-  const fresh = await setUpNew(survivor, 'primary');
-  expect(existsSync(join(fresh.directory, 'ca.key'))).toBe(false);
-  fresh.serve('primary');
-  expect(await type(fresh, manual.code('Replace a machine', 4))).not.toContain('ca.key');
-  const key = await readFile(join(survivor.directory, 'ca.key'), 'utf8');
-  expect(await readFile(join(fresh.directory, 'ca.key'), 'utf8')).toBe(key);
-  expect((await stat(join(fresh.directory, 'ca.key'))).mode & 0o777).toBe(0o600);
+    await destroy(servers.primary);
+    await rm(join(root, 'a'), { recursive: true });
+    await servers.secondary.line(/Secondary Server switched to STANDALONE/);
+    await survivor.lockstep('wait', 'serving');
+    const device = await connected(await connect(2, survivor));
+    await send(device);
+    await type(survivor, manual.code('Replace a machine', 2));
+    await send(device);
+    const fresh = await setUpNew(survivor, 'primary');
+    expect(existsSync(join(fresh.directory, 'ca.key'))).toBe(false);
+    fresh.serve('primary');
+    expect(await type(fresh, manual.code('Replace a machine', 4))).not.toContain('ca.key');
+    const key = await readFile(join(survivor.directory, 'ca.key'), 'utf8');
+    expect(await readFile(join(fresh.directory, 'ca.key'), 'utf8')).toBe(key);
+    expect((await stat(join(fresh.directory, 'ca.key'))).mode & 0o777).toBe(0o600);
 
-  const first = await serialOf(fresh, 'primary');
-  for (const machine of [fresh, survivor])
-    await type(machine, new ManualPage('clients/listeners.md').code('Renew certificates', 1));
-  await send(device);
-  expect(device.connected).toBe(true);
-  before.push(...(await audit(survivor)));
-  expect(before.join()).toContain('"replace"');
+    const first = await serialOf(fresh, 'primary');
+    for (const machine of [fresh, survivor])
+      await type(machine, new ManualPage('clients/listeners.md').code('Renew certificates', 1));
+    await send(device);
+    expect(device.connected).toBe(true);
+    before.push(...(await audit(survivor)));
+    expect(before.join()).toContain('"replace"');
 
-  await destroy(servers.secondary);
-  await fresh.lockstep('wait', 'serving');
-  const received = new Set<string>();
-  const back = await connect(1, survivor, session);
-  await new Promise<void>((resolve, reject) =>
-    back.once('error', reject).on('message', (_, payload) => {
-      if (received.add(payload.toString()).size === sent.length) resolve();
-    }),
-  );
-  expect([...received]).toEqual(sent);
-  const { serialNumber } = (back.stream as TLSSocket).getPeerCertificate();
-  expect([serialNumber === first, serialNumber]).toEqual([false, await serialOf(fresh, 'primary')]);
-  expect(await audit(fresh)).toEqual(expect.arrayContaining(before));
-  const search = promisify(execFile)('grep', ['-rlF', key.split('\n')[1] ?? '', root]);
-  expect((await search).stdout.trim().split('\n').sort()).toEqual(
-    [survivor, fresh].map(({ directory }) => join(directory, 'ca.key')),
-  );
-});
+    await destroy(servers.secondary);
+    await fresh.lockstep('wait', 'serving');
+    const received = new Set<string>();
+    const back = await connect(1, survivor, session);
+    await new Promise<void>((resolve, reject) =>
+      back.once('error', reject).on('message', (_, payload) => {
+        if (received.add(payload.toString()).size === sent.length) resolve();
+      }),
+    );
+    expect([...received]).toEqual(sent);
+    const { serialNumber } = (back.stream as TLSSocket).getPeerCertificate();
+    expect([serialNumber === first, serialNumber]).toEqual([false, await serialOf(fresh, 'primary')]);
+    expect(await audit(fresh)).toEqual(expect.arrayContaining(before));
+    const search = promisify(execFile)('grep', ['-rlF', key.split('\n')[1] ?? '', root]);
+    expect((await search).stdout.trim().split('\n').sort()).toEqual(
+      [survivor, fresh].map(({ directory }) => join(directory, 'ca.key')),
+    );
+  },
+);
 
 for (const lock of ['share', 'witness'] as const)
   test(
     `an old machine that comes back neither serves nor displaces its replacement (${lock})`,
-    { tags: lock === 'share' ? ['integration'] : ['long'] },
+    { tags: ['long'] },
     async () => {
       const { third, host, machines, servers, connect, setUpNew } = await setUp(
         lock === 'share' ? 2 : 3,
@@ -220,7 +224,7 @@ for (const lock of ['share', 'witness'] as const)
 
 test(
   'the doctor says how a pair gets ca.key onto both machines, or keeps it elsewhere',
-  { tags: ['integration'] },
+  { tags: ['long'] },
   async () => {
     const { root, machines } = await setUp(4, 'share');
     const { primary, secondary } = machines;

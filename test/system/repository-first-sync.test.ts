@@ -2,7 +2,7 @@
  * Directories that had files before they became repositories, and a server with an earlier release. Source:
  * docs/features/repositories.md.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,41 +16,37 @@ import {
 } from '../support/processes/repository-pair.ts';
 import { RELEASE_0_2, releasedProgram } from '../support/processes/releases.ts';
 
-test(
-  'where both servers have other files nothing is copied until somebody says which count; the others are set aside',
-  { tags: ['long'] },
-  async () => {
-    const pair = await pairWithRepository();
-    await save(pair, 'primary', 'report.sh', 'old');
-    await save(pair, 'primary', 'same.sh', 'same');
-    await save(pair, 'secondary', 'report.sh', 'new');
-    await save(pair, 'secondary', 'same.sh', 'same');
-    const { active } = await pair.startBoth();
-    expect(active).toBe('primary');
-    await pair
-      .server(active)
-      .line(
-        /Repository scripts is not being synchronised: both servers have files of their own: 1 file differs \(report\.sh\)/,
-      );
-    const { output } = await pair.run('repository list', active);
-    expect(output).toMatch(/secondary .*: has files of its own: 1 file differs \(report\.sh\)/);
-    // Its other file is the same on both.
-    expect(output).not.toMatch(/differs: /);
-    expect((await contents(directoryOf(pair, 'primary')))['report.sh']).toBe('old');
-    expect((await contents(directoryOf(pair, 'secondary')))['report.sh']).toBe('new');
-
-    expect(await pair.run('repository sync', active, ['scripts', '--from', 'secondary'])).toMatchObject({
-      code: 0,
-    });
-    for (const server of ['primary', 'secondary'] as const)
-      await waitForContents(pair, server, { 'report.sh': 'new', 'same.sh': 'same' });
-    expect((await pair.run('repository aside', active, ['scripts'])).output).toMatch(/primary +report\.sh/);
-    // Now there is a copy, and the active server's files take precedence.
-    expect((await pair.run('repository sync', active, ['scripts', '--from', 'secondary'])).output).toMatch(
-      /the files on the primary take precedence because it is active/,
+test('where both servers have other files nothing is copied until somebody says which count; the others are set aside', async () => {
+  const pair = await pairWithRepository();
+  await save(pair, 'primary', 'report.sh', 'old');
+  await save(pair, 'primary', 'same.sh', 'same');
+  await save(pair, 'secondary', 'report.sh', 'new');
+  await save(pair, 'secondary', 'same.sh', 'same');
+  const { active } = await pair.startBoth();
+  expect(active).toBe('primary');
+  await pair
+    .server(active)
+    .line(
+      /Repository scripts is not being synchronised: both servers have files of their own: 1 file differs \(report\.sh\)/,
     );
-  },
-);
+  const { output } = await pair.run('repository list', active);
+  expect(output).toMatch(/secondary .*: has files of its own: 1 file differs \(report\.sh\)/);
+  // Its other file is the same on both.
+  expect(output).not.toMatch(/differs: /);
+  expect((await contents(directoryOf(pair, 'primary')))['report.sh']).toBe('old');
+  expect((await contents(directoryOf(pair, 'secondary')))['report.sh']).toBe('new');
+
+  expect(await pair.run('repository sync', active, ['scripts', '--from', 'secondary'])).toMatchObject({
+    code: 0,
+  });
+  for (const server of ['primary', 'secondary'] as const)
+    await waitForContents(pair, server, { 'report.sh': 'new', 'same.sh': 'same' });
+  expect((await pair.run('repository aside', active, ['scripts'])).output).toMatch(/primary +report\.sh/);
+  // Now there is a copy, and the active server's files take precedence.
+  expect((await pair.run('repository sync', active, ['scripts', '--from', 'secondary'])).output).toMatch(
+    /the files on the primary take precedence because it is active/,
+  );
+});
 
 const previous = await releasedProgram(RELEASE_0_2);
 

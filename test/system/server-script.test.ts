@@ -75,31 +75,35 @@ test('the two commands carry an MQTT and an AMQP message through a kill -9', asy
   expect(await clone.script('primary status')).toMatch(/^10 /);
 });
 
-test('two starts at once leave one server, which commands reach whatever is typed into its profile', async () => {
-  const clone = await FreshClone.create();
-  const starts = await Promise.all([1, 2].map(() => clone.script('primary --daemon --new-pair')));
-  const pid = Number(await clone.daemonFile('primary', 'pid'));
-  const [started = '', refused] = starts.sort();
-  expect(started).toMatch(`0 primary is running in the background as process ${pid};`);
-  expect(refused).toMatch(`4 lockstep: primary is already running as process ${pid} `);
-  expect(await clone.lockstep('wait serving')).toMatch(/^0 /);
+test(
+  'two starts at once leave one server, which commands reach whatever is typed into its profile',
+  integration,
+  async () => {
+    const clone = await FreshClone.create();
+    const starts = await Promise.all([1, 2].map(() => clone.script('primary --daemon --new-pair')));
+    const pid = Number(await clone.daemonFile('primary', 'pid'));
+    const [started = '', refused] = starts.sort();
+    expect(started).toMatch(`0 primary is running in the background as process ${pid};`);
+    expect(refused).toMatch(`4 lockstep: primary is already running as process ${pid} `);
+    expect(await clone.lockstep('wait serving')).toMatch(/^0 /);
 
-  await clone.edit('primary', {
-    'pair.secret': 'not-applied-0123456789',
-    'admin.port': clone.port('primary', 'spare'),
-  });
-  expect(await clone.script('primary web')).toMatch(/^0 http:/);
-  await writeFile(clone.profile('primary'), 'server: primary\n  pair: {');
-  expect(await clone.lockstep('queue list')).toMatch(/^0 .*peer\.yaml:\d.*\[LS_CLI_PROFILE_IGNORED\]/s);
-  expect(await clone.script('primary apply --yes')).toMatch(/^3 /);
-  expect(await clone.script('primary restart --anyway')).toMatch(/^3 The primary was not restarted/);
+    await clone.edit('primary', {
+      'pair.secret': 'not-applied-0123456789',
+      'admin.port': clone.port('primary', 'spare'),
+    });
+    expect(await clone.script('primary web')).toMatch(/^0 http:/);
+    await writeFile(clone.profile('primary'), 'server: primary\n  pair: {');
+    expect(await clone.lockstep('queue list')).toMatch(/^0 .*peer\.yaml:\d.*\[LS_CLI_PROFILE_IGNORED\]/s);
+    expect(await clone.script('primary apply --yes')).toMatch(/^3 /);
+    expect(await clone.script('primary restart --anyway')).toMatch(/^3 The primary was not restarted/);
 
-  expect(await clone.run(started.split('stop it with: ')[1] ?? '')).toMatch(
-    new RegExp(`^0 .*primary has stopped \\(process ${pid}\\)`, 's'),
-  );
-  expect([await commandLineOf(pid), await clone.daemonFile('primary', 'pid')]).toEqual(['', '']);
-  expect(await clone.script('primary status')).toMatch(/^3 .*the profile has errors/);
-});
+    expect(await clone.run(started.split('stop it with: ')[1] ?? '')).toMatch(
+      new RegExp(`^0 .*primary has stopped \\(process ${pid}\\)`, 's'),
+    );
+    expect([await commandLineOf(pid), await clone.daemonFile('primary', 'pid')]).toEqual(['', '']);
+    expect(await clone.script('primary status')).toMatch(/^3 .*the profile has errors/);
+  },
+);
 
 test('a wrong command line, a missing mount and a program that is not built are told apart', async () => {
   const clone = await FreshClone.create();
@@ -138,7 +142,7 @@ async function startBoth(profile: string, kind: string): Promise<void> {
   expect(await secondary.line(/Clients connect/)).toMatch(urls);
 }
 
-test('apply and restart give a server in the background another admin port', integration, async () => {
+test('apply and restart give a server in the background another admin port', { tags: ['long'] }, async () => {
   const clone = await FreshClone.create();
   for (const name of ['primary', 'secondary']) await clone.script(`${name} --daemon`);
   expect(await clone.lockstep('wait protected')).toMatch(/^0 /);
@@ -157,7 +161,7 @@ test('apply and restart give a server in the background another admin port', int
 
 test(
   'only the lock keeper causes a restart, and the trace of a crash outlives the output',
-  integration,
+  { tags: ['long'] },
   async () => {
     const clone = await FreshClone.create();
     await clone.edit('primary', { 'log.fileSizeMax': '64 KiB', 'log.filesMax': 1 });
@@ -179,31 +183,35 @@ test(
   },
 );
 
-test('stop finds a frozen server, and one without a profile, but no other program', integration, async () => {
-  const clone = await FreshClone.create();
-  const bySignal = (pid: number): RegExp =>
-    new RegExp(`^0 .*sending a signal to process ${pid}\nprimary has stopped`, 's');
-  const frozen = await daemon(clone);
-  process.kill(frozen, 'SIGSTOP');
-  expect(await clone.script('primary stop --profile profiles/haprofile1/')).toMatch(bySignal(frozen));
+test(
+  'stop finds a frozen server, and one without a profile, but no other program',
+  { tags: ['long'] },
+  async () => {
+    const clone = await FreshClone.create();
+    const bySignal = (pid: number): RegExp =>
+      new RegExp(`^0 .*sending a signal to process ${pid}\nprimary has stopped`, 's');
+    const frozen = await daemon(clone);
+    process.kill(frozen, 'SIGSTOP');
+    expect(await clone.script('primary stop --profile profiles/haprofile1/')).toMatch(bySignal(frozen));
 
-  // This process, which must survive.
-  const pidFile = join(clone.path, 'run/haprofile1-primary-peer.pid');
-  await expect.poll(() => existsSync(pidFile)).toBe(false);
-  await writeFile(pidFile, String(process.pid));
-  expect(await clone.script('primary stop')).toMatch(/^6 .*primary is not running/);
-  await writeFile(pidFile, String(process.pid));
-  const pid = await daemon(clone);
-  for (const name of await readdir(join(clone.path, 'run')))
-    if (name.startsWith('started-')) await rm(join(clone.path, 'run', name));
-  // Without the copy of its profile, as with an earlier release.
-  await appendFile(clone.profile('primary'), 'qeues: {}\n');
-  expect(await clone.script('primary web')).toMatch(/^0 .*http:/s);
-  expect(await clone.lockstep('doctor --quick')).toMatch(/^13 .*would not start/s);
-  expect(await clone.script('primary web --set log.levle=debug')).toMatch(/^3 /);
-  await rename(join(clone.path, 'profiles'), join(clone.path, 'gone'));
-  expect(await clone.script('primary stop')).toMatch(bySignal(pid));
-});
+    // This process, which must survive.
+    const pidFile = join(clone.path, 'run/haprofile1-primary-peer.pid');
+    await expect.poll(() => existsSync(pidFile)).toBe(false);
+    await writeFile(pidFile, String(process.pid));
+    expect(await clone.script('primary stop')).toMatch(/^6 .*primary is not running/);
+    await writeFile(pidFile, String(process.pid));
+    const pid = await daemon(clone);
+    for (const name of await readdir(join(clone.path, 'run')))
+      if (name.startsWith('started-')) await rm(join(clone.path, 'run', name));
+    // Without the copy of its profile, as with an earlier release.
+    await appendFile(clone.profile('primary'), 'qeues: {}\n');
+    expect(await clone.script('primary web')).toMatch(/^0 .*http:/s);
+    expect(await clone.lockstep('doctor --quick')).toMatch(/^13 .*would not start/s);
+    expect(await clone.script('primary web --set log.levle=debug')).toMatch(/^3 /);
+    await rename(join(clone.path, 'profiles'), join(clone.path, 'gone'));
+    expect(await clone.script('primary stop')).toMatch(bySignal(pid));
+  },
+);
 
 test(
   'a server stops cleanly if its supervisor is killed, and server.env names it',

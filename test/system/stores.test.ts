@@ -100,20 +100,22 @@ describe.each(STORES)('the stores of %s', (release) => {
   );
 });
 
-test.each([RELEASE_0_3, RELEASE_0_4])(
-  "a forward's backlog in the stores of %s reaches its destination, in order",
-  async (release) => {
-    const office = await freshPair();
-    await office.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
-    const there = new RemoteSubscriber(office.ports.primary.mqtt, 'meter/#');
-    await there.ready;
-    const pair = await pairOfStores(release, [QUEUE.setting, FORWARD.setting(office.ports.primary.mqtt)]);
-    await pair.startBoth();
-    await expect
-      .poll(() => there.received)
-      .toEqual(FORWARD.gets.map((payload) => `${FORWARD.topic}=${payload}`));
-  },
-);
+for (const release of [RELEASE_0_3, RELEASE_0_4])
+  test(
+    `a forward's backlog in the stores of ${release} reaches its destination, in order`,
+    { tags: release === RELEASE_0_3 ? ['long'] : [] },
+    async () => {
+      const office = await freshPair();
+      await office.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
+      const there = new RemoteSubscriber(office.ports.primary.mqtt, 'meter/#');
+      await there.ready;
+      const pair = await pairOfStores(release, [QUEUE.setting, FORWARD.setting(office.ports.primary.mqtt)]);
+      await pair.startBoth();
+      await expect
+        .poll(() => there.received)
+        .toEqual(FORWARD.gets.map((payload) => `${FORWARD.topic}=${payload}`));
+    },
+  );
 
 test('a store that is newer than the program is refused with a sentence, and nothing of it is changed', async () => {
   const pair = await pairOfStores(FIRST);

@@ -3,19 +3,24 @@ import { otherServer } from '../../src/base/index.ts';
 import { freshPair, protectedPair, Traffic } from '../support/processes/traffic.ts';
 
 describe('cold start', () => {
-  test.each([[['primary', 'secondary']], [['secondary', 'primary']]] as const)(
-    'started as %s, the primary serves and the secondary stands by',
-    async (order) => {
-      const pair = await freshPair();
-      const { active } = await pair.startBoth(order);
-      expect(active).toBe('primary');
-      expect(pair.server('primary').lines.join('\n')).toContain('Primary Server switched to ACTIVE');
-      expect(pair.server('primary').lines.join('\n')).toContain('Secondary Server switched to PASSIVE');
-      expect(pair.server('primary').lines.join('\n')).toContain(
-        `Successfully acquired lock on: ${pair.lockFile}`,
-      );
-    },
-  );
+  for (const order of [
+    ['primary', 'secondary'],
+    ['secondary', 'primary'],
+  ] as const)
+    test(
+      `started as ${order.join()}, the primary serves and the secondary stands by`,
+      { tags: order[0] === 'primary' ? ['long'] : [] },
+      async () => {
+        const pair = await freshPair();
+        const { active } = await pair.startBoth(order);
+        expect(active).toBe('primary');
+        expect(pair.server('primary').lines.join('\n')).toContain('Primary Server switched to ACTIVE');
+        expect(pair.server('primary').lines.join('\n')).toContain('Secondary Server switched to PASSIVE');
+        expect(pair.server('primary').lines.join('\n')).toContain(
+          `Successfully acquired lock on: ${pair.lockFile}`,
+        );
+      },
+    );
 });
 
 describe('the active goes', () => {

@@ -47,7 +47,7 @@ async function sendAtOnce(pair: PairUnderTest, packets: readonly Buffer[]) {
 const peakBytesOf = async (pid: number): Promise<number> =>
   1024 * Number(/VmHWM:\s+(\d+)/.exec(await readFile(`/proc/${pid}/status`, 'utf8'))?.[1]);
 
-for (const { count, tags } of forms(100, 1_000))
+for (const { count, tags } of forms(40, 1_000))
   test(`${count} MB of packets in one message are all acknowledged`, { tags }, async () => {
     const pair = await alone();
     const packets = Array.from({ length: count * 10 }, (_, n) => publish(n, 100_000));
@@ -93,25 +93,26 @@ test('an AMQP client may put more than amqp.messageSizeMax into one message', as
   await expect.poll(() => accepted).toBe(50);
 });
 
-test.for([0, 1])(
-  'Chromium publishes 3,000 messages in one loop with QoS %i, and all arrive',
-  { tags: ['integration'] },
-  async (qos) => {
-    const pair = await alone();
-    const subscriber = connect(pair);
-    onTestFinished(() => subscriber.endAsync(true));
-    const topics: string[] = [];
-    await subscriber.on('message', (topic) => topics.push(topic)).subscribeAsync('table/#', { qos: 1 });
-    const browser = await openChromium();
-    onTestFinished(() => browser.close());
-    const page = await browser.newPage();
-    await page.addScriptTag({
-      path: join(dirname(createRequire(import.meta.url).resolve('mqtt')), '../dist/mqtt.min.js'),
-    });
-    await page.evaluate(`mqtt.connectAsync('ws://127.0.0.1:${pair.ports.primary.ws}/mqtt', { reconnectPeriod: 0 }).then((client) => {
+for (const qos of [0, 1])
+  test(
+    `Chromium publishes 3,000 messages in one loop with QoS ${qos}, and all arrive`,
+    { tags: [qos === 0 ? 'integration' : 'long'] },
+    async () => {
+      const pair = await alone();
+      const subscriber = connect(pair);
+      onTestFinished(() => subscriber.endAsync(true));
+      const topics: string[] = [];
+      await subscriber.on('message', (topic) => topics.push(topic)).subscribeAsync('table/#', { qos: 1 });
+      const browser = await openChromium();
+      onTestFinished(() => browser.close());
+      const page = await browser.newPage();
+      await page.addScriptTag({
+        path: join(dirname(createRequire(import.meta.url).resolve('mqtt')), '../dist/mqtt.min.js'),
+      });
+      await page.evaluate(`mqtt.connectAsync('ws://127.0.0.1:${pair.ports.primary.ws}/mqtt', { reconnectPeriod: 0 }).then((client) => {
     for (let n = 0; n < 3000; n += 1) client.publish('table/' + n, 'x'.repeat(500), { qos: ${qos} });
   })`);
-    await expect.poll(() => topics.length).toBe(3_000);
-    expect(topics).toEqual(Array.from({ length: 3_000 }, (_, n) => `table/${n}`));
-  },
-);
+      await expect.poll(() => topics.length).toBe(3_000);
+      expect(topics).toEqual(Array.from({ length: 3_000 }, (_, n) => `table/${n}`));
+    },
+  );

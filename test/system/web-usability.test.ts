@@ -102,47 +102,55 @@ test('each button that deletes something asks first, and names the act and the t
   await page.getByRole('heading', { name: '100%' }).waitFor();
 });
 
-test('a switchover without an answer is not known yet, then done; a dead standby turns grey, with reason and next step', async () => {
-  const { pair, active, passive } = await protectedPair();
-  const page = await signedIn(pair, active);
-  let orders = 0;
-  await page.route('**/switchover', (route) => ((orders += 1), route.abort()));
-  const name = `Switch over to the ${passive}`;
-  await page.getByRole('button', { name }).click();
-  const question = page.getByRole('dialog');
-  await question.getByRole('button', { name }).click();
-  await question.getByText('Not known yet').waitFor();
-  // The request arrives after all.
-  await pair.client(active).post('/switchover', { why: 'late', to: passive });
-  await question.waitFor({ state: 'detached' });
-  expect(await page.getByRole('region', { name: passive }).textContent()).toContain('Active');
-  expect(orders).toBe(1);
+test(
+  'a switchover without an answer is not known yet, then done; a dead standby turns grey, with reason and next step',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, passive } = await protectedPair();
+    const page = await signedIn(pair, active);
+    let orders = 0;
+    await page.route('**/switchover', (route) => ((orders += 1), route.abort()));
+    const name = `Switch over to the ${passive}`;
+    await page.getByRole('button', { name }).click();
+    const question = page.getByRole('dialog');
+    await question.getByRole('button', { name }).click();
+    await question.getByText('Not known yet').waitFor();
+    // The request arrives after all.
+    await pair.client(active).post('/switchover', { why: 'late', to: passive });
+    await question.waitFor({ state: 'detached' });
+    expect(await page.getByRole('region', { name: passive }).textContent()).toContain('Active');
+    expect(orders).toBe(1);
 
-  await pair.waitForState(active, 'PASSIVE');
-  pair.server(active).kill('SIGKILL');
-  await page.locator(`.server.silent[aria-label=${active}]`).waitFor();
-  const verdict = page.locator('.verdict', { hasText: 'ALONE' });
-  await verdict.getByText(`The ${active} is not responding.`).waitFor();
-  await verdict.getByText(`Start the ${active}`).waitFor();
-});
+    await pair.waitForState(active, 'PASSIVE');
+    pair.server(active).kill('SIGKILL');
+    await page.locator(`.server.silent[aria-label=${active}]`).waitFor();
+    const verdict = page.locator('.verdict', { hasText: 'ALONE' });
+    await verdict.getByText(`The ${active} is not responding.`).waitFor();
+    await verdict.getByText(`Start the ${active}`).waitFor();
+  },
+);
 
-test.skipIf(previous === null)('each page works beside a standby of the previous release', async () => {
-  const pair = await freshPair();
-  pair.hosts.secondary = { ...pair.hosts.secondary, main: previous ?? '' };
-  await pair.startBoth();
-  const { active } = await pair.waitUntilProtected();
-  expect(active).toBe('primary');
-  const page = await signedIn(pair, active);
-  await page.getByRole('region', { name: 'secondary' }).getByText('Standby').waitFor();
-  for (const [name, text] of Object.entries({
-    Clients: 'There are no clients.',
-    Services: 'The profile names no services',
-    Alerts: 'The profile names no triggers',
-    History: 'secondary: has started',
-    Settings: "The settings of the secondary can't be shown.",
-    Access: 'There are no users.',
-  })) {
-    await open(page, name);
-    await page.getByText(text).waitFor();
-  }
-});
+test.skipIf(previous === null)(
+  'each page works beside a standby of the previous release',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    pair.hosts.secondary = { ...pair.hosts.secondary, main: previous ?? '' };
+    await pair.startBoth();
+    const { active } = await pair.waitUntilProtected();
+    expect(active).toBe('primary');
+    const page = await signedIn(pair, active);
+    await page.getByRole('region', { name: 'secondary' }).getByText('Standby').waitFor();
+    for (const [name, text] of Object.entries({
+      Clients: 'There are no clients.',
+      Services: 'The profile names no services',
+      Alerts: 'The profile names no triggers',
+      History: 'secondary: has started',
+      Settings: "The settings of the secondary can't be shown.",
+      Access: 'There are no users.',
+    })) {
+      await open(page, name);
+      await page.getByText(text).waitFor();
+    }
+  },
+);

@@ -4,10 +4,11 @@
  * connection on the next one. Source: MQTT 5.0 §4.8.2; PROTOCOL.md §2 Ack.
  */
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Qos } from '../../../src/core/broker/index.ts';
 import { publish } from '../../support/memory/broker-harness.ts';
 import { GroupHarness, type Packet } from './group-harness.ts';
+import { forms } from '../../support/forms.ts';
 
 type Kind = Readonly<{ clientId: string; isDurable: boolean; granted: Qos }>;
 
@@ -211,6 +212,7 @@ const SERVERS = ['failOver', 'store'];
 
 /** The first client in `of` skips the steps in `spared`. */
 function check(
+  numRuns: number,
   names: readonly string[],
   of: readonly Kind[],
   judge: (run: Run) => void,
@@ -227,63 +229,68 @@ function check(
       judge(run);
       expect(run.sharing.digests[0]).toBe(run.sharing.digests[1]);
     }),
-    { numRuns: 300 },
+    { numRuns },
   );
 }
 
-test('with QoS 1 nothing is lost, whatever clients and servers come and go, and whatever is acknowledged too late (Ack)', () => {
-  check([...USUAL, ...SERVERS], kinds('durable 1', 'durable 1', 'local 1'), (run) => {
-    expect([...run.counts(1), ...run.counts(2)].filter((count) => count === 0)).toEqual([]);
-    expect(run.sharing.broker.stats().queuedMessages).toBe(0);
+for (const { count, tags } of forms(60, 300))
+  describe(`in ${count} runs`, { tags }, () => {
+    test('with QoS 1 nothing is lost, whatever clients and servers come and go, and whatever is acknowledged too late (Ack)', () => {
+      check(count, [...USUAL, ...SERVERS], kinds('durable 1', 'durable 1', 'local 1'), (run) => {
+        expect([...run.counts(1), ...run.counts(2)].filter((count) => count === 0)).toEqual([]);
+        expect(run.sharing.broker.stats().queuedMessages).toBe(0);
+      });
+    });
+
+    test('with QoS 2 among durable members each message is taken once by one of them [MQTT5-4.8.2-4] (Ack)', () => {
+      check(count, [...USUAL, ...SERVERS], kinds('durable 2', 'durable 2', 'durable 2'), (run) => {
+        expect(run.counts(2).filter((count) => count !== 1)).toEqual([]);
+        expect(run.counts(1).filter((count) => count === 0)).toEqual([]);
+        expect(run.sharing.broker.stats().queuedMessages).toBe(0);
+      });
+    });
+
+    test('with QoS 2 no message is taken twice, by whomever, also where sessions end and subscriptions change [MQTT5-4.8.2-5] (Ack)', () => {
+      const of = kinds('durable 2', 'durable 2', 'local 2', 'local 2');
+      check(count, [...USUAL, ...SERVERS, 'leave', 'end'], of, (run) => {
+        expect(run.counts(2).filter((count) => count > 1)).toEqual([]);
+      });
+    });
+
+    test('while one member is connected nothing is lost with QoS 1, however durable ones come and go', () => {
+      const of = kinds('local 1', 'durable 1', 'local 1', 'durable 1');
+      const judge = (run: Run): void => {
+        expect([...run.counts(1), ...run.counts(2)].filter((count) => count === 0)).toEqual([]);
+        expect(run.sharing.broker.stats().queuedMessages).toBe(0);
+      };
+      check(count, [...USUAL, 'leave', 'end', 'end'], of, judge, ['lose', 'connect', 'leave', 'end']);
+    });
+
+    test('whatever members ask for, both servers have the same, nobody is sent more at once than it takes, and no packet identifier means two things', () => {
+      const of = kinds('durable 0', 'durable 2', 'local 1', 'local 2');
+      const names = [...USUAL, ...SERVERS, 'leave', 'end', 'wish', 'wish', 'expire', 'connectShort'];
+      // Each run compares the servers, and throws if there is one packet too many.
+      check(count, names, of, (run) =>
+        expect(run.clients.every(({ isConnected }) => isConnected)).toBe(true),
+      );
+    });
+
+    test('members that acknowledge at once get as much as each other, give or take one', () => {
+      const batches = fc.array(fc.integer({ min: 1, max: 9 }), { maxLength: 20 });
+      fc.assert(
+        fc.property(
+          batches,
+          fc.array(fc.constantFrom('durable 1', 'local 1'), { minLength: 1, maxLength: 4 }),
+          (sizes, of) => {
+            const run = new Run(kinds(...of), 100);
+            for (const size of sizes) {
+              for (let n = 0; n < size; n += 1) run.act({ do: 'publish', who: 0, much: 0 });
+              run.settle();
+            }
+            const shares = run.clients.map(({ taken }) => taken.length);
+            expect(Math.max(...shares) - Math.min(...shares)).toBeLessThanOrEqual(1);
+          },
+        ),
+      );
+    });
   });
-});
-
-test('with QoS 2 among durable members each message is taken once by one of them [MQTT5-4.8.2-4] (Ack)', () => {
-  check([...USUAL, ...SERVERS], kinds('durable 2', 'durable 2', 'durable 2'), (run) => {
-    expect(run.counts(2).filter((count) => count !== 1)).toEqual([]);
-    expect(run.counts(1).filter((count) => count === 0)).toEqual([]);
-    expect(run.sharing.broker.stats().queuedMessages).toBe(0);
-  });
-});
-
-test('with QoS 2 no message is taken twice, by whomever, also where sessions end and subscriptions change [MQTT5-4.8.2-5] (Ack)', () => {
-  const of = kinds('durable 2', 'durable 2', 'local 2', 'local 2');
-  check([...USUAL, ...SERVERS, 'leave', 'end'], of, (run) => {
-    expect(run.counts(2).filter((count) => count > 1)).toEqual([]);
-  });
-});
-
-test('while one member is connected nothing is lost with QoS 1, however durable ones come and go', () => {
-  const of = kinds('local 1', 'durable 1', 'local 1', 'durable 1');
-  const judge = (run: Run): void => {
-    expect([...run.counts(1), ...run.counts(2)].filter((count) => count === 0)).toEqual([]);
-    expect(run.sharing.broker.stats().queuedMessages).toBe(0);
-  };
-  check([...USUAL, 'leave', 'end', 'end'], of, judge, ['lose', 'connect', 'leave', 'end']);
-});
-
-test('whatever members ask for, both servers have the same, nobody is sent more at once than it takes, and no packet identifier means two things', () => {
-  const of = kinds('durable 0', 'durable 2', 'local 1', 'local 2');
-  const names = [...USUAL, ...SERVERS, 'leave', 'end', 'wish', 'wish', 'expire', 'connectShort'];
-  // Each run compares the servers, and throws if there is one packet too many.
-  check(names, of, (run) => expect(run.clients.every(({ isConnected }) => isConnected)).toBe(true));
-});
-
-test('members that acknowledge at once get as much as each other, give or take one', () => {
-  const batches = fc.array(fc.integer({ min: 1, max: 9 }), { maxLength: 20 });
-  fc.assert(
-    fc.property(
-      batches,
-      fc.array(fc.constantFrom('durable 1', 'local 1'), { minLength: 1, maxLength: 4 }),
-      (sizes, of) => {
-        const run = new Run(kinds(...of), 100);
-        for (const size of sizes) {
-          for (let n = 0; n < size; n += 1) run.act({ do: 'publish', who: 0, much: 0 });
-          run.settle();
-        }
-        const shares = run.clients.map(({ taken }) => taken.length);
-        expect(Math.max(...shares) - Math.min(...shares)).toBeLessThanOrEqual(1);
-      },
-    ),
-  );
-});

@@ -17,6 +17,7 @@ import {
 } from '../../../src/core/pair/write.ts';
 import { explore, soundRules } from './write-explorer.ts';
 import { draftNamed, recordOf } from '../../support/samples/records.ts';
+import { forms } from '../../support/forms.ts';
 
 const empty: BlockReading = { kind: 'empty' };
 const good = (announced: number, recordVersion: number | null, isSettled = true): BlockReading => ({
@@ -150,13 +151,18 @@ test('the state of a write is plain JSON (§2 Write)', () => {
 
 const writers: readonly ServerName[] = ['primary', 'secondary'];
 
-test('explored without any lock: no record that is written is overtaken by another that is written (§2 Write)', () => {
-  const found = explore({ writers, attempts: 2, rules: soundRules });
+for (const { count, tags } of forms(1, 2))
+  test(
+    `explored without any lock: no record that is written is overtaken by another that is written, with ${count} attempts each (§2 Write)`,
+    { tags },
+    () => {
+      const found = explore({ writers, attempts: count, rules: soundRules });
 
-  expect(found.violation).toBeNull();
-  // Each write must succeed and fail at least once. Otherwise the exploration would prove nothing.
-  expect(found.ends).toEqual(new Set(['written', 'movedOn', 'unresolved', 'givenUp']));
-});
+      expect(found.violation).toBeNull();
+      // Each write must succeed and fail at least once. Otherwise the exploration would prove nothing.
+      expect(found.ends).toEqual(new Set(['written', 'movedOn', 'unresolved', 'givenUp']));
+    },
+  );
 
 test.each([
   ['the last look (step 5)', { ...soundRules, looksLast: false }],

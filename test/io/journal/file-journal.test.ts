@@ -26,6 +26,7 @@ import { freshDirectory } from './disk-fixture.ts';
 import { everything, expectBytes } from './journal-contract.ts';
 import { freshLocation, opened, SEGMENT, segmentsIn } from './journal-fixture.ts';
 import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
+import { forms } from '../../support/forms.ts';
 
 const HEADER = 4096;
 
@@ -59,33 +60,38 @@ async function flip(file: string, at: number, bit = 4): Promise<void> {
   await writeFile(file, bytes);
 }
 
-test('a tail torn at any byte of the last entry is cut, and nothing else (Tail)', async () => {
-  const place = await freshLocation();
-  const sample = new SampleEntries();
-  sample.claim(1);
-  for (const size of [30, 60, 90]) sample.committed(sample.position.last.seq).batches(1, size);
-  await written(place, sample.all);
-  const [{ at, file }] = (await placesOf(place, sample.all)).slice(-1) as [{ at: number; file: string }];
-  const whole = await readFile(file);
-  const last = sample.all.at(-1)?.bytes ?? Buffer.alloc(0);
-  for (let kept = 0; kept < last.length; kept += 1) {
-    // The end is missing or contains zeros, or the start does.
-    const zeroed = Buffer.from(whole).fill(0, at + kept);
-    const headless = Buffer.from(whole).fill(0, at, at + kept + 1);
-    for (const bytes of [whole.subarray(0, at + kept), zeroed, headless]) {
-      await writeFile(file, bytes);
-      const { journal } = await opened(place);
-      expect(journal.last.seq).toBe(3);
-      expect(await journal.chainAt(seq(3))).toBe(sample.all[2]?.chain);
-      await journal.append(last);
-      await journal.close();
-      const again = await opened(place);
-      expect(again.isTorn).toBe(false);
-      expectBytes(await everything(again.journal), bytesOf(sample.all));
-      await again.journal.close();
-    }
-  }
-});
+for (const { count, tags } of forms(7, 1))
+  test(
+    `a tail torn at any byte of the last entry is cut, and nothing else, in steps of ${count} (Tail)`,
+    { tags },
+    async () => {
+      const place = await freshLocation();
+      const sample = new SampleEntries();
+      sample.claim(1);
+      for (const size of [30, 60, 90]) sample.committed(sample.position.last.seq).batches(1, size);
+      await written(place, sample.all);
+      const [{ at, file }] = (await placesOf(place, sample.all)).slice(-1) as [{ at: number; file: string }];
+      const whole = await readFile(file);
+      const last = sample.all.at(-1)?.bytes ?? Buffer.alloc(0);
+      for (let kept = 0; kept < last.length; kept += count) {
+        // The end is missing or contains zeros, or the start does.
+        const zeroed = Buffer.from(whole).fill(0, at + kept);
+        const headless = Buffer.from(whole).fill(0, at, at + kept + 1);
+        for (const bytes of [whole.subarray(0, at + kept), zeroed, headless]) {
+          await writeFile(file, bytes);
+          const { journal } = await opened(place);
+          expect(journal.last.seq).toBe(3);
+          expect(await journal.chainAt(seq(3))).toBe(sample.all[2]?.chain);
+          await journal.append(last);
+          await journal.close();
+          const again = await opened(place);
+          expect(again.isTorn).toBe(false);
+          expectBytes(await everything(again.journal), bytesOf(sample.all));
+          await again.journal.close();
+        }
+      }
+    },
+  );
 
 test('nothing of a torn tail is left behind a shorter entry that takes its place (Tail)', async () => {
   const place = await freshLocation();

@@ -146,24 +146,28 @@ test('the selectors of all consumers and subscriptions have a total size, even a
   expect(admitted()).toBe(1_240);
 });
 
-test('annotations have a total size, even after a failover, and it is freed with their messages', async () => {
-  const server = await DestinationServer.start();
-  const annotations = Buffer.alloc(ANNOTATIONS_BYTES_MAX);
-  const isAdmitted = (): boolean => server.destinations.admitAnnotations(annotations.length) === null;
-  server.send('q', numbered(8_200));
-  const first = server.receiver('q', { credit: 8_200 });
-  await server.run(0);
-  const admitted = first.take().filter(isAdmitted);
-  expect(admitted).toHaveLength(Math.floor(2 ** 25 / (ANNOTATIONS_BYTES_MAX + 256)));
-  for (const { unacked } of admitted) first.consumer.fail(unacked, null, annotations);
-  server.commit();
-  await server.run(100);
-  expect(isAdmitted()).toBe(false);
-  await server.failOver();
-  expect(isAdmitted()).toBe(false);
-  const second = server.receiver('q', { credit: 1 });
-  second.consumer.acknowledge(second.next().unacked);
-  server.commit();
-  await server.run(100);
-  expect([isAdmitted(), isAdmitted()]).toEqual([true, false]);
-});
+test(
+  'annotations have a total size, even after a failover, and it is freed with their messages',
+  { tags: ['long'] },
+  async () => {
+    const server = await DestinationServer.start();
+    const annotations = Buffer.alloc(ANNOTATIONS_BYTES_MAX);
+    const isAdmitted = (): boolean => server.destinations.admitAnnotations(annotations.length) === null;
+    server.send('q', numbered(8_200));
+    const first = server.receiver('q', { credit: 8_200 });
+    await server.run(0);
+    const admitted = first.take().filter(isAdmitted);
+    expect(admitted).toHaveLength(Math.floor(2 ** 25 / (ANNOTATIONS_BYTES_MAX + 256)));
+    for (const { unacked } of admitted) first.consumer.fail(unacked, null, annotations);
+    server.commit();
+    await server.run(100);
+    expect(isAdmitted()).toBe(false);
+    await server.failOver();
+    expect(isAdmitted()).toBe(false);
+    const second = server.receiver('q', { credit: 1 });
+    second.consumer.acknowledge(second.next().unacked);
+    server.commit();
+    await server.run(100);
+    expect([isAdmitted(), isAdmitted()]).toEqual([true, false]);
+  },
+);

@@ -415,7 +415,7 @@ for (const editor of SERVERS)
   for (const victim of SERVERS)
     test(
       `the ${victim} is killed at each step of an apply on the ${editor}: the status shows any difference, and apply repairs it`,
-      { tags: editor === 'primary' ? [] : ['long'] },
+      { tags: editor === 'primary' && victim === editor ? [] : ['long'] },
       async () => {
         const outcomes = new Set<string>();
         for (let fatal = 1; ; fatal += 1) {

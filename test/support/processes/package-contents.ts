@@ -3,7 +3,7 @@
  * only done once for each state of the dependencies.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { idOf, SBOM } from '../../../scripts/build/sbom.ts';
 import { nodeInside } from '../../../scripts/package/node.ts';
@@ -30,7 +30,7 @@ export function workplace(): string {
 
 /**
  * The installed program of the current build, in a working directory. Replace files there, but never write to
- * them, because they are links.
+ * them, because packages link to them.
  */
 export function stagedTree(work: string): string {
   const [npmPackage, tree] = [makeNpmPackage(work), join(work, 'tree')];
@@ -45,9 +45,9 @@ export function stagedTree(work: string): string {
     if (!existsSync(place)) renameSync(tree, place);
   }
   rmSync(tree, { recursive: true, force: true });
-  run('cp', ['-al', place, tree]);
-  for (const name of readdirSync(tree))
-    if (!LASTING.includes(name)) rmSync(join(tree, name), { recursive: true });
+  mkdirSync(tree);
+  // With links, tar would fail when another test makes a further link while it reads the file.
+  run('cp', ['-a', ...LASTING.map((name) => join(place, name)), tree]);
   run('tar', ['-xf', npmPackage, '-C', tree, '--strip-components=1', '--exclude=package/scripts']);
   writeSbom(tree, localNodeComponents(node));
   run('chmod', ['-R', 'u=rwX,go=rX', tree]);

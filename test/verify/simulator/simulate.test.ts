@@ -45,13 +45,12 @@ const failureOf = ({ seed, broken, trace }: RunResult): string | null =>
     ? null
     : `lockstep simulate --seconds 40 --seed ${seed}\n${broken.promise}: ${broken.what}\n${trace.slice(-30).join('\n')}`;
 
-for (let first = 0; first < SEEDS.length; first += 2) {
-  const seeds = SEEDS.slice(first, first + 2);
+for (const seed of SEEDS) {
   test(
-    `seeds ${seeds[0] ?? 0} to ${seeds.at(-1) ?? 0}: whatever breaks, nothing acknowledged is lost, and the pair heals (Ack, Claim, Shrink, Grow)`,
-    { tags: first === 0 ? [] : ['long'] },
+    `seed ${seed}: whatever breaks, nothing acknowledged is lost, and the pair heals (Ack, Claim, Shrink, Grow)`,
+    { tags: seed === 1 ? [] : ['long'] },
     async () => {
-      for (const seed of seeds) expect(failureOf(await simulate(seed, { safetyMs }))).toBe(null);
+      expect(failureOf(await simulate(seed, { safetyMs }))).toBe(null);
     },
   );
 }

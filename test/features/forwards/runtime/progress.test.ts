@@ -86,7 +86,10 @@ async function byBroker(
 
 const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
 
-describe.each(Object.entries(WAYS))('%s', (_, failing) => {
+describe.each(Object.entries(WAYS))('%s', (way, failing) => {
+  // The longer cases have their short form with the first way.
+  const tags = way === Object.keys(WAYS)[0] ? [] : ['long'];
+
   test('a hundred bad messages in a row hold up the good ones for less than a minute', async () => {
     const { clock, pair, heard } = await failing(isBad);
     const bad = Array.from({ length: 100 }, (_, n) => `plant/bad${n}=x`);
@@ -95,7 +98,7 @@ describe.each(Object.entries(WAYS))('%s', (_, failing) => {
     expect([distinct(heard), pair.aside(), pair.waiting()]).toEqual([numbered(60), bad, 0]);
   });
 
-  test('so do a hundred that have been failing for an hour', async () => {
+  test('so do a hundred that have been failing for an hour', { tags }, async () => {
     const { clock, pair, heard } = await failing(isBad);
     publishAll(pair, numbered(100, 0, 'plant/bad'));
     await clock.run(20 * MINUTE_MS);
@@ -105,7 +108,7 @@ describe.each(Object.entries(WAYS))('%s', (_, failing) => {
     expect([distinct(heard), pair.aside().length]).toEqual([numbered(5), 100]);
   });
 
-  test('a longer run ends too', async () => {
+  test('a longer run ends too', { tags }, async () => {
     const { clock, pair, heard } = await failing(isBad);
     publishAll(pair, [...numbered(400, 0, 'plant/bad'), ...numbered(50)]);
     await clock.run(10 * MINUTE_MS);
@@ -118,7 +121,7 @@ describe.each(Object.entries(WAYS))('%s', (_, failing) => {
     expect([pair.aside().length, pair.waiting()]).toEqual([400, 0]);
   });
 
-  test('a time in which everything fails costs no message', async () => {
+  test('a time in which everything fails costs no message', { tags }, async () => {
     let isBroken = true;
     const { clock, pair, heard } = await failing(() => isBroken);
     for (let n = 0; n < 10; n += 1) {

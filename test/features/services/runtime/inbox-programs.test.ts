@@ -36,6 +36,12 @@ const SETTLE_MS = 100;
 const ROOM_BYTES = 1_000;
 type Seen = { name: string; text: string };
 
+/** Shortens the pauses between the attempts for a file. */
+class FastClock extends SystemClock {
+  override now = (): number => 10 * performance.now();
+  override after = (ms: number, act: () => void) => super.after(ms / 10, act);
+}
+
 /**
  * One server's monitor of that directory. `answer`: the result of each message; null if it is never
  * committed.
@@ -45,6 +51,7 @@ function server(
   token: number,
   options: Partial<ServiceOptions> = { topic: 'scans' },
   inboxOf = (folder: string): Inbox => new DirectoryInbox(folder, SETTLE_MS),
+  clock = new SystemClock(),
 ) {
   const seen: Seen[] = [];
   const told: string[] = [];
@@ -63,7 +70,7 @@ function server(
       healthCheck: () => Promise.resolve(null),
       close: () => Promise.resolve(),
     },
-    clock: new SystemClock(),
+    clock,
     inboxOf: (service) => inboxOf(service.folder),
     payloadBytesMax: () => ROOM_BYTES,
     publish: (topic, bytes) => {
@@ -163,7 +170,7 @@ test('what a server had when it died comes again from the next one, under the sa
 
 test('a program gets the path of each file, and one that fails three times is put aside', async () => {
   const directory = await scratchDirectory('folder');
-  const { began, ends, told } = server(directory, 7, { command: ['/opt/take'] });
+  const { began, ends, told } = server(directory, 7, { command: ['/opt/take'] }, undefined, new FastClock());
   await writeFile(join(directory, 'bad'), 'x');
   for (let tries = 1; tries <= 3; tries += 1) {
     await until(() => began.length === tries);
@@ -202,30 +209,34 @@ test('a file that grows after it was taken comes again, whole', async () => {
   expect(seen.map(({ text }) => text)).toEqual(['page 1;', 'page 1;page 2;']);
 });
 
-test('a file that can not be read goes to `failed` after three trials, and the others do not wait for it', async () => {
-  const directory = await scratchDirectory('folder');
-  const inbox = new DirectoryInbox(directory, SETTLE_MS);
-  let tries = 0;
-  const read: Inbox['read'] = (file) => {
-    if (file.name !== 'first') return inbox.read(file);
-    tries += 1;
-    return Promise.reject(new Error('EACCES'));
-  };
-  const { told, names } = server(directory, 1, undefined, () => ({
-    take: (token, isResting) => inbox.take(token, isResting),
-    settle: (file, where) => inbox.settle(file, where),
-    read,
-  }));
-  await writeFile(join(directory, 'first'), 'one');
-  await until(() => tries === 1);
-  await writeFile(join(directory, 'second'), 'two');
-  await until(() => names().length === 1);
-  expect(tries).toBe(1);
-  await until(async () => (await filesIn(join(directory, 'failed'))).length === 1);
-  await until(() => told.length === 1);
-  expect([tries, names()]).toEqual([3, ['scans/second']]);
-  expect(told).toEqual(["first was moved to the directory `failed`: it can't be read: EACCES"]);
-});
+test(
+  'a file that can not be read goes to `failed` after three trials, and the others do not wait for it',
+  { tags: ['long'] },
+  async () => {
+    const directory = await scratchDirectory('folder');
+    const inbox = new DirectoryInbox(directory, SETTLE_MS);
+    let tries = 0;
+    const read: Inbox['read'] = (file) => {
+      if (file.name !== 'first') return inbox.read(file);
+      tries += 1;
+      return Promise.reject(new Error('EACCES'));
+    };
+    const { told, names } = server(directory, 1, undefined, () => ({
+      take: (token, isResting) => inbox.take(token, isResting),
+      settle: (file, where) => inbox.settle(file, where),
+      read,
+    }));
+    await writeFile(join(directory, 'first'), 'one');
+    await until(() => tries === 1);
+    await writeFile(join(directory, 'second'), 'two');
+    await until(() => names().length === 1);
+    expect(tries).toBe(1);
+    await until(async () => (await filesIn(join(directory, 'failed'))).length === 1);
+    await until(() => told.length === 1);
+    expect([tries, names()]).toEqual([3, ['scans/second']]);
+    expect(told).toEqual(["first was moved to the directory `failed`: it can't be read: EACCES"]);
+  },
+);
 
 test('a file that fits into no message goes to `failed` at once, unread', async () => {
   const directory = await scratchDirectory('folder');

@@ -312,7 +312,7 @@ test('what could not be done ends, though there is nothing to undo; what is done
   await comes('begun site');
 });
 
-test('what was interrupted is not gone while its undoing hangs', async () => {
+test('what was interrupted is not gone while its undoing hangs', { tags: ['long'] }, async () => {
   const { programs, comes, script, directory, told } = await rig();
   const ready = join(directory, 'ready');
   const down = script('down', `echo undoing; [ -e ${ready} ] || exec sleep 1000`);

@@ -206,22 +206,26 @@ test('each service runs on exactly one of five servers: through frozen owners, a
     expect(rows).toMatchObject([...'abcde'].map((name) => ({ name, is_active: name === owner ? 0 : 1 })));
   }));
 
-test('what an owner sends is lost, and its connection seems to stand: another takes what it had, and it comes back by a new connection', async () => {
-  const database = await startDatabase();
-  const { url } = database;
-  const members = new Members(database);
-  const relay = await TcpRelay.open(await freePort(), Number(new URL(url).port), () => undefined);
-  onTestFinished(() => relay.close());
-  members.start('a', url.replace(/:\d+\//, `:${relay.port}/`));
-  await members.until('all run', () => members.running.size === SERVICES.length);
-  members.start('b');
-  relay.passes = false;
-  relay.mute();
-  await members.until('the other owner', () => members.owners.every((owner) => owner === 'b'));
-  relay.passes = true;
-  await members.until('an answer', () => members.complaints.at(-1) === 'a: null');
-  members.checkTurns();
-});
+test(
+  'what an owner sends is lost, and its connection seems to stand: another takes what it had, and it comes back by a new connection',
+  { tags: ['long'] },
+  async () => {
+    const database = await startDatabase();
+    const { url } = database;
+    const members = new Members(database);
+    const relay = await TcpRelay.open(await freePort(), Number(new URL(url).port), () => undefined);
+    onTestFinished(() => relay.close());
+    members.start('a', url.replace(/:\d+\//, `:${relay.port}/`));
+    await members.until('all run', () => members.running.size === SERVICES.length);
+    members.start('b');
+    relay.passes = false;
+    relay.mute();
+    await members.until('the other owner', () => members.owners.every((owner) => owner === 'b'));
+    relay.passes = true;
+    await members.until('an answer', () => members.complaints.at(-1) === 'a: null');
+    members.checkTurns();
+  },
+);
 
 /** Changes the database's clock for all later requests. */
 const JUMPS: Readonly<
@@ -254,30 +258,34 @@ const JUMPS: Readonly<
   },
 };
 
-test('the clock of the database jumps an hour ahead, then two back: nothing moves, and an owner that dies then is replaced in time', () =>
-  overEach(async (database) => {
-    const jump = await JUMPS[database.kind](database);
-    const members = new Members(database);
-    for (const name of ['a', 'b', 'c']) members.start(name);
-    await members.until('all run', () => members.running.size === SERVICES.length);
-    const { turns, owners } = members;
-    const count = turns.length;
-    for (const hours of [1, -1]) {
-      await jump(hours);
-      await new Promise((settle) => setTimeout(settle, LEASE_MS * 2));
-      expect([members.owners, turns.length]).toEqual([owners, count]);
-    }
+test(
+  'the clock of the database jumps an hour ahead, then two back: nothing moves, and an owner that dies then is replaced in time',
+  { tags: ['long'] },
+  () =>
+    overEach(async (database) => {
+      const jump = await JUMPS[database.kind](database);
+      const members = new Members(database);
+      for (const name of ['a', 'b', 'c']) members.start(name);
+      await members.until('all run', () => members.running.size === SERVICES.length);
+      const { turns, owners } = members;
+      const count = turns.length;
+      for (const hours of [1, -1]) {
+        await jump(hours);
+        await new Promise((settle) => setTimeout(settle, LEASE_MS * 2));
+        expect([members.owners, turns.length]).toEqual([owners, count]);
+      }
 
-    const [owner = ''] = owners;
-    const frozenAt = performance.now();
-    await members.freeze(owner);
-    await members.until(
-      'another owner',
-      () => members.running.size === SERVICES.length && !members.owners.includes(owner),
-    );
-    expect(performance.now() - frozenAt).toBeLessThan(LEASE_MS + 2_000 + scaledTimeout(2_000));
-    members.checkTurns();
-  }));
+      const [owner = ''] = owners;
+      const frozenAt = performance.now();
+      await members.freeze(owner);
+      await members.until(
+        'another owner',
+        () => members.running.size === SERVICES.length && !members.owners.includes(owner),
+      );
+      expect(performance.now() - frozenAt).toBeLessThan(LEASE_MS + 2_000 + scaledTimeout(2_000));
+      members.checkTurns();
+    }),
+);
 
 type Opened = (name: string, run?: string) => ServiceRegistry;
 
@@ -370,48 +378,56 @@ test.each([
   },
 );
 
-test('a process that takes the place of another of its name waits until programs of that one are over', () =>
-  overEach(async (database) => {
-    const leaseMs = scaledTimeout(4_000);
-    const [frozen, next] = [
-      registryOf(database, 'a', 'one', leaseMs),
-      registryOf(database, 'a', 'another', leaseMs),
-    ];
-    onTestFinished(() => Promise.all([frozen.close(), next.close()]).then(() => undefined));
-    await frozen.join(['scan']);
-    const row = (await frozen.read()).get('scan');
-    expect(row && (await frozen.acquire('scan', row))).toBeGreaterThan(0);
-    const over = performance.now() + leaseMs;
-    expect(await next.join(['scan'])).toBe(null);
-    expect(performance.now()).toBeGreaterThan(over);
+test(
+  'a process that takes the place of another of its name waits until programs of that one are over',
+  { tags: ['long'] },
+  () =>
+    overEach(async (database) => {
+      const leaseMs = scaledTimeout(4_000);
+      const [frozen, next] = [
+        registryOf(database, 'a', 'one', leaseMs),
+        registryOf(database, 'a', 'another', leaseMs),
+      ];
+      onTestFinished(() => Promise.all([frozen.close(), next.close()]).then(() => undefined));
+      await frozen.join(['scan']);
+      const row = (await frozen.read()).get('scan');
+      expect(row && (await frozen.acquire('scan', row))).toBeGreaterThan(0);
+      const over = performance.now() + leaseMs;
+      expect(await next.join(['scan'])).toBe(null);
+      expect(performance.now()).toBeGreaterThan(over);
 
-    // After it wakes up, it has lost its name and all services that it had with it.
-    const free = (await next.read()).get('scan') as RegistryRow;
-    const token = (await next.acquire('scan', free)) ?? 0;
-    expect(token).toBeGreaterThan(0);
-    const taken = (await next.read()).get('scan') as RegistryRow;
-    expect([await frozen.acquire('scan', taken), await next.renew('scan', token)]).toEqual([null, true]);
-    await expect(frozen.read()).rejects.toThrow(/another process is running with the name a/);
-  }));
+      // After it wakes up, it has lost its name and all services that it had with it.
+      const free = (await next.read()).get('scan') as RegistryRow;
+      const token = (await next.acquire('scan', free)) ?? 0;
+      expect(token).toBeGreaterThan(0);
+      const taken = (await next.read()).get('scan') as RegistryRow;
+      expect([await frozen.acquire('scan', taken), await next.renew('scan', token)]).toEqual([null, true]);
+      await expect(frozen.read()).rejects.toThrow(/another process is running with the name a/);
+    }),
+);
 
-test('a server that a restored database does not know writes itself down again, and is not taken for another one', () =>
-  overEach(async (database) => {
-    const [early, late] = [registryOf(database, 'early'), registryOf(database, 'late')];
-    onTestFinished(() => Promise.all([early.close(), late.close()]).then(() => undefined));
-    await early.join(['scan']);
-    // This was recorded before there were servers, so the next one gets the number of the first.
-    await database.run(
-      database.kind === 'postgres'
-        ? 'truncate service_status, server_registry restart identity'
-        : 'truncate table service_status; truncate table server_registry',
-    );
-    await late.join([]);
-    const rows = await early.read();
-    const row = rows.get('scan');
-    expect(row).toMatchObject({ owner: null });
-    expect(row && (await early.acquire('scan', row))).toBeGreaterThan(0);
-    expect((await late.read()).get('scan')).toMatchObject({ owner: 'early' });
-  }));
+test(
+  'a server that a restored database does not know writes itself down again, and is not taken for another one',
+  { tags: ['long'] },
+  () =>
+    overEach(async (database) => {
+      const [early, late] = [registryOf(database, 'early'), registryOf(database, 'late')];
+      onTestFinished(() => Promise.all([early.close(), late.close()]).then(() => undefined));
+      await early.join(['scan']);
+      // This was recorded before there were servers, so the next one gets the number of the first.
+      await database.run(
+        database.kind === 'postgres'
+          ? 'truncate service_status, server_registry restart identity'
+          : 'truncate table service_status; truncate table server_registry',
+      );
+      await late.join([]);
+      const rows = await early.read();
+      const row = rows.get('scan');
+      expect(row).toMatchObject({ owner: null });
+      expect(row && (await early.acquire('scan', row))).toBeGreaterThan(0);
+      expect((await late.read()).get('scan')).toMatchObject({ owner: 'early' });
+    }),
+);
 
 test(
   'a database that comes back empty gets its tables again, and each service runs again, once',
