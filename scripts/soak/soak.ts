@@ -17,6 +17,7 @@ const JOURNAL = ['journal.segmentSize=8 MiB', 'journal.retain=32 MiB'];
 const STEP_MS = 10_000;
 const FAILOVER_MS = 600_000;
 const RECOVERY_MS = 120_000;
+const OVERTIME_MS = 900_000;
 /** In a shorter run, the warm-up takes more than the first period. */
 const LEVEL_MINUTES_MIN = 30;
 
@@ -58,9 +59,13 @@ export class Soak {
     const [stage, broken, samples] = [this.#stage, this.#broken, this.#samples];
     const lines: string[] = [];
     try {
-      await this.#load.flowing;
-      await this.#carry(minutes * 60_000, signal);
-      const { queue, faults } = await finalCheck(stage, this.#load);
+      const ms = minutes * 60_000;
+      const { queue, faults } = await Promise.race([
+        this.#carry(ms).then(() => finalCheck(stage, this.#load)),
+        pause(ms + OVERTIME_MS, null, { signal, ref: false }).then(() =>
+          Promise.reject(new Error('a client is stuck')),
+        ),
+      ]);
       const [jms, visitors] = [this.#load.jms.counts, this.#visitors.counts];
       broken.push(...faults);
       lines.push(
@@ -82,9 +87,10 @@ export class Soak {
     return { report, broken, samples, consoles: stage.pair.transcript() };
   }
 
-  async #carry(ms: number, signal: AbortSignal): Promise<void> {
+  async #carry(ms: number): Promise<void> {
     const [{ pair }, periodMs] = [this.#stage, ms / PERIODS];
     let { active, passive } = await pair.waitUntilProtected(RECOVERY_MS);
+    await this.#load.flowing;
     const startedAt = performance.now();
     const nextFailover = (): number => ms / 2 + this.#failovers * Math.min(FAILOVER_MS, periodMs);
     for (let at = 0; at < ms || nextFailover() < ms; at = performance.now() - startedAt) {
@@ -93,7 +99,7 @@ export class Soak {
         [active, passive] = [passive, active];
       }
       await Promise.all([this.#visitors.visit(active), this.#load.wakeSleeper()]);
-      await pause(Math.min(STEP_MS, periodMs / 2), null, { signal });
+      await pause(Math.min(STEP_MS, periodMs / 2));
       const sample = {
         period: 1 + Math.floor(at / periodMs),
         active: this.#useOf(active),
