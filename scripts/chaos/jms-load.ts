@@ -76,7 +76,10 @@ export class JmsLoad {
       this.#programs.every(({ connection, isIdle }) => connection.isOpen && isIdle()),
     );
     // `checkStored` says which messages are missing. They may be dead letters.
-    await until('empty queues', () => this.#endViolations(new Map()).length === 0).catch(() => undefined);
+    for (let seen = -1; this.#endViolations(new Map()).length > 0 && this.#progress() > seen;) {
+      seen = this.#progress();
+      await until('another AMQP message', () => this.#progress() > seen).catch(() => undefined);
+    }
     this.end();
   }
 
@@ -91,6 +94,10 @@ export class JmsLoad {
     for (const [{ id, isAccepted, isAcknowledged, kind }, place] of queued)
       if (place === 'queued' && isAccepted && !isAcknowledged && kind !== 'reply')
         this.violations.push(`${id} stays in its queue, although that has a consumer`);
+  }
+
+  #progress(): number {
+    return this.#log.messages.filter(({ isAcknowledged }) => isAcknowledged).length;
   }
 
   #endViolations(queued: JmsQueued): string[] {

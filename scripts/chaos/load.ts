@@ -4,7 +4,7 @@
  * constantly, and JMS programs. Everything that publishers send and receive is recorded.
  */
 import type { IClientOptions, MqttClient } from 'mqtt';
-import { required, type ServerName } from '../../src/base/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import {
   connect,
   connected,
@@ -47,7 +47,6 @@ export class Load {
   readonly #pair: PairUnderTest;
   readonly #publishers: Publisher[] = [];
   readonly #consumers: Subscriber[] = [];
-  #sleeper: Subscriber | null = null;
   #latest: Latest | null = null;
   #still = 0;
   readonly flowing: Promise<void>;
@@ -78,7 +77,7 @@ export class Load {
         if (!this.#standsStill(publisher)) throw failure;
         this.#still += 1;
       });
-    this.#sleeper?.client.reconnect();
+    await this.#consumer('sleeper').granted();
     for (const consumer of this.#consumers)
       // The result shows which messages are missing.
       await consumer.drained(this.#publishers, 60_000).catch(() => undefined);
@@ -87,9 +86,9 @@ export class Load {
 
   /** Lets the consumer that is offline fetch what has been acknowledged so far, and leave again. */
   async wakeSleeper(): Promise<void> {
-    const sleeper = required(this.#sleeper, 'the consumer that is offline');
+    const sleeper = this.#consumer('sleeper');
     const goals = this.#publishers.map(({ id, acked }) => ({ id, count: acked.size }));
-    sleeper.client.reconnect();
+    await connected(sleeper.client);
     const hasAll = (): boolean =>
       goals.every(({ id, count }) => (sleeper.received.get(id)?.at(-1) ?? 0) >= count);
     await this.#pair.until('the backlog of the consumer that was offline', async () => hasAll() || null);
@@ -121,7 +120,6 @@ export class Load {
     const sleeper = this.#consumer('sleeper');
     await sleeper.granted();
     await sleeper.end();
-    this.#sleeper = sleeper;
     await this.#consumer(ARCHIVE).granted(1, `$queue/${ARCHIVE}`);
     for (const id of PUBLISHERS) {
       const publisher = new Publisher(this.#pair, id, TOPICS, IMPATIENT);
@@ -145,8 +143,11 @@ export class Load {
     return acked.size < sent && this.wire.findLast(({ publisher }) => publisher === id)?.what === 'acked';
   }
 
+  /** Replaces an earlier client with this ID, and keeps its record. */
   #consumer(clientId: string): Subscriber {
-    const consumer = new Subscriber(this.#pair, clientId, IMPATIENT);
+    const at = this.#consumers.findIndex(({ client }) => client.options.clientId === clientId);
+    const [earlier] = at === -1 ? [] : this.#consumers.splice(at, 1);
+    const consumer = new Subscriber(this.#pair, clientId, IMPATIENT, earlier?.received);
     this.#consumers.push(consumer);
     return consumer;
   }

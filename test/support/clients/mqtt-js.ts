@@ -145,10 +145,17 @@ export class Publisher {
 export class Subscriber {
   readonly client: MqttClient;
   /** By publisher, the numbers in the order of their arrival. */
-  readonly received = new Map<string, number[]>();
+  readonly received: Map<string, number[]>;
   readonly #watchers = new Set<(message: string) => void>();
 
-  constructor(pair: PairUnderTest, clientId: string, options: IClientOptions = {}) {
+  /** `received`: what its session got on earlier connections. */
+  constructor(
+    pair: PairUnderTest,
+    clientId: string,
+    options: IClientOptions = {},
+    received = new Map<string, number[]>(),
+  ) {
+    this.received = received;
     this.client = connect(pair, { ...options, clientId, clean: false, resubscribe: false });
     this.client.on('message', (_topic, payload) => {
       const [id = '', number = ''] = payload.toString().trim().split(':');
