@@ -12,6 +12,10 @@ import { silentYaml } from './silent-yaml.ts';
 
 export type Output = Readonly<{ path: string; contents: Uint8Array | string }>;
 
+/** CommonJS libraries load the modules of Node with `require`. */
+export const REQUIRE_BANNER =
+  "import { createRequire as newRequire } from 'node:module';\nconst require = newRequire(import.meta.url);";
+
 const COMMON = {
   bundle: true,
   format: 'esm',
@@ -33,10 +37,7 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     // ws uses utf-8-validate only if it is installed.
     external: [...UNBUNDLED, 'utf-8-validate'],
     plugins: [directImports, silentYaml],
-    // CommonJS libraries load the modules of Node with `require`.
-    banner: {
-      js: "import { createRequire as newRequire } from 'node:module';\nconst require = newRequire(import.meta.url);",
-    },
+    banner: { js: REQUIRE_BANNER },
   } satisfies BuildOptions;
   const web = {
     ...COMMON,
@@ -70,5 +71,5 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
 }
 
 /** Returns the directories of the libraries to which these files belong. */
-const librariesOf = (files: readonly string[]): string[] =>
+export const librariesOf = (files: readonly string[]): string[] =>
   [...new Set(files.flatMap((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []))].sort();

@@ -1,6 +1,6 @@
 /**
  * `npm run package`: builds all packages in run/packages/ from a single build, and those for one processor from
- * the same tree. `npm run package -- arm64` or `x64` builds only these.
+ * the same tree. `npm run package -- arm64`, `x64` or `windows` builds only these.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -12,18 +12,22 @@ import { makeImage } from './image/image.ts';
 import { makeRpm } from './rpm.ts';
 import { makeTarball } from './tarball.ts';
 import { makeNpmPackage, stageTree } from './tree.ts';
+import { makeWindowsZip, WINDOWS_COMPILER } from './windows/zip.ts';
 
-const NO_COMPILER = `there is no ${CROSS_COMPILER.CXX} here; on Debian: apt-get install g++-aarch64-linux-gnu`;
+/** The programs that only one target needs, each with its Debian package. */
+const TOOLS = {
+  x64: {},
+  arm64: { [CROSS_COMPILER.CXX]: 'g++-aarch64-linux-gnu' },
+  windows: { [WINDOWS_COMPILER]: 'gcc-mingw-w64-x86-64-win32', zip: 'zip' },
+};
+
 const [only] = process.argv.slice(2);
-if (only !== undefined && only !== 'x64' && only !== 'arm64')
-  throw new Error(`expected x64 or arm64, not ${only}`);
-const hasCompiler = spawnSync(CROSS_COMPILER.CXX, ['--version']).status === 0;
-if (only === 'arm64' && !hasCompiler) throw new Error(NO_COMPILER);
-if (only === undefined && !hasCompiler)
-  console.warn(`The arm64 packages are left out, because ${NO_COMPILER}`);
-const wanted = (['x64', 'arm64'] as const).filter(
-  (name) => (only ?? name) === name && (name === 'x64' || hasCompiler),
-);
+if (only !== undefined && !Object.hasOwn(TOOLS, only))
+  throw new Error(`expected x64, arm64 or windows, not ${only}`);
+const wanted = (['x64', 'arm64', 'windows'] as const)
+  .filter((name) => (only ?? name) === name)
+  .filter(hasTools);
+if (wanted.length === 0) process.exit(1);
 
 const to = join(projectDirectory, 'run/packages');
 mkdirSync(to, { recursive: true });
@@ -32,10 +36,23 @@ const tree = join(work, 'tree');
 try {
   const npmPackage = makeNpmPackage(to);
   console.log(npmPackage);
-  for (const architecture of wanted) {
+  if (wanted.includes('windows')) console.log(makeWindowsZip(npmPackage, work, to));
+  for (const architecture of wanted.filter((name) => name !== 'windows')) {
     stageTree(npmPackage, tree, architecture);
     for (const make of [makeTarball, makeDeb, makeRpm, makeImage]) console.log(make(tree, work, to));
   }
 } finally {
   rmSync(work, { recursive: true });
+}
+
+/** Also says what is missing. */
+function hasTools(target: keyof typeof TOOLS): boolean {
+  const missing = Object.entries<string>(TOOLS[target]).filter(
+    ([program]) => spawnSync(program, ['--version']).status !== 0,
+  );
+  for (const [program, name] of missing)
+    console.warn(
+      `No package for ${target} is built, because there is no ${program} here; on Debian: apt-get install ${name}`,
+    );
+  return missing.length === 0;
 }

@@ -50,21 +50,16 @@ export function nodeInside(): string {
 }
 
 /** Returns the directory of any Node from conda-forge. `wanted`: its packages, as arguments of micromamba. */
-export function condaNode(label: string, wanted: readonly string[]): string {
+export function condaNode(label: string, wanted: readonly string[], platform = 'linux-64'): string {
   const place = join(projectDirectory, 'node_modules/.cache/lockstep', `node-${label}`);
   if (existsSync(place)) return place;
   mkdirSync(join(place, '..'), { recursive: true });
   const making = mkdtempSync(`${place}-`);
   const [fetched, made] = [join(making, 'fetched'), join(making, 'made')];
-  const from = ['--override-channels', '-c', 'conda-forge', '--platform', 'linux-64'];
+  const from = ['--override-channels', '-c', 'conda-forge', '--platform', platform];
   const to = ['-r', fetched, '-p', made, '--relocate-prefix', SETTINGS];
   run('micromamba', ['create', '--yes', '--no-rc', ...from, ...to, ...wanted]);
-  // Removes `openssl`, so that it can't replace the system's if this directory is in the PATH.
-  for (const name of readdirSync(join(made, 'bin')))
-    if (!PROGRAMS.includes(name)) rmSync(join(made, 'bin', name));
-  // The directory where add-ons look for the headers.
-  for (const name of ['uv', 'uv.h'])
-    cpSync(join(made, 'include', name), join(made, 'include/node', name), { recursive: true });
+  if (platform === 'linux-64') prepareForBuilds(made);
   for (const entry of readdirSync(join(fetched, 'pkgs'), { recursive: true, withFileTypes: true }))
     if (entry.isDirectory() && entry.name === 'licenses' && entry.parentPath.endsWith('/info')) {
       const about = entry.parentPath.split('/').at(-2) ?? '';
@@ -73,4 +68,13 @@ export function condaNode(label: string, wanted: readonly string[]): string {
   renameSync(made, place);
   rmSync(making, { recursive: true });
   return place;
+}
+
+function prepareForBuilds(made: string): void {
+  // Removes `openssl`, so that it can't replace the system's if this directory is in the PATH.
+  for (const name of readdirSync(join(made, 'bin')))
+    if (!PROGRAMS.includes(name)) rmSync(join(made, 'bin', name));
+  // The directory where add-ons look for the headers.
+  for (const name of ['uv', 'uv.h'])
+    cpSync(join(made, 'include', name), join(made, 'include/node', name), { recursive: true });
 }

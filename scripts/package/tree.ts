@@ -24,10 +24,9 @@ import { localNodeComponents, nodeComponents, writeSbom } from './sbom.ts';
 
 /**
  * Unused files in the packages that Lockstep needs: sources, leftovers from building, and add-ons for other
- * machines and versions of Node.js.
+ * C libraries and runtimes.
  */
-const IDLE =
-  /^(?:.*\.(?:map|[cm]?ts|cc?|h|o)|.*\.abi\d+\..*\.node|.*\.musl\.node|obj\.target|\.deps|(?:darwin|win32)-.*)$/;
+const IDLE = /^(?:.*\.(?:map|[cm]?ts|cc?|h|o|bare)|.*\.abi\d+\..*node|.*\.musl\.node|obj\.target|\.deps)$/;
 
 /** Packs the existing build for npm. Returns the file. */
 export function makeNpmPackage(to: string): string {
@@ -47,39 +46,17 @@ export function stageTree(
   node = nodeInside(),
 ): void {
   const isArm = architecture === 'arm64';
-  rmSync(tree, { recursive: true, force: true });
-  mkdirSync(join(tree, 'bin'), { recursive: true });
-  run('tar', ['-xf', npmPackage, '-C', tree, '--strip-components=1']);
-  // Only used for installations with npm.
-  rmSync(join(tree, 'scripts'), { recursive: true });
-
-  copyFileSync(join(projectDirectory, 'package-lock.json'), join(tree, 'package-lock.json'));
-  // npm gets a list without the libraries that are bundled into dist/. The package then gets the whole list back.
-  const manifestFile = join(tree, 'package.json');
-  const manifest = readFileSync(manifestFile, 'utf8');
-  writeFileSync(manifestFile, withoutBundled(manifest));
+  installProgram(npmPackage, tree, 'linux', architecture);
   // The included Node.js runs npm, so that add-ons are built for it and with its headers.
   const environment = {
     PATH: `${join(node, 'bin')}:${process.env['PATH'] ?? ''}`,
     ...(isArm ? { ...CROSS_COMPILER, npm_config_arch: 'arm64', npm_config_build_from_source: 'true' } : {}),
   };
-  const npm = (...args: string[]): string => run('npm', args, { directory: tree, environment });
-  npm(
-    'ci',
-    '--omit=dev',
-    '--ignore-scripts',
-    '--no-audit',
-    '--no-fund',
-    '--prefer-offline',
-    `--cpu=${architecture}`,
-  );
   // bufferutil comes built for x64 only.
   if (isArm) rmSync(join(tree, 'node_modules/bufferutil/prebuilds'), { recursive: true });
-  npm('rebuild', 'fs-ext', ...(isArm ? ['bufferutil'] : []), `--nodedir=${isArm ? armNode() : node}`);
-  rmSync(join(tree, 'package-lock.json'));
-  writeFileSync(manifestFile, manifest);
-  for (const entry of readdirSync(join(tree, 'node_modules'), { recursive: true, withFileTypes: true }))
-    if (IDLE.test(entry.name)) rmSync(join(entry.parentPath, entry.name), { recursive: true, force: true });
+  const wanted = isArm ? ['bufferutil', `--nodedir=${armNode()}`] : [`--nodedir=${node}`];
+  run('npm', ['rebuild', 'fs-ext', ...wanted], { directory: tree, environment });
+  removeIdleFiles(tree, `linux-${architecture}`);
 
   if (isArm) putArmNode(join(tree, 'bin'));
   else putNode(node, join(tree, 'bin'));
@@ -90,11 +67,45 @@ export function stageTree(
   run('chmod', ['-R', 'u=rwX,go=rX', tree]);
 }
 
-function withoutBundled(manifest: string): string {
+/** Unpacks the program, and adds the locked versions of its libraries for this system. Builds no add-on. */
+export function installProgram(
+  npmPackage: string,
+  tree: string,
+  os: 'linux' | 'win32',
+  cpu: ArchitectureName,
+): void {
+  rmSync(tree, { recursive: true, force: true });
+  mkdirSync(join(tree, 'bin'), { recursive: true });
+  run('tar', ['-xf', npmPackage, '-C', tree, '--strip-components=1']);
+  // Only used for installations with npm.
+  rmSync(join(tree, 'scripts'), { recursive: true });
+
+  copyFileSync(join(projectDirectory, 'package-lock.json'), join(tree, 'package-lock.json'));
+  // npm gets a list without the libraries that are bundled into dist/. The package then gets the whole list back.
+  const manifestFile = join(tree, 'package.json');
+  const manifest = readFileSync(manifestFile, 'utf8');
+  const otherLockAddOn = os === 'linux' ? 'fs-native-extensions' : 'fs-ext';
+  const libraries = UNBUNDLED.filter((name) => name !== otherLockAddOn);
+  writeFileSync(manifestFile, withOnly(libraries, manifest));
+  const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'];
+  run('npm', ['ci', ...flags, `--os=${os}`, `--cpu=${cpu}`], { directory: tree });
+  rmSync(join(tree, 'package-lock.json'));
+  writeFileSync(manifestFile, manifest);
+}
+
+/** `system`: the one whose ready-built add-ons stay, for example `linux-x64`. */
+export function removeIdleFiles(tree: string, system: string): void {
+  const entries = readdirSync(join(tree, 'node_modules'), { recursive: true, withFileTypes: true });
+  for (const { name, parentPath } of entries)
+    if (IDLE.test(name) || (parentPath.endsWith('/prebuilds') && name !== system))
+      rmSync(join(parentPath, name), { recursive: true, force: true });
+}
+
+function withOnly(libraries: readonly string[], manifest: string): string {
   const about = JSON.parse(manifest) as Record<'dependencies' | 'optionalDependencies', object>;
   for (const group of ['dependencies', 'optionalDependencies'] as const)
     about[group] = Object.fromEntries(
-      Object.entries(about[group]).filter(([name]) => UNBUNDLED.includes(name)),
+      Object.entries(about[group]).filter(([name]) => libraries.includes(name)),
     );
   return JSON.stringify(about);
 }

@@ -56,6 +56,8 @@ export const cliErrors = {
     `the witness of this machine is in ${directory}, which only root can use. Run the command with sudo. For a witness of your own, add --directory`,
   LS_CLI_WITNESS_HERE: (server: string, pair: string) =>
     `nothing was added, because this machine is the ${server} of the pair ${pair}. If it failed, the witness would fail too. Copy the file to a third machine, and run the command there`,
+  LS_CLI_WITNESS_SERVICE: (what: string, why: string) =>
+    `the service lockstep-witness was not ${what}: ${why}`,
   LS_CLI_WITNESS_PAIR: (pair: string) =>
     `this witness has no pair ${JSON.stringify(pair)}; \`lockstep witness\` lists its pairs`,
   LS_CLI_FILE: (file: string, why: string) => `can't write ${file}: ${why}`,

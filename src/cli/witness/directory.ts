@@ -6,7 +6,7 @@ import { shellQuote } from '../../base/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { makePrivateDirectory, platform } from '../../io/platform/index.ts';
+import { makePrivateDirectory, platform, WindowsService } from '../../io/platform/index.ts';
 
 export const MACHINE_DIRECTORY = platform.directories(process.env).machine.witness;
 const USER = 'lockstep-witness';
@@ -42,5 +42,7 @@ export async function prepareForService(directory: string): Promise<void> {
 export function witnessStartCommand(directory: string, given: string | undefined): string {
   if (directory === MACHINE_DIRECTORY && existsSync('/usr/lib/systemd/system/lockstep-witness.service'))
     return 'systemctl enable --now lockstep-witness';
-  return `lockstep witness serve${given === undefined ? '' : ` --directory ${shellQuote(directory)}`}`;
+  const service = WindowsService.of(projectDirectory);
+  if (service?.hasFiles() === true) return 'net start lockstep-witness';
+  return `lockstep witness ${service === null ? 'serve' : 'install'}${given === undefined ? '' : ` --directory ${shellQuote(directory)}`}`;
 }

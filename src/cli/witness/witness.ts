@@ -9,6 +9,7 @@ import { prepareForService, witnessDirectory } from './directory.ts';
 import type { DirectoryOption } from './pairs.ts';
 
 const pairs = (): Promise<typeof import('./pairs.ts')> => import('./pairs.ts');
+const service = (): Promise<typeof import('./service.ts')> => import('./service.ts');
 
 export function addWitnessCommand(program: Command): void {
   const group = program
@@ -32,7 +33,7 @@ export function addWitnessCommand(program: Command): void {
     .action(async (name: string, options: DirectoryOption & { yes: boolean }) =>
       (await pairs()).runWitnessRemove(name, options),
     );
-  addServeCommand(group);
+  addServeCommands(group);
   withProfiles(group.command('file'))
     .description('on a server: write the file that adds its pair to a witness')
     .argument('[file]', 'where to write it; - prints it', 'for-witness.yaml')
@@ -42,9 +43,35 @@ export function addWitnessCommand(program: Command): void {
     });
 }
 
-function addServeCommand(group: Command): void {
-  withDirectory(group.command('serve'))
+function addServeCommands(group: Command): void {
+  withListener(group.command('serve'))
     .description('run the witness in the foreground')
+    .action(async (options: ListenerOptions) => {
+      const settings = settingsOf(options);
+      await prepareForService(settings.directory);
+      const { serveWitness } = await import('./serve.ts');
+      process.exit(await serveWitness(settings));
+    });
+  withListener(group.command('install'))
+    .description('on Windows: install the witness as a service, and start it')
+    .action(async (options: ListenerOptions) => (await service()).installService(settingsOf(options)));
+  group
+    .command('uninstall')
+    .description('on Windows: stop and remove the service; its pairs stay')
+    .action(async () => (await service()).uninstallService());
+}
+
+type ListenerOptions = DirectoryOption & Readonly<{ host?: string; port: number }>;
+
+/** Without an address, Node listens on all of IPv6 and IPv4, or only on IPv4 if there is no IPv6. */
+const settingsOf = ({ directory, host = '', port }: ListenerOptions): Required<ListenerOptions> => ({
+  directory: witnessDirectory(directory),
+  host: host.trim().replace(/^\[(.*)\]$/, '$1'),
+  port,
+});
+
+const withListener = (command: Command): Command =>
+  withDirectory(command)
     .addOption(
       new Option('--host <address>', 'address to listen on; default: all').env('LOCKSTEP_WITNESS_HOST'),
     )
@@ -53,21 +80,13 @@ function addServeCommand(group: Command): void {
         .env('LOCKSTEP_WITNESS_PORT')
         .argParser(parsePort)
         .default(WITNESS_PORT),
-    )
-    .action(async ({ host = '', port, ...options }: DirectoryOption & { host?: string; port: number }) => {
-      const directory = witnessDirectory(options.directory);
-      await prepareForService(directory);
-      const { serveWitness } = await import('./serve.ts');
-      // Without an address, Node listens on all of IPv6 and IPv4, or only on IPv4 if there is no IPv6.
-      process.exit(await serveWitness({ directory, host: host.trim().replace(/^\[(.*)\]$/, '$1'), port }));
-    });
-}
+    );
 
 const withDirectory = (command: Command): Command =>
   command.addOption(
     new Option(
       '--directory <path>',
-      'directory of the witness; default: /var/lib/lockstep-witness, or ~/.local/state/lockstep-witness if you are not root',
+      'directory of the witness; default: /var/lib/lockstep-witness, or ~/.local/state/lockstep-witness if you are not root; on Windows: %ProgramData%\\Lockstep\\witness',
     ).env('LOCKSTEP_WITNESS_DIRECTORY'),
   );
 

@@ -33,3 +33,4 @@ export {
 export { ignoreStopSignals } from './signals.ts';
 export { refusalOf, refusalUnlessLocal, requireFeature } from './unsupported.ts';
 export { userDirectory } from './user-directory.ts';
+export { WindowsService } from './windows-service.ts';

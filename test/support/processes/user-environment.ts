@@ -13,15 +13,21 @@ const run = promisify(execFile);
 export class UserEnvironment {
   readonly directory: string;
   readonly #environment: NodeJS.ProcessEnv;
+  readonly #node: readonly [string, ...string[]];
 
-  constructor(root: string) {
+  /** `inside`: that of a machine with its own network, for `lockstep` and `serve`. */
+  constructor(root: string, inside: readonly string[] = []) {
+    const [program, ...args] = [...inside, process.execPath];
+    this.#node = [program, ...args];
     this.directory = join(root, 'lockstep');
     const { LOCKSTEP_HOME: _, ...rest } = process.env;
     this.#environment = { ...rest, XDG_CONFIG_HOME: root };
   }
 
   async lockstep(...args: readonly string[]): Promise<string> {
-    const { stdout } = await run(process.execPath, [MAIN, ...args], { env: this.#environment });
+    const { stdout } = await run(this.#node[0], [...this.#node.slice(1), MAIN, ...args], {
+      env: this.#environment,
+    });
     return stdout.trim();
   }
 
@@ -50,7 +56,7 @@ export class UserEnvironment {
   }
 
   serve(name: 'primary' | 'secondary', ...args: readonly string[]): ServerUnderTest {
-    const child = spawn(process.execPath, [MAIN, 'serve', ...args], {
+    const child = spawn(this.#node[0], [...this.#node.slice(1), MAIN, 'serve', ...args], {
       env: this.#environment,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -53,6 +53,10 @@ export class WitnessUnderTest {
   async start(): Promise<void> {
     const [program, ...args] = this.command;
     this.#process = spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
+    await this.waitUntilResponding();
+  }
+
+  async waitUntilResponding(): Promise<void> {
     await this.#pair.until('the witness', () => this.#summary());
   }
 

@@ -20,9 +20,9 @@ export class WitnessedPair {
   readonly #bothServed: string[] = [];
   #isStopped = false;
 
-  private constructor(pair: PairUnderTest, port: number) {
+  private constructor(pair: PairUnderTest, witness: WitnessUnderTest) {
     this.pair = pair;
-    this.witness = new WitnessUnderTest(pair, port);
+    this.witness = witness;
   }
 
   /** `prepare` is called before the servers start. */
@@ -32,12 +32,22 @@ export class WitnessedPair {
     prepare?: (pair: PairUnderTest) => void,
   ): Promise<WitnessedPair> {
     const port = await freePorts(1);
-    const site = new WitnessedPair(await freshPair([...witnessSettings(port), ...sets]), port);
+    const pair = await freshPair([...witnessSettings(port), ...sets]);
+    prepare?.(pair);
+    return WitnessedPair.startWith(pair, new WitnessUnderTest(pair, port), perSecond);
+  }
+
+  /** Neither may be running yet. */
+  static async startWith(
+    pair: PairUnderTest,
+    witness: WitnessUnderTest,
+    perSecond: number,
+  ): Promise<WitnessedPair> {
+    const site = new WitnessedPair(pair, witness);
     onTestFinished(() => {
       site.#isStopped = true;
       return site.witness.end('SIGKILL');
     });
-    prepare?.(site.pair);
     await site.witness.startEmpty();
     await site.pair.startBoth();
     void site.#watch();

@@ -15,10 +15,11 @@ export class LossyRelay {
     this.port = port;
   }
 
-  static async to(remotePort: number): Promise<LossyRelay> {
-    const line = new LossyRelay(await freePort());
+  /** `host`: another address of the loopback, at which the relay has the same port as the other system. */
+  static async to(remotePort: number, host?: string): Promise<LossyRelay> {
+    const line = new LossyRelay(host === undefined ? await freePort() : remotePort);
     const relay = createServer({ noDelay: true }, (near) => line.#join(near, remotePort));
-    await once(relay.listen(line.port, '127.0.0.1'), 'listening');
+    await once(relay.listen(line.port, host ?? '127.0.0.1'), 'listening');
     onTestFinished(() => {
       line.heal();
       relay.close();
