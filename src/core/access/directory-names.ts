@@ -38,7 +38,7 @@ export function parseLoginName(
   const own = [dns, ...(domains.length > 0 ? domains.map(foldName) : dns.split('.', 1))];
   const [, before, rest = ''] = /^(?:([^\\]+)\\)?(.*)$/s.exec(foldName(typed)) ?? [];
   const full = rest.trim();
-  if (full === '' || (before !== undefined && !own.includes(before))) return null;
+  if (full === '' || full.includes('\\') || (before !== undefined && !own.includes(before))) return null;
   const [, name = full, after = ''] = /^(.+)@(.+)$/s.exec(full) ?? [];
   return { full, short: own.includes(after) ? name.trim() : full };
 }

@@ -23,7 +23,7 @@ export type AccountRecord = Readonly<{
 
 type Written = AccountRecord & Readonly<{ writtenAt: number }>;
 
-export type AccountNotes = Readonly<{
+type AccountNotes = Readonly<{
   read: (name: string) => string | null;
   /** Settles when the note is committed, or after a timeout. */
   write: (name: string, text: string) => Promise<unknown>;

@@ -113,7 +113,8 @@ export class DirectoryLogins {
     };
     const always = (): boolean => true;
     return this.#recent.resultOf({
-      account: name,
+      // Apart from the logins with a password, whose names have no NUL.
+      account: `\0${name}`,
       spelling: '',
       tag: '',
       address: '',

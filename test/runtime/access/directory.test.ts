@@ -182,8 +182,11 @@ test('a new local user takes the name from the account, in every spelling', asyn
   const before = rig.access.userRevocation;
   rig.apply({ type: 'setUser', name: 'Ann', credential: { password: null, scram: null } });
   expect(rig.access.userRevocation).not.toBe(before);
-  expect([rig.access.isCurrent(rig.connected[0]!), rig.access.isKnown('ldap:ann')]).toEqual([false, false]);
-  for (const name of ['ann', ' ANN', 'ａｎｎ', 'a\u00adnn', 'ann@corp', 'CORP\\ann'])
+  expect([rig.access.isCurrent(rig.connected[0] as ClientIdentity), rig.access.isKnown('ldap:ann')]).toEqual([
+    false,
+    false,
+  ]);
+  for (const name of ['ann', ' ANN', 'ａｎｎ', 'a\u00adnn', 'ann@corp', 'CORP\\ann', 'CORP\\CORP\\ann'])
     expect(await rig.login(name)).toBe('badCredentials');
   expect([await rig.login('Ann'), rig.ldap.logins]).toEqual(['Ann', 1]);
   expect(await rig.login('a.smith@mail')).toBe('badCredentials');
@@ -196,7 +199,9 @@ test('rules follow the groups, and those of a local name do not apply', async ()
   rig.apply({ type: 'addRule', rule: { ...rule, who: 'ldap:ann', filter: 'home/%u' } });
   rig.apply({ type: 'addRule', rule: { ...rule, who: 'ann', filter: 'local' } });
   const allowed = () =>
-    ['orders', 'home/ann', 'local'].filter((topic) => rig.access.mayPublish(rig.connected[0]!, topic));
+    ['orders', 'home/ann', 'local'].filter((topic) =>
+      rig.access.mayPublish(rig.connected[0] as ClientIdentity, topic),
+    );
   expect([allowed(), rig.keepsSubscription('orders')]).toEqual([['orders', 'home/ann'], true]);
   rig.ldap.entry.groups = [];
   await rig.clock.run(RECHECK);
