@@ -27,8 +27,9 @@ export interface Proposals {
   /**
    * Calls `decide` when all earlier proposals are applied, and proposes its operations in one entry. So they meet exactly
    * the state that it has seen. Later proposals wait until then, which takes one commit. `decide` must propose nothing.
+   * `first`: its first operation, if that pushes very many messages out of full queues. They are dropped before.
    */
-  proposeExclusive(decide: () => readonly Op[], done: () => void): void;
+  proposeExclusive(decide: () => readonly Op[], done: () => void, first?: Op): void;
   /** Starts a batch now for the operations that are waiting for one. */
   flushPending(): void;
   /** Bytes proposed and not yet committed. This determines when proposers are paused. */

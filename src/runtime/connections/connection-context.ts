@@ -41,7 +41,7 @@ export interface ConnectionContext {
   proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
   proposeConnect(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
   proposeLater(op: Op, done: (() => void) | null): void;
-  proposeExclusive(decide: () => readonly Op[], done: () => void): void;
+  proposeExclusive(decide: () => readonly Op[], done: () => void, first?: Op): void;
   /** Returns true while nothing may be accepted from clients: see `Backpressure`. `read` is called afterwards. */
   isThrottling(): boolean;
   /** The same for acknowledgements and for clients with flow control, which are read for longer. */

@@ -43,12 +43,13 @@ export class PendingProposals {
     return this.#count === 0;
   }
 
-  readonly proposeExclusive: Proposals['proposeExclusive'] = (decide, done) => {
+  readonly proposeExclusive: Proposals['proposeExclusive'] = (decide, done, first) => {
     if (!this.#isOpen) return;
     const [term, tracked] = [this.#term, this.#track(done)];
     this.#deps.proposals.proposeExclusive(
       () => (term === this.#term ? decide() : []),
       () => tracked({ type: 'applied' }),
+      first,
     );
   };
 

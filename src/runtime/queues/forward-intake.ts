@@ -4,7 +4,13 @@
  * and none is started for messages that can't be stored.
  */
 import { turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
-import { queueAddress, type Broker, type Op, type Sender } from '../../core/broker/index.ts';
+import {
+  queueAddress,
+  type Broker,
+  type MessageContent,
+  type Op,
+  type Sender,
+} from '../../core/broker/index.ts';
 import type {
   BrokerPlugin,
   ConnectionContext,
@@ -24,6 +30,18 @@ const CONGESTION_FACTOR = 16;
 const QUEUES = queueAddress('');
 
 const keyText = ({ user, name }: PositionKey): string => JSON.stringify([user, name]);
+
+/** It has no duplicate ID, because distinct messages may have the same one, for example if they are from different sites. */
+const submitOf = ({ pairClock }: ConnectionContext, sender: Sender, content: MessageContent): Op => ({
+  type: 'submit',
+  sender,
+  at: pairClock.now(),
+  content,
+  duplicateId: null,
+});
+
+/** A message to a topic can push others out of its subscribers' queues. */
+const dropsFor = ({ broker }: ConnectionContext, op: Op): number => broker.overflow.dropsFor(op, 0) ?? 0;
 
 export class ForwardIntake implements Intake, BrokerPlugin {
   readonly #context: ConnectionContext;
@@ -94,12 +112,19 @@ export class ForwardIntake implements Intake, BrokerPlugin {
 
   #commit(sources: readonly IntakeSource[]): void {
     const taken = new Map<IntakeSource, IntakeMessage[]>();
-    this.#context.proposeExclusive(
+    const context = this.#context;
+    const [source] = sources;
+    const message = source?.waiting[0];
+    const isToTopic =
+      source !== undefined && message !== undefined && !message.content.address.startsWith(QUEUES);
+    const first = isToTopic ? submitOf(context, source.sender, message.content) : undefined;
+    context.proposeExclusive(
       () => this.#decide(sources, taken),
       () => {
         this.#checkAfter(PAUSE_MS);
-        for (const [source, messages] of taken) source.stored(messages);
+        for (const [one, messages] of taken) one.stored(messages);
       },
+      first && dropsFor(context, first) > turnsOf(context.clock).pieceSteps ? first : undefined,
     );
   }
 
@@ -140,6 +165,10 @@ class IntakeBatch {
   add(sender: Sender, { content, deadLetterQueue }: IntakeMessage): IntakeObstacle | null {
     const context = this.#context;
     if (context.isDiskFull()) return 'diskFull';
+    const submit = submitOf(context, sender, content);
+    const drops = dropsFor(context, submit);
+    // It must be the first of a batch.
+    if (this.ops.length > 0 && drops > turnsOf(context.clock).pieceSteps) return 'full';
     const target = this.#targetAt(
       deadLetterQueue === undefined ? content.address : queueAddress(deadLetterQueue),
     );
@@ -148,17 +177,9 @@ class IntakeBatch {
     if (obstacle !== null) return obstacle === 'gone' ? 'unknown' : obstacle;
     target?.add(content);
     const toQueueOnly = target?.ops.splice(0) ?? [];
-    // Distinct messages may have the same ID, for example if they are from different sites.
-    const submit = {
-      type: 'submit',
-      sender,
-      at: context.pairClock.now(),
-      content,
-      duplicateId: null,
-    } as const;
     this.ops.push(...(deadLetterQueue === undefined ? [submit] : toQueueOnly));
     const factor = context.congestion() === null ? 1 : CONGESTION_FACTOR;
-    this.hasSpace = this.#count(context.broker.costOf(submit), factor * sizeOf(content));
+    this.hasSpace = this.#count(context.broker.costOf(submit) + drops, factor * sizeOf(content));
     return null;
   }
 

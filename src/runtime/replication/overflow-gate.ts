@@ -83,8 +83,8 @@ export class OverflowGate {
   }
 
   /** See `Proposals`. */
-  proposeExclusive(decide: () => readonly Op[], done: () => void): void {
-    this.#hold([{ type: 'barrier' }], done, decide);
+  proposeExclusive(decide: () => readonly Op[], done: () => void, first: Op = { type: 'barrier' }): void {
+    this.#hold([first], done, decide);
   }
 
   /** The claim has ended. */
@@ -139,7 +139,7 @@ export class OverflowGate {
     } while (await this.#turns.run(this.#dropSome(dropOps)));
     if (this.#isEnded) return;
     this.#deadLetterSteps = 0;
-    this.#release(held, held.decide === null ? ops : [...held.decide(), ...ops]);
+    this.#release(held, held.decide === null ? ops : [...held.decide(), { type: 'barrier' }]);
     if (this.heldBytes > 0) this.#turns.apply.later(this.#releaseMore);
   }
 

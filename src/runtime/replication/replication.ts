@@ -119,7 +119,7 @@ export class Replication {
     this.pipeline = {
       propose: (op, done) => this.#claim?.gate.propose('propose', op, done),
       proposeTogether: (ops, done) => this.#claim?.gate.proposeTogether(ops, done),
-      proposeExclusive: (decide, done) => this.#claim?.gate.proposeExclusive(decide, done),
+      proposeExclusive: (...terms) => this.#claim?.gate.proposeExclusive(...terms),
       proposeBatched: (op, done) => this.#claim?.gate.propose('proposeBatched', op, done),
       proposeConnect: (op, done) => this.#claim?.gate.propose('proposeConnect', op, done),
       proposeLater: (op, done) => this.#claim?.gate.propose('proposeLater', op, done),

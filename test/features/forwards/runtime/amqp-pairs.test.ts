@@ -1,6 +1,11 @@
-/** AMQP forwards between simulated pairs. */
+/**
+ * AMQP forwards between simulated pairs.
+ *
+ * @module-tag integration
+ */
 import rhea from 'rhea';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { decodeOps } from '../../../../src/core/broker/index.ts';
 import { textMessage, type AmqpPair, type FrameClient } from '../../../support/memory/amqp-pair.ts';
 import {
   adminOf,
@@ -68,9 +73,9 @@ test('messages whose outcomes were lost arrive once, although both pairs fail ov
 
 test.each([
   ['sent', { sizeMax: 2_000 }],
-  ['sent', { messagesMax: 10, full: 'dropOldest' }],
+  ['sent', { messagesMax: 10, whenFull: 'dropOldest' }],
   ['fetched', { sizeMax: 2_000 }],
-  ['fetched', { messagesMax: 10, full: 'dropOldest' }],
+  ['fetched', { messagesMax: 10, whenFull: 'dropOldest' }],
 ] as const)('messages that are %s wait in order for a queue with %o', async (how, limits) => {
   const sites = new Sites();
   const office = await sites.pair('office', {
@@ -164,4 +169,22 @@ test('a message expires while the other pair gives no credit', async () => {
   await branch.fill('Q', textMessage('short', { ttl: 1_000 }), 'long');
   await sites.until(() => statusOf(branch).includes('no credit'));
   expect(bodiesIn(branch)).toEqual(['long']);
+});
+
+test("a large message to a topic empties a subscriber's queue in small operations", async () => {
+  const sites = new Sites();
+  const office = await sites.pair('office', {
+    limits: { from: ['t'], sizeMax: 30_000, whenFull: 'dropOldest' },
+  });
+  const branch = await sites.pair('branch', {
+    forward: { ...sendsTo('office'), amqp: { address: 'topic://t' } },
+  });
+  await office.fill('topic://t', ...orders(400));
+  office.server.turns.scale = 0.05;
+  const apply = vi.spyOn(office.server.broker, 'apply');
+  await branch.fill('Q', large(29_800));
+  await sites.until(() => branch.lengthOf('Q') === 0);
+  const types = apply.mock.calls.flatMap(([body]) => Array.from(decodeOps(body), ({ type }) => type));
+  expect(types.filter((type) => type === 'settleShared').length).toBeGreaterThan(5);
+  expect(types.filter((type) => type === 'submit')).toHaveLength(1);
 });

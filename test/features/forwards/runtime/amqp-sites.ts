@@ -17,7 +17,7 @@ import { AmqpPair, type AmqpPairOptions } from '../../../support/memory/amqp-pai
 import { forwardWith } from '../../../support/samples/forward-options.ts';
 
 export type ForwardFields = NonNullable<Parameters<typeof forwardWith>[0]>;
-type Limits = Omit<Parameters<typeof queuesFrom>[0][string], 'from'>;
+type Limits = Partial<Parameters<typeof queuesFrom>[0][string]>;
 type SiteOptions = Pick<AmqpPairOptions, 'amqp'> & Readonly<{ forward?: ForwardFields; limits?: Limits }>;
 
 export const nothing = (): void => undefined;
