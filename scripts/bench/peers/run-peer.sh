@@ -124,7 +124,7 @@ start_rabbitmq() {
   ( rabbit_env "$n"
     epmd -names >/dev/null 2>&1 || { epmd -port $ERL_EPMD_PORT -address 127.0.0.1 >/dev/null 2>&1 & echo $! >"$D/epmd.pid"; sleep 0.3; }
     exec setsid "$RSBIN/rabbitmq-server" >>"$d/out" 2>&1 </dev/null ) &
-  for i in $(seq 300); do   # the pid that matters is the VM's, not the wrapper's
+  for i in $(seq 1200); do   # the pid that matters is the VM's, not the wrapper's
     sleep 0.1
     [ -s "$d/mnesia/${NAME//-/_}$n@localhost.pid" ] && cp "$d/mnesia/${NAME//-/_}$n@localhost.pid" "$d/pid" && pidof_node "$n" >/dev/null && return
   done
@@ -161,7 +161,7 @@ serves() { # endpoint: one message end to end
 }
 
 wait_ready() { # nodes...
-  local n e i end=$((SECONDS + 90))
+  local n e i end=$((SECONDS + 300))
   for n in "$@"; do
     # in an ActiveMQ pair only the holder of the lock listens: one serving node is enough
     for i in $(seq 1000); do
@@ -170,7 +170,7 @@ wait_ready() { # nodes...
         *) serves "127.0.0.1:$(port "$n")" && break ;;
       esac
       sleep 0.25
-      [ $SECONDS -ge $end ] && { echo "$NAME $n: does not serve after 90 s; see $D/$n" >&2; return 1; }
+      [ $SECONDS -ge $end ] && { echo "$NAME $n: does not serve after 300 s; see $D/$n" >&2; return 1; }
     done
   done
 }
@@ -190,8 +190,7 @@ case $ACTION in
     [ -x "$MQLOAD" ] || cc -O2 -o "$MQLOAD" "$HERE/../load/mqload.c" || exit 2
     for n in ${NODE:-$NODES}; do
       start_node "$n"
-      # nodes started at once can form separate clusters
-      if [ -z "$NODE" ]; then case $NAME in rabbitmq4-cluster) wait_ready "$n" || exit 1 ;; activemq-ha*) sleep 3 ;; esac; fi
+      if [ -z "$NODE" ]; then case $NAME in activemq-ha*) sleep 3 ;; esac; fi
     done
     [ "${NOWAIT:-0}" = 1 ] || wait_ready ${NODE:-$NODES} || exit 1
     # a quorum queue gets its members from the nodes that are there when it is declared
