@@ -84,8 +84,8 @@ test('package.json has every library that the program imports under dependencies
     .flatMap((file) => [...readFileSync(join('src', file), 'utf8').matchAll(IMPORTED_PACKAGE)])
     .map(([, name = '']) => name);
   const listed = [...Object.keys(dependencies), ...UNBUNDLED];
-  // Only ws loads bufferutil.
-  expect(new Set([...imported, 'bufferutil'])).toEqual(new Set(listed));
+  // Only ws loads bufferutil. The add-on for Windows has no types to import.
+  expect(new Set([...imported, 'bufferutil', 'fs-native-extensions'])).toEqual(new Set(listed));
   const licences = readFileSync('dist/THIRD-PARTY-LICENSES.txt', 'utf8');
   for (const [name, version] of Object.entries<string>(dependencies))
     expect(licences.includes(`==== ${name} ${version} (`), name).toBe(!UNBUNDLED.includes(name));
