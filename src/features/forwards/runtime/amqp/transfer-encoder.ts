@@ -16,8 +16,8 @@ import { forRabbitMq, RABBITMQ } from './rabbitmq.ts';
 
 export const LOOP = 'it has passed this forward before, so the forwards of several brokers form a loop';
 
-export type Transfer = Readonly<{ type: 'transfer'; parts: readonly Buffer[]; bytes: number }>;
-export type Unsendable = Readonly<{ type: 'expired' } | { type: 'refused'; why: string }>;
+type Transfer = Readonly<{ type: 'transfer'; parts: readonly Buffer[]; bytes: number }>;
+type Unsendable = Readonly<{ type: 'expired' } | { type: 'refused'; why: string }>;
 
 export type TransferEncoderDeps = Readonly<{
   link: ForwardLinkDeps;
