@@ -16,7 +16,7 @@ const witness = (...words: string[]): Promise<Program> =>
 const net = (verb: string): Promise<Program> => new Program(['net', verb, 'lockstep-witness']).exitsWith(0);
 
 /** Yields a line for each result. */
-export async function* checkService(): AsyncGenerator<string> {
+export async function* checkService(): AsyncGenerator<string, void, void> {
   const reason = reasonToSkip();
   if (reason !== null) return yield `not checked: the witness service, because ${reason}`;
   // The service's account can't read the user's temporary directory.
@@ -44,7 +44,7 @@ function reasonToSkip(): string | null {
   }
 }
 
-async function* checkInstalled(directory: string, port: number): AsyncGenerator<string> {
+async function* checkInstalled(directory: string, port: number): AsyncGenerator<string, void, void> {
   const access = { host: HOST, port, pair: 'test', key: randomBytes(32).toString('hex') };
   const [file, log] = [join(directory, 'for-witness.yaml'), join(directory, 'witness.log')];
   const logged = async (pattern: RegExp): Promise<string[]> =>

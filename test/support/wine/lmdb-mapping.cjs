@@ -4,6 +4,6 @@ require.extensions['.node'] = (addOn, file) => {
   loadAddOn(addOn, file);
   if (/@lmdb\b/.test(file)) {
     process.env.WINE_LMDB_FILE = file;
-    require('./lmdb-mapping.node');
+    process.dlopen({ exports: {} }, __filename.replace(/cjs$/, 'node'));
   }
 };
