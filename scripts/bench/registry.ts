@@ -66,44 +66,30 @@ const HEAD = `# Benchmarks
 
 What each benchmark measures, and how. [Performance](../reference/performance.md) has the current results.
 
-    npm run bench                # list all benchmarks
+    npm run bench                # list all benchmarks, with their options and defaults
     npm run bench -- NAME        # run one
 
-This page is generated: edit the files in scripts/bench/benches/, then run \`npx tsx scripts/docs.ts\`.
-
-## Common options
-`;
+This page is generated: edit the files in scripts/bench/benches/, then run \`npx tsx scripts/docs.ts\`.`;
 
 /** Returns docs/internals/benchmarks.md. */
 export function benchesPage(): string {
-  const entries = BENCHES.map((bench) => {
-    const own = Object.entries(bench.options ?? {}).map(([key, option]) => {
-      const value = option.default === '' ? '' : ` (${option.default})`;
-      return wrapped(`- \`--${key}\`${value}: ${option.text}`, '  ');
-    });
-    return [
-      `## ${bench.name}`,
-      wrapped(bench.question),
-      `    npm run bench -- ${bench.name}`,
-      wrapped(bench.setup),
-      wrapped(`**Unit:** ${bench.unit}. **Runs:** ${bench.runs}.`),
-      ...(own.length === 0 ? [] : [`Options and their defaults:\n\n${own.join('\n')}`]),
-    ].join('\n\n');
-  });
-  const common = Object.entries(COMMON_OPTIONS).map(([words, text]) =>
-    wrapped(`- \`--${words}\`: ${text}`, '  '),
-  );
-  return `${[HEAD.trimEnd(), common.join('\n'), ...entries].join('\n\n')}\n`;
+  const entries = BENCHES.flatMap((bench) => [
+    `## ${bench.name}`,
+    wrapped(bench.question),
+    wrapped(bench.setup),
+    wrapped(`**Unit:** ${bench.unit}. **Runs:** ${bench.runs}.`),
+  ]);
+  return `${[HEAD, ...entries].join('\n\n')}\n`;
 }
 
-/** Breaks a text into lines. `indent`: added to all lines except for the first. */
-function wrapped(text: string, indent = ''): string {
+/** Breaks a text into lines. */
+function wrapped(text: string): string {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(' ')) {
     if (line !== '' && line.length + 1 + word.length > WIDTH) {
       lines.push(line);
-      line = `${indent}${word}`;
+      line = word;
     } else line = line === '' ? word : `${line} ${word}`;
   }
   return [...lines, line].join('\n');

@@ -68,7 +68,7 @@ export const QUEUE_SETTINGS = {
     5,
     delay(
       0,
-      'Time that a failed message first waits, once its immediate retries are used up. 0: no backoff, so every retry is immediate. A new pair has 1 s (docs/QUEUES.md).',
+      'Time that a failed message first waits, once its immediate retries are used up. 0: no backoff, so every retry is immediate. A new pair has 1 s (docs/operate/queues.md).',
       0,
     ),
   ),

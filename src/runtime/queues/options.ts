@@ -44,7 +44,7 @@ export type QueueOptions = Readonly<
 
 export const queuePatternsOption = named(
   QUEUE_SETTINGS,
-  "Settings for all kinds of queues, by a pattern for their names in which * stands for any text. A queue's own settings come first, then the longest matching pattern that has the key. Its first use changes the format of the stores (docs/QUEUES.md).",
+  "Settings for all kinds of queues, by a pattern for their names in which * stands for any text. A queue's own settings come first, then the longest matching pattern that has the key. Its first use changes the format of the stores (docs/operate/queues.md).",
   { relation: 'same', countMax: 100, names: 'pattern' },
 );
 
@@ -108,7 +108,7 @@ export const autoQueueOptions = {
   ),
   limits: named(
     autoQueueLimits,
-    'Limits of the queues that are created on first use, by a pattern for their names in which * stands for any text, for example `orders.*`. The longest pattern that matches applies.',
+    'Limits of the queues that are created on first use, by a pattern for their names in which * stands for any text, for example `orders.*`. Only the longest pattern that matches applies.',
     { countMax: 100, names: 'topic', ...SAME },
   ),
 } as const;
