@@ -5,7 +5,6 @@
  *   the tests that cite them
  * - docs/internals/benchmarks.md, from the benchmarks
  * - the tables of docs/operate/monitoring.md, from the metrics
- * - the imports in docs/internals/architecture.md, from their rules
  * - the lists of sections in docs/operate/apply.md, from the options
  * - the routes of docs/reference/api.md, from the schemas of the admin API
  *
@@ -19,7 +18,6 @@ import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
 import { monitoringPage } from './monitoring-page.ts';
 import { conformancePage } from './conformance-page.ts';
-import { importsList } from './tidy/import-rules.ts';
 
 /** Returns every generated file with its current content. */
 export function generatedFiles(root: string): Map<string, string> {
@@ -40,7 +38,6 @@ export function generatedFiles(root: string): Map<string, string> {
     if (text !== null) made.set(join(root, path), withParts(text, parts));
   };
   fill('docs/operate/alerts.md', { events: eventsPage });
-  fill('docs/internals/architecture.md', { imports: importsList });
   fill('docs/operate/apply.md', { live: liveList, editable: editableList });
   return made;
 }

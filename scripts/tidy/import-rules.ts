@@ -1,6 +1,6 @@
 /**
  * The rules for imports in src/, in the form that dependency-cruiser takes. Imports of types count too. Source: "Source
- * code" in docs/internals/architecture.md, whose list of imports is generated from `AREAS`.
+ * code" in docs/internals/architecture.md.
  */
 import type { IForbiddenRuleType } from 'dependency-cruiser';
 
@@ -197,12 +197,6 @@ function layerRules([layer, layers]: readonly [string, readonly string[]]): Rule
         ]),
   ];
 }
-
-/** Returns the list for docs/internals/architecture.md. */
-export const importsList = (): string =>
-  Object.entries(AREAS)
-    .map(([area, { may }]) => `- \`${area}\`: ${may.join(', ') || 'nothing'}`)
-    .join('\n');
 
 export const IMPORT_RULES: readonly Rule[] = [
   rule(

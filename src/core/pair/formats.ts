@@ -32,7 +32,7 @@ export type FormatTable = Readonly<{
 }>;
 
 /**
- * The formats that this program knows. docs/reference/versions.md explains how to extend them. Format 2 of
+ * The formats that this program knows. CONTRIBUTING.md explains how to extend them. Format 2 of
  * journal and store adds users whose passwords were hashed by Mosquitto. Format 3 adds declared queues. Format 4 adds queues
  * that operators create, change and purge at run time. Format 2 of the backchannel sends large bodies in parts.
  */

@@ -77,10 +77,13 @@ const triggerOption = {
   }),
   atMostEvery: milliseconds(
     600_000,
-    'Minimum time between two alerts of this trigger. Repeats during this time are counted and reported in one alert.',
+    'Minimum time between two alerts of this trigger. Repeats during this time are counted and reported in one alert. If the status of the pair gets worse, the alert is sent immediately.',
     { min: 0, max: 7 * DAY_MS },
   ),
-  whenOver: flag(true, 'Alert when the condition is over.'),
+  whenOver: flag(
+    true,
+    'Alert when the condition has been over for the time in `for`, and for at least 10 s.',
+  ),
   email: {
     to: list('an address', 'Recipients of the e-mail. Empty: no e-mail.', { countMax: 50 }),
     subject: text('{{pair}}: {{headline}}', `Subject of the e-mail. ${FILLED}`),
