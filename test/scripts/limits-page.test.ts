@@ -17,8 +17,10 @@ test('the page of limits says how many of each thing a profile and a pair may ha
     option.kind === 'named' ? [[key, option.countMax] as const] : [],
   );
   expect(named.length).toBeGreaterThan(4);
-  const { familiesPerUser, ...totals } = ACCESS_MAX;
-  expect(rows.get('rules for families of queues for one user')).toBe(familiesPerUser);
+  const { familiesPerUser, groupsPerUser, memberships, ...totals } = ACCESS_MAX;
+  expect(rows.get('rules for families of queues for one user or group')).toBe(familiesPerUser);
+  expect(rows.get('groups of one local user')).toBe(groupsPerUser);
+  expect(rows.get('local members of all groups')).toBe(memberships);
   for (const [what, most] of [...named, ...Object.entries(totals)])
     expect([what, rows.get(what)]).toEqual([what, most]);
 });
