@@ -15,7 +15,7 @@ import {
   THIRD,
 } from '../support/processes/releases.ts';
 import { addAmqpListeners, AMQP_GETS, readAmqp } from './stores/amqp-contents.ts';
-import { FAMILY_RULE, PAUSED } from './stores/backoff-contents.ts';
+import { FAMILY_RULE, PAUSED, USER_GROUP } from './stores/backoff-contents.ts';
 import {
   ABSENT,
   ADOPTED,
@@ -68,6 +68,8 @@ describe.each(STORES)('the stores of %s', (release) => {
       if (journalOf(release) >= 2) await (await clientOf(pair, active, 'adopted', ADOPTED)).endAsync();
       if (journalOf(release) >= 5) {
         expect(rules.output.replaceAll("'", '')).toContain(FAMILY_RULE);
+        const ofMember = await pair.run('rule list', active, ['--user', USER_GROUP.member]);
+        expect(ofMember.output).toContain(USER_GROUP.filter);
         const [api, { name, address, settings, gets }] = [pair.client(active), PAUSED];
         const { queues, details } = await api.get('/declared-queues', { name });
         expect(details).toMatchObject({ ...settings, sources: { failuresMax: 'queue create or set' } });

@@ -1,7 +1,7 @@
-/** What the stores of format 5 have besides: a paused queue with a message that waits for redelivery, and a rule for a family. */
+/** What the stores of format 5 have besides: a paused queue with a message that waits for redelivery, a rule for a family, and a group of users. */
 import type { ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest } from '../../support/processes/pair.ts';
-import { clientOf, failOnce } from './contents.ts';
+import { ADOPTED, clientOf, failOnce } from './contents.ts';
 
 export const PAUSED = {
   name: 'parcels',
@@ -11,6 +11,7 @@ export const PAUSED = {
   gets: ['parcel 1', 'parcel 2'],
 } as const;
 export const FAMILY_RULE = 'deny plant both queues#HR.*';
+export const USER_GROUP = { name: 'trainees', member: ADOPTED.username, filter: 'payroll/#' } as const;
 
 export async function fillBackoff(pair: PairUnderTest, active: ServerName): Promise<void> {
   const { name, address, settings, gets } = PAUSED;
@@ -26,4 +27,6 @@ export async function fillBackoff(pair: PairUnderTest, active: ServerName): Prom
   );
   for (const one of [name, 'prints']) await api.post('/declared-queues', { type: 'pause', name: one });
   await pair.run('rule add', active, FAMILY_RULE.split(' '));
+  await api.post('/access', { type: 'joinGroup', name: USER_GROUP.member, group: USER_GROUP.name });
+  await pair.run('rule add', active, ['deny', '--group', USER_GROUP.name, 'both', USER_GROUP.filter]);
 }
