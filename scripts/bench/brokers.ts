@@ -103,11 +103,19 @@ export async function startedPair(
 }
 
 /** Returns a protected pair with an AMQP listener. */
-export async function startedAmqpPair(session: Session): ReturnType<typeof startedPair> {
+export async function startedAmqpPair(
+  session: Session,
+  sets: readonly string[] = [],
+): ReturnType<typeof startedPair> {
   const first = await freePorts(SERVERS.length);
-  const started = await startedPair(session, ['listeners.amqp.enabled=true'], ({ serverSettings }) => {
-    for (const [n, name] of SERVERS.entries()) serverSettings[name].push(`listeners.amqp.port=${first + n}`);
-  });
+  const started = await startedPair(
+    session,
+    ['listeners.amqp.enabled=true', ...sets],
+    ({ serverSettings }) => {
+      for (const [n, name] of SERVERS.entries())
+        serverSettings[name].push(`listeners.amqp.port=${first + n}`);
+    },
+  );
   return { ...started, amqpPort: first + SERVERS.indexOf(started.active) };
 }
 

@@ -15,6 +15,7 @@ import { overload } from './benches/overload.ts';
 import { powerCut } from './benches/power-cut.ts';
 import { profile } from './benches/profile.ts';
 import { program } from './benches/program.ts';
+import { queueForward } from './benches/queue-forward.ts';
 import { slowDisk } from './benches/slow-disk.ts';
 import { slowLine } from './benches/slow-line.ts';
 import { startup } from './benches/startup.ts';
@@ -37,6 +38,7 @@ export const BENCHES: readonly Bench[] = [
   startup,
   backlog,
   forward,
+  queueForward,
   connections,
   crowd,
   tls,
