@@ -10,6 +10,7 @@ export class LossyRelay {
   #lost: 'nothing' | 'answers' | 'everything' = 'nothing';
   /** Bytes from the other system that were lost. */
   lostResponses = 0;
+  #onCarried: (bytes: number) => void = () => undefined;
 
   private constructor(port: number) {
     this.port = port;
@@ -38,9 +39,19 @@ export class LossyRelay {
     for (const socket of this.#sockets) socket.destroy();
   }
 
+  /** Fulfils when this many more bytes have gone to the other system. */
+  carried(bytes: number): Promise<void> {
+    let left = bytes;
+    return new Promise((resolve) => (this.#onCarried = (more) => (left -= more) <= 0 && resolve()));
+  }
+
   #join(near: Socket, remotePort: number): void {
     const remote = connect({ host: '127.0.0.1', port: remotePort, noDelay: true });
-    near.on('data', (bytes) => this.#lost !== 'everything' && remote.write(bytes));
+    near.on('data', (bytes) => {
+      if (this.#lost === 'everything') return;
+      remote.write(bytes);
+      this.#onCarried(bytes.length);
+    });
     remote.on('data', (bytes) => {
       if (this.#lost === 'nothing') near.write(bytes);
       else this.lostResponses += bytes.length;

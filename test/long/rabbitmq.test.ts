@@ -1,0 +1,116 @@
+/**
+ * A real pair sends a queue to RabbitMQ, and fetches one from it.
+ *
+ * @module-tag long
+ */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { scratchDirectory } from '../support/scratch-directory.ts';
+import { RABBIT_LOGIN, rabbitAddress, RabbitMq } from '../support/servers/rabbitmq.ts';
+import {
+  FORWARD,
+  ONCE_IN_ORDER,
+  startOrderPair,
+  waitForLength,
+  type OrderPair,
+} from '../system/forwarding/branch-and-office.ts';
+import { failOver, until, waitForStatus } from '../system/forwarding/operations.ts';
+import { OrderReader, sendOrders, type QueueAt } from '../system/forwarding/orders.ts';
+
+let rabbit: RabbitMq;
+
+beforeAll(async () => {
+  const quorum = { 'x-queue-type': 'quorum' };
+  const small = { 'x-max-length': 300, 'x-overflow': 'reject-publish' };
+  rabbit = await RabbitMq.create({ plain: {}, quorum, small, old: quorum, backlog: {} });
+  await rabbit.run('start');
+});
+afterAll(() => rabbit.remove());
+
+const atRabbit = (queue: string): QueueAt => ({ ports: [rabbit.port], address: rabbitAddress(queue) });
+
+async function startBranch(forward: object, queue: object = {}): Promise<OrderPair> {
+  const passwordFile = join(await scratchDirectory('rabbit-login'), 'password');
+  await writeFile(passwordFile, `${RABBIT_LOGIN.password}\n`, { mode: 0o600 });
+  const login = { user: RABBIT_LOGIN.username, passwordFile };
+  return startOrderPair({ to: `amqp://127.0.0.1:${rabbit.port}`, ...login, ...forward }, {}, queue);
+}
+
+const sendingTo = (queue: string): object => ({
+  from: '$queue/ORDERS',
+  amqp: { address: rabbitAddress(queue) },
+});
+const fetching = (queue: string): object => ({ fetch: { from: rabbitAddress(queue), queue: 'ORDERS' } });
+
+async function expectOrders(
+  branch: OrderPair,
+  queue: QueueAt,
+  count: number,
+  expected: object = { changed: [] },
+): Promise<void> {
+  const reader = new OrderReader(queue);
+  await until(branch.pair, `${count} orders`, () => reader.count === count);
+  await waitForLength(branch, (length) => length === 0);
+  const found = await reader.close();
+  console.info(`${count} orders in ${queue.address}; repeated: ${found.repeated}`);
+  expect(found).toMatchObject(expected);
+  expect(await waitForStatus(branch.pair, FORWARD, ({ state }) => state === 'runs')).toMatchObject({
+    aside: 0,
+    dropped: 0,
+  });
+}
+
+const waitForTrouble = ({ pair }: OrderPair, reason = /./) =>
+  waitForStatus(pair, FORWARD, ({ state, why }) => state !== 'runs' && reason.test(why));
+
+test('without a fault, RabbitMQ gets each order once, in order and unchanged', async () => {
+  const branch = await startBranch(sendingTo('plain'));
+  await sendOrders(branch, 0, 3_000);
+  await expectOrders(branch, atRabbit('plain'), 3_000, ONCE_IN_ORDER);
+});
+
+test('RabbitMQ gets every order although it is killed and the pair fails over', async () => {
+  const branch = await startBranch(sendingTo('quorum'));
+  await sendOrders(branch, 0, 4_000);
+  await Promise.all([sendOrders(branch, 4_000, 8_000), failOver(branch.pair)]);
+  await sendOrders(branch, 8_000, 9_000);
+  await Promise.all([sendOrders(branch, 9_000, 10_000), rabbit.run('kill')]);
+  await waitForTrouble(branch);
+  await rabbit.run('start');
+  await expectOrders(branch, atRabbit('quorum'), 10_000);
+});
+
+test("orders wait while RabbitMQ's queue is full", async () => {
+  const branch = await startBranch(sendingTo('small'));
+  await waitForStatus(branch.pair, FORWARD, ({ state }) => state === 'runs');
+  await sendOrders(branch, 0, 1_000);
+  expect((await waitForTrouble(branch)).waiting).toBeGreaterThanOrEqual(700);
+  await expectOrders(branch, atRabbit('small'), 1_000);
+});
+
+test('orders wait if RabbitMQ has no such queue, although version 3 would accept and drop them', async () => {
+  const branch = await startBranch(sendingTo('mistyped'));
+  await sendOrders(branch, 0, 100);
+  await failOver(branch.pair);
+  expect(await waitForTrouble(branch, /mistyped/)).toMatchObject({ waiting: 100, sent: 0, aside: 0 });
+});
+
+test('a pair with a small queue fetches each order once, in order and unchanged', async () => {
+  await sendOrders(atRabbit('backlog'), 0, 3_000);
+  const branch = await startBranch(fetching('backlog'), { messagesMax: 500 });
+  await waitForLength(branch, (length) => length === 500);
+  await waitForTrouble(branch, /full/);
+  await expectOrders(branch, branch, 3_000, ONCE_IN_ORDER);
+});
+
+test('a pair fetches every order although it fails over and RabbitMQ is stopped', async () => {
+  const branch = await startBranch(fetching('old'), { messagesMax: 8_000 });
+  const sending = sendOrders(atRabbit('old'), 0, 10_000);
+  await waitForLength(branch, (length) => length > 0);
+  await Promise.all([sending, failOver(branch.pair)]);
+  await rabbit.run('stop');
+  await waitForTrouble(branch);
+  await rabbit.run('start');
+  await expectOrders(branch, branch, 10_000);
+});
