@@ -6,9 +6,11 @@ import { backoffHolds } from './backoff-holds.ts';
 import { committedEntries } from './committed-entries.ts';
 import { equalStores } from './equal-stores.ts';
 import { exactlyOnce } from './exactly-once.ts';
+import { fetchedAfterCommit } from './fetched-after-commit.ts';
 import { forwardDeadLetters } from './forward-dead-letters.ts';
 import { forwardInFlight } from './forward-in-flight.ts';
 import { forwardOnce } from './forward-once.ts';
+import { forwardOrder } from './forward-order.ts';
 import { forwardProgress } from './forward-progress.ts';
 import { goodProcessed } from './good-processed.ts';
 import { jmsNothingLost } from './jms-nothing-lost.ts';
@@ -61,7 +63,9 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   queueOneReader(view),
   queueDrains(view),
   queueCommands(view),
+  forwardOrder(view),
   forwardOnce(view),
+  fetchedAfterCommit(view),
   forwardDeadLetters(view),
   forwardInFlight(view),
   forwardProgress(view),

@@ -1,6 +1,7 @@
 /** The log of one declared queue: what its publishers and readers know. The checkers compare the servers with it. */
 import type { ServerName } from '../../../base/index.ts';
-import type { Broker, DeclaredQueue, DropReason } from '../../../core/broker/index.ts';
+import { AmqpMessage, DESCRIPTOR } from '../../../core/amqp/index.ts';
+import type { Broker, DeclaredQueue, DropReason, MessageContent } from '../../../core/broker/index.ts';
 import type { SentMessage, SimTraffic } from './traffic.ts';
 
 /** A client that reads the queue. */
@@ -92,9 +93,17 @@ export class QueueLog implements QueueAccount {
 
 /** Returns the IDs of the messages in a queue of this broker. */
 export const idsIn = ({ queues }: Pick<Broker, 'queues'>, name: string): string[] =>
-  Array.from(queues.get(name)?.queue.since(0) ?? [], ({ message }) =>
-    idIn(Buffer.from(message.payload).toString()),
-  );
+  Array.from(queues.get(name)?.queue.since(0) ?? [], ({ message }) => idOfStored(message));
+
+export const idOfStored = ({ header, payload }: Pick<MessageContent, 'header' | 'payload'>): string =>
+  header === undefined ? idIn(Buffer.from(payload).toString()) : idOfAmqp(payload);
+
+/** `sections`: an AMQP message whose body is the payload, as text or as bytes. */
+export function idOfAmqp(sections: Uint8Array): string {
+  const message = new AmqpMessage(sections);
+  const body = message.reader(message.bodyStart, message.bodyEnd);
+  return idIn(String(body.descriptor() === DESCRIPTOR.data ? body.binary() : body.text()));
+}
 
 /** Returns the ID of the message with this payload. */
 export const idIn = (payload: string): string => payload.slice(0, Math.max(0, payload.indexOf('|')));

@@ -28,6 +28,8 @@ export const isDestinationRefusal = (
 export class SimDestination {
   /** How often it has stored each message, by ID. */
   readonly stored = new Map<string, number>();
+  /** The same IDs in the order of their arrival, with repeats. */
+  readonly sequence: string[] = [];
   /** A message with QoS 2 that was stored, and then passed over because its answers were lost, may arrive again. */
   readonly mayRepeat = new Set<string>();
   outage: DestinationOutage | null = null;
@@ -75,6 +77,7 @@ export class SimDestination {
   store({ id }: ArrivedMessage): void {
     this.#note(`stores ${id}`);
     this.#wronglyRefused.delete(id);
+    this.sequence.push(id);
     this.stored.set(id, (this.stored.get(id) ?? 0) + 1);
   }
 

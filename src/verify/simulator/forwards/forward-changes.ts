@@ -6,6 +6,7 @@
 import { SERVERS } from '../../../base/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
 import { forwardQueueName } from '../../../features/forwards/runtime/index.ts';
+import { SENSOR_FILTER } from '../clients/sensor.ts';
 import type { SimMachine } from '../pair/sim-machine.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import { SimRandom } from '../time/sim-random.ts';
@@ -31,7 +32,10 @@ export function startForwardChanges(pair: SimPair, seed: number, report: (text: 
       report(`the forward ${name} of the ${machine.name} is set to: ${change}`);
       if (change === 'removed') return [];
       const catchUpRate = forward.catchUpRate + (change === 'rate' ? 1 + random.below(100) : 0);
-      const from = change === 'filters' ? [...forward.from, 'unused/#'] : forward.from;
+      const from =
+        change === 'filters' && forward.from.includes(SENSOR_FILTER)
+          ? [...forward.from, 'unused/#']
+          : forward.from;
       return [[name, { ...forward, catchUpRate, from }] as const];
     });
     return Object.fromEntries(kept);

@@ -1,13 +1,11 @@
 /** The endpoint of a destination that is an MQTT broker. */
-import { assert, type Clock } from '../../../base/index.ts';
+import type { Clock } from '../../../base/index.ts';
 import { REASON, type ProtocolLevel } from '../../../core/mqtt/index.ts';
-import type { ByteStream, StreamEvents } from '../../../ports/index.ts';
-import type { Forwarding, ForwardTarget } from '../../../features/forwards/ports.ts';
+import type { Forwarding } from '../../../features/forwards/ports.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import { arrivalOf, type SimDestination, type DestinationResponse } from './destination.ts';
-import type { SimEndpoint } from './endpoint.ts';
+import { dialFrom, type SimEndpoint } from './endpoint.ts';
 import { SimRemoteBroker, type PublishReaction } from './sim-remote-broker.ts';
-import { MemoryStream } from './memory-stream.ts';
 
 export type MqttEndpointSettings = Readonly<{
   /** The newest version that it knows. */
@@ -64,7 +62,7 @@ export class MqttEndpoint implements SimEndpoint {
   }
 
   port(process: LocalClock): Pick<Forwarding, 'dial'> {
-    return { dial: (target, events) => process.deliver(this.#dial(process, target, events)) };
+    return dialFrom(process, this.#broker.dial);
   }
 
   disconnect(): void {
@@ -81,38 +79,5 @@ export class MqttEndpoint implements SimEndpoint {
     broker.isReachable = outage !== 'unreachable';
     broker.connack =
       outage === 'unauthorised' ? REASON.notAuthorized : { receiveMax: this.#settings.receiveMax };
-  }
-
-  /** A frozen process gets its events later, and may write to a connection that has closed meanwhile. */
-  async #dial(
-    process: LocalClock,
-    target: ForwardTarget,
-    events: StreamEvents,
-  ): ReturnType<Forwarding['dial']> {
-    let isClosed = false;
-    const end = await this.#broker.dial(target, {
-      data: (bytes) => process.whenAwake(() => events.data(bytes)),
-      drained: () => process.whenAwake(events.drained),
-      ended: () => process.whenAwake(events.ended),
-      closed: () =>
-        process.whenAwake(() => {
-          isClosed = true;
-          events.closed();
-        }),
-    });
-    if (!(end instanceof MemoryStream)) return end;
-    const { transport, remote, certificateName } = end;
-    return {
-      ...{ transport, remote, certificateName },
-      write: (bytes) => {
-        assert(!isClosed, 'a forward has written to a stream that is closed');
-        if (end.isOpen) end.write(bytes);
-      },
-      backlog: () => end.backlog(),
-      pause: () => end.pause(),
-      resume: () => end.resume(),
-      end: () => end.end(),
-      destroy: () => end.destroy(),
-    } satisfies ByteStream;
   }
 }

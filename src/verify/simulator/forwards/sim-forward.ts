@@ -1,16 +1,18 @@
 /** One forward of a run: its destination, the faults of that destination, and what the checkers know of both. */
-import type { Clock } from '../../../base/index.ts';
 import type { Broker, DropReason } from '../../../core/broker/index.ts';
 import { forwardQueueName } from '../../../features/forwards/runtime/index.ts';
-import type { QueueAccount } from '../clients/queue-log.ts';
+import { idOfStored, type QueueAccount } from '../clients/queue-log.ts';
 import { SENSOR_TOPICS, type Sensor } from '../clients/sensor.ts';
 import type { SentMessage } from '../clients/traffic.ts';
-import type { SimRandom } from '../time/sim-random.ts';
+import { AmqpEndpoint } from './amqp-endpoint.ts';
 import { BatchEndpoint } from './batch-endpoint.ts';
-import { arrivalOf, SimDestination, isDestinationRefusal, type DestinationOutage } from './destination.ts';
-import type { SimEndpoint } from './endpoint.ts';
+import { SimDestination, isDestinationRefusal, type DestinationOutage } from './destination.ts';
+import type { EndpointDeps, SimEndpoint } from './endpoint.ts';
 import { MqttEndpoint } from './mqtt-endpoint.ts';
-import type { ForwardPlan } from './plan.ts';
+import { PairEndpoint } from './pair-endpoint.ts';
+import { needsAmqp, type ForwardPlan } from './plan.ts';
+import { QueueArrivals } from './queue-arrivals.ts';
+import { RemoteQueue } from './remote-queue.ts';
 
 const OUTAGES: readonly DestinationOutage[] = [
   ...(['unreachable', 'unauthorised', 'busy', 'unavailable', 'silence'] as const),
@@ -24,20 +26,11 @@ const DURATIONS_MS = [300, 5_000, 40_000];
 /** Fraction of the destinations at which one topic stays blocked after the faults, if other topics may pass it. */
 const BLOCKED_PART = 0.2;
 
-export type SimForwardDeps = Readonly<{
-  plan: ForwardPlan;
-  sensor: Sensor;
-  clock: Clock;
-  random: SimRandom;
-  /** Adds a line to the story of the run. */
-  report: (text: string) => void;
-  /** Adds a detail to the trace. */
-  note: (text: string) => void;
-}>;
+export type SimForwardDeps = EndpointDeps & Readonly<{ plan: ForwardPlan; sensor: Sensor }>;
 
 /** The messages in the queue of a forward. */
 export type ForwardBacklog = Readonly<{
-  /** The numbers of those that the destination accepts. */
+  /** The numbers of those that the destination accepts. Those that are still to be fetched are negative. */
   good: readonly number[];
   /** The lengths of the runs of bad messages. */
   badRuns: readonly number[];
@@ -49,26 +42,32 @@ export class SimForward implements QueueAccount {
   readonly name: string;
   readonly destination: SimDestination;
   readonly endpoint: SimEndpoint;
+  readonly arrivals: QueueArrivals;
+  /** The queue whose messages are fetched into its own; null if it reads topics. */
+  readonly remoteQueue: RemoteQueue | null;
   readonly #deps: SimForwardDeps;
   #hasFaults = false;
   #backlog: Readonly<{ key: string; backlog: ForwardBacklog }> | null = null;
 
   constructor(deps: SimForwardDeps) {
-    const { plan, sensor, clock, random, note } = deps;
-    const { kind, endpointSettings, refusal } = plan;
+    const { plan, sensor, clock, note } = deps;
+    const { kind, source, refusal } = plan;
     this.#deps = deps;
     this.plan = plan;
-    this.name = forwardQueueName(kind);
+    this.name = source?.queue.name ?? forwardQueueName(kind);
     this.destination = new SimDestination(sensor.bad, refusal, (text) => note(`${kind}: ${text}`));
-    this.endpoint =
-      'level' in endpointSettings
-        ? new MqttEndpoint(clock, this.destination, endpointSettings)
-        : new BatchEndpoint(clock, random, this.destination, endpointSettings);
+    this.endpoint = endpointFor(deps, this.destination);
+    this.arrivals = new QueueArrivals(this.name);
+    this.remoteQueue =
+      source === undefined ? null : new RemoteQueue(clock, (id) => this.arrivals.ids.includes(id));
   }
 
   get dropReasons(): readonly DropReason[] {
+    const whenFull = this.plan.source?.queue.settings.bounds.whenFull;
+    // The forward's own limits don't apply to a queue that it reads.
+    if (whenFull !== undefined) return whenFull === 'refuse' ? ['expired'] : ['expired', 'full'];
     const { limits, expired } = this.plan.settings;
-    const dropsExpired = expired === 'drop' || 'level' in this.plan.endpointSettings;
+    const dropsExpired = expired === 'drop' || !('kind' in this.plan.endpointSettings);
     return [
       ...(limits.messagesMax > 0 ? (['full'] as const) : []),
       ...(limits.ageMax > 0 ? (['age'] as const) : []),
@@ -79,11 +78,13 @@ export class SimForward implements QueueAccount {
 
   get dropsNewestAt(): number {
     const { messagesMax, full } = this.plan.settings.limits;
-    return messagesMax > 0 && full === 'dropNewest' ? messagesMax : Infinity;
+    return this.plan.source === undefined && messagesMax > 0 && full === 'dropNewest'
+      ? messagesMax
+      : Infinity;
   }
 
   messages(): readonly SentMessage[] {
-    return [...this.#deps.sensor.traffic.messages.values()];
+    return [...this.#deps.sensor.traffic.messages.values(), ...(this.remoteQueue?.messages.values() ?? [])];
   }
 
   isConfirmed(id: string): boolean {
@@ -93,13 +94,17 @@ export class SimForward implements QueueAccount {
   /** Call this only after the faults. */
   backlogIn({ queues }: Pick<Broker, 'queues'>): ForwardBacklog {
     const queue = queues.get(this.name)?.queue;
-    const key = `${queue?.next} ${queue?.length}`;
+    const unfetched = [...(this.remoteQueue?.messages.values() ?? [])].filter((one) => !one.isAcknowledged);
+    const key = `${queue?.next} ${queue?.length} ${unfetched.length}`;
     if (this.#backlog?.key === key) return this.#backlog.backlog;
-    const good: number[] = [];
+    const good = unfetched.map(({ number }) => -number);
     const runs: number[] = [];
     let run = 0;
     for (const { number, message } of queue?.since(0) ?? []) {
-      const arrival = arrivalOf(message.address.slice(message.address.indexOf('/') + 1), message.payload);
+      const arrival = {
+        id: idOfStored(message),
+        topic: message.address.slice(message.address.indexOf('/') + 1),
+      };
       if (this.destination.isBad(arrival.id)) run += 1;
       if (!this.destination.accepts(arrival)) continue;
       good.push(number);
@@ -120,6 +125,8 @@ export class SimForward implements QueueAccount {
     );
     this.#hasFaults = true;
     this.#next(random.oneOf(MEANS_MS));
+    this.endpoint.startFaults?.();
+    this.remoteQueue?.fillWhile(() => this.#hasFaults, random);
   }
 
   stopFaults(): void {
@@ -127,7 +134,9 @@ export class SimForward implements QueueAccount {
     this.destination.responsesToLose = 0;
     this.destination.blocked = null;
     this.#setOutage(null);
-    if (!this.plan.isExact && this.#deps.random.chance(BLOCKED_PART)) this.#block();
+    this.endpoint.stopFaults?.();
+    if (!this.plan.isExact && !needsAmqp(this.plan.kind) && this.#deps.random.chance(BLOCKED_PART))
+      this.#block();
   }
 
   #next(meanMs: number): void {
@@ -146,6 +155,7 @@ export class SimForward implements QueueAccount {
     if (fault === 'hangUp') {
       this.#report('closes its connections');
       this.endpoint.disconnect();
+      this.remoteQueue?.broker.disconnect();
     } else if (fault === 'loseAnswers') {
       destination.responsesToLose = 1 + random.below(2);
       this.#report(`loses ${destination.responsesToLose} answers`);
@@ -188,4 +198,14 @@ export class SimForward implements QueueAccount {
   #report(text: string): void {
     this.#deps.report(`the destination of ${this.plan.kind} ${text}`);
   }
+}
+
+function endpointFor(deps: SimForwardDeps, destination: SimDestination): SimEndpoint {
+  const { clock, random } = deps;
+  const settings = deps.plan.endpointSettings;
+  if ('level' in settings) return new MqttEndpoint(clock, destination, settings);
+  if ('kind' in settings) return new BatchEndpoint(clock, random, destination, settings);
+  return settings.isPair
+    ? new PairEndpoint(deps, destination, settings.credit)
+    : new AmqpEndpoint(clock, destination, settings);
 }

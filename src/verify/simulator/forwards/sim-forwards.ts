@@ -12,7 +12,13 @@ import { NO_FORWARDING } from '../pair/no-forwarding.ts';
 import { SENSOR_FILTER } from '../clients/sensor.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import { SimRandom } from '../time/sim-random.ts';
-import { drawForwardPlan, SIM_FORWARD_KINDS, type SimForwardKind, type ForwardPlan } from './plan.ts';
+import {
+  drawForwardPlan,
+  needsAmqp,
+  SIM_FORWARD_KINDS,
+  type SimForwardKind,
+  type ForwardPlan,
+} from './plan.ts';
 import type { SimForward } from './sim-forward.ts';
 
 /** `any`: the seed chooses the kinds. */
@@ -31,25 +37,35 @@ export type ForwardsPlan = Readonly<{
   isLimited: boolean;
   plans: readonly ForwardPlan[];
   settings: Forwards;
+  /** The queues that forwards read, and those that clients read. */
+  sourceQueues: readonly DeclaredQueue[];
   queues: readonly DeclaredQueue[];
 }>;
 
 /** Returns null if the run has no forwards. Uses its own random numbers, so that such a run is not affected. */
-export function drawForwards(seed: number, given: ForwardChoice | null): ForwardsPlan | null {
+export function drawForwards(
+  seed: number,
+  given: ForwardChoice | null,
+  knowsAmqp: boolean,
+): ForwardsPlan | null {
   const random = new SimRandom(seed + 0xf0a4d);
   const isDrawn = random.chance(FORWARDS_PART);
-  const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () =>
-    random.oneOf(SIM_FORWARD_KINDS),
-  );
+  const possible = SIM_FORWARD_KINDS.filter((kind) => knowsAmqp || !needsAmqp(kind));
+  const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () => random.oneOf(possible));
   const choice = given ?? (isDrawn ? 'any' : 'none');
-  if (choice === 'none') return null;
+  if (choice === 'none' || (choice !== 'any' && !possible.includes(choice))) return null;
   const kinds: readonly SimForwardKind[] = choice === 'any' ? [...new Set(drawn)] : [choice];
   const isLimited = random.chance(LIMITED_PART);
   const plans = kinds.map((kind) => drawForwardPlan(random, kind, isLimited));
+  const sources = plans.flatMap(({ source }) => source ?? []);
   const limits = { messagesMax: random.oneOf([10, 40]), sizeMax: 1024 ** 2, whenFull: 'dropOldest' } as const;
   return {
     ...{ random, isLimited, plans },
-    settings: Object.fromEntries(plans.map(({ kind, settings }) => [kind, settings])),
+    settings: Object.fromEntries([
+      ...plans.map(({ kind, settings }) => [kind, settings] as const),
+      ...sources.map(({ fetchName, fetchSettings }) => [fetchName, fetchSettings] as const),
+    ]),
+    sourceQueues: sources.map(({ queue }) => queue),
     queues: isLimited ? queuesFrom({ readings: { from: [SENSOR_FILTER], ...limits, failuresMax: 4 } }) : [],
   };
 }
@@ -57,8 +73,10 @@ export function drawForwards(seed: number, given: ForwardChoice | null): Forward
 /** Returns the port through which a server process reaches the destinations. */
 export function forwardingTo(forwards: readonly SimForward[], process: LocalClock): Forwarding {
   const portOf = ({ name }: ForwardTarget): Forwarding => {
-    const forward = forwards.find(({ plan }) => plan.kind === name);
-    return { ...NO_FORWARDING, ...required(forward, `the forward ${name}`).endpoint.port(process) };
+    const remote =
+      forwards.find(({ plan }) => plan.kind === name)?.endpoint ??
+      forwards.find(({ plan }) => plan.source?.fetchName === name)?.remoteQueue;
+    return { ...NO_FORWARDING, ...required(remote, `the forward ${name}`).port(process) };
   };
   return {
     dial: (target, events) => portOf(target).dial(target, events),
@@ -75,9 +93,10 @@ export function forwardCounts(
 ): Record<string, number> {
   const counts: Record<string, number> = {};
   const add = (what: string, count: number): void => void (counts[what] = (counts[what] ?? 0) + count);
-  for (const { name, plan, destination } of forwards) {
+  for (const { name, plan, destination, remoteQueue } of forwards) {
     add(plan.kind, 1);
     add('messages stored', destination.stored.size);
+    add('messages fetched', remoteQueue?.messages.size ?? 0);
     add('dead letters', active?.broker.queues.get(deadLetterQueueOf(name))?.queue.length ?? 0);
     add('dropped', active === null ? 0 : totalOf(active.drops.of(name)));
   }

@@ -15,6 +15,7 @@ import {
 } from '../../../core/mqtt/index.ts';
 import type { Forwarding } from '../../../features/forwards/ports.ts';
 import type { StreamEvents } from '../../../ports/index.ts';
+import { UNREACHABLE } from './endpoint.ts';
 import { MemoryStream } from './memory-stream.ts';
 
 /** A reason code for the acknowledgement, no response, or the end of the connection, without or with a DISCONNECT. */
@@ -98,7 +99,7 @@ export class SimRemoteBroker {
 
   readonly dial: Forwarding['dial'] = async (_, events) => {
     this.attempts.push(this.#clock.now());
-    if (!this.isReachable) return { kind: 'later', why: 'far does not answer', todo: '' };
+    if (!this.isReachable) return UNREACHABLE;
     const stream = MemoryStream.connect(this.#clock, events, (remote) => this.#accept(remote));
     stream.speed = this.speed;
     this.#latest = stream;

@@ -27,6 +27,8 @@ export type Plant = Readonly<{
   forwards?: (forwards: Forwards) => Forwards;
   /** Changes the parts of a server that has been opened and not yet started. */
   opened?: (server: ServerCore) => void;
+  /** The same for the servers of a pair that a forward sends to. */
+  openedAtDestination?: (server: ServerCore) => void;
   share?: KeeperHooks;
   witness?: WitnessHooks;
 }>;

@@ -16,6 +16,7 @@ import { JmsClients, type JmsPlan } from '../jms/jms-clients.ts';
 import type { JmsDeliveryEvent } from '../jms/jms-log.ts';
 import { OrderClients } from '../orders/order-clients.ts';
 import type { OrderEvent } from '../orders/order-log.ts';
+import type { Plant } from '../pair/plant.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import { SimRandom } from '../time/sim-random.ts';
 import { knowsAmqpAndOperators, knowsQueuesAndWitness, type RunPlan } from './run-plan.ts';
@@ -44,6 +45,7 @@ export type RunClientOptions = Readonly<{
   hasMqtt5: boolean | null;
   /** Adds debug lines, for reading a single run. */
   isVerbose: boolean;
+  plant: Plant;
 }>;
 
 type RunClientsDeps = Readonly<{
@@ -222,7 +224,7 @@ export class RunClients {
     for (const plan of plans)
       this.forwards.push(
         new SimForward({
-          ...{ plan, sensor, clock: this.#deps.pair.clock },
+          ...{ plan, sensor, clock: this.#deps.pair.clock, plant: this.#deps.options.plant },
           random: new SimRandom(random.below(2 ** 32)),
           report: (text) => this.#deps.trace.addToStory(text),
           note: (text) => {

@@ -104,7 +104,9 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
   const operatorRandom = knowsAmqpAndOperators(older)
     ? drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator)
     : null;
-  const forwards = knowsQueuesAndWitness(older) ? drawForwards(seed, choices.forwards) : null;
+  const forwards = knowsQueuesAndWitness(older)
+    ? drawForwards(seed, choices.forwards, knowsAmqpAndOperators(older))
+    : null;
   return {
     settings,
     lock,

@@ -11,7 +11,7 @@ import type { FaultWorld } from '../faults/fault.ts';
 import { FaultInjector, type FaultName } from '../faults/index.ts';
 import { startForwardChanges } from '../forwards/forward-changes.ts';
 import { forwardCounts, forwardingTo } from '../forwards/sim-forwards.ts';
-import { nothingPlanted, type Plant } from '../pair/plant.ts';
+import { nothingPlanted } from '../pair/plant.ts';
 import { SimPair, type LockKind } from '../pair/sim-pair.ts';
 import { noScenario, type FaultScenario } from '../planted/index.ts';
 import { SimRandom } from '../time/sim-random.ts';
@@ -44,7 +44,6 @@ const EXPECTED_EXITS = [
 export type SimulateOptions = RunChoices &
   RunClientOptions &
   Readonly<{
-    plant: Plant;
     scenario: FaultScenario;
     /** Average time between two faults; null to let the seed decide. */
     faultEveryMs: number | null;
@@ -128,7 +127,7 @@ class Simulation {
       amqp: jms?.amqp ?? null,
       queues: [
         ...(queueRandom === null ? [] : SIM_QUEUES),
-        ...(forwards?.queues ?? []),
+        ...(forwards === null ? [] : [...forwards.queues, ...forwards.sourceQueues]),
         ...(orders?.queues ?? []),
       ],
       forwards: forwards?.settings ?? {},
@@ -145,6 +144,7 @@ class Simulation {
           this.#monitor.trace.addToHash(`committed ${server.me} ${stamp.epoch}/${stamp.seq}`);
           this.#lasting?.commits.onCommit(stamp);
           for (const queue of this.#clients.queues) queue.update(server.broker, this.#pair.clock.now());
+          for (const { arrivals } of this.#clients.forwards) arrivals.update(server.broker);
           this.#clients.operator?.log.update(server.broker, this.#pair.clock.now());
           this.#monitor.check((checker) => checker.onCommit?.(server, stamp));
           const changes = this.#clients.orders?.places.update(server.broker);
