@@ -45,7 +45,7 @@ async function measure(session: Session, kind: 'backlog' | 'live'): Promise<Samp
   const branch = await startedAmqpPair(session, [queues, forwards]);
   const [sender, receiver] = [branch.pair.client(branch.active), office.pair.client(office.active)];
   const lengthAt = async (client: typeof sender): Promise<number | undefined> =>
-    (await client.get('/declared-queues')).queues.find(({ name }) => name === QUEUE)?.waiting;
+    (await client.get('/declared-queues')).queues.find(({ name }) => name === QUEUE)?.messages;
   const command = (type: 'pause' | 'resume'): Promise<unknown> =>
     sender.post('/forwards', { type, name: FORWARD, why: 'a benchmark' });
   const shape = {

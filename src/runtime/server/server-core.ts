@@ -159,6 +159,7 @@ export class ServerCore {
   readonly declarations: QueueDeclarer;
   readonly drops: PluginHost['drops'];
   readonly destinations: Destinations;
+  readonly intake: ForwardIntake;
   readonly publisher: OperatorPublisher;
   readonly watches: Watches;
   readonly queueMessages: QueueMessages;
@@ -396,6 +397,7 @@ export class ServerCore {
     this.amqp = required(late.amqp, 'the protocol AMQP');
     this.drops = required(late.drops, 'the totals of dropped messages');
     this.destinations = required(late.destinations, 'the destinations');
+    this.intake = required(late.intake, 'the intake');
     this.publisher = required(late.publisher, 'the publisher for operators');
     this.watches = required(late.watches, 'the watches');
     this.queueMessages = required(late.messages, 'the tasks on messages');

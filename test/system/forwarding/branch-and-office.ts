@@ -54,7 +54,7 @@ export async function waitForLength(
   const client = pair.client((await pair.waitUntilProtected()).active);
   await until(pair, `ORDERS with ${String(condition)}`, async () => {
     const { queues } = await client.get('/declared-queues');
-    return queues.some(({ name, waiting }) => name === 'ORDERS' && condition(waiting));
+    return queues.some(({ name, messages }) => name === 'ORDERS' && condition(messages));
   });
 }
 

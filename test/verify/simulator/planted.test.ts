@@ -11,6 +11,13 @@ const SEEDS = 60;
 
 /** The guarantee that a bug must break, if it was planted to test one checker. */
 const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
+  positionForgotten: 'another pair gets each message once and in order',
+  newestStoredFirst: 'another pair gets each message once and in order',
+  fullQueueAccepts:
+    'each message of a queue or forward is queued, confirmed, a dead letter, or counted as dropped',
+  fullQueueBlames: 'a message that the destination would accept never becomes a dead letter',
+  fetchAcceptsEarly: 'a fetched message is accepted only after its commit',
+  fetchNeverAccepts: 'a forward delivers every message that the destination accepts, in bounded time',
   acceptedBeforeCommit: 'no accepted AMQP message is lost',
   resendStoredAgain: 'an AMQP message that is sent again is stored once',
   redeliveryUnmarked: 'every redelivery to an AMQP client is marked',

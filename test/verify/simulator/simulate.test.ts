@@ -128,7 +128,7 @@ test(
 );
 
 /** One kind for each port has a short form. */
-const SHORT_FORWARDS = ['mqtt5-qos2', 'database'];
+const SHORT_FORWARDS = ['mqtt5-qos2', 'database', 'queue-pair'];
 
 for (const forwards of SIM_FORWARD_KINDS)
   for (const { count, tags } of forms(1, 10).slice(SHORT_FORWARDS.includes(forwards) ? 0 : 1))

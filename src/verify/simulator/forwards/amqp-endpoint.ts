@@ -17,12 +17,13 @@ import { SimAmqpBroker, type BrokerSide } from './sim-amqp-broker.ts';
 
 export type AmqpEndpointSettings = Readonly<{ isPair: boolean; credit: number; answersAfterMs: number }>;
 
-/** `busy` is RabbitMQ's answer for a full queue, and `unavailable` its answer if no queue is bound. */
+/** `invalid` leaves no doubt about the message, so only bad ones get it. */
 const OUTCOMES = {
   accept: ACCEPTED,
-  busy: { type: 'rejected', error: null },
+  busy: { type: 'rejected', error: amqpError(CONDITION.resourceLimitExceeded, 'the queue is full') },
   unavailable: RELEASED,
-  refuse: { type: 'rejected', error: amqpError(CONDITION.notAllowed, 'not this message') },
+  refuse: { type: 'rejected', error: null },
+  invalid: { type: 'rejected', error: amqpError(CONDITION.notAllowed, 'not this message') },
 } as const;
 
 export class AmqpEndpoint implements SimEndpoint {
@@ -62,10 +63,11 @@ export class AmqpEndpoint implements SimEndpoint {
       if (response === 'close') return side.drop();
       if (response === 'unclear') return link.close(amqpError(CONDITION.internalError, 'it has failed'));
       if (response === 'accept') destination.store(arrival);
+      const isInvalid = response === 'refuse' && destination.isBad(arrival.id) && delivery.id % 2 === 0;
       side.later(answersAfterMs, () => {
         unanswered -= 1;
         if (destination.losesResponse()) side.drop();
-        else link.settle(delivery, OUTCOMES[response]);
+        else link.settle(delivery, OUTCOMES[isInvalid ? 'invalid' : response]);
       });
     };
     if (link.accept({}, { message, detached: () => undefined })) link.setCapacity(credit);

@@ -33,7 +33,7 @@ export class RemoteQueue {
     this.#clock = clock;
     this.#isCommitted = isCommitted;
     this.broker = new SimAmqpBroker(clock, {
-      outgoing: (link, side) => this.#attach(link as OutgoingLink<RemoteMessage>, side), // A new link has no deliveries.
+      outgoing: (link, side) => this.#attach(link, side),
     });
   }
 

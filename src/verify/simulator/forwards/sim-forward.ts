@@ -58,8 +58,7 @@ export class SimForward implements QueueAccount {
     this.destination = new SimDestination(sensor.bad, refusal, (text) => note(`${kind}: ${text}`));
     this.endpoint = endpointFor(deps, this.destination);
     this.arrivals = new QueueArrivals(this.name);
-    this.remoteQueue =
-      source === undefined ? null : new RemoteQueue(clock, (id) => this.arrivals.ids.includes(id));
+    this.remoteQueue = source === undefined ? null : new RemoteQueue(clock, (id) => this.arrivals.has(id));
   }
 
   get dropReasons(): readonly DropReason[] {

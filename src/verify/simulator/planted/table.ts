@@ -18,6 +18,7 @@ import * as grow from './grow.ts';
 import * as jms from './jms.ts';
 import * as lasting from './lasting.ts';
 import * as orders from './orders.ts';
+import { QUEUE_FORWARD_BUGS } from './queue-forwards.ts';
 import * as queues from './queues.ts';
 import type { FaultScenario } from './scenario.ts';
 import * as scenarios from './scenarios.ts';
@@ -275,6 +276,7 @@ export const PLANTED = {
     plant: forwards.inFlightMaxIgnored,
     forwards: 'database',
   },
+  ...QUEUE_FORWARD_BUGS,
   purgeForgetsFilters: {
     description: 'a purged queue no longer gets the messages of its topics (core/broker/declared-queues.ts)',
     plant: queues.purgeForgetsFilters,
