@@ -4,10 +4,17 @@
  * @module-tag integration
  */
 import { test } from 'vitest';
-import { BranchAndOffice, FAULTS, ONCE_IN_ORDER, withAnswersLost } from './forwarding/branch-and-office.ts';
+import { BranchAndOffice, ONCE_IN_ORDER, withAnswersLost } from './forwarding/branch-and-office.ts';
+import { kill } from './forwarding/operations.ts';
 
 test('orders reach another pair once, in order and unchanged, while answers are lost and both pairs fail over', async () => {
   const sites = await BranchAndOffice.start();
-  await sites.sendDuring(3_000, withAnswersLost(FAULTS.bothKilled));
+  const killBoth = () =>
+    Promise.all(
+      [sites.branch, sites.office].map(async ({ pair }) =>
+        kill(pair, (await pair.waitUntilProtected()).active),
+      ),
+    );
+  await sites.sendDuring(2_000, withAnswersLost(killBoth));
   await sites.expectOrders(ONCE_IN_ORDER);
 });

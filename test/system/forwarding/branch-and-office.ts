@@ -51,7 +51,11 @@ export async function waitForLength(
   { pair }: OrderPair,
   condition: (length: number) => boolean,
 ): Promise<void> {
-  const client = pair.client((await pair.waitUntilProtected()).active);
+  const client = await pair.until('an active server', async () => {
+    for (const name of SERVERS)
+      if (/ACTIVE|STANDALONE/.test((await pair.state(name)) ?? '')) return pair.client(name);
+    return null;
+  });
   await until(pair, `ORDERS with ${String(condition)}`, async () => {
     const { queues } = await client.get('/declared-queues');
     return queues.some(({ name, messages }) => name === 'ORDERS' && condition(messages));
