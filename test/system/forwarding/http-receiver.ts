@@ -15,6 +15,8 @@ export class HttpReceiver {
   readonly taken: string[] = [];
   /** Answers the next request instead of the service. */
   failure: ((response: ServerResponse) => void) | null = null;
+  /** A batch with such a payload gets the status 400. */
+  refuses: (payload: string) => boolean = () => false;
 
   private constructor(port: number) {
     this.address = `http://127.0.0.1:${port}/messages`;
@@ -40,6 +42,7 @@ export class HttpReceiver {
     const { failure } = this;
     this.failure = null;
     if (failure !== null) return failure(response);
+    if (batch.some(({ payload }) => this.refuses(payload))) return void response.writeHead(400).end();
     this.taken.push(...batch.map(({ payload }) => payload));
     response.end();
   }
