@@ -11,11 +11,12 @@ import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
 import {
   BranchAndOffice,
   FAULTS,
+  FORWARD,
   ONCE_IN_ORDER,
   waitForLength,
   withAnswersLost,
 } from '../system/forwarding/branch-and-office.ts';
-import { kill, SERVERS, switchOver } from '../system/forwarding/operations.ts';
+import { kill, SERVERS, switchOver, waitForStatus } from '../system/forwarding/operations.ts';
 
 const released = await releasedProgram(RELEASE_0_4);
 const AT_LEAST_ONCE = { reordered: 0, changed: [] };
@@ -41,15 +42,27 @@ test.runIf(released)('a pair in which 0.4.0 and this release take turns gets eve
   await sites.expectOrders(AT_LEAST_ONCE);
 });
 
-test.runIf(released)('orders wait while 0.4.0 is active at the branch, and then arrive once', async () => {
-  const sites = await BranchAndOffice.start({ branch: { secondary: released } });
-  const { pair } = sites.branch;
-  if ((await pair.waitUntilProtected()).active === 'secondary') await switchOver(pair);
-  await sites.sendDuring(3_000, withAnswersLost(FAULTS.branchKilled));
-  await sites.send(1_000);
-  await switchOver(pair);
-  await sites.expectOrders(ONCE_IN_ORDER);
-});
+test.runIf(released)(
+  'beside 0.4.0 a forward takes nothing from its queue, and after the upgrade everything',
+  async () => {
+    const sites = await BranchAndOffice.start({ branch: { secondary: released } });
+    const { pair } = sites.branch;
+    if ((await pair.waitUntilProtected()).active === 'primary') await switchOver(pair);
+    await sites.send(500);
+    await switchOver(pair);
+    await sites.send(500);
+    const status = await waitForStatus(
+      pair,
+      FORWARD,
+      ({ isConnected, why }) => isConnected === true && why.includes('0.5.0'),
+    );
+    expect(status).toMatchObject({ waiting: 1_000, sent: 0 });
+    await kill(pair, 'secondary');
+    pair.hosts.secondary = pair.hosts.primary;
+    pair.start('secondary');
+    await sites.expectOrders(ONCE_IN_ORDER);
+  },
+);
 
 /** Starts a server whose store is out of date, and then the other one. */
 async function forceActive(pair: PairUnderTest, name: ServerName): Promise<void> {

@@ -78,9 +78,12 @@ test.skipIf(released === null)(
     // Both releases take the section `queues` for the same.
     expect((await pair.status('primary'))?.profile).toBeUndefined();
     const before = await readFile(fileOf('primary'));
-    await appendFile(fileOf('primary'), PATTERN);
-    expect(await apply('--yes')).toEqual(refusal);
-    await writeFile(fileOf('primary'), before);
+    const forward = `\nforwards: { office: { from: $queue/orders, to: 'amqp://127.0.0.1:${pair.ports.primary.mqtt}' } }\n`;
+    for (const change of [PATTERN, forward]) {
+      await appendFile(fileOf('primary'), change);
+      expect(await apply('--yes')).toEqual(refusal);
+      await writeFile(fileOf('primary'), before);
+    }
 
     // A new store does not make a new pair.
     await upgrade({ isEmptied: true });

@@ -38,6 +38,8 @@ export interface ServerPlugin {
    * change, call `declarations.redeclare`.
    */
   readonly queues: readonly DeclaredQueue[];
+  /** True if a new pair must start with that format. */
+  readonly needsFifthFormat?: boolean;
   /** Called once, while the server opens. */
   attach(context: ConnectionContext, host: PluginHost): AttachedPlugin;
 }

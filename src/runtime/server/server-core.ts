@@ -190,6 +190,7 @@ export class ServerCore {
     const needed = [
       ...(foundsWithBackoff(settings, ports) ? [{ ...FIFTH_FORMATS, isForFounder: true }] : []),
       ...(needsFifthFormat(settings.queues, settings.queueSettings ?? {}) ? [FIFTH_FORMATS] : []),
+      ...(settings.plugins.some((plugin) => plugin.needsFifthFormat === true) ? [FIFTH_FORMATS] : []),
       ...(hasAmqp(ports) ? [AMQP_FORMATS] : []),
       ...(hasQueues ? [QUEUE_FORMATS] : []),
     ];

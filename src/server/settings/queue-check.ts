@@ -2,6 +2,7 @@
 import { QUEUE_SETTING_KEYS, queueSettingText } from '../../base/index.ts';
 import { covers, FIFTH_FORMATS } from '../../core/pair/index.ts';
 import { formatWarning } from '../../core/verdict/index.ts';
+import { readsQueues } from '../../features/forwards/core/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { needsFifthFormat, queuesFrom } from '../../runtime/queues/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
@@ -39,5 +40,5 @@ export function checkQueueChanges(
   return raises ? [...losses, formatWarning(5)] : losses;
 }
 
-const needsFormat = ({ queues, queueSettings }: Profile): boolean =>
-  needsFifthFormat(queuesFrom(queues), queueSettings);
+const needsFormat = ({ queues, queueSettings, forwards }: Profile): boolean =>
+  needsFifthFormat(queuesFrom(queues), queueSettings) || readsQueues(forwards);

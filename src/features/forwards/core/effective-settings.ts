@@ -1,6 +1,6 @@
 /** The settings of a forward whose values depend on other keys. */
 import { kindOfForward } from './destination-address.ts';
-import type { Forward } from './forward-options.ts';
+import type { Forward, Forwards } from './forward-options.ts';
 
 export const QUEUE_PREFIX = '$queue/';
 const IN_FLIGHT_MAX = 1_000;
@@ -28,3 +28,7 @@ export function dropsExpired(forward: Forward): boolean {
   const kind = kindOfForward(forward);
   return forward.expired === 'auto' && (kind === 'mqtt' || kind === 'amqp');
 }
+
+/** Such forwards need format 5. */
+export const readsQueues = (forwards: Forwards): boolean =>
+  Object.values(forwards).some((forward) => forwardedQueue(forward) !== null);

@@ -12,5 +12,6 @@ export {
   fetchQueueOf,
   forwardedQueue,
   inFlightMaxOf,
+  readsQueues,
   remoteAddressOf,
 } from './effective-settings.ts';

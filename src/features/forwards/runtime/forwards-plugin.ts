@@ -1,8 +1,9 @@
 /** Plugs the forwards into a server: its queues, its journal and its connections. */
 import { required } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
+import { readsQueues } from '../core/index.ts';
 import type { Forwards } from '../options.ts';
-import { AMQP_FORMATS, seq } from '../../../core/pair/index.ts';
+import { covers, seq } from '../../../core/pair/index.ts';
 import { epochAt } from '../../../core/replication/index.ts';
 import type { Forwarding } from '../ports.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
@@ -23,6 +24,10 @@ export class ForwardsPlugin implements ServerPlugin {
 
   get queues(): readonly DeclaredQueue[] {
     return forwardQueues(this.#options);
+  }
+
+  get needsFifthFormat(): boolean {
+    return readsQueues(this.#options);
   }
 
   /** Replaces the forwards, whether this server is active or not. Resolves as `ForwardManager.changed`. */
@@ -57,8 +62,8 @@ export class ForwardsPlugin implements ServerPlugin {
           return { current: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };
         },
         ensureQueue: (name) => context.mayPropose('submit') && host.ensureQueue(name) === null,
-        raiseFormat: () => {
-          if (!context.mayPropose('submit')) void replication.formats.raise(AMQP_FORMATS, true);
+        raiseFormat: (formats) => {
+          if (!covers(replication.formats.current, formats)) void replication.formats.raise(formats, true);
         },
         disk: () => replication.disk,
       },

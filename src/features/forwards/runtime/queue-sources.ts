@@ -3,6 +3,7 @@
  * so that no other consumer gets the messages that were in flight.
  */
 import { shellQuote, type Cancel } from '../../../base/index.ts';
+import { AMQP_FORMATS, FIFTH_FORMATS, type StoreFormats } from '../../../core/pair/index.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
 import { fetchQueueOf, forwardedQueue, type ForwardFailure } from '../core/index.ts';
 import type { Forwards } from '../options.ts';
@@ -14,6 +15,11 @@ const CHECK_MS = 1_000;
 const NO_DEMAND: Demand = { most: 0, least: 0 };
 /** A refused message becomes a dead letter only when a later one is accepted, so the forward needs more of them. */
 const DEMAND_AFTER_REFUSAL: Demand = { most: 10_000, least: 128 };
+const NEEDS_FORMAT: ForwardFailure = {
+  kind: 'later',
+  why: 'a forward from a queue needs the format of release 0.5.0',
+  todo: 'Start both servers with this release',
+};
 
 export type QueueSourcesDeps = Readonly<{
   context: ConnectionContext;
@@ -22,8 +28,8 @@ export type QueueSourcesDeps = Readonly<{
   isPaused: (name: string) => boolean;
   /** Creates a missing queue as for a client. Returns false if it can't. */
   ensureQueue: (name: string) => boolean;
-  /** Starts to use the format for AMQP messages, if both servers know it. */
-  raiseFormat: () => void;
+  /** Starts to use these formats, if both servers know them. */
+  raiseFormat: (formats: StoreFormats) => void;
 }>;
 
 export class QueueSources {
@@ -70,7 +76,8 @@ export class QueueSources {
     const { context, running, ensureQueue, raiseFormat } = this.#deps;
     this.#missing.clear();
     for (const { forward } of running.values()) {
-      if (fetchQueueOf(forward) !== null) raiseFormat();
+      if (forwardedQueue(forward) !== null) raiseFormat(FIFTH_FORMATS);
+      if (fetchQueueOf(forward) !== null) raiseFormat(AMQP_FORMATS);
       for (const queue of [forwardedQueue(forward), fetchQueueOf(forward)])
         if (queue !== null && context.broker.queues.get(queue) === null && !ensureQueue(queue))
           this.#missing.add(queue);
@@ -88,6 +95,7 @@ export class QueueSources {
   failureOf(name: string): ForwardFailure | null {
     const queue = this.get(name)?.queue;
     if (queue === undefined) return null;
+    if (!this.#hasFormat) return NEEDS_FORMAT;
     const found = this.#deps.context.broker.queues.get(queue);
     const command = (verb: string): string => `\`lockstep queue ${verb} ${shellQuote(queue)}\``;
     if (found === null && this.#missing.has(queue))
@@ -99,6 +107,11 @@ export class QueueSources {
     return found?.terms?.isPaused === true
       ? { kind: 'later', why: `the queue ${queue} is paused`, todo: `To continue, run ${command('resume')}` }
       : null;
+  }
+
+  /** An earlier release with a forward of the same name would send the references as messages. Format 5 keeps it out. */
+  get #hasFormat(): boolean {
+    return this.#deps.context.mayPropose('configureQueue');
   }
 
   #schedule(): void {
@@ -123,7 +136,7 @@ export class QueueSources {
     const source = new QueueSource({
       ...{ context, name, queue, own },
       client: { user: null, address: null, forward: { name, failure } },
-      demand: () => demandOf(running.get(name)),
+      demand: () => (this.#hasFormat ? demandOf(running.get(name)) : NO_DEMAND),
     });
     this.#sources.set(name, source);
     return source;

@@ -46,11 +46,11 @@ export type ForwardsPlan = Readonly<{
 export function drawForwards(
   seed: number,
   given: ForwardChoice | null,
-  knowsAmqp: boolean,
+  hasOlderRelease: boolean,
 ): ForwardsPlan | null {
   const random = new SimRandom(seed + 0xf0a4d);
   const isDrawn = random.chance(FORWARDS_PART);
-  const possible = SIM_FORWARD_KINDS.filter((kind) => knowsAmqp || !needsAmqp(kind));
+  const possible = SIM_FORWARD_KINDS.filter((kind) => !hasOlderRelease || !needsAmqp(kind));
   const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () => random.oneOf(possible));
   const choice = given ?? (isDrawn ? 'any' : 'none');
   if (choice === 'none' || (choice !== 'any' && !possible.includes(choice))) return null;

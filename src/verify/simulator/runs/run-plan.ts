@@ -104,9 +104,7 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
   const operatorRandom = knowsAmqpAndOperators(older)
     ? drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator)
     : null;
-  const forwards = knowsQueuesAndWitness(older)
-    ? drawForwards(seed, choices.forwards, knowsAmqpAndOperators(older))
-    : null;
+  const forwards = knowsQueuesAndWitness(older) ? drawForwards(seed, choices.forwards, older !== null) : null;
   return {
     settings,
     lock,
