@@ -57,7 +57,8 @@ export async function waitForLength(
     return null;
   });
   await until(pair, `ORDERS with ${String(condition)}`, async () => {
-    const { queues } = await client.get('/declared-queues');
+    // A busy server may need more than one request.
+    const { queues } = await client.get('/declared-queues').catch(() => ({ queues: [] }));
     return queues.some(({ name, messages }) => name === 'ORDERS' && condition(messages));
   });
 }
