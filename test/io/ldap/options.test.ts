@@ -5,6 +5,7 @@ const defaults = Object.fromEntries(Object.entries(ldapOptions).map(([key, one])
 const invalidKeys = (more: Partial<LdapOptions>): unknown[] =>
   checkLdap({
     ...defaults,
+    roles: {},
     servers: ['ldaps://dc1'],
     base: 'DC=corp, DC=example',
     ...more,
