@@ -29,6 +29,8 @@ export type ForwardChoice = (typeof FORWARD_CHOICES)[number];
 const FORWARDS_PART = 0.25;
 const TWO_PART = 0.3;
 const LIMITED_PART = 0.35;
+/** One in this many seeds draws from the kinds that need AMQP. */
+const AMQP_EACH = 3;
 
 export type ForwardsPlan = Readonly<{
   /** The random numbers for everything that concerns forwards. */
@@ -50,10 +52,11 @@ export function drawForwards(
 ): ForwardsPlan | null {
   const random = new SimRandom(seed + 0xf0a4d);
   const isDrawn = random.chance(FORWARDS_PART);
-  const possible = SIM_FORWARD_KINDS.filter((kind) => !hasOlderRelease || !needsAmqp(kind));
+  const hasAmqp = !hasOlderRelease && seed % AMQP_EACH === 0;
+  const possible = SIM_FORWARD_KINDS.filter((kind) => needsAmqp(kind) === hasAmqp);
   const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () => random.oneOf(possible));
   const choice = given ?? (isDrawn ? 'any' : 'none');
-  if (choice === 'none' || (choice !== 'any' && !possible.includes(choice))) return null;
+  if (choice === 'none' || (choice !== 'any' && hasOlderRelease && needsAmqp(choice))) return null;
   const kinds: readonly SimForwardKind[] = choice === 'any' ? [...new Set(drawn)] : [choice];
   const isLimited = random.chance(LIMITED_PART);
   const plans = kinds.map((kind) => drawForwardPlan(random, kind, isLimited));
