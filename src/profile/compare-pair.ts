@@ -5,7 +5,7 @@
 import { resolve } from 'node:path';
 import { type AnyOption, type ServerName } from '../base/index.ts';
 import { isLoopbackHost } from './host.ts';
-import { valueAt } from './parse-yaml.ts';
+import { isRecord, valueAt } from './parse-yaml.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';
 import {
@@ -44,7 +44,7 @@ export async function pairIssues(
   const [primary, secondary] = await bothSides(fileOf, more);
   const own = [...primary.issues, ...secondary.issues];
   if (!primary.source.isReadable || !secondary.source.isReadable) return own;
-  const [first, second] = [effectiveValuesIn(primary), effectiveValuesIn(secondary)];
+  const [first, second] = [comparedValues(primary, secondary), comparedValues(secondary, primary)];
   return [
     ...own,
     ...pairMismatches(first, second).map((mismatch) => mismatchIssue(mismatch, primary, secondary)),
@@ -75,6 +75,17 @@ function mismatchIssue({ leaf, there, mine, theirs }: PairMismatch, side: Side, 
 /** Contains secrets. */
 export const effectiveValuesIn = (side: Omit<Side, 'server'>): EffectiveValues =>
   Object.fromEntries(profileKeys().map(({ key, path, option }) => [key, valueIn(side, path, option)]));
+
+/** If both profiles are valid, it does not matter how their lists are written: `a` is `[a]`, and defaults may be left out. */
+function comparedValues(side: Side, other: Side): EffectiveValues {
+  const areValid = isRecord(side.values) && isRecord(other.values);
+  const collections = profileKeys()
+    .filter(({ option }) => areValid && isCollection(option))
+    .map(
+      ({ key, path, option }) => [key, effectiveValue(option, valueAt(side.values, path) ?? null)] as const,
+    );
+  return { ...effectiveValuesIn(side), ...Object.fromEntries(collections) };
+}
 
 function valueIn(
   { source, home }: Omit<Side, 'server'>,
@@ -109,7 +120,7 @@ export async function pairDifferences(
   home: string,
 ): Promise<ProfileDifference[]> {
   const sides = await bothSides(fileOf, { home, purpose: 'look' });
-  const effective = sides.map(effectiveValuesIn);
+  const effective = [comparedValues(sides[0], sides[1]), comparedValues(sides[1], sides[0])];
   return profileKeys()
     .filter(({ key }) => effective[0]?.[key] !== effective[1]?.[key])
     .map(({ key, path, option }) => ({
