@@ -10,8 +10,11 @@ export type ShareKind = 'nfs' | 'smb' | 'local' | 'other';
 const KINDS: Readonly<Record<string, ShareKind>> = {
   ...{ nfs: 'nfs', nfs4: 'nfs', cifs: 'smb', smb3: 'smb' },
   ...Object.fromEntries(
-    'ext2 ext3 ext4 xfs btrfs zfs f2fs bcachefs jfs reiserfs tmpfs ramfs overlay vfat exfat ntfs3'
-      .split(' ')
+    [
+      'ext2 ext3 ext4 xfs btrfs zfs f2fs bcachefs jfs reiserfs nilfs2 ubifs jffs2 vfat exfat ntfs3',
+      'tmpfs ramfs rootfs overlay fuse.fuse-overlayfs aufs',
+    ]
+      .flatMap((types) => types.split(' '))
       .map((type) => [type, 'local'] as const),
   ),
 };

@@ -98,6 +98,8 @@ test('a mount is known by its device: NFS and SMB are read past their caches, an
   expect(at(0n, 36n)).toEqual({ kind: 'nfs', localLocks: 'nolock' });
   expect(at(0n, 300n)).toEqual({ kind: 'smb', localLocks: 'nobrl' });
   expect(at(9n, 9n).kind).toBe('unknown');
+  for (const type of ['tmpfs', 'btrfs', 'zfs', 'ubifs', 'overlay', 'fuse.fuse-overlayfs', 'aufs'])
+    expect(mountIn(`4 2 0:7 / / rw - ${type} none rw`, 7n).kind).toBe('local');
 });
 
 test('the mark follows commits without a probe, also the last one of a burst (§2 Keeper)', async () => {
