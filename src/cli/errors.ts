@@ -13,7 +13,7 @@ export const cliErrors = {
         ? 'which pair? This machine has no first pair, so each command needs --pair. `lockstep pairs` lists the names'
         : `which server? Name primary or secondary once, for example \`lockstep ${command} --on primary\`. If this machine does not belong to a pair yet, run \`lockstep init\`; commands then use the server on this machine. To try Lockstep on one machine, run \`lockstep pair\``,
   LS_CLI_NO_PAIR: () =>
-    'this machine does not belong to a pair yet, and no server is running. To set up a pair, run `lockstep init`. To try Lockstep on one machine, run `lockstep pair`',
+    'this machine does not belong to a pair yet, and no server is running. For a pair with other profiles, add --profile. To set up a pair, run `lockstep init`. To try Lockstep on one machine, run `lockstep pair`',
   LS_CLI_PAIR: (found: string, names: readonly string[], hidden: string | null) =>
     hidden !== null
       ? `can't look up the pairs of this machine, because you don't have permission to read ${hidden}. Run the command with sudo`

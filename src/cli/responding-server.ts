@@ -3,6 +3,7 @@ import { statSync } from 'node:fs';
 import { isServing, type ServerStatus } from '../admin/index.ts';
 import { otherServer, SERVERS, type ServerName } from '../base/index.ts';
 import { isLoopbackHost, type Profile } from '../profile/index.ts';
+import { isCopy } from './copied-profile.ts';
 import { clientsOf, profileFile, profileOf, savedProfileOf, type TargetOptions } from './target-options.ts';
 
 /** Time that a frozen server can delay a command, if the other one is not active. */
@@ -14,6 +15,8 @@ export async function respondingServer(options: TargetOptions): Promise<ServerNa
     profileOf(server, options, 'look').catch(() => null);
   const primary = await load('primary');
   if (primary !== null && isLoopbackHost(primary.peer.host)) return activeOrAny(statusesOf(primary));
+  if (primary !== null && isCopy(primary))
+    return (await Promise.all(statusesOf(primary))).find(Boolean)?.server;
   // A profile may reach its own server only on that server's machine, so the one that reaches more is right here.
   const reached = await Promise.all([primary, await load('secondary')].map(serversReached));
   const most = Math.max(...reached);

@@ -18,6 +18,8 @@ import {
 import { sanitiseOutput } from './terminal/sanitise.ts';
 import { unreadableServerEnv } from './server-env.ts';
 
+const PATH_VARIABLES = ['LOCKSTEP_PROFILE', 'LOCKSTEP_HOME', 'LOCKSTEP_WITNESS_DIRECTORY'];
+
 export async function runCommand(): Promise<void> {
   sanitiseOutput();
   nameSourcesOfUncaughtErrors();
@@ -28,11 +30,11 @@ export async function runCommand(): Promise<void> {
   // `docker run --env-file` passes quotes and the line ends of Windows.
   const { LOCKSTEP_SERVER: serverVariable } = process.env;
   if (serverVariable !== undefined) process.env['LOCKSTEP_SERVER'] = trimmedText(serverVariable);
+  for (const name of PATH_VARIABLES) process.env[name] &&= platform.typedPath(process.env[name]);
   try {
     const given = platform.typedArguments(process.argv.slice(2));
-    // The manual and the web console write commands for sh.
-    if (platform.syntax === 'windows' && given.some((arg) => arg.startsWith("'")))
-      console.error('Warning: cmd passes single quotes on as part of the text. Use double quotes.');
+    const warning = platform.quotingWarning(given);
+    if (warning !== null) console.error(`Warning: ${warning}.`);
     const chosen = await selectPair(given, process.env);
     const own = process.env['LOCKSTEP_SERVER'];
     const typed = moveServerToFlag(chosen);

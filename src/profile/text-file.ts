@@ -21,7 +21,7 @@ export async function readTextFile(
   } catch (error) {
     const code = errorCode(error);
     if (code === 'ENOENT') throw new Error('there is no such file', { cause: error });
-    if (code === 'EACCES') throw new Error('this user may not read it', { cause: error });
+    if (code === 'EACCES' || code === 'EPERM') throw new Error('this user may not read it', { cause: error });
     throw error;
   }
 }

@@ -1,5 +1,6 @@
 /** Adds the commands that change queues: `create`, `set`, `pause`, `resume`, `purge`, `delete` and `end`. */
 import type { Command } from 'commander';
+import { shellQuote } from '../../base/index.ts';
 import {
   countText,
   countWithNoun,
@@ -78,7 +79,7 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
   console.log(
     type === 'set'
       ? `changed ${quoteClientId(name)}`
-      : `created ${quoteClientId(name)}${kept}; clients use the topic ${quoteClientId(`$queue/${name}`)}`,
+      : `created ${quoteClientId(name)}${kept}; clients use the topic ${shellQuote(`$queue/${stripUnprintable(name)}`)}`,
   );
   for (const warning of report.warnings ?? [])
     console.error(`warning: ${stripUnprintable(warning.replace(FILTER_LIST_ADVICE, FROM_ADVICE))}`);

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { AdminError, LIST_MS_MAX } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { homeDirectory, optionAt } from '../../profile/index.ts';
+import { refuseCopy } from '../copied-profile.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
@@ -38,8 +39,11 @@ export function addProfilesSetCommand(profiles: Command): void {
   ).action(async (args: readonly string[], { on, ...rest }: SetOptions) => {
     const changes = args.map((arg) => ({ on, ...parseChange(arg) }));
     const options = { ...rest, set: [] };
-    const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
-    const found = (await saveThroughServer(on, own, peer, changes)) ?? (await saveLocally(options, changes));
+    const profile = await profileOf(on, options, 'look');
+    const { own, peer } = clientsOf(profile);
+    const saved = await saveThroughServer(on, own, peer, changes);
+    if (saved === null) refuseCopy(profile, 'profiles set, while neither server is responding');
+    const found = saved ?? (await saveLocally(options, changes));
     if (found.kind !== 'done') {
       console.error(`${found.why} [${found.code}]`);
       process.exit(exitCode('refused'));

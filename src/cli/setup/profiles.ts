@@ -16,6 +16,7 @@ import {
   withoutSecrets,
   type Profile,
 } from '../../profile/index.ts';
+import { refuseCopy } from '../copied-profile.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import { isTrial } from '../lifecycle/trial.ts';
@@ -103,9 +104,14 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
   const { LOCKSTEP_SERVER: here } = process.env;
   const profileOf = (server: ServerName): Promise<Profile> =>
     loadProfile({ file: fileOf(server), server, home, sets: [], purpose: 'look' });
-  const running = await profileOf(here === 'secondary' ? here : 'primary')
-    .then((profile) => clientsOf(profile).own.status())
-    .catch(() => null);
+  const own = await profileOf(here === 'secondary' ? here : 'primary').catch(() => null);
+  if (own !== null) refuseCopy(own, 'profiles check');
+  const running =
+    own === null
+      ? null
+      : await clientsOf(own)
+          .own.status()
+          .catch(() => null);
   const user = dropPrivileges(home, running);
   if (user !== null) console.log(`Checked with the permissions of ${user}, the user that runs the server:`);
 

@@ -36,7 +36,9 @@ async function createIfMissing(
     await mkdir(directory);
     return true;
   } catch (error) {
-    if (errorCode(error) !== 'EEXIST') throw error;
+    // Windows denies access to the root of a drive.
+    const isRoot = errorCode(error) === 'EPERM' && dirname(directory) === directory;
+    if (errorCode(error) !== 'EEXIST' && !isRoot) throw error;
     return false;
   }
 }

@@ -35,6 +35,10 @@ export type Platform = Readonly<{
   translateHints: (text: string) => string;
   /** Removes what a command needs only for a shell. */
   typedArguments: (args: readonly string[]) => readonly string[];
+  /** The same for a path in a variable. */
+  typedPath: (value: string) => string;
+  /** Names a likely mistake in the quotes of the typed arguments; null if there is none. */
+  quotingWarning: (args: readonly string[]) => string | null;
   /** The shell may change the encoding of what it redirects. */
   recodesPipes: boolean;
 

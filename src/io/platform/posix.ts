@@ -32,6 +32,8 @@ export const posix = {
   quoteProgram: shellQuote,
   translateHints: (text) => text,
   typedArguments: (args) => args,
+  typedPath: (value) => value,
+  quotingWarning: () => null,
   recodesPipes: false,
 
   directoryAccess: 'r',

@@ -65,6 +65,23 @@ const translateCommand = (command: string): string =>
     return needsMark ? `${VERBATIM} ${word}` : word;
   });
 
+/** What arrives of "C:\my files\", as Tab completes it: the backslash escapes the quote, which then ends nothing. */
+const UNCLOSED_PATH = /^((?:--[\w-]+=)?(?:[a-z]:|\.{1,2}|\\)\\[^"]*)"([^"]*)$/i;
+
+function typedArgument(arg: string): string {
+  const [, path, rest] = UNCLOSED_PATH.exec(arg) ?? [];
+  return rest?.trim() === '' ? `${path}\\` : arg;
+}
+
+function quotingWarning(args: readonly string[]): string | null {
+  if (args.some((arg) => UNCLOSED_PATH.test(arg)))
+    return 'a backslash before the closing quote adds the rest of the line to the path. Remove that backslash';
+  // The manual and the web console write commands for sh.
+  return args.some((arg) => /^(?:--[\w-]+=)?'/.test(arg))
+    ? 'cmd passes single quotes on as part of the text. Use double quotes'
+    : null;
+}
+
 export const windowsShell = {
   quote,
   quoteArguments: (words: readonly string[]): string =>
@@ -77,5 +94,9 @@ export const windowsShell = {
           PLAIN.test(name) ? name : `${at === 0 ? '.\\' : ''}"${name}"`,
         ),
   translateHints,
-  typedArguments: (args: readonly string[]): string[] => args.filter((arg) => arg !== VERBATIM),
+  typedArguments: (args: readonly string[]): string[] =>
+    args.filter((arg) => arg !== VERBATIM).map(typedArgument),
+  // cmd's `set` keeps quotes, and the space before &&.
+  typedPath: (value: string): string => value.replaceAll('"', '').trim(),
+  quotingWarning,
 };

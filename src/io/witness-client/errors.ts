@@ -17,7 +17,7 @@ export const witnessErrors = {
 
   // On the witness.
   LS_WITNESS_DIRECTORY: (path: string, why: string) =>
-    `${path} can't be used (${why}). Use a directory on a local disk, and run the command as its owner or as root`,
+    `${path} can't be used (${why}). Use a directory on a local disk, and run the command as its owner, root or an administrator`,
   LS_WITNESS_RUNS: (directory: string) =>
     `another witness is already using ${directory}. Stop it, or give this one a directory of its own`,
   LS_WITNESS_PORT: (at: string, why: string) =>

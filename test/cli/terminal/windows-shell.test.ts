@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { windowsShell } from '../../../src/io/platform/windows-shell.ts';
 
-const { translateHints, quoteProgram, quoteArguments, typedArguments } = windowsShell;
+const { translateHints, quoteProgram, quoteArguments, typedArguments, typedPath, quotingWarning } =
+  windowsShell;
 
 test.each([
   ["bin/lockstep pub try/it 'hello {n}' --every 1s", 'bin\\lockstep.cmd pub try/it "hello {n}" --every 1s'],
@@ -39,3 +40,14 @@ test("PowerShell's mark is dropped when it comes from cmd", () => {
   expect(quoteArguments(['--group', 'R&D'])).toBe('--group --% "R&D"');
   expect(typedArguments(['--group', '--%', 'R&D'])).toEqual(['--group', 'R&D']);
 });
+
+test('a quoted path may end with a backslash, unless that has swallowed other arguments', () => {
+  const typed = typedArguments(['.\\plant a"', '--profile=C:\\a b" ', 'a pipe of 3"']);
+  expect(typed).toEqual(['.\\plant a\\', '--profile=C:\\a b\\', 'a pipe of 3"']);
+  expect(quotingWarning(typed)).toBeNull();
+  expect(quotingWarning(typedArguments(['C:\\plant a" --json']))).toContain('Remove that backslash');
+  expect(quotingWarning(["--group='a'"])).toContain('Use double quotes');
+});
+
+test('a variable loses the quotes and spaces that cmd keeps', () =>
+  expect(typedPath('"C:\\Ann\'s plant" ')).toBe("C:\\Ann's plant"));

@@ -28,3 +28,9 @@ test.each(['/proc/lockstep', '/proc/lockstep/store', '/dev/null/store'])(
     await expect(mkdirRecursive(path, mkdir)).rejects.toThrow(/ENOENT|ENOTDIR/);
   },
 );
+
+test('the root of a drive exists, although Windows answers EPERM', async () => {
+  const denied = () => Promise.reject(Object.assign(new Error('denied'), { code: 'EPERM' }));
+  expect(await mkdirRecursive('/', denied)).toBeNull();
+  await expect(mkdirRecursive('/a', denied)).rejects.toThrow('denied');
+});
