@@ -15,7 +15,7 @@ export type DirectoryEntry = Readonly<{
 
 /**
  * The steps of a login, in order. `bind` is that of the service account. `name` fails if no single entry has the name,
- * and `account` if the entry is disabled, expired or locked.
+ * `account` if the entry is disabled or expired, and `lockout` if wrong passwords have locked it or its password has expired.
  */
 export type DirectoryStep =
   | 'connect'
@@ -24,6 +24,7 @@ export type DirectoryStep =
   | 'search'
   | 'name'
   | 'account'
+  | 'lockout'
   | 'password'
   | 'groups';
 
@@ -35,6 +36,8 @@ export type DirectoryFailure = Readonly<{
   why: string;
   /** The name in the entry, if one was found. */
   name?: string;
+  /** The groups of a locked account, if they were read. Its subscriptions still follow them. */
+  groups?: readonly string[];
 }>;
 
 /** `server`: the URL of the server that answered. */

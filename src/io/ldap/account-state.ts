@@ -13,30 +13,37 @@ const timeOf = (value: string): number =>
   Date.parse(value.replace(/^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)/, '$1-$2-$3T$4:$5:$6'));
 const hasBit = (bit: number) => (value: string) => (Number(value) & bit) !== 0;
 
-const CHECKS: readonly (readonly [
-  attribute: string,
-  text: string,
-  applies: (value: string, now: number) => boolean,
-])[] = [
+type Check = readonly [attribute: string, text: string, applies: (value: string, now: number) => boolean];
+
+const DISABLED: readonly Check[] = [
   ['userAccountControl', 'is disabled', hasBit(0x2)],
-  ['msDS-User-Account-Control-Computed', 'is locked', hasBit(0x10)],
-  ['msDS-User-Account-Control-Computed', 'has an expired password', hasBit(0x80_0000)],
   [
     'accountExpires',
     'has expired',
     (value, now) => Number(value) > 0 && WINDOWS_EPOCH_MS + Number(value) / 10_000 <= now,
   ],
   ['nsAccountLock', 'is disabled', (value) => value.toLowerCase() === 'true'],
-  ['pwdAccountLockedTime', 'is locked', () => true],
+  ['pwdAccountLockedTime', 'is locked permanently', (value) => value.startsWith('00000101')],
   ['pwdEndTime', 'has expired', (value, now) => timeOf(value) <= now],
   ['shadowExpire', 'has expired', (value, now) => Number(value) >= 0 && Number(value) * DAY_MS <= now],
 ];
 
-export const STATE_ATTRIBUTES = [...new Set(CHECKS.map(([attribute]) => attribute))];
+/** No administrator has decided these, and anyone can cause a lock with wrong passwords. */
+const LOCKED: readonly Check[] = [
+  ['msDS-User-Account-Control-Computed', 'is locked', hasBit(0x10)],
+  ['msDS-User-Account-Control-Computed', 'has an expired password', hasBit(0x80_0000)],
+  ['pwdAccountLockedTime', 'is locked', () => true],
+];
 
-/** Returns null if the account may log in. `now`: the wall clock. */
-export function whyDisabled(entry: LdapEntry, now: number): string | null {
-  for (const [attribute, text, applies] of CHECKS)
+export const STATE_ATTRIBUTES = [...new Set([...DISABLED, ...LOCKED].map(([attribute]) => attribute))];
+
+export const whyDisabled = (entry: LdapEntry, now: number): string | null =>
+  firstReason(DISABLED, entry, now);
+export const whyLocked = (entry: LdapEntry, now: number): string | null => firstReason(LOCKED, entry, now);
+
+/** Returns null if no check applies. `now`: the wall clock. */
+function firstReason(checks: readonly Check[], entry: LdapEntry, now: number): string | null {
+  for (const [attribute, text, applies] of checks)
     if (entry.all(attribute).some((value) => applies(value, now)))
       return `${entry.dn} ${text} (${attribute}). Ask the directory's administrator`;
   return null;

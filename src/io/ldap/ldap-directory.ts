@@ -7,7 +7,7 @@ import type {
   DirectoryFailure,
   DirectoryServerCheck,
 } from '../../ports/index.ts';
-import { whyDisabled } from './account-state.ts';
+import { whyDisabled, whyLocked } from './account-state.ts';
 import {
   accountFilters,
   CHANGE_TIME_ATTRIBUTES,
@@ -125,6 +125,8 @@ export class LdapDirectory implements Directory {
       }
       this.#requireEnabled(entry);
       const groups = await readGroups(connection, this.#options, entry);
+      const why = whyLocked(entry, this.#clock.wall());
+      if (why !== null) return { type: 'refused', step: 'lockout', why, name, groups };
       const passwordVersion = passwordTime ?? entry.first(...CHANGE_TIME_ATTRIBUTES) ?? '';
       return {
         type: 'found',
@@ -143,6 +145,8 @@ export class LdapDirectory implements Directory {
     } catch (error) {
       if (!hasResult(error, BIND_REFUSALS) || error.failure.step !== 'password') throw error;
       this.#requireEnabled(entry);
+      const why = whyLocked(entry, this.#clock.wall());
+      if (why !== null) throw refusal('lockout', why);
       throw refusal('password', `${error.message}. Check the password`);
     }
   }

@@ -119,7 +119,7 @@ export class AccessController implements Access {
     if (user === null || loginMethod.kind === 'certificate' || state.user(user) !== null) return null;
     const owner = this.#directory?.ownerOf(user) ?? null;
     if (owner === null) return null;
-    return owner.state === 'enabled'
+    return owner.state === 'enabled' || owner.state === 'suspended'
       ? state.aclOf({ user: owner.name, clientId }, null, owner.groups)
       : NO_ACCESS;
   }

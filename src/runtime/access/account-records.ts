@@ -10,7 +10,8 @@ export type AccountRecord = Readonly<{
   id: string;
   /** Counts the entries that have had this name. */
   generation: number;
-  state: 'enabled' | 'disabled' | 'deleted';
+  /** `suspended`: locked or not found. It can't log in, but keeps its subscriptions. */
+  state: 'enabled' | 'suspended' | 'disabled';
   groups: readonly string[];
   passwordVersion: string;
   /** Null if no earlier login is valid any more. */

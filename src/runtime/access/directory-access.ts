@@ -48,7 +48,11 @@ export interface DirectoryAccess {
 }
 
 /** The owner of a session, as the directory last described it, however long ago. */
-export type DirectoryOwner = Pick<AccountRecord, 'name' | 'groups' | 'state'>;
+export type DirectoryOwner = Pick<AccountRecord, 'name' | 'groups'> &
+  Readonly<{
+    /** `replaced`: another entry has logged in with its name. */
+    state: AccountRecord['state'] | 'replaced';
+  }>;
 
 /** What the logins and sessions of clients need in addition. */
 export interface ClientDirectory extends DirectoryAccess {

@@ -26,6 +26,18 @@ export type DirectoryAccountsDeps = Readonly<{
 
 export const userOf = ({ name, generation }: AccountRecord): string => directoryUser(name, generation);
 
+const hasSameGroups = (a: AccountRecord, b: AccountRecord): boolean =>
+  a.groups.join('\n') === b.groups.join('\n');
+
+/** A deleted account looks like one that a wrong base, a missing permission or an incomplete replica hides. */
+function stateAfter(
+  refusal: DirectoryFailure['step'],
+  state: AccountRecord['state'],
+): AccountRecord['state'] {
+  if (refusal === 'account' || state === 'disabled') return 'disabled';
+  return refusal === 'name' || refusal === 'lockout' ? 'suspended' : state;
+}
+
 export class DirectoryAccounts {
   readonly #deps: DirectoryAccountsDeps;
   /** By user. */
@@ -80,13 +92,14 @@ export class DirectoryAccounts {
     return record;
   }
 
-  /** Ends the logins of an account. It keeps its subscriptions unless it is disabled or deleted. */
-  refuse(name: string, { step, why }: Pick<DirectoryFailure, 'step' | 'why'>): void {
+  /** Ends the logins of an account. It keeps its subscriptions unless it is disabled. */
+  refuse(name: string, failure: Pick<DirectoryFailure, 'step' | 'why' | 'groups'>): void {
     const record = this.#deps.records.get(name);
     if (record === null) return;
-    const state = step === 'name' ? 'deleted' : step === 'account' ? 'disabled' : record.state;
-    if (state !== record.state || record.fingerprint !== null)
-      this.#update({ ...record, ...LOGGED_OUT, state }, why);
+    const { step, why, groups = record.groups } = failure;
+    const next = { ...record, ...LOGGED_OUT, groups, state: stateAfter(step, record.state) };
+    if (next.state !== record.state || record.fingerprint !== null || !hasSameGroups(record, next))
+      this.#update(next, why);
   }
 
   /**
@@ -103,7 +116,7 @@ export class DirectoryAccounts {
     const due: string[] = [];
     await turnsOf(clock).each(names, (name) => {
       const record = records.get(name);
-      if (record === null || record.state === 'deleted') return;
+      if (record === null) return;
       const isNeeded = used.has(name) || this.#msLeft(record.usedAt) > 0;
       if (isNeeded) due.push(name);
       if (!isNeeded && record.fingerprint !== null) void records.set({ ...record, ...LOGGED_OUT });
@@ -153,12 +166,12 @@ export class DirectoryAccounts {
     const { records, onChange } = this.#deps;
     const previous = records.get(record.name);
     void records.set(record);
-    if (previous?.state !== 'enabled') return;
+    if (previous === null || previous.state === 'disabled') return;
     const isLoggedOut = previous.fingerprint !== null && previous.fingerprint !== record.fingerprint;
-    if (isLoggedOut || record.state !== 'enabled' || record.id !== previous.id)
+    const isRefused = record.state !== 'enabled' && record.state !== previous.state;
+    if (isLoggedOut || isRefused || record.id !== previous.id)
       onChange(userOf(previous), `was logged out: ${why}`);
-    else if (previous.groups.join('\n') !== record.groups.join('\n'))
-      onChange(userOf(record), 'has other groups now');
+    else if (!hasSameGroups(previous, record)) onChange(userOf(record), 'has other groups now');
   }
 
   #watchExpiry(user: string): void {

@@ -106,7 +106,7 @@ export class DirectoryService implements ClientDirectory {
 
   ownerOf(user: string): DirectoryOwner | null {
     const record = this.#accounts.recordOf(user);
-    return record === null || userOf(record) === user ? record : { ...record, state: 'deleted' };
+    return record === null || userOf(record) === user ? record : { ...record, state: 'replaced' };
   }
 
   onChange(listener: () => void): void {

@@ -125,7 +125,7 @@ export class LoginMethods {
     if (state.user(user) !== null) return true;
     const owner = directory?.isEnabled === true ? directory.ownerOf(user) : null;
     if (owner === null) return this.#deps.options.certificateNames === 'any';
-    return owner.state !== 'deleted' && !state.hasUserLike(owner.name);
+    return owner.state !== 'replaced' && !state.hasUserLike(owner.name);
   }
 
   /**

@@ -28,7 +28,9 @@ const result = z.union([
   }),
   z.object({
     kind: z.enum(['refused', 'unavailable']),
-    step: z.string().describe('profile, connect, tls, bind, search, name, account, password or groups.'),
+    step: z
+      .string()
+      .describe('profile, connect, tls, bind, search, name, account, lockout, password or groups.'),
     why: z.string(),
     user: z.string().optional().describe('Absent if no entry was found.'),
   }),

@@ -117,6 +117,7 @@ describe.skipIf(!hasSlapd)('with slapd', () => {
     const directory = open(slapd, { userFilter: '(!(employeeType=left))' });
     for (const [attribute, value, step] of [
       ['pwdAccountLockedTime', '000001010000Z', 'account'],
+      ['pwdAccountLockedTime', '20200101000000Z', 'lockout'],
       ['pwdEndTime', '20200101000000Z', 'account'],
       ['shadowExpire', '1', 'account'],
       ['employeeType', 'left', 'name'],
@@ -129,7 +130,7 @@ describe.skipIf(!hasSlapd)('with slapd', () => {
     }
   });
 
-  test('a wrong setting is an outage, so that no account counts as deleted', async () => {
+  test('a wrong setting is an outage, so that no account is logged out', async () => {
     const slapd = await Slapd.create();
     for (const [more, step] of [
       [{ bindDn: userDn('bob') }, 'bind'],

@@ -44,6 +44,8 @@ class FakeDirectory implements Directory {
     if (this.isDown) return DOWN;
     if (!['ann', 'ann@corp', 'a.smith@mail'].includes(name) || this.refusal === 'name')
       return { type: 'refused', step: 'name', why: '' };
+    if (this.refusal === 'lockout')
+      return { type: 'refused', step: 'lockout', why: '', name: 'ann', groups: this.entry.groups };
     if (this.refusal !== null) return { type: 'refused', step: this.refusal, why: '', name: 'ann' };
     return { type: 'found', entry: { ...this.entry }, server: '' };
   }
@@ -250,8 +252,9 @@ test.each([
 
 test.each<[string, (ldap: FakeDirectory) => unknown, boolean]>([
   ['is disabled', (ldap) => (ldap.refusal = 'account'), false],
-  ['is deleted', (ldap) => (ldap.refusal = 'name'), false],
-  ['is replaced', (ldap) => (ldap.entry.id = '2'), false],
+  ['is locked', (ldap) => (ldap.refusal = 'lockout'), true],
+  ['is not found', (ldap) => (ldap.refusal = 'name'), true],
+  ['is hidden by another entry', (ldap) => (ldap.entry.id = '2'), true],
   ['has unreadable groups', (ldap) => (ldap.refusal = 'groups'), true],
   ['has a new password', (ldap) => (ldap.entry.passwordVersion = '2'), true],
 ])(
@@ -266,6 +269,43 @@ test.each<[string, (ldap: FakeDirectory) => unknown, boolean]>([
     expect(await rig.login()).toBe('unavailable');
   },
 );
+
+test.each(['lockout', 'name'] as const)(
+  'after a refusal at "%s", an account still owns its sessions',
+  async (step) => {
+    const rig = await loggedIn();
+    rig.ldap.refusal = step;
+    await rig.clock.run(2 * GRACE);
+    rig.failOver();
+    expect([await rig.login(), rig.access.isKnown('ldap:ann'), rig.keepsSubscription()]).toEqual([
+      'badCredentials',
+      true,
+      true,
+    ]);
+    rig.ldap.refusal = null;
+    await rig.clock.run(RECHECK);
+    expect(await rig.login()).toBe('ldap:ann');
+  },
+);
+
+test.each<[string, (ldap: FakeDirectory) => unknown]>([
+  ['is disabled', (ldap) => (ldap.refusal = 'account')],
+  ['leaves its group', (ldap) => (ldap.entry.groups = [])],
+])('a locked account that %s loses its subscriptions', async (_, change) => {
+  const rig = await loggedIn();
+  rig.apply({
+    type: 'addRule',
+    rule: { effect: 'allow', action: 'both', clientId: null, who: 'orders', isGroup: true, filter: 'a' },
+  });
+  rig.ldap.refusal = 'lockout';
+  await rig.clock.run(RECHECK);
+  expect(rig.keepsSubscription()).toBe(true);
+  const before = rig.access.permissionRevocation;
+  change(rig.ldap);
+  await rig.clock.run(RECHECK);
+  expect(rig.access.permissionRevocation).not.toBe(before);
+  expect(rig.keepsSubscription()).toBe(false);
+});
 
 test.each(['secret', 'new'])(
   'a change that the entry does not show ends the old password at a login with "%s"',
