@@ -61,8 +61,11 @@ export async function requireSomeAccount(connection: LdapConnection, options: Ld
   const { base } = options;
   const attribute = nameAttributeOf(options);
   const filters = [`(${attribute}=*)`, ...accountFilters(options)];
-  const some = await connection.search('search', { base, filters, attributes: [attribute], countMax: 1 });
-  if (some.length === 0)
+  // A large directory may reject so wide a search, although logins work.
+  const some = await connection
+    .search('search', { base, filters, attributes: [attribute], countMax: 1 })
+    .catch(() => null);
+  if (some?.length === 0)
     throw refusal(
       'search',
       `no account with a ${attribute} is visible below ${base}. Check ldap.base, ldap.kind, ldap.userFilter and the permissions of ldap.bindDn`,

@@ -59,13 +59,12 @@ export class LdapDirectory implements Directory {
     return Promise.all(this.#servers.map((server) => this.#check(server)));
   }
 
-  /** For `doctor`: checks that this server shows an account, and returns the DNs of the groups with these names. */
+  /** For `doctor`: returns the DNs of the groups with these names. */
   inspect(url: string, groups: readonly string[]): Promise<string[] | DirectoryFailure> {
     const server = this.#servers.find((one) => one.url === url);
-    return required(server, 'a server of the profile').request(async (connection) => {
-      await requireSomeAccount(connection, this.#options);
-      return findGroups(connection, this.#options, groups);
-    });
+    return required(server, 'a server of the profile').request((connection) =>
+      findGroups(connection, this.#options, groups),
+    );
   }
 
   close(): void {
@@ -86,6 +85,7 @@ export class LdapDirectory implements Directory {
         attributes: ['cn'],
       });
       if (options.groups !== 'none') await requireReadableGroups(connection, options);
+      await requireSomeAccount(connection, options);
       return null;
     });
     return { server: server.url, ms: Math.round(this.#clock.now() - start), failure, certificateExpiresAt };

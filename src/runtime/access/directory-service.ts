@@ -169,8 +169,10 @@ export class DirectoryService implements ClientDirectory {
     if (directory !== this.#directory || this.#isClosed) return 0;
     const failures = checks.flatMap(({ failure }) => failure ?? []);
     const state = failures.length === 0 ? 'up' : failures.length < checks.length ? 'degraded' : 'down';
-    // A server that hides its groups still answers, and its accounts must be refused.
-    this.#setAvailable(state !== 'down' || failures.some(({ step }) => step === 'groups'));
+    // A server that hides its accounts or groups still answers, and its accounts must be refused.
+    this.#setAvailable(
+      state !== 'down' || failures.some(({ type, step }) => type === 'refused' || step === 'groups'),
+    );
     this.#report({ state, why: [...new Set(failures.map(({ why }) => why))].join('. ') });
     const isUnreachable = failures.some(({ step }) => step === 'connect');
     return Math.min(isUnreachable ? RETRY_MS : PROBE_MS, this.#options.recheckWithin / 2);

@@ -143,6 +143,12 @@ describe.skipIf(!hasSlapd)('with slapd', () => {
     }
   });
 
+  test('a base without accounts fails the check, but is no outage: the last one may have been deleted', async () => {
+    const directory = open(await Slapd.create(), { base: `ou=groups,${BASE}` });
+    expect(await login(directory)).toBe('refused at name');
+    expect(await directory.checkServers()).toMatchObject([{ failure: { type: 'refused', step: 'search' } }]);
+  });
+
   test('a frozen server is asked last until it has passed a check', async () => {
     const first = await Slapd.create();
     const second = await Slapd.create({ authority: first.authority });

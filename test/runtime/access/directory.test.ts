@@ -15,6 +15,7 @@ import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 const RECHECK = 60_000;
 const GRACE = 300_000;
 const DOWN = { type: 'unavailable', step: 'connect', why: 'down' } as const;
+const EMPTY = { type: 'refused', step: 'search', why: 'no account is visible' } as const;
 const ORDERS = 'cn=orders,dc=corp';
 const SETTINGS: DirectorySettings = {
   servers: ['ldaps://dc'],
@@ -51,7 +52,12 @@ class FakeDirectory implements Directory {
   }
 
   checkServers = async () => [
-    { server: '', ms: 0, failure: this.isDown ? DOWN : null, certificateExpiresAt: null },
+    {
+      server: '',
+      ms: 0,
+      failure: this.isDown ? DOWN : this.refusal === 'name' ? EMPTY : null,
+      certificateExpiresAt: null,
+    },
   ];
   close = (): void => undefined;
 }
@@ -305,6 +311,14 @@ test.each<[string, (ldap: FakeDirectory) => unknown]>([
   await rig.clock.run(RECHECK);
   expect(rig.access.permissionRevocation).not.toBe(before);
   expect(rig.keepsSubscription()).toBe(false);
+});
+
+test('a directory that shows no account is reported, and gives no grace', async () => {
+  const rig = await loggedIn({ recheckWithin: 4 * RECHECK });
+  await rig.clock.run(1);
+  rig.ldap.refusal = 'name';
+  await rig.clock.run(4 * RECHECK);
+  expect([rig.service.status?.state, rig.connected]).toEqual(['down', []]);
 });
 
 test.each(['secret', 'new'])(
