@@ -183,14 +183,16 @@ describe.runIf(mayBoot)('on Debian alone', () => {
   test('the .rpm puts the same there, and takes it away', async () => {
     // rpm does not read Debian's own list of packages.
     const rpm = (...words: readonly string[]): string =>
-      execFileSync('rpm', ['--root', machine.root, '--nodeps', ...words], { encoding: 'utf8' });
-    expect(rpm('--install', join(machine.root, 'root/lockstep.rpm'))).toContain('nothing was started');
+      execFileSync('rpm', ['--root', machine.root, ...words], { encoding: 'utf8' });
+    expect(rpm('--install', '--nodeps', join(machine.root, 'root/lockstep.rpm'))).toContain(
+      'nothing was started',
+    );
     expect(await machine.runOrThrow('lockstep --version')).toBe('2.0.0\n');
-    expect(rpm('--verify', 'lockstep')).toBe('');
+    expect(rpm('--verify', '--nodeps', 'lockstep')).toBe('');
     expect(rpm('--query', '--recommends', 'lockstep')).toBe(
       '/usr/bin/perl\niproute\niputils\nperl(Socket)\n',
     );
-    rpm('--erase', 'lockstep');
+    rpm('--erase', '--nodeps', 'lockstep');
     await machine.runOrThrow('test -e /etc/lockstep -a ! -e /usr/lib/lockstep -a ! -e /usr/bin/lockstep');
   });
 });

@@ -62,7 +62,13 @@ async function measure(session: Session, kind: 'backlog' | 'live'): Promise<Samp
       () => `queue://${QUEUE}`,
       (load, waitUntil) => waitUntil(() => load.counts.accepted === messages),
     );
+  // A forward that has not started refuses a pause.
+  await branch.pair.until(
+    'a running forward',
+    async () => (await sender.get('/forwards')).forwards[0]?.state === 'runs' || null,
+  );
   if (kind === 'backlog') await command('pause').then(fill);
+  if ((await lengthAt(receiver)) !== 0) throw new Error('the paused forward has sent messages');
   const cost = watch({
     sender: [branch.pair.server(branch.active).pid],
     receiver: [office.pair.server(office.active).pid],
