@@ -15,6 +15,7 @@ import {
   unexpectedFailure,
   type ForwardFailure,
 } from '../core/index.ts';
+import type { Forward } from '../options.ts';
 import type { ForwardTarget, ConnectionTestResult } from '../ports.ts';
 import { MessageChange, MessageSearch, type DropTotals } from '../../../runtime/queues/index.ts';
 import type {
@@ -38,6 +39,9 @@ const DEAD_LETTER_BYTES = 128;
 const NOTHING_MOVED: MoveResult = { messages: 0, isFull: false };
 
 const NOT_ACTIVE = 'this server is not active';
+
+const onlyFetches = (forward: Forward | undefined): boolean =>
+  forward?.from.length === 0 && fetchQueueOf(forward) !== null;
 
 export class ForwardAdmin {
   readonly #forwards: ForwardManager;
@@ -247,13 +251,14 @@ export class ForwardAdmin {
       leftOver: 'it is in no profile any more',
       'stands by': '',
     }[state];
-    const todo = state === 'leftOver' ? `Remove its messages with \`lockstep forward end ${name}\`.` : '';
+    const cleanUp = (queue?.length ?? 0) + aside > 0 ? 'Remove its messages' : 'Take it off the list';
+    const todo = state === 'leftOver' ? `${cleanUp} with \`lockstep forward end ${name}\`.` : '';
     const blocked = Object.entries(standby?.unreachable ?? {}).find(([its]) => its === name)?.[1];
     const missing = forwarder?.health.missing ?? why;
     return {
       name,
       state,
-      since: state === 'paused' ? (pause?.at ?? 0) : (forwarder?.health.since ?? this.#forwards.since),
+      since: state === 'paused' ? (pause?.at ?? 0) : this.#since(name),
       to: forwarder?.address ?? null,
       isConnected: forwarder?.health.isReached ?? false,
       isCollecting: broker.queues.get(forwardQueueName(name)) !== null,
@@ -286,12 +291,17 @@ export class ForwardAdmin {
     return (failure ?? forwarder?.health.failure)?.kind === 'setUp' ? 'stopped' : 'waits';
   }
 
+  #since(name: string): number {
+    const { forward, health } = this.#forwards.running.get(name) ?? {};
+    if (health === undefined) return this.#forwards.since;
+    return onlyFetches(forward) ? Math.max(health.since, health.refusalChangedAt) : health.since;
+  }
+
   /** Why the forward gets no messages from its queue, or from the other broker's if it only fetches. */
   #inputFailure(name: string): ForwardFailure | null {
     const { running, sources } = this.#forwards;
     const { forward, health } = running.get(name) ?? {};
-    const onlyFetches = forward?.from.length === 0 && fetchQueueOf(forward) !== null;
-    return onlyFetches && health?.isConnected === true ? health.refusal : sources.failureOf(name);
+    return onlyFetches(forward) && health?.isConnected === true ? health.refusal : sources.failureOf(name);
   }
 
   /** Null if there is none, or if this server is not active. */

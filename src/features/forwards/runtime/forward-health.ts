@@ -33,6 +33,7 @@ export class ForwardHealth {
   #progressAt: number;
   #isLogged = false;
   #refusal: ForwardFailure | null = null;
+  #refusalChangedAt = -Infinity;
   #missing: Readonly<{ what: string; at: number }> | null = null;
 
   constructor(deps: ForwardHealthDeps) {
@@ -89,9 +90,15 @@ export class ForwardHealth {
     return this.#refusal;
   }
 
+  /** Pair time at which a refusal last started or ended. */
+  get refusalChangedAt(): number {
+    return this.#refusalChangedAt;
+  }
+
   onSubscribed(refusal: ForwardFailure | null): void {
     const { name, log } = this.#deps;
     if (refusal?.why === this.#refusal?.why) return;
+    if (refusal === null || this.#refusal === null) this.#refusalChangedAt = this.#deps.now();
     this.#refusal = refusal;
     if (refusal === null)
       return log.write({ level: 'info', text: `Forward ${name} has all its subscriptions now` });

@@ -4,6 +4,7 @@ import {
   ACCEPTED,
   amqpError,
   CONDITION,
+  NO_FIELDS,
   RELEASED,
   type IncomingDelivery,
   type IncomingLink,
@@ -22,7 +23,7 @@ const OUTCOMES = {
   accept: ACCEPTED,
   busy: { type: 'rejected', error: amqpError(CONDITION.resourceLimitExceeded, 'the queue is full') },
   unavailable: RELEASED,
-  refuse: { type: 'rejected', error: null },
+  refuse: { type: 'modified', isFailed: true, isUndeliverableHere: true, annotations: NO_FIELDS },
   invalid: { type: 'rejected', error: amqpError(CONDITION.notAllowed, 'not this message') },
 } as const;
 

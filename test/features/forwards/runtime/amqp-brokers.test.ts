@@ -23,6 +23,7 @@ const reject =
   (error?: AmqpError): Answer =>
   ({ delivery }) =>
     delivery?.reject(error);
+const undeliverable: Answer = ({ delivery }) => delivery?.modified({ undeliverable_here: true });
 const detach =
   (condition: string): Answer =>
   ({ receiver }) =>
@@ -55,9 +56,10 @@ test('messages wait in order while the broker does not take them, and the status
   const answers: Record<string, Answer> = {
     'has not confirmed a message': nothing,
     released: ({ delivery }) => delivery?.release(),
-    modified: ({ delivery }) => delivery?.modified({ delivery_failed: true, undeliverable_here: true }),
+    modified: ({ delivery }) => delivery?.modified({ delivery_failed: true }),
     'has rejected the message': reject(),
     'limit-exceeded': reject({ condition: 'amqp:resource-limit-exceeded' }),
+    'queue-full': reject({ condition: 'shop:queue-full' }),
     unauthorized: reject({ condition: 'amqp:unauthorized-access' }),
     'not-found': detach('amqp:not-found'),
   };
@@ -72,7 +74,7 @@ test('messages wait in order while the broker does not take them, and the status
 
 test.each([
   ['rejected as invalid', reject({ condition: 'amqp:invalid-field' })],
-  ['rejected without a reason', reject()],
+  ['returned as undeliverable', undeliverable],
   ['too large for the link', detach('amqp:link:message-size-exceeded')],
   ['the cause of an internal error', detach('amqp:internal-error')],
 ])('a message that is %s becomes a dead letter, and the others arrive', async (_, answer) => {
@@ -80,6 +82,28 @@ test.each([
   await pair.fill('Q', 'bad', ...orders(5));
   await sites.until(() => pair.lengthOf('Q') === 0);
   expect([bodies(), bodiesIn(pair, 'DLQ.Q')]).toEqual([orders(5), ['bad']]);
+});
+
+test('a rejected message becomes a dead letter although no other is accepted', async () => {
+  const { sites, pair } = await sendingTo((body) =>
+    reject(body === 'no reason' ? undefined : { condition: 'shop:bad-order' }),
+  );
+  await pair.fill('Q', 'no reason', 'own reason');
+  await sites.until(() => pair.lengthOf('Q') === 0);
+  expect(bodiesIn(pair, 'DLQ.Q')).toEqual(['no reason', 'own reason']);
+});
+
+test('fetching warns of RabbitMQ 3, and says since when its queue is full', async () => {
+  const sites = new Sites();
+  sites.rhea('far', { properties: { product: 'RabbitMQ', version: '3.10.8' } });
+  const pair = await sites.pair('here', { forward: fetchesFrom('far'), limits: { messagesMax: 1 } });
+  await sites.until(() => statusOf(pair).includes('"runs"'));
+  const result = await sites.finish(adminOf(pair).testConnection('far'));
+  expect(result).toMatchObject({ warnings: [expect.stringContaining('without their headers')] });
+  const filledAt = pair.server.connections.now();
+  await pair.fill('Q', 'one');
+  await sites.until(() => statusOf(pair).includes('is full'));
+  expect(adminOf(pair).list()[0]?.since).toBeGreaterThan(filledAt);
 });
 
 test("RabbitMQ gets its virtual host, and no other user's user-id", async () => {

@@ -30,17 +30,11 @@ const SETUP_ADVICE = new Map<string, string>([
   [CONDITION.resourceDeleted, ADDRESS],
 ]);
 /** Also for the conditions that brokers have added, such as `com.microsoft:server-busy`. */
-const TEMPORARY = /limit-exceeded|locked|forced|redirect|stolen|busy|time-?out|disabled|unavailable/;
+const TEMPORARY =
+  /limit-exceeded|locked|forced|redirect|stolen|busy|full|quota|throttl|time-?out|disabled|unavailable/;
 /** `failed`: ActiveMQ, for any exception. */
 const UNCLEAR = new Set<string>([CONDITION.internalError, CONDITION.illegalState, 'failed']);
 const BAD_MESSAGE = new Set<string>([CONDITION.messageSizeExceeded, CONDITION.decodeError]);
-/** These are about the message only if they come with its outcome. */
-const INVALID = new Set<string>([
-  CONDITION.invalidField,
-  CONDITION.notAllowed,
-  CONDITION.notImplemented,
-  CONDITION.preconditionFailed,
-]);
 /** Only their texts show that waiting does not help: the size limit of RabbitMQ 3, and two limits of a pair. */
 const BAD_MESSAGE_TEXT =
   /message size \d+ is larger|^the message is larger than the sizeMax|^the selectors of the subscribers/;
@@ -52,17 +46,21 @@ export const waitFailure = (why: string, todo = NEEDS_SPACE): ForwardFailure => 
   isPause: true,
 });
 
-/** For any outcome but `accepted`. */
+const finalFailure = (why: string): AmqpFailure => ({ kind: 'message', why, todo: '', isFinal: true });
+
+/** For any outcome but `accepted`. A rejection means an invalid message, unless it shows another cause. */
 export function outcomeFailure(broker: RemoteBroker, outcome: AmqpOutcome | null): AmqpFailure {
   const { where, product } = broker;
+  if (outcome?.type === 'modified' && outcome.isUndeliverableHere)
+    return { kind: 'message', why: `${where} has returned the message as undeliverable`, todo: '' };
   if (outcome?.type !== 'rejected')
     return waitFailure(`${where} has not taken a message (${outcome?.type ?? 'no outcome'})`);
   const { error } = outcome;
   const why = `${where} has rejected the message${reasonOf(broker, error)}`;
   // That is RabbitMQ's answer for a queue that is full or down.
-  if (error === null) return product === RABBITMQ ? waitFailure(why) : { kind: 'message', why, todo: '' };
-  const kind = UNCLEAR.has(error.condition) ? 'unclear' : 'message';
-  return clearFailure(error, why) ?? { kind, why, todo: '', isFinal: INVALID.has(error.condition) };
+  if (error === null) return product === RABBITMQ ? waitFailure(why) : finalFailure(why);
+  const isUnclear = UNCLEAR.has(error.condition);
+  return clearFailure(error, why) ?? (isUnclear ? { kind: 'unclear', why, todo: '' } : finalFailure(why));
 }
 
 /** `asked`: what the broker had not granted yet, such as `the connection`; null if the link was attached. */
@@ -73,7 +71,7 @@ export function endFailure(broker: RemoteBroker, end: OutboundEnd, asked: string
       return {
         kind: 'setUp',
         why: `${where} offers no login that this forward can use (SASL: ${visibleText(redact(end.offered.join(', '))) || 'none'})`,
-        todo: 'Set user and passwordFile, and allow PLAIN there. It may need amqps://',
+        todo: 'Set user and passwordFile, and allow PLAIN there, which may need amqps://. A login with certificateFile needs EXTERNAL there',
       };
     case 'login':
       return end.code === 'auth' || end.code === 'sys-perm'
@@ -109,8 +107,7 @@ function violationFailure(where: string, { code, condition, message }: AmqpViola
 
 /** Returns null unless the error has the same meaning wherever it occurs. */
 function clearFailure({ condition, description }: AmqpError, why: string): AmqpFailure | null {
-  if (BAD_MESSAGE.has(condition) || BAD_MESSAGE_TEXT.test(description ?? ''))
-    return { kind: 'message', why, todo: '', isFinal: true };
+  if (BAD_MESSAGE.has(condition) || BAD_MESSAGE_TEXT.test(description ?? '')) return finalFailure(why);
   const todo = SETUP_ADVICE.get(condition);
   if (todo !== undefined) return { kind: 'setUp', why, todo };
   if (condition === CONDITION.resourceLimitExceeded) return waitFailure(why, '');

@@ -17,11 +17,11 @@ export function forRabbitMq(content: MessageContent, user: string): MessageConte
   return payload === bytes ? content : { ...content, payload };
 }
 
+type Product = Readonly<{ product: string | null; version: string | null }>;
+
+export const isRabbitMq3 = ({ product, version }: Product): boolean =>
+  product === RABBITMQ && version?.startsWith('3.') === true;
+
 /** RabbitMQ 3 accepts and drops the messages for a missing queue. Only a receiver learns that it is missing. */
-export const hidesMissingQueue = (
-  { product, version }: Readonly<{ product: string | null; version: string | null }>,
-  address: string | null,
-): address is string =>
-  product === RABBITMQ &&
-  version?.startsWith('3.') === true &&
-  /^(?:\/(?:amq\/)?queue\/|[^/])/.test(address ?? '');
+export const hidesMissingQueue = (broker: Product, address: string | null): address is string =>
+  isRabbitMq3(broker) && /^(?:\/(?:amq\/)?queue\/|[^/])/.test(address ?? '');

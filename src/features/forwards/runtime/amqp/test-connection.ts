@@ -9,7 +9,7 @@ import type { ConnectionTestResult } from '../../ports.ts';
 import type { RemoteStreamDeps } from '../remote-stream.ts';
 import { AmqpBrokerConnection } from './amqp-connection.ts';
 import { fetchRequest, sendRequest, type AttachRequest } from './attach-requests.ts';
-import { hidesMissingQueue } from './rabbitmq.ts';
+import { hidesMissingQueue, isRabbitMq3 } from './rabbitmq.ts';
 
 /** `pair`: the label of the pair. */
 type TestDeps = RemoteStreamDeps & Readonly<{ pair: string; random: Random; turns: Turns }>;
@@ -23,8 +23,10 @@ export async function testAmqpConnection(given: Omit<TestDeps, 'turns'>): Promis
   const { target } = deps;
   const sending = target.forward.from.length === 0 ? WORKS : await testSending(deps);
   if (sending.kind !== 'works' || fetchQueueOf(target.forward) === null) return sending;
-  const fetching = await testLink(deps, fetchRequest(target));
-  return fetching.kind === 'works' ? sending : fetching;
+  return testLink(deps, fetchRequest(target), async (broker) => {
+    const warning = `${broker.where} is RabbitMQ 3, which may deliver the messages of AMQP 0-9-1 programs without their headers. Fetch from a test queue first`;
+    return isRabbitMq3(broker) ? { kind: 'works', warnings: [...sending.warnings, warning] } : sending;
+  });
 }
 
 /** Returns a test whether the forward's queue exists at this broker; null if a sender would learn that anyway. */
