@@ -97,11 +97,11 @@ test('orders wait if RabbitMQ has no such queue, although version 3 would accept
 });
 
 test('a pair with a small queue fetches each order once, in order and unchanged', async () => {
-  await sendOrders(atRabbit('backlog'), 0, 3_000);
+  await sendOrders(atRabbit('backlog'), 0, 12_000);
   const branch = await startBranch(fetching('backlog'), { messagesMax: 500 });
   await waitForLength(branch, (length) => length === 500);
   await waitForTrouble(branch, /full/);
-  await expectOrders(branch, branch, 3_000, ONCE_IN_ORDER);
+  await expectOrders(branch, branch, 12_000, ONCE_IN_ORDER);
 });
 
 test('a pair fetches every order although it fails over and RabbitMQ is stopped', async () => {

@@ -39,6 +39,7 @@ import { inFlightMaxOf, type ForwardFailure } from '../../core/index.ts';
 import type { ForwardLinkDeps } from '../forward-link.ts';
 import type { AmqpBrokerConnection } from './amqp-connection.ts';
 import { waitFailure } from './failures.ts';
+import { isRabbitMq3 } from './rabbitmq.ts';
 import { LOOP } from './transfer-encoder.ts';
 
 /** Above this size of the messages that wait for their commit, nothing more is read. */
@@ -190,7 +191,8 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
     const space = this.#obstacle ?? this.#space();
     const inFlightMax = inFlightMaxOf(link.target.forward);
     const capacity = typeof space === 'number' && this.#onDrained === null ? Math.min(space, inFlightMax) : 0;
-    this.#incoming.setCapacity(capacity);
+    // RabbitMQ 3 does not count the messages on their way against new credit, and would send too many.
+    this.#incoming.setCapacity(isRabbitMq3(connection) && this.#incoming.credit > 0 ? 0 : capacity);
     connection.flush();
     if (typeof space === 'number') this.#workedAt = link.clock.now();
     link.onSubscribed(
