@@ -61,7 +61,8 @@ export class LastingPhase {
     const { active, witness, clock } = this.#deps.world.pair;
     const isWhole = active !== null && active.pair.context.hold !== null && witness?.hasForgotten !== true;
     this.#wholeSince = isWhole ? Math.min(this.#wholeSince, clock.now()) : Infinity;
-    return clock.now() - this.#wholeSince >= SETTLED_MS;
+    // A cable that was loose counts as missing for a while, and can still cause a switchover.
+    return clock.now() - this.#wholeSince >= SETTLED_MS && active?.pair.health.at('cable')?.isMet !== false;
   }
 
   async run(): Promise<void> {
