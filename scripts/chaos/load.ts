@@ -37,6 +37,8 @@ export type QueueVerdict = Readonly<{
 
 const PUBLISHERS = ['anna', 'bert', 'carl'];
 const TOPICS = 4;
+/** After a fault, MQTT.js sends its backlog one message at a time. On a slow machine, an unlimited one would never end. */
+const AHEAD_MAX = 200;
 const LATEST = 'latest';
 /** Clients soon detect that a server is silent, because a host that is cut off can't inform them. */
 const IMPATIENT: IClientOptions = { keepalive: 2, connectTimeout: 1_000 };
@@ -126,7 +128,7 @@ export class Load {
       this.#publishers.push(publisher);
       this.#listen(publisher);
       await connected(publisher.client);
-      publisher.start(rate.perSecond / PUBLISHERS.length, rate.bytes);
+      publisher.start(rate.perSecond / PUBLISHERS.length, rate.bytes, AHEAD_MAX);
     }
     this.#latest = new Latest(this.#pair);
     await this.#pair.until('the first acknowledgements', async () =>
