@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
+import { copyLibraries } from '../package/node.ts';
 
 const SUITE = 'bookworm';
 const PACKAGES = [
@@ -47,6 +48,7 @@ export function image(log: (text: string) => void): Image {
   log('making the disk');
   writeFileSync(join(root, 'guest-init.sh'), init, { mode: 0o755 });
   run('cp', process.execPath, join(root, 'usr/local/bin/node'));
+  copyLibraries(join(process.execPath, '../..'), join(root, 'usr/local/lib'));
   for (const name of readdirSync(directory)) if (name.startsWith('disk-')) rmSync(join(directory, name));
   writeDisk(found.disk, SIZE, root);
   return found;

@@ -3,7 +3,16 @@
  * for building add-ons. It is downloaded once per checkout.
  */
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { run } from './run.ts';
@@ -68,6 +77,13 @@ export function condaNode(label: string, wanted: readonly string[], platform = '
   renameSync(made, place);
   rmSync(making, { recursive: true });
   return place;
+}
+
+/** Copies the shared libraries that come with the Node in this directory. The others belong to the system. */
+export function copyLibraries(node: string, to: string): void {
+  mkdirSync(to, { recursive: true });
+  for (const [, name = ''] of run('ldd', [join(node, 'bin/node')]).matchAll(/^\s*(\S+) => /gm))
+    if (existsSync(join(node, 'lib', name))) copyFileSync(join(node, 'lib', name), join(to, name));
 }
 
 function prepareForBuilds(made: string): void {

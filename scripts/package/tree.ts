@@ -18,7 +18,7 @@ import { projectDirectory } from '../../src/profile/index.ts';
 import { UNBUNDLED } from '../build/libraries.ts';
 import { CROSS_COMPILER, type ArchitectureName } from './architecture.ts';
 import { ARM_VERSIONS, armNode } from './arm-node.ts';
-import { nodeInside } from './node.ts';
+import { copyLibraries, nodeInside } from './node.ts';
 import { run } from './run.ts';
 import { localNodeComponents, nodeComponents, writeSbom } from './sbom.ts';
 
@@ -114,10 +114,7 @@ function withOnly(libraries: readonly string[], manifest: string): string {
 function putNode(node: string, to: string): void {
   copyFileSync(join(node, 'bin/node'), join(to, 'node'));
   const lib = join(to, 'lib');
-  mkdirSync(lib);
-  for (const [, name = ''] of run('ldd', [join(node, 'bin/node')]).matchAll(/^\s*(\S+) => /gm))
-    // The other libraries belong to the system.
-    if (existsSync(join(node, 'lib', name))) copyFileSync(join(node, 'lib', name), join(lib, name));
+  copyLibraries(node, lib);
   // Removes debug information, which is a sixth of their size.
   for (const name of readdirSync(lib)) run('strip', ['--strip-unneeded', join(lib, name)]);
   for (const licences of ['licenses', 'share/licenses'].filter((name) => existsSync(join(node, name))))
