@@ -49,7 +49,8 @@ const peakBytesOf = async (pid: number): Promise<number> =>
 
 for (const { count, tags } of forms(40, 1_000))
   test(`${count} MB of packets in one message are all acknowledged`, { tags }, async () => {
-    const pair = await alone();
+    // The client masks the whole message before it sends the CONNECT in it.
+    const pair = await alone(['mqtt.connectTimeout=10 min']);
     const packets = Array.from({ length: count * 10 }, (_, n) => publish(n, 100_000));
     const { answers } = await sendAtOnce(pair, [CONNECT, ...packets]);
     await expect.poll(() => answers.filter((cmd) => cmd === 'puback').length).toBe(packets.length);
