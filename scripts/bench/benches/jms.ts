@@ -11,6 +11,7 @@ import { measureAmqp } from '../queue-throughput.ts';
 import type { Sample } from '../report.ts';
 import type { Point, Session } from '../session.ts';
 import { quantile } from '../statistics.ts';
+import { throughput } from './throughput.ts';
 
 const SHAPES = [null, 10].flatMap((batch) =>
   [1, 16].map((producers) => ({ producers, batch, window: 1, payload: 256 })),
@@ -28,14 +29,7 @@ export const jms: Bench = {
   setup:
     'Each producer has its own connection and queue, with one consumer that acknowledges automatically. Messages have 256 B, and a transaction has ten. The same Java program uses Qpid JMS 2 for a pair, and with `--against activemq` the OpenWire client of Debian’s ActiveMQ, which stores on one disk. It needs a JDK, and warms up for ten seconds in each run. `without Java` sends the same traffic with the load generator for AMQP.',
   unit: 'messages per second; ms for a send, or for a whole transaction',
-  columns: {
-    acknowledged: '1/s',
-    delivered: '1/s',
-    'ack p50': 'ms',
-    'ack p99': 'ms',
-    lost: '',
-    'active CPU': 'µs per message',
-  },
+  columns: throughput.columns,
   needsBuild: true,
   takesOthers: true,
   runs: 3,
