@@ -41,16 +41,15 @@ async function exercise(
 }
 
 const failureOf = ({ seed, broken, trace }: RunResult): string | null =>
-  broken === null
-    ? null
-    : `lockstep simulate --seconds 40 --seed ${seed}\n${broken.promise}: ${broken.what}\n${trace.slice(-30).join('\n')}`;
+  broken === null ? null : `seed ${seed}\n${broken.promise}: ${broken.what}\n${trace.slice(-30).join('\n')}`;
 
 for (const seed of SEEDS) {
   test(
     `seed ${seed}: whatever breaks, nothing acknowledged is lost, and the pair heals (Ack, Claim, Shrink, Grow)`,
     { tags: seed === 1 ? [] : ['long'] },
     async () => {
-      expect(failureOf(await simulate(seed, { safetyMs }))).toBe(null);
+      const command = `lockstep simulate --seconds ${safetyMs / 1000} --seed ${seed}`;
+      expect(failureOf(await simulate(seed, { safetyMs })), command).toBe(null);
     },
   );
 }

@@ -1,5 +1,6 @@
 /** The end of a run, after the pair has recovered: the checks that need a pair without faults. */
 import { SERVERS } from '../../../base/index.ts';
+import { deadLetterQueueOf } from '../../../core/broker/index.ts';
 import type { Sensor } from '../clients/sensor.ts';
 import type { JmsClients } from '../jms/jms-clients.ts';
 import type { OrderClients } from '../orders/order-clients.ts';
@@ -82,7 +83,8 @@ export class FinalPhase {
   async #finishJms(jms: JmsClients): Promise<void> {
     await this.#recovery.wait('after it had recovered');
     const broker = this.#pair.active?.broker;
-    const queued = broker === undefined ? null : jms.log.findQueued(broker, DEAD_ORDERS);
+    const forwarded = this.#clients.forwards.flatMap(({ name }) => [name, deadLetterQueueOf(name)]);
+    const queued = broker === undefined ? null : jms.log.findQueued(broker, [DEAD_ORDERS, ...forwarded]);
     if (queued !== null) this.#monitor.check((checker) => checker.onJmsEnd?.(queued));
     jms.stop();
   }
