@@ -92,7 +92,7 @@ export async function applyPair(pair: ApplyPair, request: ApplyRequest): Promise
     if (shown !== undefined && shown.hash !== plan.hash)
       throw outdatedError(shown, otherServer(pair.me), whyAway);
     const checked = await (shown === undefined
-      ? Promise.all(members.map(({ server, steps, part }) => checkOn(server, steps.check(part))))
+      ? check(pair, members)
       : commit(pair, members, { id: request.id, by: request.by }));
     return {
       kind: 'done',
@@ -151,6 +151,17 @@ function outdatedError(shown: PlanId, other: ServerName, whyAway: string | null)
   const tookPart = shown.servers.includes(other);
   if (whyAway !== null && tookPart) return applyError('LS_APPLY_AWAY', other, '', whyAway);
   return applyError('LS_APPLY_CHANGED', whyAway === null && !tookPart ? other : undefined);
+}
+
+/** If both servers refuse, reports the reason of this one. The other may be too old to understand the change. */
+async function check({ me }: ApplyPair, members: readonly Member[]): Promise<Checked[]> {
+  const checks = members.map(({ server, steps, part }) => checkOn(server, steps.check(part)));
+  try {
+    return await Promise.all(checks);
+  } catch (error) {
+    await checks[members.findIndex(({ server }) => server === me)];
+    throw error;
+  }
 }
 
 async function commit(pair: ApplyPair, members: readonly Member[], ticket: ApplyTicket): Promise<Checked[]> {

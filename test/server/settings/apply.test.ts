@@ -1,10 +1,11 @@
 /** `lockstep apply` changes both servers or neither, and never reverts a newer edit. Source: docs/operate/apply.md. */
 import { chmod, mkdir, readdir, rmdir, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { otherServer, SERVERS } from '../../../src/base/index.ts';
 import { environmentHeader, isSetIn, withEditLock } from '../../../src/profile/index.ts';
 import { applyEndpoint } from '../../../src/server/api/apply.ts';
+import { applyError } from '../../../src/server/settings/apply-errors.ts';
 import { ApplyHarness } from './apply-harness.ts';
 
 const QUEUE = 'queues:\n  orders: { from: plant/# }\n';
@@ -267,6 +268,23 @@ test('the other server refuses to remove an anchor that an alias needs, and says
   await pair.edit('primary', '{ b: { messagesMax: 5 } }', '{ a: &usual { messagesMax: 5 }, b: *usual }');
   expect(await pair.apply('primary')).toMatchObject({ why: expect.stringContaining('removes an anchor') });
 });
+
+test.each(SERVERS)(
+  'if both servers refuse, the %s gives its own reason, even if it is slower',
+  async (me) => {
+    const pair = await ApplyHarness.start();
+    const other = otherServer(me);
+    await pair.edit(me, QUEUE);
+    const refusal = (): Promise<never> => Promise.reject(applyError('LS_APPLY_BUSY', ''));
+    const isRefused = new Promise<void>((resolve) =>
+      vi
+        .spyOn(pair.server(other).file, 'draftApply')
+        .mockImplementation(() => refusal().finally(() => setImmediate(resolve))),
+    );
+    vi.spyOn(pair.server(me).file, 'draftApply').mockImplementation(() => isRefused.then(refusal));
+    expect(await pair.plan(me)).toMatchObject({ why: expect.stringContaining(`The ${me} refuses`) });
+  },
+);
 
 test('values from --set, the environment and an anchor are not overwritten', async () => {
   const pair = await ApplyHarness.start('mqtt: { qosMax: &n 2, topicLevelsMax: *n }\n');
