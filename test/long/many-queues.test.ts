@@ -34,7 +34,7 @@ test("the standby's console shows the worst of 500 queues, its search finds the 
   const page = await signedIn(pair, 'secondary');
   await page.getByRole('link', { name: 'q999', exact: true }).waitFor();
   await page.getByRole('link', { name: 'all 500 queues' }).click();
-  await page.getByText('These are the worst 100 of 500.').waitFor();
+  await page.getByText('The first 100 of 500 queues').waitFor();
   expect(await page.getByRole('cell').first().textContent()).toBe('q999');
   await page.getByLabel('Search queues').fill('q888');
   await page.getByRole('link', { name: 'q888' }).click();
