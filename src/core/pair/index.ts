@@ -39,6 +39,7 @@ export {
 export { type ReplicationReport, type SyncReport } from './replication-report.ts';
 export {
   failuresAfterShrink,
+  isNoticeable,
   rejoinPauseMs,
   whyTooSlow,
   type ProgressTimes,

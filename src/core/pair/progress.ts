@@ -14,7 +14,7 @@ export type ShrinkOutlook = 'possible' | 'doubtful' | 'impossible';
 const SHRINK_FRACTION = 1 / 20;
 
 /**
- * Returns why the standby counts as lost; null if the active server keeps waiting. `idleMs`: the time since its last
+ * Returns why the standby counts as lost; null if the active server keeps waiting. `idleMs`: the time without
  * progress. `waitedMs`: the age of the oldest entry that it has not stored.
  */
 export function whyTooSlow(
@@ -33,6 +33,9 @@ export function whyTooSlow(
 /** These are multiples of `ackTimeout`. */
 const [NOTICEABLE_WAIT, PAUSE_MAX] = [1 / 5, 60] as const;
 
+export const isNoticeable = (waitMs: number, { ackTimeout }: ProgressTimes): boolean =>
+  waitMs >= NOTICEABLE_WAIT * ackTimeout;
+
 /**
  * Returns the number of the standby's failures in a row, after a shrink. `requiredMs`: how long it had been required.
  * `waitedMs`: how long the oldest entry has waited for the shrink.
@@ -40,10 +43,10 @@ const [NOTICEABLE_WAIT, PAUSE_MAX] = [1 / 5, 60] as const;
 export function failuresAfterShrink(
   before: number,
   { requiredMs, waitedMs }: Readonly<{ requiredMs: number; waitedMs: number }>,
-  { ackTimeout }: ProgressTimes,
+  times: ProgressTimes,
 ): number {
-  const earlier = requiredMs - waitedMs >= PAUSE_MAX * ackTimeout ? 0 : before;
-  return waitedMs >= NOTICEABLE_WAIT * ackTimeout ? earlier + 1 : earlier;
+  const earlier = requiredMs - waitedMs >= PAUSE_MAX * times.ackTimeout ? 0 : before;
+  return isNoticeable(waitedMs, times) ? earlier + 1 : earlier;
 }
 
 /** Returns the time from a shrink until the next grow may begin. */

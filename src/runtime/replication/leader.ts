@@ -105,7 +105,7 @@ export class Leader {
 
   beginSession(session: ReplicationSession, record: ArbitrationRecord): void {
     this.endSession();
-    this.writer.progress.expectAnswer();
+    this.writer.progress.beginSession(this.#deps.replica.lastSeq);
     const { pingIntervalMs, maySplit, times } = this.#deps;
     this.#sender = new ReplicationSender(
       {

@@ -5,6 +5,7 @@
 import type { Cancel, Clock, Log } from '../../base/index.ts';
 import {
   failuresAfterShrink,
+  isNoticeable,
   rejoinPauseMs,
   whyTooSlow,
   type ProgressTimes,
@@ -35,6 +36,11 @@ export class ProgressMonitor {
   /** The most that the standby has had: the last stored entry, and the bytes that it has received after that. */
   #storedSeq = -1;
   #receivedBytes = 0;
+  /** The outages that ended with a new session. They count as idle time until the standby has stored `#backlogSeq`. */
+  #outagesMs = 0;
+  #backlogSeq = -1;
+  /** True from the start of a session until its first progress. */
+  #isResuming = false;
   #hasGivenUp = false;
   #failures = 0;
   #pauseEnds = -Infinity;
@@ -73,6 +79,7 @@ export class ProgressMonitor {
     if (isRequired === (since !== null)) return;
     this.#requiredSince = isRequired ? now : null;
     this.#hasGivenUp = false;
+    this.#outagesMs = 0;
     if (since === null) {
       if (this.#idleSince !== null) this.#idleSince = now;
       return;
@@ -93,6 +100,13 @@ export class ProgressMonitor {
     });
   }
 
+  /** `last`: the newest entry. */
+  beginSession(last: number): void {
+    this.#backlogSeq = last;
+    this.#isResuming = true;
+    this.expectAnswer();
+  }
+
   /** The standby owes an answer to a new entry or a new session. */
   expectAnswer(): void {
     this.#idleSince ??= this.#deps.clock.now();
@@ -105,16 +119,28 @@ export class ProgressMonitor {
     if (isNew) {
       this.#storedSeq = through;
       this.#receivedBytes = 0;
+      this.#onProgress();
+    }
+    if (through >= this.#backlogSeq) {
+      this.#outagesMs = 0;
+      this.#isResuming = false;
     }
     if (through >= last) this.#idleSince = null;
-    else if (isNew) this.#idleSince = this.#deps.clock.now();
   }
 
   /** The standby has received `bytes` of the oldest entries that it has not stored. */
   received(bytes: number): void {
     if (bytes <= this.#receivedBytes) return;
     this.#receivedBytes = bytes;
-    this.#idleSince = this.#deps.clock.now();
+    this.#onProgress();
+  }
+
+  #onProgress(): void {
+    const now = this.#deps.clock.now();
+    const idleMs = now - (this.#idleSince ?? now);
+    if (this.#isResuming && isNoticeable(idleMs, this.#deps.times)) this.#outagesMs += idleMs;
+    this.#isResuming = false;
+    this.#idleSince = now;
   }
 
   get #waitedMs(): number {
@@ -125,7 +151,7 @@ export class ProgressMonitor {
   #check(): void {
     const { clock, times, shrinkOutlook, onChecked } = this.#deps;
     if (this.#requiredSince !== null && this.#idleSince !== null && !this.#hasGivenUp) {
-      const wait = { idleMs: clock.now() - this.#idleSince, waitedMs: this.#waitedMs };
+      const wait = { idleMs: this.#outagesMs + clock.now() - this.#idleSince, waitedMs: this.#waitedMs };
       const why = whyTooSlow(wait, times, shrinkOutlook());
       if (why !== null) this.#giveUp(why);
     }

@@ -84,6 +84,31 @@ describe.each([
   });
 });
 
+test('P1: outages add up if a new connection carries a little before it stalls', async () => {
+  const { pair, client } = await start();
+  pair.network.limit(100 * KB);
+  const sent = client.retain(payload(1_000), 'one');
+  pair.network.dropAbove(4 * KB);
+  expect(await pair.until(() => pair.said('Synchronisation of the peer begins'), LONG_MS)).toBe(true);
+  pair.network.dropAbove(null);
+  await pair.run(300);
+  pair.network.dropAbove(4 * KB);
+  expect(await client.hasAck(sent, defaultTiming.ackTimeout / 2)).toBe(true);
+  expect(pair.inSync).toBe('primary');
+});
+
+test('outages do not add up if the standby catches up between them', async () => {
+  const { pair, client } = await start();
+  for (let n = 1; n <= 4; n += 1) {
+    pair.network.dropAbove(4 * KB);
+    const sent = client.retain(payload(100), 'one');
+    await pair.until(() => count(pair, 'Secondary Server is DEAD') === n, LONG_MS);
+    pair.network.dropAbove(null);
+    expect(await client.hasAck(sent, defaultTiming.ackTimeout)).toBe(true);
+  }
+  expect(count(pair, 'STANDALONE')).toBe(0);
+});
+
 test.each([Infinity, 4_000])(
   'P2: no message waits longer than ackDelayMax, with resets every %d ms',
   async (ms) => {
