@@ -89,7 +89,7 @@ export class JmsLoad {
 
   /** Compares what the programs have sent and seen with the last state of a server. */
   checkStored(broker: Broker): void {
-    const queued = this.#log.findQueued(broker, '');
+    const queued = this.#log.findQueued(broker, []);
     this.violations.push(...this.#endViolations(queued));
     for (const [{ id, isAccepted, isAcknowledged, kind }, place] of queued)
       if (place === 'queued' && isAccepted && !isAcknowledged && kind !== 'reply')
