@@ -1,6 +1,7 @@
 /** Queues on disk behave like queues in memory. Source: PROTOCOL.md §1 (state). */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { ACCESS_KINDS } from '../../../src/core/access/stored.ts';
 import { Broker, type Op, type PagingSizes, type Session } from '../../../src/core/broker/index.ts';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
 import {
@@ -136,8 +137,8 @@ test('nothing stays stored when everything is settled, cleared and ended, howeve
       paged.finish();
       paged.checkpoint();
       paged.tidy();
-      // The time, users and rules stay.
-      expect(paged.store.entries().filter(({ key }) => ![9, 16, 17].includes(key[0] ?? 0))).toEqual([]);
+      const kept: number[] = [KINDS.time, ...Object.values(ACCESS_KINDS)];
+      expect(paged.store.entries().filter(({ key }) => !kept.includes(key[0] ?? 0))).toEqual([]);
       expect(paged.committer.broker.stats().queuedMemoryBytes).toBe(0);
     }),
     { numRuns: 100 },
