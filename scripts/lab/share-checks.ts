@@ -5,69 +5,20 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Machine } from './machines.ts';
+import type { Probe } from './share-probe.ts';
 
 export type ShareCheck = Readonly<{ what: string; ms: number | null; isRight: boolean }>;
-
-/**
- * Prints the number announced in the other server's block, as the shipped keeper reads it, one line per
- * answer; `none` if there is no file.
- */
-const READER = `
-const { ShareFiles } = await import('/program/dist/lab/share-files.js');
-const files = new ShareFiles('primary', '/share/looks/lock.lck');
-await files.renewOwnBlock();
-while (true) {
-  // While this machine is cut off, an SMB client gives up and says so.
-  const block = await files.block('secondary').catch(() => null);
-  if (block !== null) console.log(block.kind === 'good' ? block.announced : 'none');
-  await new Promise((resolve) => setTimeout(resolve, 100));
-}`;
-
-/** Creates a new keeper's block. On a signal, it announces a number there, and prints how long this took. */
-const writer = (number: number): string => `
-const { existsSync } = await import('node:fs');
-const { ShareFiles } = await import('/program/dist/lab/share-files.js');
-const files = new ShareFiles('secondary', '/share/looks/lock.lck');
-await files.renewOwnBlock();
-console.log('ready');
-while (!existsSync('/tmp/go${number}')) await new Promise((resolve) => setTimeout(resolve, 50));
-const began = performance.now();
-const block = await files.openOwnBlock();
-for (const copy of [1, 2]) await block.put(copy, { announced: ${number}, record: null });
-console.log(Math.round(performance.now() - began));`;
-
-/** Starts a new keeper that takes the lock, and prints how long this took. */
-const LOCKER = `
-const { ShareFiles } = await import('/program/dist/lab/share-files.js');
-const files = new ShareFiles('secondary', '/share/looks/lock.lck');
-const began = performance.now();
-await files.renewOwnBlock();
-await files.openLock();
-console.log(Math.round(performance.now() - began));
-process.exit();`;
-
-/** The number in a mark, written and read by the lock holder. */
-const HOLDER = `
-const { ShareFiles } = await import('/program/dist/lab/share-files.js');
-const { tryFlock } = await import('/program/dist/lab/flock.js');
-const files = new ShareFiles('primary', '/share/looks/lock.lck');
-await files.renewOwnBlock();
-const file = await files.openLock();
-if (!(await tryFlock(file.fd))) throw new Error('the lock is not free');
-await file.writeMark({ holder: 'primary', stamp: { epoch: 5, seq: 1000 }, at: new Date().toISOString() });
-files.locked(file);
-console.log((await files.mark())?.stamp.seq);
-process.exit();`;
 
 /** If the lease of a disconnected machine must expire first, this takes longer. */
 const DELAY_MS = 3_000;
 
-const node = (program: string): string => `node --input-type=module -e '${program.replaceAll("'", '"')}'`;
+const probe = (name: Probe, number?: number): string =>
+  `node /program/dist/lab/share-probe.js ${name} ${number ?? ''}`;
 
 export async function shareChecks(reader: Machine, other: Machine): Promise<ShareCheck[]> {
   await other.runOrThrow('mkdir -p /share/looks && chmod 777 /share/looks');
-  const marked = (await other.run(node(HOLDER))).output;
-  await reader.runOrThrow(`${node(READER)} > /tmp/looks 2>&1 & echo $! > /tmp/looks.pid`);
+  const marked = (await other.run(probe('mark'))).output;
+  await reader.runOrThrow(`${probe('read')} > /tmp/looks 2>&1 & echo $! > /tmp/looks.pid`);
   const found: ShareCheck[] = [
     { what: 'the lock holder reads the mark', ms: null, isRight: marked === '1000' },
   ];
@@ -78,11 +29,11 @@ export async function shareChecks(reader: Machine, other: Machine): Promise<Shar
   ] as const) {
     const isBefore = (await until(reader, '/tmp/looks', before)) !== null;
     await other.runOrThrow(`touch /tmp/go${number}`);
-    await other.runOrThrow(node(writer(number)));
+    await other.runOrThrow(probe('write', number));
     const ms = await until(reader, '/tmp/looks', String(number));
     found.push({ what, ms, isRight: isBefore && ms !== null });
   }
-  await other.runOrThrow(`${node(writer(6))} > /tmp/writes 2>&1 &`);
+  await other.runOrThrow(`${probe('write', 6)} > /tmp/writes 2>&1 &`);
   await until(other, '/tmp/writes', 'ready');
   // By now, the reader has opened the new file, and may have a delegation or a lease.
   await pause(3_000);
@@ -90,7 +41,7 @@ export async function shareChecks(reader: Machine, other: Machine): Promise<Shar
   const seenBefore = await lineCount(reader);
   await other.runOrThrow('touch /tmp/go6');
   const writes = await took(other, '/tmp/writes');
-  await other.runOrThrow(`${node(LOCKER)} > /tmp/locks 2>&1 &`);
+  await other.runOrThrow(`${probe('open')} > /tmp/locks 2>&1 &`);
   const locks = await took(other, '/tmp/locks');
   found.push(
     {

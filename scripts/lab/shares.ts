@@ -77,11 +77,8 @@ async function shippedProgram(folder: string): Promise<string> {
       // Other tools may keep a whole Debian there.
       filter: (path) => !path.endsWith('node_modules/.cache'),
     });
-  // share-checks.ts runs these parts of the keeper.
   await build({
-    entryPoints: ['share-files', 'flock'].map((name) =>
-      join(projectDirectory, `src/io/arbitration/${name}.ts`),
-    ),
+    entryPoints: [join(import.meta.dirname, 'share-probe.ts')],
     outdir: join(directory, 'dist/lab'),
     bundle: true,
     platform: 'node',
