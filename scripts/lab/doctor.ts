@@ -252,6 +252,6 @@ export class DoctorPart {
     this.#isRight &&= isRight;
     const words = told.map(({ gravity, text }) => `${gravity.toUpperCase()} ${text}`).join('<br>');
     console.log(`| ${share} | ${what} | ${code} | ${words} | ${isRight ? 'yes' : 'NO'} |`);
-    if (!isRight) say(output);
+    if (!isRight) say(JSON.stringify({ isWhole, told }));
   }
 }

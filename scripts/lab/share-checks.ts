@@ -11,6 +11,8 @@ export type ShareCheck = Readonly<{ what: string; ms: number | null; isRight: bo
 
 /** If the lease of a disconnected machine must expire first, this takes longer. */
 const DELAY_MS = 3_000;
+/** For waits that include the start of Node on an emulated machine. */
+const PROGRAM_MS = 180_000;
 
 const probe = (name: Probe, number?: number): string =>
   `node /program/dist/lab/share-probe.js ${name} ${number ?? ''}`;
@@ -27,14 +29,14 @@ export async function shareChecks(reader: Machine, other: Machine): Promise<Shar
     ['a block that was missing is seen', 'none', 2],
     ["a new keeper's block is seen in place of the old one", '2', 4],
   ] as const) {
-    const isBefore = (await until(reader, '/tmp/looks', before)) !== null;
+    const isBefore = (await until(reader, '/tmp/looks', before, PROGRAM_MS)) !== null;
     await other.runOrThrow(`touch /tmp/go${number}`);
     await other.runOrThrow(probe('write', number));
     const ms = await until(reader, '/tmp/looks', String(number));
     found.push({ what, ms, isRight: isBefore && ms !== null });
   }
   await other.runOrThrow(`${probe('write', 6)} > /tmp/writes 2>&1 &`);
-  await until(other, '/tmp/writes', 'ready');
+  await until(other, '/tmp/writes', 'ready', PROGRAM_MS);
   // By now, the reader has opened the new file, and may have a delegation or a lease.
   await pause(3_000);
   reader.cut();
@@ -68,7 +70,7 @@ const lineCount = async (machine: Machine): Promise<number> =>
 
 /** Returns the milliseconds that a program has written at the end of a file there. */
 async function took(machine: Machine, file: string): Promise<number> {
-  await until(machine, file, /^\d+$/, 180_000);
+  await until(machine, file, /^\d+$/, PROGRAM_MS);
   return Number(await machine.runOrThrow(`tail -n 1 ${file}`));
 }
 
@@ -88,7 +90,7 @@ async function until(
     last = (await machine.run(`tail -n 1 ${file}`)).output;
     if (typeof word === 'string' ? last === word : word.test(last))
       return Math.round(performance.now() - began);
-    await pause(200);
+    await pause(1_000);
   }
   console.error(`${machine.name}: ${file} ends with "${last}"`);
   return null;

@@ -1,6 +1,7 @@
 /** Runs parts of the lock keeper on a machine of the lab, for share-checks.ts: `read`, `write NUMBER`, `open` or `mark`. */
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
+import { epoch, seq, version } from '../../src/core/pair/model.ts';
 import { ShareFiles } from '../../src/io/arbitration/share-files.ts';
 import { platform } from '../../src/io/platform/index.ts';
 
@@ -26,7 +27,7 @@ async function write(announced: number): Promise<void> {
   while (!existsSync(`/tmp/go${announced}`)) await pause(50);
   const began = performance.now();
   const block = await files.openOwnBlock();
-  for (const copy of [1, 2] as const) await block.put(copy, { announced, record: null });
+  for (const copy of [1, 2] as const) await block.put(copy, { announced: version(announced), record: null });
   console.log(Math.round(performance.now() - began));
 }
 
@@ -45,7 +46,11 @@ async function mark(): Promise<void> {
   await files.renewOwnBlock();
   const file = await files.openLock();
   if (!(await platform.tryLock(file.fd))) throw new Error('the lock is not free');
-  await file.writeMark({ holder: 'primary', stamp: { epoch: 5, seq: 1000 }, at: new Date().toISOString() });
+  await file.writeMark({
+    holder: 'primary',
+    stamp: { epoch: epoch(5), seq: seq(1000) },
+    at: new Date().toISOString(),
+  });
   files.locked(file);
   console.log((await files.mark())?.stamp.seq);
 }
