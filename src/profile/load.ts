@@ -301,16 +301,23 @@ const programKeyPaths = (source: ProfileSource): string[][] =>
  * does the check, because a process that accesses a hanging share can't exit before the share responds.
  */
 export async function whyNoDirectory(directory: string): Promise<string | null> {
-  const script = 'process.exitCode = require("node:fs").statSync(process.argv[1]).isDirectory() ? 0 : 3';
-  const limits = { timeout: SHARE_TIMEOUT_MS, killSignal: 'SIGKILL', windowsHide: true } as const;
+  const script =
+    'require("node:fs").writeSync(1, "started"); process.exitCode = require("node:fs").statSync(process.argv[1]).isDirectory() ? 0 : 3';
   return new Promise((settle) => {
-    execFile(process.execPath, ['-e', script, directory], limits, (failure, _, stderr) => {
-      if (failure === null) settle(null);
-      else if (failure.killed) settle(`has not responded for ${SHARE_TIMEOUT_MS / 1000} s`);
-      else if (failure.code === 3) settle('is not a directory');
-      else if (stderr.includes('ENOENT')) settle('is missing');
-      else settle(`can't be reached (${/Error: (.*)/.exec(stderr)?.[1] ?? failure.message})`);
-    });
+    const child = execFile(
+      process.execPath,
+      ['-e', script, directory],
+      { windowsHide: true },
+      (failure, _, stderr) => {
+        if (failure === null) settle(null);
+        else if (failure.killed) settle(`has not responded for ${SHARE_TIMEOUT_MS / 1000} s`);
+        else if (failure.code === 3) settle('is not a directory');
+        else if (stderr.includes('ENOENT')) settle('is missing');
+        else settle(`can't be reached (${/Error: (.*)/.exec(stderr)?.[1] ?? failure.message})`);
+      },
+    );
+    // A busy machine may need seconds to start the process, which says nothing about the share.
+    child.stdout?.once('data', () => setTimeout(() => child.kill('SIGKILL'), SHARE_TIMEOUT_MS).unref());
   });
 }
 
