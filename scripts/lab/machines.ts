@@ -160,7 +160,8 @@ export class Machine {
     const { name, image, disks, directory } = this.#deps;
     const mac = `52:54:00:77:00:0${ADDRESS[name].slice(-1)}`;
     // On a busy host, the emulated timer can seem to stand still while the kernel checks it.
-    const kernel = `no_timer_check console=ttyS0 quiet root=/dev/vda ro panic=-1 mitigations=off net.ifnames=0 random.trust_cpu=on`;
+    // With random addresses, QEMU would translate the code of Node again for each process.
+    const kernel = `no_timer_check norandmaps console=ttyS0 quiet root=/dev/vda ro panic=-1 mitigations=off net.ifnames=0 random.trust_cpu=on`;
     return [
       ...[
         '-accel',
