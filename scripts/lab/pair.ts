@@ -29,7 +29,7 @@ export class Pair {
 
   async serve(server: ServerName, sets: readonly string[] = []): Promise<void> {
     await this.machines[server].runOrThrow(
-      `ulimit -n 65536; export LOCKSTEP_RESTARTS=yes; ${this.command('serve', server, sets)} >> /tmp/console 2>&1 & echo $! > /tmp/pid`,
+      `ulimit -n 65536; export LOCKSTEP_RESTARTS=yes LOCKSTEP_WARM_UP=no; ${this.command('serve', server, sets)} >> /tmp/console 2>&1 & echo $! > /tmp/pid`,
     );
   }
 
