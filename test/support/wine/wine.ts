@@ -1,6 +1,6 @@
 /**
  * A Windows machine, as far as Wine can be one, with the zip unpacked. Everything that works around Wine is in this
- * directory, and docs/internals/testing.md lists it.
+ * directory.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -55,6 +55,7 @@ export class Wine {
   }
 
   async #powerOn(): Promise<void> {
+    // Services would otherwise end with the last program.
     await this.#spawn(['wineserver', '--persistent']);
     await this.cmd('ver');
   }
