@@ -20,9 +20,12 @@ const tags = [
   },
 ];
 
+const isStandard = process.env['TEST_SUITE'] === 'standard';
+
 /** Files that replace modules or globals, or otherwise need a process of their own. */
 const ISOLATED = [
   'test/web/*.test.ts',
+  'test/io/{net/many-certificates,platform/contract,store/free-list}.test.ts',
   'test/cli/{commands,demo-amqp,queue-texts}.test.ts',
   'test/server/{operators/access-batch,warm-up/warm-up,web/addresses,web/web-server}.test.ts',
 ];
@@ -35,6 +38,8 @@ const project = (
   test: {
     name,
     tags,
+    // With the default size, the garbage collector takes much of the time of simulated pairs.
+    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32'],
     testTimeout: 120_000,
     hookTimeout: 240_000,
     expect: { poll: { timeout: 60_000 } },
@@ -77,7 +82,11 @@ export default defineConfig({
       }),
       project('isolated', { include: ISOLATED }),
       // The same tests for the real and the simulated implementation of each port.
-      project('contract', { include: ['test/{io,features/*/io}/**/*.test.ts'] }),
+      project('contract', {
+        include: ['test/{io,features/*/io}/**/*.test.ts'],
+        exclude: [...configDefaults.exclude, ...ISOLATED],
+        isolate: !isStandard,
+      }),
       // Real processes. A test of the warm-up turns it on again.
       project('system', {
         include: ['test/system/**/*.test.ts'],
@@ -89,7 +98,7 @@ export default defineConfig({
         : []),
     ],
     // test/support/free-ports.ts has ports for four workers. Many tests of `npm test` wait more than they compute.
-    maxWorkers: availableParallelism() >= 6 ? 4 : process.env['TEST_SUITE'] === 'standard' ? 3 : 2,
+    maxWorkers: isStandard || availableParallelism() >= 6 ? 4 : 2,
     sequence: { sequencer: SlowestFirst },
     slowTestThreshold: 5_000,
     reporters: ['summary', 'watchdog', 'recorder'].map((name) => `./test/support/reporters/${name}.ts`),

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect as dial, isIPv6, type Socket } from 'node:net';
 import { connect as dialTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
-import { afterAll, onTestFinished } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type { LogLine } from '../../../src/base/index.ts';
 import {
@@ -14,7 +14,7 @@ import {
 } from '../../../src/io/net/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import type { ByteStream, StreamEvents, Transport } from '../../../src/ports/index.ts';
-import { TestAuthority, type IssuedCertificate } from '../../support/test-authority.ts';
+import { TestAuthority } from '../../support/test-authority.ts';
 
 export type Kind = Readonly<{ name: ListenerKind; transport: Transport; isProxied: boolean }>;
 
@@ -185,25 +185,14 @@ type TestPortOptions = Readonly<{
   limits?: AcceptLimits;
 }>;
 
-let made: Readonly<{ authority: TestAuthority; own: IssuedCertificate }> | null = null;
-afterAll(() => made?.authority.remove());
-
-/** One certificate for all tests of a file, for ports where its contents don't matter. */
-function usual(): NonNullable<typeof made> {
-  if (made === null) {
-    const authority = TestAuthority.keep();
-    made = { authority, own: authority.issueLocal() };
-  }
-  return made;
-}
-
 /** Returns a port that is not open yet. It is closed after the test. */
 export async function portOf(kind: Kind, portOptions: TestPortOptions = {}): Promise<PortUnderTest> {
   const lines: LogLine[] = [];
   const log = { write: (line: LogLine) => void lines.push(line) };
   const clock = new SystemClock();
-  const authority = usesTls(kind) ? (portOptions.authority ?? usual().authority) : null;
-  const own = authority === null || portOptions.tls?.certificateFile !== undefined ? null : usual().own;
+  const authority = usesTls(kind) ? (portOptions.authority ?? TestAuthority.create()) : null;
+  const own =
+    authority === null || portOptions.tls?.certificateFile !== undefined ? null : authority.issueLocal();
   const options = { ...NO_TLS, ...own, ...portOptions.tls };
   const certificates = authority === null ? null : await Certificates.read({ options, clock, log });
   const isWebSocket = kind.transport === 'ws' || kind.transport === 'wss';
