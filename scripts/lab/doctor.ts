@@ -95,9 +95,9 @@ const OLD_CASES: readonly Case[] = [
 /** For commands that take some seconds on an idle host. */
 const SLOW_MS = 300_000;
 
-/** Emulated disks and shares are slow, so these findings are correct there. */
+/** Emulated machines, disks and shares are slow, so these findings are correct there. */
 const isOfLab = ({ text }: ServerFinding): boolean =>
-  /stores 4 KiB in|is released .* after its holder dies/.test(text);
+  /stores 4 KiB in|is released .* after its holder dies|^Can't (test|measure) .* too busy/.test(text);
 
 export type DoctorDeps = Readonly<{
   share: ShareName;

@@ -4,8 +4,10 @@ import type { HealthCheck } from '../pair/index.ts';
 import { okFinding, errorFinding, warningFinding, type DoctorCheck, type Finding } from './finding.ts';
 import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
 
-/** Times to store 4 KiB. `why`: reason if they could not be measured. */
-export type SyncLatency = Readonly<{ usualMs: number; slowMs: number }> | Readonly<{ why: string }>;
+/** Times to store 4 KiB. `why`: reason if they could not be measured. `isBusy`: the test could not even start. */
+export type SyncLatency =
+  | Readonly<{ usualMs: number; slowMs: number }>
+  | Readonly<{ why: string; isBusy?: boolean }>;
 
 export type DiskFacts = Readonly<{
   path: string;
@@ -105,6 +107,12 @@ export function shareLatencyFinding(
   latency: SyncLatency,
   keeperTimeoutMs: number,
 ): Finding {
+  if ('why' in latency && latency.isBusy === true)
+    return warningFinding(
+      'share',
+      `Can't test ${directory}: ${latency.why}.`,
+      'Run lockstep doctor again when this machine has less load.',
+    );
   if ('why' in latency)
     return errorFinding(
       'share',

@@ -60,6 +60,7 @@ export class DiskProbe {
     };
     this.#timeout = setTimeout(() => {
       this.#results.push({
+        isBusy: true,
         why: `this machine is too busy: no test could start within ${startMs / 1_000} s`,
       });
       this.#end();

@@ -172,9 +172,9 @@ async function measureDisk(
   const output = await probe.next();
   probe.kill();
   if (output === null) return { latency: { why: 'it has not responded for 5 s' }, path: null, space: null };
-  const { usualMs, slowMs, free, total, path, why } = output;
+  const { usualMs, slowMs, free, total, path, why, isBusy } = output;
   if (typeof usualMs !== 'number' || typeof slowMs !== 'number')
-    return { latency: { why: String(why) }, path: null, space: null };
+    return { latency: { why: String(why), isBusy: isBusy === true }, path: null, space: null };
   return {
     latency: { usualMs, slowMs },
     path: String(path),

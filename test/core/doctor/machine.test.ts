@@ -59,6 +59,13 @@ test('a share that can not be written is to repair; one that could not be measur
   expect(shareLatencyFinding('/mnt', { usualMs: 4, slowMs: 20 }, 2_000)).toMatchObject({ gravity: 'fine' });
 });
 
+test('a machine that is too busy to test the share does not blame the share', () => {
+  expect(shareLatencyFinding('/mnt', { why: 'too busy', isBusy: true }, 2_000)).toMatchObject({
+    gravity: 'think',
+    text: "Can't test /mnt: too busy.",
+  });
+});
+
 test('room, open files and clocks', () => {
   expect(diskSpaceFinding('/s', { free: 4 * GIB, total: 100 * GIB }).gravity).toBe('think');
   expect(diskSpaceFinding('/s', { free: 40 * GIB, total: 1_000 * GIB }).gravity).toBe('fine');

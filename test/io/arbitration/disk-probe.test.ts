@@ -32,6 +32,7 @@ test('a machine that needs longer to start a process than a share may be silent 
 test('one that never begins says so, and one that begins and is silent says nothing', async () => {
   const idle = ['/bin/sh', '-c', 'cat'];
   expect(await trial([], { program: idle, startMs: 100 }).next()).toMatchObject({
+    isBusy: true,
     why: expect.stringMatching(/too busy: no test could start within 0\.1 s/),
   });
   const hanging = ['/bin/sh', '-c', `echo '{"begins":true}'; cat`];
