@@ -38,8 +38,7 @@ const project = (
   test: {
     name,
     tags,
-    // With the default size, the garbage collector takes much of the time of simulated pairs.
-    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32'],
+
     testTimeout: 120_000,
     hookTimeout: 240_000,
     expect: { poll: { timeout: 60_000 } },
@@ -98,7 +97,7 @@ export default defineConfig({
         : []),
     ],
     // test/support/free-ports.ts has ports for four workers. Many tests of `npm test` wait more than they compute.
-    maxWorkers: isStandard || availableParallelism() >= 6 ? 4 : 2,
+    maxWorkers: availableParallelism() >= 6 ? 4 : isStandard ? 3 : 2,
     sequence: { sequencer: SlowestFirst },
     slowTestThreshold: 5_000,
     reporters: ['summary', 'watchdog', 'recorder'].map((name) => `./test/support/reporters/${name}.ts`),

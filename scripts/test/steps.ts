@@ -18,9 +18,8 @@ async function passes(
 
 export const build = (): Promise<boolean> => passes(['npm', 'run', '-s', 'build']);
 
-/** Runs with a low priority, so that it uses the time in which the tests beside it wait. */
 export async function check(): Promise<boolean> {
-  const hasPassed = await passes(['nice', 'npm', 'run', '-s', 'check']);
+  const hasPassed = await passes(['npm', 'run', '-s', 'check']);
   console.log(hasPassed ? '✓ types, tidy and lint' : '× types, tidy or lint: see above');
   return hasPassed;
 }
