@@ -80,7 +80,7 @@ export default defineConfig({
         isolate: false,
       }),
       project('isolated', { include: ISOLATED }),
-      // The same tests for the real and the simulated implementation of each port.
+      // The same tests for the real and the simulated implementation of each port. In `npm test`, they share processes too.
       project('contract', {
         include: ['test/{io,features/*/io}/**/*.test.ts'],
         exclude: [...configDefaults.exclude, ...ISOLATED],

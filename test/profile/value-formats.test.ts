@@ -9,6 +9,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { validateProfile, loadProfile, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
+import { forms } from '../support/forms.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const GOOD = `# Anlage Süd
@@ -313,14 +314,15 @@ test('ten times as many unknown keys, and some of the same, take ten times as lo
   expect(many.faults.length).toBeLessThan(30);
 });
 
-test('as many queues as a profile may have can share their settings through aliases', async () => {
-  const queues = Array.from({ length: 998 }, (_, n) =>
-    n % 2 === 0 ? `  line${n}: *usual\n` : `  line${n}: { sizeMax: *size }\n`,
-  );
-  const text = `${GOOD}queues:\n  first: &usual { sizeMax: &size 1 MiB }\n${queues.join('')}`;
-  const sizes = Object.values((await load(text)).queues).map(({ sizeMax }) => sizeMax);
-  expect(sizes).toEqual(Array(999).fill(1024 ** 2));
-});
+for (const { count, tags } of forms(200, 999))
+  test(`${count} queues can share their settings through aliases`, { tags }, async () => {
+    const queues = Array.from({ length: count - 1 }, (_, n) =>
+      n % 2 === 0 ? `  line${n}: *usual\n` : `  line${n}: { sizeMax: *size }\n`,
+    );
+    const text = `${GOOD}queues:\n  first: &usual { sizeMax: &size 1 MiB }\n${queues.join('')}`;
+    const sizes = Object.values((await load(text)).queues).map(({ sizeMax }) => sizeMax);
+    expect(sizes).toEqual(Array(count).fill(1024 ** 2));
+  });
 
 test('aliases that grow without end, and lists in lists, are refused in a sentence', async () => {
   const bomb = Array.from({ length: 12 }, (_, n) => {

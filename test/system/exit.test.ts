@@ -1,4 +1,8 @@
-/** How a server ends after a failure of its disk or a bug, and how it refuses a damaged state. Source: REASONS.md E9. */
+/**
+ * How a server ends after a failure of its disk or a bug, and how it refuses a damaged state. Source: REASONS.md E9.
+ *
+ * @module-tag integration
+ */
 import { readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,8 @@
-/** What a server passes on without being asked: descriptors to its children, and its profile to its output. */
+/**
+ * What a server passes on without being asked: descriptors to its children, and its profile to its output.
+ *
+ * @module-tag integration
+ */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -1,6 +1,8 @@
 /**
  * Whatever one connection does before its login, it ends at most that connection. Every port of a pair, its witness and
  * a member gets every input at every stage, followed by a reset, a half-close and a stall.
+ *
+ * @module-tag integration
  */
 import { readdir, readFile, readlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

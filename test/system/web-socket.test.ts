@@ -1,4 +1,8 @@
-/** A client's WebSocket is a stream of bytes: its messages may have any length, and limits apply to packets. */
+/**
+ * A client's WebSocket is a stream of bytes: its messages may have any length, and limits apply to packets.
+ *
+ * @module-tag integration
+ */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -97,7 +101,7 @@ test('an AMQP client may put more than amqp.messageSizeMax into one message', as
 for (const qos of [0, 1])
   test(
     `Chromium publishes 3,000 messages in one loop with QoS ${qos}, and all arrive`,
-    { tags: [qos === 0 ? 'integration' : 'long'] },
+    { tags: qos === 0 ? [] : ['long'] },
     async () => {
       const pair = await alone();
       const subscriber = connect(pair);

@@ -1,6 +1,8 @@
 /**
  * `lockstep witness` and its commands, with the file that `lockstep init` writes. Source:
  * docs/setup/witness.md.
+ *
+ * @module-tag integration
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
