@@ -32,9 +32,11 @@ const IDLE_MS = 22_000;
 const WAIT_MS = 300_000;
 const MB = 1_000_000;
 
-async function start() {
+type Timeouts = Parameters<typeof shippedTimeouts>[0];
+
+async function start(timeouts: Timeouts = 'short') {
   const pair = await freshPair([
-    ...shippedTimeouts('short'),
+    ...shippedTimeouts(timeouts),
     'listeners.amqp.enabled=true',
     'mqtt.connectionRateMax=0',
     'mqtt.subscriptionsMax=10000',
@@ -244,16 +246,9 @@ const INPUTS: Inputs = {
 };
 
 /** Each gets a new pair, because a process keeps freed memory for a while, which would count for the next input. */
-const LARGEST_INPUTS: Inputs = {
-  'the largest transaction, for 9,700 absent subscribers': (site) =>
-    absentSubscribers(site, 'stock', 9_700, { count: 51, bytes: 100, isTransacted: true }),
 
-  'a backlog of 1 GB with a time to live, for 2 subscribers': (site) =>
-    absentSubscribers(site, 'scans', 2, { count: 1_000, bytes: MB, ttlMs: 86_400_000 }),
-};
-
-async function goThrough(inputs: Inputs): Promise<void> {
-  const site = await start();
+async function goThrough(inputs: Inputs, timeouts?: Timeouts): Promise<void> {
+  const site = await start(timeouts);
   for (const [name, run] of Object.entries(inputs)) {
     // After a takeover, a client could wait for ever.
     let isDone = false;
@@ -264,9 +259,20 @@ async function goThrough(inputs: Inputs): Promise<void> {
 
 test('a pair goes through large inputs without a takeover', () => goThrough(INPUTS));
 
-test.each(Object.entries(LARGEST_INPUTS))('a pair goes through %s', (name, run) =>
-  goThrough({ [name]: run }),
-);
+test('a pair goes through a backlog of 1 GB with a time to live, for 2 subscribers', () =>
+  goThrough({
+    backlog: (site) => absentSubscribers(site, 'scans', 2, { count: 1_000, bytes: MB, ttlMs: 86_400_000 }),
+  }));
+
+// It can be too long for the short timeouts: docs/internals/guarantees.md, "Work that is not split".
+test('with the default timeouts, a pair goes through the largest transaction, for 9,700 absent subscribers', () =>
+  goThrough(
+    {
+      transaction: (site) =>
+        absentSubscribers(site, 'stock', 9_700, { count: 51, bytes: 100, isTransacted: true }),
+    },
+    'default',
+  ));
 
 test(
   'a pair carries twice its capacity without a takeover',

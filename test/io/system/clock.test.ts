@@ -37,6 +37,8 @@ for (const [name, made] of CLOCKS) {
     let done = 0;
     clock.after(ms, () => (done += 1))();
     clock.after(ms, () => (done += 10));
+    // After a pause of the process, Node may run a longer timer before a shorter one.
+    await run(ms);
     await run(2);
     expect(done).toBe(10);
   });
