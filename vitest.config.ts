@@ -38,7 +38,6 @@ const project = (
   test: {
     name,
     tags,
-
     testTimeout: 120_000,
     hookTimeout: 240_000,
     expect: { poll: { timeout: 60_000 } },

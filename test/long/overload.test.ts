@@ -245,8 +245,6 @@ const INPUTS: Inputs = {
   },
 };
 
-/** Each gets a new pair, because a process keeps freed memory for a while, which would count for the next input. */
-
 async function goThrough(inputs: Inputs, timeouts?: Timeouts): Promise<void> {
   const site = await start(timeouts);
   for (const [name, run] of Object.entries(inputs)) {
@@ -259,6 +257,7 @@ async function goThrough(inputs: Inputs, timeouts?: Timeouts): Promise<void> {
 
 test('a pair goes through large inputs without a takeover', () => goThrough(INPUTS));
 
+// The largest inputs get a pair each, because a process keeps freed memory, which would count for the next input.
 test('a pair goes through a backlog of 1 GB with a time to live, for 2 subscribers', () =>
   goThrough({
     backlog: (site) => absentSubscribers(site, 'scans', 2, { count: 1_000, bytes: MB, ttlMs: 86_400_000 }),

@@ -314,7 +314,7 @@ test('ten times as many unknown keys, and some of the same, take ten times as lo
   expect(many.faults.length).toBeLessThan(30);
 });
 
-for (const { count, tags } of forms(200, 999))
+for (const { count, tags } of forms(300, 999))
   test(`${count} queues can share their settings through aliases`, { tags }, async () => {
     const queues = Array.from({ length: count - 1 }, (_, n) =>
       n % 2 === 0 ? `  line${n}: *usual\n` : `  line${n}: { sizeMax: *size }\n`,
