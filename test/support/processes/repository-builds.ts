@@ -3,7 +3,7 @@
  * complete files of one build. Files that only the dead server had must be set aside there.
  */
 import { readdir, readFile, rm } from 'node:fs/promises';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
@@ -126,6 +126,6 @@ async function setAside(pair: PairUnderTest, server: ServerName, text: string): 
   for (const batch of await readdir(directory).catch(() => []))
     if (batch.endsWith('-foreign'))
       for (const name of await readdir(join(directory, batch)))
-        if ((await readFile(join(directory, batch, name), 'utf8')) === text) kept.add(name);
+        if (readFileSync(join(directory, batch, name), 'utf8') === text) kept.add(name);
   return kept;
 }

@@ -1,5 +1,6 @@
 /** A pair that keeps the directory `scripts` in sync, and the contents of its two copies. */
-import { mkdir, readdir, readFile, rename, unlink, writeFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { mkdir, readdir, rename, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest } from './pair.ts';
@@ -61,7 +62,7 @@ export async function contents(directory: string, below = ''): Promise<Record<st
     const path = join(below, entry.name);
     if (path === '.lockstep') continue;
     if (entry.isDirectory()) Object.assign(found, await contents(directory, path));
-    else found[path] = await readFile(join(directory, path), 'utf8');
+    else found[path] = readFileSync(join(directory, path), 'utf8');
   }
   return found;
 }
