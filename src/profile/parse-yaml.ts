@@ -14,6 +14,7 @@ import {
   visit,
   type CST,
   type Document,
+  type YAMLMap,
 } from 'yaml';
 import { findSuspiciousCharacter, required } from '../base/index.ts';
 import { aliasTargets, excessiveAlias } from './yaml-aliases.ts';
@@ -178,10 +179,20 @@ function nodeAt(document: Document.Parsed, path: readonly string[]): unknown {
   for (const name of path) {
     if (isAlias(node)) node = aliasTargets(document).get(node);
     if (!isMap(node)) return null;
-    // If a key occurs twice, the last one applies.
-    node = node.items.findLast(({ key }) => isScalar(key) && String(key.value) === name)?.value;
+    node = childrenOf(node).get(name);
   }
   return isAlias(node) ? aliasTargets(document).get(node) : node;
+}
+
+const childrenBySection = new WeakMap<YAMLMap, ReadonlyMap<string, unknown>>();
+
+/** If a key occurs twice, the last one applies. */
+function childrenOf(section: YAMLMap): ReadonlyMap<string, unknown> {
+  const children =
+    childrenBySection.get(section) ??
+    new Map(section.items.flatMap(({ key, value }) => (isScalar(key) ? [[String(key.value), value]] : [])));
+  childrenBySection.set(section, children);
+  return children;
 }
 
 function scalarOf(document: Document.Parsed, found: unknown): Scalar | null {

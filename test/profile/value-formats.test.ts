@@ -9,6 +9,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { validateProfile, loadProfile, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
+import { parseYaml, scalarAt } from '../../src/profile/parse-yaml.ts';
 import { forms } from '../support/forms.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
@@ -312,6 +313,15 @@ test('ten times as many unknown keys, and some of the same, take ten times as lo
   expect(many.ms / few.ms).toBeLessThan(40);
   expect(many.faults).toContain('39:1 19980 more: unknown key; `lockstep options` lists all keys');
   expect(many.faults.length).toBeLessThan(30);
+});
+
+test('a section is searched once, however many of its keys are looked up', () => {
+  const { document } = parseYaml('a: 1\nb: 2\na: 3\n', '');
+  const { items } = document.contents;
+  let searches = 0;
+  Object.defineProperty(document.contents, 'items', { get: () => ((searches += 1), items) });
+  expect(['a', 'b', 'c'].map((key) => scalarAt(document, [key])?.value)).toEqual([3, 2, undefined]);
+  expect(searches).toBe(1);
 });
 
 for (const { count, tags } of forms(300, 999))
