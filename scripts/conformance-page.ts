@@ -2,13 +2,11 @@
  * Generates the tables of docs/reference/conformance.md, which show how each statement of the
  * specifications is covered. The rest of the page is written by hand.
  */
-import ts from 'typescript';
-import { readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { coverage, specifications } from '../test/conformance/coverage.ts';
 import { citationOf, type Version } from '../test/conformance/statement.ts';
 import { CITATION, citationsIn, type Citation } from './tidy/citations.ts';
-import { filesBelow } from './tidy/project.ts';
+import { filesBelow, openSource } from './tidy/project.ts';
 
 /** Returns the page with new tables. It stays unchanged if it has no place for them. */
 export function conformancePage(root: string, page: string): string {
@@ -21,13 +19,7 @@ export function conformancePage(root: string, page: string): string {
 }
 
 function testsByCitation(root: string): ReadonlyMap<string, readonly Citation[]> {
-  const sources = filesBelow(join(root, 'test'), '.ts')
-    .map((file) => ({ path: relative(root, file), text: readFileSync(file, 'utf8') }))
-    .filter(({ text }) => /MQTT|AMQP-/.test(text))
-    .map(({ path, text }) => {
-      const tree = ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true);
-      return { path, text, tree };
-    });
+  const sources = filesBelow(join(root, 'test'), '.ts').map((file) => openSource(root, file));
   const tests = new Map<string, Citation[]>();
   for (const found of citationsIn(sources)) {
     const others = tests.get(found.citation);

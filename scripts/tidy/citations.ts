@@ -16,10 +16,11 @@ const ONLY_CITATIONS = /^(?:(?:MQTT5?|AMQP)-[\d.]+-\d+(?:, |$))+$/;
 
 /** Sorted by file and line. */
 export const citationsIn = (sources: readonly Source[]): readonly Citation[] =>
-  sources.filter(({ path }) => path.startsWith('test/')).flatMap(citationsOf);
+  sources
+    .filter(({ path, text }) => path.startsWith('test/') && text.search(CITATION) !== -1)
+    .flatMap(citationsOf);
 
-function citationsOf({ path, text, tree }: Source): Citation[] {
-  if (!/\b(?:MQTT5?|AMQP)-\d/.test(text)) return [];
+function citationsOf({ path, tree }: Source): Citation[] {
   const found: Citation[] = [];
   const tables: { citation: string; at: number }[] = [];
   const made: { title: string; at: number }[] = [];

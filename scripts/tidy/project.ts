@@ -20,12 +20,21 @@ export function openProject(root: string): Project {
   ]);
   return {
     root,
-    sources: files.map((file) => {
-      const text = readFileSync(file, 'utf8');
-      const tree = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
-      return { path: relative(root, file), text, tree };
-    }),
+    sources: files.map((file) => openSource(root, file)),
     read: (path) => (existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : null),
+  };
+}
+
+/** The file is parsed when its tree is first read. */
+export function openSource(root: string, file: string): Source {
+  const text = readFileSync(file, 'utf8');
+  let tree: ts.SourceFile | undefined;
+  return {
+    path: relative(root, file),
+    text,
+    get tree() {
+      return (tree ??= ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
+    },
   };
 }
 
