@@ -15,6 +15,7 @@ import {
 } from '../../../src/core/broker/index.ts';
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { JournalMessageReader } from '../../../src/rescue/journal-message-reader.ts';
+import { forms } from '../../support/forms.ts';
 import {
   bodyOf,
   Committer,
@@ -431,30 +432,36 @@ const steps = fc.array(fc.oneof(fc.array(command, { minLength: 1, maxLength: 8 }
   size: 'max',
 });
 
-test('random commands give the same state with any checkpoints, crashes and copies, and leave nothing stored', () => {
-  fc.assert(
-    fc.property(sizes, steps, (of, all) => {
-      const whole = new Committer();
-      const paged = new PagedServer(of);
-      const commit = (ops: readonly Op[]): void => expect(paged.commit(ops)).toEqual(whole.commit(...ops));
-      // The session shares the bodies of the queue's messages.
-      commit([define(), open('a'), subscribe('a', 't'), subscribe('a', '$queue/q')]);
-      for (const step of all) {
-        if (typeof step === 'string') paged.happens(step);
-        else commit(step.map((make) => make(whole.broker)));
-      }
-      expect(paged.committer.broker.digest()).toBe(whole.broker.digest());
-      paged.finish();
-      paged.checkpoint();
-      const copy = new Broker(of);
-      copy.load(paged.store);
-      expect(copy.digest()).toBe(whole.broker.digest());
-      commit([...endQueues(whole.broker), open('a', { isClean: true, expirySeconds: 0 })]);
-      paged.checkpoint();
-      paged.crash();
-      paged.tidy();
-      expect(paged.store.entries().filter(({ key }) => key[0] !== KINDS.time)).toEqual([]);
-    }),
-    { numRuns: Number(process.env['RUNS'] ?? 200), seed: 4 },
+for (const { count, tags } of forms(50, 200))
+  test(
+    `random commands give the same state with any checkpoints, crashes and copies, and leave nothing stored, in ${count} runs`,
+    { tags },
+    () => {
+      fc.assert(
+        fc.property(sizes, steps, (of, all) => {
+          const whole = new Committer();
+          const paged = new PagedServer(of);
+          const commit = (ops: readonly Op[]): void =>
+            expect(paged.commit(ops)).toEqual(whole.commit(...ops));
+          // The session shares the bodies of the queue's messages.
+          commit([define(), open('a'), subscribe('a', 't'), subscribe('a', '$queue/q')]);
+          for (const step of all) {
+            if (typeof step === 'string') paged.happens(step);
+            else commit(step.map((make) => make(whole.broker)));
+          }
+          expect(paged.committer.broker.digest()).toBe(whole.broker.digest());
+          paged.finish();
+          paged.checkpoint();
+          const copy = new Broker(of);
+          copy.load(paged.store);
+          expect(copy.digest()).toBe(whole.broker.digest());
+          commit([...endQueues(whole.broker), open('a', { isClean: true, expirySeconds: 0 })]);
+          paged.checkpoint();
+          paged.crash();
+          paged.tidy();
+          expect(paged.store.entries().filter(({ key }) => key[0] !== KINDS.time)).toEqual([]);
+        }),
+        { numRuns: count, seed: 4 },
+      );
+    },
   );
-});

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { ACCESS_KINDS } from '../../../src/core/access/stored.ts';
 import { Broker, type Op, type PagingSizes, type Session } from '../../../src/core/broker/index.ts';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
+import { forms } from '../../support/forms.ts';
 import {
   Committer,
   MemoryStore,
@@ -73,33 +74,38 @@ const steps = fc.array(
   { minLength: 10, maxLength: 60, size: 'max' },
 );
 
-test('a broker that pages is the broker that does not, whenever its checkpoints begin and end and whenever it starts anew (PROTOCOL.md §1)', () => {
-  fc.assert(
-    fc.property(sizes, steps, fc.boolean(), (of, all, hasBacklog) => {
-      const whole = new Committer();
-      const paged = new PagedServer(of);
-      const opened = [
-        open('a'),
-        open('b', { queue: capacityFor(20) }),
-        subscribe('a', '#', 2),
-        subscribe('b', 'x'),
-      ];
-      const backlog = published(hasBacklog ? 64 * of.pageMessages : 0);
-      for (const step of [[...opened, ...backlog], ...all]) {
-        if (typeof step === 'string') paged.happens(step);
-        else expect(paged.commit(step)).toEqual(whole.commit(...step));
-      }
-      expect(paged.committer.broker.digest()).toBe(whole.broker.digest());
-      for (const clientId of CLIENTS)
-        expect(numbersOf(paged.committer, clientId)).toEqual(numbersOf(whole, clientId));
-      paged.finish();
-      paged.checkpoint();
-      paged.crash();
-      expect(paged.committer.broker.digest()).toBe(whole.broker.digest());
-    }),
-    { numRuns: 100 },
+for (const { count, tags } of forms(30, 100))
+  test(
+    `a broker that pages is the broker that does not, whenever its checkpoints begin and end and whenever it starts anew, in ${count} runs (PROTOCOL.md §1)`,
+    { tags },
+    () => {
+      fc.assert(
+        fc.property(sizes, steps, fc.boolean(), (of, all, hasBacklog) => {
+          const whole = new Committer();
+          const paged = new PagedServer(of);
+          const opened = [
+            open('a'),
+            open('b', { queue: capacityFor(20) }),
+            subscribe('a', '#', 2),
+            subscribe('b', 'x'),
+          ];
+          const backlog = published(hasBacklog ? 64 * of.pageMessages : 0);
+          for (const step of [[...opened, ...backlog], ...all]) {
+            if (typeof step === 'string') paged.happens(step);
+            else expect(paged.commit(step)).toEqual(whole.commit(...step));
+          }
+          expect(paged.committer.broker.digest()).toBe(whole.broker.digest());
+          for (const clientId of CLIENTS)
+            expect(numbersOf(paged.committer, clientId)).toEqual(numbersOf(whole, clientId));
+          paged.finish();
+          paged.checkpoint();
+          paged.crash();
+          expect(paged.committer.broker.digest()).toBe(whole.broker.digest());
+        }),
+        { numRuns: count },
+      );
+    },
   );
-});
 
 test('nothing stays stored when everything is settled, cleared and ended, however it was paged', () => {
   fc.assert(

@@ -16,6 +16,7 @@ import {
   subscribe,
   type SimServerPacket,
 } from '../../../src/verify/simulator/clients/mqtt-bytes.ts';
+import { forms } from '../../support/forms.ts';
 import {
   connectPacket,
   qos2Packet,
@@ -212,61 +213,66 @@ const STEPS = [
 ] as const;
 const WEIGHTS = [4, 8, 8, 8, 8, 10, 1, 1, 1, 1];
 
-test('each message arrives exactly once and in order, whatever is lost on the way and whichever server is active (Ack)', async () => {
-  const step = fc.oneof(
-    ...STEPS.map((name, n) => ({ weight: WEIGHTS[n] ?? 1, arbitrary: fc.constant(name) })),
-  );
-  await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { maxLength: 150, size: 'max' }),
-      fc.nat(30),
-      async (steps, checkpointAfter) => {
-        const publisher = new Publisher('publisher');
-        const reader = new Reader('reader');
-        let server = await serving(new Broker(), { inFlightMax: 3 });
-        let count = 0;
-        const passes = (): boolean =>
-          [publisher.letOut(), publisher.letIn(), reader.letOut(), reader.letIn()].includes(true);
-        const rest = async (): Promise<void> => {
-          for (let idle = 0; idle < 3; idle += 1) {
-            if (server.proposals.ops.length > 0) {
-              server.proposals.commitOnce();
-              idle = 0;
+for (const { count, tags } of forms(60, 200))
+  test(
+    `each message arrives exactly once and in order, whatever is lost on the way and whichever server is active, in ${count} runs (Ack)`,
+    { tags },
+    async () => {
+      const step = fc.oneof(
+        ...STEPS.map((name, n) => ({ weight: WEIGHTS[n] ?? 1, arbitrary: fc.constant(name) })),
+      );
+      await fc.assert(
+        fc.asyncProperty(
+          fc.array(step, { maxLength: 150, size: 'max' }),
+          fc.nat(30),
+          async (steps, checkpointAfter) => {
+            const publisher = new Publisher('publisher');
+            const reader = new Reader('reader');
+            let server = await serving(new Broker(), { inFlightMax: 3 });
+            let count = 0;
+            const passes = (): boolean =>
+              [publisher.letOut(), publisher.letIn(), reader.letOut(), reader.letIn()].includes(true);
+            const rest = async (): Promise<void> => {
+              for (let idle = 0; idle < 3; idle += 1) {
+                if (server.proposals.ops.length > 0) {
+                  server.proposals.commitOnce();
+                  idle = 0;
+                }
+                await turn();
+                while (passes()) idle = 0;
+              }
+            };
+            const takeOver = async (isCommitted: boolean): Promise<void> => {
+              // Committed by the new active server, and never answered by the old one.
+              const { proposals } = server;
+              const bodies = isCommitted ? [...proposals.bodies, proposals.pendingBody()] : proposals.bodies;
+              server = await takenOver(server, bodies, Math.min(checkpointAfter, bodies.length));
+              await publisher.dial(server);
+              await reader.dial(server);
+            };
+            await reader.dial(server);
+            await rest();
+            await publisher.dial(server);
+            for (const name of steps) {
+              if (name === 'publish') publisher.publish(`m${++count}`);
+              else if (name === 'publisherSends') publisher.letOut();
+              else if (name === 'publisherHears') publisher.letIn();
+              else if (name === 'readerSends') reader.letOut();
+              else if (name === 'readerHears') reader.letIn();
+              else if (name === 'commit') server.proposals.commitOnce();
+              else if (name === 'publisherDrops') await publisher.dial(server);
+              else if (name === 'readerDrops') await reader.dial(server);
+              else await takeOver(name === 'killCommitted');
             }
-            await turn();
-            while (passes()) idle = 0;
-          }
-        };
-        const takeOver = async (isCommitted: boolean): Promise<void> => {
-          // Committed by the new active server, and never answered by the old one.
-          const { proposals } = server;
-          const bodies = isCommitted ? [...proposals.bodies, proposals.pendingBody()] : proposals.bodies;
-          server = await takenOver(server, bodies, Math.min(checkpointAfter, bodies.length));
-          await publisher.dial(server);
-          await reader.dial(server);
-        };
-        await reader.dial(server);
-        await rest();
-        await publisher.dial(server);
-        for (const name of steps) {
-          if (name === 'publish') publisher.publish(`m${++count}`);
-          else if (name === 'publisherSends') publisher.letOut();
-          else if (name === 'publisherHears') publisher.letIn();
-          else if (name === 'readerSends') reader.letOut();
-          else if (name === 'readerHears') reader.letIn();
-          else if (name === 'commit') server.proposals.commitOnce();
-          else if (name === 'publisherDrops') await publisher.dial(server);
-          else if (name === 'readerDrops') await reader.dial(server);
-          else await takeOver(name === 'killCommitted');
-        }
-        await rest();
-        expect([publisher.isDone, reader.isDone]).toEqual([true, true]);
-        expect(reader.got).toEqual(Array.from({ length: count }, (_, n) => `m${n + 1}`));
-      },
-    ),
-    { numRuns: 200 },
+            await rest();
+            expect([publisher.isDone, reader.isDone]).toEqual([true, true]);
+            expect(reader.got).toEqual(Array.from({ length: count }, (_, n) => `m${n + 1}`));
+          },
+        ),
+        { numRuns: count },
+      );
+    },
   );
-});
 
 /** A QoS 2 subscriber and a publisher, both durable, on one server. */
 async function readerAndPublisher(
