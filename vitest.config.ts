@@ -41,6 +41,8 @@ const project = (
     testTimeout: 120_000,
     hookTimeout: 240_000,
     expect: { poll: { timeout: 60_000 } },
+    // Otherwise, each project compiles the sources again.
+    experimental: { fsModuleCache: true },
     ...test,
   },
 });
@@ -53,16 +55,19 @@ const SLOWEST = [
   ),
   '/io/registry/',
   '/test/system/forward-scenarios',
-  '/verify/explorer/',
   '/test/system/',
   '/io/',
-  '/verify/simulator/',
+  '/verify/',
 ];
 
-/** Starts the slowest files first, so that no worker is still busy long after the others. */
+/**
+ * Starts the slowest files first, so that no worker is still busy long after the others. The pure tests stay together,
+ * because a worker's process ends when the next file belongs to another project.
+ */
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number =>
+    const rank = ({ moduleId, project }: TestSpecification): number =>
+      (isStandard && project.name === 'pure' ? SLOWEST.length + 1 : 0) +
       [...SLOWEST, ''].findIndex((part) => moduleId.includes(part));
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
   }
@@ -85,9 +90,10 @@ export default defineConfig({
         exclude: [...configDefaults.exclude, ...ISOLATED],
         isolate: !isStandard,
       }),
-      // Real processes. A test of the warm-up turns it on again.
+      // Real servers. A test of the warm-up turns it on again.
       project('system', {
         include: ['test/system/**/*.test.ts'],
+        isolate: !isStandard,
         testTimeout: 480_000,
         env: { LOCKSTEP_WARM_UP: 'no' },
       }),
