@@ -280,11 +280,17 @@ test(
     const site = await start();
     for (const protocol of PROTOCOLS) {
       const offer = site.offer(protocol);
-      const estimate = await peakOf(offer, 2);
-      // A pair can carry more in a longer run.
-      const peak = Math.max(estimate, (await offer(4 * estimate, 40)).delivered);
-      await site.check(`${protocol}, a peak of ${Math.round(peak)} per second`);
-      const carried = await offer(2 * peak, (MINUTES * 60) / PROTOCOLS.length);
+      const peak = await peakOf(offer, 2);
+      // Two seconds can fall between two checkpoints, so the capacity comes from longer runs. The lower rates find it
+      // even if overload makes the pair slower.
+      const sustained: number[] = [];
+      for (const share of [0.7, 0.85, 1, 4])
+        sustained.push(Math.round((await offer(share * peak, 30)).delivered));
+      const capacity = Math.max(...sustained);
+      await site.check(
+        `${protocol} per second: a peak of ${Math.round(peak)}, sustained ${sustained.join(', ')}`,
+      );
+      const carried = await offer(2 * Math.max(peak, capacity), (MINUTES * 60) / PROTOCOLS.length);
       for (const samples of await site.check(`twice that, ${JSON.stringify(carried)}`)) {
         const quarter = (n: number): number =>
           quantile(samples.slice(((n - 1) * samples.length) / 4, (n * samples.length) / 4), 0.5);
@@ -292,8 +298,10 @@ test(
         expect.soft(quarter(4)).toBeLessThan(1.2 * quarter(2) + 30);
       }
       expect(carried.lost).toBe(0);
-      expect.soft(carried.acknowledged, 'the load is more than the pair carries').toBeLessThan(1.5 * peak);
-      expect.soft(carried.delivered).toBeGreaterThan(0.8 * peak);
+      expect
+        .soft(carried.acknowledged, 'the load is more than the pair carries')
+        .toBeLessThan(1.5 * capacity);
+      expect.soft(carried.delivered).toBeGreaterThan(0.8 * capacity);
     }
   },
 );
