@@ -1,7 +1,7 @@
 /**
  * Measures how busy this machine is, to extend the timeouts of tests that start processes. These timeouts end
  * tests that are stuck, and a busy machine must not exceed them. The time to start a process is measured once
- * per test file.
+ * per test process.
  */
 import { spawnSync } from 'node:child_process';
 
