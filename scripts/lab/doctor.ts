@@ -94,6 +94,8 @@ const OLD_CASES: readonly Case[] = [
 
 /** For commands that take some seconds on an idle host. */
 const SLOW_MS = 300_000;
+/** A server's helper processes may use the share for a moment after it has ended. */
+const UNMOUNT = 'until umount /share; do sleep 1; done';
 
 /** Emulated machines, disks and shares are slow, so these findings are correct there. */
 const isOfLab = ({ text }: ServerFinding): boolean =>
@@ -156,7 +158,7 @@ export class DoctorPart {
       await this.#asked(name, `both serve, the ${name} is asked`, []);
     await this.#apart();
     for (const name of ['primary', 'secondary'] as const) await this.#ended(name);
-    await secondary.runOrThrow(`umount /share && ${server.mount()}`, SLOW_MS);
+    await secondary.runOrThrow(`${UNMOUNT} && ${server.mount()}`, SLOW_MS);
   }
 
   /** Tests one machine on which no server is running yet. Its share is not mounted afterwards. */
@@ -205,10 +207,7 @@ export class DoctorPart {
   async #apart(): Promise<void> {
     const { server, pair } = this.#deps;
     await this.#ended('secondary');
-    await pair.machines.secondary.runOrThrow(
-      `umount /share && ${server.mount(undefined, '/other')}`,
-      SLOW_MS,
-    );
+    await pair.machines.secondary.runOrThrow(`${UNMOUNT} && ${server.mount(undefined, '/other')}`, SLOW_MS);
     await pair.serve('secondary', this.#sets);
     await pair.until('the secondary is back', async () =>
       (await pair.state('secondary')).startsWith('PASSIVE'),
