@@ -94,7 +94,7 @@ const OLD_CASES: readonly Case[] = [
 
 /** For commands that take some seconds on an idle host. */
 const SLOW_MS = 300_000;
-/** A server's helper processes may use the share for a moment after it has ended. */
+/** A server may still use the share for a moment after it has logged its stop. */
 const UNMOUNT = 'until umount /share; do sleep 1; done';
 
 /** Emulated machines, disks and shares are slow, so these findings are correct there. */
