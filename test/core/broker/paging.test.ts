@@ -143,7 +143,8 @@ test('nothing stays stored when everything is settled, cleared and ended, howeve
       paged.finish();
       paged.checkpoint();
       paged.tidy();
-      const kept: number[] = [KINDS.time, ...Object.values(ACCESS_KINDS)];
+      // Duplicate IDs outlive their messages.
+      const kept: number[] = [KINDS.time, KINDS.duplicateId, ...Object.values(ACCESS_KINDS)];
       expect(paged.store.entries().filter(({ key }) => !kept.includes(key[0] ?? 0))).toEqual([]);
       expect(paged.committer.broker.stats().queuedMemoryBytes).toBe(0);
     }),

@@ -8,8 +8,12 @@ import {
   type Qos,
   type Subscription,
 } from '../../../src/core/broker/index.ts';
+import type { QueueTerms } from '../../../src/core/broker/operations/queue-terms.ts';
 import { accessOp } from '../access/arbitraries.ts';
 import { bytes } from '../../support/memory/broker-harness.ts';
+
+const optional = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> =>
+  fc.option(value, { nil: undefined, freq: 2 });
 
 export const clientId = fc.constantFrom('a', 'b', 'c', 'ü'.repeat(300));
 /** A client, or the server that reads the declared queue `f`. */
@@ -31,6 +35,15 @@ const content = {
   properties,
   expiresAt: fc.option(at),
   arrivedAt: fc.option(at, { nil: undefined }),
+  header: optional(
+    fc.record({
+      format: fc.constant('amqp'),
+      isDurable: fc.boolean(),
+      priority: fc.constantFrom(0, 4, 9, 255),
+      deliverAt: fc.option(at),
+      groupId: fc.constantFrom(null, 'north'),
+    }),
+  ),
 };
 const will = fc.option(
   fc.record({
@@ -54,7 +67,7 @@ const subscription: fc.Arbitrary<Subscription> = fc.record({
   retainHandling: fc.constantFrom('send', 'sendIfNew', 'keepBack'),
   id: fc.constantFrom(0, 1, 268_435_455),
 });
-const as = <T extends Op['type']>(type: T) => fc.constant(type);
+const user = fc.constantFrom(null, 'ann');
 
 /** Identifies a group if the operation at this place has created one. */
 const place = fc.record({ seq: fc.nat(12), index: fc.nat(2) });
@@ -73,17 +86,59 @@ const settings = fc.record({
   failuresMax: fc.nat(2),
 });
 
-export const op: fc.Arbitrary<Op> = fc.oneof(
-  {
-    weight: 6,
-    arbitrary: fc.record({ type: as('publish'), ...content, from: fc.option(clientId) }),
-  },
-  {
-    weight: 3,
-    arbitrary: fc.record({
-      type: as('openSession'),
+const flag = fc.constantFrom(undefined, undefined, true);
+const container = fc.constantFrom('one', 'two');
+
+/** Has a generator for each field, also for an optional one. */
+type Fields<T> = { [Field in Exclude<keyof T, 'type'>]: fc.Arbitrary<T[Field]> };
+
+const TERMS: Fields<QueueTerms> = {
+  owner: optional(fc.record({ container, user })),
+  subscription: optional(fc.record({ name, isGlobal: fc.boolean() })),
+  selector: optional(fc.constantFrom('JMSPriority > 3', 'colour IS NULL')),
+  isNoLocal: flag,
+  keepsExpired: flag,
+  unusedSince: optional(at),
+  isSuspended: flag,
+  isShared: flag,
+  redelivery: optional(fc.constant({ immediate: 1, delayMs: 2, multiplier: 1.5, delayMaxMs: 9 })),
+  keepsOrder: flag,
+  isPaused: flag,
+  ownSettings: optional(fc.constant('{"failuresMax":2}')),
+  isSelectorRevised: flag,
+};
+const definition = {
+  name,
+  settings,
+  origin: fc.constantFrom('profile', 'operator', 'operator', 'automatic', 'subscription', 'temporary'),
+  terms: optional(fc.record(TERMS).filter((terms) => Object.values(terms).some((one) => one !== undefined))),
+};
+
+const sender = fc.record({ container, connection: fc.nat(1), window: fc.constantFrom(1, 100) });
+const submission = {
+  content: fc.record(content),
+  duplicateId: fc.option(
+    fc.record({ kind: fc.constantFrom('resend', 'explicit'), text: fc.constantFrom('1', '2') }),
+  ),
+};
+const queued = { queue: place, numbers };
+const why = fc.constantFrom('', 'too long');
+/** An empty map of AMQP. */
+const annotations = optional(fc.constant(Buffer.from([0xc1, 1, 0])));
+const few = <T>(item: fc.Arbitrary<T>, minLength = 0): fc.Arbitrary<T[]> =>
+  fc.array(item, { minLength, maxLength: 2 });
+/** Mostly empty, because a transaction fails if it names a message that is not there. */
+const rarely = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.oneof(fc.constant<T[]>([]), few(item));
+const ofSession = { clientId: reader, numbers: fc.array(fc.nat(12), { maxLength: 4 }) };
+
+/** `npm run check` checks the types of this file, so it fails if an operation or one of its fields is missing. */
+const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields: Fields<One>] } = {
+  publish: [6, { ...content, from: fc.option(clientId) }],
+  openSession: [
+    3,
+    {
       clientId,
-      user: fc.constantFrom(null, 'ann'),
+      user,
       isClean: fc.integer({ min: 0, max: 4 }).map((n) => n === 0),
       expirySeconds: seconds,
       queue: fc.record({
@@ -92,112 +147,80 @@ export const op: fc.Arbitrary<Op> = fc.oneof(
         whenFull: fc.constantFrom('dropOldest', 'refuse'),
       }),
       will,
-    }),
-  },
-  {
-    weight: 3,
-    arbitrary: fc.record({
-      type: as('subscribe'),
-      clientId,
-      subscriptions: fc.array(subscription, { minLength: 1, maxLength: 2 }),
-    }),
-  },
-  fc.record({
-    type: as('unsubscribe'),
-    clientId,
-    filters: fc.array(fc.record({ filter, group }), { minLength: 1, maxLength: 2 }),
-  }),
-  {
-    weight: 3,
-    arbitrary: fc.record({
-      type: as('recall'),
+    },
+  ],
+  subscribe: [3, { clientId, subscriptions: few(subscription, 1) }],
+  unsubscribe: [1, { clientId, filters: few(fc.record({ filter, group }), 1) }],
+  recall: [
+    3,
+    {
       clientId,
       filter,
       through: place,
       addresses: fc.array(address, { maxLength: 3 }),
       after: fc.option(place),
-    }),
-  },
-  {
-    weight: 3,
-    arbitrary: fc.record({
-      type: as('settle'),
-      clientId: reader,
-      numbers: fc.array(fc.nat(12), { maxLength: 4 }),
-    }),
-  },
-  {
-    weight: 3,
-    arbitrary: fc.record({
-      type: as('receive'),
-      clientId: reader,
-      packetId,
-      ...content,
-    }),
-  },
-  fc.record({ type: as('release'), clientId: reader, packetId }),
-  fc.record({ type: as('assign'), clientId: reader, through: fc.nat(12) }),
-  fc.record({ type: as('complete'), clientId: reader, numbers: fc.array(fc.nat(12), { maxLength: 4 }) }),
-  {
-    weight: 2,
-    arbitrary: fc.record({
-      type: as('closeSession'),
-      clientId: reader,
-      at,
-      expirySeconds: fc.option(seconds),
-    }),
-  },
-  fc.record({ type: as('claimed'), at }),
-  { weight: 2, arbitrary: fc.record({ type: as('endSession'), clientId, detachedAt: at }) },
-  fc.record({ type: as('drop'), clientId: reader, numbers: fc.array(fc.nat(12), { maxLength: 4 }) }),
-  fc.record({ type: as('dropRetained'), addresses: fc.array(address, { maxLength: 2 }), at }),
-  fc.record({ type: as('reserve'), clientId, count: fc.nat(300) }),
-  { weight: 3, arbitrary: fc.record({ type: as('hand'), group: place, clientId, numbers }) },
-  { weight: 3, arbitrary: fc.record({ type: as('settleShared'), group: place, numbers }) },
-  { weight: 2, arbitrary: fc.record({ type: as('bring'), group: place, ...content }) },
-  fc.record({ type: as('endShared'), group: place }),
-  fc.record({ type: as('fireWill'), clientId, at }),
-  fc.record({ type: as('dropWill'), clientId }),
-  { weight: 3, arbitrary: fc.record({ type: as('access'), change: accessOp }) },
-  fc.record({ type: as('barrier') }),
-  { weight: 3, arbitrary: fc.record({ type: as('declareQueue'), name, settings }) },
-  {
-    weight: 2,
-    arbitrary: fc.record({
-      type: as('defineQueue'),
-      name,
-      settings,
-      origin: fc.constantFrom('profile', 'operator', 'operator'),
-      isAdopting: fc.boolean(),
-    }),
-  },
-  fc.record({ type: as('purgeQueue'), queue: place }),
-  {
-    weight: 2,
-    arbitrary: fc.record({
-      type: as('requeue'),
-      queue: place,
-      numbers,
-      why: fc.constantFrom('', 'too long'),
+    },
+  ],
+  settle: [3, ofSession],
+  receive: [3, { clientId: reader, packetId, ...content }],
+  release: [1, { clientId: reader, packetId }],
+  assign: [1, { clientId: reader, through: fc.nat(12) }],
+  complete: [1, ofSession],
+  closeSession: [2, { clientId: reader, at, expirySeconds: fc.option(seconds) }],
+  claimed: [1, { at }],
+  endSession: [2, { clientId, detachedAt: at }],
+  drop: [1, ofSession],
+  dropRetained: [1, { addresses: few(address), at }],
+  reserve: [1, { clientId, count: fc.nat(300) }],
+  hand: [3, { group: place, clientId, numbers }],
+  settleShared: [3, { group: place, numbers }],
+  bring: [2, { group: place, ...content }],
+  endShared: [1, { group: place }],
+  fireWill: [1, { clientId, at }],
+  dropWill: [1, { clientId }],
+  access: [3, { change: accessOp }],
+  adopt: [1, { change: accessOp }],
+  barrier: [1, {}],
+  declareQueue: [3, { name, settings, terms: fc.constant(undefined) }],
+  defineQueue: [3, { ...definition, isAdopting: fc.boolean() }],
+  configureQueue: [2, definition],
+  pauseQueue: [1, { name, isPaused: fc.boolean() }],
+  purgeQueue: [1, { queue: place }],
+  markUnused: [1, { queue: place, since: fc.option(at) }],
+  endIdleQueue: [1, { queue: place }],
+  endQueue: [1, { name }],
+  requeue: [
+    2,
+    {
+      ...queued,
+      why,
       isCounted: fc.boolean(),
+      isFinal: fc.boolean(),
+      at,
+      annotations,
       delayMs: fc.constantFrom(undefined, 1_000),
-      isFinal: fc.boolean(),
+    },
+  ],
+  send: [3, { name, ...content }],
+  fail: [3, { name, numbers, why, isFinal: fc.boolean(), at }],
+  submit: [4, { sender, at, ...submission }],
+  transact: [
+    3,
+    {
+      sender,
       at,
-    }),
-  },
-  fc.record({ type: as('endQueue'), name }),
-  { weight: 3, arbitrary: fc.record({ type: as('send'), name, ...content }) },
-  {
-    weight: 3,
-    arbitrary: fc.record({
-      type: as('fail'),
-      name,
-      numbers,
-      why: fc.constantFrom('', 'too long'),
-      isFinal: fc.boolean(),
-      at,
-    }),
-  },
+      sends: few(fc.record(submission)),
+      settles: rarely(fc.record(queued)),
+      rejects: rarely(fc.record({ ...queued, why, annotations })),
+    },
+  ],
+};
+
+export const op = fc.oneof(
+  ...Object.entries(GENERATORS).map(([type, [weight, fields]]) => ({
+    weight,
+    arbitrary: fc.record<object>({ type: fc.constant(type), ...fields }) as fc.Arbitrary<Op>, // by the table's type
+  })),
 );
 
 /** Removes all declared queues. */
