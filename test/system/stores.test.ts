@@ -1,6 +1,7 @@
 /** The stores that each release has left. Source: docs/reference/versions.md; PROTOCOL.md §2 Formats. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { connectAsync } from 'mqtt';
 import { describe, expect, test } from 'vitest';
 import { RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
 import {
@@ -8,6 +9,7 @@ import {
   FIRST,
   FOURTH,
   RELEASE_0_4,
+  RELEASE_0_5,
   journalOf,
   RELEASE_0_2,
   RELEASE_0_3,
@@ -26,6 +28,7 @@ import {
   messages,
   newClient,
   QUEUE,
+  QUEUE_FORWARD,
   RETAINED,
   RULES,
   USER,
@@ -34,16 +37,16 @@ import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 /** These are no releases. Later stores have the same formats, and more in them. */
-const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH];
-const STORES = [FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH, RELEASE_0_4, FIFTH];
+const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH, FIFTH];
+const STORES = [FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH, RELEASE_0_4, FIFTH, RELEASE_0_5];
 
 describe.each(STORES)('the stores of %s', (release) => {
   test(
     'open whole: sessions with their queues, a group, a retained message, a will, users and rules',
-    { tags: [...BETWEEN_RELEASES, FIFTH].includes(release) ? ['long'] : [] },
+    { tags: BETWEEN_RELEASES.includes(release) ? ['long'] : [] },
     async () => {
       const pair = await pairOfStores(release);
-      const amqp = [RELEASE_0_4, FIFTH].includes(release) ? await addAmqpListeners(pair) : null;
+      const amqp = journalOf(release) >= 4 && release !== FOURTH ? await addAmqpListeners(pair) : null;
       const { active } = await pair.startBoth();
       for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
         const client = newClient(pair, active, clientId);
@@ -118,6 +121,32 @@ for (const release of [RELEASE_0_3, RELEASE_0_4])
         .toEqual(FORWARD.gets.map((payload) => `${FORWARD.topic}=${payload}`));
     },
   );
+
+test(
+  `both kinds of forward in the stores of ${RELEASE_0_5} deliver their backlogs, in order`,
+  { tags: ['integration'] },
+  async () => {
+    const office = await freshPair([`queues={ ${QUEUE_FORWARD.name}: {} }`]);
+    const [{ mqtt }, amqp] = [office.ports.primary, await addAmqpListeners(office)];
+    await office.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
+    const there = new RemoteSubscriber(mqtt, FORWARD.topic);
+    await there.ready;
+    const pair = await pairOfStores(RELEASE_0_5, [
+      QUEUE.setting,
+      FORWARD.setting(mqtt),
+      QUEUE_FORWARD.setting(amqp.primary),
+    ]);
+    await pair.startBoth();
+    await expect
+      .poll(() => there.received)
+      .toEqual(FORWARD.gets.map((payload) => `${FORWARD.topic}=${payload}`));
+    const reader = await connectAsync(`mqtt://127.0.0.1:${mqtt}`);
+    expect(await readFrom(reader, QUEUE_FORWARD.address, QUEUE_FORWARD.gets.length)).toEqual(
+      QUEUE_FORWARD.gets,
+    );
+    await reader.endAsync();
+  },
+);
 
 test('a store that is newer than the program is refused with a sentence, and nothing of it is changed', async () => {
   const pair = await pairOfStores(FIRST);

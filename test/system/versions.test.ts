@@ -14,6 +14,7 @@ import {
   RELEASE_0_2,
   RELEASE_0_3,
   RELEASE_0_4,
+  RELEASE_0_5,
   releasedProgram,
 } from '../support/processes/releases.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
@@ -25,7 +26,8 @@ import { freshPair, Traffic } from '../support/processes/traffic.ts';
 const released = await releasedProgram(FIRST);
 const previous = await releasedProgram(RELEASE_0_2);
 const third = await releasedProgram(RELEASE_0_3);
-const latest = await releasedProgram(RELEASE_0_4);
+const fourth = await releasedProgram(RELEASE_0_4);
+const fifth = await releasedProgram(RELEASE_0_5);
 
 const SERVERS = ['primary', 'secondary'] as const;
 
@@ -45,8 +47,10 @@ describe.skipIf(released === null)('beside an older release', () => {
     ['0.2.0', 'secondary', previous ?? '', []],
     ['0.3.0', 'primary', third ?? '', []],
     ['0.3.0', 'secondary', third ?? '', ['long']],
-    ['0.4.0', 'primary', latest ?? '', ['long']],
-    ['0.4.0', 'secondary', latest ?? '', []],
+    ['0.4.0', 'primary', fourth ?? '', ['long']],
+    ['0.4.0', 'secondary', fourth ?? '', []],
+    ['0.5.0', 'primary', fifth ?? '', []],
+    ['0.5.0', 'secondary', fifth ?? '', ['long']],
   ] as const)
     test(
       `with release ${release} as the ${name} the pair protects in both roles, and nothing is lost`,
@@ -166,7 +170,7 @@ describe.skipIf(released === null)('beside an older release', () => {
 
     await rm(store, { recursive: true });
     const from = primary.lines.length;
-    const remedy = /upgrade the secondary to release 0\.5\.0.*LS_PAIR_RELEASES/;
+    const remedy = /upgrade the secondary to release 0\.6\.0.*LS_PAIR_RELEASES/;
     const empty = pair.start('secondary');
     await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
     expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);

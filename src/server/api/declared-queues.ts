@@ -93,14 +93,12 @@ export const declaredQueuesEndpoint = endpoint({
       .describe(
         'False: `create`, `set` and `purge` need `raiseFormat`. Absent in older releases, which have none of them.',
       ),
-    format: z.number().optional().describe('The format that the stores use. Absent before release 0.5.0.'),
+    format: z.number().optional().describe('The format that the stores use. Absent in older releases.'),
     queues: listOf(declaredQueueSchema),
     matches: z
       .number()
       .optional()
-      .describe(
-        'Number of queues without `limit`. Absent before release 0.5.0, which does not sort or filter.',
-      ),
+      .describe('Number of queues without `limit`. Absent in older releases, which do not sort or filter.'),
     pairTime: timestamp.optional(),
     details: details.nullable().optional(),
     clients: queueClientsSchema.optional(),

@@ -18,7 +18,7 @@ export const queueSettingsShape = {
     .record(z.string(), z.string())
     .optional()
     .describe(
-      'Where each setting comes from: `default`, `queue create or set`, or a place in the profile. Absent before release 0.5.0, like the optional settings. Times are in ms.',
+      'Where each setting comes from: `default`, `queue create or set`, or a place in the profile. Absent in older releases, like the optional settings. Times are in ms.',
     ),
 };
 

@@ -27,12 +27,18 @@ export const FOURTH = 'format-4';
 export const RELEASE_0_4 = '5bef3e4';
 /** Names the stores of format 5, which the first program with that format made. */
 export const FIFTH = 'format-5';
+/** Release 0.5.0. Journal and store have number 5: backoff, groups of users, and forwards from queues. */
+export const RELEASE_0_5 = '85f27d5';
 
 /** Returns the journal format that the commit knows. */
 export const journalOf = (commit: string): number =>
-  [[FIRST], [SECOND, RELEASE_0_2], [THIRD, RELEASE_0_3], [FOURTH, RELEASE_0_4], [FIFTH]].findIndex(
-    (commits) => commits.includes(commit),
-  ) + 1;
+  [
+    [FIRST],
+    [SECOND, RELEASE_0_2],
+    [THIRD, RELEASE_0_3],
+    [FOURTH, RELEASE_0_4],
+    [FIFTH, RELEASE_0_5],
+  ].findIndex((commits) => commits.includes(commit)) + 1;
 
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;
 

@@ -69,6 +69,15 @@ export const FORWARD = {
   gets: Array.from({ length: 15 }, (_, n) => `reading ${n + 1}`),
 } as const;
 
+/** A forward from a queue, whose destination was down too. Its setting follows that of `FORWARD`. Since release 0.5.0. */
+export const QUEUE_FORWARD = {
+  setting: (port: number): string =>
+    `forwards.depot={ from: $queue/returns, to: "amqp://127.0.0.1:${port}" }`,
+  name: 'returns',
+  address: '$queue/returns',
+  gets: Array.from({ length: 6 }, (_, n) => `return ${n + 1}`),
+} as const;
+
 /** Source: MQTT 5.0 §3.4.2.1. */
 const UNSPECIFIED_ERROR = 0x80;
 
@@ -158,7 +167,13 @@ export async function fill(pair: PairUnderTest, name: ServerName, journal: numbe
     // Gives the server time to notice the lost reader.
     await order('queue list --on', []);
   }
-  if ((await pair.status(name))?.forwards?.length === 1)
+  const forwards = (await pair.status(name))?.forwards?.length ?? 0;
+  if (forwards >= 2) {
+    await order('queue create --on', [QUEUE_FORWARD.name, '--yes']);
+    for (const payload of QUEUE_FORWARD.gets)
+      await publisher.publishAsync(QUEUE_FORWARD.address, payload, { qos: 1 });
+  }
+  if (forwards >= 1)
     for (const payload of FORWARD.gets) await publisher.publishAsync(FORWARD.topic, payload, { qos: 1 });
   const { topic, payload, properties } = RETAINED;
   await publisher.publishAsync(topic, payload, { qos: 1, retain: true, properties });

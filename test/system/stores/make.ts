@@ -1,25 +1,27 @@
 /**
  * Creates the stores of a released commit: `npx tsx test/system/stores/make.ts 432f819` writes
- * `432f819.tar.gz` next to this file. `format-5` takes the program of this checkout.
+ * `432f819.tar.gz` next to this file. A name such as `format-5` takes the program of this checkout.
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { freePort } from '../../support/free-ports.ts';
 import { PairUnderTest } from '../../support/processes/pair.ts';
-import { FIFTH, hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
+import { hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
 import { addAmqpListeners, fillAmqp } from './amqp-contents.ts';
 import { fillBackoff } from './backoff-contents.ts';
-import { fill, FORWARD, QUEUE, SETTINGS } from './contents.ts';
+import { fill, FORWARD, QUEUE, QUEUE_FORWARD, SETTINGS } from './contents.ts';
 
 const [commit = ''] = process.argv.slice(2);
-const main =
-  commit === FIFTH ? join(import.meta.dirname, '../../../dist/cli/main.js') : await releasedProgram(commit);
+const main = commit.startsWith('format-')
+  ? join(import.meta.dirname, '../../../dist/cli/main.js')
+  : await releasedProgram(commit);
 if (main === null) throw new Error(`no commit ${commit} here`);
 const journal = journalOf(commit);
 const pair = await PairUnderTest.create([
   ...SETTINGS,
   ...(journal >= 3 ? [QUEUE.setting] : []),
   ...(hasForwards(commit) ? [FORWARD.setting(await freePort())] : []),
+  ...(journal >= 5 ? [QUEUE_FORWARD.setting(await freePort())] : []),
 ]);
 try {
   for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };

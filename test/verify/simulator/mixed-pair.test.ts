@@ -74,12 +74,12 @@ for (const { count, tags } of forms(1, 10))
   );
 
 for (const { count, tags } of forms(1, 10))
-  test(
-    `beside a server of 0.4.0, JMS programs and operators' queues work without an upgrade, in ${count} seeds (Formats)`,
+  test.each([4, 5])(
+    `beside a server of 0.%i.0, JMS programs and operators' queues work without an upgrade, in ${count} seeds (Formats)`,
     { tags },
-    async () => {
+    async (journal) => {
       const older = 'secondary';
-      for (const seed of seedsWith(older, 4).slice(0, count)) {
+      for (const seed of seedsWith(older, journal).slice(0, count)) {
         const choices = {
           ...optionsFor(count),
           older,
@@ -89,7 +89,7 @@ for (const { count, tags } of forms(1, 10))
         } as const;
         const { broken, story, jms } = await simulate(seed, choices);
         expect(broken, `seed ${seed}`).toBe(null);
-        expect(story.join('\n')).toContain('has a release with journal format 4');
+        expect(story.join('\n')).toContain(`has a release with journal format ${journal}`);
         expect(story.join('\n')).not.toContain('an operator upgrades');
         expect(jms['runs']).toBe(1);
       }

@@ -40,7 +40,7 @@ const FRAMES: readonly string[] = [
   ...['proofWanted', 'proof', 'named'],
 ];
 
-/** The fields that all earlier releases have in those frames of replication that have gained some since. */
+/** The fields that the first release has in those frames of replication that have gained some since. */
 const REPLICATION_FIELDS: Partial<Record<Frame['type'], readonly string[]>> = {
   join: ['store', 'firstSeq', 'appliedSeq'],
   full: ['parted', 'origin', 'bytes'],
@@ -56,11 +56,13 @@ const OPERATIONS: readonly string[] = [
 
 /**
  * What a release knows and sends. `hello`, `beat`: the fields of these frames. Other frames have all the fields that
- * they have today, except for the handover and those in `REPLICATION_FIELDS`.
+ * they have today, except for the handover and those in `replication`.
  */
 type ReleaseFeatures = Readonly<{
   formats: Formats;
   operations: readonly string[];
+  frames: readonly string[];
+  replication: typeof REPLICATION_FIELDS;
   hello: readonly string[];
   beat: readonly string[];
   /** Stores records with unknown keys, which it can't read at its next start. */
@@ -72,6 +74,8 @@ type ReleaseFeatures = Readonly<{
 const FIRST: ReleaseFeatures = {
   formats: FIRST_FORMATS,
   operations: OPERATIONS,
+  frames: FRAMES,
+  replication: REPLICATION_FIELDS,
   hello: ['protocol', 'server', 'incarnation', 'store', 'share', 'wasPassive', 'following', 'report'],
   beat: ['type', 'number', 'echo'],
   isCorruptedByKeys: true,
@@ -79,20 +83,20 @@ const FIRST: ReleaseFeatures = {
 };
 
 const SECOND: ReleaseFeatures = {
+  ...FIRST,
   formats: { backchannel: 1, journal: 2, store: 2 },
   operations: [...OPERATIONS, 'adopt'],
   hello: [...FIRST.hello, 'release', 'answers'],
   beat: [...FIRST.beat, 'lacks', 'takesClients', 'uses', 'time'],
   isCorruptedByKeys: false,
-  hasRelief: false,
 };
 
 const THIRD: ReleaseFeatures = {
+  ...SECOND,
   formats: { backchannel: 1, journal: 3, store: 3 },
   operations: [...SECOND.operations, 'declareQueue', 'endQueue', 'send', 'fail'],
   hello: [...SECOND.hello, 'yourAddress'],
   beat: [...SECOND.beat, 'has', 'clients'],
-  isCorruptedByKeys: false,
   hasRelief: true,
 };
 
@@ -103,6 +107,20 @@ const FOURTH: ReleaseFeatures = {
     ...THIRD.operations,
     ...['defineQueue', 'purgeQueue', 'requeue', 'endIdleQueue', 'markUnused', 'submit', 'transact'],
   ],
+};
+
+const FIFTH: ReleaseFeatures = {
+  ...FOURTH,
+  formats: { backchannel: 2, journal: 5, store: 5 },
+  operations: [...FOURTH.operations, 'pauseQueue', 'configureQueue'],
+  frames: [...FRAMES, 'part', 'received'],
+  replication: {
+    join: ['store', 'firstSeq', 'appliedSeq', 'snapshot', 'part'],
+    full: ['parted', 'origin', 'bytes', 'id'],
+    chunk: ['number', 'body', 'offset'],
+    entries: ['committed', 'body', 'offset'],
+  },
+  beat: [...FOURTH.beat, 'reads', 'sync'],
 };
 
 /**
@@ -118,6 +136,9 @@ export const thirdRelease = (): SimRelease => earlierRelease(THIRD, []);
 
 /** Creates release 0.4.0, which also knows the queues of operators, and AMQP. */
 export const fourthRelease = (): SimRelease => earlierRelease(FOURTH, []);
+
+/** Creates release 0.5.0, which also knows backoff and paused queues, and sends large bodies in parts. */
+export const fifthRelease = (): SimRelease => earlierRelease(FIFTH, []);
 
 function earlierRelease(features: ReleaseFeatures, without: readonly string[]): SimRelease {
   const { formats, isCorruptedByKeys } = features;
@@ -138,9 +159,9 @@ function earlierRelease(features: ReleaseFeatures, without: readonly string[]): 
       open: (events) =>
         inner.open({
           ...events,
-          receiving: () => undefined,
+          ...(features.beat.includes('reads') ? {} : { receiving: () => undefined }),
           frame: (frame) => {
-            if (!FRAMES.includes(frame.type) || without.includes(frame.type))
+            if (!features.frames.includes(frame.type) || without.includes(frame.type))
               return inner.drop('an unreadable frame came');
             const received = receive(frame, host);
             if (received !== null) events.frame(received);
@@ -187,10 +208,10 @@ function unnoted(reading: ShareReading): ShareReading {
 }
 
 /** Returns the frame without the fields that the release does not have. */
-function withKnownFields(frame: Frame, { hello, beat, hasRelief }: ReleaseFeatures): Frame {
+function withKnownFields(frame: Frame, { hello, beat, replication, hasRelief }: ReleaseFeatures): Frame {
   if (frame.type === 'hello') return { type: 'hello', hello: only(frame.hello, hello) };
   if (frame.type === 'handover') return only(frame, ['type', 'report', ...(hasRelief ? ['yields'] : [])]);
-  const fields = REPLICATION_FIELDS[frame.type];
+  const fields = replication[frame.type];
   if (fields !== undefined) return only(frame, ['type', 'session', ...fields]);
   return frame.type === 'beat' ? only(frame, beat) : frame;
 }

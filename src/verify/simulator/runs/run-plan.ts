@@ -11,6 +11,7 @@ import {
   secondRelease,
   thirdRelease,
   fourthRelease,
+  fifthRelease,
   CURRENT_RELEASE,
   type SimRelease,
 } from '../pair/sim-release.ts';
@@ -23,7 +24,7 @@ const QUEUES_PART = 0.2;
 /** Fraction of runs in which an operator creates, changes, purges and deletes a queue. */
 const OPERATOR_PART = 0.15;
 
-/** Fraction of runs with JMS programs. It is higher beside release 0.4.0, because few runs have that. */
+/** Fraction of runs with JMS programs. It is higher beside an earlier release with AMQP, because few runs have that. */
 const JMS_PART = { usual: 0.2, mixed: 0.6 };
 
 /** Fraction of runs in which one server has an earlier release. */
@@ -70,7 +71,7 @@ export const BY_SEED: RunChoices = {
 };
 
 /** The server with an earlier release, and the journal format that this release knows. */
-type OlderServer = Readonly<{ server: ServerName; journal: 1 | 2 | 3 | 4 }>;
+type OlderServer = Readonly<{ server: ServerName; journal: keyof typeof RELEASES }>;
 
 export type LastingPlan = Readonly<{ name: LastingName; random: SimRandom }>;
 
@@ -124,7 +125,7 @@ function drawPrograms(
   choices: RunChoices,
 ): Pick<RunPlan, 'jms' | 'orders'> {
   const random = new SimRandom(seed + 0xa3c9);
-  const staysMixed = older?.journal === 4;
+  const staysMixed = older !== null && knowsAmqpAndOperators(older);
   const isDrawn = random.chance(staysMixed ? JMS_PART.mixed : JMS_PART.usual);
   const hasJms = choices.hasJms ?? isDrawn;
   const orders = choices.orders ?? (hasJms || choices.faults?.some(needsOrders) === true ? {} : 'none');
@@ -134,7 +135,7 @@ function drawPrograms(
     orders:
       orders === 'none'
         ? null
-        : drawOrderPlan(random, staysMixed ? { ...orders, hasBackoff: false } : orders),
+        : drawOrderPlan(random, older?.journal === 4 ? { ...orders, hasBackoff: false } : orders),
   };
 }
 
@@ -149,13 +150,19 @@ function drawLasting(seed: number, lock: LockKind, { lasting, faults }: RunChoic
   return name === undefined ? null : { name, random };
 }
 
-const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease, 4: fourthRelease } as const;
+const RELEASES = {
+  1: firstRelease,
+  2: secondRelease,
+  3: thirdRelease,
+  4: fourthRelease,
+  5: fifthRelease,
+} as const;
 
 /** Chosen with its own random numbers, so that a run has the same faults with and without an older server. */
 function drawOlder(seed: number, given: ServerName | null): OlderServer | null {
   const random = new SimRandom(seed + 0x5eed);
   const server = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
-  return server === null ? null : { server, journal: random.oneOf([1, 2, 3, 4]) };
+  return server === null ? null : { server, journal: random.oneOf([1, 2, 3, 4, 5]) };
 }
 
 export const knowsQueuesAndWitness = (older: OlderServer | null): boolean =>
