@@ -16,7 +16,7 @@ import {
 import { type DeclaredQueue, readerClientId } from './operations/declared-queue.ts';
 import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
-import { hasTerms, type QueueOrigin, type QueueTerms, settingTerms } from './operations/queue-terms.ts';
+import { hasTerms, type QueueOrigin, type QueueTerms, termsWith } from './operations/queue-terms.ts';
 import { plainSubscription } from './operations/subscription.ts';
 import type { DurableQueue } from './queues/durable-queue.ts';
 import type { MessageQueue } from './queues/queue.ts';
@@ -42,16 +42,16 @@ export const isSameSelection = (a: DeclaredQueue, b: DeclaredQueue): boolean =>
   a.terms?.selector === b.terms?.selector &&
   (a.terms?.isNoLocal === true) === (b.terms?.isNoLocal === true);
 
-/** A pause outlives each declaration. Those of the profile have no terms, and keep the ones that need format 5. */
+/** A pause outlives each declaration. Those of the profile have no terms, and keep some of the queue's. */
 function termsAfter(
   previous: DeclaredQueueView | null,
   terms: QueueTerms | undefined,
   origin: QueueOrigin,
 ): QueueTerms | undefined {
-  const { isPaused, redelivery, keepsOrder } = previous?.terms ?? {};
+  const isPaused = previous?.terms?.isPaused;
   if (origin !== 'profile')
     return previous === null || isPaused === terms?.isPaused ? terms : { ...terms, isPaused };
-  const kept = previous?.origin === 'profile' ? previous.terms : { isPaused, redelivery, keepsOrder };
+  const kept = previous?.origin === 'profile' ? previous.terms : termsWith('adopted', previous?.terms);
   return hasTerms(kept) ? kept : undefined;
 }
 
@@ -129,7 +129,7 @@ export class DeclaredQueues {
     const changed = {
       name,
       settings: { ...found.settings, bounds: settings.bounds, failuresMax: settings.failuresMax },
-      terms: { ...found.terms, ...settingTerms(terms) },
+      terms: { ...found.terms, ...termsWith('setting', terms) },
     };
     this.#put(changed, found.opId, origin);
     return true;

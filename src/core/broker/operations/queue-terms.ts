@@ -25,123 +25,125 @@ export type Backoff = Readonly<{
   delayMaxMs: number;
 }>;
 
-export type QueueTerms = Readonly<{
+type Codec<T> = { encode(value: T): Uint8Array | undefined; decode(field: Buffer): T };
+
+const flag: Codec<boolean> = {
+  encode: (isSet) => (isSet ? new Uint8Array(0) : undefined),
+  decode: () => true,
+};
+const text: Codec<string> = { encode: (value) => Buffer.from(value), decode: (field) => field.toString() };
+const fields = <T>(
+  write: (writer: ByteWriter, value: T) => ByteWriter,
+  read: (reader: ByteReader) => T,
+): Codec<T> => ({
+  encode: (value) => write(new ByteWriter(64), value).take(),
+  decode: (field) => read(new ByteReader(field)),
+});
+
+/**
+ * `setting`: the queue's settings decide it, so the operation `configureQueue` replaces it. `adopted`: it stays when the
+ * profile takes the queue over.
+ */
+type Trait = 'setting' | 'adopted';
+
+/** `tag`: see optional-fields.ts. */
+const term = <T>(tag: number, codec: Codec<T>, ...traits: Trait[]) => ({ tag, traits, ...codec });
+
+const TERMS = {
   /** The client that has created a subscription or a temporary queue. */
-  owner?: QueueOwner | undefined;
+  owner: term(
+    1,
+    fields<QueueOwner>(
+      (writer, { container, user }) => writer.text(container).text(user ?? ''),
+      (reader) => ({ container: reader.text(), user: reader.text() || null }),
+    ),
+  ),
   /** The owner's name for a subscription. `isGlobal`: all containers share the name. */
-  subscription?: Readonly<{ name: string; isGlobal: boolean }> | undefined;
+  subscription: term(
+    2,
+    fields<Readonly<{ name: string; isGlobal: boolean }>>(
+      (writer, { name, isGlobal }) => writer.text(name).u8(isGlobal ? 1 : 0),
+      (reader) => ({ name: reader.text(), isGlobal: reader.u8() === 1 }),
+    ),
+  ),
   /** Only messages that match go to the queue. */
-  selector?: string | undefined;
+  selector: term(3, text),
   /** Messages from the owner's container don't go to the queue. */
-  isNoLocal?: boolean | undefined;
+  isNoLocal: term(4, flag),
   /** Expired messages become dead letters. */
-  keepsExpired?: boolean | undefined;
+  keepsExpired: term(5, flag, 'setting'),
   /** Pair time (ms) since which no client has used the queue. See the operation `markUnused`. */
-  unusedSince?: number | undefined;
+  unusedSince: term(
+    6,
+    fields<number>(
+      (writer, at) => writer.u64(at),
+      (reader) => reader.u64(),
+    ),
+  ),
   /** The subscription keeps its messages, but collects no more, because the rules did not allow its topic. */
-  isSuspended?: boolean | undefined;
+  isSuspended: term(7, flag),
   /** Several consumers of the owner may share the subscription. A global one is shared without this. */
-  isShared?: boolean | undefined;
+  isShared: term(8, flag),
   /** Absent: a failed message is delivered again at once. Since format 5, like all that follow. */
-  redelivery?: Backoff | undefined;
+  redelivery: term(
+    9,
+    fields<Backoff>(
+      (writer, { immediate, delayMs, multiplier, delayMaxMs }) =>
+        writer
+          .u16(immediate)
+          .u32(delayMs)
+          .u32(Math.round(multiplier * 1000))
+          .u32(delayMaxMs),
+      (reader) => ({
+        immediate: reader.u16(),
+        delayMs: reader.u32(),
+        multiplier: reader.u32() / 1000,
+        delayMaxMs: reader.u32(),
+      }),
+    ),
+    'setting',
+    'adopted',
+  ),
   /** No message passes one that waits for its redelivery. */
-  keepsOrder?: boolean | undefined;
+  keepsOrder: term(10, flag, 'setting', 'adopted'),
   /** Consumers get no messages. Once the queue exists, only the operation `pauseQueue` changes this. */
-  isPaused?: boolean | undefined;
+  isPaused: term(11, flag, 'adopted'),
   /** The settings that an operator has given to this very queue, as JSON. The broker only compares it. */
-  ownSettings?: string | undefined;
+  ownSettings: term(12, text, 'setting'),
   /** The selector has the meaning `revised`: see `SelectorUse`. */
-  isSelectorRevised?: boolean | undefined;
-}>;
+  isSelectorRevised: term(13, flag),
+};
+
+export type QueueTerms = {
+  readonly [K in keyof typeof TERMS]?: ReturnType<(typeof TERMS)[K]['decode']> | undefined;
+};
+
+const ALL_TERMS = Object.entries(TERMS) as [keyof QueueTerms, ReturnType<typeof term<unknown>>][]; // Its own keys.
 
 export const hasTerms = (terms: QueueTerms = {}): boolean =>
   Object.values(terms).some((value) => value !== undefined && value !== false);
 
-/** The terms that a queue's settings decide. */
-export const settingTerms = ({
-  keepsExpired,
-  redelivery,
-  keepsOrder,
-  ownSettings,
-}: QueueTerms = {}): QueueTerms => ({
-  keepsExpired,
-  redelivery,
-  keepsOrder,
-  ownSettings,
-});
+/** Returns all terms with this trait, also those that are undefined. */
+export const termsWith = (trait: Trait, terms: QueueTerms = {}): QueueTerms =>
+  Object.fromEntries(
+    ALL_TERMS.filter(([, { traits }]) => traits.includes(trait)).map(([key]) => [key, terms[key]]),
+  );
 
-const FLAG = new Uint8Array(0);
-
-/**
- * Writes u8 origin, then optional fields (see optional-fields.ts): 1 container, user (empty: none); 2 name of the
- * subscription, u8 1: global; 3 the selector in UTF-8; 4 no-local; 5 keeps expired messages; 6 u64 unusedSince; 7
- * suspended; 8 shared; 9 u16 immediate, u32 delayMs, u32 multiplier, u32 delayMaxMs; 10 keeps order; 11 paused; 12 own
- * settings in UTF-8; 13 revised selector.
- */
+/** Writes u8 origin, then the terms as optional fields. */
 export function encodeTerms(writer: ByteWriter, origin: QueueOrigin, terms: QueueTerms = {}): void {
-  const { owner, subscription, selector, isNoLocal, keepsExpired, unusedSince, isSuspended, isShared } =
-    terms;
-  const { redelivery, keepsOrder, isPaused, ownSettings } = terms;
-  const field = (): ByteWriter => new ByteWriter(64);
-  encodeOptionalFields(writer.u8(ORIGINS.indexOf(origin)), [
-    owner &&
-      field()
-        .text(owner.container)
-        .text(owner.user ?? '')
-        .take(),
-    subscription &&
-      field()
-        .text(subscription.name)
-        .u8(subscription.isGlobal ? 1 : 0)
-        .take(),
-    selector === undefined ? undefined : Buffer.from(selector),
-    isNoLocal === true ? FLAG : undefined,
-    keepsExpired === true ? FLAG : undefined,
-    unusedSince === undefined ? undefined : field().u64(unusedSince).take(),
-    isSuspended === true ? FLAG : undefined,
-    isShared === true ? FLAG : undefined,
-    redelivery &&
-      field()
-        .u16(redelivery.immediate)
-        .u32(redelivery.delayMs)
-        .u32(Math.round(redelivery.multiplier * 1000))
-        .u32(redelivery.delayMaxMs)
-        .take(),
-    keepsOrder === true ? FLAG : undefined,
-    isPaused === true ? FLAG : undefined,
-    ownSettings === undefined ? undefined : Buffer.from(ownSettings),
-    terms.isSelectorRevised === true ? FLAG : undefined,
-  ]);
+  const encoded: (Uint8Array | undefined)[] = [];
+  for (const [key, one] of ALL_TERMS)
+    if (terms[key] !== undefined) encoded[one.tag - 1] = one.encode(terms[key]);
+  encodeOptionalFields(writer.u8(ORIGINS.indexOf(origin)), encoded);
 }
 
 export function decodeTerms(reader: ByteReader): Readonly<{ origin: QueueOrigin; terms?: QueueTerms }> {
   const origin = required(ORIGINS[reader.u8()], 'a known origin of a queue');
-  const fields = decodeOptionalFields(reader, 13);
-  if (fields.length === 0) return { origin };
-  const [owner, subscription, selector, isNoLocal, keepsExpired, unusedSince, isSuspended, isShared] = fields;
-  const [redelivery, keepsOrder, isPaused, ownSettings, isSelectorRevised] = fields.slice(8);
-  const terms: QueueTerms = {
-    owner: read(owner, (field) => ({ container: field.text(), user: field.text() || null })),
-    subscription: read(subscription, (field) => ({ name: field.text(), isGlobal: field.u8() === 1 })),
-    selector: selector?.toString(),
-    isNoLocal: read(isNoLocal, () => true),
-    keepsExpired: read(keepsExpired, () => true),
-    unusedSince: read(unusedSince, (field) => field.u64()),
-    isSuspended: read(isSuspended, () => true),
-    isShared: read(isShared, () => true),
-    redelivery: read(redelivery, (field) => ({
-      immediate: field.u16(),
-      delayMs: field.u32(),
-      multiplier: field.u32() / 1000,
-      delayMaxMs: field.u32(),
-    })),
-    keepsOrder: read(keepsOrder, () => true),
-    isPaused: read(isPaused, () => true),
-    ownSettings: ownSettings?.toString(),
-    isSelectorRevised: read(isSelectorRevised, () => true),
-  };
-  return { origin, terms };
+  const encoded = decodeOptionalFields(reader, ALL_TERMS.length);
+  if (encoded.length === 0) return { origin };
+  const decoded = ALL_TERMS.map(([key, one]) => {
+    const field = encoded[one.tag - 1];
+    return [key, field && one.decode(field)] as const;
+  });
+  return { origin, terms: Object.fromEntries(decoded) };
 }
-
-const read = <T>(field: Buffer | undefined, decode: (reader: ByteReader) => T): T | undefined =>
-  field && decode(new ByteReader(field));
