@@ -85,6 +85,7 @@ export {
 } from './format.ts';
 export { isUtf8, putText, textSize } from './utf8.ts';
 export { foreignQueueName, foreignTopic, queuePatternIssue, type ForeignName } from './foreign-names.ts';
+export { FEATURE_FORMATS, includesFeature, LATEST_FORMAT, releasesOf, type Feature } from './features.ts';
 export { matchesPattern, matchesPieces } from './pattern.ts';
 export {
   runToCompletion,
@@ -95,7 +96,7 @@ export {
   type Turns,
 } from './turns.ts';
 export {
-  formatOfSettings,
+  featureOfSettings,
   mapQueueSettings,
   QUEUE_DEFAULTS,
   QUEUE_SETTING_KEYS,

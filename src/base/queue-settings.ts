@@ -2,18 +2,19 @@
  * The settings of a queue. The profile's keys, the API's schemas, the flags of `queue create` and `set`, and the web
  * console's form all derive from this table. runtime/queues/stored-settings.ts says how each is stored.
  */
+import { newestFeature, type Feature } from './features.ts';
 import { countText, profileSizeText, profileTimeText } from './format.ts';
 import { choice, count, flag, milliseconds, size, type AnyOption, type ValuesOf } from './option.ts';
 
 const GIB = 1024 ** 3;
 
-/** `label`: for forms and help. `format`: the first format of the stores that has it. `words`: for its choices. */
+/** `label`: for forms and help. `feature`: what the stores need for it. `words`: for its choices. */
 const setting = <O extends AnyOption>(
   label: string,
-  format: 3 | 4 | 5,
+  feature: Feature,
   option: O,
   words: Readonly<Record<string, string>> = {},
-) => ({ ...option, label, format, words, isInherited: true as const });
+) => ({ ...option, label, feature, words, isInherited: true as const });
 
 const delay = (value: number, meaning: string, min: number) => ({
   ...milliseconds(value, meaning, { min, max: 7 * 86_400_000 }),
@@ -23,12 +24,12 @@ const delay = (value: number, meaning: string, min: number) => ({
 export const QUEUE_SETTINGS = {
   messagesMax: setting(
     'Maximum messages',
-    3,
+    'declaredQueues',
     count(1_000_000, 'Maximum number of messages in the queue.', { min: 1, max: 4_000_000_000 }),
   ),
   sizeMax: setting(
     'Maximum size',
-    3,
+    'declaredQueues',
     size(GIB, 'Maximum size of the messages in the queue: payloads and properties.', {
       min: 1024,
       max: 100_000 * GIB,
@@ -36,7 +37,7 @@ export const QUEUE_SETTINGS = {
   ),
   whenFull: setting(
     'When it is full',
-    3,
+    'declaredQueues',
     choice(
       'refuse',
       ['refuse', 'dropOldest'] as const,
@@ -46,7 +47,7 @@ export const QUEUE_SETTINGS = {
   ),
   whenExpired: setting(
     'When a message expires',
-    4,
+    'managedQueues',
     choice(
       'drop',
       ['drop', 'deadLetter'] as const,
@@ -56,7 +57,7 @@ export const QUEUE_SETTINGS = {
   ),
   failuresMax: setting(
     'Failures until dead letter (0: never)',
-    3,
+    'declaredQueues',
     count(
       20,
       'Number of its own failures after which a message becomes a dead letter. docs/QUEUES.md says what counts as one. 0: never.',
@@ -65,7 +66,7 @@ export const QUEUE_SETTINGS = {
   ),
   redeliveryDelay: setting(
     'First redelivery delay (0: no backoff)',
-    5,
+    'backoff',
     delay(
       0,
       'Time that a failed message first waits, once its immediate retries are used up. 0: no backoff, so every retry is immediate. A new pair has 1 s (docs/operate/queues.md).',
@@ -74,21 +75,21 @@ export const QUEUE_SETTINGS = {
   ),
   redeliveryImmediate: setting(
     'Retries before the first delay',
-    5,
+    'backoff',
     count(3, 'With redeliveryDelay: number of retries that do not wait.', { min: 0, max: 65_535 }),
   ),
-  redeliveryMultiplier: setting('Factor for each further delay', 5, {
+  redeliveryMultiplier: setting('Factor for each further delay', 'backoff', {
     ...count(2, 'With redeliveryDelay: each further delay is this many times as long.', { min: 1, max: 100 }),
     hasDecimals: true,
   }),
   redeliveryDelayMax: setting(
     'Longest redelivery delay',
-    5,
+    'backoff',
     delay(60_000, 'With redeliveryDelay: the delays grow up to this time.', 1),
   ),
   keepOrder: setting(
     'Keep the order during a delay',
-    5,
+    'backoff',
     flag(
       false,
       'With redeliveryDelay: no message passes one that waits. Otherwise, only those of its message group wait with it.',
@@ -107,9 +108,12 @@ export const mapQueueSettings = <T>(valueOf: (key: QueueSettingKey) => T): Recor
 
 export const QUEUE_DEFAULTS = mapQueueSettings((key) => QUEUE_SETTINGS[key].default) as QueueSettingValues; // Each has its own type.
 
-/** Returns the format of the stores that a command with these settings needs. */
-export const formatOfSettings = (given: Readonly<Partial<Record<QueueSettingKey, unknown>>>): 4 | 5 =>
-  QUEUE_SETTING_KEYS.some((key) => given[key] !== undefined && QUEUE_SETTINGS[key].format === 5) ? 5 : 4;
+/** Returns the feature that a command with these settings needs. */
+export const featureOfSettings = (given: Readonly<Partial<Record<QueueSettingKey, unknown>>>): Feature =>
+  newestFeature(
+    'managedQueues',
+    QUEUE_SETTING_KEYS.filter((key) => given[key] !== undefined).map((key) => QUEUE_SETTINGS[key].feature),
+  );
 
 /** Returns the value as it can be typed. */
 export function queueSettingText(key: QueueSettingKey, value: string | number | boolean): string {

@@ -1,6 +1,7 @@
 /** Asks the operator before a command first needs a higher format of the stores. */
 import { AdminError, adminErrors } from '../admin/index.ts';
-import { formatWarning, usesFormat, type CommandFormat } from '../core/verdict/index.ts';
+import type { Feature } from '../base/index.ts';
+import { formatWarning, usesFormat } from '../core/verdict/index.ts';
 import { readFromActive, type Servers } from './access/active-server.ts';
 import { requireConfirmation } from './terminal/confirm.ts';
 
@@ -16,7 +17,7 @@ export const YES_TO_FORMAT = [
  */
 export async function confirmFormat(
   servers: Servers,
-  format: CommandFormat,
+  feature: Feature,
   { yes = false }: Readonly<{ yes?: boolean }>,
   own?: Readonly<{ question: string; what: string }>,
 ): Promise<boolean> {
@@ -24,10 +25,10 @@ export async function confirmFormat(
     ...(await client.get('/declared-queues', { only: 'yes' })),
     address: client.address,
   }));
-  const isInUse = usesFormat(report, format);
+  const isInUse = usesFormat(report, feature);
   if (isInUse === null)
     throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(report.address, 'upgrade that server'));
-  const lines = [...(own === undefined ? [] : [own.question]), ...(isInUse ? [] : [formatWarning(format)])];
+  const lines = [...(own === undefined ? [] : [own.question]), ...(isInUse ? [] : [formatWarning(feature)])];
   if (lines.length > 0)
     await requireConfirmation(lines.join('\n'), own?.what ?? 'the new format', {
       flag: '--yes',

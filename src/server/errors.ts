@@ -1,12 +1,7 @@
 /** Defines the errors of a server's endpoints and resources. */
-import { CodedError, type ServerName } from '../base/index.ts';
+import { CodedError, releasesOf, type ServerName, type Feature } from '../base/index.ts';
 import type { StateName } from '../core/pair/index.ts';
-import {
-  FORMAT_RELEASES,
-  formatWarning,
-  unknownQueueText,
-  type CommandFormat,
-} from '../core/verdict/index.ts';
+import { formatWarning, unknownQueueText } from '../core/verdict/index.ts';
 
 export const resourceErrors = {
   LS_OPEN_FILES_LIMIT: (clients: number, wanted: number) =>
@@ -86,10 +81,10 @@ export const queueApiErrors = {
   LS_QUEUE_SETTINGS: (issues: readonly string[]) => issues.join('; '),
   LS_QUEUE_LIMIT: (count: number) =>
     `the pair already has ${count} queues, which is the limit. Delete one with \`lockstep queue delete\``,
-  LS_QUEUE_FORMAT: (format: CommandFormat) =>
-    `${formatWarning(format)} To agree, send the request again with raiseFormat: true`,
-  LS_QUEUE_RELEASES: (format: CommandFormat, why: string) =>
-    `this command changes the format of the stores, so it needs both servers, with release ${FORMAT_RELEASES[format].first} or later, but ${why}`,
+  LS_QUEUE_FORMAT: (feature: Feature) =>
+    `${formatWarning(feature)} To agree, send the request again with raiseFormat: true`,
+  LS_QUEUE_RELEASES: (feature: Feature, why: string) =>
+    `this command changes the format of the stores, so it needs both servers, with release ${releasesOf(feature).first} or later, but ${why}`,
   LS_QUEUE_NO_MESSAGE: (number: number) =>
     `there is no message ${number}; it may have been processed or deleted. Browse again to see the current numbers`,
   LS_CLIENT_NO_SESSION: (clientId: string) =>

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
 import { AddedAccess, isServing, LIST_MS_MAX } from '../../admin/index.ts';
 import { errorText, pluralText, required, type ServerName } from '../../base/index.ts';
-import { needsFifthFormat } from '../../core/access/index.ts';
+import { needsGroupRules } from '../../core/access/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { useSideProcess } from '../../io/side-process/index.ts';
 import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
@@ -59,7 +59,8 @@ async function addAll(
   checkMembers(file, { users, rules, members }, there);
   warnOfUnknownNames(unknownNames(file, { users, rules }, there, profile.access));
   const raiseFormat =
-    (members.length > 0 || rules.some(needsFifthFormat)) && (await confirmFormat(servers, 5, options));
+    (members.length > 0 || rules.some(needsGroupRules)) &&
+    (await confirmFormat(servers, 'groupRules', options));
   const add = async (change: AccessChange, count: number): Promise<boolean> => {
     const report = await requestAccessChange(servers, change, { id, isLast: count === total });
     if (report.kind === 'done' && report.warning !== undefined && 'rule' in change)
@@ -135,8 +136,8 @@ async function* changesIn(
   }
   for (const member of members) yield { type: 'joinGroup', ...member, raiseFormat };
   // If the pair can't have families or groups yet, no rule must allow what one of them would deny.
-  for (const rule of rules) if (needsFifthFormat(rule)) yield { type: 'addRule', rule, raiseFormat };
-  for (const rule of rules) if (!needsFifthFormat(rule)) yield { type: 'addRule', rule };
+  for (const rule of rules) if (needsGroupRules(rule)) yield { type: 'addRule', rule, raiseFormat };
+  for (const rule of rules) if (!needsGroupRules(rule)) yield { type: 'addRule', rule };
 }
 
 type Credential = Extract<AccessChange, { type: 'addUser' }>['credential'];

@@ -22,7 +22,7 @@ export function addGroupCommand(program: Command): void {
     .option(...YES_TO_FORMAT)
     .action(async (group: string, names: readonly string[], options: Options) => {
       const servers = clientsOf(await profileOf(options.on, options, 'look'));
-      const raiseFormat = await confirmFormat(servers, 5, options);
+      const raiseFormat = await confirmFormat(servers, 'groupRules', options);
       for (const name of names) {
         const change = { type: 'joinGroup', name, group, raiseFormat } as const;
         await changeAccess(options.on, options, change, `added ${name} to the group ${group}`);

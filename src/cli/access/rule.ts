@@ -5,7 +5,7 @@ import {
   appliesTo,
   DIRECTORY_PREFIX,
   groupKey,
-  needsFifthFormat,
+  needsGroupRules,
   ruleArguments,
 } from '../../core/access/index.ts';
 import { changeAccess, listAccess, nullIfUnavailable, type AccessChange } from './active-server.ts';
@@ -97,13 +97,13 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
           isGroup: options.group,
         };
         const change: AccessChange =
-          type === 'addRule' && needsFifthFormat(rule)
+          type === 'addRule' && needsGroupRules(rule)
             ? {
                 type,
                 rule,
                 raiseFormat: await confirmFormat(
                   clientsOf(await profileOf(server, options, 'look')),
-                  5,
+                  'groupRules',
                   options,
                 ),
               }

@@ -5,7 +5,7 @@ import {
   countText,
   countWithNoun,
   FILTER_LIST_ADVICE,
-  formatOfSettings,
+  featureOfSettings,
   mapQueueSettings,
   type QueueSettingKey,
 } from '../../base/index.ts';
@@ -70,7 +70,7 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
   const isTooNew = page.format === undefined && (reset ?? settings.whenExpired) !== undefined;
   const raiseFormat = await confirmFormat(
     await serversOf(flags),
-    isTooNew ? 5 : formatOfSettings(settings),
+    isTooNew ? 'inheritedSettings' : featureOfSettings(settings),
     flags,
   );
   const report = await sendCommand(flags, { type, name, settings, reset, raiseFormat });
@@ -103,7 +103,7 @@ async function pause(type: 'pause' | 'resume', name: string, flags: QueueFlags):
   if (rowIn(page, name) === null) return;
   if (type === 'resume' && page.format === undefined)
     return console.log(`${quoteClientId(name)} is not paused`);
-  const raiseFormat = type === 'pause' && (await confirmFormat(await serversOf(flags), 5, flags));
+  const raiseFormat = type === 'pause' && (await confirmFormat(await serversOf(flags), 'queuePause', flags));
   const report = await sendCommand(flags, { type, name, raiseFormat });
   if (report === null) return;
   const note = type === 'pause' ? '; consumers can still process those that they have received' : '';
@@ -131,7 +131,7 @@ async function purge(name: string, flags: QueueFlags & Readonly<{ deadLetters: b
   const noun = deadLetters ? 'dead letter' : 'message';
   const count = countText(deadLetters ? row.deadLetters : row.messages);
   const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${count} now.`;
-  const raiseFormat = await confirmFormat(await serversOf(flags), 4, flags, {
+  const raiseFormat = await confirmFormat(await serversOf(flags), 'managedQueues', flags, {
     question,
     what: 'deleting them',
   });

@@ -88,8 +88,8 @@ export const ruleArguments = ({
   ...(clientId === null ? [] : ['--client-id', clientId]),
 ];
 
-/** Release 0.4.0 would misread these rules, so they need format 5. */
-export const needsFifthFormat = ({ isGroup, filter }: Rule): boolean => isGroup ?? isQueueFamily(filter);
+/** Release 0.4.0 would misread these rules, so they need that feature. */
+export const needsGroupRules = ({ isGroup, filter }: Rule): boolean => isGroup ?? isQueueFamily(filter);
 
 export const isRuleOfUser = ({ who, isGroup }: Rule, name: string): boolean => !isGroup && who === name;
 

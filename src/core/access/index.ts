@@ -19,14 +19,7 @@ export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
 export { ACCESS_MAX } from './limits.ts';
 export { type AclChecker } from './acl-checker.ts';
 export { directoryGroupKeys, groupKey, groupNameIssue, isInGroup, shortGroupName } from './group-name.ts';
-export {
-  appliesTo,
-  isRuleOfUser,
-  needsFifthFormat,
-  ruleIssue,
-  ruleArguments,
-  type Rule,
-} from './acl-rule.ts';
+export { appliesTo, isRuleOfUser, needsGroupRules, ruleIssue, ruleArguments, type Rule } from './acl-rule.ts';
 export { ruleWarning } from './rule-warning.ts';
 export { decoyRecord, SCRAM_METHOD, scramRecord, ScramServer, type ScramStep } from './scram.ts';
 export { ACCESS_KINDS, type Membership } from './stored.ts';

@@ -12,7 +12,7 @@
  * PROTOCOL.md §1, §2 Formats; docs/reference/versions.md.
  */
 
-import type { ServerName } from '../../base/index.ts';
+import { FEATURE_FORMATS, LATEST_FORMAT, type ServerName, type Feature } from '../../base/index.ts';
 
 /** The formats of a store's contents, and of the journal entries sent from one server to the other. */
 export type StoreFormats = Readonly<{ journal: number; store: number }>;
@@ -31,36 +31,35 @@ export type FormatTable = Readonly<{
   operations: Readonly<Partial<Record<string, number>>>;
 }>;
 
+const operationsOf = (feature: Feature, ...types: string[]): Record<string, number> =>
+  Object.fromEntries(types.map((type) => [type, FEATURE_FORMATS[feature]]));
+
 /**
- * The formats that this program knows. CONTRIBUTING.md explains how to extend them. Format 2 of
- * journal and store adds users whose passwords were hashed by Mosquitto. Format 3 adds declared queues. Format 4 adds queues
- * that operators create, change and purge at run time. Format 2 of the backchannel sends large bodies in parts.
+ * The formats that this program knows. CONTRIBUTING.md explains how to extend them. Format 2 of the backchannel sends
+ * large bodies in parts.
  */
 export const FORMATS: FormatTable = {
-  knows: { backchannel: 2, journal: 5, store: 5 },
+  knows: { backchannel: 2, journal: LATEST_FORMAT, store: LATEST_FORMAT },
   frames: { part: 2, received: 2 },
   operations: {
-    adopt: 2,
-    ...{ declareQueue: 3, endQueue: 3, send: 3, fail: 3 },
-    ...{ defineQueue: 4, purgeQueue: 4, requeue: 4 },
-    ...{ endIdleQueue: 4, markUnused: 4, submit: 4, transact: 4 },
-    ...{ pauseQueue: 5, configureQueue: 5 },
-    // Not an operation: the header that a message in any operation may have.
-    header: 4,
+    ...operationsOf('importedPasswords', 'adopt'),
+    ...operationsOf('declaredQueues', 'declareQueue', 'endQueue', 'send', 'fail'),
+    ...operationsOf('managedQueues', 'defineQueue', 'purgeQueue', 'requeue', 'endIdleQueue', 'markUnused'),
+    // `header` is not an operation, but the header that a message in any operation may have.
+    ...operationsOf('amqp', 'submit', 'transact', 'header'),
+    ...operationsOf('queuePause', 'pauseQueue'),
+    ...operationsOf('inheritedSettings', 'configureQueue'),
   },
 };
 
-/** The formats that a pair with declared queues uses. */
-export const QUEUE_FORMATS: StoreFormats = { journal: 3, store: 3 };
+export const formatsOf = (feature: Feature): StoreFormats => ({
+  journal: FEATURE_FORMATS[feature],
+  store: FEATURE_FORMATS[feature],
+});
 
-/** The formats that a pair uses from the first time an operator creates, changes or purges a queue. */
-export const MANAGED_QUEUE_FORMATS: StoreFormats = { journal: 4, store: 4 };
-
-/** The formats that a pair with an AMQP listener uses. */
-export const AMQP_FORMATS: StoreFormats = { journal: 4, store: 4 };
-
-/** The formats that a pair uses from the first time it needs something that came after AMQP. */
-export const FIFTH_FORMATS: StoreFormats = { journal: 5, store: 5 };
+/** `formats`: those that a server knows, or that a store uses. */
+export const hasFeature = (formats: StoreFormats, feature: Feature): boolean =>
+  covers(formats, formatsOf(feature));
 
 /** What a server says about its program and its store in its hello. */
 export type Release = Readonly<{ program: string; knows: Formats; uses: StoreFormats }>;

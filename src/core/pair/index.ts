@@ -9,12 +9,10 @@ export { type PairFact, type PairEffect, type TimerFact, type WritePurpose } fro
 export { seenEpoch } from './fence.ts';
 export {
   covers,
-  FIFTH_FORMATS,
   FIRST_FORMATS,
   FORMATS,
-  AMQP_FORMATS,
-  MANAGED_QUEUE_FORMATS,
-  QUEUE_FORMATS,
+  formatsOf,
+  hasFeature,
   higherOf,
   knowsFrame,
   releaseOf,

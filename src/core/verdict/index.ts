@@ -12,7 +12,7 @@ export {
   type ForwardReport,
 } from './forward-report.ts';
 export { hasForeignRecord, obstacleOf, restoreAdvice } from './obstacle.ts';
-export { FORMAT_RELEASES, formatWarning, usesFormat, type CommandFormat } from './format-question.ts';
+export { formatWarning, usesFormat } from './format-question.ts';
 export { outageOf } from './outage.ts';
 export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdict.ts';
 export { profileProblems, type ProfileReport } from './profile-report.ts';

@@ -1,7 +1,7 @@
 /** The queues that operators declare, in the profile or with a command, and those that clients create. */
 export { QueueDeclarer } from './queue-declarer.ts';
 export { DROP_ACCOUNTS, dropAccountOf } from './client-queues.ts';
-export { needsFifthFormat, SettingsResolver } from './settings-resolver.ts';
+export { needsInheritedSettings, SettingsResolver } from './settings-resolver.ts';
 export { SettingsSweep } from './settings-sweep.ts';
 export { hasSameSettings, queuesFrom } from './stored-settings.ts';
 export { DefaultBackoff } from './default-backoff.ts';

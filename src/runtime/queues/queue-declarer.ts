@@ -4,7 +4,7 @@
  * when the other server is connected and knows them; from then on, an earlier release can't join this pair. Until
  * then, clients are served and nothing is collected. Source: PROTOCOL.md §2 Formats.
  */
-import type { Cancel, Clock, Log } from '../../base/index.ts';
+import type { Clock, Log } from '../../base/index.ts';
 import {
   isDeadLetterQueue,
   isSameQueue,
@@ -13,11 +13,8 @@ import {
   type Op,
 } from '../../core/broker/index.ts';
 import type { BrokerPlugin } from '../connections/index.ts';
+import { FormatGate, type FeatureFormats } from '../format-gate.ts';
 import { hasSameSettings } from './stored-settings.ts';
-
-const RETRY_MS = 100;
-/** Clients wait at most this long for the other server to record the format. */
-const WAIT_MS_MAX = 10_000;
 
 export type QueueDeclarerDeps = Readonly<{
   /** Returns the queues that must be declared now. */
@@ -25,9 +22,9 @@ export type QueueDeclarerDeps = Readonly<{
   broker: Pick<Broker, 'queues'>;
   clock: Clock;
   log: Log;
-  /** As in `FormatsInUse`, for the formats of queues. */
-  whyNotRaise: () => string | null;
-  raise: () => Promise<string | null>;
+  formats: FeatureFormats;
+  /** Returns true if the profile needs that feature. */
+  needsInheritedSettings: () => boolean;
   propose: (op: Op, done: (() => void) | null) => void;
   /** Clients need not wait any more, although nothing was committed. */
   onReleased: () => void;
@@ -35,7 +32,7 @@ export type QueueDeclarerDeps = Readonly<{
   onDeclared: () => void;
 }>;
 
-/** `SettingsResolver` gives a queue this term only in format 5. */
+/** `SettingsResolver` gives a queue this term only if the pair has `inheritedSettings`. */
 const isConfigured = ({ terms }: DeclaredQueue): boolean => terms?.ownSettings !== undefined;
 
 export class QueueDeclarer implements BrokerPlugin {
@@ -46,25 +43,40 @@ export class QueueDeclarer implements BrokerPlugin {
   #role: 'standby' | 'beginning' | 'active' = 'standby';
   /** The callers of `redeclare` that are still waiting. */
   #callers: (() => void)[] = [];
-  #cancel: Cancel = () => undefined;
+  readonly #gate: FormatGate;
   /** The queues that are new or have changed. */
   #missing: readonly DeclaredQueue[] = [];
-  #whyNot: string | null = null;
-  /** `late`: the other server has not recorded the format in time. */
-  #stage: 'idle' | 'declaring' | 'late' = 'idle';
+  /** The gate has refused since the missing queues were last looked for. */
+  #isRefused = false;
 
   constructor(deps: QueueDeclarerDeps) {
     this.#deps = deps;
+    this.#gate = new FormatGate({
+      ...deps,
+      // Otherwise, a queue whose limits have moved to a pattern would have the default ones for a moment.
+      feature: () =>
+        deps.needsInheritedSettings() && deps.formats.whyNotRaise('inheritedSettings', true) === null
+          ? 'inheritedSettings'
+          : 'declaredQueues',
+      warning: (whyNot) => ({
+        code: 'LS_QUEUES_WAIT',
+        text: `Messages are not collected yet for ${this.#names}: ${whyNot}`,
+      }),
+      onRefused: () => {
+        this.#isRefused = true;
+        deps.onReleased();
+        this.#answerCallers();
+      },
+    });
   }
 
   /** Why the queues are not declared yet; null if they are, or if this server is not active. */
   get whyNot(): string | null {
-    return this.#whyNot;
+    return this.#gate.whyNot;
   }
 
   isThrottling(): boolean {
-    if (this.#missing.length === 0 || this.#stage === 'late') return false;
-    return this.#stage === 'declaring' || this.#deps.whyNotRaise() === null;
+    return this.#missing.length > 0 && (!this.#isRefused || this.#gate.isImminent);
   }
 
   begin(): void {
@@ -84,7 +96,7 @@ export class QueueDeclarer implements BrokerPlugin {
   redeclare(): Promise<void> {
     if (this.#role === 'standby') return Promise.resolve();
     const generation = (this.#generation += 1);
-    this.#cancel();
+    this.#gate.cancel();
     this.#findMissing();
     return new Promise((resolve) => {
       this.#callers.push(resolve);
@@ -100,8 +112,7 @@ export class QueueDeclarer implements BrokerPlugin {
     this.#generation += 1;
     this.#role = 'standby';
     this.#missing = [];
-    this.#whyNot = null;
-    this.#cancel();
+    this.#gate.clear();
     this.#answerCallers();
   }
 
@@ -116,17 +127,17 @@ export class QueueDeclarer implements BrokerPlugin {
         (existing.terms?.ownSettings !== queue.terms?.ownSettings || !hasSameSettings(existing, queue))
       );
     });
-    this.#stage = 'declaring';
+    this.#isRefused = false;
   }
 
   #declareMissing(): void {
     this.#findMissing();
     if (this.#missing.length === 0) this.#declared();
-    else void this.#declare(this.#generation);
+    else void this.#gate.open(() => this.#declare(this.#generation));
   }
 
-  #declared(): void {
-    this.#whyNot = null;
+  #declared(text?: string): void {
+    this.#gate.clear(text);
     this.#missing = [];
     this.#deps.onDeclared();
     this.#answerCallers();
@@ -140,22 +151,8 @@ export class QueueDeclarer implements BrokerPlugin {
     return this.#missing.flatMap(({ name }) => (isDeadLetterQueue(name) ? [] : name)).join(', ');
   }
 
-  async #declare(generation: number): Promise<void> {
-    const { clock, log, raise, propose } = this.#deps;
-    this.#stage = 'declaring';
-    this.#cancel = clock.after(WAIT_MS_MAX, () =>
-      this.#serveWithout(
-        'late',
-        'the other server has not recorded the new format of its store. Check its log',
-      ),
-    );
-    const whyNot = await raise();
-    if (generation !== this.#generation) return;
-    this.#cancel();
-    if (whyNot !== null) {
-      this.#cancel = clock.after(RETRY_MS, () => void this.#declare(generation));
-      return this.#serveWithout('idle', whyNot);
-    }
+  #declare(generation: number): void {
+    const { propose } = this.#deps;
     // The settings depend on the format.
     this.#findMissing();
     for (const queue of this.#missing) {
@@ -163,22 +160,7 @@ export class QueueDeclarer implements BrokerPlugin {
       if (isConfigured(queue)) propose({ type: 'configureQueue', ...queue, origin: 'profile' }, null);
     }
     propose({ type: 'barrier' }, () => {
-      if (generation !== this.#generation) return;
-      if (this.#whyNot !== null)
-        log.write({ level: 'info', text: `Messages are now collected for ${this.#names}` });
-      this.#declared();
+      if (generation === this.#generation) this.#declared(`Messages are now collected for ${this.#names}`);
     });
-  }
-
-  #serveWithout(stage: 'idle' | 'late', whyNot: string): void {
-    const { log, onReleased } = this.#deps;
-    if (this.#whyNot !== whyNot) {
-      const text = `Messages are not collected yet for ${this.#names}: ${whyNot}`;
-      log.write({ level: 'warn', code: 'LS_QUEUES_WAIT', text });
-    }
-    this.#whyNot = whyNot;
-    this.#stage = stage;
-    onReleased();
-    this.#answerCallers();
   }
 }

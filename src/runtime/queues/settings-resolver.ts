@@ -3,12 +3,13 @@
  * queue's own value, the longest pattern of `queueSettings` that has the key, and the default for its kind of queue.
  */
 import {
-  formatOfSettings,
+  featureOfSettings,
   mapQueueSettings,
   matchesPattern,
   QUEUE_DEFAULTS,
   QUEUE_SETTING_KEYS,
   QUEUE_SETTINGS,
+  includesFeature,
   type QueueSettingKey,
   type QueueSettingValues,
 } from '../../base/index.ts';
@@ -31,7 +32,7 @@ export type SettingsResolverDeps = Readonly<{
   hasQueue?: (name: string) => boolean;
   /** As `DefaultBackoff.isOn`. */
   hasDefaultBackoff?: () => boolean;
-  /** Returns true if the pair uses format 5. Until then, nothing that needs it applies. */
+  /** Returns true if the pair has `inheritedSettings`. Until then, nothing that needs it applies. */
   isFormatInUse: () => boolean;
 }>;
 
@@ -40,10 +41,14 @@ type Explained = Readonly<{ values: QueueSettingValues; sources: Record<QueueSet
 
 const NEW_PAIR: Layer = { source: 'the default of new pairs', values: { redeliveryDelay: 1_000 } };
 
-/** Returns true if these sections of a profile need format 5. */
-export const needsFifthFormat = (queues: readonly DeclaredQueue[], patterns: QueuePatterns): boolean =>
+/** Returns true if these sections of a profile need that feature. */
+export const needsInheritedSettings = (queues: readonly DeclaredQueue[], patterns: QueuePatterns): boolean =>
   Object.keys(patterns).length > 0 ||
-  queues.some((queue) => queue.terms?.keepsExpired === true || formatOfSettings(storedOwn(queue)) === 5);
+  queues.some(
+    (queue) =>
+      queue.terms?.keepsExpired === true ||
+      includesFeature(featureOfSettings(storedOwn(queue)), 'inheritedSettings'),
+  );
 
 export class SettingsResolver {
   readonly #deps: SettingsResolverDeps;
@@ -83,8 +88,9 @@ export class SettingsResolver {
 
   #wanted(queue: ClientQueue): Explained {
     const isInUse = this.#deps.isFormatInUse();
-    // Before format 5, a queue of the profile has no terms at all.
-    const formatMax = isInUse ? 5 : queue.origin === 'profile' ? 3 : 4;
+    // Until then, a queue of the profile has no terms at all.
+    const earlier = queue.origin === 'profile' ? 'declaredQueues' : 'managedQueues';
+    const newest = isInUse ? 'inheritedSettings' : earlier;
     const layers = [
       this.#ownLayer(queue),
       ...(isInUse ? this.#patternLayers(queue) : []),
@@ -94,8 +100,9 @@ export class SettingsResolver {
     const defaults = { source: 'default', values: defaultsOf(queue) };
     const chosen = mapQueueSettings(
       (key) =>
-        layers.find((one) => QUEUE_SETTINGS[key].format <= formatMax && one?.values[key] !== undefined) ??
-        defaults,
+        layers.find(
+          (one) => includesFeature(newest, QUEUE_SETTINGS[key].feature) && one?.values[key] !== undefined,
+        ) ?? defaults,
     );
     const values = mapQueueSettings((key) => chosen[key].values[key]) as QueueSettingValues; // The defaults have every key.
     const sources = mapQueueSettings((key) => chosen[key].source);

@@ -1,30 +1,30 @@
 /**
- * Puts format 5 into use if the profile needs it, and from then on gives existing queues the settings that they must have.
+ * Puts `inheritedSettings` into use if the profile needs it, and from then on gives existing queues the settings that they must have.
  * Clients are served meanwhile. `QueueDeclarer` looks after the queues of the profile. Source: PROTOCOL.md §2 Formats.
  */
 import { turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
 import { isDeadLetterQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import { FormatGate, type FeatureFormats } from '../format-gate.ts';
 import { queueErrors } from './errors.ts';
 import type { SettingsResolver } from './settings-resolver.ts';
 import { hasSameSettings } from './stored-settings.ts';
 
-const RETRY_MS = 500;
 const SWEEP_MS = 5_000;
 const RESOLVE_STEPS = 20;
 
 export type SettingsSweepDeps = Readonly<{
   resolver: SettingsResolver;
   isInProfile: (name: string) => boolean;
-  /** `raise`: as in `FormatsInUse`. */
-  format: Readonly<{ isNeeded: () => boolean; isInUse: () => boolean; raise: () => Promise<string | null> }>;
+  formats: FeatureFormats;
+  /** Returns true if the profile needs that feature. */
+  needsInheritedSettings: () => boolean;
   /** As in `QueueDeclarer`. */
   redeclare: () => Promise<void>;
 }>;
 
 export class SettingsSweep implements BrokerPlugin {
-  /** Why settings of the profile don't apply yet; null if they do, or if this server is not active. */
-  whyNot: string | null = null;
+  readonly #gate: FormatGate;
   readonly #deps: SettingsSweepDeps;
   readonly #context: ConnectionContext;
   /** The queues that were checked since the profile last changed. Null if this server is not active. */
@@ -35,6 +35,21 @@ export class SettingsSweep implements BrokerPlugin {
   constructor(deps: SettingsSweepDeps, context: ConnectionContext) {
     this.#deps = deps;
     this.#context = context;
+    this.#gate = new FormatGate({
+      ...context,
+      formats: deps.formats,
+      feature: () => 'inheritedSettings',
+      warning: (whyNot) => ({
+        code: 'LS_QUEUE_SETTINGS_WAIT',
+        text: queueErrors.LS_QUEUE_SETTINGS_WAIT(whyNot),
+      }),
+      onRefused: () => this.#answerCallers(),
+    });
+  }
+
+  /** Why settings of the profile don't apply yet; null if they do, or if this server is not active. */
+  get whyNot(): string | null {
+    return this.#gate.whyNot;
   }
 
   claimed(): void {
@@ -52,31 +67,21 @@ export class SettingsSweep implements BrokerPlugin {
 
   end(): void {
     this.#cancelTimer?.();
-    this.#checked = this.whyNot = null;
+    this.#checked = null;
+    this.#gate.clear();
     this.#answerCallers();
   }
 
   async #start(hasChanged: boolean): Promise<void> {
-    const { format, redeclare } = this.#deps;
-    const { clock, log } = this.#context;
+    const { formats, needsInheritedSettings, redeclare } = this.#deps;
     const checked = (this.#checked = new WeakSet());
     this.#cancelTimer?.();
-    const mustRaise = !format.isInUse() && format.isNeeded();
-    const whyNot = mustRaise ? await format.raise() : null;
-    if (checked !== this.#checked) return;
-    if (whyNot !== null && whyNot !== this.whyNot)
-      log.write({
-        level: 'warn',
-        code: 'LS_QUEUE_SETTINGS_WAIT',
-        text: queueErrors.LS_QUEUE_SETTINGS_WAIT(whyNot),
-      });
-    if (whyNot === null && this.whyNot !== null)
-      log.write({ level: 'info', text: 'The settings of the queues now apply' });
-    this.whyNot = whyNot;
-    if (whyNot !== null) this.#cancelTimer = clock.after(RETRY_MS, () => void this.#start(true));
-    if (!format.isInUse()) return this.#answerCallers();
-    if (mustRaise || hasChanged) await redeclare();
-    turnsOf(clock).start(this.#sweep(checked));
+    const isInUse = formats.has('inheritedSettings');
+    if (!isInUse && needsInheritedSettings()) return this.#gate.open(() => void this.#start(true));
+    this.#gate.clear('The settings of the queues now apply');
+    if (!isInUse) return this.#answerCallers();
+    if (hasChanged) await redeclare();
+    turnsOf(this.#context.clock).start(this.#sweep(checked));
   }
 
   /** Repeats, because a queue may have been created or changed by an operation that was still in flight. */

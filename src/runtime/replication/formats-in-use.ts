@@ -3,11 +3,13 @@
  * format, and only then is anything of this format written there. The active server also waits until the other
  * server's store has recorded it. Source: PROTOCOL.md §2 Formats.
  */
-import { assert } from '../../base/index.ts';
+import { assert, type Feature } from '../../base/index.ts';
 import {
   covers,
   higherOf,
   isVirgin,
+  formatsOf,
+  hasFeature,
   type FormatTable,
   type Release,
   type StoreFormats,
@@ -43,6 +45,10 @@ export class FormatsInUse {
     return this.#raising?.from ?? this.#deps.replica.store.uses;
   }
 
+  has(feature: Feature): boolean {
+    return hasFeature(this.current, feature);
+  }
+
   /** Returns false if another operation must be proposed instead. Must be called before proposing. */
   mayPropose(operation: string): boolean {
     const number = this.#deps.table.operations[operation];
@@ -50,10 +56,11 @@ export class FormatsInUse {
   }
 
   /**
-   * Returns null if these formats are in use or can be put into use now, otherwise the reason and the remedy.
+   * Returns null if the feature's formats are in use or can be put into use now, otherwise the reason and the remedy.
    * `isAtFounding`: a new pair starts with them, even without the other server, unless that is known to be older.
    */
-  whyNotRaise(wanted: StoreFormats, isAtFounding = false): string | null {
+  whyNotRaise(feature: Feature, isAtFounding = false): string | null {
+    const wanted = formatsOf(feature);
     const { replica } = this.#deps;
     if (covers(this.current, wanted)) return null;
     if (this.#raising !== null)
@@ -67,12 +74,13 @@ export class FormatsInUse {
   }
 
   /**
-   * Puts higher formats into use permanently. From then on, a server whose release does not know them can't join
+   * Puts the feature's formats into use permanently. From then on, a server whose release does not know them can't join
    * this pair. Resolves with null when they may be written, otherwise as `whyNotRaise`.
    */
-  async raise(wanted: StoreFormats, isAtFounding = false): Promise<string | null> {
+  async raise(feature: Feature, isAtFounding = false): Promise<string | null> {
+    const wanted = formatsOf(feature);
     assert(covers(this.#deps.table.knows, wanted), 'a server raises to what it knows');
-    const whyNot = this.whyNotRaise(wanted, isAtFounding);
+    const whyNot = this.whyNotRaise(feature, isAtFounding);
     if (whyNot !== null || covers(this.current, wanted)) return whyNot;
     if (this.#raising === null) await this.#beginRaise(wanted);
     await this.#raising?.agreed;

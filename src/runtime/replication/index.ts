@@ -2,3 +2,4 @@
 export { Replication, type ReplicationDeps } from './replication.ts';
 export { type Replica } from './replica.ts';
 export { DISK_RESERVE, type DiskReserve } from './disk-space-monitor.ts';
+export type { InitialFormats } from './formats-in-use.ts';

@@ -13,15 +13,7 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
-import {
-  AMQP_FORMATS,
-  covers,
-  FIFTH_FORMATS,
-  MANAGED_QUEUE_FORMATS,
-  QUEUE_FORMATS,
-  type PairFact,
-  type Stamp,
-} from '../../core/pair/index.ts';
+import { covers, hasFeature, formatsOf, type PairFact, type Stamp } from '../../core/pair/index.ts';
 import {
   withTimeout,
   type Arbiter,
@@ -60,7 +52,7 @@ import {
   DropTotals,
   queueRefusals,
   createExpirySweep,
-  needsFifthFormat,
+  needsInheritedSettings,
   SettingsResolver,
   SettingsSweep,
   createNameReview,
@@ -68,7 +60,12 @@ import {
   type AutoQueueOptions,
   type QueuePatterns,
 } from '../queues/index.ts';
-import { Replication, type ReplicationDeps, type DiskReserve } from '../replication/index.ts';
+import {
+  Replication,
+  type ReplicationDeps,
+  type DiskReserve,
+  type InitialFormats,
+} from '../replication/index.ts';
 import { OperatorPublisher, Watches } from '../topics/index.ts';
 import { pairLabel } from './pair-label.ts';
 import type { AttachedPlugin, PluginHost, ServerPlugin } from './plugin.ts';
@@ -146,6 +143,20 @@ const hasAmqp = ({ listeners }: ServerPorts): boolean =>
 const foundsWithBackoff = (settings: ServerSettings, ports: ServerPorts): boolean =>
   settings.foundsWithBackoff === true && (settings.queues.length > 0 || hasAmqp(ports));
 
+/** Returns the formats that the profile needs, highest first. */
+function initialFormats(settings: ServerSettings, ports: ServerPorts): InitialFormats[] {
+  const { queues, queueSettings = {}, plugins, formats } = settings;
+  return [
+    ...(foundsWithBackoff(settings, ports) ? [{ ...formatsOf('backoff'), isForFounder: true }] : []),
+    ...(needsInheritedSettings(queues, queueSettings) ? [formatsOf('inheritedSettings')] : []),
+    ...plugins.flatMap(({ features = [] }) => features.map(formatsOf)),
+    ...(hasAmqp(ports) ? [formatsOf('amqp')] : []),
+    ...(queuesToDeclare(queues, settings).length > 0 ? [formatsOf('declaredQueues')] : []),
+  ]
+    .filter((one) => covers(formats.knows, one))
+    .sort((a, b) => b.store - a.store);
+}
+
 export class ServerCore {
   readonly me: ServerName;
   readonly turns: Turns;
@@ -186,21 +197,13 @@ export class ServerCore {
       lockMoved: () => late.server?.pair.arbitration.lockMoved(),
     });
     const broker = new Broker(paging, mqtt.localQueuesSizeMax);
-    const hasQueues = queuesToDeclare(settings.queues, settings).length > 0;
-    const needed = [
-      ...(foundsWithBackoff(settings, ports) ? [{ ...FIFTH_FORMATS, isForFounder: true }] : []),
-      ...(needsFifthFormat(settings.queues, settings.queueSettings ?? {}) ? [FIFTH_FORMATS] : []),
-      ...(settings.plugins.some((plugin) => plugin.needsFifthFormat === true) ? [FIFTH_FORMATS] : []),
-      ...(hasAmqp(ports) ? [AMQP_FORMATS] : []),
-      ...(hasQueues ? [QUEUE_FORMATS] : []),
-    ];
     const replication = await Replication.open({
       root,
       broker,
       clock,
       log,
       formats,
-      initialFormats: needed.filter((one) => covers(formats.knows, one)),
+      initialFormats: initialFormats(settings, ports),
       appended: ports.appended,
       times: { ...timing, checkpoint },
       hooks: {
@@ -254,14 +257,13 @@ export class ServerCore {
       const { journal, uses } = replication.replica.store;
       // If the founder has failed at once, the journal has nothing but claims.
       const isNew = journal.last.epoch === 1 || journal.last.seq <= journal.last.epoch;
-      return isNew && foundsWithBackoff(settings, ports) && covers(uses, FIFTH_FORMATS);
+      return isNew && foundsWithBackoff(settings, ports) && hasFeature(uses, 'backoff');
     });
-    const fifthFormat = {
-      isNeeded: () =>
-        covers(formats.knows, FIFTH_FORMATS) &&
-        (backoff.isOn || needsFifthFormat(this.#queues, this.#patterns)),
-      isInUse: () => covers(replication.formats.current, FIFTH_FORMATS),
-      raise: () => replication.formats.raise(FIFTH_FORMATS, true),
+    const formatDeps = {
+      formats: replication.formats,
+      needsInheritedSettings: () =>
+        hasFeature(formats.knows, 'inheritedSettings') &&
+        (backoff.isOn || needsInheritedSettings(this.#queues, this.#patterns)),
     };
     const resolver = (this.resolver = new SettingsResolver({
       autoQueues,
@@ -269,11 +271,11 @@ export class ServerCore {
       patterns: () => this.#patterns,
       hasQueue: (name) => broker.queues.get(name) !== null,
       hasDefaultBackoff: () => backoff.isOn,
-      isFormatInUse: fifthFormat.isInUse,
+      isFormatInUse: () => replication.formats.has('inheritedSettings'),
     }));
     const sweep = {
       resolver,
-      format: fifthFormat,
+      ...formatDeps,
       isInProfile: (name: string) => this.#queues.some((queue) => queue.name === name),
       redeclare: () => this.declarations.redeclare(),
     };
@@ -286,12 +288,7 @@ export class ServerCore {
       broker,
       clock,
       log,
-      whyNotRaise: () => replication.formats.whyNotRaise(QUEUE_FORMATS, true),
-      // Without format 5, a queue whose limits have moved to a pattern would have the default ones for a moment.
-      raise: () =>
-        fifthFormat.isNeeded() && replication.formats.whyNotRaise(FIFTH_FORMATS, true) === null
-          ? fifthFormat.raise()
-          : replication.formats.raise(QUEUE_FORMATS, true),
+      ...formatDeps,
       onReleased: () => this.connections.checkBackpressure(),
       propose: (op, done) => replication.pipeline.propose(op, done),
       onDeclared: () => attached.forEach((plugin) => plugin.declared()),
@@ -300,7 +297,7 @@ export class ServerCore {
     // Publishers must still be refused after an operator has deleted the last queue.
     const queueRefusal = queueRefusals(
       broker,
-      () => this.#queues.length > 0 || covers(replication.formats.current, MANAGED_QUEUE_FORMATS),
+      () => this.#queues.length > 0 || replication.formats.has('managedQueues'),
       temporarySizeQuota(autoQueues, broker, clock),
     );
     const isDiskFull = (): boolean => replication.pipeline.isDiskFull();
@@ -329,10 +326,7 @@ export class ServerCore {
       version: program,
       peerReference: settings.clients.peerReference,
       isEnabled: hasAmqp(ports),
-      formats: {
-        isInUse: () => covers(replication.formats.current, AMQP_FORMATS),
-        raise: () => replication.formats.raise(AMQP_FORMATS, true),
-      },
+      formats: replication.formats,
     };
     const attached: AttachedPlugin[] = [];
     const attach = (plugin: ServerPlugin) => (context: ConnectionContext) => {

@@ -21,7 +21,7 @@ import {
   userNameIssue,
   ruleIssue,
   isMosquitto,
-  needsFifthFormat,
+  needsGroupRules,
   ruleArguments,
   ruleWarning,
   type Rule,
@@ -227,9 +227,6 @@ function asStored(body: Change, { broker, profile }: ServerContext): Change {
 const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean =>
   type === 'addUser' || type === 'addRule' || type === 'joinGroup';
 
-/** Users imported from Mosquitto need these, since older releases don't know their hashes. */
-const FOREIGN_FORMATS = { journal: 2, store: 2 };
-
 async function applyChange(server: ServerContext, body: Change): Promise<Report> {
   const { broker, replication, userRemoval, clock, log } = server;
   const refusal = refusalOf(body, broker.access);
@@ -244,11 +241,11 @@ async function applyChange(server: ServerContext, body: Change): Promise<Report>
       'LS_ACCESS_CHANGE',
       `names that start with ${DIRECTORY_PREFIX} belong to the directory`,
     );
-  const needsFormat = body.type === 'joinGroup' || (body.type === 'addRule' && needsFifthFormat(body.rule));
-  const notRaised = needsFormat ? await requireFormat(server, 5, body) : null;
+  const needsFormat = body.type === 'joinGroup' || (body.type === 'addRule' && needsGroupRules(body.rule));
+  const notRaised = needsFormat ? await requireFormat(server, 'groupRules', body) : null;
   if (notRaised !== null) return notRaised;
   const isForeign = 'credential' in body && isMosquitto(body.credential.password);
-  const why = isForeign ? await replication.formats.raise(FOREIGN_FORMATS) : null;
+  const why = isForeign ? await replication.formats.raise('importedPasswords') : null;
   if (why !== null) return refusedChange('LS_ACCESS_RELEASES', why);
   // Checks again whether this server is active, because raising the format can take a while.
   const notActive = await refuseUnlessActive(server);

@@ -8,7 +8,7 @@ import {
   sourceQueueOf,
   type DeclaredQueueView,
 } from '../../core/broker/index.ts';
-import { covers, MANAGED_QUEUE_FORMATS, serves } from '../../core/pair/index.ts';
+import { serves } from '../../core/pair/index.ts';
 import { isQueueFound, QUEUE_SORTS, sortQueues } from '../../core/verdict/index.ts';
 import type { ServerContext } from '../context.ts';
 import { groupNamed, sharedSubscriptionReport } from '../queues/shared-subscriptions.ts';
@@ -185,7 +185,7 @@ export async function allQueueReports(server: QueueListDeps & Pick<ServerContext
 }
 
 const isFormatRaised = ({ replication }: Pick<ServerContext, 'replication'>): boolean =>
-  covers(replication.formats.current, MANAGED_QUEUE_FORMATS);
+  replication.formats.has('managedQueues');
 
 /** By the broker's list of queues, which it replaces after each change. */
 const declaredNames = new WeakMap<object, readonly string[]>();

@@ -3,7 +3,7 @@
  * deletes their dead letters.
  */
 import type { ApiRefusal } from '../../admin/index.ts';
-import { formatOfSettings, required } from '../../base/index.ts';
+import { featureOfSettings, required } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isSameQueue,
@@ -82,7 +82,7 @@ async function run(server: ServerContext, body: QueueCommand): Promise<QueueResu
 async function define(server: ServerContext, body: Definition): Promise<QueueResult> {
   const trial = planOf(server, body);
   const refusal =
-    'kind' in trial ? trial : await requireFormat(server, formatOfSettings(body.settings ?? {}), body);
+    'kind' in trial ? trial : await requireFormat(server, featureOfSettings(body.settings ?? {}), body);
   // The profile may have changed meanwhile.
   const plan = refusal ?? planOf(server, body);
   if ('kind' in plan) return plan;
@@ -128,7 +128,7 @@ function planOf(
   const warnings = [...parsed.warnings];
   if (
     queue.terms?.redelivery === undefined &&
-    formatOfSettings({ ...settings, redeliveryDelay: undefined }) === 5
+    featureOfSettings({ ...settings, redeliveryDelay: undefined }) === 'backoff'
   )
     warnings.push('the settings for redelivery have no effect while redeliveryDelay is 0');
   if (
@@ -168,7 +168,7 @@ async function pause(
   const isPaused = body.type === 'pause';
   // In an earlier format, no queue is paused.
   if (isPaused || server.replication.formats.mayPropose('pauseQueue')) {
-    const refusal = await requireFormat(server, 5, body);
+    const refusal = await requireFormat(server, 'queuePause', body);
     if (refusal !== null) return refusal;
     const outcome = await commit(server, { type: 'pauseQueue', name, isPaused });
     if (outcome === 'unconfirmed') return unconfirmedResult();
@@ -178,7 +178,7 @@ async function pause(
 }
 
 async function purge(server: ServerContext, body: Purge): Promise<QueueResult> {
-  const refusal = await requireFormat(server, 4, body);
+  const refusal = await requireFormat(server, 'managedQueues', body);
   if (refusal !== null) return refusal;
   const name = body.deadLetters === true ? deadLetterQueueOf(body.name) : body.name;
   const found = server.broker.queues.get(name);

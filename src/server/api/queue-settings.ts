@@ -11,8 +11,8 @@ const VALUES = { number: z.number(), choice: z.string(), flag: z.boolean() };
 export const queueSettingsShape = {
   from: listOf(z.string()).describe('Filters of the topics whose messages also go to the queue.'),
   ...mapQueueSettings((key) => {
-    const { kind, format } = QUEUE_SETTINGS[key];
-    return format === 3 ? VALUES[kind] : VALUES[kind].optional();
+    const { kind, feature } = QUEUE_SETTINGS[key];
+    return feature === 'declaredQueues' ? VALUES[kind] : VALUES[kind].optional();
   }),
   sources: z
     .record(z.string(), z.string())

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Log } from '../../base/index.ts';
-import { covers, FIFTH_FORMATS } from '../../core/pair/index.ts';
+import { hasFeature } from '../../core/pair/index.ts';
 import { LdapDirectory } from '../../io/ldap/index.ts';
 import { NodeScrypt } from '../../io/passwords/index.ts';
 import type { RunningProfile } from '../../profile/index.ts';
@@ -20,9 +20,8 @@ type Deps = Readonly<{
   log: Log;
 }>;
 
-/** Directory logins need no new format, but came with the same release as this one. */
 export const isPeerOlder = ({ pair: { peerRelease } }: ServerCore): boolean =>
-  peerRelease !== null && !covers(peerRelease.knows, FIFTH_FORMATS);
+  peerRelease !== null && !hasFeature(peerRelease.knows, 'directoryLogins');
 
 export function openDirectory(
   { access, connections, metadata, pair }: ServerCore,

@@ -1,10 +1,9 @@
 /** Checks what an apply would do to the stores and to existing queues. */
-import { QUEUE_SETTING_KEYS, queueSettingText } from '../../base/index.ts';
-import { covers, FIFTH_FORMATS } from '../../core/pair/index.ts';
+import { QUEUE_SETTING_KEYS, queueSettingText, type Feature } from '../../base/index.ts';
 import { formatWarning } from '../../core/verdict/index.ts';
 import { readsQueues } from '../../features/forwards/core/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { needsFifthFormat, queuesFrom } from '../../runtime/queues/index.ts';
+import { needsInheritedSettings, queuesFrom } from '../../runtime/queues/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import { queueApiErrors } from '../errors.ts';
 import { SaveError } from './save-error.ts';
@@ -19,9 +18,11 @@ export function checkQueueChanges(
   before: Profile,
   next: Profile,
 ): string[] {
-  const raises = !covers(formats.current, FIFTH_FORMATS) && needsFormat(next) && !needsFormat(before);
-  const whyNot = raises ? formats.whyNotRaise(FIFTH_FORMATS) : null;
-  if (whyNot !== null) throw new SaveError('LS_QUEUE_RELEASES', queueApiErrors.LS_QUEUE_RELEASES(5, whyNot));
+  const feature = featureOf(next);
+  const raises = feature !== null && !formats.has(feature) && featureOf(before) === null;
+  const whyNot = raises ? formats.whyNotRaise(feature) : null;
+  if (raises && whyNot !== null)
+    throw new SaveError('LS_QUEUE_RELEASES', queueApiErrors.LS_QUEUE_RELEASES(feature, whyNot));
   const resolver = present.withPatterns(next.queueSettings);
   const losses = queuesFrom(next.queues).flatMap((queue) => {
     const found = broker.queues.get(queue.name);
@@ -37,8 +38,10 @@ export function checkQueueChanges(
           `the profile takes over the queue ${JSON.stringify(queue.name)}, which loses ${lost.join('; ')}. To keep that, add it to the queue in the profile`,
         ];
   });
-  return raises ? [...losses, formatWarning(5)] : losses;
+  return raises ? [...losses, formatWarning(feature)] : losses;
 }
 
-const needsFormat = ({ queues, queueSettings, forwards }: Profile): boolean =>
-  needsFifthFormat(queuesFrom(queues), queueSettings) || readsQueues(forwards);
+function featureOf({ queues, queueSettings, forwards }: Profile): Feature | null {
+  if (needsInheritedSettings(queuesFrom(queues), queueSettings)) return 'inheritedSettings';
+  return readsQueues(forwards) ? 'queueForwards' : null;
+}

@@ -128,7 +128,7 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
       {whyForbidden('decide') === null ? (
         <>
           <FormatButton
-            format={5}
+            feature="groupRules"
             label="Add a queue rule …"
             title="Add a rule for a family of queues"
             act="Add the rule"
@@ -141,7 +141,7 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
             </p>
           </FormatButton>
           <FormatButton
-            format={5}
+            feature="groupRules"
             label="Add a group rule …"
             title="Add a rule for a group"
             act="Add the rule"

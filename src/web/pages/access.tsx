@@ -313,7 +313,7 @@ function GroupsButton({ name, groups, done }: GroupsProps): JSX.Element {
   };
   return (
     <FormatButton
-      format={5}
+      feature="groupRules"
       label="Groups …"
       title={`Change the groups of ${name}`}
       act={left.value === '' ? 'Add to the group' : 'Remove from the group'}

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { required, type ServerName } from '../../../src/base/index.ts';
 import type { DeclaredQueue } from '../../../src/core/broker/index.ts';
-import { MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
+import { formatsOf } from '../../../src/core/pair/index.ts';
 import { SIM_QUEUES } from '../../../src/verify/simulator/clients/queue-clients.ts';
 import { secondRelease, CURRENT_RELEASE } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
@@ -56,7 +56,7 @@ test('a new pair has the format of queues before it writes its first record', as
   const pair = new TestPair({ queues: SIM_QUEUES });
   pair.primary.start({ newPair: true });
   await pair.until(() => pair.primary.server?.pair.step === 'WAITING.writing', LONG_MS);
-  expect(pair.primary.server?.replication.replica.store.uses).toEqual(QUEUE_FORMATS);
+  expect(pair.primary.server?.replication.replica.store.uses).toEqual(formatsOf('declaredQueues'));
 });
 
 test('an older store without the other server serves clients, and says that nothing is collected', async () => {
@@ -126,7 +126,7 @@ test('a new queue that must wait for the other server has its reason until it is
 test("the profile takes over an operator's queue, even one whose creation is not committed yet", async () => {
   const pair = await TestPair.startProtected();
   const { replication, broker } = required(pair.primary.server, 'the active server');
-  void replication.formats.raise(MANAGED_QUEUE_FORMATS);
+  void replication.formats.raise('managedQueues');
   await pair.until(() => replication.formats.mayPropose('defineQueue'), LONG_MS);
   await setQueues(pair, 'primary', SIM_QUEUES);
   await setQueues(pair, 'primary', []);
@@ -145,7 +145,7 @@ test('after an operator has deleted the last queue, a message to it is not ackno
   const { formats, pipeline } = required(pair.primary.server ?? null, 'the active server').replication;
   const client = await pair.client().connect();
   expect(await client.hasAck(client.publish('to a topic', '$queue/shared'), LONG_MS)).toBe(true);
-  void formats.raise(MANAGED_QUEUE_FORMATS);
+  void formats.raise('managedQueues');
   await pair.until(() => formats.mayPropose('defineQueue'), LONG_MS);
   pipeline.propose({ type: 'defineQueue', origin: 'operator', ...required(SIM_QUEUES[0], 'a queue') }, null);
   pipeline.propose({ type: 'endQueue', name: 'shared' }, null);

@@ -1,6 +1,6 @@
 /** How operators see the queues that clients share, and create, change, purge and delete them. Source: docs/QUEUES.md. */
 import { expect, test } from 'vitest';
-import { MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
+import { formatsOf } from '../../../src/core/pair/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
 import {
   automaticQueue,
@@ -123,7 +123,7 @@ test.each([
       ...refused('LS_QUEUE_SETTINGS'),
       why: expect.stringMatching(why),
     });
-    expect([broker.queues.all(), formats.current]).toEqual([[], QUEUE_FORMATS]);
+    expect([broker.queues.all(), formats.current]).toEqual([[], formatsOf('declaredQueues')]);
   },
 );
 
@@ -176,7 +176,7 @@ test.each(['create', 'set', 'purge'] as const)(
       kind: 'done',
       messages: 1,
     });
-    expect(formats.current).toEqual(MANAGED_QUEUE_FORMATS);
+    expect(formats.current).toEqual(formatsOf('managedQueues'));
     // `create` and `set` take over a queue that has left the profile.
     expect([(await list()).queues[0]?.state, waitingIn('old')]).toEqual(
       type === 'purge' ? ['leftOver', []] : ['ready', ['kept']],
@@ -242,7 +242,7 @@ test.each(['end', 'delete'] as const)(
     ] as const)
       expect(await command({ type, name })).toMatchObject({ why: expect.stringContaining(remedy) });
     expect(await command({ type, name: 'old' })).toEqual({ kind: 'done', messages: 2, isFull: false });
-    expect([drops.of('old').full, formats.current]).toEqual([0, QUEUE_FORMATS]);
+    expect([drops.of('old').full, formats.current]).toEqual([0, formatsOf('declaredQueues')]);
     await command(create('made'));
     expect(await command({ type, name: 'made' })).toMatchObject({ kind: 'done' });
     expect(broker.queues.all().map(({ name }) => name)).toEqual(['forward/cloud']);
@@ -303,7 +303,7 @@ test('single dead letters are deleted or returned once, but not returned while a
   await nextTurn();
   expect(next.packets().filter((packet) => packet.includes('='))).toEqual([expect.stringContaining('=c ')]);
   expect([waitingIn('q'), waitingIn('DLQ.q'), drops.of('DLQ.q').purged]).toEqual([['b'], ['c'], 1]);
-  expect(formats.current).toEqual(QUEUE_FORMATS);
+  expect(formats.current).toEqual(formatsOf('declaredQueues'));
 });
 
 test('single messages that a forward has set aside are queued again or removed', async () => {
@@ -350,7 +350,7 @@ test('nobody is told to remove a queue or forward that the other server may have
   const context = { broker: server.broker, profile: { queues: {}, forwards: {} }, forwards };
   const api = new EndpointHarness({
     ...context,
-    replication: { formats: { current: QUEUE_FORMATS } },
+    replication: { formats: { current: formatsOf('declaredQueues'), has: () => false } },
     settings: { differs: () => true },
   });
   const { queues } = await api.request('GET /declared-queues', {});

@@ -2,7 +2,6 @@
 import { expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { DEAD_LETTER_SETTINGS, type Op } from '../../../src/core/broker/index.ts';
-import { FIFTH_FORMATS } from '../../../src/core/pair/index.ts';
 import { toMqtt } from '../../../src/core/translation/index.ts';
 import type { TaskRequest, TaskResult } from '../../../src/server/api/queue-messages-schema.ts';
 import { defaultAmqp } from '../../../src/verify/simulator/pair/sim-pair.ts';
@@ -284,7 +283,7 @@ test('dead letters keep their reason only among dead letters', async () => {
 
 test('a queue that keeps its order goes on when the message that waits for redelivery is moved away', async () => {
   const { pair, run, wait } = await operator();
-  await wait(pair.server.replication.formats.raise(FIFTH_FORMATS));
+  await wait(pair.server.replication.formats.raise('inheritedSettings'));
   const redelivery = { immediate: 0, delayMs: 60_000, multiplier: 2, delayMaxMs: 60_000 };
   await pair.commit({ ...queue('a'), terms: { redelivery, keepsOrder: true } });
   await pair.fill('a', 'bad');

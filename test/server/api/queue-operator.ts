@@ -1,6 +1,7 @@
 /** An active server in memory, and an operator who sends it requests about queues. */
+import type { Feature } from '../../../src/base/index.ts';
 import { Broker, type MessageContent, type Op } from '../../../src/core/broker/index.ts';
-import { FORMATS, QUEUE_FORMATS, type StoreFormats } from '../../../src/core/pair/index.ts';
+import { FORMATS, hasFeature, formatsOf } from '../../../src/core/pair/index.ts';
 import type { BodyOf } from '../../../src/cli/target-options.ts';
 import { ReplicatedMetadata } from '../../../src/runtime/metadata/index.ts';
 import {
@@ -52,12 +53,13 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
   proposals.isImmediate = true;
   proposals.later = (commitOnce) => queueMicrotask(() => proposals.ops.length > 0 && commitOnce());
   const formats = {
-    current: QUEUE_FORMATS,
+    current: formatsOf('declaredQueues'),
     whyNot: null as string | null,
+    has: (feature: Feature): boolean => hasFeature(formats.current, feature),
     whyNotRaise: () => formats.whyNot,
     mayPropose: (type: string) => (FORMATS.operations[type] ?? 1) <= formats.current.journal,
-    raise: async (to: StoreFormats) => {
-      if (formats.whyNot === null) formats.current = to;
+    raise: async (to: Feature) => {
+      if (formats.whyNot === null) formats.current = formatsOf(to);
       return formats.whyNot;
     },
   };

@@ -4,7 +4,6 @@ import { expect, test } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { clientLines, flowLines, queueTable } from '../../../src/cli/queues/queue-screen.ts';
 import { DEAD_LETTER_SETTINGS } from '../../../src/core/broker/index.ts';
-import { FIFTH_FORMATS } from '../../../src/core/pair/index.ts';
 import { stallText, worstQueues } from '../../../src/core/verdict/index.ts';
 import { QueueMeter } from '../../../src/server/queues/queue-meter.ts';
 import { sessionFlowOf } from '../../../src/server/queues/session-flow.ts';
@@ -53,7 +52,7 @@ async function start() {
   };
   const receive = (options: ReceiverOptions = {}, id = 'billing') =>
     connectRhea(pair, id).open_receiver({ source: 'q', ...options });
-  const raiseFormat = () => Promise.all([pair.server.replication.formats.raise(FIFTH_FORMATS), run()]);
+  const raiseFormat = () => Promise.all([pair.server.replication.formats.raise('inheritedSettings'), run()]);
   return { pair, run, send, receive, raiseFormat, ...operator };
 }
 

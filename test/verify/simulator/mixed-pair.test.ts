@@ -4,8 +4,8 @@
  * §2 Formats.
  */
 import { expect, test } from 'vitest';
-import type { Frame, StoreFormats } from '../../../src/core/pair/index.ts';
-import { FORMATS, MANAGED_QUEUE_FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
+import { formatsOf, type Frame, type StoreFormats } from '../../../src/core/pair/index.ts';
+import { FORMATS } from '../../../src/core/pair/index.ts';
 import { keyValuesIn, putKeyValue } from '../../../src/core/replication/index.ts';
 import { ByteWriter, type ServerName } from '../../../src/base/index.ts';
 import type { Channel } from '../../../src/ports/index.ts';
@@ -186,7 +186,7 @@ test('two servers that know a new operation use it once both their stores say so
   const { formats } = serverOf(pair, 'primary').replication;
   expect(formats.mayPropose('barrier')).toBe(false);
   let answer: string | null | undefined;
-  void formats.raise({ journal: 2, store: 1 }).then((why) => (answer = why));
+  void formats.raise('importedPasswords').then((why) => (answer = why));
   expect(await pair.until(() => answer !== undefined, 5_000)).toBe(true);
   expect(answer).toBe(null);
   expect(formats.mayPropose('barrier')).toBe(true);
@@ -221,18 +221,18 @@ test('formats are not raised while the peer is away or too old, and the reason i
   const pair = started(firstRelease(), later({}));
   await pair.waitForStates('ACTIVE/PASSIVE');
   const { formats } = serverOf(pair, 'primary').replication;
-  expect(await formats.raise({ journal: 2, store: 1 })).toContain('release 0.1.0');
+  expect(await formats.raise('importedPasswords')).toContain('release 0.1.0');
   pair.secondary.crash();
   await pair.waitForStates('STANDALONE/-');
-  expect(await formats.raise({ journal: 2, store: 1 })).toContain('not connected');
+  expect(await formats.raise('importedPasswords')).toContain('not connected');
   expect(formats.current.journal).toBe(1);
 });
 
 test.each<[string, string, StoreFormats, SimRelease, SimRelease]>([
-  ['users whom Mosquitto has known', 'adopt', { journal: 2, store: 2 }, firstRelease(), secondRelease()],
-  ['declared queues', 'declareQueue', QUEUE_FORMATS, secondRelease(), thirdRelease()],
-  ['queues of operators', 'defineQueue', MANAGED_QUEUE_FORMATS, thirdRelease(), CURRENT_RELEASE],
-  ['purges', 'purgeQueue', MANAGED_QUEUE_FORMATS, thirdRelease(), CURRENT_RELEASE],
+  ['users whom Mosquitto has known', 'adopt', 'importedPasswords', firstRelease(), secondRelease()],
+  ['declared queues', 'declareQueue', 'declaredQueues', secondRelease(), thirdRelease()],
+  ['queues of operators', 'defineQueue', 'managedQueues', thirdRelease(), CURRENT_RELEASE],
+  ['purges', 'purgeQueue', 'managedQueues', thirdRelease(), CURRENT_RELEASE],
 ])(
   '%s are refused beside a release that does not know them, and accepted beside one that does (Formats)',
   async (_, operation, wanted, older, newer) => {
@@ -256,7 +256,7 @@ test.each<[string, string, StoreFormats, SimRelease, SimRelease]>([
 async function raiseForOperators(pair: TestPair): Promise<void> {
   let answer: string | null | undefined;
   void serverOf(pair, 'primary')
-    .replication.formats.raise(MANAGED_QUEUE_FORMATS)
+    .replication.formats.raise('managedQueues')
     .then((why) => (answer = why));
   await pair.until(() => answer !== undefined, LONG_MS);
   expect(answer).toBe(null);
@@ -271,9 +271,12 @@ test('a pair with queues keeps format 3 until it is raised, and then release 0.3
   pair.secondary.start();
   await pair.waitForStates('ACTIVE/PASSIVE');
   await pair.run(5_000);
-  expect([usesOf(pair, 'primary'), usesOf(pair, 'secondary')]).toEqual([QUEUE_FORMATS, QUEUE_FORMATS]);
+  expect([usesOf(pair, 'primary'), usesOf(pair, 'secondary')]).toEqual([
+    formatsOf('declaredQueues'),
+    formatsOf('declaredQueues'),
+  ]);
   await raiseForOperators(pair);
-  expect(usesOf(pair, 'secondary')).toEqual(MANAGED_QUEUE_FORMATS);
+  expect(usesOf(pair, 'secondary')).toEqual(formatsOf('managedQueues'));
 
   pair.secondary.crash();
   pair.secondary.wipe();
@@ -324,7 +327,7 @@ test('formats that are raised during a full synchronisation are recorded in the 
   expect(pair.lines.filter(({ text }) => text.includes('replaced by a full synchronisation'))).toHaveLength(
     1,
   );
-  expect(usesOf(pair, 'secondary')).toEqual(MANAGED_QUEUE_FORMATS);
+  expect(usesOf(pair, 'secondary')).toEqual(formatsOf('managedQueues'));
 });
 
 // A new key of the record --------------------------------------------------------------------------------------------------------

@@ -29,6 +29,6 @@ export function dropsExpired(forward: Forward): boolean {
   return forward.expired === 'auto' && (kind === 'mqtt' || kind === 'amqp');
 }
 
-/** Such forwards need format 5. */
+/** Such forwards need the feature `queueForwards`. */
 export const readsQueues = (forwards: Forwards): boolean =>
   Object.values(forwards).some((forward) => forwardedQueue(forward) !== null);

@@ -83,7 +83,7 @@ export type ForwardManagerDeps = Readonly<{
   epochs: () => Readonly<{ current: number; forced: number }>;
   disk: () => DiskSpace | null;
 }> &
-  Pick<QueueSourcesDeps, 'ensureQueue' | 'raiseFormat'>;
+  Pick<QueueSourcesDeps, 'ensureQueue' | 'formats'>;
 
 export class ForwardManager implements BrokerPlugin {
   readonly deps: ForwardManagerDeps;

@@ -1,9 +1,9 @@
 /** Plugs the forwards into a server: its queues, its journal and its connections. */
-import { required } from '../../../base/index.ts';
+import { required, type Feature } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
 import { readsQueues } from '../core/index.ts';
 import type { Forwards } from '../options.ts';
-import { covers, seq } from '../../../core/pair/index.ts';
+import { seq } from '../../../core/pair/index.ts';
 import { epochAt } from '../../../core/replication/index.ts';
 import type { Forwarding } from '../ports.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
@@ -26,8 +26,8 @@ export class ForwardsPlugin implements ServerPlugin {
     return forwardQueues(this.#options);
   }
 
-  get needsFifthFormat(): boolean {
-    return readsQueues(this.#options);
+  get features(): readonly Feature[] {
+    return readsQueues(this.#options) ? ['queueForwards'] : [];
   }
 
   /** Replaces the forwards, whether this server is active or not. Resolves as `ForwardManager.changed`. */
@@ -62,9 +62,7 @@ export class ForwardsPlugin implements ServerPlugin {
           return { current: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };
         },
         ensureQueue: (name) => context.mayPropose('submit') && host.ensureQueue(name) === null,
-        raiseFormat: (formats) => {
-          if (!covers(replication.formats.current, formats)) void replication.formats.raise(formats, true);
-        },
+        formats: replication.formats,
         disk: () => replication.disk,
       },
       context,

@@ -2,9 +2,9 @@
  * The queues that forwards read, while this server is active. A source outlives a change of its forward's other settings,
  * so that no other consumer gets the messages that were in flight.
  */
-import { shellQuote, type Cancel } from '../../../base/index.ts';
-import { AMQP_FORMATS, FIFTH_FORMATS, type StoreFormats } from '../../../core/pair/index.ts';
+import { shellQuote, releasesOf, type Cancel } from '../../../base/index.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
+import type { PluginHost } from '../../../runtime/server/index.ts';
 import { fetchQueueOf, forwardedQueue, type ForwardFailure } from '../core/index.ts';
 import type { Forwards } from '../options.ts';
 import { forwardQueueName } from './flow-meter.ts';
@@ -17,7 +17,7 @@ const NO_DEMAND: Demand = { most: 0, least: 0 };
 const DEMAND_AFTER_REFUSAL: Demand = { most: 10_000, least: 128 };
 const NEEDS_FORMAT: ForwardFailure = {
   kind: 'later',
-  why: 'a forward from a queue needs the format of release 0.5.0',
+  why: `a forward from a queue needs the format of release ${releasesOf('queueForwards').first}`,
   todo: 'Start both servers with this release',
 };
 
@@ -28,8 +28,7 @@ export type QueueSourcesDeps = Readonly<{
   isPaused: (name: string) => boolean;
   /** Creates a missing queue as for a client. Returns false if it can't. */
   ensureQueue: (name: string) => boolean;
-  /** Starts to use these formats, if both servers know them. */
-  raiseFormat: (formats: StoreFormats) => void;
+  formats: Pick<PluginHost['replication']['formats'], 'has' | 'raise'>;
 }>;
 
 export class QueueSources {
@@ -73,11 +72,11 @@ export class QueueSources {
 
   /** Creates the missing queues of the running forwards. */
   ensureQueues(): void {
-    const { context, running, ensureQueue, raiseFormat } = this.#deps;
+    const { context, running, ensureQueue, formats } = this.#deps;
     this.#missing.clear();
     for (const { forward } of running.values()) {
-      if (forwardedQueue(forward) !== null) raiseFormat(FIFTH_FORMATS);
-      if (fetchQueueOf(forward) !== null) raiseFormat(AMQP_FORMATS);
+      if (forwardedQueue(forward) !== null) void formats.raise('queueForwards', true);
+      if (fetchQueueOf(forward) !== null) void formats.raise('amqp', true);
       for (const queue of [forwardedQueue(forward), fetchQueueOf(forward)])
         if (queue !== null && context.broker.queues.get(queue) === null && !ensureQueue(queue))
           this.#missing.add(queue);
@@ -111,7 +110,7 @@ export class QueueSources {
 
   /** An earlier release with a forward of the same name would send the references as messages. Format 5 keeps it out. */
   get #hasFormat(): boolean {
-    return this.#deps.context.mayPropose('configureQueue');
+    return this.#deps.formats.has('queueForwards');
   }
 
   #schedule(): void {

@@ -21,7 +21,6 @@ import { ConnectedClient } from './connected-client.ts';
 import type { Containers } from './containers.ts';
 import type { AmqpContext } from './context.ts';
 import { quoted, refusal, type Refusal } from './errors.ts';
-import type { FormatGate } from './format-gate.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { partingAfter, partingFor, type Parting } from './parting.ts';
 import { SaslLogin } from './sasl-login.ts';
@@ -41,7 +40,8 @@ const [SPARE_CHANNELS, NUMBER_MAX] = [1024, 0xffff] as const;
 export type AmqpHandlerDeps = Readonly<{
   context: AmqpContext;
   containers: Containers;
-  gate: Pick<FormatGate, 'isOpen' | 'whyNot'>;
+  /** Until the stores have the format for AMQP, clients wait for a moment, or are turned away if there is a `whyNot`. */
+  gate: Readonly<{ isOpen: boolean; whyNot: string | null }>;
   /** The connections that wait for the gate. */
   waiting: Set<Connection>;
   /** Called when an engine has output that waits for its `flush`. */

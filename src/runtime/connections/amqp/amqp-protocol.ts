@@ -1,6 +1,7 @@
 /** The AMQP protocol in one server: the data that its connections share, and what concerns all of them. */
 import type { AmqpConnection } from '../../../core/amqp/index.ts';
 import { accessErrors, describeClient } from '../../access/index.ts';
+import { FormatGate, type FeatureFormats } from '../../format-gate.ts';
 import type { Connection } from '../connection.ts';
 import type { ConnectionContext } from '../connection-context.ts';
 import type { Protocol, ProtocolHandler } from '../protocol-handler.ts';
@@ -8,7 +9,7 @@ import { AmqpHandler, type AmqpHandlerDeps } from './amqp-handler.ts';
 import type { AmqpClient, AmqpService } from './amqp-service.ts';
 import { Containers } from './containers.ts';
 import type { AmqpContext } from './context.ts';
-import { FormatGate, type AmqpFormats } from './format-gate.ts';
+import { amqpConnectionErrors } from './errors.ts';
 import { LiteralWarnings } from './literal-warnings.ts';
 
 export type AmqpProtocolDeps = Pick<
@@ -19,7 +20,7 @@ export type AmqpProtocolDeps = Pick<
   Readonly<{
     /** False if this server has no AMQP listener. Its stores then keep their format. */
     isEnabled: boolean;
-    formats: AmqpFormats;
+    formats: FeatureFormats;
   }>;
 
 export class AmqpProtocol implements Protocol, AmqpService {
@@ -27,6 +28,8 @@ export class AmqpProtocol implements Protocol, AmqpService {
   readonly #context: AmqpContext;
   readonly #handlerDeps: AmqpHandlerDeps;
   readonly #gate: FormatGate;
+  readonly #formats: FeatureFormats;
+  #isOpen = false;
   readonly #containers = new Containers();
   /** The engines whose output waits, so that all outcomes of one commit share their frames. */
   readonly #unflushed = new Set<AmqpConnection>();
@@ -48,20 +51,26 @@ export class AmqpProtocol implements Protocol, AmqpService {
       paused: new Set<never>(),
     };
     const waiting = new Set<Connection>();
-    const wake = (): void => {
-      for (const connection of [...waiting]) connection.read();
-      if (this.#gate.isOpen) waiting.clear();
-    };
     this.isEnabled = deps.isEnabled;
     this.#context = context;
-    // The other plugins must know of the claim before a client is read.
-    this.#gate = new FormatGate({ ...common, formats, onChange: () => common.clock.soon(wake) });
+    this.#formats = formats;
+    this.#gate = new FormatGate({
+      ...common,
+      formats,
+      feature: () => 'amqp',
+      warning: (whyNot) => ({ code: 'LS_AMQP_WAITS', text: amqpConnectionErrors.LS_AMQP_WAITS(whyNot) }),
+      onRefused: () => this.#readWaiting(),
+    });
     this.#handlerDeps = {
       ...{ context, waiting, containerId, version, peerReference },
       containers: this.#containers,
-      gate: this.#gate,
+      gate: this,
       onOutput: (engine) => this.#onOutput(engine),
     };
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
   }
 
   get whyNot(): string | null {
@@ -85,7 +94,24 @@ export class AmqpProtocol implements Protocol, AmqpService {
   }
 
   claimed(): void {
-    if (this.isEnabled) this.#gate.claimed();
+    if (!this.isEnabled) return;
+    if (this.#formats.has('amqp')) this.#open();
+    else void this.#gate.open(() => this.#open());
+  }
+
+  #open(): void {
+    this.#gate.clear('AMQP clients are now served');
+    this.#isOpen = true;
+    this.#readWaiting();
+  }
+
+  #readWaiting(): void {
+    const { waiting } = this.#handlerDeps;
+    // The other plugins must know of the claim before a client is read.
+    this.#context.clock.soon(() => {
+      for (const connection of [...waiting]) connection.read();
+      if (this.#isOpen) waiting.clear();
+    });
   }
 
   delivered(): void {
@@ -100,7 +126,8 @@ export class AmqpProtocol implements Protocol, AmqpService {
   }
 
   end(): void {
-    this.#gate.end();
+    this.#isOpen = false;
+    this.#gate.clear();
   }
 
   /** Ends the links that the rules no longer allow, and suspends such durable subscriptions. Their messages stay. */

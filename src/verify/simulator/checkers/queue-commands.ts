@@ -11,7 +11,7 @@ import {
   type DeclaredQueue,
   type OpOutcome,
 } from '../../../core/broker/index.ts';
-import { covers, MANAGED_QUEUE_FORMATS } from '../../../core/pair/index.ts';
+import { hasFeature } from '../../../core/pair/index.ts';
 import { idsIn, type QueueLog } from '../clients/queue-log.ts';
 import type { QueueCommandEvent } from '../clients/queue-operator.ts';
 import type { Checker, CheckerView, InvariantViolation } from './checker.ts';
@@ -28,7 +28,7 @@ export function queueCommands({ pair, managedQueue: log }: CheckerView): Checker
       for (const name of SERVERS) {
         const { server } = pair.machines[name];
         if (server === null || server.broker.queues.get(log.name) === null) continue;
-        if (!covers(server.replication.replica.store.uses, MANAGED_QUEUE_FORMATS))
+        if (!hasFeature(server.replication.replica.store.uses, 'managedQueues'))
           return `the store of the ${name} has an operator's queue, but does not say that it uses its format`;
       }
       return null;

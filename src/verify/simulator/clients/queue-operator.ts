@@ -10,7 +10,6 @@ import {
   type OpOutcome,
   type QueueSettings,
 } from '../../../core/broker/index.ts';
-import { MANAGED_QUEUE_FORMATS } from '../../../core/pair/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
@@ -103,7 +102,7 @@ export class QueueOperator {
     const { onCommand, report } = this.#deps;
     const { formats, pipeline } = server.replication;
     if (!isCurrent() || !ACTIVE_STATES.includes(server.pair.state)) return;
-    if ((await formats.raise(MANAGED_QUEUE_FORMATS)) !== null || !isCurrent()) return;
+    if ((await formats.raise('managedQueues')) !== null || !isCurrent()) return;
     onCommand({ stage: 'asked' });
     pipeline.propose({ type: 'barrier' }, () => {
       if (!isCurrent()) return;

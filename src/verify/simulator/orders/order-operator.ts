@@ -3,7 +3,7 @@
  * answer may or may not have taken effect.
  */
 import { SERVERS } from '../../../base/index.ts';
-import { covers, FIFTH_FORMATS } from '../../../core/pair/index.ts';
+import { hasFeature } from '../../../core/pair/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import { DEAD_ORDERS, ORDERS, PARKED, type Order, type OrderLog } from './order-log.ts';
@@ -58,8 +58,8 @@ export class OrderOperator {
   async pause(): Promise<void> {
     const { server } = this;
     const pause = (this.#pause ??= {});
-    if (server === null || !covers(this.#pair.machines[server.me].knows, FIFTH_FORMATS)) return;
-    if ((await server.replication.formats.raise(FIFTH_FORMATS)) !== null) return;
+    if (server === null || !hasFeature(this.#pair.machines[server.me].knows, 'queuePause')) return;
+    if ((await server.replication.formats.raise('queuePause')) !== null) return;
     if (this.server !== server || this.#pause !== pause) return;
     server.replication.pipeline.propose({ type: 'pauseQueue', name: ORDERS, isPaused: true }, (outcome) => {
       if (outcome.type !== 'applied' || this.#pause !== pause) return;

@@ -4,7 +4,7 @@
  */
 import type { Random, ServerName } from '../../../base/index.ts';
 import type { Broker, DeclaredQueue, PagingSizes } from '../../../core/broker/index.ts';
-import { covers, incarnation, QUEUE_FORMATS, type PairOptions } from '../../../core/pair/index.ts';
+import { incarnation, hasFeature, type PairOptions } from '../../../core/pair/index.ts';
 import { AccessController } from '../../../runtime/access/index.ts';
 import type { AmqpOptions, MqttOptions } from '../../../runtime/connections/index.ts';
 import type { DiskReserve } from '../../../runtime/replication/index.ts';
@@ -84,6 +84,6 @@ export const simSettings = (
   checkpoint: CHECKPOINT,
   diskReserve: SIM_DISK_SPACE,
   // Earlier releases have no such settings.
-  ...(covers(formats.knows, QUEUE_FORMATS) ? { queues, plugins } : { queues: [], plugins: [] }),
+  ...(hasFeature(formats.knows, 'declaredQueues') ? { queues, plugins } : { queues: [], plugins: [] }),
   pair: 'simulated',
 });

@@ -3,7 +3,7 @@
  * is running. The methods are the faults that can happen to it.
  */
 import type { Clock, Log, ServerName } from '../../../base/index.ts';
-import { AMQP_FORMATS, covers, stepPair, type Formats, type Stamp } from '../../../core/pair/index.ts';
+import { stepPair, hasFeature, type Formats, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
 import { ForwardsPlugin } from '../../../features/forwards/runtime/index.ts';
 import { withTimeout, type Arbiter, type ArbiterEvents, type Channel } from '../../../ports/index.ts';
@@ -167,7 +167,7 @@ export class SimMachine {
       this.#random,
     );
     // Earlier releases have no such listener.
-    const hasAmqp = request.hasAmqp && covers(release.formats.knows, AMQP_FORMATS);
+    const hasAmqp = request.hasAmqp && hasFeature(release.formats.knows, 'amqp');
     const ownLog: Log = { write: (line) => log.write({ ...line, text: `${this.name}: ${line.text}` }) };
     const late: { server: ServerCore | null } = { server: null };
     const opened = ServerCore.open(

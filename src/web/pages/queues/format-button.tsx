@@ -4,7 +4,8 @@
  */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
-import { formatWarning, usesFormat, type CommandFormat } from '../../../core/verdict/index.ts';
+import { FEATURE_FORMATS, type Feature } from '../../../base/index.ts';
+import { formatWarning, usesFormat } from '../../../core/verdict/index.ts';
 import { get } from '../../api.ts';
 import { Button, Dialog } from '../../components/index.ts';
 import { asSentence } from '../../format.ts';
@@ -12,8 +13,8 @@ import { activeServer } from '../../state.ts';
 import { usePolling } from '../../use-polling.ts';
 
 type FormatDialogProps = Readonly<{
-  /** The format that the command needs. Absent: 4. */
-  format?: CommandFormat;
+  /** What the command needs. Absent: `managedQueues`. */
+  feature?: Feature;
   title: string;
   act: string;
   /** For destructive actions: text that must be typed first. */
@@ -44,7 +45,7 @@ export function FormatButton({
 }
 
 function FormatDialog({
-  format = 4,
+  feature = 'managedQueues',
   why = null,
   run,
   children,
@@ -54,9 +55,10 @@ function FormatDialog({
     get('/declared-queues', { only: 'yes', on: 'active' }),
   );
   // A form may need a higher format after the operator has agreed.
+  const format = FEATURE_FORMATS[feature];
   const agreedTo = useSignal(0);
   const hasAgreed = agreedTo.value >= format;
-  const isInUse = data === null ? null : usesFormat(data, format);
+  const isInUse = data === null ? null : usesFormat(data, feature);
   const whyNot = (): string | null => {
     if (data === null) return 'Waiting for the active server …';
     if (isInUse === null) return 'The active server runs an older release. Upgrade it first.';
@@ -71,7 +73,7 @@ function FormatDialog({
       {children}
       {isInUse !== false ? null : (
         <div class="note care">
-          <p>{formatWarning(format)}</p>
+          <p>{formatWarning(feature)}</p>
           <label class="choice">
             <input
               type="checkbox"

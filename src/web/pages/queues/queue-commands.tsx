@@ -21,7 +21,7 @@ export function PauseButton({
       label={isPaused ? 'Resume …' : 'Pause …'}
       title={`${act}?`}
       act={act}
-      format={5}
+      feature="queuePause"
       opened={() => (resumes.value = isPaused)}
       run={(raiseFormat) =>
         post('/declared-queues', { type: resumes.value ? 'resume' : 'pause', name, raiseFormat }).finally(

@@ -3,7 +3,7 @@ import { signal, useSignal, type Signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import {
   countWithNoun,
-  formatOfSettings,
+  featureOfSettings,
   mapQueueSettings,
   QUEUE_SETTING_KEYS,
   QUEUE_SETTINGS,
@@ -68,7 +68,7 @@ export function CreateButton(): JSX.Element {
       act="Create the queue"
       why={name === '' ? 'Type a name' : null}
       isForm
-      format={formatOfSettings(settings)}
+      feature={featureOfSettings(settings)}
       run={create}
     >
       <TextField name="Name" value={typedName.value} set={(text) => (typedName.value = text)} />
@@ -93,7 +93,7 @@ export function ChangeButton({
       act="Change the queue"
       why={Object.keys(settings).length === 0 && reset === undefined ? 'Nothing is changed yet' : null}
       isForm
-      format={formatOfSettings(settings)}
+      feature={featureOfSettings(settings)}
       opened={() => (fields.value = before.value = fieldsOf(details))}
       run={(raiseFormat) =>
         outcome.of(

@@ -45,7 +45,9 @@ function Settings({ details }: Readonly<{ details: QueueDetails }>): JSX.Element
   const keys = QUEUE_SETTING_KEYS.filter(
     (key) =>
       details[key] !== undefined &&
-      (QUEUE_SETTINGS[key].format < 5 || key === 'redeliveryDelay' || details.redeliveryDelay !== 0),
+      (QUEUE_SETTINGS[key].feature !== 'backoff' ||
+        key === 'redeliveryDelay' ||
+        details.redeliveryDelay !== 0),
   );
   const columns: TableColumn<QueueSettingKey>[] = [
     { name: 'setting', cell: (key) => QUEUE_SETTINGS[key].label },

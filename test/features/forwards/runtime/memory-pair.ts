@@ -30,6 +30,8 @@ import { MemoryStream } from '../../../../src/verify/simulator/forwards/memory-s
 /** A client whose queue has everything that was published. */
 const WATCHER = 'watcher';
 
+const ALL_FORMATS = { has: () => true, whyNotRaise: () => null, raise: async () => null };
+
 export type MemoryPairDeps = Readonly<{
   clock: SimClock;
   name?: string;
@@ -220,8 +222,8 @@ export class MemoryPair {
             ...{ broker, clock, propose },
             queues: () => forwardQueues(forwards()),
             log: { write: (line) => void this.lines.push(line) },
-            whyNotRaise: () => null,
-            raise: async () => null,
+            formats: ALL_FORMATS,
+            needsInheritedSettings: () => false,
             onReleased: () => undefined,
             onDeclared: () => late.forwards?.declared(),
           })),
@@ -241,7 +243,7 @@ export class MemoryPair {
               claimAt: (seq) => this.#claims.findLast(({ firstSeq }) => firstSeq <= seq)?.id ?? '',
               epochs: () => ({ current: this.epoch, forced: this.forced }),
               ensureQueue: () => false,
-              raiseFormat: () => undefined,
+              formats: { ...ALL_FORMATS, has: () => context.mayPropose('configureQueue') },
               disk: () => null,
               intake: new ForwardIntake(context, notesFor(context)),
               amqp: defaultAmqp,

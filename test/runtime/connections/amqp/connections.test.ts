@@ -1,6 +1,6 @@
 /** AMQP connections through switchovers, silence and upgrades. The traps and faults are those of other brokers. */
 import { expect, test } from 'vitest';
-import { AMQP_FORMATS } from '../../../../src/core/pair/index.ts';
+import { formatsOf } from '../../../../src/core/pair/index.ts';
 import { amqp, amqpSource } from '../../../../src/core/amqp/index.ts';
 import { adviceFor } from '../../../../src/core/verdict/index.ts';
 import { profileOptions, type Profile } from '../../../../src/profile/index.ts';
@@ -202,7 +202,7 @@ test('a new server with an AMQP listener serves it alone, and a pair without one
   alone.primary.start({ newPair: true });
   await alone.until(() => alone.primary.port.isOpen, LONG_MS);
   await alone.fill('queue://q', '1');
-  expect([alone.lengthOf('q'), alone.server.replication.formats.current]).toEqual([1, AMQP_FORMATS]);
+  expect([alone.lengthOf('q'), alone.server.replication.formats.current]).toEqual([1, formatsOf('amqp')]);
   const without = await TestPair.startProtected();
   await without.run(1_000);
   expect(without.primary.server?.replication.formats.current).toMatchObject({ journal: 1, store: 1 });

@@ -1,7 +1,6 @@
 /** Addresses and selectors mean what was typed, or the client or the operator is told. */
 import { expect, test } from 'vitest';
 import { DEAD_LETTER_SETTINGS, type Op } from '../../../../src/core/broker/index.ts';
-import { FIFTH_FORMATS } from '../../../../src/core/pair/index.ts';
 import { AUTO_QUEUE_DEFAULTS } from '../../../../src/runtime/queues/index.ts';
 import { sharedQueueNames } from '../../../../src/server/api/declared-queues.ts';
 import { limitsFor } from '../../queues/destination-harness.ts';
@@ -102,7 +101,7 @@ test('a durable subscription keeps the meaning of the format in which it began, 
   await subscribe('even', 'n % 2 = 0');
   expect(client.last('detach').error?.description).toContain('format 5');
   await client.consume('topic://t', { filters: selectorFilter('NOT (code = 7) AND n % 2 = 0') });
-  void pair.server.replication.formats.raise(FIFTH_FORMATS);
+  void pair.server.replication.formats.raise('inheritedSettings');
   await pair.until(() => pair.server.replication.formats.current.journal === 5, 10_000);
   for (const name of ['old', 'new']) await subscribe(name, 'NOT (code = 7)');
   await subscribe('even', 'n % 2 = 0');

@@ -1,0 +1,45 @@
+/**
+ * The features that need a certain format of journal and store. Other code names a feature, never a number.
+ * Source: PROTOCOL.md §2 Formats; docs/reference/versions.md.
+ */
+import { required } from './assert.ts';
+
+export const FEATURE_FORMATS = {
+  /** Users whose passwords were hashed by Mosquitto. */
+  importedPasswords: 2,
+  /** The queues of the profile and of forwards. */
+  declaredQueues: 3,
+  /** Queues that operators and clients create, change and purge. */
+  managedQueues: 4,
+  amqp: 4,
+  /** `queueSettings`, and a record of which settings are a queue's own. */
+  inheritedSettings: 5,
+  backoff: 5,
+  queuePause: 5,
+  queueForwards: 5,
+  /** Groups of users, and rules for a group or a family of queues. */
+  groupRules: 5,
+  /** They store nothing new, but a server that doesn't know this format doesn't have them. */
+  directoryLogins: 5,
+} as const;
+
+export type Feature = keyof typeof FEATURE_FORMATS;
+
+export const LATEST_FORMAT = Math.max(...Object.values(FEATURE_FORMATS));
+
+/** The release that introduced each format, from format 1 on. */
+const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const;
+
+/** Returns the first release that has the feature, and the last one that does not. */
+export const releasesOf = (feature: Feature): Readonly<{ first: string; previous: string }> => ({
+  first: required(RELEASES[FEATURE_FORMATS[feature] - 1], 'the release of a format'),
+  previous: required(RELEASES[FEATURE_FORMATS[feature] - 2], 'the release before a format'),
+});
+
+/** Returns true if a pair that has `feature` also has `other`. */
+export const includesFeature = (feature: Feature, other: Feature): boolean =>
+  FEATURE_FORMATS[other] <= FEATURE_FORMATS[feature];
+
+/** Returns the feature that includes all the others. */
+export const newestFeature = (first: Feature, others: readonly Feature[]): Feature =>
+  others.reduce((newest, other) => (includesFeature(newest, other) ? newest : other), first);
