@@ -19,13 +19,12 @@ import {
   type Database,
   type DatabaseKind,
 } from '../support/servers/database.ts';
-import { scaledTimeout } from '../support/timeout-scale.ts';
 import { authority } from '../support/processes/pair-certificate.ts';
 import { TestService, overlaps, type ServiceRun } from '../support/processes/test-service.ts';
 import { Members } from '../support/processes/members.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
-const LEASE_MS = scaledTimeout(3_000);
+const LEASE_MS = 9_000;
 const NAMES = ['m1', 'm2'];
 
 /** With a certificate of the test authority, and a user who is only accepted with TLS. */
@@ -65,7 +64,7 @@ test.each(DATABASE_KINDS)(
     const { database, url } = await encrypted(kind);
     const pair = await freshPair();
     const diary = await TestService.open(pair, 'scan');
-    const registry = `kind: ${kind}, url: "${url}", heartbeat: ${scaledTimeout(300)}, lease: ${LEASE_MS}`;
+    const registry = `kind: ${kind}, url: "${url}", heartbeat: 900, lease: ${LEASE_MS}`;
     const services = `{ scan: { command: [${diary.program}, ${diary.file}] } }`;
     const members = await Members.of(pair, NAMES, { registry, services });
     for (const name of NAMES) members.start(name);
@@ -117,8 +116,8 @@ test.each(DATABASE_KINDS)(
           name: `m${number}`,
           run: 'one',
           location: { host: '127.0.0.1', port: 8301, pair: 'test' },
-          heartbeatMs: scaledTimeout(5_000),
-          leaseMs: scaledTimeout(60_000),
+          heartbeatMs: 15_000,
+          leaseMs: 180_000,
         }),
     );
     onTestFinished(() => Promise.all(all.map((one) => one.close())).then(() => undefined));

@@ -43,7 +43,7 @@ const mayRun = process.arch === 'x64' && isInstalled('micromamba');
 if (!mayRun) console.warn('no micromamba, or not on x64: the zip for Windows is not tested');
 
 /** Wine starts a process many times more slowly than Linux does. */
-const LONG_TIMEOUTS = Object.entries(TIMING_MS).flatMap(([key, ms]) => ['--set', `timing.${key}=${10 * ms}`]);
+const LONG_TIMEOUTS = Object.entries(TIMING_MS).flatMap(([key, ms]) => ['--set', `timing.${key}=${3 * ms}`]);
 
 let wine: Wine;
 

@@ -40,11 +40,10 @@ test.skipIf(!canHang)(
     expect((await pair.run('status', 'primary')).output).toMatch(/^waiting for /m);
     await traffic.waitForAcks(100);
 
-    const began = Date.now();
     const server = pair.server('primary');
     server.kill('SIGTERM');
+    await pair.until('the end of the server', async () => server.process.exitCode, scaledTimeout(10_000));
     expect(await server.ended, pair.transcript()).toBe(0);
-    expect(Date.now() - began, pair.transcript()).toBeLessThan(scaledTimeout(10_000));
     await traffic.expectNothingLost();
   },
 );

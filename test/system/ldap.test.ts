@@ -13,7 +13,6 @@ import { freePorts } from '../support/free-ports.ts';
 import { filesOfStore } from '../support/processes/pair.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { groupDn, hasSlapd, passwordOf, Slapd, userDn } from '../support/servers/slapd.ts';
-import { scaledTimeout } from '../support/timeout-scale.ts';
 
 test.skipIf(!hasSlapd)(
   'accounts get back in after a failover in an outage, and follow the directory afterwards',
@@ -23,7 +22,7 @@ test.skipIf(!hasSlapd)(
     const tls = { host: 'localhost', ca: slapd.authority.certificate };
     const pair = await freshPair([
       ...slapd.sets,
-      ...['ldap.recheckWithin=1s', `ldap.timeout=${scaledTimeout(700)}`, 'log.level=debug'],
+      ...['ldap.recheckWithin=1s', 'ldap.timeout=2100', 'log.level=debug'],
       ...[`tls.certificateFile=${certificateFile}`, `tls.keyFile=${keyFile}`],
       ...['listeners.mqtts.enabled=true', 'listeners.amqps.enabled=true'],
     ]);

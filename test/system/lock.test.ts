@@ -10,7 +10,6 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
 import { COPY_BYTES } from '../../src/core/pair/record.ts';
-import { scaledTimeout } from '../support/timeout-scale.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { freshPair, protectedPair, standalone, Traffic } from '../support/processes/traffic.ts';
 
@@ -19,8 +18,8 @@ import { freshPair, protectedPair, standalone, Traffic } from '../support/proces
  * slowly.
  */
 const PATIENT = [
-  `timing.activeLockReacquisitionInterval=${scaledTimeout(5_000)}`,
-  `timing.passiveLockAcquisitionInterval=${scaledTimeout(11_000)}`,
+  'timing.activeLockReacquisitionInterval=15000',
+  'timing.passiveLockAcquisitionInterval=33000',
 ];
 
 async function signalKeeper(pair: PairUnderTest, name: ServerName, signal: NodeJS.Signals): Promise<number> {
@@ -138,9 +137,7 @@ describe('a share that hangs', () => {
     'and then the passive is lost too: status says that nobody is answered, until the share is back (Shrink)',
     { tags: ['long'] },
     async () => {
-      const { pair, active, passive } = await protectedPair([
-        `timing.shrinkTimeout=${scaledTimeout(60_000)}`,
-      ]);
+      const { pair, active, passive } = await protectedPair(['timing.shrinkTimeout=180000']);
       const answersAgain = await hangs(pair, active);
       await signalKeeper(pair, active, 'SIGSTOP');
       await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/);

@@ -8,7 +8,6 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { startDatabase } from '../support/servers/database.ts';
-import { scaledTimeout } from '../support/timeout-scale.ts';
 import { authority, certificateSettings } from '../support/processes/pair-certificate.ts';
 import { TestService, overlaps, type ServiceRun } from '../support/processes/test-service.ts';
 import { Members } from '../support/processes/members.ts';
@@ -44,11 +43,8 @@ for (const kind of ['pair', 'postgres'] as const)
     `five members, three services, a registry of kind ${kind}: the owner of one is killed, and exactly one other takes it`,
     { tags: kind === 'pair' ? [] : ['long'] },
     async () => {
-      const times = `heartbeat: ${scaledTimeout(200)}, lease: ${scaledTimeout(1_500)}`;
-      const pair = await freshPair([
-        `registry.heartbeat=${scaledTimeout(200)}`,
-        `registry.lease=${scaledTimeout(1_500)}`,
-      ]);
+      const times = 'heartbeat: 600, lease: 4500';
+      const pair = await freshPair(['registry.heartbeat=600', 'registry.lease=4500']);
       const { all, services } = await diaries(pair);
       const where =
         kind === 'pair'
@@ -86,7 +82,7 @@ test(
   'over the pair no service moves while its active is killed again and again; members have a token of their own',
   { tags: ['long'] },
   async () => {
-    const leaseMs = scaledTimeout(4_500);
+    const leaseMs = 13_500;
     const pair = await freshPair(await certificateSettings());
     const { all, services } = await diaries(pair);
     const [scan] = all as [TestService];
@@ -98,7 +94,7 @@ test(
     const registry = [
       `url: ${urlOf(pair)}`,
       `passwordFile: ${await secretFile(pair, token)}, caFile: ${caFile}`,
-      `heartbeat: ${scaledTimeout(300)}, lease: ${leaseMs}`,
+      `heartbeat: 900, lease: ${leaseMs}`,
     ].join(', ');
     const names = ['m1', 'm2', 'm3', 'm4'];
     const members = await Members.of(pair, names, { registry, services });
@@ -156,13 +152,13 @@ test.each(['pair', 'postgres'] as const)(
   'a second member of the same name does not start, and says who runs, with a registry of kind %s',
   { tags: ['long'] },
   async (kind) => {
-    const pair = await freshPair([`registry.heartbeat=${scaledTimeout(200)}`]);
+    const pair = await freshPair(['registry.heartbeat=600']);
     const where =
       kind === 'pair'
         ? `url: ${urlOf(pair)}, passwordFile: ${await secretFile(pair)}`
         : `kind: postgres, url: "${(await startDatabase()).url}"`;
     if (kind === 'pair') await pair.startBoth();
-    const registry = `${where}, heartbeat: ${scaledTimeout(200)}`;
+    const registry = `${where}, heartbeat: 600`;
     const members = await Members.of(pair, ['m1', 'm2'], { registry, services: '{ nightly: {} }' });
     members.start('m1');
     await pair.until('the first one', async () =>
@@ -182,7 +178,7 @@ test('a second member on the same store does not start, and the programs of the 
   const pair = await freshPair([]);
   const diary = await TestService.open(pair, 'scan');
   const members = await Members.of(pair, ['m1', 'm2'], {
-    registry: `kind: postgres, url: "${(await startDatabase()).url}", heartbeat: ${scaledTimeout(200)}`,
+    registry: `kind: postgres, url: "${(await startDatabase()).url}", heartbeat: 600`,
     services: `{ scan: { command: [${diary.program}, ${diary.file}] } }`,
   });
   members.start('m1');

@@ -6,7 +6,6 @@
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
-import { scaledTimeout } from '../support/timeout-scale.ts';
 import { Backchannel, GatewayUnderTest } from '../support/machines/network.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { freshPair, Traffic } from '../support/processes/traffic.ts';
@@ -21,8 +20,8 @@ type Network = Readonly<{
 
 /** Even on a busy machine, the active server starts to shrink before the standby may claim by rule Relief. */
 const ACTIVE_GOES_FIRST = [
-  `timing.activeLockReacquisitionInterval=${scaledTimeout(1_000)}`,
-  `timing.passiveLockAcquisitionInterval=${scaledTimeout(2_100)}`,
+  'timing.activeLockReacquisitionInterval=3000',
+  'timing.passiveLockAcquisitionInterval=6300',
 ];
 
 async function network(sets: readonly string[] = []): Promise<Network> {

@@ -27,9 +27,6 @@ import { PairAddresses, type Version } from '../support/clients/pair-addresses.t
 
 const VERSIONS = ['3.1.1', '5'] as const satisfies readonly Version[];
 
-/** Starting this many programs keeps the CPUs busy for a while, which is not part of the test. */
-const PATIENCE = ['timing.peerTimeout=4000', 'timing.ackTimeout=5000', 'timing.keeperTimeout=4000'];
-
 /** For operations of many programs on a busy machine. */
 const LONG_MS = 60_000;
 
@@ -44,7 +41,6 @@ async function running(): Promise<Running> {
     ...LISTENERS.map((name) => `listeners.${name}.enabled=true`),
     `tls.certificateFile=${own.certificateFile}`,
     `tls.keyFile=${own.keyFile}`,
-    ...PATIENCE,
   ]);
   const servers = new PairAddresses(pair);
   return { pair, servers, certificate: authority.certificate, ...(await pair.startBoth()) };

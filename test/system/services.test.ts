@@ -8,6 +8,8 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
+import { TIMED_FORMS } from '../support/forms.ts';
+import { TIMING_MS } from '../support/processes/pair.ts';
 import { scaledTimeout } from '../support/timeout-scale.ts';
 import { TestService, overlaps } from '../support/processes/test-service.ts';
 import { isolatedNetwork } from '../support/machines/network-namespace.ts';
@@ -21,83 +23,86 @@ test('a checker of overlaps sees one', () => {
   expect(overlaps([first, { server: 'secondary', token: 2, from: 101, to: 200, words }])).toEqual([]);
 });
 
-test('a service runs on the server that serves: through kills, a freeze, the loss of the passive and a switchover it is never on both', async () => {
-  const pair = await freshPair();
-  const diary = await TestService.open(pair);
-  // It takes longer to stop than a lease lasts.
-  const seconds = (scaledTimeout(1_200) + 3_000) / 1_000;
-  for (const server of ['primary', 'secondary'] as const)
-    pair.serverSettings[server].push(
-      `services={ report: { command: [${diary.program}, ${diary.file}, "sleep ${seconds}"], stopTimeout: 60000 } }`,
-    );
-  const { active, passive } = await pair.startBoth();
-  const first = await diary.waitForStart(active);
+for (const { isTimed, tags } of TIMED_FORMS)
+  test(
+    'a service runs on the server that serves: through kills, a freeze, the loss of the passive and a switchover it is never on both',
+    { tags },
+    async () => {
+      const pair = await freshPair();
+      const diary = await TestService.open(pair);
+      // It takes longer to stop than a lease lasts.
+      const seconds = (TIMING_MS.peerTimeout + 3_500) / 1_000;
+      for (const server of ['primary', 'secondary'] as const)
+        pair.serverSettings[server].push(
+          `services={ report: { command: [${diary.program}, ${diary.file}, "sleep ${seconds}"], stopTimeout: 60000 } }`,
+        );
+      const { active, passive } = await pair.startBoth();
+      const first = await diary.waitForStart(active);
 
-  // The standby is lost, and the service continues.
-  pair.server(passive).kill('SIGKILL');
-  await pair.waitForState(active, 'STANDALONE');
-  pair.start(passive);
-  await pair.waitUntilProtected();
-  expect((await diary.runs()).length).toBe(1);
+      // The standby is lost, and the service continues.
+      pair.server(passive).kill('SIGKILL');
+      await pair.waitForState(active, 'STANDALONE');
+      pair.start(passive);
+      await pair.waitUntilProtected();
+      expect((await diary.runs()).length).toBe(1);
 
-  // The server, the script and its hidden process have all ended, and the service starts on the other server.
-  pair.server(active).kill('SIGKILL');
-  const killedAt = Date.now();
-  const due = pair.run('service holds report --wait 10m --on', passive);
-  const ended = await diary.waitForSilence(active, first.token);
-  expect(ended.to - killedAt).toBeLessThan(scaledTimeout(2_000));
-  const second = await diary.waitForStart(passive, first.token);
-  // A cron job that was due in between runs there.
-  expect(await due).toMatchObject({ code: 0 });
-  pair.start(active);
-  await pair.waitUntilProtected();
+      // The server, the script and its hidden process have all ended, and the service starts on the other server.
+      pair.server(active).kill('SIGKILL');
+      const killedAt = Date.now();
+      const due = pair.run('service holds report --wait 10m --on', passive);
+      const ended = await diary.waitForSilence(active, first.token);
+      expect(ended.words).not.toContain('end');
+      if (isTimed) expect(ended.to - killedAt).toBeLessThan(scaledTimeout(2_000));
+      const second = await diary.waitForStart(passive, first.token);
+      // A cron job that was due in between runs there.
+      expect(await due).toMatchObject({ code: 0 });
+      pair.start(active);
+      await pair.waitUntilProtected();
 
-  // The server is frozen but its service is not. The service stops when the lease expires, and does not
-  // return when the server wakes up.
-  pair.server(passive).kill('SIGSTOP');
-  const third = await diary.waitForStart(active, second.token);
-  pair.server(passive).kill('SIGCONT');
-  await pair.waitUntilProtected();
+      // The server is frozen but its service is not. The service stops when the lease expires, and does not
+      // return when the server wakes up.
+      pair.server(passive).kill('SIGSTOP');
+      const third = await diary.waitForStart(active, second.token);
+      pair.server(passive).kill('SIGCONT');
+      await pair.waitUntilProtected();
 
-  // It stops in its own time, while clients are still connected.
-  const { code, output } = await pair.run('switchover', active);
-  expect({ code, output }).toMatchObject({ code: 0 });
-  const fourth = await diary.waitForStart(passive, third.token);
-  const turns = await diary.runs();
-  expect(turns.find(({ token }) => token === third.token)?.words).toContain('end');
-  expect(Number(/waited (\d+) ms/.exec(output)?.[1])).toBeLessThan(scaledTimeout(900));
-  expect(fourth.token).toBeGreaterThan(third.token);
+      // It stops in its own time, while clients are still connected.
+      const { code, output } = await pair.run('switchover', active);
+      expect({ code, output }).toMatchObject({ code: 0 });
+      const fourth = await diary.waitForStart(passive, third.token);
+      const turns = await diary.runs();
+      expect(turns.find(({ token }) => token === third.token)?.words).toContain('end');
+      if (isTimed) expect(Number(/waited (\d+) ms/.exec(output)?.[1])).toBeLessThan(scaledTimeout(900));
+      expect(fourth.token).toBeGreaterThan(third.token);
 
-  expect(overlaps(turns)).toEqual([]);
-  expect(turns.map(({ server }) => server)).toEqual([active, passive, active, passive]);
+      expect(overlaps(turns)).toEqual([]);
+      expect(turns.map(({ server }) => server)).toEqual([active, passive, active, passive]);
 
-  // Every server knows the owner. A service that an operator has stopped stays off, whichever server is
-  // active.
-  expect(await pair.run('service holds report --on', passive)).toMatchObject({ code: 0 });
-  expect(await pair.run('service holds report --wait 10m --on', active)).toMatchObject({ code: 5 });
-  expect(await pair.run('service stop report --on', active, ['--why', 'new disk'])).toEqual({
-    code: 0,
-    output: 'stopped report',
-  });
-  await diary.waitForSilence(passive, fourth.token);
-  expect((await pair.run('switchover', active)).code).toBe(0);
-  const { output: list } = await pair.run('service list --on', active);
-  expect(list.match(/stopped \(by \S+: new disk\)/g)).toHaveLength(2);
-  expect((await pair.run('service start report --on', active)).output).toBe('started report');
-  await diary.waitForStart(active, fourth.token);
-  expect((await pair.run('service start nothing --on', active)).code).toBe(5);
-  expect((await pair.run('status', active)).output).toMatch(/^services +.*report since/m);
-  expect((await pair.run('log --on', passive)).output).toMatch(/service report is running there/);
-});
+      // Every server knows the owner. A service that an operator has stopped stays off, whichever server is
+      // active.
+      expect(await pair.run('service holds report --on', passive)).toMatchObject({ code: 0 });
+      expect(await pair.run('service holds report --wait 10m --on', active)).toMatchObject({ code: 5 });
+      expect(await pair.run('service stop report --on', active, ['--why', 'new disk'])).toEqual({
+        code: 0,
+        output: 'stopped report',
+      });
+      await diary.waitForSilence(passive, fourth.token);
+      expect((await pair.run('switchover', active)).code).toBe(0);
+      const { output: list } = await pair.run('service list --on', active);
+      expect(list.match(/stopped \(by \S+: new disk\)/g)).toHaveLength(2);
+      expect((await pair.run('service start report --on', active)).output).toBe('started report');
+      await diary.waitForStart(active, fourth.token);
+      expect((await pair.run('service start nothing --on', active)).code).toBe(5);
+      expect((await pair.run('status', active)).output).toMatch(/^services +.*report since/m);
+      expect((await pair.run('log --on', passive)).output).toMatch(/service report is running there/);
+    },
+  );
 
 test(
   'a service on one of the servers stays where it is when the other one serves, and moves when its server dies or an operator says so',
   { tags: ['long'] },
   async () => {
-    const pair = await freshPair([
-      `registry.heartbeat=${scaledTimeout(200)}`,
-      `registry.lease=${scaledTimeout(1_500)}`,
-    ]);
+    const pair = await freshPair(['registry.heartbeat=600', 'registry.lease=4500']);
     const diary = await TestService.open(pair);
     for (const server of ['primary', 'secondary'] as const)
       pair.serverSettings[server].push(

@@ -43,7 +43,7 @@ for (const { mbits, timeouts, store, largest, ...more } of CASES)
       const { pauses } = await pair.client('secondary').post('/doctor', { isQuick: true });
       const pauseMs = pauses?.secondary?.longestMs.heartbeat;
       console.log(`Synchronisation: ${syncMs} ms. Message: ${messageMs} ms. Longest pause: ${pauseMs} ms.`);
-      if (!('shrinks' in more)) expect(pauseMs).toBeLessThan(1_000);
+      if (!('shrinks' in more || 'isShortForm' in more)) expect(pauseMs).toBeLessThan(1_000);
       await backlog.expectAfterFailover();
     },
   );

@@ -372,7 +372,7 @@ export function arbiterContract(
 }
 
 function holdContract(name: string, setUp: (holdMs?: number) => Promise<ArbiterPair>): void {
-  const holdMs = scaledTimeout(1_000);
+  const holdMs = 3_000;
 
   test(`${name}: a hold outlives its holder by its time and no longer, and the holder knows that it is lost (§2 Keeper)`, async () => {
     const { primary, secondary, lost, cable } = await setUp(holdMs);

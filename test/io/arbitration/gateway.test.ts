@@ -1,12 +1,24 @@
 /** What counts as an answer of the gateway, and what does not. Source: PROTOCOL.md §4.1; REASONS.md B10. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
 import { createInterface } from 'node:readline';
-import { expect, onTestFinished, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { TcpGateway, type TcpGatewaySettings } from '../../../src/io/arbitration/index.ts';
 
 const host = '127.0.0.1';
+
+// Time passes only when a test says so.
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  return () => vi.useRealTimers();
+});
+
+async function answerAfter(asked: TcpGateway, ms: number): Promise<boolean> {
+  const answer = asked.isReachable();
+  await vi.advanceTimersByTimeAsync(ms);
+  return answer;
+}
 
 const gateway = (settings: Partial<TcpGatewaySettings> & Pick<TcpGatewaySettings, 'port'>): TcpGateway =>
   new TcpGateway({
@@ -26,7 +38,7 @@ async function listening(server: Server): Promise<number> {
 }
 
 /** A frozen process with a full connection queue, so that the kernel drops new connections. */
-async function silentHost(): Promise<{ port: number; process: ChildProcess }> {
+async function silentHost(): Promise<{ port: number }> {
   const program = `const s = require('node:net').createServer((c) => c.destroy());
     s.listen({ port: 0, host: '${host}', backlog: 1 }, () => console.log(s.address().port));`;
   const child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -38,7 +50,7 @@ async function silentHost(): Promise<{ port: number; process: ChildProcess }> {
     const socket = connect({ host, port }).on('error', () => undefined);
     onTestFinished(() => void socket.destroy());
   }
-  return { port, process: child };
+  return { port };
 }
 
 test('a gateway that accepts answers (§4.1)', async () => {
@@ -61,31 +73,35 @@ test('a refused connection is an answer: the host is there (§4.1)', async () =>
 test('no answer to any probe within gatewayTimeout is silence, and takes no longer (§4.1)', async () => {
   const { port } = await silentHost();
 
-  const asked = performance.now();
-  expect(await gateway({ port, timeoutMs: 400 }).isReachable()).toBe(false);
-  expect(performance.now() - asked).toBeGreaterThan(390);
-  expect(performance.now() - asked).toBeLessThan(2_000);
+  const answered = vi.fn();
+  void gateway({ port, timeoutMs: 400 }).isReachable().then(answered);
+  await vi.advanceTimersByTimeAsync(399);
+  expect(answered).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(answered).toHaveBeenCalledWith(false);
 });
 
 test('an error that no host causes is silence, told when the last probe has failed (§4.1)', async () => {
   // The kernel itself refuses to connect a socket to a broadcast address.
   const broadcast = gateway({ host: '255.255.255.255', port: 9, timeoutMs: 1_500 });
 
-  const asked = performance.now();
-  expect(await broadcast.isReachable()).toBe(false);
-  expect(performance.now() - asked).toBeLessThan(1_450);
+  expect(await answerAfter(broadcast, 1_000)).toBe(false);
 });
 
 test('one answer of several probes is enough, also a late one (REASONS B10)', async () => {
-  const frozen = await silentHost();
-  // The kernel retries one second after the first attempt, so only a later probe can get an answer in this
-  // time.
-  const asking = gateway({ port: frozen.port, probes: 20, timeoutMs: 950 }).isReachable();
-  const asked = performance.now();
-  setTimeout(() => void frozen.process.kill('SIGCONT'), 300);
+  const { port } = await silentHost();
+  // The first two probes get no answer. The last one reaches another address, which has no such queue.
+  const server = createServer((socket) => socket.destroy()).listen(port, '127.0.0.2');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const addressesOf = vi
+    .fn()
+    .mockResolvedValueOnce([host])
+    .mockResolvedValueOnce([host])
+    .mockResolvedValue(['127.0.0.2']);
 
-  expect(await asking).toBe(true);
-  expect(performance.now() - asked).toBeGreaterThan(290);
+  expect(await answerAfter(gateway({ host: 'nas.example', port, addressesOf }), 999)).toBe(true);
+  expect(addressesOf).toHaveBeenCalledTimes(3);
 });
 
 /** A gateway with a name, and the name service with its answer and the number of requests. */
@@ -124,12 +140,12 @@ test.each(['down', 'hangs'] as const)(
 test('a name that nobody can resolve is silence, and one look-up at a time is under way', async () => {
   const { service, asked } = named(9);
   service.addresses = 'down';
-  expect(await asked.isReachable()).toBe(false);
+  expect(await answerAfter(asked, 300)).toBe(false);
 
   service.addresses = 'hangs';
   service.questions = 0;
-  expect(await asked.isReachable()).toBe(false);
-  expect(await asked.isReachable()).toBe(false);
+  expect(await answerAfter(asked, 300)).toBe(false);
+  expect(await answerAfter(asked, 300)).toBe(false);
   expect(service.questions).toBe(1);
 });
 
@@ -139,7 +155,7 @@ test('a gateway that has moved is found at its new address', async () => {
   const { service, asked } = named(await listening(server));
   // The kernel itself refuses to connect a socket to a broadcast address.
   service.addresses = ['255.255.255.255'];
-  expect(await asked.isReachable()).toBe(false);
+  expect(await answerAfter(asked, 300)).toBe(false);
 
   service.addresses = ['255.255.255.255', host];
   expect(await asked.isReachable()).toBe(true);

@@ -19,7 +19,7 @@ async function setUp(): Promise<ShareFixture> {
 }
 
 /** No probe happens in between. */
-const still = { keeperTimeout: scaledTimeout(4_000), activeLockReacquisitionInterval: 600_000 };
+const still = { keeperTimeout: 12_000, activeLockReacquisitionInterval: 600_000 };
 
 test('who holds the lock reads the mark through the file that it has locked (§1, REASONS M1)', async () => {
   const fixture = await setUp();

@@ -10,7 +10,7 @@ import { mkdir, open, readdir, readFile, readlink, rename, rm, stat, writeFile }
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { version } from '../../../src/core/pair/index.ts';
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
 import { held, lockAndWrite, presentVersion, request } from './arbiter-contract.ts';
@@ -27,7 +27,16 @@ async function setUp(): Promise<ShareFixture> {
 }
 
 /** Long enough for a busy machine to start a keeper, and short enough to wait for. */
-const quick = { keeperTimeout: scaledTimeout(1_000), activeLockReacquisitionInterval: 40 };
+const quick = { keeperTimeout: 3_000, activeLockReacquisitionInterval: 40 };
+
+/** Longer than any test, so only a fake clock reaches it. */
+const endless = { ...quick, keeperTimeout: 600_000 };
+
+/** Stops the clock of the arbiters in this process. Their keepers have the real one. */
+function useFakeClock(): void {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+}
 
 /** Returns an arbiter with a running keeper. From now on, only `keeperTimeout` applies. */
 async function started(arbiter: KeeperArbiter): Promise<KeeperArbiter> {
@@ -66,17 +75,15 @@ async function startBroker(
 
 test('kill -9 of the broker: its keeper releases the lock at once (§2 Keeper)', async () => {
   const fixture = await setUp();
-  const broker = await startBroker(fixture);
+  // The closed pipe counts, not the missing heartbeats.
+  const broker = await startBroker(fixture, endless);
   const secondary = fixture.arbiter('secondary');
   expect((await secondary.lock(0)).kind).toBe('refused');
 
   const waiting = secondary.lock(scaledTimeout(10_000));
-  const killed = performance.now();
   broker.process.kill('SIGKILL');
 
   expect((await waiting).kind).toBe('held');
-  // Much less than keeperTimeout (a quarter), because the closed pipe counts, not the missing heartbeats.
-  expect(performance.now() - killed).toBeLessThan(scaledTimeout(1_000));
 });
 
 test('a frozen broker loses the lock when its beats have been missing for keeperTimeout, and is told when it wakes (§2 Keeper)', async () => {
@@ -87,9 +94,8 @@ test('a frozen broker loses the lock when its beats have been missing for keeper
 
   const frozen = performance.now();
   broker.process.kill('SIGSTOP');
-  expect((await secondary.lock(quick.keeperTimeout / 4)).kind).toBe('refused');
-  expect((await secondary.lock(scaledTimeout(10_000))).kind).toBe('held');
-  expect(performance.now() - frozen).toBeLessThan(4 * quick.keeperTimeout);
+  expect((await secondary.lock(scaledTimeout(2 * quick.keeperTimeout))).kind).toBe('held');
+  expect(performance.now() - frozen).toBeGreaterThan(quick.keeperTimeout / 4);
 
   broker.process.kill('SIGCONT');
   await broker.says('lost');
@@ -114,15 +120,15 @@ test("kill -9 of the holder's keeper frees the lock; the broker is told once, an
 
 test('a frozen keeper is lock lost within keeperTimeout; it is killed, and the next one goes on (§2 Keeper)', async () => {
   const fixture = await setUp();
-  const primary = await started(fixture.arbiter('primary', quick));
+  useFakeClock();
+  const primary = fixture.arbiter('primary', endless);
   await held(primary);
   const pid = await fixture.keeperPid('primary');
 
-  const frozen = performance.now();
   process.kill(pid, 'SIGSTOP');
+  // The arbiter checks at each heartbeat, and there are four in this time.
+  await vi.advanceTimersByTimeAsync(2 * endless.keeperTimeout);
   const why = await fixture.lockLost('primary');
-  // The last message can be one heartbeat old, and there are four in this time.
-  expect(performance.now() - frozen).toBeLessThan(2 * quick.keeperTimeout);
   expect(why).toContain(`process ${pid}) has not responded`);
 
   await held(primary, 10_000);
@@ -131,13 +137,14 @@ test('a frozen keeper is lock lost within keeperTimeout; it is killed, and the n
 
 test('a call to a frozen keeper settles within keeperTimeout: a read as unreachable, a write as unresolved (§2 Keeper)', async () => {
   const fixture = await setUp();
-  const primary = await started(fixture.arbiter('primary', quick));
+  useFakeClock();
+  const primary = fixture.arbiter('primary', endless);
   const lock = await held(primary);
 
   process.kill(await fixture.keeperPid('primary'), 'SIGSTOP');
-  const asked = performance.now();
-  expect((await primary.write(request(lock.hold, version(0)))).kind).toBe('unresolved');
-  expect(performance.now() - asked).toBeLessThan(1.5 * quick.keeperTimeout);
+  const writing = primary.write(request(lock.hold, version(0)));
+  await vi.advanceTimersByTimeAsync(endless.keeperTimeout);
+  expect((await writing).kind).toBe('unresolved');
   expect(fixture.lost.primary).toHaveLength(1);
 });
 
@@ -168,13 +175,12 @@ test('a share that hangs: the call settles within keeperTimeout, the lock is los
   // Opening a pipe without a writer blocks in the kernel, like a mount that hangs.
   execFileSync('mkfifo', [fixture.blockFile('secondary')]);
 
-  const asked = performance.now();
   const outcome = await primary.write(request(lock.hold, version(0)));
   expect(outcome).toMatchObject({
     kind: 'unresolved',
     why: expect.stringContaining('has not responded') as string,
   });
-  expect(performance.now() - asked).toBeLessThan(1.5 * quick.keeperTimeout);
+  expect(Number(/for (\d+) ms/.exec(outcome.why)?.[1])).toBeLessThanOrEqual(quick.keeperTimeout);
   expect(fixture.lost.primary).toHaveLength(1);
   expect(await primary.read()).toMatchObject({ kind: 'unreachable' });
 

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import type { Clock, Log, LogLine, ServerName } from '../../../src/base/index.ts';
 import { COPY_BYTES } from '../../../src/core/pair/record.ts';
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
-import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { builtFile } from '../../support/built-files.ts';
 
 export const builtKeeper = (): string[] => [process.execPath, builtFile('keeper-main')];
@@ -22,7 +21,7 @@ export const realClock: Clock = {
 
 export type Timing = Readonly<{ keeperTimeout: number; activeLockReacquisitionInterval: number }>;
 export const defaultTiming: Timing = {
-  keeperTimeout: scaledTimeout(4_000),
+  keeperTimeout: 12_000,
   activeLockReacquisitionInterval: 40,
 };
 

@@ -10,7 +10,6 @@ import { SystemClock } from '../../../src/io/system/index.ts';
 import type { DirectoryAnswer } from '../../../src/ports/index.ts';
 import { BASE, groupDn, hasSlapd, passwordOf, Slapd, userDn } from '../../support/servers/slapd.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
-import { scaledTimeout } from '../../support/timeout-scale.ts';
 
 const DEFAULTS = Object.fromEntries(Object.entries(ldapOptions).map(([key, one]) => [key, one.default]));
 
@@ -154,7 +153,7 @@ describe.skipIf(!hasSlapd)('with slapd', () => {
     const second = await Slapd.create({ authority: first.authority });
     const directory = open(first, {
       servers: [first.urls.ldap, second.urls.ldaps],
-      timeout: scaledTimeout(700),
+      timeout: 2_100,
     });
     expect(await directory.find('ann')).toMatchObject({ server: first.urls.ldap });
     first.freeze();

@@ -173,12 +173,12 @@ test('a file that was moved away or removed is followed by a new one of its name
   const opened = openServerLog(options({ file, output }));
   const said = async (text: string): Promise<void> => {
     opened.write({ level: 'info', text });
-    await vi.waitFor(async () => expect(await readFile(file, 'utf8')).toContain(text));
+    await expect.poll(() => readFile(file, 'utf8')).toContain(text);
   };
   await said('first');
   await rename(file, `${file}.old`);
   opened.reopenFile();
-  await vi.waitFor(() => stat(file));
+  await expect.poll(() => stat(file)).toBeDefined();
   await said('second');
   await rm(file);
   await said('third');
@@ -203,7 +203,7 @@ test('a reader that hangs holds up nobody; later it is told how many lines are m
   const count = 3_000;
   for (let line = 0; line < count; line += 1)
     opened.write({ level: 'info', text: `line ${line} ${'x'.repeat(1_000)}` });
-  await vi.waitFor(() => expect(output.writableLength).toBeGreaterThan(1024 * 1024));
+  await expect.poll(() => output.writableLength).toBeGreaterThan(1024 * 1024);
   expect(output.writableLength).toBeLessThan(1.1 * 1024 * 1024);
   isHeld = false;
   (next as (() => void) | null)?.();

@@ -11,7 +11,6 @@ import {
   witnessKey,
   type RunningWitness,
 } from '../../../src/io/witness/index.ts';
-import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { StallingRelay } from './stalling-relay.ts';
 import { InProcessKeeper } from './in-process-keeper.ts';
@@ -75,7 +74,7 @@ export class WitnessFixture {
   /** `forMs`: how long its holds last without a heartbeat. */
   async keeper(
     server: ServerName,
-    forMs = scaledTimeout(10_000),
+    forMs = 30_000,
     beatMs = 40,
   ): Promise<{ keeper: InProcessKeeper; cable: StallingRelay }> {
     const storeDirectory = join(this.home, `store-${this.#keepers.length}`);
@@ -86,7 +85,7 @@ export class WitnessFixture {
       server,
       lock,
       storeDirectory,
-      keeperTimeout: scaledTimeout(4_000),
+      keeperTimeout: 12_000,
       probeInterval: 40,
     });
     this.#keepers.push(keeper);

@@ -241,6 +241,11 @@ test('a question of a later release is answered in a sentence, and the connectio
 test("one pair's flood holds up no other pair", async () => {
   const fixture = await setUp();
   await addHostedPair(fixture.directory, OTHER);
+  // This client shares the event loop with the witness, so the result depends on turns and not on speed.
+  const other = new WitnessConnection(fixture.access);
+  onTestFinished(() => other.close());
+  const ask = (question: object): Promise<unknown> => other.request(question, (value) => value);
+  await ask(HELLO);
   const flood = await keyed(asOther(fixture));
   const questions = 200_000;
   let answers = 0;
@@ -250,8 +255,9 @@ test("one pair's flood holds up no other pair", async () => {
   );
   await once(flood, 'data');
 
-  expect(await lockAndWrite((await fixture.keeper('primary')).keeper)).toMatchObject({ kind: 'written' });
+  await ask({ type: 'read' });
   expect(answers).toBeLessThan(questions / 2);
+  expect(await lockAndWrite((await fixture.keeper('primary')).keeper)).toMatchObject({ kind: 'written' });
 });
 
 test('idle connections make way, with or without a key, but never that of the holder', async () => {

@@ -111,7 +111,7 @@ test('a backlog is stored long before the interval is over', async () => {
   await fixture.checkpointer.checkpoint();
   fixture.come(1);
   fixture.come(20);
-  await expect.poll(() => fixture.stored, { timeout: 8_000 }).toBe(fixture.applied);
+  await expect.poll(() => fixture.stored).toBe(fixture.applied);
 });
 
 test('while the disk is not done with a checkpoint as much may come again, and no more: then the server is behind', async () => {

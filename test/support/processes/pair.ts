@@ -1,5 +1,5 @@
 /**
- * Two real server processes for a test, with their own directory, ports and share, and short timeouts.
+ * Two real server processes for a test, with their own directory, ports and share.
  * Everything is removed afterwards. Tests wait for events of the processes (a line, a status, or their end),
  * with a timeout.
  */
@@ -20,19 +20,19 @@ const MAIN = new URL('../../../dist/cli/main.js', import.meta.url).pathname;
 export const SECRET = 'a-secret-of-the-tests-0123456789';
 const WAIT_MS = scaledTimeout(30_000);
 
-/** Short, if the machine is fast enough. */
+/** The same on every machine. Intervals are short, and timeouts are longer than the defaults, so that a busy machine causes no failover. */
 export const TIMING_MS = {
-  pingInterval: 100,
-  peerTimeout: 1_000,
-  ackTimeout: 1_500,
-  activeLockReacquisitionInterval: 200,
-  passiveLockAcquisitionInterval: 500,
-  startupWait: 700,
-  claimTimeout: 1_500,
-  shrinkTimeout: 4_000,
-  handoverTimeout: 2_000,
-  keeperTimeout: 1_000,
-  gatewayTimeout: 300,
+  pingInterval: 200,
+  peerTimeout: 4_000,
+  ackTimeout: 6_000,
+  activeLockReacquisitionInterval: 400,
+  passiveLockAcquisitionInterval: 1_000,
+  startupWait: 2_000,
+  claimTimeout: 6_000,
+  shrinkTimeout: 12_000,
+  handoverTimeout: 8_000,
+  keeperTimeout: 4_000,
+  gatewayTimeout: 1_200,
 };
 
 /** Returns the settings for the timeouts that users have, in place of those of the tests. */
@@ -240,7 +240,7 @@ export class PairUnderTest {
       `peer.clientWssPort=${peer.wss}`,
       'gateway.port=9',
       'backchannel.dialInterval=50',
-      ...Object.entries(TIMING_MS).map(([key, ms]) => `timing.${key}=${scaledTimeout(ms)}`),
+      ...Object.entries(TIMING_MS).map(([key, ms]) => `timing.${key}=${ms}`),
       ...this.#sets,
       ...this.serverSettings[name],
     ];

@@ -4,7 +4,6 @@ import type { ServerName } from '../../../src/base/index.ts';
 import { addAmqpListeners } from '../stores/amqp-contents.ts';
 import type { PairUnderTest } from '../../support/processes/pair.ts';
 import { freshPair } from '../../support/processes/traffic.ts';
-import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { LossyRelay } from './lossy-relay.ts';
 import {
   failOver,
@@ -38,9 +37,7 @@ export async function startOrderPair(
     const main = programs[name];
     if (main !== undefined) pair.hosts[name] = { ...pair.hosts[name], main };
     else if (forward !== null)
-      pair.serverSettings[name].push(
-        forwardsSetting({ [FORWARD]: { ackTimeout: scaledTimeout(3_000), ...forward } }),
-      );
+      pair.serverSettings[name].push(forwardsSetting({ [FORWARD]: { ackTimeout: 9_000, ...forward } }));
   }
   await pair.startBoth();
   return { pair, ports, address: 'queue://ORDERS' };

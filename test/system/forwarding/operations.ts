@@ -100,7 +100,7 @@ export async function switchOver(pair: PairUnderTest): Promise<void> {
 export async function exactPublisher(pair: PairUnderTest, id: string): Promise<Publisher> {
   const publisher = new Publisher(pair, id, 3, {
     clean: false,
-    connectTimeout: scaledTimeout(1_000),
+    connectTimeout: 3_000,
   });
   publisher.qos = 2;
   onTestFinished(() => publisher.end());

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { ServerName } from '../../../src/base/index.ts';
 import { startDatabase, type Database } from '../../support/servers/database.ts';
-import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { checkDelivery, type Publisher } from '../../support/clients/mqtt-js.ts';
 import { RemoteMosquitto, RemoteSubscriber } from '../../support/servers/remote-mosquitto.ts';
 import type { PairUnderTest } from '../../support/processes/pair.ts';
@@ -65,7 +64,7 @@ export async function openSite(): Promise<Site> {
         back: { from: 'cmd/#', topic: 'office/{{topic}}', qos: 2 },
       },
       historian: { from, to: url.href, sql: { table: 'readings', columns } },
-      service: { from, to: service.address, ackTimeout: scaledTimeout(2_000) },
+      service: { from, to: service.address, ackTimeout: 6_000 },
     }),
   ]);
   for (const name of SERVERS) {

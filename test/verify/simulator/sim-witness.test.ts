@@ -3,15 +3,14 @@ import { SimWitness } from '../../../src/verify/simulator/witness/sim-witness.ts
 import { createSimWitnessArbiter } from '../../../src/verify/simulator/witness/witness-arbiter.ts';
 import { arbiterContract } from '../../io/arbitration/arbiter-contract.ts';
 import { realClock as clock } from '../../io/arbitration/share-fixture.ts';
-import { scaledTimeout } from '../../support/timeout-scale.ts';
 
 const BEAT_MS = 20;
 
 arbiterContract(
   'simulated witness',
-  async (holdMs = scaledTimeout(10_000)) => {
+  async (holdMs = 30_000) => {
     const timing = {
-      keeperTimeout: scaledTimeout(10_000),
+      keeperTimeout: 30_000,
       peerTimeout: holdMs + BEAT_MS,
       pingInterval: BEAT_MS,
     };

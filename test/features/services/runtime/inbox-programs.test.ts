@@ -2,6 +2,7 @@
  * Incoming files are processed completely, at least once, and under their names. Source: features/services/ports/inbox.ts,
  * docs/features/services.md.
  */
+import { createHook } from 'node:async_hooks';
 import { statSync } from 'node:fs';
 import {
   appendFile,
@@ -404,9 +405,12 @@ test('where thousands in `done` have one name, the next one costs a few looks', 
   const inbox = new DirectoryInbox(directory, 0);
   await writeFile(join(directory, 'a'), 'new');
   const file = await inbox.take(1);
-  const began = performance.now();
+  let calls = 0;
+  const hook = createHook({ init: (_, type) => void (calls += Number(type.startsWith('FSREQ'))) }).enable();
   if (file !== null) await inbox.settle(file, 'done');
-  expect(performance.now() - began).toBeLessThan(50);
+  hook.disable();
+  expect(calls).toBeGreaterThan(Math.log2(names.length));
+  expect(calls).toBeLessThan(100);
   expect(await readFile(join(directory, 'done', 'a.3001'), 'utf8')).toBe('new');
 });
 

@@ -34,8 +34,8 @@ import {
 import { TestAuthority } from '../../../../support/test-authority.ts';
 import { TcpRelay } from '../../../../io/net/tcp-relay.ts';
 
-const HEARTBEAT_MS = scaledTimeout(150);
-const LEASE_MS = scaledTimeout(1_000);
+const HEARTBEAT_MS = 450;
+const LEASE_MS = 3_000;
 const SERVICES = ['scan', 'report', 'archive'] as const;
 
 type Turn = { service: string; owner: string; token: number };
@@ -147,7 +147,7 @@ const registryOf = (
     name,
     run,
     location: { host: '127.0.0.1', port: 8301, pair: 'test' },
-    heartbeatMs: scaledTimeout(1_000),
+    heartbeatMs: 3_000,
     leaseMs,
   });
 
@@ -299,7 +299,7 @@ function overPair(): Opened {
       new PairRegistry({
         me,
         clock,
-        timeoutMs: scaledTimeout(1_000),
+        timeoutMs: 3_000,
         term: () => (me === 'primary' ? 7 : null),
         metadata: {
           read: (name) => state.get(name) ?? null,
@@ -329,7 +329,7 @@ function overPair(): Opened {
     new MemberRegistry({
       me: memberId(name, run),
       servers: name === 'a' ? [off, asked(serving)] : [asked(other)],
-      heartbeatMs: scaledTimeout(1_000),
+      heartbeatMs: 3_000,
       clock,
     });
 }
@@ -383,7 +383,7 @@ test(
   { tags: ['long'] },
   () =>
     overEach(async (database) => {
-      const leaseMs = scaledTimeout(4_000);
+      const leaseMs = 12_000;
       const [frozen, next] = [
         registryOf(database, 'a', 'one', leaseMs),
         registryOf(database, 'a', 'another', leaseMs),
