@@ -8,6 +8,7 @@ delete process.env['NODE_EXTRA_CA_CERTS'];
 
 /** See scripts/test/suites.ts. */
 const tags = [
+  { name: 'slow', description: 'Takes too long for `npm test`. `npm run test:slow` runs it.' },
   {
     name: 'integration',
     description:
@@ -20,7 +21,7 @@ const tags = [
   },
 ];
 
-const isStandard = process.env['TEST_SUITE'] === 'standard';
+const sharesProcesses = ['standard', 'slow'].includes(process.env['TEST_SUITE'] ?? '');
 
 /** Files that replace modules or globals, or otherwise need a process of their own. */
 const ISOLATED = [
@@ -67,7 +68,7 @@ const SLOWEST = [
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId, project }: TestSpecification): number =>
-      (isStandard && project.name === 'pure' ? SLOWEST.length + 1 : 0) +
+      (sharesProcesses && project.name === 'pure' ? SLOWEST.length + 1 : 0) +
       [...SLOWEST, ''].findIndex((part) => moduleId.includes(part));
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
   }
@@ -84,16 +85,16 @@ export default defineConfig({
         isolate: false,
       }),
       project('isolated', { include: ISOLATED }),
-      // The same tests for the real and the simulated implementation of each port. In `npm test`, they share processes too.
+      // The same tests for the real and the simulated implementation of each port.
       project('contract', {
         include: ['test/{io,features/*/io}/**/*.test.ts'],
         exclude: [...configDefaults.exclude, ...ISOLATED],
-        isolate: !isStandard,
+        isolate: !sharesProcesses,
       }),
       // Real servers. A test of the warm-up turns it on again.
       project('system', {
         include: ['test/system/**/*.test.ts'],
-        isolate: !isStandard,
+        isolate: !sharesProcesses,
         testTimeout: 480_000,
         env: { LOCKSTEP_WARM_UP: 'no' },
       }),
@@ -102,7 +103,7 @@ export default defineConfig({
         : []),
     ],
     // test/support/free-ports.ts has ports for four workers. Many tests of `npm test` wait more than they compute.
-    maxWorkers: availableParallelism() >= 6 ? 4 : isStandard ? 3 : 2,
+    maxWorkers: availableParallelism() >= 6 ? 4 : sharesProcesses ? 3 : 2,
     sequence: { sequencer: SlowestFirst },
     slowTestThreshold: 5_000,
     reporters: ['summary', 'watchdog', 'recorder'].map((name) => `./test/support/reporters/${name}.ts`),

@@ -6,7 +6,7 @@ import { chosenNode, nodeNamed, OTHER_VERSIONS, whyOnlyOwnNode, type TestNode } 
 import { run } from '../package/run.ts';
 import { isDone, partOf, readResults, summary, type Job, type Recording } from './results.ts';
 import { runTests } from './steps.ts';
-import { filesOf, type Suite } from './suites.ts';
+import { filesOf, SUITES, type Suite } from './suites.ts';
 
 const RESULTS = 'run/long-results.jsonl';
 const OPTIONS = {
@@ -69,11 +69,13 @@ function longForms(): Group {
 function otherVersions(): Group[] {
   const why = whyOnlyOwnNode();
   if (why !== null) console.error(`Node ${OTHER_VERSIONS.join(', ')} are not tested, because ${why}.`);
-  return (why === null ? OTHER_VERSIONS : []).map((major) => ({
-    name: `npm test on Node ${major}`,
-    suite: 'standard',
-    node: () => nodeNamed(major),
-  }));
+  return (why === null ? OTHER_VERSIONS : []).flatMap((major) =>
+    (['standard', 'slow'] as const).map((suite) => ({
+      name: `${SUITES[suite].command} on Node ${major}`,
+      suite,
+      node: () => nodeNamed(major),
+    })),
+  );
 }
 
 const git = (...args: string[]): string => run('git', args).trim();

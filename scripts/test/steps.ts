@@ -18,12 +18,6 @@ async function passes(
 
 export const build = (): Promise<boolean> => passes(['npm', 'run', '-s', 'build']);
 
-export async function check(): Promise<boolean> {
-  const hasPassed = await passes(['npm', 'run', '-s', 'check']);
-  console.log(hasPassed ? '✓ types, tidy and lint' : '× types, tidy or lint: see above');
-  return hasPassed;
-}
-
 /** `args`: parts of the paths of the wanted files, then options for vitest. */
 export async function runTests(suite: Suite, args: readonly string[], node: TestNode): Promise<boolean> {
   console.log(`The tests of \`${SUITES[suite].command}\` run on ${node.text}.`);

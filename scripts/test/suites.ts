@@ -1,6 +1,6 @@
 /**
- * Each test belongs to one of three suites, by its tags. A test without a tag belongs to `npm test`, and must need
- * neither root nor a network nor any program that a fresh machine lacks.
+ * Each test belongs to one of four suites, by its tags. A test without a tag belongs to `npm test`. These and the slow ones
+ * must need neither root nor a network nor any program that a fresh machine lacks.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,8 +8,14 @@ import { join } from 'node:path';
 export const SUITES = {
   standard: {
     command: 'npm test',
-    contents: 'types, lint, and the main tests, which need no other programs',
-    tagsFilter: '!integration && !long',
+    contents: 'the quick tests of every part, and a real failover',
+    tagsFilter: '!slow && !integration && !long',
+    packageLists: [],
+  },
+  slow: {
+    command: 'npm run test:slow',
+    contents: 'the slower tests that need no other programs either',
+    tagsFilter: 'slow && !integration && !long',
     packageLists: [],
   },
   integration: {
@@ -21,7 +27,8 @@ export const SUITES = {
   },
   long: {
     command: 'npm run test:long',
-    contents: 'the main tests on each other version of Node, and the long forms, which take hours',
+    contents:
+      'the quick and the slow tests on each other version of Node, and the long forms, which take hours',
     tagsFilter: 'long',
     packageLists: ['integration-packages.txt', 'long-packages.txt'],
   },
@@ -32,7 +39,7 @@ export type Suite = keyof typeof SUITES;
 export const isSuite = (name: string | undefined): name is Suite => name !== undefined && name in SUITES;
 
 export const suiteOf = (tags: readonly string[]): Suite =>
-  tags.includes('long') ? 'long' : tags.includes('integration') ? 'integration' : 'standard';
+  (['long', 'integration', 'slow'] as const).find((suite) => tags.includes(suite)) ?? 'standard';
 
 /** Returns the files that can have tests of this suite, so that no time is spent on loading the others. */
 export const filesOf = (suite: Suite): string[] =>
@@ -45,5 +52,5 @@ export function hasTestsOf(suite: Suite, text: string): boolean {
   const ofFile = suiteOf([...text.matchAll(/@module-tag (\w+)/g)].map(([, tag = '']) => tag));
   const hasLongForm = suite === 'long' && text.includes('/forms.ts');
   const isNamed = hasLongForm || (/\btags\b/.test(text) && text.includes(`'${suite}'`));
-  return suite === ofFile || (isNamed && ofFile !== 'long');
+  return suite === ofFile || (isNamed && suiteOf([ofFile, suite]) === suite);
 }

@@ -1,4 +1,8 @@
-/** Which server a command applies to: the one that is named, or the one on this machine. */
+/**
+ * Which server a command applies to: the one that is named, or the one on this machine.
+ *
+ * @module-tag slow
+ */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';

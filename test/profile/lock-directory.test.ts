@@ -1,4 +1,8 @@
-/** The check of the lock file's directory, which runs in a process of its own. */
+/**
+ * The check of the lock file's directory, which runs in a process of its own.
+ *
+ * @module-tag slow
+ */
 import { tmpdir } from 'node:os';
 import { expect, test, vi } from 'vitest';
 import { whyNoDirectory } from '../../src/profile/load.ts';

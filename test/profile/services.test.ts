@@ -1,6 +1,8 @@
 /**
  * Services in a profile: what is accepted. Services that could not run are refused with their line. Source:
  * docs/features/services.md.
+ *
+ * @module-tag slow
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

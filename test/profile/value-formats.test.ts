@@ -2,6 +2,8 @@
  * Profiles as people and their programs write them. Values with a clear meaning are accepted and read
  * correctly. All others are refused with position, cause and remedy, and nothing is silently misread. Source:
  * the operator's guide, docs/reference/versions.md.
+ *
+ * @module-tag slow
  */
 import { homedir } from 'node:os';
 import { execFileSync } from 'node:child_process';

@@ -1,4 +1,8 @@
-/** Values written into the text of a profile: the rest of the file stays byte for byte. */
+/**
+ * Values written into the text of a profile: the rest of the file stays byte for byte.
+ *
+ * @module-tag slow
+ */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';

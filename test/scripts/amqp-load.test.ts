@@ -1,4 +1,8 @@
-/** The benchmark's load generator for AMQP counts what a pair has done. */
+/**
+ * The benchmark's load generator for AMQP counts what a pair has done.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { AmqpLoad, type AmqpShape } from '../../scripts/bench/amqp-load.ts';
 import { AmqpPair } from '../support/memory/amqp-pair.ts';

@@ -1,4 +1,8 @@
-/** The bundled program in dist/, and the package that npm makes of it. */
+/**
+ * The bundled program in dist/, and the package that npm makes of it.
+ *
+ * @module-tag slow
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -12,6 +12,8 @@ test.each([
   ['', 'standard'],
   [ofTest('long'), 'standard long'],
   [ofTest('integration', 'long'), 'standard integration long'],
+  [ofFile('slow') + ofTest('integration'), 'slow integration'],
+  [ofFile('integration') + ofTest('slow'), 'integration'],
   [ofFile('integration'), 'integration'],
   [ofFile('integration') + ofTest('long'), 'integration long'],
   [ofFile('long') + ofTest('integration'), 'long'],

@@ -1,6 +1,8 @@
 /**
  * Each check of scripts/tidy.ts finds its error in a small project with one error of each kind, and none in a
  * correct project.
+ *
+ * @module-tag slow
  */
 import { spawnSync } from 'node:child_process';
 import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,8 @@
-/** What `npm start` and `lockstep pair` tell a newcomer to try works as they print it. */
+/**
+ * What `npm start` and `lockstep pair` tell a newcomer to try works as they print it.
+ *
+ * @module-tag slow
+ */
 import { spawn } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';

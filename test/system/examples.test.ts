@@ -1,4 +1,8 @@
-/** The programs in examples/ send and receive, before and after a kill -9. Source: examples/README.md. */
+/**
+ * The programs in examples/ send and receive, before and after a kill -9. Source: examples/README.md.
+ *
+ * @module-tag slow
+ */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';

@@ -9,23 +9,27 @@ import { ClientProcess } from '../support/processes/client-process.ts';
 // The largest takes a minute of CPU time, and test machines are often busy.
 const ROUND_MS_MAX = 1_500_000;
 const QUICK_STATES_MAX = 300_000;
-/** Of these quick rounds, `npm test` explores only the first states. */
+/** Of these quick rounds, only the long tests explore more than the first states. */
 const SHORTENED = ['slow', 'lies', 'torn', 'cloned', 'witness-crash', 'crashes'];
 
 const explore = (...words: string[]): ClientProcess =>
   new ClientProcess([process.execPath, 'dist/cli/main.js', 'explore', '--round', ...words]);
 
 for (const name of SHORTENED)
-  test(`everything holds in the first states of the round ${name} (§2, §3)`, async () => {
-    const program = explore(name, '--states', '4000');
-    expect(await program.ended, program.lines.join('\n')).toBe(0);
-    expect(program.lines.at(-1)).toBe('Everything holds.');
-  });
+  test(
+    `everything holds in the first states of the round ${name} (§2, §3)`,
+    { tags: name.includes('crash') ? [] : ['slow'] },
+    async () => {
+      const program = explore(name, '--states', '4000');
+      expect(await program.ended, program.lines.join('\n')).toBe(0);
+      expect(program.lines.at(-1)).toBe('Everything holds.');
+    },
+  );
 
 for (const { name, title, size, checksLiveness } of rounds.filter((one) => one.size !== 'large'))
   test(
     `${title}: in every run all that must hold holds, and there is a way back (§2, §3)`,
-    { tags: size === 'long' || SHORTENED.includes(name) ? ['long'] : [], timeout: ROUND_MS_MAX },
+    { tags: size === 'long' || SHORTENED.includes(name) ? ['long'] : ['slow'], timeout: ROUND_MS_MAX },
     async () => {
       const limit = size === 'quick' ? ['--states', String(QUICK_STATES_MAX)] : [];
       const program = explore(name, ...limit);

@@ -2,6 +2,8 @@
  * Two machines and a share, set up as in the manual: `lockstep init` on one, `init --from` on the other, both
  * servers started without further settings, and clients at the given addresses. Loopback addresses represent
  * the machines. Source: docs/setup/share.md.
+ *
+ * @module-tag slow
  */
 import { execFile } from 'node:child_process';
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,8 @@
-/** `lockstep profiles check` and `show` on a copy of the shipped profiles. Source: docs/setup/two-machines.md. */
+/**
+ * `lockstep profiles check` and `show` on a copy of the shipped profiles. Source: docs/setup/two-machines.md.
+ *
+ * @module-tag slow
+ */
 import { spawnSync } from 'node:child_process';
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

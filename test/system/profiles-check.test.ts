@@ -1,6 +1,8 @@
 /**
  * `lockstep profiles check` with the variables of a container. Source: docs/setup/share.md,
  * docs/setup/containers.md.
+ *
+ * @module-tag slow
  */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';

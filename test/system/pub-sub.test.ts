@@ -1,4 +1,8 @@
-/** `lockstep pub` and `lockstep sub` with real servers. Source: docs/clients/pub-sub.md. */
+/**
+ * `lockstep pub` and `lockstep sub` with real servers. Source: docs/clients/pub-sub.md.
+ *
+ * @module-tag slow
+ */
 import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,8 @@
-/** Queues with a real pair and real clients. Source: docs/QUEUES.md. */
+/**
+ * Queues with a real pair and real clients. Source: docs/QUEUES.md.
+ *
+ * @module-tag slow
+ */
 import type { MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, connected } from '../support/clients/mqtt-js.ts';

@@ -1,6 +1,8 @@
 /**
  * The machine of the active server dies, and its lock stays taken. Here its server and keeper are frozen
  * together, which looks the same from outside. Source: PROTOCOL.md §2 Relief.
+ *
+ * @module-tag slow
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { required } from '../../src/base/index.ts';

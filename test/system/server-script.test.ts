@@ -105,19 +105,25 @@ test(
   },
 );
 
-test('a wrong command line, a missing mount and a program that is not built are told apart', async () => {
-  const clone = await FreshClone.create();
-  const wrong = ['start', 'primary dance', 'primary start stop', 'primary --set'];
-  for (const output of await Promise.all(wrong.map((words) => clone.script(words))))
-    expect(output).toMatch(/^2 error: /);
-  await clone.edit('primary', { 'lock.file': 'mount/lock.lck' });
-  await clone.edit('secondary', { 'peer.host': '0.0.0.0' });
-  expect(await clone.script('primary --daemon')).toMatch(/^3 .*is missing.*did not start \(exit code 3\)/s);
-  expect(await clone.script('secondary')).toMatch(/^3 .*is missing/s);
-  expect((await readdir(join(clone.path, 'run'))).filter((name) => !/\.(out|lock)$/.test(name))).toEqual([]);
-  await rm(join(clone.path, 'dist'), { recursive: true });
-  expect(await clone.script('primary')).toMatch(/^1 .*npm ci && npm run build/);
-});
+test(
+  'a wrong command line, a missing mount and a program that is not built are told apart',
+  { tags: ['slow'] },
+  async () => {
+    const clone = await FreshClone.create();
+    const wrong = ['start', 'primary dance', 'primary start stop', 'primary --set'];
+    for (const output of await Promise.all(wrong.map((words) => clone.script(words))))
+      expect(output).toMatch(/^2 error: /);
+    await clone.edit('primary', { 'lock.file': 'mount/lock.lck' });
+    await clone.edit('secondary', { 'peer.host': '0.0.0.0' });
+    expect(await clone.script('primary --daemon')).toMatch(/^3 .*is missing.*did not start \(exit code 3\)/s);
+    expect(await clone.script('secondary')).toMatch(/^3 .*is missing/s);
+    expect((await readdir(join(clone.path, 'run'))).filter((name) => !/\.(out|lock)$/.test(name))).toEqual(
+      [],
+    );
+    await rm(join(clone.path, 'dist'), { recursive: true });
+    expect(await clone.script('primary')).toMatch(/^1 .*npm ci && npm run build/);
+  },
+);
 
 test.for([
   ['haprofile1', 'enterprise'],

@@ -1,4 +1,8 @@
-/** The stores that each release has left. Source: docs/reference/versions.md; PROTOCOL.md §2 Formats. */
+/**
+ * The stores that each release has left. Source: docs/reference/versions.md; PROTOCOL.md §2 Formats.
+ *
+ * @module-tag slow
+ */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connectAsync } from 'mqtt';

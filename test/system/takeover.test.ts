@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { describe, expect, test } from 'vitest';
 import { otherServer } from '../../src/base/index.ts';
 import { freshPair, protectedPair, Traffic } from '../support/processes/traffic.ts';

@@ -1,6 +1,8 @@
 /**
  * A pair without a share goes through the failures of its servers and of its witness, under traffic. Source:
  * PROTOCOL.md §2 Keeper, None, Force, Stop.
+ *
+ * @module-tag slow
  */
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -2,6 +2,8 @@
  * Random runs of groups whose members come and go while servers take over from each other. All guarantees
  * must hold in each run. Clients follow the MQTT handshakes, but also send outstanding PUBACKs of an earlier
  * connection on the next one. Source: MQTT 5.0 §4.8.2; PROTOCOL.md §2 Ack.
+ *
+ * @module-tag slow
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,8 @@
-/** Browsing a tree of addresses in the order of their names, compared with sorting all of them. */
+/**
+ * Browsing a tree of addresses in the order of their names, compared with sorting all of them.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { TopicTree } from '../../../src/core/broker/topics/topic-tree.ts';
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';

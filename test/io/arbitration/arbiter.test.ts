@@ -1,4 +1,8 @@
-/** Runs the same tests for the simulated share and for keeper processes on real files. */
+/**
+ * Runs the same tests for the simulated share and for keeper processes on real files.
+ *
+ * @module-tag slow
+ */
 import { createSimArbiter } from '../../../src/verify/simulator/share/sim-arbiter.ts';
 import { SimShare } from '../../../src/verify/simulator/share/sim-share.ts';
 import { arbiterContract } from './arbiter-contract.ts';

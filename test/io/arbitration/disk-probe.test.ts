@@ -1,6 +1,8 @@
 /**
  * Tests of a share in separate processes: when it counts as not responding, and when the machine is only
  * busy. Source: docs/operate/doctor.md.
+ *
+ * @module-tag slow
  */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

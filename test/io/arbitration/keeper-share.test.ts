@@ -2,6 +2,8 @@
  * How the keeper accesses the files on the share: without caches, through the descriptor that has the lock,
  * and with permissions for the other server's user. scripts/lab/ tests what only happens on a network share.
  * Source: PROTOCOL.md §1, §2 Write, Keeper; REASONS.md M1 to M7.
+ *
+ * @module-tag slow
  */
 import { chmod, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';

@@ -2,6 +2,8 @@
  * The keeper with real processes and files. If it is killed, it releases the lock. If it is frozen, it loses
  * the lock. Calls that hang are given up, and any change to the files is detected. Source: PROTOCOL.md §2
  * Write, Keeper; REASONS.md A13, B11, W5.
+ *
+ * @module-tag slow
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -2,6 +2,8 @@
  * Rule Write on real files without any lock: two writers compete for every version.
  * test/core/pair/write.test.ts explores every order of accesses, and this test uses a real kernel. Source:
  * PROTOCOL.md §2 Write; REASONS.md A5.
+ *
+ * @module-tag slow
  */
 import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -1,6 +1,8 @@
 /**
  * The real backchannel: who is accepted, what a stranger can cause, and that two servers that connect to each
  * other keep only one connection.
+ *
+ * @module-tag slow
  */
 import { createServer } from 'node:http';
 import { connect, type Socket } from 'node:net';

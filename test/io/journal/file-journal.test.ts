@@ -1,6 +1,8 @@
 /**
  * What only happens with real files: incomplete ends, flipped bits, full disks and killed processes. Source:
  * PROTOCOL.md §2 Ack, Tail; REASONS.md A6.
+ *
+ * @module-tag slow
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

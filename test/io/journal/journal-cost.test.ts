@@ -1,6 +1,8 @@
 /**
  * The disk operations of an append, counted at the file handles, so that slow machines make no difference.
  * Source: docs/reference/performance.md; PROTOCOL.md §2 Ack.
+ *
+ * @module-tag slow
  */
 import { constants } from 'node:fs';
 import { open, readFile, type FileHandle } from 'node:fs/promises';

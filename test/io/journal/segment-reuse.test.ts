@@ -1,6 +1,8 @@
 /**
  * Old segments are used again with their previous contents. Source: segment-header.ts (terminator), scan.ts;
  * PROTOCOL.md §2 Ack, Tail.
+ *
+ * @module-tag slow
  */
 import { cp, mkdir, open, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,8 @@
 /**
  * The console: the format of its lines, that they never contain secrets, and that losing the log file has no
  * other effects.
+ *
+ * @module-tag slow
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

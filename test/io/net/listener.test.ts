@@ -1,4 +1,8 @@
-/** The port `Listener`, tested for every kind of client port. Source: src/ports/listener.ts. */
+/**
+ * The port `Listener`, tested for every kind of client port. Source: src/ports/listener.ts.
+ *
+ * @module-tag slow
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { describe, expect, test } from 'vitest';

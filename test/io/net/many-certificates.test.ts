@@ -1,6 +1,8 @@
 /**
  * Reading a directory full of certificates does not delay clients: the work in one turn of the event loop
  * does not depend on their number.
+ *
+ * @module-tag slow
  */
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,8 @@
 /**
  * Sends almost valid bytes to every kind of port. Each stranger may only lose its own connection, and others
  * must not be disturbed.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import { bytesOf, closed, KINDS, kindText, openPort, until } from './listener-fixture.ts';

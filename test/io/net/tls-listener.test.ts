@@ -1,4 +1,8 @@
-/** TLS on client ports: certificates of both sides, host names, and reloading. Source: src/io/net/tls/. */
+/**
+ * TLS on client ports: certificates of both sides, host names, and reloading. Source: src/io/net/tls/.
+ *
+ * @module-tag slow
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';

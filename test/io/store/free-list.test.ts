@@ -1,4 +1,8 @@
-/** LMDB works with a short list of free pages while the state shrinks, and the file does not grow because of it. */
+/**
+ * LMDB works with a short list of free pages while the state shrinks, and the file does not grow because of it.
+ *
+ * @module-tag slow
+ */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { open } from 'lmdb';

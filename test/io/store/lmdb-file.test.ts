@@ -1,4 +1,8 @@
-/** A damaged state file gets an error, and a sound one never does. A signal would end the process of these tests. */
+/**
+ * A damaged state file gets an error, and a sound one never does. A signal would end the process of these tests.
+ *
+ * @module-tag slow
+ */
 import { chmod, mkdir, readFile, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

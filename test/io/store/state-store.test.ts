@@ -1,4 +1,8 @@
-/** Runs the same tests for LMDB and for the simulated disk, and others for real disks only. */
+/**
+ * Runs the same tests for LMDB and for the simulated disk, and others for real disks only.
+ *
+ * @module-tag slow
+ */
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, stat, writeFile } from 'node:fs/promises';

@@ -1,4 +1,8 @@
-/** The witness's port, directory and disk, and a keeper whose connection breaks. Source: PROTOCOL.md §2 Keeper. */
+/**
+ * The witness's port, directory and disk, and a keeper whose connection breaks. Source: PROTOCOL.md §2 Keeper.
+ *
+ * @module-tag slow
+ */
 import { once } from 'node:events';
 import { chown, mkdir, readdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises';
 import { connect, createServer, type AddressInfo } from 'node:net';

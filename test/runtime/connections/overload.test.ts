@@ -1,4 +1,8 @@
-/** Consumers come before producers. The tests count messages on a simulated server that is never idle. */
+/**
+ * Consumers come before producers. The tests count messages on a simulated server that is never idle.
+ *
+ * @module-tag slow
+ */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { AmqpClient, AmqpWriter, DESCRIPTOR } from '../../../src/core/amqp/index.ts';
 import * as mqtt from '../../../src/verify/simulator/clients/mqtt-bytes.ts';

@@ -1,4 +1,8 @@
-/** Large numbers of retained messages for a new subscription. */
+/**
+ * Large numbers of retained messages for a new subscription.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { decodeOps, type Op } from '../../../src/core/broker/index.ts';
 import { REPLAY_BATCH } from '../../../src/runtime/connections/mqtt/retained-sender.ts';

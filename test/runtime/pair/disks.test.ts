@@ -1,6 +1,8 @@
 /**
  * Disk failures, power failures and slow servers: acknowledged messages are on both disks, and a slow server
  * does not count as dead. Source: PROTOCOL.md §2 Ack, Shrink, Claim, §4.
+ *
+ * @module-tag slow
  */
 import { describe, expect, test } from 'vitest';
 import { defaultTiming as timing } from '../../../src/verify/simulator/pair/sim-pair.ts';

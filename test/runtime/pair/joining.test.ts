@@ -1,4 +1,8 @@
-/** Failures while a server joins under load. Source: PROTOCOL.md §2 Grow, Turn, Claim, §5. */
+/**
+ * Failures while a server joins under load. Source: PROTOCOL.md §2 Grow, Turn, Claim, §5.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { defaultMqtt as mqtt, defaultTiming as timing } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { SteadyTraffic } from '../steady-traffic.ts';

@@ -1,4 +1,8 @@
-/** A pair on a line that is slow, half broken or often reset. Source: PROTOCOL.md §2 Progress, §5; REASONS.md P1 to P5. */
+/**
+ * A pair on a line that is slow, half broken or often reset. Source: PROTOCOL.md §2 Progress, §5; REASONS.md P1 to P5.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, test } from 'vitest';
 import { SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
 import { verdict } from '../../../src/core/verdict/index.ts';

@@ -1,4 +1,8 @@
-/** Consumers without a session: outcomes, selectors, browsers, priority, delay and groups. Source: docs/QUEUES.md. */
+/**
+ * Consumers without a session: outcomes, selectors, browsers, priority, delay and groups. Source: docs/QUEUES.md.
+ *
+ * @module-tag slow
+ */
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';

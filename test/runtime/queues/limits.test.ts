@@ -1,4 +1,8 @@
-/** The limits for selectors and annotations: the work of one turn and the memory are limited, and no answer is wrong. */
+/**
+ * The limits for selectors and annotations: the work of one turn and the memory are limited, and no answer is wrong.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { ANNOTATIONS_BYTES_MAX, SELECTOR_STEPS_MAX, type Op } from '../../../src/core/broker/index.ts';
 import type { QueueHandle } from '../../../src/runtime/connections/index.ts';

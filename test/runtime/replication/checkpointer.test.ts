@@ -2,7 +2,7 @@
  * Checkpoints: when they happen, what they free, and what happens if the disk is too slow. Source:
  * PROTOCOL.md §1 (state), §5.
  */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';
 import { Broker } from '../../../src/core/broker/index.ts';
 import { seq } from '../../../src/core/pair/index.ts';
@@ -109,9 +109,12 @@ test('a backlog is stored long before the interval is over', async () => {
   const fixture = await CheckpointFixture.begin({ intervalMs: 10_000, freshBytesMax: 1e9 });
   fixture.come(195);
   await fixture.checkpointer.checkpoint();
+  const after = vi.spyOn(realClock, 'after');
+  onTestFinished(() => after.mockRestore());
   fixture.come(1);
   fixture.come(20);
   await expect.poll(() => fixture.stored).toBe(fixture.applied);
+  expect(Math.min(...after.mock.calls.map(([ms]) => ms))).toBeLessThan(5_000);
 });
 
 test('while the disk is not done with a checkpoint as much may come again, and no more: then the server is behind', async () => {

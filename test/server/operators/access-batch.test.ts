@@ -1,4 +1,8 @@
-/** Users and rules from a file: one connection, and one event in the log. */
+/**
+ * Users and rules from a file: one connection, and one event in the log.
+ *
+ * @module-tag slow
+ */
 import { readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';

@@ -1,4 +1,8 @@
-/** `lockstep apply` changes both servers or neither, and never reverts a newer edit. Source: docs/operate/apply.md. */
+/**
+ * `lockstep apply` changes both servers or neither, and never reverts a newer edit. Source: docs/operate/apply.md.
+ *
+ * @module-tag slow
+ */
 import { chmod, mkdir, readdir, rmdir, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';

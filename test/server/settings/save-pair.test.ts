@@ -1,6 +1,8 @@
 /**
  * Saving settings in the profiles of a pair changes both files or neither, and never overwrites another person's
  * changes.
+ *
+ * @module-tag slow
  */
 import { chmod, mkdir, open, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,8 @@
-/** The rehearsal of a server before it accepts clients. Source: src/server/warm-up. */
+/**
+ * The rehearsal of a server before it accepts clients. Source: src/server/warm-up.
+ *
+ * @module-tag slow
+ */
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

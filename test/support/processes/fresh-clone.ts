@@ -1,4 +1,4 @@
-/** A built checkout in which nothing has run yet. Its shipped profiles differ only in their ports. */
+/** A built checkout in which nothing has run yet. Its shipped profiles differ only in their ports and longer timeouts. */
 import { spawn } from 'node:child_process';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { parseDocument } from 'yaml';
 import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
 import { freePorts } from '../free-ports.ts';
-import { ServerUnderTest } from './pair.ts';
+import { ServerUnderTest, TIMING_MS } from './pair.ts';
 
 const PORTS = ['mqtt', 'amqp', 'backchannel', 'admin', 'web', 'spare'] as const;
 
@@ -47,6 +47,11 @@ export class FreshClone {
         'peer.adminPort': clone.port(other, 'admin'),
         'peer.webPort': clone.port(other, 'web'),
         'gateway.port': clone.port('primary', 'spare'),
+        ...Object.fromEntries(
+          Object.entries(TIMING_MS)
+            .filter(([key]) => key.endsWith('Timeout'))
+            .map(([key, ms]) => [`timing.${key}`, ms]),
+        ),
       };
       await clone.edit(own, values, clone.profile(own, profile, kind));
     }

@@ -1,6 +1,8 @@
 /**
  * If any clause is left out, the exploration finds a run that fails. The rounds with all clauses are in
  * test/system/exploration.test.ts. Source: PROTOCOL.md §2, §3; REASONS.md.
+ *
+ * @module-tag slow
  */
 import { expect, test, vi } from 'vitest';
 import {

@@ -1,6 +1,8 @@
 /**
  * Each kind of fault happens and is survived alone, and the seed determines which of them a run has. Source:
  * PROTOCOL.md §2, §4.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import { FAULT_NAMES, type FaultName } from '../../../src/verify/simulator/faults/index.ts';

@@ -2,6 +2,8 @@
  * A pair with two releases. A table defines what the older one knows. The pair is protected. If the newer
  * release has something new, this breaks the pair without rule Formats, but not with it. Source: PROTOCOL.md
  * §2 Formats.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import { formatsOf, type Frame, type StoreFormats } from '../../../src/core/pair/index.ts';

@@ -2,6 +2,8 @@
  * The checkers find planted bugs: each bug breaks a guarantee within a few seeds, and the same run without it
  * passes. A run has only the clients and faults that its bug needs, so no test depends on one seed.
  * Source: PROTOCOL.md §1, §2; REASONS.md.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import { searchForBug } from '../../../src/verify/simulator/runs/bug-search.ts';

@@ -1,4 +1,8 @@
-/** Heavy work of each kind, in generated shapes. Source: src/verify/simulator/shapes/. */
+/**
+ * Heavy work of each kind, in generated shapes. Source: src/verify/simulator/shapes/.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import type { Plant } from '../../../src/verify/simulator/pair/plant.ts';
 import { simulate } from '../../../src/verify/simulator/runs/simulate.ts';

@@ -1,4 +1,8 @@
-/** The simulated witness and its keeper meet the requirements for every arbiter. Source: PROTOCOL.md §2 Witness. */
+/**
+ * The simulated witness and its keeper meet the requirements for every arbiter. Source: PROTOCOL.md §2 Witness.
+ *
+ * @module-tag slow
+ */
 import { SimWitness } from '../../../src/verify/simulator/witness/sim-witness.ts';
 import { createSimWitnessArbiter } from '../../../src/verify/simulator/witness/witness-arbiter.ts';
 import { arbiterContract } from '../../io/arbitration/arbiter-contract.ts';

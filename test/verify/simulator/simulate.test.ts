@@ -46,7 +46,7 @@ const failureOf = ({ seed, broken, trace }: RunResult): string | null =>
 for (const seed of SEEDS) {
   test(
     `seed ${seed}: whatever breaks, nothing acknowledged is lost, and the pair heals (Ack, Claim, Shrink, Grow)`,
-    { tags: seed === 1 ? [] : ['long'] },
+    { tags: seed === 1 ? ['slow'] : ['long'] },
     async () => {
       const command = `lockstep simulate --seconds ${safetyMs / 1000} --seed ${seed}`;
       expect(failureOf(await simulate(seed, { safetyMs })), command).toBe(null);
@@ -96,10 +96,14 @@ for (const { count, tags } of forms(1, 20))
   );
 
 for (const [n, style] of WORKER_STYLES.entries())
-  test(`a worker of the style ${style} fails and costs no good message, whatever breaks`, () =>
-    exercise(1, { orders: { workers: [style], failuresMax: 3, hasBackoff: n % 2 === 0 } }, [
-      'orders processed',
-    ]));
+  test(
+    `a worker of the style ${style} fails and costs no good message, whatever breaks`,
+    { tags: ['slow'] },
+    () =>
+      exercise(1, { orders: { workers: [style], failuresMax: 3, hasBackoff: n % 2 === 0 } }, [
+        'orders processed',
+      ]),
+  );
 
 test('commits that the server refuses at a full queue cost no good message', { tags: ['long'] }, () =>
   exercise(
@@ -133,11 +137,11 @@ for (const forwards of SIM_FORWARD_KINDS)
   for (const { count, tags } of forms(1, 10).slice(SHORT_FORWARDS.includes(forwards) ? 0 : 1))
     test(
       `a forward of the kind ${forwards} accounts for every message and makes progress, whatever breaks, in ${count} seeds`,
-      { tags },
+      { tags: ['slow', ...tags] },
       () => exercise(count, { forwards }),
     );
 
-test('the same seed gives the same run with forwards', async () => {
+test('the same seed gives the same run with forwards', { tags: ['slow'] }, async () => {
   const run = (): Promise<RunResult> => simulate(2, { ...NO_EXTRAS, safetyMs: 3_000, forwards: 'any' });
   const [once, twice] = [await run(), await run()];
   expect(once.forwards['messages stored']).toBeGreaterThan(0);
@@ -156,13 +160,17 @@ test('the same seed gives the same run, another one another', async () => {
   expect(other.hash).not.toBe(once.hash);
 });
 
-test('the seed chooses a share or a witness, and asking for the same kind changes nothing in the run', async () => {
-  const kinds = new Set<string>();
-  for (let seed = 1; kinds.size < 2 && seed <= 20; seed += 1) {
-    const { lock, hash } = await simulate(seed, { ...NO_EXTRAS, safetyMs: 1_000 });
-    if (!kinds.has(lock))
-      expect((await simulate(seed, { ...NO_EXTRAS, safetyMs: 1_000, lock })).hash).toBe(hash);
-    kinds.add(lock);
-  }
-  expect([...kinds].sort()).toEqual(['share', 'witness']);
-});
+test(
+  'the seed chooses a share or a witness, and asking for the same kind changes nothing in the run',
+  { tags: ['slow'] },
+  async () => {
+    const kinds = new Set<string>();
+    for (let seed = 1; kinds.size < 2 && seed <= 20; seed += 1) {
+      const { lock, hash } = await simulate(seed, { ...NO_EXTRAS, safetyMs: 1_000 });
+      if (!kinds.has(lock))
+        expect((await simulate(seed, { ...NO_EXTRAS, safetyMs: 1_000, lock })).hash).toBe(hash);
+      kinds.add(lock);
+    }
+    expect([...kinds].sort()).toEqual(['share', 'witness']);
+  },
+);

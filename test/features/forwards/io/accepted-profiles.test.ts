@@ -1,6 +1,8 @@
 /**
  * The functions that use the values of a profile accept whatever the check accepts, and no error shows a token.
  * test/system/accepted-profiles.test.ts does the same with real servers.
+ *
+ * @module-tag slow
  */
 import fc from 'fast-check';
 import pg from 'pg';

@@ -1,4 +1,8 @@
-/** Whatever the address, the payload or the answer, each call returns a result. Source: features/forwards/ports.ts. */
+/**
+ * Whatever the address, the payload or the answer, each call returns a result. Source: features/forwards/ports.ts.
+ *
+ * @module-tag slow
+ */
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';

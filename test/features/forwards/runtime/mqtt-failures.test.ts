@@ -1,4 +1,8 @@
-/** The other MQTT broker is unreachable, or refuses connections or messages. */
+/**
+ * The other MQTT broker is unreachable, or refuses connections or messages.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { REASON } from '../../../../src/core/mqtt/index.ts';
 import type { Forwarding } from '../../../../src/features/forwards/ports.ts';

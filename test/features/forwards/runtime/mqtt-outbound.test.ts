@@ -1,4 +1,8 @@
-/** Forwards to another MQTT broker, with all kinds of failure of the broker and the network. */
+/**
+ * Forwards to another MQTT broker, with all kinds of failure of the broker and the network.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { userProperty } from '../../../../src/core/broker/index.ts';
 import { REASON } from '../../../../src/core/mqtt/index.ts';

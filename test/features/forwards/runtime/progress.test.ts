@@ -1,6 +1,8 @@
 /**
  * If the destination accepts any of the queued messages, those arrive. A message becomes a dead letter only if it is
  * at fault. Source: docs/features/forwards.md.
+ *
+ * @module-tag slow
  */
 import { describe, expect, test } from 'vitest';
 import type { ForwardFailure } from '../../../../src/features/forwards/core/index.ts';

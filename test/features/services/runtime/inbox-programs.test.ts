@@ -1,6 +1,8 @@
 /**
  * Incoming files are processed completely, at least once, and under their names. Source: features/services/ports/inbox.ts,
  * docs/features/services.md.
+ *
+ * @module-tag slow
  */
 import { createHook } from 'node:async_hooks';
 import { statSync } from 'node:fs';

@@ -1,6 +1,8 @@
 /**
  * Services are added, changed and removed while the servers run: the others are not interrupted, and none runs twice.
  * Source: docs/features/services.md.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import {

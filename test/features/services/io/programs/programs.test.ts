@@ -1,6 +1,8 @@
 /**
  * Programs that the server runs, with a real warden and real processes: none of them survives. Source:
  * features/services/ports/programs.ts, docs/features/services.md.
+ *
+ * @module-tag slow
  */
 import { execFileSync } from 'node:child_process';
 import {
