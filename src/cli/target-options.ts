@@ -11,7 +11,6 @@ import {
   type ProfileRequest,
 } from '../profile/index.ts';
 import type { Endpoints, ServerClient } from '../server/index.ts';
-import { demoSets } from './demo-amqp.ts';
 import { cliErrors } from './errors.ts';
 import { unreadableServerEnv, listInstances } from './server-env.ts';
 import { reachingProfile } from './running-pair.ts';
@@ -137,7 +136,11 @@ export const requestFor = (
   file: profileFile(server, options),
   server,
   home: homeDirectory(process.env),
-  sets: [...demoSets({ ...options, home: homeDirectory(process.env) }), ...options.set],
+  sets: options.set,
+  trial:
+    /^haprofile[12]$/.test(options.profile) && options.kind === 'peer'
+      ? join(homeDirectory(process.env), options.profile)
+      : undefined,
   purpose,
 });
 

@@ -66,3 +66,4 @@ export { nextRunning, profileOfSnapshot, snapshotOf, withKeys, type ProfileSnaps
 export { writeLeaves, type LeavesByKey } from './write-leaves.ts';
 export { RunningProfile } from './running-profile.ts';
 export { generationFileOf } from './generation.ts';
+export { AUTO_KEYS, decisionText, readDecisions } from './auto-values.ts';

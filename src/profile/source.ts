@@ -3,6 +3,7 @@
  * is converted to what its author means. It is validated elsewhere.
  */
 import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
+import { AUTO_KEYS, decidedValue, undecidedValue, type AutoDecision, type AutoValue } from './auto-values.ts';
 import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
 import {
   coerceBound,
@@ -41,7 +42,12 @@ export type ProfileSource = Readonly<{
 /** A start reads the same text more than once. */
 let last: Readonly<{ text: string; yaml: Yaml }> | null = null;
 
-export function readSource(file: string, text: string, sets: readonly string[]): ProfileSource {
+export function readSource(
+  file: string,
+  text: string,
+  sets: readonly string[],
+  decisions: readonly AutoDecision[] = [],
+): ProfileSource & Readonly<{ auto: readonly AutoValue[] }> {
   if (last?.text !== text) last = { text, yaml: parseYaml(text, '`server: primary`') };
   const { document, counter, duplicates, broken } = last.yaml;
   const tree = structuredClone(last.yaml.tree);
@@ -54,11 +60,17 @@ export function readSource(file: string, text: string, sets: readonly string[]):
     profileIssue(position(at), 'LS_PROFILE_SYNTAX', profileErrors.LS_PROFILE_SYNTAX(why)),
   );
   const reportedKeys = new Set<string>();
+  const auto = new Map<string, AutoValue>();
   const coerceKey = (
     { path, key, option }: ProfileKey,
     raw: RawValue,
     positionOf: (at: number) => string,
   ): void => {
+    if (raw.value === 'auto' && AUTO_KEYS.some((one) => one.key === key && one.isImplied !== true)) {
+      const decision = decisions.find((one) => one.key === key);
+      auto.set(key, decision ? decidedValue(decision, true) : undecidedValue(key, option.default));
+      return put(values, path, decision?.value ?? option.default);
+    }
     const coerced = coerceValue(option, raw);
     if ('value' in coerced) {
       if (coerced.warning !== undefined) warn(key, positionOf(coerced.warning.at), coerced.warning);
@@ -138,6 +150,16 @@ export function readSource(file: string, text: string, sets: readonly string[]):
     const found = scalarAt(document, leaf.path);
     if (found !== null) coerceKey(leaf, rawValueOf(found), (at) => position(found.range[0] + at));
   }
+  for (const decision of decisions) {
+    const path = decision.key.split('.');
+    const isOpen = path.every((_, n) => isRecord(valueAt(values, path.slice(0, n)) ?? {}));
+    const written = valueAt(values, path);
+    const applies =
+      decision.isImplied === true ? written === undefined : decision.overrides && written !== decision.value;
+    if (!isOpen || !applies) continue;
+    put(values, path, decision.value);
+    auto.set(decision.key, decidedValue(decision, false));
+  }
   const given = new Set<string>();
   for (const set of sets) {
     const [, key, value] = /^([^=\s]+)=(.*)$/s.exec(set) ?? [];
@@ -146,14 +168,8 @@ export function readSource(file: string, text: string, sets: readonly string[]):
       issues.push(profileIssue('--set', 'LS_PROFILE_SET', profileErrors.LS_PROFILE_SET(found)));
       continue;
     }
-    // `key?=value` applies only if the profile leaves the key out.
-    if (key.endsWith('?')) {
-      const path = key.slice(0, -1).split('.');
-      const isOpen = path.every((_, n) => isRecord(valueAt(values, path.slice(0, n)) ?? {}));
-      if (isOpen && valueAt(values, path) === undefined) put(values, path, valueFrom(value));
-      continue;
-    }
     given.add(key);
+    for (const one of auto.keys()) if (`${one}.`.startsWith(`${key}.`)) auto.delete(one);
     const leaf = profileKeys().find((each) => each.key === key);
     // Text is used as it is, so that paths and secrets need no quotes except the shell's.
     const raw = { value: leaf?.option.kind === 'text' ? value : valueFrom(value), typed: value };
@@ -164,6 +180,7 @@ export function readSource(file: string, text: string, sets: readonly string[]):
     values,
     issues,
     reportedKeys,
+    auto: [...auto.values()],
     isReadable: broken === null,
     where: (path, what) => (given.has(path.join('.')) ? '--set' : position(offsetOf(document, path, what))),
   };

@@ -10,7 +10,10 @@ export const shippedProfile = (server: ServerName, name = 'haprofile1', kind = '
 
 /** The same settings with a line for every key, as `lockstep profiles show` prints them. */
 export const fullProfile = async (server: ServerName): Promise<string> =>
-  fullProfileText('A test.', parse(await shippedProfile(server)));
+  fullProfileText(
+    'A test.',
+    parse((await shippedProfile(server)).replaceAll('enabled: auto', 'enabled: false')),
+  );
 
 export async function writeFullProfiles(directory: string): Promise<void> {
   for (const server of SERVERS) {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { connect, connectAsync } from 'mqtt';
 import rhea, { type Connection, type EventContext } from 'rhea';
 import { expect, onTestFinished, test } from 'vitest';
+import { SERVERS } from '../../src/base/index.ts';
 import { version } from '../../src/profile/index.ts';
 import { commandLineOf, FreshClone } from '../support/processes/fresh-clone.ts';
 
@@ -48,6 +49,8 @@ test('the two commands carry an MQTT and an AMQP message through a kill -9', asy
   await primary.line(new RegExp(`Clients connect to mqtt://127.0.0.1:${mqtt}, amqp://127.0.0.1:${amqp}$`));
   await primary.line(new RegExp(`Web console: http://127.0.0.1:${clone.port('primary', 'web')} `));
   expect(secondary.lines.join('\n')).not.toContain('Clients connect');
+
+  expect(await clone.lockstep('profiles show')).toMatch(/auto[\s#]+is[\s#]+true/);
 
   const session = { clientId: 'away', clean: false, reconnectPeriod: 0 };
   const away = await connectAsync(`mqtt://127.0.0.1:${mqtt}`, session);
@@ -135,6 +138,20 @@ test.for([
 test('another profile and kind: both start at once', integration, () =>
   startBoth('haprofile2', 'enterprise'),
 );
+
+test('the lines for repositories work as soon as their # is removed', integration, async () => {
+  const clone = await FreshClone.create();
+  const files = (server: string): string[] =>
+    ['applications', 'components'].map((name) => join(clone.path, 'run/haprofile1', server, name, 'a.txt'));
+  for (const server of SERVERS) {
+    const text = await readFile(clone.profile(server), 'utf8');
+    await writeFile(clone.profile(server), text.replace(/^#(?=repositories:| +\w+: \{ path:)/gm, ''));
+  }
+  const [, secondary] = SERVERS.map((server) => clone.start(`scripts/server.sh ${server}`));
+  await secondary.line(/Secondary Server switched to PASSIVE \(/);
+  for (const file of files('primary')) await expect.poll(() => writeFile(file, 'copied')).toBeUndefined();
+  for (const file of files('secondary')) await expect.poll(() => readFile(file, 'utf8')).toBe('copied');
+});
 
 async function startBoth(profile: string, kind: string): Promise<void> {
   const urls = kind === 'peer' ? /mqtt:\S+ amqp:\S+$/ : /mqtt:\S+$/;

@@ -72,8 +72,8 @@ repositories:
   # FPSRepositoryPath
   peers: { path: haprofile2/primary/enterprise/peers }
   # AppRepositoryPath, ApplicationSyncType; ComponentRepositoryPath, ComponentSyncType.
-  #applications: { path: /srv/applications, sync: full }
-  #components: { path: /srv/components, sync: partial }
+  #applications: { path: haprofile2/primary/enterprise/applications, sync: full }
+  #components: { path: haprofile2/primary/enterprise/components, sync: partial }
 
 # A queue (docs/QUEUES.md). Remove the # from the next two lines, and run `lockstep apply`.
 #queues:

@@ -43,13 +43,13 @@ log:
   file: haprofile2/primary/log/lockstep.log
 
 # Ports for clients, open while this server is active. The host 0.0.0.0 means all addresses.
-# The shipped pair opens amqp too, while the file run/haprofile2/amqp-enabled exists.
+# auto: true if this trial's first start found the ports free. See `lockstep profiles show`.
 listeners:
   mqtt: { enabled: true, host: 127.0.0.1, port: 2883 }
   mqtts: { enabled: false, host: 127.0.0.1, port: 9883 }
   ws: { enabled: false, host: 127.0.0.1, port: 9083 }
   wss: { enabled: false, host: 127.0.0.1, port: 9084 }
-  amqp: { enabled: false, host: 127.0.0.1, port: 6672 }
+  amqp: { enabled: auto, host: 127.0.0.1, port: 6672 }
   amqps: { enabled: false, host: 127.0.0.1, port: 6671 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 6675 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 6676 }
@@ -73,9 +73,10 @@ timing: # the same on both servers
 
 # AppRepositoryPath, ApplicationSyncType; ComponentRepositoryPath, ComponentSyncType.
 #repositories:
-#  applications: { path: /srv/applications, sync: full }
-#  components: { path: /srv/components, sync: partial }
+#  applications: { path: haprofile2/primary/applications, sync: full }
+#  components: { path: haprofile2/primary/components, sync: partial }
 
+# In a new trial, failed messages are redelivered with backoff (docs/operate/queues.md).
 # A queue (docs/QUEUES.md). Remove the # from the next two lines, and run `lockstep apply`.
 #queues:
 #  orders: { sizeMax: 5 GiB, failuresMax: 5 }

@@ -8,9 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { SERVERS } from '../../base/index.ts';
 import { isServing } from '../../admin/index.ts';
-import { homeDirectory, installPaths, type Profile } from '../../profile/index.ts';
+import { installPaths, type Profile } from '../../profile/index.ts';
 import { listeningAt } from '../../setup/index.ts';
-import { amqpRefusedLines, offerDemoAmqp } from '../demo-amqp.ts';
+import { decideAutoValues } from '../decide-auto.ts';
 import { exitCode } from '../exit-codes.ts';
 import { commandText } from './command-prefix.ts';
 import { refuseForeignStore } from './data-owner.ts';
@@ -38,15 +38,10 @@ export function addPairCommand(program: Command): void {
 async function runPair(name: string, kind: string): Promise<number> {
   const target = { profile: name, kind, set: [] };
   for (const server of SERVERS) await refuseForeignStore(requestFor(server, target, 'look'));
-  const load = (): Promise<Profile[]> => Promise.all(SERVERS.map((server) => savedProfileOf(server, target)));
   const isListening = (host: string, port: number): Promise<boolean> => listeningAt(host)(port);
-  const taken = await offerDemoAmqp(
-    { ...target, home: homeDirectory(process.env) },
-    await load(),
-    isListening,
-  );
-  amqpRefusedLines(taken).forEach(print);
-  const profiles = await load();
+  const requests = SERVERS.map((server) => requestFor(server, target, 'look'));
+  (await decideAutoValues(requests, isListening)).forEach(print);
+  const profiles = await Promise.all(SERVERS.map((server) => savedProfileOf(server, target)));
   for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
   const pair = profiles.map((profile) => ({
     profile,

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import { homeDirectory, isLoopbackHost, snapshotOf, valueAt, type Profile } from '../../profile/index.ts';
 import { listeningAt } from '../../setup/index.ts';
-import { amqpRefusedLines, offerDemoAmqp } from '../demo-amqp.ts';
+import { decideAutoValues } from '../decide-auto.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { requestFor, savedProfileOf, type TargetOptions } from '../target-options.ts';
@@ -32,8 +32,11 @@ export async function prepareTrial(server: ServerName, options: TargetOptions): 
     await mkdirRecursive(dirname(own.lock.file), mkdir);
     // If the stores were moved, it is unknown whether the other one is new.
     if (other === null || options.set.some((set) => set.startsWith('store.'))) return;
-    for (const line of amqpRefusedLines(await offerDemoAmqp({ ...options, home }, [own, other], isListening)))
-      console.log(line);
+    const requests = [
+      requestFor(server, options, 'look'),
+      requestFor(other.server, { ...options, set: [] }, 'look'),
+    ];
+    for (const line of await decideAutoValues(requests, isListening)) console.log(line);
   } catch (error) {
     throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(home, errorText(error)), exitCode('fault'));
   }

@@ -79,7 +79,10 @@ async function show(
   const validated = await validateProfile(request);
   const { kind, server, pair } = profileIn(validated, request.home);
   const { values } = validated.source;
-  const title = `The ${kind} server "${server}" of the pair ${pair.name}, with all keys.`;
+  const title = [
+    `The ${kind} server "${server}" of the pair ${pair.name}, with all keys.`,
+    ...validated.auto.map(({ text }) => text),
+  ].join(' ');
   const text = fullProfileText(title, options.secrets === true ? values : withoutSecrets(values));
   process.stdout.write(text);
   if (text !== fullProfileText(title, values))
