@@ -6,6 +6,7 @@
  * - docs/internals/benchmarks.md, from the benchmarks
  * - the tables of docs/operate/monitoring.md, from the metrics
  * - the lists of sections in docs/operate/apply.md, from the options
+ * - the diagram of docs/internals/states.md, from the state machine
  * - the routes of docs/reference/api.md, from the schemas of the admin API
  *
  * `--check` writes nothing, and fails if something is out of date.
@@ -13,6 +14,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventTypes, type EventField } from '../src/core/events/index.ts';
+import { transitionTable } from '../src/core/pair/index.ts';
 import { optionsManual, profileKeys, projectDirectory } from '../src/profile/index.ts';
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
@@ -39,6 +41,7 @@ export function generatedFiles(root: string): Map<string, string> {
   };
   fill('docs/operate/alerts.md', { events: eventsPage });
   fill('docs/operate/apply.md', { live: liveList, editable: editableList });
+  fill('docs/internals/states.md', { states: statesDiagram });
   return made;
 }
 
@@ -74,6 +77,32 @@ function eventsPage(): string {
     ),
   ]);
   return ['| event, field | | example |', '|---|---|---|', ...rows].join('\n');
+}
+
+/** Returns a Mermaid diagram with numbered arrows, and a table of their conditions. */
+function statesDiagram(): string {
+  const rows = transitionTable().filter(({ to }) => to !== 'STOPPED');
+  // A set also visits what is added meanwhile, so the states are in the order in which a server can reach them.
+  const states = new Set(['STOPPED']);
+  const arrows = new Map<string, string[]>();
+  for (const state of states)
+    for (const { when, to } of rows.filter(({ from }) => from === state)) {
+      states.add(to);
+      const arrow = `${state} --> ${to}`;
+      arrows.set(arrow, [...(arrows.get(arrow) ?? []), when]);
+    }
+  return [
+    '```mermaid',
+    'stateDiagram-v2',
+    ...[...arrows.keys()].map((arrow, n) => `    ${arrow.replace('STOPPED', '[*]')}: ${n + 1}`),
+    '```',
+    '',
+    '| arrow | from | to | when (each line is enough) |',
+    '|--:|---|---|---|',
+    ...[...arrows].map(
+      ([arrow, whens], n) => `| ${n + 1} | ${arrow.replace('-->', '|')} | ${whens.join('<br>')} |`,
+    ),
+  ].join('\n');
 }
 
 if (process.argv[1] === import.meta.filename) {
