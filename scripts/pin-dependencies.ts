@@ -1,6 +1,7 @@
 /**
  * Copies the versions of package-lock.json into package.json, because npm ignores the lock file of a package that it
- * installs. Indirect dependencies go into `optionalDependencies`, and npm then gives these copies to the libraries.
+ * installs. What the add-ons load goes into `optionalDependencies`, and npm then gives them these copies.
+ * Everything else runs from dist/, in the versions of the build.
  *
  * npm 12 ignores npm-shrinkwrap.json too. With `bundleDependencies`, npm leaves out lmdb's add-ons for other platforms.
  */
@@ -12,17 +13,15 @@ import { lockedLibraries, type Library } from './build/lock-file.ts';
 
 type Manifest = Record<'dependencies' | 'optionalDependencies', Record<string, string>>;
 
-/** Returns the libraries for which npm would choose the newest version in a range. */
-export const rangedLibraries = ({ dependencies }: Manifest): Library[] =>
-  lockedLibraries([...Object.keys(dependencies), ...UNBUNDLED]).filter(({ ranges, version }) =>
-    ranges.some((range) => range !== version),
-  );
+/** Returns the unbundled libraries for which npm would choose the newest version in a range. */
+export const rangedLibraries = (): Library[] =>
+  lockedLibraries(UNBUNDLED).filter(({ ranges, version }) => ranges.some((range) => range !== version));
 
 export function pinned(manifest: Manifest): Manifest {
   const direct = (names: readonly string[]): [string, string][] =>
     names.map((name) => [name, lockedLibraries([name]).find((one) => one.name === name)?.version ?? '']);
   const optional = [
-    ...rangedLibraries(manifest).map(({ name, version }): [string, string] => [name, version]),
+    ...rangedLibraries().map(({ name, version }): [string, string] => [name, version]),
     ...direct(UNBUNDLED),
   ]
     .filter(([name]) => !(name in manifest.dependencies))

@@ -1,12 +1,12 @@
 // Builds Lockstep when npm installs it from its sources.
 //
 // For `npm install --global <git URL>`, npm clones the repository and starts a second npm there, which should install
-// the build tools. But the second npm inherits `--global`, so it installs nothing, and links the temporary clone to the
+// the build tools. Before npm 12, it inherits `--global`, so it installs nothing, and links the temporary clone to the
 // place of the package instead (https://github.com/npm/cli/issues/3692). Three things make up for that:
 // - This script installs the build tools.
 // - after-install.mjs removes the link.
 // - `bundleDependencies` in package.json makes the first npm unpack this package before its dependencies, which the
-//   second npm would otherwise delete. It names a tool for development, which npm never packs, so it adds no files.
+//   second npm would otherwise delete. Any library has that effect; commander is small and needs no others.
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 

@@ -34,8 +34,8 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     target: 'node20',
     outdir: 'dist/cli',
     entryNames: '[name]',
-    // ws uses utf-8-validate only if it is installed.
-    external: [...UNBUNDLED, 'utf-8-validate'],
+    // ws and pg work without the last two.
+    external: [...UNBUNDLED, 'utf-8-validate', 'pg-native'],
     plugins: [directImports, silentYaml],
     banner: { js: REQUIRE_BANNER },
   } satisfies BuildOptions;
@@ -51,7 +51,7 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
   const results = await Promise.all([
     // Each command is a file of its own.
     build({ ...program, entryPoints: ['src/cli/main.ts'], splitting: true }),
-    // scripts/after-install.mjs uses places.ts.
+    // scripts/after-install.mjs uses install-paths.ts.
     build({ ...program, entryPoints: [...processes, 'src/profile/install-paths.ts'] }),
     // The pages other than Now are a file of their own.
     build({ ...web, entryPoints: { app: 'src/web/main.tsx' }, target: 'es2022', splitting: true }),

@@ -19,6 +19,8 @@ import { sanitiseOutput } from './terminal/sanitise.ts';
 import { unreadableServerEnv } from './server-env.ts';
 
 const PATH_VARIABLES = ['LOCKSTEP_PROFILE', 'LOCKSTEP_HOME', 'LOCKSTEP_WITNESS_DIRECTORY'];
+/** These fail without the file-lock add-on, and report that themselves. */
+const SERVER_COMMANDS = ['serve', 'server', 'pair'];
 
 export async function runCommand(): Promise<void> {
   sanitiseOutput();
@@ -36,6 +38,7 @@ export async function runCommand(): Promise<void> {
     const warning = platform.quotingWarning(given);
     if (warning !== null) console.error(`Warning: ${warning}.`);
     const chosen = await selectPair(given, process.env);
+    if (!SERVER_COMMANDS.includes(chosen[0] ?? '')) warnOfMissingAddOn();
     const own = process.env['LOCKSTEP_SERVER'];
     const typed = moveServerToFlag(chosen);
     if (isForMember(typed, own)) {
@@ -54,6 +57,15 @@ export async function runCommand(): Promise<void> {
     // main.ts reports this.
     if (errorCode(error) === 'EMFILE') throw error;
     process.exitCode = reportError(error);
+  }
+}
+
+/** npm can skip the build of the add-on and still report success. */
+function warnOfMissingAddOn(): void {
+  try {
+    platform.requireLocks();
+  } catch (error) {
+    console.error(`Warning: no server can start here: ${errorText(error)} [LS_CLI_ADDON]`);
   }
 }
 

@@ -4,14 +4,15 @@
  *
  * @module-tag long
  */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { lstat, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { UNBUNDLED } from '../../scripts/build/libraries.ts';
+import { lockedLibraries } from '../../scripts/build/lock-file.ts';
 import { idOf, manifestIn } from '../../scripts/build/sbom.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { NpmProject, waitUntilUp, packed } from '../support/processes/npm-project.ts';
-import { listedInSbom } from '../support/processes/package-contents.ts';
 
 const SOURCES = {
   'a git URL': async (): Promise<string> => `git+file://${projectDirectory.replace(/\/$/, '')}`,
@@ -22,14 +23,15 @@ const SOURCES = {
   },
 };
 
-/** Compares all packages below this directory with the lock file, from which the SBOM is made. */
+/** Compares the packages below this directory that Lockstep loads with the lock file. */
 function expectTestedVersions(directory: string): void {
   const installed = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((path) => /node_modules\/(@[^/]+\/)?(?!lockstep-mq)[^@/]+\/package\.json$/.test(path))
     .map((path) => idOf(manifestIn(join(directory, dirname(path)))));
-  const tested = listedInSbom(projectDirectory);
-  expect(installed.join(' ')).toContain('lmdb@');
-  expect(installed.filter((id) => !tested.includes(id))).toEqual([]);
+  const tested = lockedLibraries(UNBUNDLED);
+  const loaded = installed.filter((id) => tested.some(({ name }) => id.startsWith(`${name}@`)));
+  expect(loaded.join(' ')).toContain('lmdb@');
+  expect(loaded.filter((id) => !tested.map(idOf).includes(id))).toEqual([]);
 }
 
 test.each(Object.entries(SOURCES))('from %s into a project', async (_, source) => {
@@ -55,3 +57,22 @@ test.each(Object.entries(SOURCES))('from %s with --global, and again over that',
     await pair.ended;
   }
 });
+
+for (const major of [10, 11, 12])
+  test.each(Object.entries(SOURCES))(
+    `from %s with npm ${major} and the flags of the manual`,
+    async (name, source) => {
+      const [page, pattern] =
+        name === 'a git URL'
+          ? ['docs/setup/install.md', /npm install (--.*) git\+/]
+          : ['README.md', /npm install (--.*) "/];
+      const flags = pattern.exec(readFileSync(page, 'utf8'))[1].split(' ');
+      const folder = await NpmProject.create();
+      await folder.install(`npm@${major}`);
+      const prefix = join(folder.path, 'all');
+      await folder.install(...flags, '--prefix', prefix, await source());
+      expectTestedVersions(prefix);
+      await waitUntilUp(folder.pair([join(prefix, 'bin/lockstep')]));
+      await folder.publish('one');
+    },
+  );

@@ -4,7 +4,7 @@
  * @module-tag slow
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { version as liblmdb } from 'lmdb';
 import { expect, test } from 'vitest';
@@ -13,6 +13,7 @@ import { idOf, SBOM } from '../../scripts/build/sbom.ts';
 import { pinned, rangedLibraries } from '../../scripts/pin-dependencies.ts';
 import { builtFile } from '../support/built-files.ts';
 import { freshPair } from '../support/processes/traffic.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const IMPORTED_PACKAGE = /(?:^import .*from |^\} from |import\()'(?!\.|node:)((?:@[\w-]+\/)?[\w-]+)/gm;
@@ -43,7 +44,7 @@ test('a command loads only the code that it uses', () => {
   );
   expect(loadedWith('run-command', 'serve', 'serve-process')).toContain('xstate');
   expect(loadedWith('run-command', 'serve', 'serve-process')).not.toMatch(
-    /^(ldapts|nodemailer|pg|mysql2)$|src\/verify/m,
+    /node_modules\/(ldapts|nodemailer|pg|mysql2)\/|src\/verify/,
   );
 });
 
@@ -78,7 +79,12 @@ test('the package has the changelog and the licences, and no maps, declarations 
       'dist/cli/main.js',
     ]),
   );
-  expect(files.filter((path) => /\.(map|tsx?)$|node_modules|\/\./.test(path))).toEqual([]);
+  // scripts/prepare.mjs explains why commander is packed.
+  expect(
+    files
+      .filter((path) => !path.startsWith('node_modules/commander/'))
+      .filter((path) => /\.(map|tsx?)$|node_modules|\/\./.test(path)),
+  ).toEqual([]);
 });
 
 test('package.json has every library that the program imports under dependencies, the bundled ones with their versions', () => {
@@ -95,10 +101,11 @@ test('package.json has every library that the program imports under dependencies
     expect(licences.includes(`==== ${name} ${version} (`), name).toBe(!UNBUNDLED.includes(name));
 });
 
-test('package.json pins the versions of the lock file, also those of indirect dependencies', () => {
+test('package.json pins the versions of the lock file, also those that the add-ons load', () => {
   expect(manifest, 'run npx tsx scripts/pin-dependencies.ts').toEqual(pinned(manifest));
+  expect(Object.keys(manifest.optionalDependencies).length).toBeLessThanOrEqual(20);
   const pins = { ...manifest.dependencies, ...manifest.optionalDependencies };
-  const unpinned = rangedLibraries(manifest).filter(({ name, version }) => pins[name] !== version);
+  const unpinned = rangedLibraries().filter(({ name, version }) => pins[name] !== version);
   // A name has only one pin, and lmdb asks for an older msgpackr: see docs/internals/dependencies.md.
   expect(unpinned.map(({ name }) => name)).toEqual(['msgpackr']);
 });
@@ -128,4 +135,16 @@ test('after a change of Node, a server says how to rebuild the add-on', async ()
   expect(server.lines).toEqual([
     expect.stringMatching(/another version of Node than this one \(\d.*npm rebuild fs-ext \[LS_CLI_ADDON\]$/),
   ]);
+});
+
+test('any command says how to get an add-on that npm has left out, and still works', async () => {
+  const directory = await scratchDirectory('bare');
+  for (const name of ['dist', 'package.json']) cpSync(name, join(directory, name), { recursive: true });
+  const env = { PATH: process.env['PATH'] };
+  expect(
+    spawnSync(join(directory, 'dist/cli/main.js'), ['options'], { encoding: 'utf8', env }),
+  ).toMatchObject({
+    status: 0,
+    stderr: expect.stringMatching(/fs-ext\) is missing.*repeat npm install.*\[LS_CLI_ADDON\]\n$/),
+  });
 });

@@ -1,23 +1,27 @@
-/**
- * The add-on that locks files. It is only loaded when a lock is needed, so that all other commands work even
- * if it was not built.
- */
+/** The add-on that locks files. It is loaded on demand, so that commands without locks work even if it was not built. */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { CodedError, errorCode, shellQuote } from '../../base/index.ts';
+import { CodedError, errorCode, errorText, shellQuote } from '../../base/index.ts';
 
 const require = createRequire(import.meta.url);
+const COMPILER = 'Install a compiler (Debian: apt-get install -y python3 make g++).';
 
 /** Throws `LS_CLI_ADDON` if the add-on was not built, or not for this Node. */
 export function fileLocks(): typeof import('fs-ext') {
   try {
     return require('fs-ext') as typeof import('fs-ext'); // its own types
   } catch (error) {
+    // npm removes an optional package whose build fails, and `npm rebuild` then does nothing.
+    if (errorText(error).startsWith("Cannot find module 'fs-ext'"))
+      throw new CodedError(
+        'LS_CLI_ADDON',
+        `the file-lock add-on (fs-ext) is missing, because npm could not build it or omitted it. ${COMPILER} Then repeat npm install or npm ci with --include=optional --foreground-scripts, which shows why a build fails`,
+      );
     const cause =
       errorCode(error) === 'ERR_DLOPEN_FAILED'
         ? `was built for another version of Node than this one (${process.versions.node}). To rebuild it, run`
-        : 'was not built. Install a compiler (Debian: apt-get install -y python3 make g++). Then run';
+        : `was not built. ${COMPILER} Then run`;
     const npm = `${headerVariables()}npm rebuild`;
     throw new CodedError(
       'LS_CLI_ADDON',

@@ -77,6 +77,8 @@ export type Platform = Readonly<{
   /** Like `tryLock`, for a local disk. */
   tryLockNow: (fd: number) => boolean;
   unlockNow: (fd: number) => void;
+  /** Throws `LS_CLI_ADDON` if the add-on for these locks is missing. */
+  requireLocks: () => void;
 
   /** The address of the local socket with this name in an open directory. */
   socketAddress: (directory: string, fd: number, name: string) => string;

@@ -64,6 +64,7 @@ export const posix = {
       throw error;
     }
   },
+  requireLocks: () => void fileLocks(),
   unlockNow: (fd) => fileLocks().flockSync(fd, 'un'),
   hasSocketFiles: true,
 

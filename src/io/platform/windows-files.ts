@@ -58,6 +58,7 @@ export const windowsFiles = {
 
   tryLock: (fd) => Promise.resolve(fd).then(tryLockNow),
   tryLockNow,
+  requireLocks: () => void rangeLocks(),
   unlockNow: (fd) => rangeLocks().unlock(fd, ...LOCK_RANGE),
 } satisfies Partial<Platform>;
 
@@ -89,7 +90,7 @@ type RangeLocks = Readonly<{
   unlock: (fd: number, offset: number, length: number) => void;
 }>;
 
-/** Only servers load the add-on, which calls LockFileEx. It comes ready built. */
+/** The add-on calls LockFileEx. It comes ready built. */
 function rangeLocks(): RangeLocks {
   try {
     return createRequire(import.meta.url)('fs-native-extensions') as RangeLocks; // It has no types.

@@ -64,7 +64,9 @@ export class NpmProject {
 
   get environment(): NodeJS.ProcessEnv {
     const { LOCKSTEP_HOME: _, ...rest } = process.env;
-    return { ...rest, XDG_STATE_HOME: join(this.path, 'state') };
+    // A test may install another npm into the project.
+    const PATH = `${join(this.path, 'node_modules/.bin')}:${rest['PATH'] ?? ''}`;
+    return { ...rest, PATH, XDG_STATE_HOME: join(this.path, 'state') };
   }
 
   install(...args: readonly string[]): Promise<unknown> {

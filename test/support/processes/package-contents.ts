@@ -48,7 +48,15 @@ export function stagedTree(work: string): string {
   mkdirSync(tree);
   // With links, tar would fail when another test makes a further link while it reads the file.
   run('cp', ['-a', ...LASTING.map((name) => join(place, name)), tree]);
-  run('tar', ['-xf', npmPackage, '-C', tree, '--strip-components=1', '--exclude=package/scripts']);
+  run('tar', [
+    '-xf',
+    npmPackage,
+    '-C',
+    tree,
+    '--strip-components=1',
+    '--exclude=package/scripts',
+    '--exclude=package/node_modules',
+  ]);
   writeSbom(tree, localNodeComponents(node));
   run('chmod', ['-R', 'u=rwX,go=rX', tree]);
   return tree;

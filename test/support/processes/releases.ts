@@ -7,6 +7,8 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { lockedLibraries } from '../../../scripts/build/lock-file.ts';
+import { idOf, manifestIn } from '../../../scripts/build/sbom.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
 
 const run = promisify(execFile);
@@ -102,7 +104,9 @@ async function needs(directory: string): Promise<void> {
       groups.flatMap((group) => Object.entries(group ?? {}).map((pair) => pair.join('@').replace('@^', '@'))),
     );
   };
-  const ours = await dependencies(projectDirectory);
+  // A release may pin indirect dependencies, which this checkout has only in its lock file.
+  const locked = lockedLibraries(Object.keys(manifestIn(projectDirectory).dependencies)).map(idOf);
+  const ours = new Set([...(await dependencies(projectDirectory)), ...locked]);
   if ([...(await dependencies(directory))].every((one) => ours.has(one) || LINTERS.test(one)))
     return symlink(join(projectDirectory, 'node_modules'), join(directory, 'node_modules'));
   // `buildOf` builds it.
