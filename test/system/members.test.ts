@@ -7,7 +7,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { startDatabase } from '../support/servers/database.ts';
+import { DATABASE_KINDS, startDatabase } from '../support/servers/database.ts';
 import { authority, certificateSettings } from '../support/processes/pair-certificate.ts';
 import { TestService, overlaps, type ServiceRun } from '../support/processes/test-service.ts';
 import { Members } from '../support/processes/members.ts';
@@ -174,26 +174,32 @@ test.each(['pair', 'postgres'] as const)(
   },
 );
 
-test('a second member on the same store does not start, and the programs of the first one run on', async () => {
-  const pair = await freshPair([]);
-  const diary = await TestService.open(pair, 'scan');
-  const members = await Members.of(pair, ['m1', 'm2'], {
-    registry: `kind: postgres, url: "${(await startDatabase()).url}", heartbeat: 600`,
-    services: `{ scan: { command: [${diary.program}, ${diary.file}] } }`,
-  });
-  members.start('m1');
-  const { token } = await pair.until('the first one', async () => (await diary.runs())[0] ?? null);
-  const second = await members.run('m2', 'serve', ['--set', `store.path=${join(pair.home, 'm1', 'member')}`]);
-  expect(second).toMatchObject({
-    code: 4,
-    output: expect.stringMatching(
-      /m1\/member is in use by process \d+\..*different store\.path for this one \[LS_STORE_BUSY\]/,
-    ),
-  });
-  const since = Date.now();
-  await pair.until('a later line', async () => ((await diary.runs())[0]?.to ?? 0) > since || null);
-  expect((await diary.runs()).map((turn) => turn.token)).toEqual([token]);
-});
+test.each(DATABASE_KINDS)(
+  'a second member on the same store does not start, and the programs of the first one run on, with %s',
+  async (kind) => {
+    const pair = await freshPair([]);
+    const diary = await TestService.open(pair, 'scan');
+    const members = await Members.of(pair, ['m1', 'm2'], {
+      registry: `kind: ${kind}, url: "${(await startDatabase(kind)).url}", heartbeat: 600`,
+      services: `{ scan: { command: [${diary.program}, ${diary.file}] } }`,
+    });
+    members.start('m1');
+    const { token } = await pair.until('the first one', async () => (await diary.runs())[0] ?? null);
+    const second = await members.run('m2', 'serve', [
+      '--set',
+      `store.path=${join(pair.home, 'm1', 'member')}`,
+    ]);
+    expect(second).toMatchObject({
+      code: 4,
+      output: expect.stringMatching(
+        /m1\/member is in use by process \d+\..*different store\.path for this one \[LS_STORE_BUSY\]/,
+      ),
+    });
+    const since = Date.now();
+    await pair.until('a later line', async () => ((await diary.runs())[0]?.to ?? 0) > since || null);
+    expect((await diary.runs()).map((turn) => turn.token)).toEqual([token]);
+  },
+);
 
 test('a token in a file with more lines: one sentence says so, and the member is not started again and again', async () => {
   const pair = await freshPair();
