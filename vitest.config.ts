@@ -56,6 +56,7 @@ const SLOWEST = [
   ),
   '/io/registry/',
   '/test/system/forward-scenarios',
+  '/test/system/installed',
   '/test/system/',
   '/io/',
   '/verify/',

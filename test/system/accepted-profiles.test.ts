@@ -1,8 +1,8 @@
 /**
  * A pair starts with whatever `lockstep profiles check` accepts, survives odd messages, and shows no token of a
- * forward on any route or in its log. The short form is test/features/forwards/io/accepted-profiles.test.ts.
+ * forward on any route or in its log. See also test/features/forwards/io/accepted-profiles.test.ts.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -64,57 +64,65 @@ async function answersOf(pair: PairUnderTest, names: readonly string[]): Promise
 }
 
 for (let seed = 1; seed <= 12; seed += 1)
-  test(`a pair survives the odd forwards, queues and messages of seed ${seed}`, async () => {
-    const { port, taken } = await destination();
-    const sample = <T>(values: fc.Arbitrary<T>, numRuns: number): T[] => fc.sample(values, { seed, numRuns });
-    const plain = (to: string): unknown => ({ from: 'plant/a/value', to });
-    const forwards = await accepted(
-      'forwards',
-      [
-        ['constructor', plain(`http://127.0.0.1:${port}/${TOKEN}`)],
-        ['broker', plain(`mqtt://127.0.0.1:${port}`)],
-        ...sample(oddForward(port), 400).map((given, n) => [`odd${n}`, given] as const),
-      ],
-      (given) => isOwn((given as { to: string }).to, port),
-    );
-    const queues = await accepted('queues', sample(oddQueue, 60));
-    expect(Object.keys(forwards)).toHaveLength(32);
+  test(
+    `a pair survives the odd forwards, queues and messages of seed ${seed}`,
+    { tags: seed === 4 ? [] : ['long'] },
+    async () => {
+      const { port, taken } = await destination();
+      const sample = <T>(values: fc.Arbitrary<T>, numRuns: number): T[] =>
+        fc.sample(values, { seed, numRuns });
+      const plain = (to: string): unknown => ({ from: 'plant/a/value', to });
+      const forwards = await accepted(
+        'forwards',
+        [
+          ['constructor', plain(`http://127.0.0.1:${port}/${TOKEN}`)],
+          ['broker', plain(`mqtt://127.0.0.1:${port}`)],
+          ...sample(oddForward(port), 400).map((given, n) => [`odd${n}`, given] as const),
+        ],
+        (given) => isOwn((given as { to: string }).to, port),
+      );
+      const queues = await accepted('queues', sample(oddQueue, 60));
+      expect(Object.keys(forwards)).toHaveLength(32);
 
-    const pair = await freshPair();
-    const directory = join(pair.home, 'profiles');
-    for (const server of SERVERS) {
-      await mkdir(join(directory, server), { recursive: true });
-      await writeFile(join(directory, server, 'peer.yaml'), profileWith({ forwards, queues }, server));
-    }
-    for (const server of SERVERS) pair.start(server, ['--profile', directory]);
-    const { active } = await pair.waitUntilProtected();
-    const publisher = connect(pair, { protocolVersion: 5 });
-    onTestFinished(() => void publisher.end(true));
-    await connected(publisher);
-    const ended = Promise.race(SERVERS.map((server) => pair.server(server).ended));
-    const work = async (): Promise<unknown> => {
-      await pair.until('the queues', async () => {
-        const found = await pair.client(active).get('/declared-queues');
-        return found.queues.some(({ state }) => state === 'ready') || null;
-      });
-      for (const { topic, payload } of [...sample(oddMessage, 30), { topic: 'plant/a/value', payload: '1' }])
-        await publisher.publishAsync(topic, payload, { qos: 1, retain: true }).catch(() => 'refused');
-      await pair.until('the messages of the plain forwards', async () => {
-        const found = await pair.client(active).get('/forwards');
-        const done = found.forwards.filter(
-          ({ name, sent, waiting }) => !name.startsWith('odd') && sent > 0 && waiting === 0,
-        );
-        return done.length === 2 || null;
-      });
-      return answersOf(pair, Object.keys(forwards));
-    };
-    const answers = await Promise.race([
-      work(),
-      ended.then(() => expect.fail(pair.transcript().replaceAll(/^.*LS_PROFILE_.*\n/gm, ''))),
-    ]);
+      const pair = await freshPair();
+      const directory = join(pair.home, 'profiles');
+      for (const server of SERVERS) {
+        await mkdir(join(directory, server), { recursive: true });
+        await writeFile(join(directory, server, 'peer.yaml'), profileWith({ forwards, queues }, server));
+      }
+      for (const server of SERVERS) pair.start(server, ['--profile', directory]);
+      const { active } = await pair.waitUntilProtected();
+      const publisher = connect(pair, { protocolVersion: 5 });
+      onTestFinished(() => void publisher.end(true));
+      await connected(publisher);
+      const ended = Promise.race(SERVERS.map((server) => pair.server(server).ended));
+      const work = async (): Promise<unknown> => {
+        await pair.until('the queues', async () => {
+          const found = await pair.client(active).get('/declared-queues');
+          return found.queues.some(({ state }) => state === 'ready') || null;
+        });
+        for (const { topic, payload } of [
+          ...sample(oddMessage, 30),
+          { topic: 'plant/a/value', payload: '1' },
+        ])
+          await publisher.publishAsync(topic, payload, { qos: 1, retain: true }).catch(() => 'refused');
+        await pair.until('the messages of the plain forwards', async () => {
+          const found = await pair.client(active).get('/forwards');
+          const done = found.forwards.filter(
+            ({ name, sent, waiting }) => !name.startsWith('odd') && sent > 0 && waiting === 0,
+          );
+          return done.length === 2 || null;
+        });
+        return answersOf(pair, Object.keys(forwards));
+      };
+      const answers = await Promise.race([
+        work(),
+        ended.then(() => expect.fail(pair.transcript().replaceAll(/^.*LS_PROFILE_.*\n/gm, ''))),
+      ]);
 
-    expect(JSON.stringify(answers) + pair.transcript()).not.toContain(TOKEN);
-    expect(Math.min(taken.mqtt, taken.http)).toBeGreaterThan(0);
-    expect(await pair.state(active)).toBe('ACTIVE');
-    expect(pair.transcript()).not.toMatch(/Server is DEAD|LS_ADMIN_FAULT/);
-  });
+      expect(JSON.stringify(answers) + pair.transcript()).not.toContain(TOKEN);
+      expect(Math.min(taken.mqtt, taken.http)).toBeGreaterThan(0);
+      expect(await pair.state(active)).toBe('ACTIVE');
+      expect(pair.transcript()).not.toMatch(/Server is DEAD|LS_ADMIN_FAULT/);
+    },
+  );

@@ -1,7 +1,7 @@
 /**
  * Both servers are stopped, one after the other, and only the first returns. Source: PROTOCOL.md §2 Stop.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';

@@ -2,7 +2,7 @@
  * The cable between one server and its clients is pulled, but not the one between the two servers. Source:
  * PROTOCOL.md §2 Yield; docs/operate/daily.md (automatic switchover).
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,7 +1,7 @@
 /**
  * Operators from OpenLDAP, and the commands that check a directory, with two real servers. Source: docs/setup/ldap.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -62,95 +62,103 @@ test('an account is an operator on both servers until it leaves its group', asyn
   expect(pair.transcript()).not.toContain(login[1]);
 });
 
-test('operators get in while the directory is frozen, and while no server is active', async () => {
-  const { slapd, pair, active, passive } = await pairWithDirectory();
-  await pair.run(
-    'operator add --on',
-    active,
-    ['rescue', '--role', 'run', '--password-stdin'],
-    'a local password',
-  );
-  const [caFile, passwordFile] = [join(pair.home, 'ca.crt'), join(pair.home, 'password')];
-  await Promise.all([writeFile(caFile, authority.certificate), writeFile(passwordFile, passwordOf('ann'))]);
-  const servers = SERVERS.map((name) => `127.0.0.1:${pair.ports[name].admin}`).join();
-  const remote = (user: string) =>
-    pair.run('queue list --on', active, [
-      '--servers',
-      servers,
-      '--user',
-      user,
-      '--password-file',
-      passwordFile,
-      '--ca-file',
-      caFile,
+test(
+  'operators get in while the directory is frozen, and while no server is active',
+  { tags: ['long'] },
+  async () => {
+    const { slapd, pair, active, passive } = await pairWithDirectory();
+    await pair.run(
+      'operator add --on',
+      active,
+      ['rescue', '--role', 'run', '--password-stdin'],
+      'a local password',
+    );
+    const [caFile, passwordFile] = [join(pair.home, 'ca.crt'), join(pair.home, 'password')];
+    await Promise.all([writeFile(caFile, authority.certificate), writeFile(passwordFile, passwordOf('ann'))]);
+    const servers = SERVERS.map((name) => `127.0.0.1:${pair.ports[name].admin}`).join();
+    const remote = (user: string) =>
+      pair.run('queue list --on', active, [
+        '--servers',
+        servers,
+        '--user',
+        user,
+        '--password-file',
+        passwordFile,
+        '--ca-file',
+        caFile,
+      ]);
+    expect(await remote('ann@corp')).toMatchObject({ code: 0 });
+    const session = await signIn(pair.ports[active].web, 'ann', passwordOf('ann'));
+
+    slapd.freeze();
+    expect(await remote('bob')).toMatchObject({
+      code: 5,
+      output: expect.stringContaining('LS_ADMIN_DIRECTORY'),
+    });
+    expect(await remote('ann')).toMatchObject({ code: 0 });
+    pair.server(active).kill('SIGTERM');
+    await pair.server(active).ended;
+    await pair.waitForState(passive, 'STANDALONE');
+    const { admin, web } = pair.ports[passive];
+    expect(await outcomeOf(admin, '/status', basic('rescue', 'a local password'))).toBe('ok');
+    expect(await outcomeOf(admin, '/status', ANN)).toBe('ok');
+    expect(await outcomeOf(web, '/status', session)).toBe('ok');
+
+    slapd.thaw();
+    pair.server(passive).kill('SIGKILL');
+    await pair.server(passive).ended;
+    pair.start(active);
+    await pair.waitForState(active, 'WAITING');
+    expect(await outcomeOf(pair.ports[active].web, '/status', session)).toBe('ok');
+    expect(await outcomeOf(pair.ports[active].admin, '/status', ANN)).toBe('ok');
+    const tried = await pair.run('directory test --on', active, ['ann', '--password-file', passwordFile]);
+    expect(tried).toMatchObject({ code: 6, output: expect.stringContaining(`${passive}: not tried`) });
+    expect(slapd.lines.join('\n')).not.toContain('rescue');
+  },
+);
+
+test(
+  'groups from the console, the terminal and a file show in lists, in a tried login and in doctor',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, passive } = await pairWithDirectory();
+    const run = async (command: string, ...args: string[]) =>
+      (await pair.run(`${command} --on`, passive, args, passwordOf('ann'))).output;
+    await run('user add', 'shop', '--no-password');
+    expect(await run('group add', 'Sales', 'shop')).toContain('LS_CLI_ASK');
+
+    const page = await emptyPage();
+    await page.goto(`https://127.0.0.1:${pair.ports[passive].web}/#access`);
+    await page.getByLabel('Operator').fill('ann');
+    await page.getByLabel('Password or token').fill(passwordOf('ann'));
+    await page.getByRole('button', { name: 'Sign in' }).click();
+    await page.getByRole('button', { name: 'Groups' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByLabel('Group', { exact: true }).fill('Ventes, Région');
+    await dialog.getByLabel('I agree to the new format').check();
+    await dialog.getByRole('button', { name: 'Add to the group' }).click();
+    await page.getByRole('button', { name: 'Add a group rule' }).click();
+    await dialog.getByLabel('Group', { exact: true }).fill('ORDERS');
+    await dialog.getByLabel('Topics or queues').fill('queues#ORDERS.*');
+    await dialog.getByRole('button', { name: 'Add the rule' }).click();
+    await page.getByText('the group ORDERS').waitFor();
+
+    const file = join(pair.home, 'access.yaml');
+    await writeFile(file, 'groups:\n  orders: [shop]\nrules:\n  - deny --group Trainee both a\n');
+    expect(await run('access add', file)).toContain('1 group member and 1 rule');
+    await run('rule add', 'allow', '--group', 'VENTES, RÉGION', 'both', 'b');
+    await run('group remove', 'Orders', 'shop');
+    expect(await run('rule list', '--user', 'shop')).toBe("allow --group 'VENTES, RÉGION' both b");
+    expect(await run('group list')).toMatch(
+      /^ORDERS .*no local users\n.*\n'VENTES, RÉGION' +\(1 rule\) +shop$/,
+    );
+    expect(await run('directory test', 'ann', '--password-stdin')).toMatch(
+      /secondary: logged in.*staff.*role +decide\n +rules +allow --group ORDERS both 'queues#ORDERS\.\*'$/s,
+    );
+    expect(await run('directory test', 'Shop', '--password-stdin')).toContain('a local user has this name');
+    const { findings } = await pair.client(active).post('/doctor', { isQuick: false });
+    expect(findings.filter(({ text }) => text.startsWith('The group'))).toMatchObject([
+      { on: 'each', text: expect.stringContaining('"Trainee" in a rule was not found') },
     ]);
-  expect(await remote('ann@corp')).toMatchObject({ code: 0 });
-  const session = await signIn(pair.ports[active].web, 'ann', passwordOf('ann'));
-
-  slapd.freeze();
-  expect(await remote('bob')).toMatchObject({
-    code: 5,
-    output: expect.stringContaining('LS_ADMIN_DIRECTORY'),
-  });
-  expect(await remote('ann')).toMatchObject({ code: 0 });
-  pair.server(active).kill('SIGTERM');
-  await pair.server(active).ended;
-  await pair.waitForState(passive, 'STANDALONE');
-  const { admin, web } = pair.ports[passive];
-  expect(await outcomeOf(admin, '/status', basic('rescue', 'a local password'))).toBe('ok');
-  expect(await outcomeOf(admin, '/status', ANN)).toBe('ok');
-  expect(await outcomeOf(web, '/status', session)).toBe('ok');
-
-  slapd.thaw();
-  pair.server(passive).kill('SIGKILL');
-  await pair.server(passive).ended;
-  pair.start(active);
-  await pair.waitForState(active, 'WAITING');
-  expect(await outcomeOf(pair.ports[active].web, '/status', session)).toBe('ok');
-  expect(await outcomeOf(pair.ports[active].admin, '/status', ANN)).toBe('ok');
-  const tried = await pair.run('directory test --on', active, ['ann', '--password-file', passwordFile]);
-  expect(tried).toMatchObject({ code: 6, output: expect.stringContaining(`${passive}: not tried`) });
-  expect(slapd.lines.join('\n')).not.toContain('rescue');
-});
-
-test('groups from the console, the terminal and a file show in lists, in a tried login and in doctor', async () => {
-  const { pair, active, passive } = await pairWithDirectory();
-  const run = async (command: string, ...args: string[]) =>
-    (await pair.run(`${command} --on`, passive, args, passwordOf('ann'))).output;
-  await run('user add', 'shop', '--no-password');
-  expect(await run('group add', 'Sales', 'shop')).toContain('LS_CLI_ASK');
-
-  const page = await emptyPage();
-  await page.goto(`https://127.0.0.1:${pair.ports[passive].web}/#access`);
-  await page.getByLabel('Operator').fill('ann');
-  await page.getByLabel('Password or token').fill(passwordOf('ann'));
-  await page.getByRole('button', { name: 'Sign in' }).click();
-  await page.getByRole('button', { name: 'Groups' }).click();
-  const dialog = page.getByRole('dialog');
-  await dialog.getByLabel('Group', { exact: true }).fill('Ventes, Région');
-  await dialog.getByLabel('I agree to the new format').check();
-  await dialog.getByRole('button', { name: 'Add to the group' }).click();
-  await page.getByRole('button', { name: 'Add a group rule' }).click();
-  await dialog.getByLabel('Group', { exact: true }).fill('ORDERS');
-  await dialog.getByLabel('Topics or queues').fill('queues#ORDERS.*');
-  await dialog.getByRole('button', { name: 'Add the rule' }).click();
-  await page.getByText('the group ORDERS').waitFor();
-
-  const file = join(pair.home, 'access.yaml');
-  await writeFile(file, 'groups:\n  orders: [shop]\nrules:\n  - deny --group Trainee both a\n');
-  expect(await run('access add', file)).toContain('1 group member and 1 rule');
-  await run('rule add', 'allow', '--group', 'VENTES, RÉGION', 'both', 'b');
-  await run('group remove', 'Orders', 'shop');
-  expect(await run('rule list', '--user', 'shop')).toBe("allow --group 'VENTES, RÉGION' both b");
-  expect(await run('group list')).toMatch(
-    /^ORDERS .*no local users\n.*\n'VENTES, RÉGION' +\(1 rule\) +shop$/,
-  );
-  expect(await run('directory test', 'ann', '--password-stdin')).toMatch(
-    /secondary: logged in.*staff.*role +decide\n +rules +allow --group ORDERS both 'queues#ORDERS\.\*'$/s,
-  );
-  expect(await run('directory test', 'Shop', '--password-stdin')).toContain('a local user has this name');
-  const { findings } = await pair.client(active).post('/doctor', { isQuick: false });
-  expect(findings.filter(({ text }) => text.startsWith('The group'))).toMatchObject([
-    { on: 'each', text: expect.stringContaining('"Trainee" in a rule was not found') },
-  ]);
-});
+  },
+);

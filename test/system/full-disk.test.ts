@@ -2,7 +2,7 @@
  * The disk of a store is full: the process stops cleanly, and the pair is protected again when there is
  * space. Source: PROTOCOL.md §2 Ack.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { expect, test } from 'vitest';
 import { protectedPair, Traffic } from '../support/processes/traffic.ts';

@@ -2,7 +2,7 @@
  * Creates a pair from Mosquitto's files with real passwords (mosquitto_passwd), two real servers, and
  * Mosquitto's own clients. Source: docs/setup/from-mosquitto.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { pbkdf2Sync } from 'node:crypto';
@@ -75,35 +75,39 @@ test.skipIf(!isInstalled)(
   },
 );
 
-test('a Mosquitto with 10,000 users is imported, and access add gives all of them to the pair', async () => {
-  const { pair, active, passive } = await protectedPair();
-  const file = (name: string): string => join(pair.home, name);
-  const salt = Buffer.alloc(12, 7);
-  const hash = pbkdf2Sync('geheim', salt, 101, 64, 'sha512');
-  const password = `$7$101$${salt.toString('base64')}$${hash.toString('base64')}`;
-  const names = Array.from({ length: 10_000 }, (_, n) => `machine-${n}`);
-  await writeFile(file('passwd'), names.map((name) => `${name}:${password}\n`).join(''));
-  expect((await stat(file('passwd'))).size).toBeGreaterThan(1024 * 1024);
-  await writeFile(file('mosquitto.conf'), `listener 1883\npassword_file ${file('passwd')}\n`);
-  const command = [pair.hosts.primary.main, 'import', 'mosquitto', file('mosquitto.conf')];
-  execFileSync(process.execPath, [...command, '--directory', file('made')], {
-    env: pair.environment,
-    stdio: 'pipe',
-  });
-  const made = join(file('made'), 'access.yaml');
-  expect((await stat(made)).size).toBeGreaterThan(1024 * 1024);
-  const added = await pair.run('access add', passive, [made]);
-  expect(added).toMatchObject({
-    code: 0,
-    output: expect.stringMatching(/Added: 10000 users and 0 rules\.$/),
-  });
-  expect((await pair.client(active).get('/access')).users.map(({ name }) => name).sort()).toEqual(
-    names.sort(),
-  );
-  // A password that nobody has hashed yet.
-  await writeFile(file('more.yaml'), 'users:\n  ann: her password\n');
-  expect(await pair.run('access add', active, [file('more.yaml')])).toEqual({
-    code: 0,
-    output: 'Added: 1 user and 0 rules.',
-  });
-});
+test(
+  'a Mosquitto with 10,000 users is imported, and access add gives all of them to the pair',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, passive } = await protectedPair();
+    const file = (name: string): string => join(pair.home, name);
+    const salt = Buffer.alloc(12, 7);
+    const hash = pbkdf2Sync('geheim', salt, 101, 64, 'sha512');
+    const password = `$7$101$${salt.toString('base64')}$${hash.toString('base64')}`;
+    const names = Array.from({ length: 10_000 }, (_, n) => `machine-${n}`);
+    await writeFile(file('passwd'), names.map((name) => `${name}:${password}\n`).join(''));
+    expect((await stat(file('passwd'))).size).toBeGreaterThan(1024 * 1024);
+    await writeFile(file('mosquitto.conf'), `listener 1883\npassword_file ${file('passwd')}\n`);
+    const command = [pair.hosts.primary.main, 'import', 'mosquitto', file('mosquitto.conf')];
+    execFileSync(process.execPath, [...command, '--directory', file('made')], {
+      env: pair.environment,
+      stdio: 'pipe',
+    });
+    const made = join(file('made'), 'access.yaml');
+    expect((await stat(made)).size).toBeGreaterThan(1024 * 1024);
+    const added = await pair.run('access add', passive, [made]);
+    expect(added).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(/Added: 10000 users and 0 rules\.$/),
+    });
+    expect((await pair.client(active).get('/access')).users.map(({ name }) => name).sort()).toEqual(
+      names.sort(),
+    );
+    // A password that nobody has hashed yet.
+    await writeFile(file('more.yaml'), 'users:\n  ann: her password\n');
+    expect(await pair.run('access add', active, [file('more.yaml')])).toEqual({
+      code: 0,
+      output: 'Added: 1 user and 0 rules.',
+    });
+  },
+);

@@ -4,7 +4,7 @@
  * docs/setup/install.md, docs/features/services.md, docs/features/floating-addresses.md,
  * docs/features/repositories.md, docs/operate/alerts.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { DebianMachine } from '../support/machines/debian.ts';

@@ -2,7 +2,7 @@
  * `lockstep apply` changes services, triggers and the mail server of a pair that started with none of them, with real
  * programs. Source: docs/features/services.md, docs/operate/alerts.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { existsSync } from 'node:fs';
 import { cp, readFile, writeFile } from 'node:fs/promises';

@@ -2,7 +2,7 @@
  * Queued messages fill the disks: publishers must wait, and subscribers free space. Source: PROTOCOL.md §2
  * Ack, Shrink.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { rm, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -87,6 +87,7 @@ test.runIf(canMount)(
 
 test.runIf(canMount)(
   'servers that start on disks without room for publishers serve those who take, and then publishers too (Claim)',
+  { tags: ['long'] },
   async () => {
     const site = await full();
     const { pair } = site;
@@ -102,6 +103,7 @@ test.runIf(canMount)(
 
 test.runIf(canMount)(
   'the disk of the active alone is full: publishers go on at the other server after a minute, and both are named again when there is room (Yield, Shrink)',
+  { tags: ['long'] },
   async () => {
     const pair = await freshPair(['log.file=', 'journal.segmentSize=4 MiB', 'mqtt.pendingSizeMax=1 MiB']);
     const disks = await smallDisks(pair, DISK_MB);

@@ -2,7 +2,7 @@
  * People with passwords and programs with tokens, with two real servers. Each can do what its role allows,
  * even after a failover. Source: docs/clients/access.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';

@@ -2,7 +2,7 @@
  * The needs of a takeover are checked regularly and reported on both consoles. Source: PROTOCOL.md §4;
  * docs/operate/status.md, "Pair status".
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { once } from 'node:events';
 import { createServer } from 'node:net';

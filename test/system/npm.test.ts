@@ -3,7 +3,7 @@
  * explains what is missing. An upgrade keeps the stored data. Needs the registry. Source:
  * docs/reference/versions.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { chmod, mkdir, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -32,7 +32,7 @@ test('from a package file: a pair that takes a message and restarts, and hints t
   expect(await folder.command('web', '--on', 'primary')).toMatch(/^http:.*#in=/);
 });
 
-test('without the scripts of packages: one sentence says what is missing', async () => {
+test('without the scripts of packages: one sentence says what is missing', { tags: ['long'] }, async () => {
   const folder = await NpmProject.create();
   await folder.install('--ignore-scripts', today);
   const pair = folder.pair();
@@ -44,6 +44,7 @@ test('without the scripts of packages: one sentence says what is missing', async
 
 test.runIf(process.getuid?.() === 0)(
   'installed for everybody, it runs for somebody who is not root',
+  { tags: ['long'] },
   async () => {
     const folder = await NpmProject.create();
     await folder.install('--global', '--prefix', join(folder.path, 'all'), today);
@@ -56,20 +57,24 @@ test.runIf(process.getuid?.() === 0)(
   },
 );
 
-test('an upgrade from the first release, which kept its stores inside the program, leaves every message', async (context) => {
-  const program = await releasedProgram(FIRST);
-  if (program === null) return context.skip();
-  const released = join(dirname(program), '../..');
-  const first = await packed(released);
-  onTestFinished(() => rm(dirname(first), { recursive: true }));
-  const folder = await NpmProject.create(released);
-  await folder.install(first);
-  const before = folder.pair();
-  await waitUntilUp(before);
-  await folder.publish('one');
-  before.kill('SIGTERM');
-  await before.ended;
-  await folder.install(today);
-  await waitUntilUp(folder.pair());
-  await folder.expectDelivery('one');
-});
+test(
+  'an upgrade from the first release, which kept its stores inside the program, leaves every message',
+  { tags: ['long'] },
+  async (context) => {
+    const program = await releasedProgram(FIRST);
+    if (program === null) return context.skip();
+    const released = join(dirname(program), '../..');
+    const first = await packed(released);
+    onTestFinished(() => rm(dirname(first), { recursive: true }));
+    const folder = await NpmProject.create(released);
+    await folder.install(first);
+    const before = folder.pair();
+    await waitUntilUp(before);
+    await folder.publish('one');
+    before.kill('SIGTERM');
+    await before.ended;
+    await folder.install(today);
+    await waitUntilUp(folder.pair());
+    await folder.expectDelivery('one');
+  },
+);

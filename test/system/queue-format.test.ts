@@ -2,7 +2,7 @@
  * When a pair begins to use format 4, and what release 0.3.0 does before and after that. Source:
  * docs/reference/versions.md; PROTOCOL.md §2 Formats.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';

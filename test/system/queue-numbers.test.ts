@@ -2,7 +2,7 @@
  * A hung consumer in the terminal and in an alert of a real pair, and its history after a failover.
  * Source: docs/operate/queues.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { connectAsync } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,7 +1,7 @@
 /**
  * Rules for families of queues, from the terminal, a file and the web console.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

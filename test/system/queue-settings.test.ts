@@ -2,7 +2,7 @@
  * Which pairs have backoff, and how one with a server of release 0.4.0 comes to use format 5. Source:
  * docs/reference/versions.md; PROTOCOL.md §2 Formats.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { appendFile, cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -110,6 +110,7 @@ test.skipIf(released === null)(
 
 test.skipIf(released === null)(
   'patterns that a server starts with wait for the upgrade of the other one',
+  { tags: ['long'] },
   async () => {
     const { pair, fileOf, formats, upgrade } = await mixedPair(PATTERN);
     await pair.server('primary').line(/Upgrade it.*LS_QUEUE_SETTINGS_WAIT/);

@@ -2,7 +2,7 @@
  * What operators see of full queues and of forwards that drop messages, with a real pair and a browser.
  * Source: docs/operate/status.md, docs/operate/alerts.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -2,7 +2,7 @@
  * Both machines and the witness are lost, and the pair is rebuilt from one backup with profiles. Loopback addresses
  * represent the machines. Source: docs/EMERGENCY.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,7 +1,7 @@
 /**
  * The queue commands on a machine without a profile.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
@@ -43,39 +43,43 @@ async function administrator(sets: readonly string[]) {
 
 const ANN = '--user ann --password-file password';
 
-test("with a CA file, every command reaches the active server under the operator's name and role", async () => {
-  const { pair, active, queue } = await administrator(await certificateSettings());
-  const lines = [
-    'create q --yes',
-    'set q --keep-order --yes',
-    'pause q',
-    'resume q',
-    'list',
-    'show q',
-    'browse q',
-    'return q',
-    'create r',
-    'import q orders.jsonl',
-    'find q --text pump',
-    'copy q --text pump --to r --yes',
-    'move q --text pump --to r --yes',
-    'export r --file all.jsonl',
-    'remove r --text pump --yes',
-    'purge q --yes',
-  ];
-  for (const line of lines) expect(await queue(`${line} ${ANN} --ca-file ca.crt`), line).toMatch(/^0: /);
-  expect((await pair.client(active).events())?.map(({ fields }) => fields)).toContainEqual(
-    expect.objectContaining({ why: 'pause q', by: 'ann' }),
-  );
-  expect(await queue('pause q --token-file token --ca-file ca.crt')).toMatch(
-    /^5: .*robot has the role look.*LS_ADMIN_ROLE/,
-  );
-  expect(await queue('list --user ann --password-file wrong --ca-file ca.crt')).toMatch(
-    /^5: .*the login failed/,
-  );
-  expect(await queue(`list ${ANN}`)).toMatch(/^5: .*--fingerprint \[LS_ADMIN_UNTRUSTED/);
-  expect(await queue('list')).toMatch(/^2: .*needs --user or --token-file/);
-});
+test(
+  "with a CA file, every command reaches the active server under the operator's name and role",
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, queue } = await administrator(await certificateSettings());
+    const lines = [
+      'create q --yes',
+      'set q --keep-order --yes',
+      'pause q',
+      'resume q',
+      'list',
+      'show q',
+      'browse q',
+      'return q',
+      'create r',
+      'import q orders.jsonl',
+      'find q --text pump',
+      'copy q --text pump --to r --yes',
+      'move q --text pump --to r --yes',
+      'export r --file all.jsonl',
+      'remove r --text pump --yes',
+      'purge q --yes',
+    ];
+    for (const line of lines) expect(await queue(`${line} ${ANN} --ca-file ca.crt`), line).toMatch(/^0: /);
+    expect((await pair.client(active).events())?.map(({ fields }) => fields)).toContainEqual(
+      expect.objectContaining({ why: 'pause q', by: 'ann' }),
+    );
+    expect(await queue('pause q --token-file token --ca-file ca.crt')).toMatch(
+      /^5: .*robot has the role look.*LS_ADMIN_ROLE/,
+    );
+    expect(await queue('list --user ann --password-file wrong --ca-file ca.crt')).toMatch(
+      /^5: .*the login failed/,
+    );
+    expect(await queue(`list ${ANN}`)).toMatch(/^5: .*--fingerprint \[LS_ADMIN_UNTRUSTED/);
+    expect(await queue('list')).toMatch(/^2: .*needs --user or --token-file/);
+  },
+);
 
 test('with fingerprints, the commands follow a failover from a server that hangs', async () => {
   const { pair, active, passive, queue } = await administrator([]);

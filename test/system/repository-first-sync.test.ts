@@ -2,7 +2,7 @@
  * Directories that had files before they became repositories, and a server with an earlier release. Source:
  * docs/features/repositories.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -52,6 +52,7 @@ const previous = await releasedProgram(RELEASE_0_2);
 
 test.runIf(previous !== null)(
   'with a server of release 0.2.0 files go both ways, also where only one of the two knows of folders',
+  { tags: ['long'] },
   async () => {
     const pair = await pairWithRepository();
     pair.hosts.secondary = { ...pair.hosts.secondary, main: previous ?? '' };

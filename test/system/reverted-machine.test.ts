@@ -1,7 +1,7 @@
 /**
  * A machine that was reverted to a snapshot loses nothing silently. Source: PROTOCOL.md §2 Tail.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { execFileSync } from 'node:child_process';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
@@ -91,34 +91,42 @@ test('the messages are reported through restarts and a takeover, until the print
   expect((await pair.run('log --on', reverted)).output.match(/pair is missing/g)).toHaveLength(1);
 });
 
-test('the report outlives the server that has the messages, and can be dismissed without it', async () => {
-  const { pair, reverted, intact } = await revertedPair('passive', publish);
-  await reportsOf(pair, reverted).toHaveLength(1);
-  await kill(pair, [intact]);
-  await pair.waitForState(reverted, 'STANDALONE');
-  const id = (await pair.status(reverted))?.salvage?.[0]?.id ?? '';
-  expect((await pair.run('salvage dismiss', reverted, ['m0'])).output).toContain('LS_SALVAGE_UNKNOWN');
-  expect(await pair.run('salvage dismiss', reverted, [id])).toMatchObject({ code: 0 });
-  pair.start(intact);
-  await pair.waitUntilProtected();
-  await decided(pair, intact);
-  for (const name of SERVERS) await reportsOf(pair, name).toEqual([]);
-  expect((await pair.run('salvage list', intact)).output).toMatch(/^1 {2}3 messages/);
-});
+test(
+  'the report outlives the server that has the messages, and can be dismissed without it',
+  { tags: ['long'] },
+  async () => {
+    const { pair, reverted, intact } = await revertedPair('passive', publish);
+    await reportsOf(pair, reverted).toHaveLength(1);
+    await kill(pair, [intact]);
+    await pair.waitForState(reverted, 'STANDALONE');
+    const id = (await pair.status(reverted))?.salvage?.[0]?.id ?? '';
+    expect((await pair.run('salvage dismiss', reverted, ['m0'])).output).toContain('LS_SALVAGE_UNKNOWN');
+    expect(await pair.run('salvage dismiss', reverted, [id])).toMatchObject({ code: 0 });
+    pair.start(intact);
+    await pair.waitUntilProtected();
+    await decided(pair, intact);
+    for (const name of SERVERS) await reportsOf(pair, name).toEqual([]);
+    expect((await pair.run('salvage list', intact)).output).toMatch(/^1 {2}3 messages/);
+  },
+);
 
-test('the standby reports and sends the messages if release 0.4.0 is active', async ({ skip }) => {
-  const { pair, intact, got } = await revertedPair(
-    'active',
-    publish,
-    (await releasedProgram(RELEASE_0_4)) ?? skip(),
-  );
-  await reportsOf(pair, intact).toHaveLength(1);
-  expect(await pair.run('salvage send', intact, ['1', '--yes'])).toMatchObject({ code: 0 });
-  await reportsOf(pair, intact).toEqual([]);
-  await expect.poll(() => got, SOON).toEqual(['1', '2', '3']);
-});
+test(
+  'the standby reports and sends the messages if release 0.4.0 is active',
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const { pair, intact, got } = await revertedPair(
+      'active',
+      publish,
+      (await releasedProgram(RELEASE_0_4)) ?? skip(),
+    );
+    await reportsOf(pair, intact).toHaveLength(1);
+    expect(await pair.run('salvage send', intact, ['1', '--yes'])).toMatchObject({ code: 0 });
+    await reportsOf(pair, intact).toEqual([]);
+    await expect.poll(() => got, SOON).toEqual(['1', '2', '3']);
+  },
+);
 
-test('a tail without messages is not reported', async () => {
+test('a tail without messages is not reported', { tags: ['long'] }, async () => {
   const { pair, intact } = await revertedPair('active', (one, n) => one.subscribeAsync(n, { qos: 1 }));
   await decided(pair, intact);
   for (const name of SERVERS) await reportsOf(pair, name).toEqual([]);

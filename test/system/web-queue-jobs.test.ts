@@ -2,7 +2,7 @@
  * The everyday jobs of a queue administrator in a real browser, with 1,000 queues and 25,000 orders. The tests share one
  * pair, and each continues from the one before. Source: docs/operate/web-console.md.
  *
- * @module-tag long
+ * @module-tag integration
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
