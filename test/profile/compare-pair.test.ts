@@ -1,5 +1,7 @@
 /**
  * Both profiles of a pair together: values that must be the same, and values that refer to the other server.
+ *
+ * @module-tag slow
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,8 @@
 /**
  * The files of a new pair: profiles that match and can be used for a start, restrictive permissions, and
  * certificates that strict clients accept.
+ *
+ * @module-tag slow
  */
 import { X509Certificate } from 'node:crypto';
 import { execFileSync } from 'node:child_process';

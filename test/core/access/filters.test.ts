@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isCovered, isMatched, isOverlap, levelsOf } from '../../../src/core/access/filters.ts';

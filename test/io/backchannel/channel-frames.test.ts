@@ -1,4 +1,8 @@
-/** Frames as bytes: decoding returns the original or nothing. Source: src/io/backchannel/frame-codec.ts. */
+/**
+ * Frames as bytes: decoding returns the original or nothing. Source: src/io/backchannel/frame-codec.ts.
+ *
+ * @module-tag slow
+ */
 import fc from 'fast-check';
 import { pack, Unpackr } from 'msgpackr';
 import { expect, test } from 'vitest';

@@ -1,6 +1,8 @@
 /**
  * A segment file is read in pieces. Entries that cross the border between two pieces are read correctly.
  * Source: src/io/journal/segment-reader.ts.
+ *
+ * @module-tag slow
  */
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+/** @module-tag slow */
 import { connect } from 'node:net';
 import mqtt from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,4 +1,8 @@
-/** The header of a load balancer. Source: The PROXY protocol, §2.1 (version 1), §2.2 (version 2). */
+/**
+ * The header of a load balancer. Source: The PROXY protocol, §2.1 (version 1), §2.2 (version 2).
+ *
+ * @module-tag slow
+ */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { PROXY_HEADER_BYTES_MAX, readProxyHeader, type ProxyHeader } from '../../../src/io/net/index.ts';

@@ -1,6 +1,8 @@
 /**
  * Which server may be active alone if servers leave, fail and return in any order. Source: PROTOCOL.md §2
  * Claim, Shrink, Force, Tail, §3, §4.
+ *
+ * @module-tag slow
  */
 import { describe, expect, test } from 'vitest';
 import { defaultTiming as timing } from '../../../src/verify/simulator/pair/sim-pair.ts';

@@ -1,6 +1,8 @@
 /**
  * Both servers are stopped cleanly, and only one returns. It becomes active if it is missing nothing, whether
  * the record names it or not. Source: PROTOCOL.md §2 Stop; REASONS.md J1 to J4.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/base/index.ts';

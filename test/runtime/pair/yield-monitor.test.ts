@@ -1,4 +1,8 @@
-/** A pair switches over automatically if the passive is better off. Source: PROTOCOL.md §2 Yield, Shrink. */
+/**
+ * A pair switches over automatically if the passive is better off. Source: PROTOCOL.md §2 Yield, Shrink.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { YIELD_PAUSE_MS } from '../../../src/core/pair/index.ts';
 import type { SimMachine } from '../../../src/verify/simulator/pair/sim-machine.ts';

@@ -1,4 +1,8 @@
-/** Request and reply by ID reads no other messages, and gets what a search of all would. Source: docs/clients/amqp.md. */
+/**
+ * Request and reply by ID reads no other messages, and gets what a search of all would. Source: docs/clients/amqp.md.
+ *
+ * @module-tag slow
+ */
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';

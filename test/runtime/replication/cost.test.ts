@@ -2,6 +2,8 @@
  * The cost of a message: operations, syncs and bytes of the journals, counted for a fixed load in simulated
  * time. The result does not depend on the machine, so this test fails if a change makes messages more
  * expensive. Source: docs/reference/performance.md.
+ *
+ * @module-tag slow
  */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';

@@ -1,6 +1,8 @@
 /**
  * Clients that don't read are reported once, however many there are, and again when they read. Source:
  * docs/operate/alerts.md, event `queue`.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import type { Session } from '../../../src/core/broker/index.ts';

@@ -1,4 +1,8 @@
-/** The numbers of a queue and why it is not moving, with rhea and MQTT.js in virtual time. Source: docs/operate/queues.md. */
+/**
+ * The numbers of a queue and why it is not moving, with rhea and MQTT.js in virtual time. Source: docs/operate/queues.md.
+ *
+ * @module-tag slow
+ */
 import rhea, { type EventContext, type ReceiverOptions } from 'rhea';
 import { expect, test } from 'vitest';
 import { required } from '../../../src/base/index.ts';

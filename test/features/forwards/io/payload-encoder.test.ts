@@ -1,4 +1,8 @@
-/** Payloads are read as `JSON.parse` reads them, once for all forwards and in turns. */
+/**
+ * Payloads are read as `JSON.parse` reads them, once for all forwards and in turns.
+ *
+ * @module-tag slow
+ */
 import { isUtf8 } from 'node:buffer';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

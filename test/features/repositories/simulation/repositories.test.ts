@@ -1,6 +1,8 @@
 /**
  * Repositories with crashes at every step, changing roles, and people who edit files on either server.
  * `SEEDS=1500` runs more. Source: docs/features/repositories.md.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import type { SimDirectory } from './sim-directory.ts';

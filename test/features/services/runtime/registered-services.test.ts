@@ -1,6 +1,8 @@
 /**
  * Each service runs on one of five servers, with many seeds: servers freeze, requests and answers are lost,
  * and the registry's clock jumps by an hour. Source: features/services/core/registry-lease.ts.
+ *
+ * @module-tag slow
  */
 import { expect, test } from 'vitest';
 import { KILL_AFTER_MS, type RegistryRow } from '../../../../src/features/services/core/index.ts';

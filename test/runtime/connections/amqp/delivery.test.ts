@@ -1,4 +1,8 @@
-/** Outcomes, credit and backpressure of AMQP links. The traps and faults are those of other brokers. */
+/**
+ * Outcomes, credit and backpressure of AMQP links. The traps and faults are those of other brokers.
+ *
+ * @module-tag slow
+ */
 import { expect, test, vi } from 'vitest';
 import {
   ACCEPTED,
