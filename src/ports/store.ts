@@ -39,6 +39,11 @@ export interface Store {
    * entry). If there is not enough, it rejects and changes nothing.
    */
   reserveClaim(): Promise<void>;
+  /**
+   * Writes and syncs a few bytes that nothing reads. Returns why no write could begin, or else null. Rejects if the
+   * write itself fails, unless the disk is only full.
+   */
+  testWrite(): Promise<string | null>;
   /** Returns null if the system does not report it. */
   diskSpace(): Promise<DiskSpace | null>;
   close(): Promise<void>;

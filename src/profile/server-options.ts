@@ -42,6 +42,12 @@ export const storeOptions = {
     '',
     "Directory for this server's store. Use a local disk, never the share. The server creates the directory if it is missing.",
   ),
+  whenSlow: choice(
+    'wait',
+    ['wait', 'leave'] as const,
+    "Action if this disk stays far slower than the other server's. wait: clients wait for it, and both servers store every message. leave: the pair continues on the fast disk alone until the slow one has recovered.",
+    { relation: 'same' },
+  ),
 } as const;
 
 export const WITNESS_PORT = 8303;

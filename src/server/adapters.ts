@@ -123,6 +123,7 @@ export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
     program: version,
     formats: FORMATS,
     step: stepPair,
+    leavesSlowDisk: profile.store.whenSlow === 'leave',
     site: lockLocation(profile.lock),
     addresses: clientAddressesOf(profile),
     paging: PAGING,

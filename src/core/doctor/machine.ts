@@ -93,7 +93,7 @@ function latencyFinding(path: string, latency: SyncLatency, diskTimeoutMs: numbe
   if (slowMs > diskTimeoutMs / 5)
     return errorFinding(
       'disk',
-      `${text}. After ${roundedTimeText(diskTimeoutMs)}, the server would stop (timing.diskTimeout).`,
+      `${text}. After ${roundedTimeText(diskTimeoutMs)}, the server would give up its role (timing.diskTimeout).`,
       remedy,
     );
   return slowMs > SLOW_MS
@@ -234,6 +234,9 @@ const CHECKS: Readonly<Record<HealthCheck['need'], DoctorCheck>> = {
   networks: 'clients',
   clients: 'clients',
   room: 'room',
+  disk: 'disk',
+  speed: 'disk',
+  certificates: 'certificates',
   services: 'services',
   descriptors: 'files',
 };
@@ -258,6 +261,9 @@ const NAMES: Readonly<Record<HealthCheck['need'], string>> = {
   networks: 'Each network interface for clients',
   clients: "The address in the clients' network that must respond",
   room: 'Disk space for messages',
+  disk: 'The store',
+  speed: 'The disk of the store',
+  certificates: 'The certificates for clients',
   services: 'Services with `whenFailed: switchover`',
   descriptors: 'Open files',
 };

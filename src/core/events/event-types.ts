@@ -128,6 +128,9 @@ const NEED_TEXTS: Readonly<Record<string, string>> = {
   networks: 'one of its networks',
   clients: "its connection to the clients' network",
   room: 'disk space',
+  disk: 'a store that can be written',
+  speed: 'a disk that keeps up',
+  certificates: 'valid certificates',
   services: 'one of its services',
   descriptors: 'open files',
   lock: 'access to the lock',
@@ -217,7 +220,7 @@ export const eventTypes = {
     'This server is missing something that it needs to be active alone, or has it again.',
     {
       need: choice(
-        'gateway, share (also for a witness), lock (no other process holds it or the relief file), acknowledgements (they have not stalled), ports, cable (the link of the network interface for clients), networks (the link of each interface, if there are several), clients (clientNetwork.host responds), room (disk space), services (those with `whenFailed: switchover` can run) or descriptors (open files).',
+        'gateway, share (also for a witness), lock (no other process holds it or the relief file), acknowledgements (they have not stalled), ports, cable (the link of the network interface for clients), networks (the link of each interface, if there are several), clients (clientNetwork.host responds), room (disk space), disk (the store can be written), speed (its disk is not far slower than the other one), certificates (those for clients are valid), services (those with `whenFailed: switchover` can run) or descriptors (open files).',
         'share',
         [
           'gateway',
@@ -229,6 +232,9 @@ export const eventTypes = {
           'networks',
           'clients',
           'room',
+          'disk',
+          'speed',
+          'certificates',
           'services',
           'descriptors',
         ],

@@ -66,7 +66,10 @@ export type PairFact =
   | { type: 'drained' }
   | { type: 'forceAsked'; request: ForceRequest }
   | { type: 'stopAsked'; why: string }
-  | { type: 'diskFailed'; why: string };
+  | { type: 'diskFailed'; why: string }
+  // Rule Stall. `diskRecovered`: every write that was outstanding has returned.
+  | { type: 'diskStalled'; why: string }
+  | { type: 'diskRecovered' };
 
 export type FactOf<T extends PairFact['type']> = Extract<PairFact, { type: T }>;
 
@@ -79,7 +82,8 @@ export type TimerFact = Readonly<{ type: `xstate.after.${string}` }> | Readonly<
 export type WritePurpose = 'claim' | 'shrink' | 'grow' | 'refill';
 
 export type PairEffect =
-  | { type: 'askGateway' }
+  /** `afterWrites`: first waits until this server's outstanding writes have returned (rule Stall). */
+  | { type: 'askGateway'; afterWrites?: true }
   | { type: 'readShare' }
   /**
    * Ends sessions, waits until the journal writer is idle, and fdatasyncs journal and directory. →

@@ -30,6 +30,8 @@ export type StateReport = Readonly<{
   serving: ReplicationSession | null;
   stamp: Stamp;
   lockHeld: boolean;
+  /** The server is waiting for its disk, and takes no role (rule Stall). */
+  isStalled?: boolean;
   why: string;
 }>;
 
@@ -101,6 +103,8 @@ export type Frame = Readonly<
       time?: ClockReport;
       /** How often bytes have arrived on this connection. Unlike `echo`, it rises within a long frame. */
       reads?: number;
+      /** How long the sender has lately waited for a write to its store (rule Crawl). */
+      writeMs?: number;
       /** The active server's view of the synchronisation, for display only. */
       sync?: SyncReport;
     }

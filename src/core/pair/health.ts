@@ -1,5 +1,5 @@
 /**
- * The health of a server: the needs that it must meet to be active, apart from its store. A server
+ * The health of a server: the needs that it must meet to be active. A server
  * for which one is not met could not take over, or not stay active for long. Each server checks its own needs and
  * tells the other which are not met. Plain values only. Source: PROTOCOL.md §4.
  */
@@ -29,7 +29,8 @@ export const verdictDelayMs = (timing: PairOptions): number =>
  * `clients`: the address in the clients' network that must answer. `services`: the server can run the
  * services that the profile requires (`whenFailed`). `share`: it can be read and written, and its record lets this
  * server continue. `lock`: no other process keeps this server from the lock or its relief file.
- * `acknowledgements`: the active server commits its entries.
+ * `acknowledgements`: the active server commits its entries. `disk`: the store can be written now. `speed`: its disk
+ * is not far slower than the other server's. `certificates`: those of the enabled listeners are valid.
  */
 export type Need =
   | 'gateway'
@@ -41,11 +42,17 @@ export type Need =
   | 'networks'
   | 'clients'
   | 'room'
+  | 'disk'
+  | 'speed'
+  | 'certificates'
   | 'services'
   | 'descriptors';
 
 /** Without these a server can't claim (rule Claim). */
-export const NEEDED_TO_CLAIM: readonly string[] = ['share', 'ports'];
+export const NEEDED_TO_CLAIM: readonly string[] = ['share', 'ports', 'disk'];
+
+/** Without these a server can be active, but clients can't use it. Most serious first. */
+export const NEEDED_BY_CLIENTS: readonly string[] = ['cable', 'clients', 'certificates', 'room'];
 
 /** Without these a server can't continue when it loses the other one (rules Claim, Relief, Shrink). */
 export const NEEDED_ALONE: readonly string[] = ['gateway', 'lock', ...NEEDED_TO_CLAIM];

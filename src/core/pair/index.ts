@@ -52,6 +52,7 @@ export {
   TOLERATED_MS,
   NEEDED_ALONE,
   verdictDelayMs,
+  NEEDED_BY_CLIENTS,
   NEEDED_TO_CLAIM,
   type UnmetNeed,
   type HealthCheck,
@@ -59,6 +60,7 @@ export {
   type CheckResult,
 } from './health.ts';
 export { isRecordForeign, isRecordLost, recordHealth, type Standing } from './record-health.ts';
+export { diskSpeedAfter, FULL_SPEED, speedHealth, whyLeaveOut } from './crawl.ts';
 export { slowAccessesAfter, type SlowAccesses } from './slow-share.ts';
 export { isVirgin, NEW_PAIR_WAITS } from './none.ts';
 export {
@@ -103,6 +105,7 @@ export {
   stepPair,
   type PairSnapshot,
   type PairStep,
+  stallOf,
 } from './step.ts';
 export { rowText, transitionTable, type TransitionRow } from './transition-table.ts';
 export { highestMark, namesBoth, reliefWait, spentReliefs } from './relief.ts';

@@ -6,6 +6,7 @@
 import { as, does, createMachine, createStateConfig } from './machine-setup.ts';
 import { initialContext, peerState, type PairInput } from './context.ts';
 import { stepDown } from './reactions-lifecycle.ts';
+import { givesUpRole } from './stall.ts';
 import { PASSIVE, PASSIVE_SYNC } from './state-passive.ts';
 import { ACTIVE_SYNC } from './state-active-sync.ts';
 import { ACTIVE } from './state-active.ts';
@@ -14,7 +15,7 @@ import { WAITING } from './state-waiting.ts';
 
 const STOPPED = createStateConfig({
   id: 'STOPPED',
-  on: { started: { target: '#WAITING', description: 'started' } },
+  on: { started: { target: '#WAITING', description: 'started' }, diskStalled: {} },
 });
 
 /**
@@ -33,6 +34,7 @@ export const pairMachine = createMachine({
   context: ({ input }) => initialContext((input as PairInput | undefined) ?? PLACEHOLDER_INPUT),
   initial: 'STOPPED',
   on: {
+    diskStalled: { target: '.WAITING.stalled', description: 'own disk stalls', actions: givesUpRole },
     stopAsked: {
       target: '.STOPPED',
       description: 'stopped by its operator',

@@ -31,7 +31,7 @@ export const pairOptions = {
   ),
   diskTimeout: milliseconds(
     10_000,
-    "Timeout for the server's own fdatasync. After that, the server stops accepting clients and releases the lock.",
+    "Timeout for a write to the server's own store. After that, the server gives up its role and releases the lock. It rejoins when the write has returned.",
     { min: 100, max: 600_000, relation: 'same' },
   ),
   activeLockReacquisitionInterval: milliseconds(

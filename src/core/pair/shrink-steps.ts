@@ -60,7 +60,7 @@ export const shrinking = (rows: Readonly<{ written: string; givenUp: string; res
     },
     states: {
       asking: {
-        entry: does(() => ({ effects: [{ type: 'askGateway' }] })),
+        entry: does(() => ({ effects: [{ type: 'askGateway', afterWrites: true }] })),
         on: {
           gatewayAnswered: [
             { guard: ({ context }) => context.met === null && context.passiveRun !== null, target: 'hoping' },

@@ -9,6 +9,7 @@ import { releaseLock } from './reactions-lifecycle.ts';
 import { contextUpdate } from './reactions-peer.ts';
 import { isLastTurn, whoseTurn, whyNeitherMayClaim } from './reactions-turn.ts';
 import { whyIncompatible } from './formats.ts';
+import { givesUpRole, saysHello, stalled } from './stall.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
 
 const listens = does((context, fact) => ({ update: contextUpdate(context, fact) }));
@@ -33,6 +34,7 @@ export const WAITING = createStateConfig({
     channelLost: { actions: listens },
     lockLost: { actions: listens },
     lockTaken: { actions: does(() => releaseLock('the lock came too late')) },
+    diskStalled: { target: '.stalled', actions: [givesUpRole, saysHello] },
     forceAsked: {
       target: '.resting',
       actions: does((_, fact) => ({ update: { force: as(fact, 'forceAsked').request } })),
@@ -47,6 +49,7 @@ export const WAITING = createStateConfig({
         { target: 'seeking' },
       ],
     },
+    stalled,
 
     // Without a channel -------------------------------------------------------------------------------------
     seeking: {

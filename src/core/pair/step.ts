@@ -5,6 +5,8 @@
 import { initialTransition, transition } from 'xstate';
 import { CLAIMING } from './claim-steps.ts';
 import type { PairFact, PairEffect, TimerFact } from './facts.ts';
+import type { StateReport } from './frames.ts';
+import { STALLED } from './stall.ts';
 import { pairMachine } from './machine.ts';
 import { ownSession, peerState, type PairInput, type PairContext } from './context.ts';
 import { serves, type ReplicationSession, type StateName } from './model.ts';
@@ -74,6 +76,10 @@ export function stepOf(snapshot: PairSnapshot): string {
 
 /** Returns true while this server is making a claim: from the effect `quiesceJournal` until it is active or gives up. */
 export const isClaiming = (snapshot: PairSnapshot): boolean => snapshot.hasTag(CLAIMING);
+
+/** Returns what a state report says about rule Stall. */
+export const stallOf = (snapshot: PairSnapshot): Pick<StateReport, 'isStalled'> =>
+  snapshot.hasTag(STALLED) ? { isStalled: true } : {};
 
 export const contextOf = (snapshot: PairSnapshot): PairContext => snapshot.context;
 

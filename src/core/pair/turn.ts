@@ -36,6 +36,7 @@ export function turnOrder(mine: Hello, theirs: Hello): TurnOrder {
 }
 
 function refusalOf(own: Hello, other: Hello): ClaimRefusal {
+  if (own.report.isStalled === true) return 'its disk is not responding';
   if (own.share.kind === 'unreachable') return "it can't reach the share";
   const reading = asReading(own);
   const base = claimBasis(own.store, reading, other.store, {

@@ -15,18 +15,26 @@ export type NeedsReport = Readonly<{
   has: readonly string[];
 }>;
 
-/** `afterMs`: how long the active must be missing it while the passive has it. */
-type YieldReason = Readonly<{ need: Need; afterMs: number }>;
+/**
+ * `afterMs`: how long the active must be missing it while the passive has it. `isOptional`: a passive that does not
+ * report it, such as an earlier release, is no worse off for that.
+ */
+type YieldReason = Readonly<{ need: Need; afterMs: number; isOptional?: true }>;
 
 /** Most serious first. */
 export const YIELD_REASONS: readonly YieldReason[] = [
+  // For a store that refuses writes. With one that hangs, rule Stall comes first.
+  { need: 'disk', afterMs: 15_000, isOptional: true },
   { need: 'cable', afterMs: 2_000 },
   { need: 'networks', afterMs: 2_000 },
   { need: 'clients', afterMs: 5_000 },
+  { need: 'certificates', afterMs: 5_000, isOptional: true },
   // As long as publishers wait for a passive that is the only one short of space (rule Shrink).
   { need: 'room', afterMs: 60_000 },
   // By then, the service has been restarted several times.
   { need: 'services', afterMs: 2_000 },
+  // Only if the profile allows it (rule Crawl).
+  { need: 'speed', afterMs: 2_000 },
 ];
 
 /** Minimum time between two such switchovers, for either server. */
@@ -51,7 +59,7 @@ export function whyYield(
     if (
       unmet === undefined &&
       !peerHas &&
-      (own.has.includes(need) || peer.lacks.some((one) => one.need === need))
+      ((own.has.includes(need) && reason.isOptional !== true) || peer.lacks.some((one) => one.need === need))
     )
       return null;
   }

@@ -1,6 +1,6 @@
 /** Predicts whether clients are still served after a clean stop. Source: PROTOCOL.md §2 Claim, Relief, Shrink. */
 import { otherServer } from '../../base/index.ts';
-import { NEEDED_ALONE, serves } from '../pair/index.ts';
+import { NEEDED_ALONE, NEEDED_BY_CLIENTS, serves } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 import { firstAmong, unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 import { verdict } from './verdict.ts';
@@ -24,7 +24,7 @@ export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): st
     // A server that is not in the record can leave without a shrink.
     const needs =
       state === 'ACTIVE'
-        ? ['gateway', 'share', 'lock']
+        ? ['gateway', 'share', 'lock', 'disk']
         : state === 'ACTIVE_SYNC'
           ? ['lock', ...(isLockHeld ? [] : ['share'])]
           : [];
@@ -37,7 +37,7 @@ export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): st
     return `${ends} is ${state === 'PASSIVE' || (peer === null && state === 'PASSIVE_SYNC') ? 'not in sync' : verdict(peer, own).text}`;
   const needs = NEEDED_ALONE.filter((need) => need !== 'lock' || !freesLockFile(own));
   // Clients lose nothing by what both servers are missing.
-  const forClients = ['cable', 'clients', 'room'].filter(
+  const forClients = NEEDED_BY_CLIENTS.filter(
     (need) => firstAmong(unmetNeedsOf(own), [need]) === undefined,
   );
   return (

@@ -69,6 +69,9 @@ function claimObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obst
     const { why, todo } = syncObstacleOf(own, peer, own.server);
     return { why: `still catching up${why}`, todo };
   }
+  // A disk that hangs also holds up the check of the share.
+  const disk = firstAmong(unmetNeedsOf(own), ['disk']);
+  if (disk !== undefined) return { why: disk.why, todo: verdictSentence(disk.remedy) };
   const found = shareObstacleOf(own, peer) ?? storeObstacleOf(own, peer);
   if (found !== null) return found;
   // Two servers that wait together don't ask the gateway.
@@ -164,8 +167,9 @@ export function syncObstacleOf(
   const sync = own.sync ?? peer?.sync ?? null;
   const progress = syncProgressText({ sync });
   for (const [server, needs] of [
-    [standby, ['share', 'room']],
-    [active, ['share', 'lock']],
+    [standby, ['disk']],
+    [standby, ['share', 'room', 'speed']],
+    [active, ['disk', 'share', 'lock']],
   ] as const) {
     const unmet = firstAmong(server === own.server ? unmetNeedsOf(own) : unmetNeedsOfPeer(own, peer), needs);
     if (unmet !== undefined)

@@ -111,7 +111,7 @@ function absenceOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle {
     };
   const obstacle = peer === null || serves(peer.state) ? null : obstacleOf(peer, own);
   const why = `the ${name} is running, but could not take over${obstacle === null ? '' : `: ${obstacle.why}`}`;
-  if (peer !== null && (peer.isReplaced === true || hasForeignRecord(peer)))
+  if (peer !== null && (peer.isReplaced === true || hasForeignRecord(peer) || firstAmong(unmetNeedsOf(peer), ['disk']) !== undefined))
     return { why, todo: obstacleOf(peer, own).todo };
   // A bad line breaks the connection again and again.
   const remedy = syncRemedy(own.sync, name);
@@ -160,7 +160,7 @@ function atRisk({ lock }: ReportedStatus, { risks }: ServerVerdict): PairVerdict
   const without = lock.kind === 'witness' && risks.every(({ need }) => need === 'share') ? risks : [];
   return {
     word: 'AT RISK',
-    means: risks.some(({ need }) => need === 'acknowledgements')
+    means: risks.some(({ need }) => need === 'acknowledgements' || need === 'speed')
       ? 'Clients are waiting for acknowledgements. Acknowledged messages are safe.'
       : `The pair is in service, and nothing is lost. ${failureMeans(without.map(({ server }) => server))}`,
     why: distinct(whys).join('. Also: '),

@@ -7,7 +7,7 @@ import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorCode } from '../../base/index.ts';
+import { errorCode, nullIfMissing } from '../../base/index.ts';
 import { platform } from '../platform/index.ts';
 import { arbitrationErrors, ShareError } from './errors.ts';
 
@@ -57,7 +57,9 @@ export class StoreLock {
   async #open(): Promise<FileHandle> {
     const path = join(this.#directory, 'keeper.lock');
     try {
-      return await platform.open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+      // On a frozen file system, O_CREAT would hang before the lock is tried, in one new keeper after the other.
+      const existing = await platform.open(path, constants.O_RDWR, 0o600).catch(nullIfMissing);
+      return existing ?? (await platform.open(path, constants.O_RDWR | constants.O_CREAT, 0o600));
     } catch (error) {
       const why = errorCode(error) ?? String(error);
       throw new ShareError('LS_LOCK_STORE', arbitrationErrors.LS_LOCK_STORE(path, why));

@@ -133,6 +133,7 @@ const isReport = shape<StateReport>({
   serving: orNull(isSession),
   stamp: isStamp,
   lockHeld: isBoolean,
+  isStalled: orAbsent(isBoolean),
   why: isString,
 });
 const isUse = shape<StoreFormats>({ journal: isUnsignedInteger, store: isUnsignedInteger });
@@ -181,6 +182,7 @@ const FRAMES: { readonly [T in Frame['type']]: Fields<Omit<Extract<Frame, { type
     takesClients: orAbsent(isBoolean),
     clients: orAbsent(isUnsignedInteger),
     reads: orAbsent(isUnsignedInteger),
+    writeMs: orAbsent(isUnsignedInteger),
     sync: orAbsent(isSync),
   },
   state: { report: isReport },

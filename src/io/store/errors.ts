@@ -35,6 +35,8 @@ export const storeErrors = {
       : `the state in ${path} can't be used (${why}). ${remedyFor(why)}, then start the server again. ${REBUILD}`,
   LS_STORE_ROOM: (path: string, why: string) =>
     `this server did not take over, because there is not enough disk space at ${path} for the data that a takeover writes (${why}). ${remedyFor(why)}, then start the server again`,
+  LS_STORE_WRITE: (path: string, why: string) =>
+    `a test write to ${path} failed (${why}). ${remedyFor(why)}, then start the server again`,
   LS_STORE_CLOSED: (path: string) => `the state in ${path} is closed`,
 } as const;
 

@@ -27,6 +27,7 @@ import {
 import { StoreError, storeErrors } from './errors.ts';
 import { readIdentity, writeIdentity } from './identity-file.ts';
 import { openLmdbState } from './lmdb-state.ts';
+import { testWrite } from './test-write.ts';
 import { readVersion, writeVersion, type StoreProgram, type StoreVersion } from './version-file.ts';
 
 /** Enough for one record and some names. A record is no longer than its copy on the share. */
@@ -155,6 +156,12 @@ export class FileStore implements Store {
       const why = error instanceof Error && 'code' in error ? storageErrorReason(error) : String(error);
       throw new StoreError('LS_STORE_ROOM', storeErrors.LS_STORE_ROOM(this.directory, why));
     }
+  }
+
+  async testWrite(): Promise<string | null> {
+    const why = await testWrite(this.directory);
+    // A store that was replaced meanwhile has no directory.
+    return this.#isClosed ? null : why;
   }
 
   async diskSpace(): Promise<DiskSpace | null> {

@@ -97,8 +97,9 @@ export class Arbitration {
     this.#relief = null;
   }
 
-  async probeGateway(): Promise<void> {
+  async probeGateway(after?: Promise<void>): Promise<void> {
     const requestId = ++this.#requestIds.gateway;
+    if (after !== undefined) await after;
     const responds = await this.#deps.gateway.isReachable();
     this.#recordGatewayCheck(responds);
     if (requestId === this.#requestIds.gateway)

@@ -14,6 +14,7 @@ import {
   servingOf,
   stateOf,
   stepOf,
+  whyLeaveOut,
   type ArbitrationRecord,
   type Frame,
   type JournalEnd,
@@ -96,9 +97,9 @@ export class PairDriver extends PairView {
   }
 
   #stopMonitors(): void {
-    const { healthMonitor, clientNetworkMonitor, yieldMonitor } = this.components;
+    const { healthMonitor, clientNetworkMonitor, yieldMonitor, replication } = this.components;
     this.#isStopping = true;
-    for (const monitor of [healthMonitor, clientNetworkMonitor, yieldMonitor]) monitor.stop();
+    for (const monitor of [healthMonitor, clientNetworkMonitor, yieldMonitor, replication.writes]) monitor.stop();
   }
 
   /**
@@ -119,6 +120,11 @@ export class PairDriver extends PairView {
   /** Returns this server's status, for a verdict. */
   status(): ReportedStatus {
     return pairStatus(this, this.#deps);
+  }
+
+  /** Returns why this server continues without its standby (rule Crawl); null if it does not. */
+  whyLeftOut(): string | null {
+    return this.#deps.leavesSlowDisk ? whyLeaveOut(this.health.lacks, this.peerLacks ?? []) : null;
   }
 
   /** Sends a frame to the connected peer, for the replication. */
@@ -183,6 +189,7 @@ export class PairDriver extends PairView {
     stateLogger.logPeerState(this.peerState, this.context.lastReport);
     stateLogger.logForcedClaims(this.#deps.replication.replica.store.identity.recordSeen);
     this.#onTransition();
+    stateLogger.logStall(fact);
     // Never retry: what the disk holds is unknown until the store is opened and read again (rule Ack).
     if (fact.type === 'diskFailed') this.#deps.events.fatal(fact.why);
   }
@@ -199,7 +206,7 @@ export class PairDriver extends PairView {
     const { arbiter, replication, clients, timing } = this.#deps;
     switch (effect.type) {
       case 'askGateway':
-        return this.#run(arbitration.probeGateway());
+        return this.#run(arbitration.probeGateway(effect.afterWrites && replication.writes.returned()));
       case 'readShare':
         return this.#run(arbitration.readShare());
       case 'restJournal':
@@ -220,11 +227,7 @@ export class PairDriver extends PairView {
       case 'saveRecordSeen':
         return this.#run(this.#saveRecordSeen(effect.record));
       case 'openEpoch':
-        return this.#run(
-          replication
-            .openEpoch(effect)
-            .then(() => this.emit({ type: 'epochOpened', store: replication.replica.view() })),
-        );
+        return this.#run(this.#openEpoch(effect));
       case 'serve':
         return clientActivation.serve(effect);
       case 'stopServing':
@@ -291,6 +294,13 @@ export class PairDriver extends PairView {
     const requestId = ++this.#requestIds.save;
     await this.#deps.replication.replica.saveRecordSeen(record);
     if (requestId === this.#requestIds.save) this.emit({ type: 'recordSaved' });
+  }
+
+  async #openEpoch(claim: Extract<PairEffect, { type: 'openEpoch' }>): Promise<void> {
+    const { replication } = this.#deps;
+    await replication.openEpoch(claim);
+    // Rule Stall may have ended this claim, and another may have begun.
+    if (this.context.claim?.claimId === claim.claimId) this.emit({ type: 'epochOpened', store: replication.replica.view() });
   }
 
   async #quiesceJournal(): Promise<void> {

@@ -14,6 +14,7 @@ import {
 } from '../../core/pair/index.ts';
 import type { ReportedStatus } from '../../core/verdict/index.ts';
 import { AckHealth } from './ack-health.ts';
+import { DISK_HANGS, type DiskHealth } from './disk-health.ts';
 import type { LockHealth } from './lock-health.ts';
 import type { PairView } from './pair-view.ts';
 
@@ -22,6 +23,7 @@ export type HealthMonitorDeps = Readonly<{
   timing: PairOptions;
   view: PairView;
   lockHealth: LockHealth;
+  diskHealth: DiskHealth;
   status: () => ReportedStatus;
   /** Checks the ports for clients. Never rejects. */
   checkPorts: () => Promise<CheckResult>;
@@ -44,10 +46,11 @@ export class HealthMonitor {
   }
 
   start(): void {
-    const { view, checkPorts } = this.#deps;
+    const { view, checkPorts, diskHealth } = this.#deps;
     this.#repeat('gateway', () => view.arbitration.checkGatewayHealth());
     this.#repeat('share', () => this.#checkShare());
     this.#repeat('ports', async () => view.health.record('ports', await checkPorts()));
+    this.#repeat('disk', async () => view.health.record('disk', await diskHealth.checkWritable()));
     this.#tickLater();
   }
 
@@ -64,7 +67,7 @@ export class HealthMonitor {
   #repeat(need: Need, check: () => Promise<void>, inMs = TICK_MS): void {
     const { view, timing, run } = this.#deps;
     this.#after(need, inMs, () => {
-      this.#after(need, checkTimeoutMs(timing), () => view.health.record(need, overdue(need)));
+      this.#after(need, checkTimeoutMs(timing), () => view.health.record(need, need === 'disk' ? DISK_HANGS : overdue(need)));
       run(check().then(() => this.#repeat(need, check, this.#pauseAfter(need))));
     });
   }
@@ -76,11 +79,12 @@ export class HealthMonitor {
   }
 
   #tickLater(): void {
-    const { view, lockHealth, status } = this.#deps;
+    const { view, lockHealth, diskHealth, status } = this.#deps;
     this.#after('lock', TICK_MS, () => {
       const { health, step } = view;
       health.record('lock', lockHealth.check(health.at('share')?.isMet !== false));
       health.record('acknowledgements', this.#ackHealth.check(status(), step, TICK_MS));
+      health.record('speed', diskHealth.checkSpeed(TICK_MS));
       this.#tickLater();
     });
   }

@@ -7,6 +7,7 @@ import {
   followingOf,
   contextOf,
   servingOf,
+  stallOf,
   stateOf,
   whyIncompatible,
   type FormatTable,
@@ -89,6 +90,7 @@ export class HelloBuilder {
       stamp: this.#deps.replica.view().stamp,
       lockHeld: hold !== null,
       why: this.#incompatibility ?? why,
+      ...stallOf(snapshot),
     };
   }
 

@@ -85,9 +85,9 @@ export abstract class PairView {
     return this.heldSince !== null && this.#clock.now() - this.heldSince >= HELD_MS_MIN;
   }
 
-  /** Whether this server could continue alone now, by its lock and its last health checks. */
+  /** Whether this server could continue alone now, by its lock, its disk and its last health checks. */
   get shrinkOutlook(): ShrinkOutlook {
-    if (this.context.hold === null) return 'impossible';
+    if (this.context.hold === null || this.components.replication.writes.isLate) return 'impossible';
     return this.health.lacks.some(({ need }) => need === 'gateway' || need === 'share')
       ? 'doubtful'
       : 'possible';

@@ -50,6 +50,8 @@ export type PeerLinkDeps = Readonly<{
   /** What this server currently has and is missing, and the formats of its store. */
   needs: () => NeedsReport;
   uses: () => StoreFormats;
+  /** The usual time of a write to this server's store. */
+  writeMs: () => number;
   time: () => ClockReport;
   formats: FormatTable;
   /** True if this server accepts clients. */
@@ -84,6 +86,7 @@ export class PeerLink {
   #theyTakeClients: boolean | null = null;
   #theirClients: number | null = null;
   #theirSync: SyncReport | null = null;
+  #theirWriteMs: number | null = null;
 
   constructor(deps: PeerLinkDeps, events: PeerLinkEvents) {
     this.#deps = deps;
@@ -137,6 +140,11 @@ export class PeerLink {
   /** The synchronisation that the peer is sending, by its last beat. */
   get theirSync(): SyncReport | null {
     return this.#theirSync;
+  }
+
+  /** The usual time of the peer's writes, even if it is lost by now; null if its release does not report this. */
+  get theirWriteMs(): number | null {
+    return this.#theirWriteMs;
   }
 
   open(): Promise<void> {
@@ -279,6 +287,7 @@ export class PeerLink {
     this.#theirUnmetNeeds = lacks ?? null;
     this.#theirNeeds = needs;
     this.#theirSync = beat.sync ?? null;
+    this.#theirWriteMs = beat.writeMs ?? null;
     this.#theyTakeClients = takesClients;
     if (takesClients === true) this.#theirClients = beat.clients ?? null;
     if (isNew) this.#events.onPeerChanged();
@@ -307,6 +316,7 @@ export class PeerLink {
       uses: uses(),
       time: time(),
       reads: this.#reads.own,
+      writeMs: this.#deps.writeMs(),
       ...(sync === null ? {} : { sync }),
     });
   }

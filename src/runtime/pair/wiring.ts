@@ -20,6 +20,7 @@ import { Arbitration } from './arbitration.ts';
 import { ClientActivation, type ClientSide, type Successor } from './client-activation.ts';
 import { ClientNetworkMonitor } from './client-network-monitor.ts';
 import { ClockSkewMonitor } from './clock-skew-monitor.ts';
+import { DiskHealth } from './disk-health.ts';
 import { StateLogger } from './state-logger.ts';
 import { PeerLink } from './peer-link.ts';
 import { HealthMonitor } from './health-monitor.ts';
@@ -45,6 +46,8 @@ export type DriverDeps = Readonly<{
    */
   addresses: Readonly<{ peer: KnownAddress; own: KnownAddress | null }>;
   mayFoundAlone: boolean;
+  /** True if the pair may continue without a slow disk (rule Crawl). */
+  leavesSlowDisk: boolean;
   /** Selects the wording of messages. The default is the wording for a share. */
   site?: LockLocation | undefined;
   /**
@@ -96,6 +99,9 @@ export type PairComponents = PairViewSources &
     yieldMonitor: YieldMonitor;
   }>;
 
+/** A switchover waits for up to this many writes in a row. A disk that is too slow for that counts as stalled. */
+const DRAIN_WRITES = 4;
+
 export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): PairComponents {
   const { me, timing, channel, clock, log } = deps;
   const { snapshot, successor, emit, run, onTransition, onFrame } = hooks;
@@ -111,7 +117,12 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
     hasPeer: () => view.peerState !== 'DEAD',
     own: () => healthResults,
     peer: () => link.theirNeeds,
-    requestSwitchover: (why) => deps.events.yields(why),
+    leavesSlowDisk: deps.leavesSlowDisk,
+    requestSwitchover: (why, need) => {
+      const { writes } = deps.replication;
+      if (need === 'speed' && DRAIN_WRITES * writes.usualMs > timing.handoverTimeout) run(writes.stall(why));
+      else deps.events.yields(why);
+    },
   });
   const standing = (): Standing => ({
     state: view.state,
@@ -149,6 +160,7 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
   const healthMonitor = new HealthMonitor({
     ...{ clock, timing, view, lockHealth, run },
     status: hooks.status,
+    diskHealth: new DiskHealth(deps.replication, () => link.theirWriteMs),
     checkPorts: () => deps.clients.checkPorts(),
   });
   const clientNetworkMonitor = new ClientNetworkMonitor({
@@ -183,6 +195,7 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
       hello: () => helloBuilder.hello(),
       needs: () => ({ lacks: healthResults.lacks, has: healthResults.has }),
       uses: () => deps.replication.replica.store.uses,
+      writeMs: () => deps.replication.writes.usualMs,
       time: () => deps.clients.time(),
       formats: deps.formats,
       takesClients: () => clientActivation.takesClients,

@@ -12,11 +12,13 @@ export type YieldMonitorDeps = Readonly<{
   /** True if this server is ACTIVE and its passive could take over. */
   mayYield: () => boolean;
   hasPeer: () => boolean;
+  /** True if the profile lets the pair continue without a slow disk (rule Crawl). */
+  leavesSlowDisk?: boolean;
   own: () => NeedsReport;
   /** Null if there is no peer or it does not report this. */
   peer: () => NeedsReport | null;
   /** Requests a switchover, as an operator would. */
-  requestSwitchover: (why: string) => void;
+  requestSwitchover: (why: string, need: string) => void;
 }>;
 
 type Reason = NonNullable<ReturnType<typeof whyYield>>;
@@ -67,17 +69,18 @@ export class YieldMonitor {
   }
 
   #reason(): Reason | null {
-    const { own, peer } = this.#deps;
+    const { own, peer, leavesSlowDisk = false } = this.#deps;
     const reason = whyYield(own(), peer());
+    if (reason?.need === 'speed' && !leavesSlowDisk) return null;
     return reason === null || this.#accepted.includes(reason.need) ? null : reason;
   }
 
-  #requestSwitchover({ why }: Reason): void {
+  #requestSwitchover({ why, need }: Reason): void {
     const { me, requestSwitchover } = this.#deps;
     this.#pending = null;
     this.#pause();
     this.#requestedReason = `the ${otherServer(me)} is better off than the ${me}: ${why}`;
-    requestSwitchover(this.#requestedReason);
+    requestSwitchover(this.#requestedReason, need);
   }
 
   #pause(): void {

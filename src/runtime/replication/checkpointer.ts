@@ -107,6 +107,11 @@ export class Checkpointer {
     await this.#inProgress;
   }
 
+  /** Resolves when the checkpoint in progress has ended. */
+  async settled(): Promise<void> {
+    await this.#inProgress;
+  }
+
   resume(): void {
     this.#isClosed = false;
     this.#readAt = this.#replica.store.state.readBytes;

@@ -13,15 +13,12 @@ import {
   type ClaimId,
   type Epoch,
   type InSync,
-  type PairOptions,
-  type ProgressTimes,
   type Seq,
   type Stamp,
   type StoreId,
 } from '../../core/pair/index.ts';
 import { epochAt, openEntry, sealEntry, type Entry } from '../../core/replication/index.ts';
 import { GroupCommit, type SealedBatch, type BatchingHint } from './group-commit.ts';
-import { DiskTimeout } from './disk-timeout.ts';
 import { OverflowGate, type OverflowGateDeps } from './overflow-gate.ts';
 import { ProgressMonitor, type ProgressMonitorDeps, type WaitingEntry } from './progress-monitor.ts';
 import type { Replica } from './replica.ts';
@@ -29,13 +26,10 @@ import type { Replica } from './replica.ts';
 /** `inSync`: the stores that the record of the claim names. */
 export type ClaimSettings = Readonly<{ epoch: Epoch; claimId: ClaimId; inSync: InSync }>;
 
-export type ClaimTimeouts = ProgressTimes & Pick<PairOptions, 'diskTimeout'>;
-
 export type ClaimWriterDeps = Omit<ProgressMonitorDeps, 'oldest'> &
   Pick<OverflowGateDeps, 'waitForCapacity'> &
   Readonly<{
     replica: Replica;
-    times: ClaimTimeouts;
     batchingHint: BatchingHint;
     /** True if the other server knows operations of this type (rule Formats). */
     mayPropose: (operation: string) => boolean;
@@ -43,7 +37,6 @@ export type ClaimWriterDeps = Omit<ProgressMonitorDeps, 'oldest'> &
     written: (entries: readonly Entry[]) => void;
     /** Called when the commit index has advanced. */
     committed: (stamp: Stamp) => void;
-    diskFailed: (why: string) => void;
   }>;
 
 export class ClaimWriter {
@@ -54,7 +47,6 @@ export class ClaimWriter {
   /** Proposals pass it on their way to `batches`. */
   readonly gate: OverflowGate;
   readonly progress: ProgressMonitor;
-  readonly #diskTimeout: DiskTimeout;
   /** The last sealed entry, which the next one follows. */
   #newest: Readonly<{ seq: Seq; chain: number }>;
   #required: ReadonlySet<StoreId>;
@@ -77,7 +69,7 @@ export class ClaimWriter {
 
   /** The journal writer must be idle. */
   constructor(deps: ClaimWriterDeps, settings: ClaimSettings) {
-    const { replica, clock, times, batchingHint, mayPropose, diskFailed } = deps;
+    const { replica, clock, batchingHint, mayPropose } = deps;
     const { identity, journal } = replica.store;
     this.#deps = deps;
     this.#settings = settings;
@@ -85,7 +77,6 @@ export class ClaimWriter {
     this.#newest = { seq: journal.last.seq, chain: journal.lastChain };
     this.#firstSeq = seq(journal.last.seq + 1);
     this.#required = requiredSet(settings.inSync, []);
-    this.#diskTimeout = new DiskTimeout(clock, times.diskTimeout, diskFailed);
     this.#beganAt = this.#committedAt = clock.now();
     this.progress = new ProgressMonitor({ ...deps, oldest: () => this.oldestWaiting });
     this.progress.setRequired(this.needsPeer);
@@ -134,7 +125,6 @@ export class ClaimWriter {
   end(): void {
     this.#isStopped = true;
     this.progress.stop();
-    this.#diskTimeout.stop();
     this.batches.end();
     this.gate.end();
     for (const resolve of this.#idle) resolve();
@@ -224,14 +214,10 @@ export class ClaimWriter {
     const newest = required(entries.at(-1), 'an entry to write');
     this.#pending.push(...batches);
     this.progress.expectAnswer();
-    this.#diskTimeout.start();
     const bytes = entries.length === 1 ? newest.bytes : Buffer.concat(entries.map((entry) => entry.bytes));
     const append = replica.append(entries, bytes);
     written(entries);
-    void append.then(() => {
-      this.#diskTimeout.clear();
-      this.#stored(newest.seq);
-    });
+    void append.then(() => this.#stored(newest.seq));
   }
 
   /** Records that this server's own store has everything through `through`. */

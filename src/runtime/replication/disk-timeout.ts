@@ -1,7 +1,7 @@
 /**
  * A timeout for this machine's own disk, which counts only the time in which this process was running. After a
  * pause (SIGSTOP, or a suspended virtual machine), timers fire immediately, before the disk's answers are read.
- * The process must not blame the disk for its own pause. Source: PROTOCOL.md §2 Ack.
+ * The process must not blame the disk for its own pause. Source: PROTOCOL.md §2 Stall.
  */
 import type { Clock } from '../../base/index.ts';
 import { Deadline } from './deadline.ts';

@@ -22,7 +22,6 @@ import {
 } from '../../core/pair/index.ts';
 import { readEntries, type Entry } from '../../core/replication/index.ts';
 import type { Store } from '../../ports/index.ts';
-import { DiskTimeout } from './disk-timeout.ts';
 import type { PartialCopy } from './partial-copy.ts';
 import type { Replica } from './replica.ts';
 import { SyncProgressLogger } from './sync-progress.ts';
@@ -44,7 +43,6 @@ export type FollowerDeps = Readonly<{
    */
   adopt: (next: Store, keep: string | null) => Promise<void>;
   partial: PartialCopy;
-  diskTimeoutMs: number;
   /** Resolves when the disk can take more entries; null if it can now. */
   waitForCapacity: () => Promise<void> | null;
 }>;
@@ -58,7 +56,6 @@ export class Follower {
   readonly #deps: FollowerDeps;
   readonly #session: ReplicationSession;
   readonly #record: ArbitrationRecord;
-  readonly #diskTimeout: DiskTimeout;
   #isStopped = false;
   /** The queue of work that changes the store, done in sequence. */
   #work: Promise<void> = Promise.resolve();
@@ -82,7 +79,6 @@ export class Follower {
     this.#deps = deps;
     this.#session = session;
     this.#record = record;
-    this.#diskTimeout = new DiskTimeout(deps.clock, deps.diskTimeoutMs, (why) => deps.replica.fail(why));
     this.#queue(() => this.#join());
   }
 
@@ -97,7 +93,6 @@ export class Follower {
     this.#progress = null;
     this.#received = [];
     await this.#work;
-    this.#diskTimeout.stop();
     const { partial } = this.#deps;
     if (this.#hasFailed) await partial.discard();
     else if (partial.snapshot?.id === undefined) await partial.discardSnapshot();
@@ -302,7 +297,7 @@ export class Follower {
     // Nothing is reported as durable until there is space, so the active server waits.
     const waiting = waitForCapacity();
     if (waiting !== null) {
-      await this.#withDiskTimeout(waiting);
+      await waiting;
       if (this.#isStopped) return;
     }
     const parts = this.#received;
@@ -314,19 +309,12 @@ export class Follower {
     const entries = this.#checked(bytes);
     // Blocking is fine here: this server has no clients, and its peer is waiting for this answer. If the disk
     // hangs, the server freezes, and the peer notices that it is not responding.
-    await this.#withDiskTimeout(replica.append(entries, bytes, true));
+    await replica.append(entries, bytes, true);
     const last = entries.at(-1);
     if (last === undefined || this.#isStopped) return;
     send({ type: 'durable', session: this.#session, seq: last.seq });
     for (const entry of entries) this.#committed = seq(Math.max(this.#committed, entry.committed));
     this.#apply();
-  }
-
-  /** Waits for `work`, and treats a disk that is not responding as failed. */
-  async #withDiskTimeout(work: Promise<void>): Promise<void> {
-    this.#diskTimeout.start();
-    await work;
-    this.#diskTimeout.clear();
   }
 
   /**

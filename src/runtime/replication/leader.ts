@@ -24,7 +24,7 @@ const THROTTLING_MS = 2_000;
 
 export type LeaderDeps = Pick<
   ClaimWriterDeps,
-  'replica' | 'clock' | 'log' | 'times' | 'batchingHint' | 'mayPropose' | 'shrinkOutlook' | 'waitForCapacity'
+  'replica' | 'clock' | 'log' | 'times' | 'batchingHint' | 'mayPropose' | 'shrinkOutlook' | 'whyLeftOut' | 'waitForCapacity'
 > &
   Readonly<{
     pingIntervalMs: number;
@@ -70,7 +70,6 @@ export class Leader {
         },
         onTooSlow: (why) => emit({ type: 'peerLost', why }),
         onChecked: () => this.#check(),
-        diskFailed: (why) => emit({ type: 'diskFailed', why }),
       },
       settings,
     );
@@ -139,7 +138,7 @@ export class Leader {
   proveJoiner(): void {
     const { needsPeer, progress } = this.writer;
     const isReady = needsPeer || (progress.pauseMs === 0 && this.#sender?.isNear === true);
-    this.#isProofDeferred = !isReady || this.#deps.isPeerShort();
+    this.#isProofDeferred = !isReady || this.#deps.isPeerShort() || (this.#deps.whyLeftOut?.() ?? null) !== null;
     if (!this.#isProofDeferred) this.#sender?.proveJoiner();
   }
 

@@ -21,6 +21,8 @@ export type ProgressMonitorDeps = Readonly<{
   times: ProgressTimes;
   oldest: () => WaitingEntry | null;
   shrinkOutlook: () => ShrinkOutlook;
+  /** Why this server continues without a standby that makes progress (rule Crawl); null if it does not. */
+  whyLeftOut?: () => string | null;
   /** Called at most once while the standby is required. */
   onTooSlow: (why: string) => void;
   /** Called after each check. */
@@ -149,10 +151,11 @@ export class ProgressMonitor {
   }
 
   #check(): void {
-    const { clock, times, shrinkOutlook, onChecked } = this.#deps;
+    const { clock, times, shrinkOutlook, whyLeftOut, onChecked } = this.#deps;
     if (this.#requiredSince !== null && this.#idleSince !== null && !this.#hasGivenUp) {
       const wait = { idleMs: this.#outagesMs + clock.now() - this.#idleSince, waitedMs: this.#waitedMs };
-      const why = whyTooSlow(wait, times, shrinkOutlook());
+      const outlook = shrinkOutlook();
+      const why = whyTooSlow(wait, times, outlook) ?? (outlook === 'possible' ? (whyLeftOut?.() ?? null) : null);
       if (why !== null) this.#giveUp(why);
     }
     onChecked();

@@ -30,6 +30,8 @@ export type ReplicaEvents = Readonly<{
    * applies.
    */
   applied: (entry: Entry, outcomes: readonly OpOutcome[]) => void;
+  /** An append to the journal begins. Returns false if it must not block the process. */
+  appending?: () => boolean;
   /** An append to the journal is durable, and has taken this long. */
   appended?: ((ms: number) => void) | undefined;
   /** The disk failed, so this store must not be used for clients any more. */
@@ -135,7 +137,8 @@ export class Replica {
     const newest = entries.at(-1);
     if (newest !== undefined) this.#lastSeq = newest.seq;
     const began = this.#clock.now();
-    const append = this.#store.journal.append(bytes, mayBlock);
+    const isFast = this.#events.appending?.() ?? true;
+    const append = this.#store.journal.append(bytes, mayBlock && isFast);
     this.#appending = append.then(
       () => {
         this.#events.appended?.(this.#clock.now() - began);
@@ -157,11 +160,21 @@ export class Replica {
     return this.#appending;
   }
 
+  /** Resolves when the changes of the identity so far are durable. */
+  identitySaved(): Promise<void> {
+    return this.#identifying;
+  }
+
   /** Waits for the append in progress, and makes the whole journal durable. */
   async quiesce(): Promise<void> {
     await this.#appending;
     if (this.#hasFailed) return never();
     await this.#orNever(this.#store.journal.quiesce());
+  }
+
+  /** As `Store.testWrite`. */
+  testWrite(): Promise<string | null> {
+    return this.#orNever(this.#store.testWrite());
   }
 
   /** Reports a failure to `diskFailed` and leaves the promise pending. Disk operations are never retried (rule Ack). */

@@ -15,6 +15,7 @@ import {
   type SyncReport,
   type JournalEnd,
   type PairFact,
+  type ProgressTimes,
   type Release,
   type ReplicationSession,
   type ShareView,
@@ -26,7 +27,7 @@ import type { Entry } from '../../core/replication/index.ts';
 import type { DiskSpace, StoreRoot } from '../../ports/index.ts';
 import type { Pipeline } from '../proposals.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
-import type { ClaimWriter, ClaimSettings, ClaimTimeouts } from './claim-writer.ts';
+import type { ClaimWriter, ClaimSettings } from './claim-writer.ts';
 import { FormatsInUse, type InitialFormats } from './formats-in-use.ts';
 import { Replica } from './replica.ts';
 import { LowDiskPolicy, type LowDiskHooks } from './low-disk-policy.ts';
@@ -36,6 +37,7 @@ import { Leader, type LeaderDeps } from './leader.ts';
 import { PartialCopy } from './partial-copy.ts';
 import { copyOf, type StoreCopy } from './store-copy.ts';
 import { SYNC_RESUME_MS } from './synchronisation.ts';
+import { WriteMonitor } from './write-monitor.ts';
 
 export type ReplicationDeps = Readonly<{
   root: StoreRoot;
@@ -47,7 +49,7 @@ export type ReplicationDeps = Readonly<{
   initialFormats?: readonly InitialFormats[];
   /** Gets the time that each append to the journal has taken. */
   appended?: ((ms: number) => void) | undefined;
-  times: ClaimTimeouts & Readonly<{ pingInterval: number; checkpoint: CheckpointTimes }>;
+  times: ProgressTimes & Readonly<{ diskTimeout: number; pingInterval: number; checkpoint: CheckpointTimes }>;
   hooks: Readonly<{
     emit: (fact: PairFact) => void;
     send: (frame: Frame) => void;
@@ -55,6 +57,7 @@ export type ReplicationDeps = Readonly<{
     /** What the connected peer has announced, including its last heartbeat; null if it is not connected. */
     peer: () => Release | null;
     shrinkOutlook: () => ShrinkOutlook;
+    whyLeftOut?: () => string | null;
     /** For the mark in the lock file. */
     committed: (stamp: Stamp) => void;
     /**
@@ -73,6 +76,7 @@ export class Replication {
   /** Takes proposals for the current claim. Between claims, they are ignored. */
   readonly pipeline: Pipeline;
   readonly formats: FormatsInUse;
+  readonly writes: WriteMonitor;
   readonly #checkpointer: Checkpointer;
   readonly #lowDisk: LowDiskPolicy | null;
   readonly #leaderDeps: LeaderDeps;
@@ -92,6 +96,8 @@ export class Replication {
     this.#deps = deps;
     this.replica = replica;
     this.#checkpointer = new Checkpointer(replica, clock, times.checkpoint, () => this.#emitApplied());
+    const otherWrites = () => Promise.all([this.#leaving, this.#checkpointer.settled(), replica.identitySaved()]);
+    this.writes = new WriteMonitor({ clock, times, emit: hooks.emit, otherWrites });
     this.formats = new FormatsInUse({
       table: deps.formats,
       replica,
@@ -168,7 +174,11 @@ export class Replication {
         applied: (entry, outcomes) => {
           late.replication?.applied(entry, outcomes);
         },
-        appended: deps.appended,
+        appending: () => late.replication?.writes.begin('append') ?? true,
+        appended: (ms) => {
+          late.replication?.writes.end('append');
+          deps.appended?.(ms);
+        },
         diskFailed: (why) => hooks.emit({ type: 'diskFailed', why }),
       },
     });
@@ -234,6 +244,7 @@ export class Replication {
    */
   async quiesceForClaim(): Promise<void> {
     await this.quiesce();
+    await this.writes.returned();
     await this.#reserveClaim();
     await this.formats.raiseToInitial();
   }
@@ -290,7 +301,7 @@ export class Replication {
   }
 
   join(session: ReplicationSession, record: ArbitrationRecord): void {
-    const { clock, log, hooks, times } = this.#deps;
+    const { clock, log, hooks } = this.#deps;
     const previous = this.leaveSession();
     this.#cancelDiscard();
     this.#nextSession = session;
@@ -307,7 +318,6 @@ export class Replication {
           emit: hooks.emit,
           readShareView: hooks.readShareView,
           adoptFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
-          diskTimeoutMs: times.diskTimeout,
           partial: this.#partial,
           waitForCapacity: () =>
             this.#checkpointer.isBehind() || this.#lowDisk?.mayDelay === true
@@ -347,6 +357,8 @@ export class Replication {
   async close(): Promise<void> {
     this.#lowDisk?.end();
     this.#cancelDiscard();
+    this.writes.stop();
+    await this.writes.returned();
     await this.#checkpointer.checkpoint();
     await this.#checkpointer.pause();
     await this.replica.close();

@@ -114,6 +114,7 @@ export type ServerSettings = Readonly<{
     | 'answers'
     | 'addresses'
     | 'mayFoundAlone'
+    | 'leavesSlowDisk'
     | 'site'
     | 'step'
   >;
@@ -213,6 +214,7 @@ export class ServerCore {
           late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
         peer: () => late.server?.pair.peerRelease ?? null,
         shrinkOutlook: () => late.server?.pair.shrinkOutlook ?? 'impossible',
+        whyLeftOut: () => late.server?.pair.whyLeftOut() ?? null,
         committed: (stamp) => {
           if (late.server !== null) events.committed?.(stamp);
           arbiter.committed(stamp);
@@ -400,6 +402,7 @@ export class ServerCore {
       ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },
       ...{ arbiter, gateway, channel, clientNetwork, clock, random, log, replication },
       site: settings.site,
+      leavesSlowDisk: settings.leavesSlowDisk,
       clients: this.connections,
       events: { ...events, fatal: (why) => this.#fail(why, settings, ports, events) },
     });

@@ -80,7 +80,7 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     isQuick ? [] : checkDirectory(profile, running?.access),
   ]);
   const healthChecks = (running?.healthChecks ?? []).filter(({ need, isMet }) =>
-    need === 'lock' || need === 'acknowledgements'
+    ['lock', 'acknowledgements', 'disk', 'speed', 'certificates'].includes(need)
       ? isMet === false
       : need !== 'share' || lock.kind === 'share',
   );

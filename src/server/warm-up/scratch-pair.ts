@@ -101,6 +101,7 @@ function settingsOf(me: ServerName, { profile, timeoutMs, random }: ScratchPairD
     amqp: profile.amqp,
     answers: () => [],
     addresses: { peer: { host: '', isAssumed: true }, own: null },
+    leavesSlowDisk: false,
     mayFoundAlone: false,
     access: (broker) =>
       new AccessController({

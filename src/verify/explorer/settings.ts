@@ -29,6 +29,8 @@ export type Bounds = Readonly<{
   revocations: number;
   /** The peer needs more time for an entry than `ackTimeout`. */
   delays: number;
+  /** A server's own disk is late for longer than `diskTimeout`, and answers some time later. */
+  stalls: number;
   /** A stopped server gets a new, empty store directory. */
   wipes: number;
   /** The witness is replaced by an empty one. This needs a limit. */
@@ -93,6 +95,7 @@ export const noBounds: Bounds = {
   keeperFaults: 0,
   revocations: 0,
   delays: 0,
+  stalls: 0,
   wipes: 0,
   emptyings: 0,
   switchovers: 0,

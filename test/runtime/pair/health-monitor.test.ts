@@ -92,11 +92,13 @@ test('every look says when it was, by the clock on the wall (§4)', async () => 
   expect(looks.map(({ need }) => need).sort()).toEqual([
     'acknowledgements',
     'cable',
+    'disk',
     'gateway',
     'lock',
     'ports',
     'room',
     'share',
+    'speed',
   ]);
   for (const { need, at } of looks) {
     expect(at, need).toBeLessThanOrEqual(pair.clock.wall());

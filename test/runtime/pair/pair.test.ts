@@ -177,16 +177,6 @@ test('an active whose own disk fails ends its claim and its process; the passive
   expect(client.acknowledged.has(message)).toBe(false);
 });
 
-test('an active whose own disk hangs stops after diskTimeout and lets the passive go on (Ack)', async () => {
-  const pair = await TestPair.startProtected();
-  const client = await pair.client().connect();
-  await pair.run(100);
-  pair.primary.disk.holdSyncs();
-  client.publish('held');
-  await pair.waitForStates('-/STANDALONE');
-  expect(pair.clock.now()).toBeGreaterThan(timing.diskTimeout);
-});
-
 // Coming back ---------------------------------------------------------------------------------------------------------------------
 
 test('a server that was away comes back by a delta (Tail, §5)', async () => {

@@ -54,7 +54,6 @@ test('a commit index that comes before the tail is cut applies nothing of the ta
       readShareView: () => Promise.resolve({ kind: 'unreachable' }),
       adoptFormats: () => Promise.resolve(),
       adopt: () => Promise.resolve(),
-      diskTimeoutMs: 10_000,
       partial: new PartialCopy(replica),
       waitForCapacity: () => Promise.resolve(),
     },

@@ -81,7 +81,7 @@ class CommitFixture {
     const deps = {
       replica,
       clock: this.turns,
-      times: { ackTimeout: 1e6, ackDelayMax: 1e6, diskTimeout: 1e6 },
+      times: { ackTimeout: 1e6, ackDelayMax: 1e6 },
       waitForCapacity: () => Promise.resolve(),
       batchingHint: this.company,
       mayPropose: (operation: string) => (FORMATS.operations[operation] ?? 1) <= this.format,
@@ -90,7 +90,6 @@ class CommitFixture {
       committed: () => undefined,
       onChecked: () => undefined,
       onTooSlow: (why: string) => expect.unreachable(why),
-      diskFailed: (why: string) => expect.unreachable(why),
     };
     const inSync = { primary: replica.store.identity.storeId };
     this.#claim = new ClaimWriter(deps, {

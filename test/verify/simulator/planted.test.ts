@@ -32,6 +32,8 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   backoffIgnored: 'a failed message waits for its redelivery',
   moveInTwoSteps: 'a message is in exactly one queue until it is acknowledged or deleted',
   pauseForgotten: 'a paused queue delivers nothing',
+  lateDiskFails: 'when a fault has passed, the pair is protected again without an operator',
+  startsOnlyOnce: 'when a fault has passed, the pair is protected again without an operator',
   resumesForEver: 'the active server makes progress during a lasting fault',
   ackDelayUnlimited: 'the active server makes progress during a lasting fault',
   failuresForgotten: 'a standby that keeps failing rejoins after growing pauses',
@@ -43,7 +45,7 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
 const SHORT: readonly PlantName[] = [
   ...['acknowledgementForAll', 'noFence', 'offerKept', 'replaySkipsLastEntry', 'answeredBeforeStored'],
   ...['refusalIsTemporary', 'purgeForgetsFilters', 'resendStoredAgain', 'failuresForgotten'],
-  ...['prefetchedCounted', 'retryNeverDue', 'moveInTwoSteps'],
+  ...['prefetchedCounted', 'retryNeverDue', 'moveInTwoSteps', 'lateDiskFails', 'startsOnlyOnce'],
 ];
 
 for (const name of PLANT_NAMES) {

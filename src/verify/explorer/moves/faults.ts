@@ -1,12 +1,12 @@
 /** Faults of a server (the end of its process, its keeper or its lock) and the commands of its operator. */
-import { firstOf, lengthOf } from '../world/journal.ts';
+import { entryText, firstOf, lengthOf } from '../world/journal.ts';
 import { noPendingWork, linkDown, newStore, replicationIdle } from '../world/world.ts';
 import type { MoveBuilder } from './move-builder.ts';
 import { drop, loseKeeper, writeFates, type WriteFate } from './keeper.ts';
-import { disconnect, send } from './link.ts';
+import { disconnect, reportNow, send } from './link.ts';
 import type { Moves } from './server-moves.ts';
-import { closeEpoch, giveUpPeer, waitsForPeer } from './active-server.ts';
-import { sync } from './store.ts';
+import { closeEpoch, giveUpPeer, isWriting, waitsForPeer } from './active-server.ts';
+import { append, sync } from './store.ts';
 
 export function movesOfStopped(moves: Moves): void {
   moves.may('starts', (move) => {
@@ -21,6 +21,7 @@ export function movesOfStopped(moves: Moves): void {
 export function faultsOf(moves: Moves): void {
   crashesOf(moves);
   keeperFaultsOf(moves);
+  stallsOf(moves);
   if (waitsForPeer(moves.probe)) moves.fault('finds the peer too slow', 'delays', giveUpPeer);
   const state = moves.probe.state();
   if (state === 'PASSIVE' || state === 'ACTIVE')
@@ -63,6 +64,19 @@ function crashesOf(moves: Moves): void {
           move.own.store = { ...store, journal: firstOf(store.journal, kept), durable: kept };
         },
       );
+}
+
+/** Rule Stall. The first entry of a claim that ends in this way is written, and never committed. */
+function stallsOf(moves: Moves): void {
+  const { pending } = moves.inputs.own;
+  if (reportNow(moves.probe).isStalled !== true)
+    moves.fault('has a disk that stalls', 'stalls', (move) => {
+      if (pending.opens !== null) append(move, entryText(pending.opens, null));
+      move.own.pending = { ...pending, opens: null };
+      move.emit({ type: 'diskStalled', why: '' });
+    });
+  else if (!isWriting(moves.probe) && pending.saves.length === 0)
+    moves.may('has a disk that answers again', (move) => move.emit({ type: 'diskRecovered' }));
 }
 
 function keeperFaultsOf(moves: Moves): void {

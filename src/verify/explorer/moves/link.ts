@@ -10,6 +10,7 @@ import {
   FORMATS,
   incarnation,
   servingOf,
+  stallOf,
   type Hello,
   type Release,
   type ShareView,
@@ -100,10 +101,11 @@ export function report(move: MoveBuilder): void {
 }
 
 export function reportNow(move: MoveBuilder): StateReport {
-  const serving = servingOf(move.model.machines.snapshot(move.own.machine));
+  const snapshot = move.model.machines.snapshot(move.own.machine);
+  const serving = servingOf(snapshot);
   // Only the claim of an active server is ever used.
   const claim = serving === null ? null : { ...serving, number: 0 };
-  return reportOf(move.state(), claim, move.memory().hold !== null, move.view().stamp);
+  return { ...reportOf(move.state(), claim, move.memory().hold !== null, move.view().stamp), ...stallOf(snapshot) };
 }
 
 /** This end notices that the connection has ended. Frames that it has not received by now are lost. */

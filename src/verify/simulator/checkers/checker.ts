@@ -78,6 +78,8 @@ export interface Checker {
   onOrdersEnd?(): InvariantViolation;
   /** Some more time has passed during a lasting fault. */
   onLastingSample?(sample: LastingSample): InvariantViolation;
+  /** A server's process has exited, without being killed. */
+  onExit?(server: ServerName, why: string): InvariantViolation;
   /** A server has logged a line. */
   onLog?(line: LogLine): InvariantViolation;
   /** This message with QoS 1 was published while all other clients were silent, and there was time to deliver it. */

@@ -35,6 +35,7 @@ import { queueCommands } from './queue-commands.ts';
 import { queueDrains } from './queue-drains.ts';
 import { queueKeepsAll } from './queue-keeps-all.ts';
 import { queueOneReader } from './queue-one-reader.ts';
+import { recoversUnattended } from './recovers-unattended.ts';
 import { rejoinPauses } from './rejoin-pauses.ts';
 import { retainedLast } from './retained-last.ts';
 import { truthfulTails } from './truthful-tails.ts';
@@ -80,6 +81,7 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   onePlace(view),
   pauseHolds(view),
   activeProgress(view),
+  recoversUnattended(view),
   rejoinPauses(view),
   slowNotDead(view),
   protectedIsTrue(view),

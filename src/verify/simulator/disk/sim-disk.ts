@@ -57,7 +57,8 @@ export class SimDisk {
   #failsNextWrite = false;
   /** Operations in progress, in the order of their requests. */
   #pending: DiskOperation[] = [];
-  #ready: DiskOperation[] = [];
+  /** What happens when a disk that hangs continues. */
+  #ready: (() => void)[] = [];
 
   constructor(deps: SimDiskDeps) {
     this.deps = deps;
@@ -155,7 +156,7 @@ export class SimDisk {
     this.#isHeld = false;
     const ready = this.#ready;
     this.#ready = [];
-    for (const operation of ready) this.#finish(operation);
+    for (const finish of ready) finish();
   }
 
   /** Runs `effect` and makes it durable. Never settles if the process has died. */
@@ -164,8 +165,17 @@ export class SimDisk {
       if (run !== this.#run) return;
       const operation: DiskOperation = { effect, needsSpace, done: resolve, failed: reject };
       this.#pending.push(operation);
-      this.#after(run, () => (this.#isHeld ? void this.#ready.push(operation) : this.#finish(operation)));
+      this.#afterSync(run, () => this.#finish(operation));
     });
+  }
+
+  /** Takes as long as `commit`, but leaves the failures to the operations that have something to lose. */
+  testWrite(run: number): Promise<void> {
+    return new Promise((resolve) => this.#afterSync(run, resolve));
+  }
+
+  #afterSync(run: number, finish: () => void): void {
+    this.#after(run, () => (this.#isHeld ? void this.#ready.push(finish) : finish()));
   }
 
   /** Resolves when the disk has had time to write, but not to sync. Rejects if it can't write. */

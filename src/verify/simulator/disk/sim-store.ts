@@ -149,6 +149,11 @@ class SimStore implements Store {
     return this.journal.reserve();
   }
 
+  async testWrite(): Promise<null> {
+    await this.#disk.testWrite(this.#run);
+    return null;
+  }
+
   async diskSpace(): Promise<DiskSpace> {
     await this.#disk.delay(this.#run);
     return this.#disk.space;

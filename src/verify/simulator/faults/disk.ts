@@ -1,8 +1,9 @@
 /** Faults of a server's disk. Source: PROTOCOL.md §2 Ack; REASONS.md A6, B4. */
 import { SIM_DISK_SPACE } from '../pair/server-settings.ts';
 import type { SimRandom } from '../time/sim-random.ts';
-import type { FaultAction } from './fault.ts';
+import type { FaultAction, FaultArgs } from './fault.ts';
 import { isSpare } from './machine.ts';
+import { shareHung } from './share.ts';
 
 export const slowDisk: FaultAction = ({ machine, random, later }) => {
   machine.disk.slow(10 ** (1 + random.unit() * 2));
@@ -13,6 +14,29 @@ export const diskHangs: FaultAction = ({ machine, later }) => {
   machine.disk.holdSyncs();
   later(() => machine.releaseSyncs());
 };
+
+/** The storage under both servers pauses, and sometimes that of the third machine. Source: REASONS.md P6. */
+export const bothDisksHang: FaultAction = (args) => {
+  onBoth(args, diskHangs, ...(args.random.chance(0.3) ? [shareHung] : []));
+};
+
+/** Each operation takes a fraction of `ackTimeout`, for several times as long as other faults last. */
+export const diskCrawls: FaultAction = ({ pair, machine: { disk }, random, later }) => {
+  disk.slow(pair.timing.ackTimeout / (4 + 12 * random.unit()) / disk.deps.latencyMs);
+  later(() => later(() => later(() => later(() => disk.slow(1)))));
+};
+
+export const bothDisksCrawl: FaultAction = (args) => {
+  for (const machine of Object.values(args.pair.machines)) diskCrawls({ ...args, machine });
+};
+
+/** Gives both servers these faults, which all end at the same moment. */
+function onBoth(args: FaultArgs, ...faults: readonly FaultAction[]): void {
+  const ends: (() => void)[] = [];
+  for (const machine of Object.values(args.pair.machines))
+    for (const fault of faults) fault({ ...args, machine, server: machine.name, later: (end) => ends.push(end) });
+  args.later(() => ends.forEach((end) => end()));
+}
 
 export const syncFails: FaultAction = ({ machine }) => machine.disk.failNextSync();
 

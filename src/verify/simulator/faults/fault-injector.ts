@@ -70,7 +70,7 @@ export class FaultInjector {
     });
   }
 
-  /** Ends all faults, and starts everything that is stopped. */
+  /** Ends all faults, and starts everything that they have killed. */
   stop(): void {
     this.#isStopped = true;
     const { pair, away } = this.#world;

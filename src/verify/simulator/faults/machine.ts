@@ -20,6 +20,18 @@ export const powerLossOfBoth: FaultAction = ({ pair, random, later }) => {
   for (const name of SERVERS) later(() => pair.machines[name].start());
 };
 
+/** After a power cut, one machine or both start their server before they have all that it needs. */
+export const resourceLate: FaultAction = ({ pair, machine, random, later }) => {
+  for (const one of random.chance(0.5) ? [machine] : Object.values(pair.machines)) {
+    one.powerLoss(random.unit() * LEASE_MS_MAX);
+    one.missing = random.oneOf(['the address is missing', 'the name does not resolve', 'the store is not mounted']);
+    later(() => {
+      one.start();
+      later(() => (one.missing = null));
+    });
+  }
+};
+
 /**
  * Pauses a virtual machine. Its own time stops too, and its lease may expire meanwhile. Source: REASONS.md
  * A5.

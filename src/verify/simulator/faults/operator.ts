@@ -3,5 +3,7 @@ import type { FaultAction } from './fault.ts';
 
 export const switchover: FaultAction = ({ machine }) => machine.server?.pair.requestSwitchover('an operator');
 
-/** Stops a server cleanly. Its process is started again like any other that has ended. */
-export const restart: FaultAction = ({ machine }) => machine.stop('an operator');
+/** Like `lockstep restart`, which needs a server that responds. */
+export const restart: FaultAction = ({ machine }) => {
+  if (machine.server !== null) machine.stop('an operator', 'again');
+};

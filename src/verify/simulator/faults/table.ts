@@ -34,6 +34,7 @@ export const FAULTS = {
 
   powerLoss: { weight: 6, inject: machine.powerLoss },
   powerLossOfBoth: { weight: 3, inject: machine.powerLossOfBoth },
+  resourceLate: { weight: 2, inject: machine.resourceLate },
   freezeMachine: { weight: 8, inject: machine.freezeMachine },
   wallClockJumps: { weight: 2, inject: machine.wallClockJumps },
   portTaken: { weight: 5, inject: machine.portTaken },
@@ -76,6 +77,9 @@ export const FAULTS = {
 
   slowDisk: { weight: 4, inject: disk.slowDisk },
   diskHangs: { weight: 3, inject: disk.diskHangs },
+  bothDisksHang: { weight: 4, inject: disk.bothDisksHang },
+  diskCrawls: { weight: 2, inject: disk.diskCrawls },
+  bothDisksCrawl: { weight: 1, inject: disk.bothDisksCrawl },
   syncFails: { weight: 4, inject: disk.syncFails },
   writeFails: { weight: 3, inject: disk.writeFails },
   diskFull: { weight: 3, inject: disk.diskFull },

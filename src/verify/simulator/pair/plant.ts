@@ -8,7 +8,7 @@ import type { Forwards } from '../../../features/forwards/options.ts';
 import type { Arbiter, Channel, StoreRoot } from '../../../ports/index.ts';
 import type { Forwarding } from '../../../features/forwards/ports.ts';
 import type { KeeperHooks, SimShare } from '../share/sim-share.ts';
-import type { ServerCore } from '../../../runtime/server/index.ts';
+import type { ServerCore, waitForResources } from '../../../runtime/server/index.ts';
 import type { WitnessHooks } from '../witness/sim-witness.ts';
 import type { SimHost } from './host.ts';
 
@@ -29,6 +29,7 @@ export type Plant = Readonly<{
   opened?: (server: ServerCore) => void;
   /** The same for the servers of a pair that a forward sends to. */
   openedAtDestination?: (server: ServerCore) => void;
+  waitForResources?: typeof waitForResources;
   share?: KeeperHooks;
   witness?: WitnessHooks;
 }>;

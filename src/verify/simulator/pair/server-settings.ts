@@ -50,6 +50,7 @@ export type SimServerRequest = Readonly<{
   queues: readonly DeclaredQueue[];
   plugins: ServerSettings['plugins'];
   newPair: boolean;
+  leavesSlowDisk: boolean;
   /** By default, all clients are anonymous. */
   access?: ServerSettings['access'] | undefined;
 }>;
@@ -61,11 +62,11 @@ export type SimServerRequest = Readonly<{
 export type SimProgram = Pick<ServerSettings, 'formats' | 'step'>;
 
 export const simSettings = (
-  { me, timing, mqtt, amqp, queues, plugins, newPair, access }: SimServerRequest,
+  { me, timing, mqtt, amqp, queues, plugins, newPair, access, leavesSlowDisk }: SimServerRequest,
   { formats, step }: SimProgram,
   random: Random,
 ): ServerSettings => ({
-  ...{ me, timing, mqtt, amqp, formats, step },
+  ...{ me, timing, mqtt, amqp, formats, step, leavesSlowDisk },
   /** Generated when the store is open. */
   get incarnation() {
     return incarnation(random.id());

@@ -12,7 +12,7 @@ import { SimDisk, type SimDiskDeps } from '../disk/sim-disk.ts';
 import { SimStoreRoot } from '../disk/sim-store.ts';
 import { SimListener } from '../network/sim-listener.ts';
 import type { SimNetwork } from '../network/sim-network.ts';
-import { ServerCore } from '../../../runtime/server/index.ts';
+import { ServerCore, waitForResources } from '../../../runtime/server/index.ts';
 import { createSimArbiter } from '../share/sim-arbiter.ts';
 import { SimGateway } from '../share/sim-gateway.ts';
 import type { SimShare } from '../share/sim-share.ts';
@@ -38,6 +38,7 @@ const LONG_TURN_PART = 1 / 50;
 
 /** As in server.ts. */
 const STOP_MS_MAX = 20_000;
+export const EXIT_CODES = { done: 0, fault: 1, stopped: 7, again: 142 } as const;
 
 export type SimMachineDeps = Readonly<{
   request: Omit<SimServerRequest, 'newPair' | 'plugins'> & Readonly<{ forwards: Forwards; hasAmqp: boolean }>;
@@ -74,6 +75,10 @@ export class SimMachine {
   witness: SimWitness | null;
   /** The forwards of the latest process. */
   forwards: ForwardsPlugin | null = null;
+  /** The code with which the last process exited; null if it is running or was killed. */
+  exitCode: number | null = null;
+  /** What a start needs and the machine does not have yet, such as its address; null if nothing. */
+  missing: string | null = null;
   #process: LocalClock | null = null;
   #server: ServerCore | null = null;
   /** A repeated request returns the same stop. */
@@ -135,8 +140,7 @@ export class SimMachine {
   }
 
   start(how: Readonly<{ newPair: boolean }> = { newPair: false }): void {
-    const { request, network, log, plant, events, clock } = this.#deps;
-    const release = this.#release;
+    const { log, plant, clock } = this.#deps;
     if (this.#process !== null) return;
     if (this.#isPoweredOff) {
       this.#isPoweredOff = false;
@@ -148,11 +152,30 @@ export class SimMachine {
     this.clock.setWall();
     const process = new LocalClock(this.clock, () => this.#turnMs());
     this.#process = process;
-    const ends = (why: string): void => {
-      if (this.#process !== process) return;
-      this.crash();
-      events.onExit(this, why);
-    };
+    this.exitCode = null;
+    const ownLog: Log = { write: (line) => log.write({ ...line, text: `${this.name}: ${line.text}` }) };
+    const open = (): Promise<void> => this.#open(process, ownLog, how.newPair);
+    const wait = plant.waitForResources ?? waitForResources;
+    const started =
+      this.missing === null
+        ? open()
+        : wait({ clock: process, log: ownLog, missing: () => Promise.resolve(this.missing) }).then(open);
+    started.catch((failure: unknown) =>
+      this.#exit(process, 'fault', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure)),
+    );
+  }
+
+  #exit(process: LocalClock, reason: keyof typeof EXIT_CODES, why: string): void {
+    if (this.#process !== process) return;
+    this.crash();
+    this.exitCode = EXIT_CODES[reason];
+    this.#deps.events.onExit(this, why);
+  }
+
+  #open(process: LocalClock, ownLog: Log, newPair: boolean): Promise<void> {
+    const { request, network, plant, events } = this.#deps;
+    const release = this.#release;
+    if (this.missing !== null) throw new Error(this.missing);
     const ownRoot = release.root(new SimStoreRoot(this.disk));
     const root = plant.root?.(ownRoot, this) ?? ownRoot;
     const channel = release.channel(network.channel(this.name), this);
@@ -162,13 +185,12 @@ export class SimMachine {
     const forwarding = this.#deps.forwarding(process);
     this.forwards = new ForwardsPlugin(forwards, plant.forwarding?.(forwarding) ?? forwarding);
     const settings = simSettings(
-      { ...request, plugins: [this.forwards], newPair: how.newPair },
+      { ...request, plugins: [this.forwards], newPair },
       program,
       this.#random,
     );
     // Earlier releases have no such listener.
     const hasAmqp = request.hasAmqp && hasFeature(release.formats.knows, 'amqp');
-    const ownLog: Log = { write: (line) => log.write({ ...line, text: `${this.name}: ${line.text}` }) };
     const late: { server: ServerCore | null } = { server: null };
     const opened = ServerCore.open(
       { ...settings, site: this.witness === null ? undefined : { kind: 'witness', path: 'simulated' } },
@@ -206,19 +228,16 @@ export class SimMachine {
         yields: (why) => late.server?.pair.requestSwitchover(why),
         failed: (why, stopped) => {
           ownLog.write({ level: 'error', code: 'LS_SERVER_STOPPED', text: why });
-          void stopped.then(() => ends(why));
+          void stopped.then(() => this.#exit(process, 'stopped', why));
         },
       },
     );
-    const started = opened.then((server) => {
+    return opened.then((server) => {
       late.server = server;
       plant.opened?.(server);
       if (this.#process === process) this.#server = server;
       return server.pair.start();
     });
-    started.catch((failure: unknown) =>
-      ends(failure instanceof Error ? (failure.stack ?? failure.message) : String(failure)),
-    );
   }
 
   /** Gives the running process other forwards. `change` gets those of the profile, with which the next one starts. */
@@ -231,17 +250,13 @@ export class SimMachine {
   }
 
   /** Stops the server cleanly, as an operator would. If it can't finish, it is cut short. */
-  stop(why: string): void {
+  stop(why: string, reason: 'done' | 'again' = 'done'): void {
     const process = this.#process;
     if (process === null || this.#server === null) return this.crash();
     const { pair, replication } = this.#server;
     this.#stopping ??= pair.stop(why).then(() => replication.close());
     const stopped = this.#stopping;
-    const end = (): void => {
-      if (this.#process !== process) return;
-      this.crash();
-      this.#deps.events.onExit(this, 'stopped by its operator');
-    };
+    const end = (): void => this.#exit(process, reason, 'stopped by its operator');
     withTimeout(process, STOP_MS_MAX, stopped).then(end, end);
   }
 
@@ -319,7 +334,7 @@ export class SimMachine {
     else this.#process.whenAwake(() => this.disk.releaseSyncs());
   }
 
-  /** Ends all faults, and starts the process if necessary. */
+  /** Ends all faults, and boots a server that one of them has killed. One that has exited stays down. */
   heal(): void {
     this.thaw();
     this.gateway.isSilent = false;
@@ -328,7 +343,8 @@ export class SimMachine {
     this.disk.slow(1);
     this.releaseSyncs();
     this.disk.clearFaults();
-    this.start();
+    this.missing = null;
+    if (this.exitCode === null) this.start();
   }
 
   /** Installs another release. It applies from the next run of the process. */

@@ -41,6 +41,7 @@ export type SimPairOptions = Readonly<{
   clock: SimClock;
   lock: LockKind;
   timing: PairOptions;
+  leavesSlowDisk: boolean;
   mqtt: MqttOptions;
   /** Null without an AMQP listener. Clients reach it with `port.connect(events, 'amqp')`. */
   amqp: AmqpOptions | null;
@@ -86,7 +87,7 @@ export class SimPair {
     const { seed, timing = defaultTiming, mqtt = defaultMqtt, journal = JOURNAL, queues = [] } = options;
     const { plant = nothingPlanted, releases = BOTH_TODAY, events } = options;
     const { forwards = {}, forwarding = () => NO_FORWARDING } = options;
-    const { amqp = null, access } = options;
+    const { amqp = null, access, leavesSlowDisk = false } = options;
     const random = new SimRandom(seed);
     const subSeed = (): number => random.below(2 ** 32);
     this.timing = timing;
@@ -119,6 +120,7 @@ export class SimPair {
           amqp: amqp ?? defaultAmqp,
           hasAmqp: amqp !== null,
           access,
+          leavesSlowDisk,
           queues,
           forwards,
         },

@@ -107,7 +107,7 @@ export const stoppedInTurn = often(4_000, (pair, _, after) => {
   const [first, last] = [pair.machines[passive], pair.machines[otherServer(passive)]];
   for (const { port } of [first, last]) port.block();
   after(500, () => first.crash());
-  after(2_500, () => last.stop('an operator'));
+  after(2_500, () => last.stop('an operator', 'again'));
   after(3_000, () => {
     for (const { port } of [first, last]) port.unblock();
   });

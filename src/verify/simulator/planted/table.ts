@@ -20,6 +20,7 @@ import * as lasting from './lasting.ts';
 import * as orders from './orders.ts';
 import { QUEUE_FORWARD_BUGS } from './queue-forwards.ts';
 import * as queues from './queues.ts';
+import { RECOVERY_BUGS } from './recovery.ts';
 import type { FaultScenario } from './scenario.ts';
 import * as scenarios from './scenarios.ts';
 import * as store from './store.ts';
@@ -355,6 +356,7 @@ export const PLANTED = {
     orders: {},
     faults: ['switchover', 'queuePaused'],
   },
+  ...RECOVERY_BUGS,
   resumesForEver: {
     description: 'a standby that stores nothing is taken back after every reconnect (Progress)',
     plant: lasting.resumesForEver,

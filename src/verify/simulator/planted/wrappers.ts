@@ -90,6 +90,7 @@ export function rootWith(
       saveUses: (uses) => store.saveUses(uses),
       saveIdentity: (saved) => store.saveIdentity({ ...saved, storeId: store.identity.storeId }),
       reserveClaim: () => store.reserveClaim(),
+      testWrite: () => store.testWrite(),
       diskSpace: () => store.diskSpace(),
       close: () => store.close(),
     };

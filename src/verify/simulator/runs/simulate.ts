@@ -6,12 +6,12 @@
 import { SERVERS } from '../../../base/index.ts';
 import { allCheckers } from '../checkers/index.ts';
 import { SIM_QUEUES } from '../clients/queue-clients.ts';
-import { DISK_FAILURES } from '../disk/failures.ts';
 import type { FaultWorld } from '../faults/fault.ts';
 import { FaultInjector, type FaultName } from '../faults/index.ts';
 import { startForwardChanges } from '../forwards/forward-changes.ts';
 import { forwardCounts, forwardingTo } from '../forwards/sim-forwards.ts';
 import { nothingPlanted } from '../pair/plant.ts';
+import { EXIT_CODES, type SimMachine } from '../pair/sim-machine.ts';
 import { SimPair, type LockKind } from '../pair/sim-pair.ts';
 import { noScenario, type FaultScenario } from '../planted/index.ts';
 import { SimRandom } from '../time/sim-random.ts';
@@ -29,17 +29,6 @@ const CLOCK_FAULTS: readonly FaultName[] = ['wallClockJumps', 'freezeMachine'];
 
 /** Total size of the large messages during the random faults, and during a lasting one. They cost CPU time. */
 const LARGE_BYTES = { random: 300_000, lasting: 1_000_000 };
-
-/**
- * Valid reasons for a process to stop: a disk that fails, or an operator. A disk that the pair itself has filled
- * is not a valid reason.
- */
-const { usedUp: _, ...EXPECTED_DISK_EXITS } = DISK_FAILURES;
-const EXPECTED_EXITS = [
-  ...Object.values(EXPECTED_DISK_EXITS),
-  'the disk has not answered',
-  'stopped by its operator',
-];
 
 export type SimulateOptions = RunChoices &
   RunClientOptions &
@@ -123,6 +112,7 @@ class Simulation {
     this.#pair = new SimPair({
       seed: this.#random.below(2 ** 32),
       ...settings,
+      leavesSlowDisk: new SimRandom(seed + 0xd15c).chance(0.5),
       lock,
       amqp: jms?.amqp ?? null,
       queues: [
@@ -150,7 +140,7 @@ class Simulation {
           const changes = this.#clients.orders?.places.update(server.broker);
           if (changes !== undefined) this.#monitor.check((checker) => checker.onOrdersChanged?.(changes));
         },
-        onExit: (machine, why) => this.#ended(machine.name, why),
+        onExit: (machine, why) => this.#ended(machine, why),
       },
     });
     this.#pair.share.kind = new SimRandom(seed + 0x53b).oneOf(['nfs', 'smb']);
@@ -299,13 +289,16 @@ class Simulation {
     this.#faultInjector.onTransition();
   }
 
-  /** Starts a process again, as an operator's script would, if it was stopped or its disk has failed. */
-  #ended(name: string, why: string): void {
-    this.#monitor.trace.addToStory(`${name}: the process has ended: ${why.split('\n')[0] ?? ''}`);
-    if (!EXPECTED_EXITS.some((reason) => why.includes(reason)))
-      return this.#monitor.reportViolation('no part fails', `the ${name} has ended: ${why}`);
+  /** Only exit code 142 restarts a server. After an error of its disk, an operator starts it. */
+  #ended(machine: SimMachine, why: string): void {
+    const { name, exitCode } = machine;
+    const { trace } = this.#monitor;
+    trace.addToStory(`${name}: the process has ended: ${why.split('\n')[0] ?? ''}`);
+    this.#monitor.check((checker) => checker.onExit?.(name, why));
+    if (this.#monitor.broken !== null) return;
     this.#pair.clock.after(this.#random.unit() * 5_000, () => {
-      for (const server of SERVERS) if (server === name) this.#pair.machines[server].start();
+      if (exitCode !== EXIT_CODES.again) trace.addToStory(`an operator starts the ${name} after its disk error`);
+      machine.start();
     });
   }
 }

@@ -1,0 +1,126 @@
+/**
+ * Times the writes to this server's store: the appends to the journal, and a test write that needs no traffic. It
+ * reports a disk that stalls, and when it has recovered. Source: PROTOCOL.md §2 Stall, Crawl.
+ */
+import type { Clock } from '../../base/index.ts';
+import type { PairFact, PairOptions } from '../../core/pair/index.ts';
+import { DiskTimeout } from './disk-timeout.ts';
+
+export type WriteMonitorDeps = Readonly<{
+  clock: Clock;
+  times: Pick<PairOptions, 'diskTimeout' | 'ackTimeout'>;
+  emit: (fact: PairFact) => void;
+  /** Resolves when the writes that are not timed here have returned, such as a checkpoint. */
+  otherWrites: () => Promise<unknown>;
+}>;
+
+/** One write of each kind is outstanding at a time. */
+type Kind = 'append' | 'test';
+/** `since`: Infinity if none is outstanding. */
+type Write = { since: number; idleSince: number; readonly timeout: DiskTimeout; readonly waiting: (() => void)[] };
+
+/** The usual time is the median of this many samples, so a single pause does not change it. */
+const SAMPLES = 5;
+/** After a write that takes `ms`, none may block the process for `pauseMs`. */
+const BLOCKING = { ms: 50, pauseMs: 10_000 };
+
+export class WriteMonitor {
+  readonly #deps: WriteMonitorDeps;
+  readonly #writes: Readonly<Record<Kind, Write>>;
+  /** The writes since the last sample. */
+  #recent = { ms: 0, squares: 0, writes: 0, appends: 0 };
+  #samples = Array.from({ length: SAMPLES }, () => ({ ms: 0, hasAppends: false }));
+  #blocksFrom = -Infinity;
+  #lateUntil = -Infinity;
+  #state: 'responding' | 'stalled' | 'stopped' = 'responding';
+
+  constructor(deps: WriteMonitorDeps) {
+    this.#deps = deps;
+    const write = (): Write => ({
+      since: Infinity,
+      idleSince: 0,
+      timeout: new DiskTimeout(deps.clock, deps.times.diskTimeout, (why) => void this.stall(why)),
+      waiting: [],
+    });
+    this.#writes = { append: write(), test: write() };
+  }
+
+  /** Returns true if the disk is fast enough for this write to block the process. */
+  begin(kind: Kind): boolean {
+    const { clock } = this.#deps;
+    const write = this.#writes[kind];
+    write.since = clock.now();
+    write.idleSince = clock.idleMs?.() ?? write.since;
+    if (this.#state !== 'stopped') write.timeout.start();
+    return write.since >= this.#blocksFrom;
+  }
+
+  end(kind: Kind): void {
+    const { clock, times } = this.#deps;
+    const write = this.#writes[kind];
+    const now = clock.now();
+    if (now - write.since >= BLOCKING.ms) this.#blocksFrom = now + BLOCKING.pauseMs;
+    if (now - write.since >= times.ackTimeout / 2) this.#lateUntil = now + times.ackTimeout / 5;
+    // Only idle time counts, because a busy process reads the disk's answer late.
+    const ms = (clock.idleMs?.() ?? now) - write.idleSince;
+    this.#recent.ms += ms;
+    this.#recent.squares += ms * ms;
+    this.#recent.writes += 1;
+    if (kind === 'append') this.#recent.appends += 1;
+    write.since = Infinity;
+    write.timeout.clear();
+    while (write.waiting.length > 0) write.waiting.shift()?.();
+  }
+
+  /** Stays true for a moment after a late write, in which a standby on the same storage can report its own. */
+  get isLate(): boolean {
+    const { clock, times } = this.#deps;
+    const { append, test } = this.#writes;
+    const now = clock.now();
+    return now < this.#lateUntil || now - Math.min(append.since, test.since) >= times.ackTimeout / 2;
+  }
+
+  /** Resolves when the writes that are outstanding now have returned. */
+  async returned(): Promise<void> {
+    const outstanding = Object.values(this.#writes).filter(({ since }) => since < Infinity);
+    await Promise.all(outstanding.map(({ waiting }) => new Promise<void>((resolve) => waiting.push(resolve))));
+  }
+
+  /** Adds a sample for the writes since the last call. Each counts by its duration, as it does for a client. */
+  sample(): void {
+    const { ms, squares, writes, appends } = this.#recent;
+    if (writes === 0) return;
+    this.#samples = [...this.#samples.slice(1), { ms: ms > 0 ? squares / ms : 0, hasAppends: appends > 0 }];
+    this.#recent = { ms: 0, squares: 0, writes: 0, appends: 0 };
+  }
+
+  get usualMs(): number {
+    return Math.ceil(this.#samples.map(({ ms }) => ms).sort((a, b) => a - b)[SAMPLES >> 1] ?? 0);
+  }
+
+  /** True if the journal is in regular use. A single entry may be the server's own. */
+  get isWaitedFor(): boolean {
+    return this.#samples.filter(({ hasAppends }) => hasAppends).length > 1;
+  }
+
+  /** Makes this server give up its role until its writes have returned. */
+  async stall(why: string): Promise<void> {
+    if (!this.#change('responding', 'stalled', { type: 'diskStalled', why })) return;
+    await this.#deps.otherWrites();
+    await this.returned();
+    this.#change('stalled', 'responding', { type: 'diskRecovered' });
+  }
+
+  #change(from: 'responding' | 'stalled', to: 'responding' | 'stalled', fact: PairFact): boolean {
+    if (this.#state !== from) return false;
+    this.#state = to;
+    this.#deps.emit(fact);
+    return true;
+  }
+
+  /** Reports nothing more. */
+  stop(): void {
+    this.#state = 'stopped';
+    for (const { timeout } of Object.values(this.#writes)) timeout.stop();
+  }
+}
