@@ -259,6 +259,7 @@ const STATUS_OF: Readonly<Partial<Record<AdminErrorCode, number>>> = {
   LS_ADMIN_BODY: 400,
   LS_ADMIN_RESTART: 409,
   LS_ADMIN_PROFILE: 409,
+  LS_ADMIN_PROGRAM: 409,
   LS_ADMIN_MEMBER: 409,
 };
 

@@ -54,6 +54,11 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
     return this.#status('/status?queues=worst', timeoutMs);
   }
 
+  /** The server's host name, if the last request has failed to resolve it; otherwise null. */
+  get unresolvedHost(): string | null {
+    return this.#transport.unresolvedHost;
+  }
+
   /** Asks again if this status leaves out queues. A busy server takes longer for that. */
   async withAllQueues(status: ServerStatus | null): Promise<ServerStatus | null> {
     return status?.moreQueues === undefined ? status : this.#status('/status', LIST_MS_MAX);
@@ -184,6 +189,7 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
 const REFUSALS = [
   'LS_ADMIN_RESTART',
   'LS_ADMIN_PROFILE',
+  'LS_ADMIN_PROGRAM',
   'LS_ADMIN_ROLE',
   'LS_ADMIN_WAIT',
   'LS_ADMIN_NO_ROLE',

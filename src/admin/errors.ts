@@ -46,6 +46,7 @@ export const adminErrors = {
     'the server was not restarted: it was started by hand, so nothing would start it again. Stop it, then start it as before',
   LS_ADMIN_PROFILE: (why: string) =>
     `this server was not restarted, because it would not start again with its profile: ${why}`,
+  LS_ADMIN_PROGRAM: (why: string) => `the server was not restarted, because it could not start again: ${why}`,
   LS_ADMIN_MEMBER: () =>
     'this machine is a member, which runs services but no broker. Send the request to a server of the pair',
   LS_ADMIN_FAULT: (why: string) => `the server failed to answer: ${why}`,

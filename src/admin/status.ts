@@ -66,6 +66,8 @@ export type ServerStatus = ReportedStatus &
     salvage?: readonly SalvageReport[];
     /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
     amqpWaits?: string;
+    /** The certificate for clients that expires first. Absent without TLS, and in older releases. */
+    certificate?: Readonly<{ file: string; until: number }>;
     /** Absent without a directory. */
     ldap?: Readonly<{ state: 'up' | 'degraded' | 'down'; why: string }>;
     /** Absent if the file, this server and the other one agree, and in older releases. */

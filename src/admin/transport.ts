@@ -1,7 +1,9 @@
 /** Carries the requests of the admin client over TLS or plain HTTP: connections, credentials and timeouts. */
 import { request, type IncomingMessage, type RequestOptions } from 'node:http';
+import { isIP, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { errorCode } from '../base/index.ts';
+import { unresolvedName } from '../core/verdict/index.ts';
 import { keyedClient } from '../io/tls-port/index.ts';
 import { BATCH_HEADER, formatBatchHeader, type ChangeBatch } from './batch-header.ts';
 import { AdminError, adminErrors, InterruptedRequestError } from './errors.ts';
@@ -49,6 +51,8 @@ export type AdminRequest = Readonly<{
 
 export class AdminTransport {
   readonly address: string;
+  /** The host name, while its last lookup has not succeeded. */
+  unresolvedHost: string | null = null;
   readonly #target: AdminAddress;
   readonly #agent = new KeepAliveConnection(() => this.#connect());
   /** The credentials as last read; null if this client knows the secret. */
@@ -63,6 +67,10 @@ export class AdminTransport {
   /** Throws LS_ADMIN_SILENT with the likely cause, unless the error already has a code. */
   throwNoResponse(error: unknown, timeoutMs: number): never {
     if (error instanceof AdminError) throw error;
+    if (this.unresolvedHost !== null) {
+      const { why, todo } = unresolvedName(this.unresolvedHost, 'this machine');
+      throw new AdminError('LS_ADMIN_SILENT', adminErrors.LS_ADMIN_SILENT(this.address, why, todo));
+    }
     const [why, todo] = explainNoResponse(error, timeoutMs + (this.#target.loginMs ?? 0));
     const text = adminErrors.LS_ADMIN_SILENT(this.address, why, todo);
     throw error instanceof RequestTimeoutError || isConnectionReset(error)
@@ -131,6 +139,13 @@ export class AdminTransport {
         );
   }
 
+  #watchLookup(socket: Socket): void {
+    const { host } = this.#target;
+    this.unresolvedHost = socket.connecting && isIP(host) === 0 ? host : null;
+    if (this.unresolvedHost !== null)
+      socket.once('lookup', (error: Error | null) => (this.unresolvedHost = error ? host : null));
+  }
+
   #connect(): TLSSocket {
     const { host, port, secret } = this.#target;
     const ca = this.#login?.ca ?? null;
@@ -172,6 +187,7 @@ export class AdminTransport {
       );
       const timer = setTimeout(() => outgoing.destroy(new RequestTimeoutError()), timeoutMs);
       if (isLong) outgoing.setTimeout(timeoutMs, () => outgoing.destroy(new RequestTimeoutError()));
+      outgoing.once('socket', (socket) => this.#watchLookup(socket));
       outgoing.on('close', () => clearTimeout(timer));
       outgoing.on('error', (error) => {
         // The server closed the kept connection in the meantime. It is gone now, so the next attempt opens a new one.

@@ -107,3 +107,4 @@ export {
 } from './queue-settings.ts';
 export { STALL_CAUSES, type StallCause } from './stall-causes.ts';
 export { textHash } from './text-hash.ts';
+export { waitForResources } from './late-resources.ts';

@@ -83,6 +83,8 @@ export const cliErrors = {
   LS_CLI_DAEMON: (server: string, why: string) => `${server} did not start (${why})`,
   LS_CLI_ALREADY_RUNNING: (server: string, pid: number | null, file: string) =>
     `${server} is already running${pid === null ? `, but ${file} does not name its process` : ` as process ${pid} (pid file ${file})`}`,
+  LS_CLI_WAITING: (name: string, pid: number, why: string) =>
+    `the ${name} is already running as process ${pid}, and is waiting to start: ${why}`,
   LS_CLI_SLOW_START: (server: string, pid: number | null, seconds: number, file: string) =>
     `${server}, process ${pid ?? 'unknown'}, has not responded for ${seconds} s; see ${file}`,
   LS_CLI_NOT_RUNNING: (server: string) => `${server} is not running`,

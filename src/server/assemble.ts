@@ -34,6 +34,8 @@ import { EventReplication } from './monitoring/event-replication.ts';
 import { DeadConnections } from './clients/dead-connections.ts';
 import type { ListenerSet } from './clients/listeners.ts';
 import { openDoctor, PauseMonitor, whyNoResets } from './doctor/index.ts';
+import { whyProgramFails } from './program-check.ts';
+import { NameMonitor } from './monitoring/name-monitor.ts';
 import { StatusCollector } from './monitoring/status-collector.ts';
 import { PairEvents } from './monitoring/pair-events.ts';
 import { PendingRestore } from './monitoring/pending-restore.ts';
@@ -305,6 +307,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     status: new StatusCollector({
       ...{ profile, pair, clock, log },
       machines: deps.machines,
+      names: new NameMonitor({ profile, clock }),
       restore: new PendingRestore({
         server: profile.server,
         root: profile.store.path,
@@ -352,6 +355,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       other: (bytesMax) => other.events(bytesMax),
     }),
     isStartedAgain: isStartedAgain(),
+    whyProgramFails: (isChecked) => whyProgramFails(profile.server, isChecked),
     stop: deps.stop,
     caKey,
     machines: deps.machines,

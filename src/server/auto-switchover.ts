@@ -13,7 +13,8 @@ const BY = 'lockstep';
 export async function autoSwitchover(server: ServerContext, why: string): Promise<void> {
   const { log } = server;
   log.write({ level: 'warn', code: 'LS_PAIR_YIELDS', text: `Switching over: ${why}` });
-  const report = await runSwitchover(server, why).catch(
+  // Rule Yield has already compared the two servers.
+  const report = await runSwitchover(server, why, true).catch(
     (failure: unknown) => ({ kind: 'failed', why: String(failure) }) as const,
   );
   recordCommand(server, { order: 'switchover', why }, BY, report);

@@ -100,6 +100,8 @@ export type ServerContext = Pick<
      * True if a service manager or `scripts/server.sh --daemon` starts this server again when it exits for a restart.
      */
     isStartedAgain: boolean;
+    /** Returns null if the program could start again. */
+    whyProgramFails: (isChecked: boolean) => Promise<string | null>;
     /** Stops this server cleanly. `again`: it exits so that it is started again. */
     stop: (why: string, again: boolean) => Promise<void>;
     clock: Clock;

@@ -33,6 +33,7 @@ import { tuneGc } from './gc-tuning.ts';
 import { createClientListeners, setListenerLimits } from './clients/listeners.ts';
 import { PauseMonitor } from './doctor/index.ts';
 import { createTakeoverWarmUp } from './takeover-warm-up.ts';
+import { monitorCertificates } from './monitoring/certificate-monitor.ts';
 import { monitorOpenFiles } from './monitoring/open-files.ts';
 import { peerReference } from './clients/peer-reference.ts';
 import { channelOf, inFlightBytesOf, portsOf, settingsOf } from './adapters.ts';
@@ -215,6 +216,11 @@ class ServerProcess {
     this.#logAddresses = addressLogger(context, ports.length > 1);
     const onResult = (result: CheckResult): void => pair.health.record('descriptors', result);
     this.#closeLater(await monitorOpenFiles({ limits, clock, log, onResult }));
+    this.#closeLater(
+      monitorCertificates(clients.certificates, clock, (result) =>
+        pair.health.record('certificates', result),
+      ),
+    );
     await pair.start();
     // Rehearses only while this server is still looking for the other one.
     const shouldContinue = (): boolean => this.#stopping === null && !serves(pair.state);

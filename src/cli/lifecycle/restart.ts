@@ -5,8 +5,8 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
-import { otherServer, type ServerName } from '../../base/index.ts';
+import { AdminError, adminErrors, isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
+import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
 import { validateProfile, homeDirectory, InvalidProfileError, type Profile } from '../../profile/index.ts';
 import { parseDuration } from '../terminal/duration.ts';
@@ -25,6 +25,8 @@ import {
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
+import { missingResource, serverStart } from '../late-start/index.ts';
+import { loadProgram } from './load-program.ts';
 import { isCopy } from '../copied-profile.ts';
 
 const POLL_MS = 100;
@@ -71,13 +73,14 @@ export async function restartServer(
   // Two machines can have the same name, and each has only the key of its own server.
   const { LOCKSTEP_SERVER: here = server } = process.env;
   const isHere = before?.host === hostname() && here === server && !isCopy(profile);
+  if (isHere) await refuseImpossibleStart(server, options);
   if (isHere && !options.anyway) await refuseInvalidProfile(before, options);
   if (cost !== null) console.log(cost);
   const startedAt = performance.now();
   const { pid } = await own.post(
     '/restart',
     { why: options.why, isChecked: isHere || options.anyway },
-    { timeoutMs: QUICK_MS_MAX, ifOld: IF_OLD },
+    { timeoutMs: before === null ? QUICK_MS_MAX : options.for + QUICK_MS_MAX, ifOld: IF_OLD },
   );
   const took = (): string => `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
   const isInTime = (): boolean => performance.now() - startedAt < options.for;
@@ -101,6 +104,14 @@ export async function restartServer(
       : `The pair is still not protected after ${took()}; ${serving?.server ?? 'no responding server'} is active. Run lockstep status to see why`,
   );
   return exitCode(exitReasonOf(pair));
+}
+
+async function refuseImpossibleStart(server: ServerName, options: RestartOptions): Promise<void> {
+  const start = { ...serverStart(requestFor(server, options, 'look')), isRunning: async () => false };
+  const missing = options.anyway ? null : await missingResource(start);
+  const why =
+    missing === null ? await loadProgram().then(() => null, errorText) : `${missing.why}. ${missing.todo}`;
+  if (why !== null) throw new AdminError('LS_ADMIN_PROGRAM', adminErrors.LS_ADMIN_PROGRAM(why));
 }
 
 /**

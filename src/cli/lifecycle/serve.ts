@@ -18,20 +18,31 @@ import { loadEnterpriseConfiguration } from './fetch-configuration.ts';
 import { serverCommand, profileFile, requestFor, type TargetOptions } from '../target-options.ts';
 import { keepStartedProfile } from '../started-profile.ts';
 import { platform } from '../../io/platform/index.ts';
+import { rememberResources, serverStart, waitToStart } from '../late-start/index.ts';
+import { loadProgram } from './load-program.ts';
 import { refuseForeignStore } from './data-owner.ts';
 
 const OPEN_FILES_MIN = 64;
 
-type ServeOptions = TargetOptions & Readonly<{ newPair: boolean }>;
+type ServeOptions = TargetOptions & Readonly<{ newPair: boolean; checkProgram: boolean }>;
 
 export function addServeCommand(program: Command): void {
   serverCommand(program, 'serve', 'run a server in the foreground')
     .option('--new-pair', 'start a new pair with this server alone, if it has never belonged to one', false)
+    .option('--check-program', 'only check that this Node can load the server and its add-ons', false)
     .action(async (server: ServerName, options: ServeOptions) => {
       await requireOpenFiles();
+      if (options.checkProgram) return loadProgram();
+      const start = serverStart(requestFor(server, options, 'run'));
+      // An enterprise server may change the addresses, and its configuration is kept in the store.
+      await waitToStart(
+        { ...start, resources: async () => ({ ...(await start.resources()), hosts: [] }) },
+        reportStart,
+      );
       const request = requestFor(server, options, 'run');
       await refuseForeignStore(requestFor(server, options, 'look'));
       const configured = await loadEnterpriseConfiguration(request);
+      await waitToStart(start, reportStart);
       // The check reports a file that can't be read.
       const text = await readTextFile(request.file).catch(() => null);
       const checked = await validateProfile(text === null ? request : { ...request, text });
@@ -45,8 +56,9 @@ export function addServeCommand(program: Command): void {
       const { serve } = await import('./serve-process.ts');
       const securityLines = await securityWarningLines(profile, profileFile(server, options));
       const onStarted = (): void =>
-        // The supervisor of `--daemon` waits for the message. The callback ignores a parent that has ended.
-        void keepStartedProfile(request, text ?? '').then(() => process.send?.('started', () => undefined));
+        void Promise.all([keepStartedProfile(request, text ?? ''), rememberResources(start)]).then(
+          reportStart,
+        );
       const code = await serve({ profile, source: request, newPair: options.newPair, onStarted }, [
         ...startupLines,
         ...securityLines,
@@ -55,6 +67,9 @@ export function addServeCommand(program: Command): void {
       process.exit(code);
     });
 }
+
+/** The supervisor of `--daemon` waits for this message. The callback ignores a parent that has ended. */
+const reportStart = (): void => void process.send?.('started', () => undefined);
 
 /** Older versions of Node can't even load the server with so few. Newer ones would start one that accepts no client. */
 async function requireOpenFiles(): Promise<void> {

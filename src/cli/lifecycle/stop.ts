@@ -12,10 +12,13 @@ import {
   clientsOf,
   serverCommand,
   profileOf,
+  requestFor,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
 import { describeRemainingServer, statusOf } from '../remaining-server.ts';
+import { serverStart, waitingProcess } from '../late-start/index.ts';
+import { terminate } from './daemon/index.ts';
 import { isCopy } from '../copied-profile.ts';
 
 /** Time to stop after the services have ended. Draining has its own, much lower limit. */
@@ -26,6 +29,8 @@ export function addStopCommand(program: Command): void {
   serverCommand(program, 'stop', 'stop a server cleanly and show which server is active')
     .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
     .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
+      const waiting = await waitingProcess(serverStart(requestFor(server, options, 'look')));
+      if (waiting !== null) return terminate(server, waiting.pid);
       const profile = await profileOf(server, options, 'look');
       const { own, peer } = clientsOf(profile);
       const status = await own.status();

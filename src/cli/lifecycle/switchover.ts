@@ -12,12 +12,13 @@ import {
   type TargetOptions,
 } from '../target-options.ts';
 
-type SwitchoverOptions = TargetOptions & Readonly<{ why: string; to?: ServerName }>;
+type SwitchoverOptions = TargetOptions & Readonly<{ why: string; to?: ServerName; anyway: boolean }>;
 
 export function addSwitchoverCommand(program: Command): void {
   serverCommand(program, 'switchover', 'make the other server active; run it for either server')
     .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
     .option('--to <server>', 'server to make active; does nothing if it already is', parseServerName)
+    .option('--anyway', 'switch over even if clients could not use the other server', false)
     .action(async (server: ServerName, options: SwitchoverOptions) => {
       const { own, peer } = clientsOf(await profileOf(server, options, 'look'));
       const isTargetActive = async (): Promise<boolean> => {
@@ -30,6 +31,7 @@ export function addSwitchoverCommand(program: Command): void {
       }
       const report = await own.post('/switchover', {
         why: options.why,
+        ...(options.anyway ? { anyway: true } : {}),
         ...(options.to === undefined ? {} : { to: options.to }),
       });
       if (report.kind === 'done') {

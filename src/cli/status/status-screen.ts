@@ -9,7 +9,14 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
-import { dropAccountText, forwardText, syncText, throttlingText, verdict } from '../../core/verdict/index.ts';
+import {
+  dropAccountText,
+  forwardText,
+  syncText,
+  throttlingText,
+  verdict,
+  type Silences,
+} from '../../core/verdict/index.ts';
 import { queueLines } from './queue-lines.ts';
 import { wrapLines } from '../terminal/wrap.ts';
 
@@ -18,6 +25,7 @@ export type PairStatus = Readonly<{
   secondary: ServerStatus | null;
   /** The server that uses another `pair.secret` than the profile, and so reports nothing. */
   stranger?: ServerName;
+  silences?: Silences;
 }>;
 
 const LABEL_WIDTH = 12;
@@ -99,14 +107,18 @@ const OPTIONAL_ROWS: readonly Row[] = [
   ['forwards', ({ forwards = [] }) => forwards.map(forwardStatusText).join('. ')],
 ];
 
-export function statusScreen({ primary, secondary }: PairStatus): string {
+export function statusScreen({ primary, secondary, silences }: PairStatus): string {
   const both = [primary, secondary] as const;
   const shown = [
     ...rowsFor((primary ?? secondary)?.lock),
     ...OPTIONAL_ROWS.filter(([, of]) => both.some((s) => s !== null && of(s).length > 0)),
   ];
   const cells = shown.map(([label, of]) => [label, ...both.map((s) => (s === null ? '' : of(s)))] as const);
-  const verdictRow = ['verdict', verdict(primary, secondary).text, verdict(secondary, primary).text] as const;
+  const verdictRow = [
+    'verdict',
+    silences?.primary?.why ?? verdict(primary, secondary).text,
+    silences?.secondary?.why ?? verdict(secondary, primary).text,
+  ] as const;
   const [state, ...rest] = cells;
   const rows = [['', ...SERVERS] as const, verdictRow, ...(state === undefined ? [] : [state]), ...rest];
   return rows.flatMap(([label, left = '', right = '']) => rowLines(label, left, right)).join('\n');

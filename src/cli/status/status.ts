@@ -6,7 +6,7 @@ import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';
-import { errorText, otherServer, type ServerName } from '../../base/index.ts';
+import { errorText, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import {
   adviceFor,
   outageOf,
@@ -14,7 +14,9 @@ import {
   profileProblems,
   salvageProblems,
   wrongSecretAdvice,
+  unresolvedName,
   verdict,
+  type Obstacle,
 } from '../../core/verdict/index.ts';
 import { withLocalHints } from '../../io/system/index.ts';
 import { lockLocation, installPaths, witnessAddress, type Profile } from '../../profile/index.ts';
@@ -30,9 +32,11 @@ import {
   clientsOf,
   serverCommand,
   profileOf,
+  requestFor,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
+import { serverStart, waitingProcess } from '../late-start/index.ts';
 import { listInstances } from '../server-env.ts';
 import { wrapLines } from '../terminal/wrap.ts';
 import { watchScreen } from '../terminal/watch-screen.ts';
@@ -88,7 +92,7 @@ async function showStatus(server: ServerName, options: TargetOptions & StatusOpt
     return code;
   }
   const { own, peer } = clientsOf(profile);
-  return printStatus(await pairStatus(server, own, peer), options.json);
+  return printStatus(await withWaiting(pairStatus(server, own, peer), options), options.json);
 }
 
 function printStatus(pair: PairStatus, isJson: boolean): number {
@@ -105,11 +109,11 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
   const { server, gateway, lock } = profile;
   const { own, peer } = clientsOf(profile);
   const [pair, { events, missing }] = await Promise.all([
-    quickPairStatus(server, own, peer),
+    withWaiting(quickPairStatus(server, own, peer), options),
     readMergedEvents(profile, options, { bytesMax: EVENTS_BYTES, timeoutMs: TIMEOUT_MS }),
   ]);
   const { length } = listInstances();
-  if (isUnset(options) && pair.primary === null && pair.secondary === null) {
+  if (isUnset(options) && pair.silences === undefined && pair.primary === null && pair.secondary === null) {
     const witness = length === 0 ? await (await import('../witness/summary.ts')).witnessSummary() : null;
     if (witness !== null) return witness;
     if (!installPaths.isCheckout)
@@ -163,7 +167,7 @@ const isUnset = ({ profile }: TargetOptions): boolean =>
 async function nagios(server: ServerName, options: TargetOptions & StatusOptions): Promise<number> {
   try {
     const { own, peer } = remoteClients(options) ?? clientsOf(await profileOf(server, options, 'look'));
-    const { line, code } = nagiosLine(await quickPairStatus(server, own, peer));
+    const { line, code } = nagiosLine(await withWaiting(quickPairStatus(server, own, peer), options));
     console.log(line);
     return code;
   } catch (error) {
@@ -233,7 +237,39 @@ async function combineResponses(
   };
   const pair = { primary: given['primary'] ?? null, secondary: given['secondary'] ?? null };
   if (tokenError !== undefined && pair.primary === null && pair.secondary === null) throw tokenError;
-  return stranger === null ? pair : { ...pair, stranger };
+  const named = (
+    [
+      [first, own],
+      [otherServer(first), peer],
+    ] as const
+  ).reduce<PairStatus>(
+    (known, [name, { unresolvedHost }]) =>
+      withSilence(known, name, unresolvedHost ? unresolvedName(unresolvedHost, 'this machine') : null),
+    pair,
+  );
+  return stranger === null ? named : { ...named, stranger };
+}
+
+const withSilence = (pair: PairStatus, server: ServerName, cause: Obstacle | null): PairStatus =>
+  cause === null || pair[server] !== null
+    ? pair
+    : { ...pair, silences: { ...pair.silences, [server]: cause } };
+
+/** Adds the reasons of servers on this machine that are waiting to start. */
+async function withWaiting(
+  status: Promise<PairStatus>,
+  options: TargetOptions & RemoteOptions,
+): Promise<PairStatus> {
+  let pair = await status;
+  for (const server of SERVERS.filter((name) => pair[name] === null && options.servers === undefined)) {
+    const waiting = await waitingProcess(serverStart(requestFor(server, options, 'look')));
+    pair = withSilence(
+      pair,
+      server,
+      waiting && { why: `the ${server} is waiting to start: ${waiting.why}`, todo: waiting.todo },
+    );
+  }
+  return pair;
 }
 
 /**
@@ -256,15 +292,15 @@ const catchTokenError = (status: Promise<ServerStatus | null>): Promise<StatusRe
     throw error;
   });
 
-const withVerdicts = ({ primary, secondary, stranger }: PairStatus) => ({
+const withVerdicts = ({ primary, secondary, stranger, silences = {} }: PairStatus) => ({
   primary: { verdict: verdict(primary, secondary), status: primary },
   secondary: { verdict: verdict(secondary, primary), status: secondary },
-  pair: pairVerdict({ primary, secondary }),
+  pair: pairVerdict({ primary, secondary, silences }),
   advice: adviceFor({
     primary,
     secondary,
     stranger,
-    verdict: pairVerdict({ primary, secondary }),
+    verdict: pairVerdict({ primary, secondary, silences }),
     now: Date.now(),
   }),
 });

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { listHostedPairs } from '../../io/witness/index.ts';
 import { exitCode } from '../exit-codes.ts';
+import { waitingProcess, witnessStart } from '../late-start/index.ts';
 import { MACHINE_DIRECTORY, witnessDirectory, witnessStartCommand } from './directory.ts';
 import { pairLines, pairRow } from './pair-lines.ts';
 
@@ -14,6 +15,11 @@ export async function witnessSummary(): Promise<{ text: string; code: number } |
   } catch {
     const text = 'WITNESS   Only root can see the witness of this machine.\nDo now: run sudo lockstep.';
     return existsSync(MACHINE_DIRECTORY) ? { text, code: exitCode('refused') } : null;
+  }
+  const waiting = await waitingProcess(witnessStart(directory));
+  if (waiting !== null) {
+    const text = `WITNESS   The witness is waiting to start: ${waiting.why}.\nDo now: ${waiting.todo}`;
+    return { text, code: exitCode('silent') };
   }
   if (!existsSync(directory)) return null;
   const { isRunning, pairs } = await listHostedPairs(directory);

@@ -20,7 +20,8 @@ export function mayKeep(
   mark: Mark | null,
   peer: Hello | null,
 ): boolean {
-  if (peer?.report.present !== 'WAITING' || peer.report.isStalled === true || namesOneTwice(record)) return false;
+  if (peer?.report.present !== 'WAITING' || peer.report.isStalled === true || namesOneTwice(record))
+    return false;
   // The report is newer than the hello. After a switchover, the old active server's hello dates from when the
   // channel was opened.
   const store = { ...peer.store, stamp: peer.report.stamp };

@@ -34,7 +34,10 @@ export function speedHealth({ isSlow, changingMs }: DiskSpeed, { ownMs, peerMs }
   if (!isSlow) return checkPassed(value);
   const [why, remedy] =
     changingMs > 0
-      ? ['the disk of its store was slow until a moment ago', `wait until it has kept up for ${STAYS_SLOW.forMs / 1000} s`]
+      ? [
+          'the disk of its store was slow until a moment ago',
+          `wait until it has kept up for ${STAYS_SLOW.forMs / 1000} s`,
+        ]
       : [
           `the disk of its store is slow: a write takes ${ownMs} ms, and ${peerMs} ms on the other server`,
           'check that disk, its I/O limits and what else uses it, or replace it',

@@ -57,6 +57,19 @@ export const NEEDED_BY_CLIENTS: readonly string[] = ['cable', 'clients', 'certif
 /** Without these a server can't continue when it loses the other one (rules Claim, Relief, Shrink). */
 export const NEEDED_ALONE: readonly string[] = ['gateway', 'lock', ...NEEDED_TO_CLAIM];
 
+/** Returns what would make the standby less useful to clients than the active server is. */
+export function worseForClients(
+  standby: readonly UnmetNeed[],
+  active: readonly UnmetNeed[],
+): UnmetNeed | undefined {
+  for (const need of NEEDED_BY_CLIENTS) {
+    if (active.some((one) => one.need === need)) return undefined;
+    const unmet = standby.find((one) => one.need === need);
+    if (unmet !== undefined) return unmet;
+  }
+  return undefined;
+}
+
 /** The last health check of a need. */
 export type HealthCheck = Readonly<{
   need: Need;

@@ -55,6 +55,7 @@ export {
   NEEDED_BY_CLIENTS,
   NEEDED_TO_CLAIM,
   type UnmetNeed,
+  worseForClients,
   type HealthCheck,
   type Need,
   type CheckResult,

@@ -5,6 +5,7 @@
  */
 import { countWithNoun, otherServer, shellQuote, type ServerName } from '../../base/index.ts';
 import type { ReplicationReport } from '../pair/index.ts';
+import { certificateProblems, RENEW_CERTIFICATE, type CertificateReport } from './certificate-report.ts';
 import { throttlingText } from './replication-text.ts';
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
@@ -38,6 +39,7 @@ type Status = Readonly<{
   pairTime?: number | undefined;
   profile?: ProfileReport | undefined;
   replication?: ReplicationReport | undefined;
+  certificate?: CertificateReport | undefined;
   amqpWaits?: string | undefined;
   ldap?: Readonly<{ state: string; why: string }> | undefined;
   clients?: number | undefined;
@@ -83,7 +85,8 @@ export function adviceFor(input: AdviceInput): Advice {
     .flatMap((status) => (status === null ? [] : problemsOf(status, now)))
     .sort((a, b) => Number(b.isWarning === true) - Number(a.isWarning === true));
   const missing = salvageProblems([primary, secondary]);
-  const isWarning = all[0]?.isWarning === true || missing.length > 0;
+  const expiring = certificateProblems([primary, secondary], now);
+  const isWarning = all[0]?.isWarning === true || missing.length + expiring.length > 0;
   const more =
     all.length + (primary?.moreQueues?.problems ?? 0) + (secondary?.moreQueues?.problems ?? 0) - PROBLEMS_MAX;
   const lostContacts = [primary, secondary].flatMap((status) => lostContactTexts(status, input.verdict.word));
@@ -91,6 +94,7 @@ export function adviceFor(input: AdviceInput): Advice {
     problems: [
       ...lostContacts,
       ...missing.map(({ text }) => text),
+      ...expiring,
       ...all.slice(0, PROBLEMS_MAX).map(({ text }) => text),
       ...(more > 0 ? [`And ${more} more.`] : []),
       ...profileProblems([primary, secondary]).map(({ text }) => text),
@@ -138,7 +142,8 @@ function todoOf(
   if (forced !== undefined)
     return `check what the pair has been missing since the ${forced} was forced to be active: run lockstep salvage list on the machine of the ${otherServer(forced)}.`;
   const [profile] = profileProblems([primary, secondary]);
-  if (profile !== undefined) return `${profile.todo}.${lists === '' ? '' : ` Also check ${lists}.`}`;
+  const next = certificateProblems([primary, secondary], now).length > 0 ? RENEW_CERTIFICATE : profile?.todo;
+  if (next !== undefined) return `${next}.${lists === '' ? '' : ` Also check ${lists}.`}`;
   return lists === '' ? 'nothing.' : `fix that, then check ${lists}.`;
 }
 

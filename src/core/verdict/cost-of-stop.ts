@@ -37,9 +37,7 @@ export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): st
     return `${ends} is ${state === 'PASSIVE' || (peer === null && state === 'PASSIVE_SYNC') ? 'not in sync' : verdict(peer, own).text}`;
   const needs = NEEDED_ALONE.filter((need) => need !== 'lock' || !freesLockFile(own));
   // Clients lose nothing by what both servers are missing.
-  const forClients = NEEDED_BY_CLIENTS.filter(
-    (need) => firstAmong(unmetNeedsOf(own), [need]) === undefined,
-  );
+  const forClients = NEEDED_BY_CLIENTS.filter((need) => firstAmong(unmetNeedsOf(own), [need]) === undefined);
   return (
     without(needs, `${ends} could not take over`) ??
     without(forClients, `clients are not served ${because} is at risk`)

@@ -11,10 +11,10 @@ export {
   forwardText,
   type ForwardReport,
 } from './forward-report.ts';
-export { hasForeignRecord, obstacleOf, restoreAdvice } from './obstacle.ts';
+export { hasForeignRecord, obstacleOf, unresolvedName, type Obstacle, restoreAdvice } from './obstacle.ts';
 export { formatWarning, usesFormat } from './format-question.ts';
 export { outageOf } from './outage.ts';
-export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdict.ts';
+export { pairVerdict, type Silences, type PairVerdict, type PairCondition } from './pair-verdict.ts';
 export { profileProblems, type ProfileReport } from './profile-report.ts';
 export {
   dropAccountText,
@@ -50,3 +50,4 @@ export { salvageProblems, type SalvageReport } from './salvage-report.ts';
 export { costOfStop } from './cost-of-stop.ts';
 export { syncText, throttlingText } from './replication-text.ts';
 export { dependsOn, riskText, verdict, type Risk, type ServerVerdict } from './verdict.ts';
+export { RENEW_CERTIFICATE } from './certificate-report.ts';

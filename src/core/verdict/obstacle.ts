@@ -10,6 +10,11 @@ import type { ReportedStatus } from './reported-status.ts';
 
 export type Obstacle = Readonly<{ why: string; todo: string }>;
 
+export const unresolvedName = (name: string, machine: string): Obstacle => ({
+  why: `${machine} can't resolve the name ${name}`,
+  todo: `Check the name service (DNS) of ${machine}, or add ${name} to its hosts file.`,
+});
+
 /** Returns the remaining steps of a restore to `server`, from `next` on. */
 export function restoreAdvice(
   server: ServerName,

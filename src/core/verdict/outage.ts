@@ -48,6 +48,13 @@ export function diskFullOutage(own: ReportedStatus): Outage | null {
   return null;
 }
 
+/** Returns the certificate of the active server that clients refuse; null if there is none. */
+export function certificateOutage(own: ReportedStatus): Outage | null {
+  const active = activeOf(own);
+  const unmet = active === null ? null : unmetNeedOf(own, active, 'certificates');
+  return unmet === null ? null : { why: unmet.why, todo: unmet.remedy };
+}
+
 function activeOf({ server, state, peer }: ReportedStatus): ServerName | null {
   if (serves(state)) return server;
   return peer.state !== 'DEAD' && serves(peer.state) ? otherServer(server) : null;

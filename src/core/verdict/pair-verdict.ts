@@ -3,7 +3,7 @@
  * the verdicts on the two servers. The screen, alerts and recorded events use it. Every verdict has a reason
  * and a next step.
  */
-import { otherServer, type ServerName } from '../../base/index.ts';
+import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { lockLabels, serves } from '../pair/index.ts';
 import {
   CHECK_LOGS,
@@ -12,10 +12,11 @@ import {
   RECONNECT,
   syncObstacleOf,
   syncProgressText,
+  unresolvedName,
   verdictSentence,
   type Obstacle,
 } from './obstacle.ts';
-import { outageOf, diskFullOutage } from './outage.ts';
+import { certificateOutage, outageOf, diskFullOutage, type Outage } from './outage.ts';
 import { syncRemedy } from './replication-text.ts';
 import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 import { verdict, type ServerVerdict } from './verdict.ts';
@@ -37,7 +38,31 @@ export type ReportedStatuses = Readonly<Record<ServerName, ReportedStatus | null
 
 const NOTHING_TO_DO = 'Nothing.';
 
-export function pairVerdict({ primary, secondary }: ReportedStatuses): PairVerdict {
+/** Why a server is not responding, if the caller knows that. */
+export type Silences = Readonly<Partial<Record<ServerName, Obstacle>>>;
+
+/** Known causes come first, because they explain what the servers only see as a silence. */
+export function pairVerdict(pair: ReportedStatuses & Readonly<{ silences?: Silences }>): PairVerdict {
+  const found = verdictByStates(pair);
+  const causes = SERVERS.flatMap((server) => {
+    const names = pair[server]?.unresolvedNames ?? [];
+    const isConnected = (pair[otherServer(server)]?.peer.state ?? 'DEAD') !== 'DEAD';
+    const silence = isConnected ? undefined : pair.silences?.[server];
+    return silence ?? names.map((name) => unresolvedName(name, `the ${server}'s machine`));
+  });
+  if (causes.length === 0 || found.word === 'PROTECTED') return found;
+  const why = distinct(causes.map((cause) => cause.why)).join('. Also: ');
+  const todo = distinct(causes.map((cause) => cause.todo)).join(' ');
+  return found === NO_RESPONSE
+    ? { ...found, why, todo }
+    : {
+        ...found,
+        why: `${why}. Also: ${found.why}`,
+        todo: `${todo} If that is not enough: ${found.todo.replace('This is not urgent. ', '')}`,
+      };
+}
+
+function verdictByStates({ primary, secondary }: ReportedStatuses): PairVerdict {
   const active = [primary, secondary].find((one) => one !== null && serves(one.state)) ?? null;
   const other = active?.server === 'primary' ? secondary : primary;
   if (active !== null) return withClientOutage(active, activeVerdict(active, other));
@@ -69,12 +94,22 @@ function withClientOutage(own: ReportedStatus, found: PairVerdict): PairVerdict 
   const outage = outageOf(own);
   if (outage !== null)
     return { word: 'DOWN', means: 'No client is served. Acknowledged messages are safe.', ...outage };
-  const wait = diskFullOutage(own);
-  if (wait === null) return found;
-  const [why, todo] = [wait.why, verdictSentence(wait.todo)];
+  const withTls = withOutage(
+    found,
+    certificateOutage(own),
+    "Clients can't connect over TLS. Acknowledged messages are safe.",
+  );
+  const means =
+    'Publishers are waiting because a disk is full. Subscribers are served, and no messages are lost.';
+  return withOutage(withTls, diskFullOutage(own), means);
+}
+
+function withOutage(found: PairVerdict, outage: Outage | null, means: string): PairVerdict {
+  if (outage === null) return found;
+  const [why, todo] = [outage.why, verdictSentence(outage.todo)];
   return {
     word: found.word,
-    means: 'Publishers are waiting because a disk is full. Subscribers are served, and no messages are lost.',
+    means,
     why: found.why.includes(why) ? found.why : `${why}. Also: ${found.why}`,
     todo: found.todo.includes(todo) ? found.todo : `${todo} ${found.todo}`,
   };
@@ -111,7 +146,12 @@ function absenceOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle {
     };
   const obstacle = peer === null || serves(peer.state) ? null : obstacleOf(peer, own);
   const why = `the ${name} is running, but could not take over${obstacle === null ? '' : `: ${obstacle.why}`}`;
-  if (peer !== null && (peer.isReplaced === true || hasForeignRecord(peer) || firstAmong(unmetNeedsOf(peer), ['disk']) !== undefined))
+  if (
+    peer !== null &&
+    (peer.isReplaced === true ||
+      hasForeignRecord(peer) ||
+      firstAmong(unmetNeedsOf(peer), ['disk']) !== undefined)
+  )
     return { why, todo: obstacleOf(peer, own).todo };
   // A bad line breaks the connection again and again.
   const remedy = syncRemedy(own.sync, name);

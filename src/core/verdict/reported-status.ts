@@ -70,6 +70,8 @@ export type ReportedStatus = Readonly<{
   restoredBackupAt?: number;
   /** True if the other server refuses this machine, because another one has replaced it. Absent otherwise. */
   isReplaced?: boolean;
+  /** Host names of the peer, the gateway or the witness that this server needs and can't resolve. Absent if none. */
+  unresolvedNames?: readonly string[];
   /** The epoch of the claim that this server has made or follows; 0 before the first. */
   epoch: number;
   /** The servers whose stores the record names, as last read or written. */

@@ -7,7 +7,7 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { assert, unreachable, type Log, type ServerName } from '../../base/index.ts';
+import { assert, errorText, unreachable, type Log, type ServerName } from '../../base/index.ts';
 import {
   hold as holdNumber,
   isNewer,
@@ -179,6 +179,7 @@ export class KeeperArbiter implements Arbiter {
   #request(call: KeeperCall, waitMs = 0): Promise<KeeperResponse | KeeperTimeout> {
     assert(!this.#isClosed, 'a closed arbiter must not be called');
     const keeper = this.#running();
+    if ('why' in keeper) return Promise.resolve(keeper);
     this.#lastRequestId += 1;
     const id = this.#lastRequestId;
     return new Promise((settle) => {
@@ -190,8 +191,14 @@ export class KeeperArbiter implements Arbiter {
     });
   }
 
-  #running(): KeeperProcess {
-    return this.#keeper ?? this.#start();
+  #running(): KeeperProcess | KeeperTimeout {
+    try {
+      return this.#keeper ?? this.#start();
+    } catch (error) {
+      // Node throws some failures of `spawn`, such as ENOMEM, and emits the others. The next call retries.
+      const program = this.#settings.program.join(' ');
+      return { kind: 'silent', why: arbitrationErrors.LS_LOCK_KEEPER_START(program, errorText(error)) };
+    }
   }
 
   #start(): KeeperProcess {

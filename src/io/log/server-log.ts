@@ -181,3 +181,13 @@ function onlyOnce<A extends unknown[]>(act: (...args: A) => void): (...args: A) 
     act(...args);
   };
 }
+
+/** A log without a file, which continues if nothing reads it any more. */
+export function openConsoleLog(
+  server: 'primary' | 'secondary' | 'witness',
+  format: 'text' | 'json',
+): ServerLog {
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
+  const noFile = { file: '', fileSizeMax: 0, filesMax: 0 };
+  return openServerLog({ server, level: 'info', format, secrets: [], output: process.stdout, ...noFile });
+}

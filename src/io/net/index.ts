@@ -5,7 +5,7 @@
 export { Interfaces } from './interfaces.ts';
 export { probePort } from './port-probe.ts';
 export { AcceptLimits } from './accept-limits.ts';
-export { Certificates } from './tls/certificates.ts';
+export { Certificates, type Validity } from './tls/certificates.ts';
 export { pemFile } from './tls/pem-file.ts';
 export { SocketStream } from './socket-stream.ts';
 export { onUpgrade } from './web-socket/upgrade.ts';

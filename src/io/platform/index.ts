@@ -19,6 +19,7 @@ export {
   writeFileDurably,
 } from './durable-files.ts';
 export { UnsupportedError, type Feature } from './errors.ts';
+export { isLocked } from './is-locked.ts';
 export { deviceNumbers } from './linux-mounts.ts';
 export { connectLocally, listenLocally } from './local-socket.ts';
 export { mkdirRecursive } from './mkdir.ts';

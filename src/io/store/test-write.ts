@@ -20,7 +20,8 @@ export async function testWrite(directory: string): Promise<string | null> {
   } catch (error) {
     const why = storageErrorReason(error);
     // Disk space and open files have their own checks.
-    if (isDiskFullError(why) || /^E[MN]FILE$/.test(errorCode(error) ?? '') || platform.isInUse(error)) return null;
+    if (isDiskFullError(why) || /^E[MN]FILE$/.test(errorCode(error) ?? '') || platform.isInUse(error))
+      return null;
     if (file === null) return `its store in ${root} can't be written (${why})`;
     throw new StoreError('LS_STORE_WRITE', storeErrors.LS_STORE_WRITE(root, why));
   } finally {

@@ -1,12 +1,19 @@
 /** Evaluates the needs `disk` and `speed`. Source: PROTOCOL.md §2 Stall, Crawl; §4. */
-import { checkPassed, diskSpeedAfter, FULL_SPEED, speedHealth, type CheckResult } from '../../core/pair/index.ts';
+import {
+  checkPassed,
+  diskSpeedAfter,
+  FULL_SPEED,
+  speedHealth,
+  type CheckResult,
+} from '../../core/pair/index.ts';
 import type { Replication } from '../replication/index.ts';
 
 export const DISK_HANGS: CheckResult = {
   isMet: false,
   value: 'not responding',
   why: 'the disk of its store is not responding',
-  remedy: 'check that disk and the storage behind it. The server continues automatically when the disk responds',
+  remedy:
+    'check that disk and the storage behind it. The server continues automatically when the disk responds',
 };
 
 export class DiskHealth {
@@ -24,7 +31,10 @@ export class DiskHealth {
   async checkWritable(): Promise<CheckResult> {
     const { writes, replica } = this.#replication;
     writes.begin('test');
-    const [why] = await Promise.all([replica.testWrite().finally(() => writes.end('test')), replica.written()]);
+    const [why] = await Promise.all([
+      replica.testWrite().finally(() => writes.end('test')),
+      replica.written(),
+    ]);
     if (why === null) return checkPassed('can be written');
     const remedy = "check that the disk is mounted for writing, and that the server's user may write there";
     return { isMet: false, value: "can't be written", why, remedy };
@@ -34,7 +44,11 @@ export class DiskHealth {
   checkSpeed(elapsedMs: number): CheckResult {
     const { writes } = this.#replication;
     writes.sample();
-    const times = { ownMs: writes.usualMs, peerMs: this.#peerWriteMs() ?? Infinity, isWaitedFor: writes.isWaitedFor };
+    const times = {
+      ownMs: writes.usualMs,
+      peerMs: this.#peerWriteMs() ?? Infinity,
+      isWaitedFor: writes.isWaitedFor,
+    };
     this.#speed = diskSpeedAfter(this.#speed, times, elapsedMs);
     return speedHealth(this.#speed, times);
   }

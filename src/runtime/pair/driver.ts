@@ -99,7 +99,8 @@ export class PairDriver extends PairView {
   #stopMonitors(): void {
     const { healthMonitor, clientNetworkMonitor, yieldMonitor, replication } = this.components;
     this.#isStopping = true;
-    for (const monitor of [healthMonitor, clientNetworkMonitor, yieldMonitor, replication.writes]) monitor.stop();
+    for (const monitor of [healthMonitor, clientNetworkMonitor, yieldMonitor, replication.writes])
+      monitor.stop();
   }
 
   /**
@@ -300,7 +301,8 @@ export class PairDriver extends PairView {
     const { replication } = this.#deps;
     await replication.openEpoch(claim);
     // Rule Stall may have ended this claim, and another may have begun.
-    if (this.context.claim?.claimId === claim.claimId) this.emit({ type: 'epochOpened', store: replication.replica.view() });
+    if (this.context.claim?.claimId === claim.claimId)
+      this.emit({ type: 'epochOpened', store: replication.replica.view() });
   }
 
   async #quiesceJournal(): Promise<void> {

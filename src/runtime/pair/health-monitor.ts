@@ -67,7 +67,9 @@ export class HealthMonitor {
   #repeat(need: Need, check: () => Promise<void>, inMs = TICK_MS): void {
     const { view, timing, run } = this.#deps;
     this.#after(need, inMs, () => {
-      this.#after(need, checkTimeoutMs(timing), () => view.health.record(need, need === 'disk' ? DISK_HANGS : overdue(need)));
+      this.#after(need, checkTimeoutMs(timing), () =>
+        view.health.record(need, need === 'disk' ? DISK_HANGS : overdue(need)),
+      );
       run(check().then(() => this.#repeat(need, check, this.#pauseAfter(need))));
     });
   }

@@ -24,7 +24,15 @@ const THROTTLING_MS = 2_000;
 
 export type LeaderDeps = Pick<
   ClaimWriterDeps,
-  'replica' | 'clock' | 'log' | 'times' | 'batchingHint' | 'mayPropose' | 'shrinkOutlook' | 'whyLeftOut' | 'waitForCapacity'
+  | 'replica'
+  | 'clock'
+  | 'log'
+  | 'times'
+  | 'batchingHint'
+  | 'mayPropose'
+  | 'shrinkOutlook'
+  | 'whyLeftOut'
+  | 'waitForCapacity'
 > &
   Readonly<{
     pingIntervalMs: number;
@@ -138,7 +146,8 @@ export class Leader {
   proveJoiner(): void {
     const { needsPeer, progress } = this.writer;
     const isReady = needsPeer || (progress.pauseMs === 0 && this.#sender?.isNear === true);
-    this.#isProofDeferred = !isReady || this.#deps.isPeerShort() || (this.#deps.whyLeftOut?.() ?? null) !== null;
+    this.#isProofDeferred =
+      !isReady || this.#deps.isPeerShort() || (this.#deps.whyLeftOut?.() ?? null) !== null;
     if (!this.#isProofDeferred) this.#sender?.proveJoiner();
   }
 

@@ -155,7 +155,8 @@ export class ProgressMonitor {
     if (this.#requiredSince !== null && this.#idleSince !== null && !this.#hasGivenUp) {
       const wait = { idleMs: this.#outagesMs + clock.now() - this.#idleSince, waitedMs: this.#waitedMs };
       const outlook = shrinkOutlook();
-      const why = whyTooSlow(wait, times, outlook) ?? (outlook === 'possible' ? (whyLeftOut?.() ?? null) : null);
+      const why =
+        whyTooSlow(wait, times, outlook) ?? (outlook === 'possible' ? (whyLeftOut?.() ?? null) : null);
       if (why !== null) this.#giveUp(why);
     }
     onChecked();

@@ -96,7 +96,8 @@ export class Replication {
     this.#deps = deps;
     this.replica = replica;
     this.#checkpointer = new Checkpointer(replica, clock, times.checkpoint, () => this.#emitApplied());
-    const otherWrites = () => Promise.all([this.#leaving, this.#checkpointer.settled(), replica.identitySaved()]);
+    const otherWrites = () =>
+      Promise.all([this.#leaving, this.#checkpointer.settled(), replica.identitySaved()]);
     this.writes = new WriteMonitor({ clock, times, emit: hooks.emit, otherWrites });
     this.formats = new FormatsInUse({
       table: deps.formats,

@@ -17,7 +17,12 @@ export type WriteMonitorDeps = Readonly<{
 /** One write of each kind is outstanding at a time. */
 type Kind = 'append' | 'test';
 /** `since`: Infinity if none is outstanding. */
-type Write = { since: number; idleSince: number; readonly timeout: DiskTimeout; readonly waiting: (() => void)[] };
+type Write = {
+  since: number;
+  idleSince: number;
+  readonly timeout: DiskTimeout;
+  readonly waiting: (() => void)[];
+};
 
 /** The usual time is the median of this many samples, so a single pause does not change it. */
 const SAMPLES = 5;
@@ -83,7 +88,9 @@ export class WriteMonitor {
   /** Resolves when the writes that are outstanding now have returned. */
   async returned(): Promise<void> {
     const outstanding = Object.values(this.#writes).filter(({ since }) => since < Infinity);
-    await Promise.all(outstanding.map(({ waiting }) => new Promise<void>((resolve) => waiting.push(resolve))));
+    await Promise.all(
+      outstanding.map(({ waiting }) => new Promise<void>((resolve) => waiting.push(resolve))),
+    );
   }
 
   /** Adds a sample for the writes since the last call. Each counts by its duration, as it does for a client. */

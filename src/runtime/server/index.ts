@@ -1,4 +1,3 @@
 /** One whole server, independent of the implementation of its ports. */
 export type { PluginHost, ServerPlugin } from './plugin.ts';
 export { ServerCore, type ServerPorts, type ServerSettings } from './server-core.ts';
-export { waitForResources } from './late-resources.ts';

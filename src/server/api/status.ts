@@ -12,6 +12,7 @@ import { unresponsivePaths } from '../../io/side-process/index.ts';
 import { version } from '../../profile/index.ts';
 import { listenerAddressesOf } from '../clients/listener-addresses.ts';
 import type { ServerContext } from '../context.ts';
+import { firstToExpire } from '../monitoring/certificate-monitor.ts';
 import { salvageReportSchema } from '../monitoring/salvage-monitor.ts';
 import { WORST_QUEUES_MAX, type ListedQueues } from '../monitoring/worst-queues.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
@@ -149,6 +150,15 @@ export const statusEndpoint = endpoint({
     notResponding: listOf(z.object({ what: z.string(), since: timestamp }))
       .optional()
       .describe('Paths and host names that are not responding. The store is not included.'),
+    unresolvedNames: listOf(z.string())
+      .optional()
+      .describe(
+        "Host names of the other server, the gateway or the witness that this server needs and can't resolve.",
+      ),
+    certificate: z
+      .object({ file: z.string(), until: timestamp })
+      .optional()
+      .describe('The certificate for clients that expires first.'),
     services: listOf(serviceSchema).optional(),
     addresses: listOf(
       z.object({
@@ -225,6 +235,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const { disk } = replication;
   const salvage = server.salvage.pending();
   const report = server.settings.report();
+  const certificate = firstToExpire(server.certificates);
   const current = status.current();
   const cost = costOfStop(current, null);
   return {
@@ -239,6 +250,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     listeners: listenerAddressesOf(profile),
     store: { path: profile.store.path, storeId: replication.replica.view().storeId },
     ...(disk === null ? {} : { disk: { free: disk.free, size: disk.total } }),
+    ...(certificate === null ? {} : { certificate }),
     ...(last === null ? {} : { lastTakeover: last }),
     ...(lastAt === null ? {} : { lastEventAt: lastAt }),
     ...(notResponding.length === 0 ? {} : { notResponding }),

@@ -33,6 +33,8 @@ export const restartEndpoint = endpoint({
     if (!server.isStartedAgain) throw new AdminError('LS_ADMIN_RESTART', adminErrors.LS_ADMIN_RESTART());
     const error = isChecked ? null : saveErrorFor((await server.profileFile.draft([])).faults);
     if (error !== null) throw new AdminError('LS_ADMIN_PROFILE', adminErrors.LS_ADMIN_PROFILE(error.message));
+    const failure = await server.whyProgramFails(isChecked);
+    if (failure !== null) throw new AdminError('LS_ADMIN_PROGRAM', adminErrors.LS_ADMIN_PROGRAM(failure));
     return stopAfterResponse(server, { order: 'restart', why }, context);
   },
 });

@@ -7,6 +7,7 @@ import {
   isRecordLost,
   NEEDED_TO_CLAIM,
   serves,
+  worseForClients,
   type UnmetNeed,
 } from '../../core/pair/index.ts';
 import { pairVerdict, type ReportedStatus } from '../../core/verdict/index.ts';
@@ -27,17 +28,18 @@ export const switchoverEndpoint = endpoint({
     to: serverNameSchema
       .optional()
       .describe('The server that should be active. If it is already, nothing is done.'),
+    anyway: z.boolean().optional().describe('Switches over even if clients could not use the other server.'),
   }),
   responseSchema,
   event: ({ why }) => ({ order: 'switchover', why }),
-  handle: (server, { why, to }) => {
-    if (to === undefined) return runSwitchover(server, why);
+  handle: (server, { why, to, anyway }) => {
+    if (to === undefined) return runSwitchover(server, why, anyway);
     if (isActive(server, to)) return doneResult({ clientsWaitedMs: 0, nowServing: to });
     // A second click, just after the first one, must not move the clients back.
     const leadsAway = server.pair.state === (to === server.profile.server ? 'ACTIVE' : 'PASSIVE');
     return leadsAway
       ? refusedInThisState(`the ${to} is active, but does not accept clients yet; try again in a moment`)
-      : runSwitchover(server, why);
+      : runSwitchover(server, why, anyway);
   },
 });
 
@@ -56,14 +58,14 @@ const STANDBY_WAIT_MS = 2_000;
 type SwitchoverDeps = Pick<ServerContext, 'profile' | 'pair' | 'services' | 'status' | 'clock'>;
 
 /** Also runs switchovers that the pair starts automatically. */
-export async function runSwitchover(server: SwitchoverDeps, why: string): Promise<Report> {
+export async function runSwitchover(server: SwitchoverDeps, why: string, anyway = false): Promise<Report> {
   const { pair, status } = server;
   if (isStandbyPending(pair)) await status.waitUntil(() => !isStandbyPending(pair), STANDBY_WAIT_MS);
-  const refusal = refusalOf(server);
+  const refusal = refusalOf(server, anyway);
   if (refusal !== null) return refusal;
   const { stuck, undo } = await server.services.handOver();
   // The pair may have changed while the services stopped.
-  const found = refusalOf(server) ?? (await handOver(server, why));
+  const found = refusalOf(server, anyway) ?? (await handOver(server, why));
   if (found.kind !== 'done') await undo();
   else if (stuck.length > 0) return { ...found, stuckServices: stuck };
   return found;
@@ -73,13 +75,13 @@ const isStandbyPending = ({ state, peerState }: SwitchoverDeps['pair']): boolean
   state === 'ACTIVE' ? peerState !== 'PASSIVE' : state === 'PASSIVE_SYNC' && peerState === 'ACTIVE';
 
 /** Returns null if the standby can take over now. */
-function refusalOf({ profile, pair, status }: SwitchoverDeps): Report | null {
+function refusalOf({ profile, pair, status }: SwitchoverDeps, anyway: boolean): Report | null {
   if (pair.state !== 'ACTIVE' && pair.state !== 'PASSIVE')
     return refusedInThisState(whyNotYet(status.current()));
   const next = pair.state === 'PASSIVE' ? profile.server : otherServer(profile.server);
   const unmet = isStandbyPending(pair)
     ? { why: `it is ${pair.peerState}`, remedy: 'use `lockstep wait protected` to wait until it can' }
-    : obstacleToSwitchover(pair, status.current());
+    : obstacleToSwitchover(pair, status.current(), anyway);
   if (unmet === undefined) return null;
   return refusedInThisState(
     `the ${next} could not take over: ${unmet.why}; ${unmet.remedy}. ${activeText({ profile, pair })}`,
@@ -131,6 +133,7 @@ function activeText({ profile: { server }, pair }: Pick<SwitchoverDeps, 'profile
 function obstacleToSwitchover(
   { health, peerLacks, state }: SwitchoverDeps['pair'],
   { lock }: ReportedStatus,
+  anyway: boolean,
 ): UnmetNeed | undefined {
   const [own, theirs] = [health.lacks, peerLacks ?? []];
   const [standby, active] = state === 'PASSIVE' ? [own, theirs] : [theirs, own];
@@ -138,8 +141,13 @@ function obstacleToSwitchover(
   const share = health.at('share');
   const isRewritten = share !== null && isRecordLost(share) && theirs.some(({ why }) => why === share.why);
   const needsRelief = typeof lock.reliefFile === 'string' || active.some(({ need }) => need === 'lock');
-  return standby.find(({ need }) =>
+  const toClaim = standby.find(({ need }) =>
     need === 'lock' ? needsRelief : NEEDED_TO_CLAIM.includes(need) && !(need === 'share' && isRewritten),
+  );
+  const forClients = anyway ? undefined : worseForClients(standby, active);
+  return (
+    toClaim ??
+    (forClients && { ...forClients, remedy: `${forClients.remedy}. To switch over regardless, add --anyway` })
   );
 }
 

@@ -5,6 +5,7 @@ import { dependsOn, verdict, type ReportedStatus } from '../../core/verdict/inde
 import { lockLocation, type Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import type { SysPairView } from '../../runtime/sys/index.ts';
+import type { NameMonitor } from './name-monitor.ts';
 import type { PendingRestore } from './pending-restore.ts';
 import { RiskLogger } from './risk-logger.ts';
 import { PartitionDetector } from './partition-detector.ts';
@@ -15,6 +16,7 @@ export type StatusCollectorDeps = Pick<ServerCore, 'pair'> &
     clock: Clock;
     log: Log;
     machines?: Readonly<{ isReplaced: boolean }>;
+    names?: Pick<NameMonitor, 'unresolved'>;
     restore?: Pick<PendingRestore, 'backupAt' | 'update'>;
     /** Called after each step of the pair. */
     onStatus: (status: ReportedStatus) => void;
@@ -64,8 +66,9 @@ export class StatusCollector {
   }
 
   current(): ReportedStatus {
-    const { profile, pair, clock, restore, machines } = this.#deps;
+    const { profile, pair, clock, restore, machines, names } = this.#deps;
     const status = pair.status();
+    const unresolvedNames = names?.unresolved(status) ?? [];
     const restoredBackupAt = restore?.backupAt ?? null;
     const isPeers = this.#partitionDetector.isPeerActive(status, pair.arbitration.mark, clock.now());
     return {
@@ -74,6 +77,7 @@ export class StatusCollector {
       peer: { ...status.peer, since: this.#peer.since },
       lock: { ...status.lock, ...lockLocation(profile.lock), isPeers },
       ...(restoredBackupAt === null ? {} : { restoredBackupAt }),
+      ...(unresolvedNames.length === 0 ? {} : { unresolvedNames }),
       ...(machines?.isReplaced === true ? { isReplaced: true } : {}),
     };
   }

@@ -138,7 +138,11 @@ export const rounds: readonly Round[] = [
   round('a cut, and the passive is too slow', ['long', 'cut-slow'], { claims: 2, cuts: 1, delays: 1 }),
   round('two operations and a crash', ['long', 'crash-operations'], { claims: 2, crashes: 1, operations: 2 }),
   round('both disks stall', ['long', 'stalls'], { claims: 2, stalls: 2 }),
-  round('a switchover, and a disk stalls', ['long', 'switchover-stall'], { claims: 2, switchovers: 1, stalls: 1 }),
+  round('a switchover, and a disk stalls', ['long', 'switchover-stall'], {
+    claims: 2,
+    switchovers: 1,
+    stalls: 1,
+  }),
   round('a clean stop', ['long', 'stop'], { claims: 3, stops: 1, operations: 1 }),
   round('both servers are stopped', ['long', 'stops'], { claims: 1, stops: 2, operations: 1 }),
   round('a cut, and a lock taken away', ['long', 'cut-revoked'], { claims: 2, cuts: 1, revocations: 1 }),

@@ -24,7 +24,13 @@ test('it does not yield to a passive that could not claim (Yield)', () => {
 });
 
 test('whatever either server lacks, has or does not know: if one yields, the other does not yield in turn (Yield)', () => {
-  const needs = YIELD_REASONS.map(({ need }) => need);
+  const all = YIELD_REASONS.map(({ need }) => need);
+  // Two servers that yield to each other have one reason each.
+  for (const [n, first] of all.entries())
+    for (const second of all.slice(n + 1)) expectNoYieldInTurn([first, second]);
+});
+
+function expectNoYieldInTurn(needs: readonly string[]): void {
   const reports = needs.reduce<readonly NeedsReport[]>(
     (known, need) =>
       known.flatMap(({ lacks, has }) => [
@@ -36,4 +42,9 @@ test('whatever either server lacks, has or does not know: if one yields, the oth
   );
   for (const one of reports)
     for (const other of reports) if (whyYield(one, other) !== null) expect(whyYield(other, one)).toBe(null);
+}
+
+test('a passive of an earlier release is no worse off for the needs that it does not know (Yield)', () => {
+  expect(whyYield(report(['room'], ['disk', 'certificates']), report([], ['room']))?.need).toBe('room');
+  expect(whyYield(report(['room'], ['certificates']), report(['certificates'], ['room']))).toBe(null);
 });

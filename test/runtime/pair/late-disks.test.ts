@@ -1,4 +1,8 @@
-/** Disks that pause or crawl. Source: PROTOCOL.md §2 Stall, Crawl; REASONS.md P6. */
+/**
+ * Disks that pause or crawl. Source: PROTOCOL.md §2 Stall, Crawl; REASONS.md P6.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, test } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../../src/base/index.ts';
 import { verdictDelayMs } from '../../../src/core/pair/index.ts';
@@ -8,7 +12,10 @@ import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 import { SteadyTraffic } from '../steady-traffic.ts';
 
 const verdictOf = ({ primary, secondary }: TestPair) =>
-  pairVerdict({ primary: primary.server?.pair.status() ?? null, secondary: secondary.server?.pair.status() ?? null });
+  pairVerdict({
+    primary: primary.server?.pair.status() ?? null,
+    secondary: secondary.server?.pair.status() ?? null,
+  });
 const becomesProtected = (pair: TestPair, ms: number) =>
   pair.until(() => pair.active !== null && verdictOf(pair).word === 'PROTECTED', ms);
 const namedIn = (pair: TestPair) => {
@@ -70,15 +77,18 @@ describe('a disk that pauses (Stall)', () => {
     await pair.waitForStates('STANDALONE/-', 10_000);
   });
 
-  test.each(['saving', 'opening'])('a claim that stalls while %s leaves the lock to the peer', async (step) => {
-    const pair = await TestPair.startProtected();
-    pair.primary.server?.pair.requestSwitchover('test');
-    await pair.until(() => pair.secondary.server?.pair.step === `PASSIVE.${step}`, LONG_MS);
-    pair.secondary.disk.holdSyncs();
-    await pair.waitForStates('ACTIVE_SYNC/WAITING');
-    pair.secondary.releaseSyncs();
-    expect(await becomesProtected(pair, 10_000)).toBe(true);
-  });
+  test.each(['saving', 'opening'])(
+    'a claim that stalls while %s leaves the lock to the peer',
+    async (step) => {
+      const pair = await TestPair.startProtected();
+      pair.primary.server?.pair.requestSwitchover('test');
+      await pair.until(() => pair.secondary.server?.pair.step === `PASSIVE.${step}`, LONG_MS);
+      pair.secondary.disk.holdSyncs();
+      await pair.waitForStates('ACTIVE_SYNC/WAITING');
+      pair.secondary.releaseSyncs();
+      expect(await becomesProtected(pair, 10_000)).toBe(true);
+    },
+  );
 
   test('a late write that returns an error ends the server', async () => {
     const pair = await TestPair.startProtected();
@@ -96,7 +106,10 @@ describe('a disk that pauses (Stall)', () => {
     await pair.run(LONG_MS);
     pair.machines[server].disk.holdSyncs();
     await pair.run(verdictDelayMs(timing) - 1_000);
-    expect(verdictOf(pair)).toMatchObject({ word: 'AT RISK', why: `${server}: the disk of its store is not responding` });
+    expect(verdictOf(pair)).toMatchObject({
+      word: 'AT RISK',
+      why: `${server}: the disk of its store is not responding`,
+    });
   });
 });
 
@@ -106,14 +119,18 @@ describe('a disk that crawls (Crawl)', () => {
     const pair = await TestPair.startProtected({ leavesSlowDisk });
     const traffic = await SteadyTraffic.start(pair, 500);
     const before = changes(pair);
-    for (const { disk } of servers.map((name) => pair.machines[name])) disk.slow(appendMs / 2 / disk.deps.latencyMs);
+    for (const { disk } of servers.map((name) => pair.machines[name]))
+      disk.slow(appendMs / 2 / disk.deps.latencyMs);
     await pair.run(30_000);
     return { pair, traffic, before };
   }
 
   test.each(SERVERS)('on the %s is named, and by default nothing else changes', async (server) => {
     const { pair, before } = await crawling([server], false);
-    expect(verdictOf(pair)).toMatchObject({ word: 'AT RISK', why: expect.stringMatching(`^${server}: the disk of its store is slow`) });
+    expect(verdictOf(pair)).toMatchObject({
+      word: 'AT RISK',
+      why: expect.stringMatching(`^${server}: the disk of its store is slow`),
+    });
     expect(changes(pair)).toBe(before);
   });
 

@@ -12,6 +12,7 @@ async function ending(
   const ends: string[] = [];
   const server = new EndpointHarness({
     isStartedAgain,
+    whyProgramFails: async () => null,
     profileFile: { draft: async () => ({ faults }) },
     stop: async (why: string, again: boolean) => void ends.push(`${why}, ${again ? 'again' : 'for good'}`),
   });

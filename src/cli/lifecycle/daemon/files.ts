@@ -1,9 +1,9 @@
 /** Names the files of a server in the background, and finds its process. */
-import { existsSync, openSync, readFileSync, closeSync } from 'node:fs';
+import { openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ServerName } from '../../../base/index.ts';
-import { platform, PRIVATE_FILE } from '../../../io/platform/index.ts';
+import { isLocked, platform, PRIVATE_FILE } from '../../../io/platform/index.ts';
 
 const LOCK_MS_MAX = 5_000;
 const POLL_MS = 50;
@@ -52,16 +52,6 @@ export function runningPid(files: DaemonFiles, isSupervised = () => isLocked(fil
   const pid = pidIn(files.pid);
   // Where commands are unknown, a server ends with its supervisor.
   return pid !== null && (platform.commandOf(pid)?.includes(files.command) ?? isSupervised()) ? pid : null;
-}
-
-export function isLocked(path: string): boolean {
-  if (!existsSync(path)) return false;
-  const file = openSync(path, 'r');
-  try {
-    return !platform.tryLockNow(file);
-  } finally {
-    closeSync(file);
-  }
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Starts a server in the background, and waits until it is running or has failed. */
 import { spawn } from 'node:child_process';
-import { mkdir } from 'node:fs/promises';
+import { access, constants, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { errorText, type ServerName } from '../../../base/index.ts';
@@ -15,6 +15,7 @@ import {
 import { CliError, cliErrors } from '../../errors.ts';
 import { exitCode } from '../../exit-codes.ts';
 import { requestFor, type TargetOptions } from '../../target-options.ts';
+import { missingResource, serverStart, waitingProcess, waitToStart } from '../../late-start/index.ts';
 import { refuseForeignStore } from '../data-owner.ts';
 import { mkdirRecursive, platform } from '../../../io/platform/index.ts';
 import { daemonFiles, pidIn, type DaemonFiles } from './files.ts';
@@ -33,7 +34,12 @@ export async function startDaemon(
   args: readonly string[],
 ): Promise<Readonly<{ pid: number; log: string }>> {
   const request = requestFor(server, options, 'look');
-  await refuseForeignStore(request);
+  const start = serverStart(request);
+  // Without its profile or a place for its own files, no supervisor can run. This command then waits itself.
+  const isPossible = Promise.all([access(request.file), access(request.home, constants.W_OK)]);
+  await isPossible.catch(() => waitToStart(start));
+  // An empty mount point often belongs to root.
+  if ((await missingResource(start)) === null) await refuseForeignStore(request);
   // A file or pipe of the calling script must not stay open for as long as the server runs.
   platform.closeAllOnExec();
   // The server reports all other errors, because an enterprise server may still supply what is missing.
@@ -50,8 +56,12 @@ export async function startDaemon(
   const notStarted = (why: string, code: number): CliError =>
     new CliError('LS_CLI_DAEMON', cliErrors.LS_CLI_DAEMON(server, why), code);
   switch (report?.kind) {
-    case 'started':
+    case 'started': {
+      const waiting = await waitingProcess(start);
+      if (waiting !== null)
+        console.error(`The ${server} is waiting to start: ${waiting.why}. ${waiting.todo}`);
       return { pid: report.pid, log: files.out };
+    }
     case 'busy': {
       const text = cliErrors.LS_CLI_ALREADY_RUNNING(server, report.pid, files.pid);
       throw new CliError('LS_CLI_ALREADY_RUNNING', text, exitCode('busy'));

@@ -8,8 +8,8 @@ import { exitCode } from '../../exit-codes.ts';
 import { describeRemainingServer } from '../../remaining-server.ts';
 import { startedProfile } from '../../started-profile.ts';
 import { profileOf, requestFor, type TargetOptions } from '../../target-options.ts';
-import { removeUnlessInUse, platform } from '../../../io/platform/index.ts';
-import { pidIn, runningPid, takeLock, type DaemonFiles, isLocked } from './files.ts';
+import { isLocked, removeUnlessInUse, platform } from '../../../io/platform/index.ts';
+import { pidIn, runningPid, takeLock, type DaemonFiles } from './files.ts';
 import { filesOf } from './start.ts';
 
 const STOP_SECONDS_MAX = 30;
@@ -51,7 +51,7 @@ export async function stopServer(
   await removeStalePid(files);
 }
 
-async function terminate(server: ServerName, pid: number): Promise<void> {
+export async function terminate(server: ServerName, pid: number): Promise<void> {
   const refused = (why: string): CliError =>
     new CliError('LS_CLI_SIGNAL', cliErrors.LS_CLI_SIGNAL(pid, why), exitCode('refused'));
   try {

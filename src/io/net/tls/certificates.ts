@@ -23,7 +23,11 @@ export type CertificateSet = Readonly<{
   byHost: ReadonlyMap<string, SecureContext>;
   /** Expiry date of each certificate, and of each authority for clients. */
   expiries: readonly CertificateExpiry[];
+  validities: readonly Validity[];
 }>;
+
+/** When clients can connect with a file. `hasOtherKey`: never, because the key does not belong to it. */
+export type Validity = Readonly<{ file: string; from: number; until: number; hasOtherKey: boolean }>;
 
 export type CertificatesDeps = Readonly<{
   options: TlsOptions;
@@ -139,7 +143,7 @@ async function setIn(deps: CertificatesDeps): Promise<CertificateSet> {
     if (n % LOG_LINES_PER_TURN === LOG_LINES_PER_TURN - 1) await nextTurn();
     logFile(deps, each);
   }
-  return { usual, byHost, expiries: loaded.flatMap(expiriesOf) };
+  return { usual, byHost, expiries: loaded.flatMap(expiriesOf), validities: loaded.map(validityOf) };
 }
 
 type HostFiles = Readonly<{ host: string; file: string; keyFile: string; cert: Buffer; key: Buffer }>;
@@ -210,8 +214,8 @@ function contextOf(
     throw new CertificateFileError(key, file, whyNot(error));
   }
   // OpenSSL compares key and certificate only if both are of the same kind, for example RSA.
-  if (!isKeyOf(certificate.certificates[0], options))
-    refuse(deps, { key, file }, OTHER_KEY, ', so TLS clients are refused');
+  certificate.hasOtherKey = !isKeyOf(certificate.certificates[0], options);
+  if (certificate.hasOtherKey) refuse(deps, { key, file }, OTHER_KEY, ', so TLS clients are refused');
   return context;
 }
 
@@ -252,7 +256,8 @@ function whyNot(error: unknown): string {
 }
 
 /** `why`: a problem with the file that does not stop a server from starting; null if there is none. */
-type LoadedFile = FileRef & Readonly<{ certificates: CertificateList; why: string | null }>;
+type LoadedFile = FileRef &
+  Readonly<{ certificates: CertificateList; why: string | null }> & { hasOtherKey?: boolean };
 
 /**
  * The first certificate in each file is the subject; the others have signed it. In `clientCaFile`, each is a
@@ -267,6 +272,17 @@ const expiriesOf = (loaded: LoadedFile): CertificateExpiry[] =>
     name: subject.split('\n').join(', '),
     until: Date.parse(validTo),
   }));
+
+/** Clients need a certificate and its issuer, but only one of the authorities for their own. */
+function validityOf({ key, file, certificates, hasOtherKey = false }: LoadedFile): Validity {
+  const isAny = key === 'clientCaFile';
+  const needed = isAny ? certificates : chainOf(certificates).slice(0, 2);
+  const starts = needed.map(({ validFrom }) => Date.parse(validFrom));
+  const ends = needed.map(({ validTo }) => Date.parse(validTo));
+  return isAny
+    ? { file, from: Math.min(...starts), until: Math.max(...ends), hasOtherKey }
+    : { file, from: Math.max(...starts), until: Math.min(...ends), hasOtherKey };
+}
 
 function logFile(deps: CertificatesDeps, loaded: LoadedFile): void {
   const { clock, log } = deps;

@@ -105,7 +105,10 @@ export function reportNow(move: MoveBuilder): StateReport {
   const serving = servingOf(snapshot);
   // Only the claim of an active server is ever used.
   const claim = serving === null ? null : { ...serving, number: 0 };
-  return { ...reportOf(move.state(), claim, move.memory().hold !== null, move.view().stamp), ...stallOf(snapshot) };
+  return {
+    ...reportOf(move.state(), claim, move.memory().hold !== null, move.view().stamp),
+    ...stallOf(snapshot),
+  };
 }
 
 /** This end notices that the connection has ended. Frames that it has not received by now are lost. */

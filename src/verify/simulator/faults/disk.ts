@@ -34,7 +34,8 @@ export const bothDisksCrawl: FaultAction = (args) => {
 function onBoth(args: FaultArgs, ...faults: readonly FaultAction[]): void {
   const ends: (() => void)[] = [];
   for (const machine of Object.values(args.pair.machines))
-    for (const fault of faults) fault({ ...args, machine, server: machine.name, later: (end) => ends.push(end) });
+    for (const fault of faults)
+      fault({ ...args, machine, server: machine.name, later: (end) => ends.push(end) });
   args.later(() => ends.forEach((end) => end()));
 }
 

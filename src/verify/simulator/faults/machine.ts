@@ -24,7 +24,11 @@ export const powerLossOfBoth: FaultAction = ({ pair, random, later }) => {
 export const resourceLate: FaultAction = ({ pair, machine, random, later }) => {
   for (const one of random.chance(0.5) ? [machine] : Object.values(pair.machines)) {
     one.powerLoss(random.unit() * LEASE_MS_MAX);
-    one.missing = random.oneOf(['the address is missing', 'the name does not resolve', 'the store is not mounted']);
+    one.missing = random.oneOf([
+      'the address is missing',
+      'the name does not resolve',
+      'the store is not mounted',
+    ]);
     later(() => {
       one.start();
       later(() => (one.missing = null));

@@ -2,7 +2,7 @@
  * One machine of the pair: its clock, disk, port and connection to the gateway, and the server process if it
  * is running. The methods are the faults that can happen to it.
  */
-import type { Clock, Log, ServerName } from '../../../base/index.ts';
+import { waitForResources, type Clock, type Log, type ServerName } from '../../../base/index.ts';
 import { stepPair, hasFeature, type Formats, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
 import { ForwardsPlugin } from '../../../features/forwards/runtime/index.ts';
@@ -12,7 +12,7 @@ import { SimDisk, type SimDiskDeps } from '../disk/sim-disk.ts';
 import { SimStoreRoot } from '../disk/sim-store.ts';
 import { SimListener } from '../network/sim-listener.ts';
 import type { SimNetwork } from '../network/sim-network.ts';
-import { ServerCore, waitForResources } from '../../../runtime/server/index.ts';
+import { ServerCore } from '../../../runtime/server/index.ts';
 import { createSimArbiter } from '../share/sim-arbiter.ts';
 import { SimGateway } from '../share/sim-gateway.ts';
 import type { SimShare } from '../share/sim-share.ts';
@@ -161,7 +161,11 @@ export class SimMachine {
         ? open()
         : wait({ clock: process, log: ownLog, missing: () => Promise.resolve(this.missing) }).then(open);
     started.catch((failure: unknown) =>
-      this.#exit(process, 'fault', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure)),
+      this.#exit(
+        process,
+        'fault',
+        failure instanceof Error ? (failure.stack ?? failure.message) : String(failure),
+      ),
     );
   }
 
@@ -184,11 +188,7 @@ export class SimMachine {
     const forwards = plant.forwards?.(request.forwards) ?? request.forwards;
     const forwarding = this.#deps.forwarding(process);
     this.forwards = new ForwardsPlugin(forwards, plant.forwarding?.(forwarding) ?? forwarding);
-    const settings = simSettings(
-      { ...request, plugins: [this.forwards], newPair },
-      program,
-      this.#random,
-    );
+    const settings = simSettings({ ...request, plugins: [this.forwards], newPair }, program, this.#random);
     // Earlier releases have no such listener.
     const hasAmqp = request.hasAmqp && hasFeature(release.formats.knows, 'amqp');
     const late: { server: ServerCore | null } = { server: null };

@@ -297,7 +297,8 @@ class Simulation {
     this.#monitor.check((checker) => checker.onExit?.(name, why));
     if (this.#monitor.broken !== null) return;
     this.#pair.clock.after(this.#random.unit() * 5_000, () => {
-      if (exitCode !== EXIT_CODES.again) trace.addToStory(`an operator starts the ${name} after its disk error`);
+      if (exitCode !== EXIT_CODES.again)
+        trace.addToStory(`an operator starts the ${name} after its disk error`);
       machine.start();
     });
   }
