@@ -107,4 +107,3 @@ export {
 } from './queue-settings.ts';
 export { STALL_CAUSES, type StallCause } from './stall-causes.ts';
 export { textHash } from './text-hash.ts';
-export { waitForResources } from './late-resources.ts';

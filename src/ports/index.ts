@@ -34,3 +34,4 @@ export { type OpenFiles, type DiskSpace } from './resources.ts';
 export { type StateChange, type Snapshot, type StateStore } from './state-store.ts';
 export { type StoreIdentity, type JournalOrigin, type Store, type StoreRoot } from './store.ts';
 export { withTimeout } from './with-timeout.ts';
+export { waitForResources } from './late-resources.ts';

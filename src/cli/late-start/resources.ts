@@ -1,12 +1,17 @@
 /** Remembers the addresses and mounts with which a start has succeeded, and finds those that are missing now. */
 import { once } from 'node:events';
-import { mkdir, readFile, realpath, rm, stat } from 'node:fs/promises';
+import { mkdir, readFile, realpath, stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import { errorCode, mountContaining, parseMounts, type MountEntry } from '../../base/index.ts';
 import { unresolvedName, type Obstacle } from '../../core/verdict/index.ts';
-import { mkdirRecursive, writeFileDurably } from '../../io/platform/index.ts';
+import {
+  mkdirRecursive,
+  readMountTable,
+  removeUnlessInUse,
+  writeFileDurably,
+} from '../../io/platform/index.ts';
 import { isRecord } from '../../profile/index.ts';
 
 /** `hosts`: where it listens. `data`: its directory. `files`: other paths without which it can't start. */
@@ -98,9 +103,7 @@ async function missingHost(used: Note, { hosts }: Resources): Promise<Obstacle |
 }
 
 const mountTable = async (): Promise<MountEntry[]> =>
-  parseMounts(await readFile('/proc/self/mountinfo', 'utf8').catch(() => '')).filter(
-    ({ type }) => type !== 'autofs',
-  );
+  parseMounts(await readMountTable()).filter(({ type }) => type !== 'autofs');
 
 /** Returns an empty text if the path is missing. */
 const inodeOf = (path: string): Promise<string> =>
@@ -110,7 +113,7 @@ const inodeOf = (path: string): Promise<string> =>
   );
 
 async function writeNote(file: string, note: Note): Promise<void> {
-  if (note.hosts.length + note.mounts.length === 0) return rm(file, { force: true });
+  if (note.hosts.length + note.mounts.length === 0) return removeUnlessInUse(file);
   await mkdirRecursive(dirname(file), mkdir);
   await writeFileDurably(file, `${JSON.stringify(note)}\n`);
 }

@@ -1,10 +1,9 @@
 /** The wait before a start. No port may be possible yet, so commands reach the process by a socket beside its note. */
 import { basename, dirname } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { waitForResources } from '../../base/index.ts';
 import type { Obstacle } from '../../core/verdict/index.ts';
 import { connectLocally, listenLocally, removeUnlessInUse } from '../../io/platform/index.ts';
-import { SystemClock } from '../../io/system/index.ts';
+import { waitWhileMissing } from '../../io/system/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { onReloadSignal, onSignals, stopSignals } from '../terminal/signals.ts';
@@ -44,7 +43,7 @@ export async function waitToStart(start: Start, onWaiting?: () => void): Promise
     missing = await missingResource(start);
     return missing && `${missing.why}. ${missing.todo}`;
   };
-  await waitForResources({ clock: new SystemClock(), log, missing: check });
+  await waitWhileMissing(check, log);
   await Promise.all([closeSocket(), log.close()]);
   process.off('disconnect', stop);
   removeHandlers();

@@ -20,7 +20,7 @@ export {
 } from './durable-files.ts';
 export { UnsupportedError, type Feature } from './errors.ts';
 export { isLocked } from './is-locked.ts';
-export { deviceNumbers } from './linux-mounts.ts';
+export { deviceNumbers, readMountTable } from './linux-mounts.ts';
 export { connectLocally, listenLocally } from './local-socket.ts';
 export { mkdirRecursive } from './mkdir.ts';
 export { UNKNOWN_MOUNT, type Environment, type Mount } from './platform.ts';

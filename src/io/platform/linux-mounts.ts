@@ -22,8 +22,11 @@ const FILE_SYSTEMS: readonly (readonly [Kind, readonly number[]])[] = [
 ];
 const LOCAL_LOCKS = ['nolock', 'local_lock=all', 'local_lock=flock', 'nobrl'];
 
+/** Empty if the kernel does not list its mounts. */
+export const readMountTable = (): Promise<string> => readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
+
 export async function mountOf(directory: string, device: bigint): Promise<Mount> {
-  const mount = mountIn(await readFile('/proc/self/mountinfo', 'utf8').catch(() => ''), device);
+  const mount = mountIn(await readMountTable(), device);
   if (mount.kind !== 'unknown') return mount;
   // The table may be hidden, and it does not list the devices of subvolumes.
   return kindAt(directory).then(

@@ -11,3 +11,4 @@ export { SystemClock } from './system-clock.ts';
 export { SystemRandom } from './system-random.ts';
 export { extendSystemdTimeout } from './systemd-timeout.ts';
 export { isWarmUpEnabled } from './warm-up.ts';
+export { waitWhileMissing } from './resource-wait.ts';

@@ -3,10 +3,9 @@
  * `sim-machine.ts` and `sim-share.ts` build a server. The shipped server has no switch for it. The plants are
  * in `planted/`.
  */
-import type { waitForResources } from '../../../base/index.ts';
 import type { PairFact, PairSnapshot, PairStep, TimerFact } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
-import type { Arbiter, Channel, StoreRoot } from '../../../ports/index.ts';
+import type { Arbiter, Channel, StoreRoot, waitForResources } from '../../../ports/index.ts';
 import type { Forwarding } from '../../../features/forwards/ports.ts';
 import type { KeeperHooks, SimShare } from '../share/sim-share.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';

@@ -2,11 +2,17 @@
  * One machine of the pair: its clock, disk, port and connection to the gateway, and the server process if it
  * is running. The methods are the faults that can happen to it.
  */
-import { waitForResources, type Clock, type Log, type ServerName } from '../../../base/index.ts';
+import type { Clock, Log, ServerName } from '../../../base/index.ts';
 import { stepPair, hasFeature, type Formats, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
 import { ForwardsPlugin } from '../../../features/forwards/runtime/index.ts';
-import { withTimeout, type Arbiter, type ArbiterEvents, type Channel } from '../../../ports/index.ts';
+import {
+  waitForResources,
+  withTimeout,
+  type Arbiter,
+  type ArbiterEvents,
+  type Channel,
+} from '../../../ports/index.ts';
 import type { Forwarding } from '../../../features/forwards/ports.ts';
 import { SimDisk, type SimDiskDeps } from '../disk/sim-disk.ts';
 import { SimStoreRoot } from '../disk/sim-store.ts';

@@ -1,6 +1,5 @@
 /** Delays a start until the machine has what an earlier start has used, such as an address or a mount. */
-import type { Clock } from './clock.ts';
-import type { Log } from './log.ts';
+import type { Clock, Log } from '../base/index.ts';
 
 const RETRY_MS = 500;
 
