@@ -73,6 +73,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     stop: async () => (await import('./lifecycle/stop.ts')).addStopCommand,
     restart: async () => (await import('./lifecycle/restart.ts')).addRestartCommand,
     reload: async () => (await import('./lifecycle/reload.ts')).addReloadCommand,
+    clear: async () => (await import('./lifecycle/clear.ts')).addClearCommand,
     wait: async () => (await import('./lifecycle/wait.ts')).addWaitCommand,
   },
   'Backups, audits and emergencies:': {

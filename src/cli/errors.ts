@@ -78,6 +78,7 @@ export const cliErrors = {
   LS_CLI_REBUILD: (why: string) => `nothing was changed: ${why}`,
   LS_CLI_RUNS: (server: string) =>
     `nothing was changed, because the ${server} is running. Stop both servers first: lockstep stop primary, lockstep stop secondary`,
+  LS_CLI_CLEAR: (why: string) => `nothing was cleared, because ${why}`,
   LS_CLI_OWNER: (path: string, owner: string) =>
     `the server was not started: its data in ${path} belongs to another user (${owner}), and each user's files are private. Start it as that user, or as a service (systemctl start lockstep). To change its user, give it the data with chown -R`,
   LS_CLI_DAEMON: (server: string, why: string) => `${server} did not start (${why})`,
@@ -143,7 +144,7 @@ export function exitCodeOf(error: unknown): number {
   if (/^LS_(PROFILE|TLS|PLATFORM)_/.test(code)) return exitCode('profile');
   if (code === 'LS_SETUP_VARIABLES') return exitCode('profile');
   if (code === 'LS_SETUP_ANSWERS') return exitCode('usage');
-  if (/^LS_(SETUP|BACKUP|RESTORE)_/.test(code)) return exitCode('refused');
+  if (/^LS_(SETUP|BACKUP|RESTORE|CLEAR)_/.test(code)) return exitCode('refused');
   if (code === 'LS_WITNESS_RUNS') return exitCode('busy');
   if (/^LS_WITNESS_(PAIR|DIRECTORY)/.test(code)) return exitCode('refused');
   if (code === 'LS_ADMIN_SILENT' || code === 'LS_CLI_MQTT_TIMEOUT') return exitCode('silent');

@@ -28,6 +28,8 @@ export interface Store {
   readonly identity: StoreIdentity;
   /** The formats that anything in the store may use. Source: PROTOCOL.md §2 Formats. */
   readonly uses: StoreFormats;
+  /** The pair of which an operator has cleared this server when this store was created (rule Clear). */
+  readonly clearedOf?: PairId | undefined;
   readonly journal: Journal;
   readonly state: StateStore;
   /** Replaces the identity, durably when it resolves. `storeId` never changes. */

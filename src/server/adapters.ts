@@ -53,33 +53,43 @@ export function portsOf({
 }: AdapterContext &
   Pick<ServerPorts, 'channel' | 'listeners'> &
   Readonly<{ pauses?: PauseMonitor; generation?: number }>): ServerPorts {
-  const { server, store, journal, timing, gateway } = profile;
-  const { random, log } = deps;
+  const { store, timing, gateway } = profile;
   return {
     ...deps,
     channel: pauses?.instrument(deps.channel) ?? deps.channel,
     appended: (ms) => pauses?.record('disk', ms),
-    root: openStoreRoot(store.path, {
-      random,
-      log,
-      journal,
-      program: { program: version, knows: FORMATS.knows },
-    }),
+    root: openStoreRoot(store.path, storeDepsOf({ profile, ...deps })),
     arbiter: (events) =>
-      new KeeperArbiter({
-        server,
-        lock: lockOf(profile, generation),
-        storeDirectory: store.path,
-        timing,
-        program: keeperProgram(),
+      arbiterOf(profile, generation, {
         events,
+        log: deps.log,
         paused: (kind, ms) => pauses?.record(kind, ms),
-        log,
       }),
     gateway: gatewayAt(gateway, timing),
     clientNetwork: clientNetworkOf(profile),
   };
 }
+
+export const storeDepsOf = ({ profile: { journal }, random, log }: Omit<AdapterContext, 'clock'>) => ({
+  random,
+  log,
+  journal,
+  program: { program: version, knows: FORMATS.knows },
+});
+
+export const arbiterOf = (
+  profile: Profile,
+  generation: number,
+  listeners: Pick<ConstructorParameters<typeof KeeperArbiter>[0], 'events' | 'log' | 'paused'>,
+): KeeperArbiter =>
+  new KeeperArbiter({
+    ...listeners,
+    server: profile.server,
+    lock: lockOf(profile, generation),
+    storeDirectory: profile.store.path,
+    timing: profile.timing,
+    program: keeperProgram(),
+  });
 
 function lockOf({ lock, pair, timing }: Profile, generation: number): LockSettings {
   const { kind } = lock;

@@ -15,6 +15,7 @@ const ACTIONS = {
   apply: 'apply the edits of its profile to both servers',
   switchover: 'make the other server active',
   reload: 'reload its certificates without a restart',
+  clear: 'set its store aside while it is stopped; clear both servers to start afresh',
 };
 
 const HELP = `
@@ -27,7 +28,7 @@ A command also takes the options that lockstep has for it, for example apply --y
 After \`lockstep init\`, you can leave out the server: the default is the server on this machine.`;
 
 /** Options of those commands whose value could be mistaken for a server or a command. */
-const VALUE_FLAGS = ['--why', '--to'];
+const VALUE_FLAGS = ['--why', '--to', '--confirm'];
 
 type ServerOptions = TargetOptions & Readonly<{ pair?: string; daemon: boolean; newPair: boolean }>;
 

@@ -17,7 +17,7 @@ import {
   type TargetOptions,
   currentOperator,
 } from '../target-options.ts';
-import { readLine } from '../terminal/read-line.ts';
+import { requirePhrase } from '../terminal/confirm.ts';
 
 type ForceOptions = TargetOptions & Readonly<{ why: string; confirm?: string }>;
 
@@ -46,10 +46,7 @@ export function addForceActiveCommand(program: Command): void {
       const { events } = await readMergedEvents(profile, options);
       console.log(forceScreen(forceLoss(mine, pair[other]), lastInSyncAt(events, server)));
       const phrase = `${other} is off`;
-      if (options.confirm === undefined) process.stdout.write(forcePrompt(server, phrase));
-      const typed = options.confirm ?? (await readLine(process.stdin));
-      if (typed !== phrase)
-        throw new CliError('LS_CLI_CONFIRM', cliErrors.LS_CLI_CONFIRM(phrase, typed), exitCode('refused'));
+      await requirePhrase(phrase, forcePrompt(server, phrase), options.confirm);
       const report = await own.post('/force-active', { by: currentOperator(), why: options.why });
       if (report.kind === 'done') {
         console.log(`${report.nowServing} is now active (forced, epoch ${report.epoch})`);

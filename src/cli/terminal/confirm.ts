@@ -27,3 +27,15 @@ export const notConfirmedError = (what: string, flag: string): CliError =>
     cliErrors.LS_CLI_ASK(what, process.stdin.isTTY ? null : flag),
     exitCode('refused'),
   );
+
+/** Rejects unless the user types exactly this phrase. `given`: the value of `--confirm`. */
+export async function requirePhrase(
+  phrase: string,
+  prompt: string,
+  given: string | undefined,
+): Promise<void> {
+  if (given === undefined) process.stdout.write(prompt);
+  const typed = given ?? (await readLine(process.stdin));
+  if (typed !== phrase)
+    throw new CliError('LS_CLI_CONFIRM', cliErrors.LS_CLI_CONFIRM(phrase, typed), exitCode('refused'));
+}

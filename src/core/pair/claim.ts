@@ -3,6 +3,7 @@
  * record that its claim writes. Source: PROTOCOL.md §2 Claim; REASONS.md A1, A7, A8, A9, B8.
  */
 import type { ServerName } from '../../base/index.ts';
+import { isMarkCleared } from './clear.ts';
 import { reachesEnd } from './stop.ts';
 import {
   epoch,
@@ -43,7 +44,7 @@ export function mayClaim(
   const floor = record.floor[store.storeId];
   if (floor !== undefined && isNewer(floor, store.stamp))
     return `the store is behind the record (${stampText(store.stamp)}, the record says ${stampText(floor)})`;
-  if (mark !== null && isNewer(mark.stamp, store.stamp))
+  if (mark !== null && isNewer(mark.stamp, store.stamp) && !isMarkCleared(mark, record, store))
     return `the store is behind the mark in the lock file (${stampText(store.stamp)}, the mark says ${stampText(mark.stamp)})`;
   const same = store.epochs.find((start) => start.epoch === record.epoch);
   if (same !== undefined && same.claimId !== record.claimId)

@@ -121,6 +121,8 @@ export type StoreView = Readonly<{
   stamp: Stamp;
   /** Newest epoch last. The table is kept when the journal is compacted. */
   epochs: readonly EpochStart[];
+  /** The pair of which an operator has cleared this store, while it is virgin (rule Clear). */
+  clearedOf?: PairId;
 }>;
 
 export type StateName =

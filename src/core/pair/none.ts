@@ -4,6 +4,7 @@
  */
 import type { ServerName } from '../../base/index.ts';
 import { mayClaim, conflictWithRecordSeen } from './claim.ts';
+import { areBothCleared } from './clear.ts';
 import { namesOneTwice } from './clone.ts';
 import type { Hello, ShareView } from './frames.ts';
 import {
@@ -41,6 +42,7 @@ export function isForeignRecord(
   store: StoreView,
   peer: StoreView | null,
 ): boolean {
+  if (areBothCleared(record, store, peer)) return false;
   const named = Object.values(record.inSync);
   const own = store.pairId ?? peer?.pairId ?? null;
   if (own !== null) return own !== record.pairId;
@@ -62,6 +64,7 @@ export function claimBasis(
 ): ClaimBasis {
   if (reading.kind === 'damaged') return { kind: 'nothing', why: damageText(reading.blocks) };
   const replaces = reading.kind === 'record' ? reading.record.version : version(0);
+  if (reading.kind === 'record' && areBothCleared(reading.record, store, peer)) return founding(me, replaces);
   if (reading.kind === 'record' && conflictWithRecordSeen(store.recordSeen, reading.record) === null) {
     const newerAtPeer =
       peer !== null &&
@@ -82,8 +85,7 @@ export function claimBasis(
         kind: 'nothing',
         why: NEW_PAIR_WAITS,
       };
-    if (peer !== null && me !== 'primary') return { kind: 'nothing', why: 'the primary founds the pair' };
-    return { kind: 'found', replaces };
+    return peer === null ? { kind: 'found', replaces } : founding(me, replaces);
   }
   if (peer === null)
     return {
@@ -96,6 +98,9 @@ export function claimBasis(
     };
   return substituteBasis(store, peer, reading, replaces);
 }
+
+const founding = (me: ServerName, replaces: Version): ClaimBasis =>
+  me === 'primary' ? { kind: 'found', replaces } : { kind: 'nothing', why: 'the primary founds the pair' };
 
 /**
  * Decides if the record names one id for both stores. Without the peer, only the holder may claim, because

@@ -4,6 +4,7 @@
  */
 import { required } from '../../base/index.ts';
 import { mayClaim, claimDraft } from './claim.ts';
+import { isStillCleared } from './clear.ts';
 import { mayKeep, withPeer } from './consent.ts';
 import type { FactOf, PairEffect } from './facts.ts';
 import { seenEpoch } from './fence.ts';
@@ -44,6 +45,9 @@ export function claimDecision(context: PairContext, fact: FactOf<'lockTaken'>): 
   });
   if (base.kind === 'nothing') return { kind: 'mayNot', why: base.why };
   const record = base.kind === 'record' ? base.record : null;
+  const cleared = base.kind === 'found' && reading.kind === 'record' ? reading : null;
+  if (cleared !== null && !isStillCleared(context.met?.theirs))
+    return { kind: 'mayNot', why: 'the other server has used its store since it was cleared' };
   let keepsPeer = false;
   if (record !== null) {
     // The mark was written under R, so it says nothing about a substitute for R.
@@ -58,7 +62,9 @@ export function claimDecision(context: PairContext, fact: FactOf<'lockTaken'>): 
     keepsPeer = isR && isJoinable(context) && mayKeep(me, record, reading.mark, context.met?.theirs ?? null);
   }
   const keepsLockId = base.kind === 'record' && base.keepsLockId;
-  const alone = claimDraft(me, store, { record, keepsLockId, seen, ids });
+  // The mark and the relief files of a previous pair must stay below the epoch of the new one.
+  const previous = base.kind === 'found' ? [cleared?.record.epoch, reading.mark?.stamp.epoch] : [];
+  const alone = claimDraft(me, store, { record, keepsLockId, seen: highestEpoch(seen, ...previous), ids });
   const draft = record !== null && keepsPeer ? withPeer(alone, me, record) : alone;
   const above = version(Math.max(record?.version ?? 0, store.recordSeen?.version ?? 0));
   return {

@@ -32,7 +32,7 @@ export function restoreAdvice(
 
 /** `peer`: the status of the other server; null if it is not responding. */
 export function obstacleOf(own: ReportedStatus, peer: ReportedStatus | null = null): Obstacle {
-  const found = claimObstacleOf(own, peer);
+  const found = withClearAdvice(own, peer, claimObstacleOf(own, peer));
   if (own.restoredBackupAt === undefined) return found;
   const why = `its store was restored from the backup of ${dateText(own.restoredBackupAt)}`;
   if (hasForeignRecord(own)) return { why: `${why}, and ${found.why}`, todo: found.todo };
@@ -44,6 +44,24 @@ export function obstacleOf(own: ReportedStatus, peer: ReportedStatus | null = nu
   return own.share.isReachable
     ? { why, todo }
     : { why: `${why}, and ${found.why}`, todo: `${found.todo} ${todo}` };
+}
+
+/** Adds rule Clear for an empty store beside a record, unless the other server has something to copy. */
+function withClearAdvice(own: ReportedStatus, peer: ReportedStatus | null, found: Obstacle): Obstacle {
+  const { state, stamp, share, isNamed, lock } = own;
+  const isEmpty = stamp.seq + ((peer ?? own.peer).stamp?.seq ?? 0) === 0;
+  if (state !== 'WAITING' || !isEmpty || isNamed || share.recordVersion === null || lock.isPeers === true)
+    return found;
+  if (own.isCleared === true && !isConnected(own))
+    return {
+      why: `it was cleared, and needs the ${otherServer(own.server)}`,
+      todo: connectAdvice(own, peer),
+    };
+  if (own.isCleared === true && peer?.isCleared === true) return found;
+  return {
+    ...found,
+    todo: `${found.todo} To start afresh without the old stores, stop both servers and run lockstep clear (or server.sh clear) for each.`,
+  };
 }
 
 export const hasForeignRecord = ({ looks = [] }: ReportedStatus): boolean => looks.some(isRecordForeign);

@@ -72,6 +72,8 @@ export type ReportedStatus = Readonly<{
   isReplaced?: boolean;
   /** Host names of the peer, the gateway or the witness that this server needs and can't resolve. Absent if none. */
   unresolvedNames?: readonly string[];
+  /** An operator has cleared this server of the record's pair, and it has joined none since. Absent otherwise. */
+  isCleared?: boolean;
   /** The epoch of the claim that this server has made or follows; 0 before the first. */
   epoch: number;
   /** The servers whose stores the record names, as last read or written. */

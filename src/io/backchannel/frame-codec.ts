@@ -117,6 +117,7 @@ const isStore = shape<StoreView>({
   recordSeen: orNull(isRecord),
   stamp: isStamp,
   epochs: arrayOf(isEpochStart),
+  clearedOf: orAbsent(isString),
 });
 const SHARE_VIEWS: {
   readonly [K in ShareView['kind']]: Fields<Omit<Extract<ShareView, { kind: K }>, 'kind'>>;

@@ -24,6 +24,7 @@ import {
   writeFileDurably,
 } from '../platform/index.ts';
 import { restrictStorePermissions } from './restrict-permissions.ts';
+import { readCleared, writeCleared } from './cleared-file.ts';
 import { StoreError, storeErrors } from './errors.ts';
 import { cutDirectoryOf, damagedJournalsIn, FileStore } from './file-store.ts';
 import { tryIdentity } from './identity-file.ts';
@@ -44,6 +45,16 @@ export type StoreRootDeps = Readonly<{
 
 /** The stores below `path`, a directory on a local disk. Nothing is touched before `open`. */
 export const openStoreRoot = (path: string, deps: StoreRootDeps): StoreRoot => new FileStoreRoot(path, deps);
+
+/**
+ * Sets the stores aside without opening them, so they may be damaged, and creates a cleared one (rule Clear).
+ * `pairOfRecord`: asked only if no store names its pair. Returns true if something was set aside.
+ */
+export const clearStoreRoot = (
+  path: string,
+  deps: StoreRootDeps,
+  pairOfRecord: () => Promise<PairId | undefined>,
+): Promise<boolean> => new FileStoreRoot(path, deps).clear(pairOfRecord);
 
 class FileStoreRoot implements StoreRoot {
   readonly #path: string;
@@ -107,13 +118,39 @@ class FileStoreRoot implements StoreRoot {
     await this.#remove(next.identity.storeId);
   }
 
+  async clear(pairOfRecord: () => Promise<PairId | undefined>): Promise<boolean> {
+    await this.#takeLock();
+    try {
+      const current = await this.#current().catch(() => null);
+      const used: string[] = [];
+      let pair: PairId | undefined;
+      for (const id of await readdir(this.#path)) {
+        if (!STORE.test(id) || id !== (current ?? id)) continue;
+        const identity = await tryIdentity(this.#directory(id));
+        if (typeof identity === 'string' || identity.pairId !== null) used.push(id);
+        if (typeof identity !== 'string')
+          pair ??= identity.pairId ?? (await readCleared(this.#directory(id)));
+      }
+      pair ??= await pairOfRecord();
+      // As in `swap`, the reason comes first.
+      for (const id of used)
+        await writeFileDurably(join(this.#directory(id), REASON), 'an operator cleared this server\n');
+      const store = await this.#createFirst(pair);
+      await this.#cleanUp(store.identity.storeId).finally(() => store.close());
+      return used.length > 0;
+    } finally {
+      await this.#unlockWhenIdle();
+    }
+  }
+
   // Stores ------------------------------------------------------------------------------------------------------------
 
   /** Creates the first store of this root. It is virgin, and complete, because nothing is missing in it. */
-  async #createFirst(): Promise<Store> {
+  async #createFirst(clearedOf?: PairId): Promise<Store> {
     const id = storeId(this.#deps.random.id());
     const identity: StoreIdentity = { storeId: id, pairId: null, isComplete: true, recordSeen: null };
     const store = await this.#createStore(identity, journalStart);
+    if (clearedOf !== undefined) await writeCleared(this.#directory(id), clearedOf);
     await this.#name(id);
     return store;
   }
@@ -135,7 +172,9 @@ class FileStoreRoot implements StoreRoot {
   async #openStore(id: string): Promise<Store> {
     this.#open.add(id);
     try {
-      return await FileStore.open(this.#storeDeps(id));
+      const store = await FileStore.open(this.#storeDeps(id));
+      store.clearedOf = await readCleared(store.directory);
+      return store;
     } catch (error) {
       this.#open.delete(id);
       throw error;

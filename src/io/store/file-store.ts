@@ -6,7 +6,14 @@
 import { mkdir, readdir, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { assert, type Log } from '../../base/index.ts';
-import { COPY_BYTES, covers, FIRST_FORMATS, seq, type StoreFormats } from '../../core/pair/index.ts';
+import {
+  COPY_BYTES,
+  covers,
+  FIRST_FORMATS,
+  seq,
+  type PairId,
+  type StoreFormats,
+} from '../../core/pair/index.ts';
 import { journalStart, type JournalPosition } from '../../core/replication/index.ts';
 import type { StoreIdentity, Journal, DiskSpace, StateStore, Store } from '../../ports/index.ts';
 import {
@@ -45,6 +52,7 @@ export class FileStore implements Store {
   readonly directory: string;
   readonly journal: Journal;
   readonly state: StateStore;
+  clearedOf: PairId | undefined;
   readonly #closed: () => Promise<void>;
   #identity: StoreIdentity;
   #version: StoreVersion;

@@ -44,6 +44,7 @@ export function pairStatus(pair: PairView, deps: DriverDeps): ReportedStatus {
     epoch: pair.context.claim?.epoch ?? record?.epoch ?? 0,
     inSync: record === null ? [] : SERVERS.filter((name) => record.inSync[name] !== undefined),
     isNamed,
+    ...(record !== null && store.clearedOf === record.pairId ? { isCleared: true } : {}),
     stamp: store.stamp,
     floor: record?.floor[store.storeId] ?? null,
     lag: replication.lag,

@@ -115,7 +115,7 @@ export class Replica {
 
   /** Returns the store in the form that the rules need. Its stamp is the last durable entry. */
   view(): StoreView {
-    const { identity, journal } = this.#store;
+    const { identity, journal, clearedOf } = this.#store;
     return {
       storeId: identity.storeId,
       pairId: identity.pairId,
@@ -123,6 +123,7 @@ export class Replica {
       recordSeen: identity.recordSeen,
       stamp: this.#durable,
       epochs: journal.epochs,
+      ...(clearedOf === undefined || identity.pairId !== null ? {} : { clearedOf }),
     };
   }
 

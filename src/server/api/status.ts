@@ -70,6 +70,10 @@ export const statusEndpoint = endpoint({
     epoch: z.number(),
     inSync: listOf(serverNameSchema),
     isNamed: z.boolean(),
+    isCleared: z
+      .boolean()
+      .optional()
+      .describe('An operator has cleared this server, and it has joined no pair since.'),
     stamp,
     floor: stamp.nullable(),
     lag: z.object({ entries: z.number(), bytes: z.number() }).nullable(),

@@ -11,7 +11,7 @@ import { NumberList } from './states/tuples.ts';
 import { Worlds, type NamedMove, type Origin } from './states/worlds.ts';
 import { Machines } from './world/machines.ts';
 import { Interner } from './world/interner.ts';
-import { newWorld, type Frame, type World } from './world/world.ts';
+import { clearedStore, newWorld, type Frame, type World } from './world/world.ts';
 
 export type Violation = Readonly<{
   statement: string;
@@ -187,10 +187,22 @@ function clonedWorld(first: World, model: Model): World {
   };
 }
 
+/** The operator has given up all that was acknowledged. */
+function clearedWorld(first: World, model: Model): World {
+  const off = clonedWorld(first, model);
+  return {
+    ...off,
+    primary: { ...off.primary, store: clearedStore('primary', 1, off.primary.store) },
+    secondary: { ...off.secondary, store: clearedStore('secondary', 1, off.secondary.store) },
+    counters: { ...off.counters, committed: '' },
+  };
+}
+
 const STARTS: Readonly<Record<ExplorerSettings['start'], (first: World, model: Model) => World>> = {
   new: (first) => first,
   protected: protectedWorld,
   cloned: clonedWorld,
+  cleared: clearedWorld,
 };
 
 /** Returns true if one server is ACTIVE and the other PASSIVE. */

@@ -75,6 +75,7 @@ export const rounds: readonly Round[] = [
     { claims: 2, crashes: 1 },
     { at: 'cloned' },
   ),
+  round('both servers were cleared', ['quick', 'cleared'], { claims: 2, operations: 1 }, { at: 'cleared' }),
   round('a witness, and the channel is cut', ['quick', 'witness-cut'], { claims: 2, cuts: 1 }, WITNESS),
   round(
     'a witness, and a server crashes',
@@ -143,6 +144,18 @@ export const rounds: readonly Round[] = [
     switchovers: 1,
     stalls: 1,
   }),
+  round(
+    'both were cleared, and one crashes',
+    ['long', 'cleared-crash'],
+    { claims: 3, crashes: 1 },
+    { at: 'cleared' },
+  ),
+  round(
+    'both were cleared, and a write lands late',
+    ['long', 'cleared-late'],
+    { claims: 3, keeperFaults: 1 },
+    { ...WITNESS, at: 'cleared' },
+  ),
   round('a clean stop', ['long', 'stop'], { claims: 3, stops: 1, operations: 1 }),
   round('both servers are stopped', ['long', 'stops'], { claims: 1, stops: 2, operations: 1 }),
   round('a cut, and a lock taken away', ['long', 'cut-revoked'], { claims: 2, cuts: 1, revocations: 1 }),

@@ -31,7 +31,7 @@ export type Bounds = Readonly<{
   delays: number;
   /** A server's own disk is late for longer than `diskTimeout`, and answers some time later. */
   stalls: number;
-  /** A stopped server gets a new, empty store directory. */
+  /** A stopped server is cleared, and so has a new, empty store. */
   wipes: number;
   /** The witness is replaced by an empty one. This needs a limit. */
   emptyings: number;
@@ -70,9 +70,9 @@ export type ExplorerSettings = Readonly<{
   /**
    * `new`: two virgin stores. `protected`: ACTIVE and PASSIVE, reached without faults and not counted in the
    * bounds. `cloned`: the same, but both servers are off, and the secondary's machine was restored from an
-   * image of the primary's.
+   * image of the primary's. `cleared`: both are off and were cleared.
    */
-  start: 'new' | 'protected' | 'cloned';
+  start: 'new' | 'protected' | 'cloned' | 'cleared';
   /**
    * `lying`: every server gets the lock, even if another one has it. `kept`: a crash is a power cut, and the
    * file server never frees the lock. `witness`: a witness in place of the share.

@@ -1,6 +1,6 @@
 /** Faults of a server (the end of its process, its keeper or its lock) and the commands of its operator. */
 import { entryText, firstOf, lengthOf } from '../world/journal.ts';
-import { noPendingWork, linkDown, newStore, replicationIdle } from '../world/world.ts';
+import { noPendingWork, linkDown, clearedStore, replicationIdle } from '../world/world.ts';
 import type { MoveBuilder } from './move-builder.ts';
 import { drop, loseKeeper, writeFates, type WriteFate } from './keeper.ts';
 import { disconnect, reportNow, send } from './link.ts';
@@ -13,8 +13,9 @@ export function movesOfStopped(moves: Moves): void {
     move.own.pending = { ...noPendingWork, isRunning: true, run: move.own.pending.run === 0 ? 1 : 0 };
     move.emit({ type: 'started' });
   });
+  // A store that has merely vanished may do no more than a cleared one.
   moves.fault('gets an empty store directory', 'wipes', (move) => {
-    move.own.store = newStore(move.me, move.counters.happened.wipes);
+    move.own.store = clearedStore(move.me, move.counters.happened.wipes, move.own.store);
   });
 }
 

@@ -69,7 +69,7 @@ const views = new WeakMap<Store, StoreView>();
 export function viewOf(store: Store): StoreView {
   const known = views.get(store);
   if (known !== undefined) return known;
-  const { storeId, pairId, recordSeen, journal, durable } = store;
+  const { storeId, pairId, recordSeen, journal, durable, clearedOf } = store;
   const { entries, epochs } = parseJournal(journal);
   const view: StoreView = {
     storeId,
@@ -78,6 +78,7 @@ export function viewOf(store: Store): StoreView {
     recordSeen,
     stamp: stampOf(journal, durable),
     epochs: epochsThrough(epochs, seq(entries.length)),
+    ...(clearedOf === undefined || pairId !== null ? {} : { clearedOf }),
   };
   views.set(store, view);
   return view;

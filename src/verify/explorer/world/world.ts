@@ -98,6 +98,8 @@ export type Store = Readonly<{
   storeId: StoreId;
   pairId: PairId | null;
   recordSeen: ArbitrationRecord | null;
+  /** For rule Clear. */
+  clearedOf?: PairId;
   journal: string;
   /** Number of synced entries. After a crash, the journal can have more, but never fewer. */
   durable: number;
@@ -257,6 +259,16 @@ export const newStore = (server: ServerName, generation: number): Store => ({
   journal: '',
   durable: 0,
   applied: 0,
+});
+
+/** Returns what an operator's command leaves in place of `old`. */
+export const clearedStore = (
+  server: ServerName,
+  generation: number,
+  { pairId: clearedOf }: Store,
+): Store => ({
+  ...newStore(server, generation),
+  ...(clearedOf === null ? {} : { clearedOf }),
 });
 
 export const newKeeper: Keeper = { hold: null, isReported: false, calls: [], seen: null };

@@ -5,7 +5,7 @@
  * the process that waited for it is gone. Source: PROTOCOL.md §1, §2 Ack, Tail; REASONS.md A6.
  */
 import { assert, type Clock, type Random } from '../../../base/index.ts';
-import type { StoreFormats, StoreId } from '../../../core/pair/index.ts';
+import type { PairId, StoreFormats, StoreId } from '../../../core/pair/index.ts';
 import { type CutTail, type StoreIdentity, JournalError, type DiskSpace } from '../../../ports/index.ts';
 import { DISK_FAILURES } from './failures.ts';
 import type { JournalContent } from './journal-content.ts';
@@ -44,6 +44,8 @@ export class SimDisk {
   readonly stores = new Map<StoreId, StoreContent>();
   /** The store named by `current`. */
   current: StoreId | null = null;
+  /** For rule Clear. */
+  clearedOf: PairId | undefined;
   readonly setAside: { storeId: StoreId; why: string }[] = [];
   readonly cutTails: CutTail[] = [];
   /** The number of the process that uses this disk. Ports of earlier processes no longer work. */
@@ -94,6 +96,14 @@ export class SimDisk {
     this.crash();
     this.stores.clear();
     this.current = null;
+    this.clearedOf = undefined;
+  }
+
+  /** Like `lockstep clear`. */
+  clear(): void {
+    const pair = this.current === null ? null : this.contentOf(this.current).identity.pairId;
+    this.wipe();
+    this.clearedOf = pair ?? undefined;
   }
 
   /** Replaces the disk with an image of another machine's disk, which may be in use. */

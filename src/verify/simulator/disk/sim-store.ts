@@ -123,6 +123,10 @@ class SimStore implements Store {
     return this.#identity;
   }
 
+  get clearedOf(): PairId | undefined {
+    return this.#disk.clearedOf;
+  }
+
   get uses(): StoreFormats {
     return this.#uses;
   }
