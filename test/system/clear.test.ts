@@ -32,7 +32,8 @@ test('one cleared server copies from the other, and two start afresh with the pr
     expect(await pair.run('server clear', name, [], `clear ${name}\n`)).toMatchObject({ code: 0 });
   expect(await pair.startBoth(['secondary', 'primary'])).toMatchObject({ active: 'primary' });
   expect((await pair.status('primary'))?.queues).toBeUndefined();
-  expect((await pair.run('salvage list --on', 'secondary')).output).toContain('cleared');
+  expect((await pair.run('salvage list --on', 'secondary')).output).toContain('whole store');
+  expect((await pair.status('secondary'))?.salvage).toBeUndefined();
 });
 
 test('with a witness, a store that has vanished and one that is damaged are cleared too', async () => {

@@ -60,7 +60,7 @@ function withClearAdvice(own: ReportedStatus, peer: ReportedStatus | null, found
   if (own.isCleared === true && peer?.isCleared === true) return found;
   return {
     ...found,
-    todo: `${found.todo} To start afresh without the old stores, stop both servers and run lockstep clear (or server.sh clear) for each.`,
+    todo: `${found.todo} If you have removed this pair's stores on purpose, stop both servers and run lockstep clear (or server.sh clear) for each.`,
   };
 }
 

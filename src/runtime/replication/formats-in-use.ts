@@ -65,7 +65,7 @@ export class FormatsInUse {
     if (covers(this.current, wanted)) return null;
     if (this.#raising !== null)
       return covers(this.#raising.to, wanted) ? null : 'another change of formats is in progress';
-    const isFounding = isAtFounding && replica.store.journal.last.epoch === 1;
+    const isFounding = isAtFounding && replica.store.journal.epochs.length === 1;
     const peer = this.#deps.peer() ?? (isFounding ? this.#lastPeer : null);
     if (peer === null) return isFounding ? null : 'the other server is not connected. Start it';
     return covers(peer.knows, wanted)

@@ -258,7 +258,7 @@ export class ServerCore {
     const backoff = new DefaultBackoff(this.metadata, () => {
       const { journal, uses } = replication.replica.store;
       // If the founder has failed at once, the journal has nothing but claims.
-      const isNew = journal.last.epoch === 1 || journal.last.seq <= journal.last.epoch;
+      const isNew = journal.epochs.length === 1 || journal.last.seq <= journal.epochs.length;
       return isNew && foundsWithBackoff(settings, ports) && hasFeature(uses, 'backoff');
     });
     const formatDeps = {
