@@ -24,6 +24,7 @@ x-pair: &pair
   # Any keys of a profile, for both servers.
   LOCKSTEP_SETTINGS: |
     peer: { clientHost: localhost }
+    store: { whenSlow: leave }
   # Clients and browsers reach the two servers at different ports of this machine.
   LOCKSTEP_PRIMARY_SETTINGS: |
     web: { address: 'localhost:8380' }

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 export type AutoKey = Readonly<{
   key: string;
   /** The value while the file exists. */
-  value: boolean | number;
+  value: boolean | number | string;
   file: string;
   /** The trial gets the value only if this listener's ports are free. */
   listener?: 'amqp';
@@ -28,6 +28,7 @@ export const AUTO_KEYS: readonly AutoKey[] = [
     isImplied: true,
     unless: 'listeners.amqp.enabled',
   },
+  { key: 'store.whenSlow', value: 'leave', file: 'leaves-slow-disk' },
 ];
 
 /** `file`: its path. `overrides`: it is from a release whose profiles had `false` in place of `auto`. */

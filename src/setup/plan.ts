@@ -171,7 +171,7 @@ function profileOf(
     ...(answers.gateway === '' ? {} : { gateway: { host: gatewayHost, port: Number(gatewayPort) } }),
     ...(answers.timeouts === 'short' ? { timing: SHORT_TIMEOUTS } : {}),
     ...(addresses.length === 0 ? {} : { addresses: Object.fromEntries(addresses) }),
-    store: { path: `${server}/store` },
+    store: { path: `${server}/store`, whenSlow: 'leave' },
     listeners: {
       ...(tls === null ? { mqtt: { host } } : { mqtt: { enabled: false }, mqtts: { enabled: true, host } }),
       ...(answers.amqp === 'yes' ? { [tls === null ? 'amqp' : 'amqps']: { enabled: true, host } } : {}),

@@ -61,7 +61,8 @@ test.runIf(process.getuid?.() === 0)(
       expect(await ordered('status --json', server)).toMatch(/at risk: .*because of primary: eth0/);
 
     const from = pair.server('secondary').lines.length;
-    expect(await ordered('switchover', 'secondary')).toContain('primary is now active');
+    expect(await ordered('switchover', 'secondary')).not.toContain('is now active');
+    expect(await ordered('switchover --anyway', 'secondary')).toContain('primary is now active');
     await pair.server('secondary').line(/Secondary Server switched to PASSIVE /, from);
     for (const server of SERVERS) expect(await ordered('--on', server)).toContain('DOWN');
     expect(await ordered('status --json', 'primary')).toContain("clients can't reach the primary");

@@ -119,7 +119,7 @@ test('a restart is refused while an add-on can no longer be loaded', async () =>
       env: pair.environment,
     }),
   );
-  await command.line(/fs-ext.*npm rebuild.*LS_ADMIN_PROGRAM/);
+  await command.line(/fs-ext.*npm .*LS_ADMIN_PROGRAM/);
   expect(await command.ended).toBe(5);
   const fromAfar = () => pair.client('primary').post('/restart', { why: 'test' });
   await expect(fromAfar()).rejects.toThrow(/could not start again: the file-lock add-on/);

@@ -38,6 +38,7 @@ gateway:
   port: 2049
 store:
   path: haprofile1/primary/store # on a local disk, never on the share
+  whenSlow: auto # leave: continue without a slow disk, as a new trial does; or wait
 log:
   level: info
   file: haprofile1/primary/log/lockstep.log

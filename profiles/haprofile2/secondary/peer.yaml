@@ -38,6 +38,7 @@ gateway:
   port: 2049
 store:
   path: haprofile2/secondary/store # on a local disk, never on the share
+  whenSlow: auto # leave: continue without a slow disk, as a new trial does; or wait
 log:
   level: info
   file: haprofile2/secondary/log/lockstep.log

@@ -49,6 +49,7 @@ export function addServeCommand(program: Command): void {
       const profile = profileIn(checked, request.home);
       const startupLines = [
         ...openingLines(profile, request.file),
+        ...checked.auto.map(({ text }): LogLine => ({ level: 'info', text })),
         ...caveatLines(),
         ...configured,
         ...warningsIn(checked.issues),
