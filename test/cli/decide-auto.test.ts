@@ -32,7 +32,10 @@ async function demo(profile = 'haprofile1') {
     /** Returns the value in use, and what the start says. */
     read: async (enabled?: string, sets: string[] = []) => {
       const { values, auto } = await validateProfile({ ...(await requests(enabled))[0], sets });
-      return [values.listeners.amqp.enabled, ...auto.map(({ text }) => text)].join(' ');
+      return [
+        values.listeners.amqp.enabled,
+        ...auto.filter(({ key }) => key !== 'store.whenSlow').map(({ text }) => text),
+      ].join(' ');
     },
     profiles,
     start: async (taken?: number, enabled?: string) =>

@@ -14,7 +14,7 @@ export const firstToExpire = (all: readonly Certificates[]): Pick<Validity, 'fil
     null,
   );
 
-export function certificateHealth(all: readonly Certificates[], now: number): CheckResult {
+function certificateHealth(all: readonly Certificates[], now: number): CheckResult {
   for (const { file, from, until, hasOtherKey } of validitiesOf(all)) {
     const failed = (value: string, remedy: string): CheckResult => ({
       isMet: false,
