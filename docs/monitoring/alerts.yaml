@@ -21,10 +21,10 @@ groups:
         annotations:
           summary: '{{ $labels.pair }}: the failure of one server would stop service. On either machine: lockstep'
       - alert: LockstepMessagesMissing
-        expr: max by(pair) (lockstep_salvage_pending) > 0
+        expr: max by(pair) (lockstep_salvage_pending) > 0 or max by(pair) (lockstep_store_lost_messages) > 0
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.pair }}: messages that were or may have been acknowledged are missing. For the salvage command, on either machine: lockstep'
+          summary: '{{ $labels.pair }}: messages that were or may have been acknowledged are missing. For the next step, on either machine: lockstep'
       - alert: LockstepShareAway
         expr: min by(pair) (lockstep_share_reachable) == 0
         for: 5m

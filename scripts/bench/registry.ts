@@ -1,5 +1,6 @@
 /** All benchmarks. `npm run bench` and docs/internals/benchmarks.md are generated from this list. */
 import type { Bench } from './bench.ts';
+import { storeCheck } from './benches/store-check.ts';
 import { PEERS } from './peers.ts';
 import { backlog } from './benches/backlog.ts';
 import { connections } from './benches/connections.ts';
@@ -33,6 +34,7 @@ export const BENCHES: readonly Bench[] = [
   gap,
   powerCut,
   sync,
+  storeCheck,
   folder,
   program,
   startup,

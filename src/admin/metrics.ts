@@ -6,7 +6,7 @@
 import { dropReasonsOf } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type { ServerStatus } from './status.ts';
-import { collectsNothing, verdict, type DropReport } from '../core/verdict/index.ts';
+import { collectsNothing, verdict, lostMessages, type DropReport } from '../core/verdict/index.ts';
 
 /** Counts what clients have done since this process started, and what is stored for them now. */
 type BrokerCounts = Readonly<{
@@ -290,6 +290,16 @@ export const METRICS: readonly Metric[] = [
     'salvage_pending',
     'Journal ends and stores that were set aside with messages that were or may have been acknowledged, until an operator sends or dismisses them.',
     ({ status }) => status.salvage?.length ?? 0,
+  ),
+  gauge(
+    'store_whole_timestamp_seconds',
+    'When a check last found the store whole, in seconds since 1970; 0 if none has.',
+    ({ status }) => Math.floor((status.integrity?.wholeAt ?? 0) / 1000),
+  ),
+  gauge(
+    'store_lost_messages',
+    'Damaged messages that the pair has given up, until an operator confirms the loss.',
+    ({ status }) => lostMessages(status.integrity?.lost ?? []),
   ),
   counter(
     'takeovers',

@@ -8,6 +8,7 @@ import type {
   QueueReport,
   ReportedStatus,
   SalvageReport,
+  IntegrityReport,
 } from '../core/verdict/index.ts';
 import type { FloatingAddressStatus, ServiceView } from '../features/services/runtime/index.ts';
 import type { RepositorySummary } from './repository-summary.ts';
@@ -64,6 +65,8 @@ export type ServerStatus = ReportedStatus &
     dropAccounts?: readonly DropAccount[];
     /** Missing messages about which an operator must decide. Absent if there are none, and in older releases. */
     salvage?: readonly SalvageReport[];
+    /** Absent in older releases. */
+    integrity?: IntegrityReport;
     /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
     amqpWaits?: string;
     /** The certificate for clients that expires first. Absent without TLS, and in older releases. */

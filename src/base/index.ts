@@ -85,6 +85,7 @@ export {
 } from './format.ts';
 export { isUtf8, putText, textSize } from './utf8.ts';
 export { foreignQueueName, foreignTopic, queuePatternIssue, type ForeignName } from './foreign-names.ts';
+export { DamageError, damageIn, type Damage } from './damage-error.ts';
 export { FEATURE_FORMATS, includesFeature, LATEST_FORMAT, releasesOf, type Feature } from './features.ts';
 export { matchesPattern, matchesPieces } from './pattern.ts';
 export {

@@ -84,6 +84,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     report: async () => (await import('./status/report.ts')).addReportCommand,
     replace: async () => (await import('./setup/replace.ts')).addReplaceCommand,
     'force-active': async () => (await import('./rescue/force-active.ts')).addForceActiveCommand,
+    store: async () => (await import('./rescue/store.ts')).addStoreCommand,
     salvage: async () => (await import('./rescue/salvage.ts')).addSalvageCommand,
     tails: async () => (await import('./rescue/tails.ts')).addTailsCommand,
   },

@@ -50,6 +50,8 @@ export const cliErrors = {
     `nothing is set aside here under ${found}; \`lockstep salvage list\` shows the numbers and IDs of this machine`,
   LS_CLI_DIRECTORY: (step: string, why: string) => `failed at the step "${step}": ${why}`,
   LS_CLI_DRILL: (why: string) => `the drill did not start: ${why}`,
+  LS_CLI_BACKUP: (failures: readonly string[]) =>
+    `no backup was written. ${failures.join('. ')}. Run lockstep to see what to do, and then try again`,
   LS_CLI_SALVAGE: (published: number, why: string) =>
     `publishing stopped after ${pluralText(published, 'message')}: ${why}. Run the same command again to continue`,
   LS_CLI_WITNESS_ROOT: (directory: string) =>

@@ -3,6 +3,7 @@
  * same bytes are sent to the peer. Source: PROTOCOL.md §1, §2 Tail, §5.
  */
 import type { EpochStart, Seq, Stamp } from '../core/pair/index.ts';
+import type { CheckStep } from './integrity.ts';
 
 /** A tail that was cut off and kept for operators. */
 export type CutTail = Readonly<{ file: string; entries: number; firstSeq: Seq; lastSeq: Seq }>;
@@ -59,5 +60,7 @@ export interface Journal {
   trim(through: Seq, how?: 'everything'): Promise<void>;
   /** Reserves disk space for an entry as short as a claim's. Rejects with `JournalError`. */
   reserve(): Promise<void>;
+  /** Reads the entries that are stored now from the disk, and verifies them. */
+  check(): AsyncIterable<CheckStep>;
   close(): Promise<void>;
 }

@@ -1,6 +1,7 @@
 /** Stores the state of committed entries between two runs. Source: PROTOCOL.md §1 (state), §5 (snapshot). */
 import type { StateReader } from '../core/broker/index.ts';
 import type { Seq } from '../core/pair/index.ts';
+import type { CheckStep } from './integrity.ts';
 
 /** A key of the state with its new value; null deletes it. The value may be computed when it is read. */
 export type StateChange = Readonly<{ key: Uint8Array; value: Uint8Array | null }>;
@@ -30,6 +31,8 @@ export interface StateStore extends StateReader {
    * checkpoints do not change it. Call `close` to release it.
    */
   snapshot(chunkBytes: number): Snapshot;
+  /** Reads the whole state from the disk, and verifies it. */
+  check(): AsyncIterable<CheckStep>;
   /** Adds one chunk of a snapshot. Nothing is durable before `finishInstall`. */
   install(chunk: Uint8Array): Promise<void>;
   /**

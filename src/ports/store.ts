@@ -10,6 +10,7 @@ import type {
   Stamp,
   StoreId,
 } from '../core/pair/index.ts';
+import type { CheckStep, IntegrityRecord } from './integrity.ts';
 import type { Journal } from './journal.ts';
 import type { DiskSpace } from './resources.ts';
 import type { StateStore } from './state-store.ts';
@@ -32,6 +33,12 @@ export interface Store {
   readonly clearedOf?: PairId | undefined;
   readonly journal: Journal;
   readonly state: StateStore;
+  /** As it was when the store was opened, with the damage that was found then. */
+  readonly integrity: IntegrityRecord;
+  /** Durable when it resolves. */
+  saveIntegrity(record: IntegrityRecord): Promise<void>;
+  /** Verifies all files of the store. Rejects if it can't, for example because the store was closed. */
+  check(): AsyncIterable<CheckStep>;
   /** Replaces the identity, durably when it resolves. `storeId` never changes. */
   saveIdentity(identity: StoreIdentity): Promise<void>;
   /** Durable when it resolves. Only then may data of a newer format be written. The numbers never decrease. */
@@ -48,6 +55,8 @@ export interface Store {
   testWrite(): Promise<string | null>;
   /** Returns null if the system does not report it. */
   diskSpace(): Promise<DiskSpace | null>;
+  /** Returns the space that removing the store would free. */
+  sizeOnDisk(): Promise<number>;
   close(): Promise<void>;
 }
 

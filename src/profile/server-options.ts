@@ -4,6 +4,7 @@
  * Source: the operator's table of profile keys.
  */
 import { choice, count, list, milliseconds, networkPort, path, SERVERS, size, text } from '../base/index.ts';
+import { storeCheckOptions } from '../runtime/replication/options.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -42,6 +43,7 @@ export const storeOptions = {
     '',
     "Directory for this server's store. Use a local disk, never the share. The server creates the directory if it is missing.",
   ),
+  ...storeCheckOptions,
   whenSlow: choice(
     'wait',
     ['wait', 'leave'] as const,

@@ -138,6 +138,7 @@ export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
     addresses: clientAddressesOf(profile),
     paging: PAGING,
     checkpoint: CHECKPOINT,
+    storeCheck: profile.store,
     diskReserve: { ...DISK_RESERVE, inFlightBytesMax: inFlightBytesOf(profile) },
     queues: queuesFrom(queues),
     autoQueues: profile.autoQueues,

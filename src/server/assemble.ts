@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { required, type Clock, type Log, type Random } from '../base/index.ts';
 import type { EventPayload } from '../core/events/index.ts';
+import { failingDiskText } from '../core/verdict/index.ts';
 import { isStartedAgain } from '../io/arbitration/index.ts';
 import { openEventFile, PairLogFile } from '../io/events/index.ts';
 import { enabledListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
@@ -178,11 +179,20 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => triggers.close());
   const salvage = new SalvageMonitor({
     ...common,
+    repair: opened.repair,
     replication,
     server: profile.server,
     root: profile.store.path,
   });
   closeLater(() => salvage.close());
+  opened.repair.onEvent = ({ what, why }) => {
+    const disk =
+      what === 'repaired'
+        ? failingDiskText(profile.server, replication.replica.integrity.record.repairs, clock.wall())
+        : null;
+    common.recorder.emit({ type: 'store', fields: { what, why: disk === null ? why : `${why}. ${disk}` } });
+    if (what === 'given up') salvage.lossesChanged();
+  };
   const caKey = new CaKey({ ...common, profileFile: deps.source.file });
   const doctor = openDoctor({
     ...common,
@@ -337,6 +347,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     directory,
     directoryOperators,
     salvage,
+    repair: opened.repair,
     operators,
     webSessions,
     statusFeed,

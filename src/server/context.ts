@@ -76,7 +76,8 @@ export type ServerContext = Pick<
     dropMonitor: Pick<DropMonitor, 'dropped' | 'flush'>;
     directoryOperators: DirectoryOperators;
     directory: DirectoryAccess & Readonly<{ status: DirectoryStatus | null }>;
-    salvage: Pick<SalvageMonitor, 'pending' | 'decide'>;
+    salvage: Pick<SalvageMonitor, 'pending' | 'decide' | 'lossesChanged'>;
+    repair: ServerCore['repair'];
     services: ServerServices;
     forwards: ForwardAdmin;
     repositories: Repositories;

@@ -3,7 +3,7 @@
  *
  * @module-tag integration
  */
-import { readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
@@ -78,7 +78,7 @@ const stateFileOf = async (pair: PairUnderTest, name: ServerName): Promise<strin
     'state/data.mdb',
   );
 
-test('a server with a damaged state names it, and is rebuilt by the steps that it gives', async () => {
+test('a server with a damaged state names it, and is repaired from the other one', async () => {
   const pair = await freshPair(['journal.segmentSize=1 MiB', 'journal.retain=0']);
   const { active, passive } = await pair.startBoth();
   const traffic = await Traffic.start(pair, 100);
@@ -87,23 +87,19 @@ test('a server with a damaged state names it, and is rebuilt by the steps that i
   for (let n = 0; n < 6; n += 1)
     await publisher?.client.publishAsync('large', Buffer.alloc(900_000), { qos: 1 });
   await traffic.waitForAcks(10);
-  pair.server(passive).kill('SIGTERM');
-  await pair.server(passive).ended;
-  const file = await stateFileOf(pair, passive);
-  const sound = await readFile(file);
   for (const [damage, why] of [
-    [() => writeFile(file, Buffer.from(sound).fill(0, 0, 512)), 'data.mdb is corrupt in page 0'],
-    [() => writeFile(file, sound.subarray(0, 8192)), 'data.mdb is truncated'],
-    [() => truncate(file), 'it is missing or outdated'],
+    [(file: string) => writeFile(file, Buffer.alloc(512), { flag: 'r+' }), 'data.mdb is corrupt in page 0'],
+    [(file: string) => truncate(file, 8192), 'data.mdb is truncated'],
+    [(file: string) => truncate(file), 'the state is missing or outdated'],
   ] as const) {
-    await damage();
+    pair.server(passive).kill('SIGTERM');
+    await pair.server(passive).ended;
+    await damage(await stateFileOf(pair, passive));
     const server = pair.start(passive);
-    expect(await server.ended, pair.transcript()).toBe(1);
-    expect(server.lines.at(-1)).toMatch(new RegExp(`${why}.*move everything in store.path.*LS_STORE_STATE`));
+    await server.line(new RegExp(`${why}.*LS_STORE_DAMAGED`));
+    await server.line(/LS_STORE_REPAIRED/);
+    await pair.waitUntilProtected();
   }
-  await rm(pair.storePath(passive), { recursive: true });
-  pair.start(passive);
-  await pair.waitUntilProtected();
   pair.server(active).kill('SIGKILL');
   await traffic.waitForAcks();
   await traffic.expectNothingLost();

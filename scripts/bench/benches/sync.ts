@@ -5,26 +5,16 @@
 import { rm } from 'node:fs/promises';
 import { parseQuantity, SIZE_UNITS, type ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest, ServerUnderTest } from '../../../test/support/processes/pair.ts';
+import { fillState, rate, startTraffic } from '../background-load.ts';
 import type { Bench } from '../bench.ts';
 import { pairRoles, startedPair } from '../brokers.ts';
-import { costOf, isLossless, startLoad, type LoadReport } from '../load.ts';
-import { publishAll, subscribed } from '../mqtt-load.ts';
+import { costOf, isLossless } from '../load.ts';
 import { watch } from '../processes.ts';
 import type { Sample } from '../report.ts';
 import { sleep, type Session } from '../session.ts';
 
-const SERIES_MS = 50;
-const PUBLISHERS = 4;
-const WINDOW = 64;
 const BEFORE_MS = 4_000;
-/** By then, a checkpoint is complete, and the journal has little that is also in the state. */
-const RESTING_MS = 7_000;
-const BULK_BYTES = 16_384;
-const BULK_WINDOW = 200;
-/** The load never lasts this long. */
-const LOAD_SECONDS_MAX = 3_600;
 const SYNC_MS_MAX = 1_800_000;
-const MIB = 1024 * 1024;
 
 export const sync: Bench = {
   name: 'sync',
@@ -70,13 +60,7 @@ async function delta(session: Session): Promise<Sample> {
 
 async function full(session: Session): Promise<Sample> {
   const { pair, active, passive, end } = await startedPair(session, ['journal.retain=0']);
-  const port = pair.ports[active].mqtt;
-  const count = (session.either(session.number('state'), 200) * MIB) / BULK_BYTES;
-  await subscribed(port, 'away', 'bulk');
-  session.progress('filling the state');
-  const bulk = { topic: 'bulk', size: BULK_BYTES, count, window: BULK_WINDOW };
-  await publishAll(port, bulk, () => undefined);
-  await sleep(RESTING_MS);
+  await fillState(session, pair, active);
   const sample = await measured(session, { pair, active, passive }, async () => {
     await rm(pair.storePath(passive), { recursive: true });
   });
@@ -95,18 +79,7 @@ async function measured(
   { pair, active, passive }: Parts,
   meanwhile: () => Promise<void>,
 ): Promise<Sample> {
-  const traffic = startLoad(session, {
-    endpoints: [`${pair.hosts[active].host}:${pair.ports[active].mqtt}`],
-    publishers: PUBLISHERS,
-    subscribers: PUBLISHERS,
-    window: WINDOW,
-    seconds: LOAD_SECONDS_MAX,
-    more: ['--series', SERIES_MS],
-  });
-  await pair.until('clients', async () =>
-    ((await pair.status(active))?.clients ?? 0) >= 2 * PUBLISHERS ? true : null,
-  );
-  await sleep(1_000);
+  const traffic = await startTraffic(session, pair, active);
   const before = process.hrtime.bigint();
   await sleep(session.either(BEFORE_MS, 1_000));
   const killed = process.hrtime.bigint();
@@ -156,14 +129,3 @@ const told = (pair: PairUnderTest, server: ServerUnderTest, from: number, patter
     async () => server.lines.slice(from).find((line) => pattern.test(line)) ?? null,
     SYNC_MS_MAX,
   );
-
-/** Returns the acknowledgements per second between two moments. */
-function rate({ series = [], beginNs = '0' }: LoadReport, from: bigint, to: bigint): number {
-  const index = (at: bigint): number => Number(at - BigInt(beginNs)) / 1e6 / SERIES_MS;
-  const [first, last] = [
-    Math.floor(index(from)),
-    Math.max(Math.floor(index(from)) + 1, Math.ceil(index(to))),
-  ];
-  const acked = series.slice(first, last).reduce((a, b) => a + b, 0);
-  return acked / (((last - first) * SERIES_MS) / 1000);
-}

@@ -2,7 +2,7 @@
  * Runs the process of `lockstep serve`. The first signal stops it cleanly, and a later one immediately. A server that
  * `lockstep pair` has started also stops when that process ends.
  */
-import { errorText, type LogLine } from '../../base/index.ts';
+import { errorText, DamageError, type LogLine } from '../../base/index.ts';
 import { setNonBlocking, openServerLog, type ServerLog } from '../../io/log/index.ts';
 import { sideProcessErrors, stopWaiting, useSideProcess } from '../../io/side-process/index.ts';
 import { stackOf } from '../../io/system/index.ts';
@@ -40,9 +40,11 @@ export async function serve(request: ServeRequest, startupLines: readonly LogLin
   });
   // The server's state is unknown after such an error, so nothing more may run.
   process.on('uncaughtException', (error) => {
-    if (lockstepCodeOf(error) === 'LS_STORE_STATE') fixExitCode();
+    // The next start finds the damage, and waits for the repair.
+    const isDamage = error instanceof DamageError;
+    if (!isDamage && lockstepCodeOf(error) === 'LS_STORE_STATE') fixExitCode();
     log.writeLast(errorLine(error));
-    process.exit(exitCode('fault'));
+    process.exit(exitCode(isDamage ? 'again' : 'fault'));
   });
   side.unresponsivePaths.setListener(({ what }, isResolved) =>
     log.write(

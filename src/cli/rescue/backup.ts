@@ -5,7 +5,14 @@ import { AdminError, isServing } from '../../admin/index.ts';
 import { writeWithIncrementalSync } from '../../io/system/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { BACKUP_START, readMachineFiles, withMachineFiles, type MachineFiles } from '../../rescue/index.ts';
-import { bytesText, dateText, minuteText, otherServer, type ServerName } from '../../base/index.ts';
+import {
+  bytesText,
+  dateText,
+  minuteText,
+  otherServer,
+  errorCode,
+  type ServerName,
+} from '../../base/index.ts';
 import { collectMachineFiles } from './collect-files.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -44,15 +51,16 @@ export function addBackupCommand(program: Command): void {
       const temporary = `${file}.new`;
       for (const path of [file, temporary]) await refuseForeign(path, BACKUP_START);
       const machines = options.withProfiles ? await collectMachineFiles(profile, options) : null;
-      const { server, client } = await backupSource(profile);
       try {
-        const bytes = await client.backup();
-        // A new file gets the right permissions.
-        await platform.remove(temporary, { force: true });
-        await writeWithIncrementalSync(
-          temporary,
-          machines === null ? bytes : withMachineFiles(bytes, machines.files),
-        );
+        const server = await fromWholeStore(profile, async (client) => {
+          const bytes = await client.backup();
+          // A new file gets the right permissions.
+          await platform.remove(temporary, { force: true });
+          await writeWithIncrementalSync(
+            temporary,
+            machines === null ? bytes : withMachineFiles(bytes, machines.files),
+          );
+        });
         const { origin } = (await readMachineFiles(temporary)).head;
         await renameDurably(temporary, file);
         const { size } = await stat(file);
@@ -78,15 +86,43 @@ function secretsText({ machines }: MachineFiles): string {
   ].join('\n');
 }
 
+/** Runs `download` with one server, and with the other if the first breaks off. Returns the one that has finished. */
+async function fromWholeStore(
+  profile: Profile,
+  download: (client: ServerClient) => Promise<void>,
+): Promise<ServerName> {
+  const failures: string[] = [];
+  for (const { server, client } of await backupSources(profile)) {
+    try {
+      await download(client);
+      for (const failure of failures) console.error(`${failure}, so it was taken from the ${server}.`);
+      return server;
+    } catch (failure) {
+      const damage = (await client.status().catch(() => null))?.looks?.find(
+        ({ need, isMet }) => need === 'integrity' && isMet === false,
+      );
+      if (errorCode(failure) !== 'ECONNRESET' && !(failure instanceof AdminError && damage)) throw failure;
+      failures.push(
+        `The backup from the ${server} broke off${damage === undefined ? '' : `, because ${damage.why}`}`,
+      );
+    }
+  }
+  throw new CliError('LS_CLI_BACKUP', cliErrors.LS_CLI_BACKUP(failures), exitCode('refused'));
+}
+
 /** Prefers the standby, which has no clients. A server that is still catching up does not have everything. */
-async function backupSource(profile: Profile): Promise<{ server: ServerName; client: ServerClient }> {
+async function backupSources(profile: Profile): Promise<{ server: ServerName; client: ServerClient }[]> {
   const { own, peer } = clientsOf(profile);
   const [mine, other] = await Promise.all([own.status(), peer.status().catch(() => null)]);
-  const mineIs = { server: profile.server, client: own };
-  const otherIs = { server: otherServer(profile.server), client: peer };
-  if (mine?.state === 'PASSIVE') return mineIs;
-  if (other?.state === 'PASSIVE') return otherIs;
-  return other !== null && isServing(other) ? otherIs : mineIs;
+  const both = [
+    { server: profile.server, client: own, status: mine },
+    { server: otherServer(profile.server), client: peer, status: other },
+  ];
+  const sources = [
+    ...both.filter(({ status }) => status?.state === 'PASSIVE'),
+    ...both.filter(({ status }) => status !== null && isServing(status)),
+  ];
+  return sources.length > 0 ? sources : both.slice(0, 1);
 }
 
 /** For example `20261218-0758`. */

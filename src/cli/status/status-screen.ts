@@ -66,6 +66,7 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
   ['disk space', (s) => checkText(s, 'room')],
   ['open files', (s) => checkText(s, 'descriptors')],
   ['store', (s) => s.store.path],
+  ['store check', (s) => s.looks?.find(({ need }) => need === 'integrity')?.value ?? '-'],
   ['store id', (s) => s.store.storeId],
   ['process', (s) => `${s.pid}, version ${s.version}`],
 ];

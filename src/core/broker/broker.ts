@@ -7,6 +7,7 @@
  */
 import { assert, type SlicedWork } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
+import { DamagedQueues } from './damaged-queues.ts';
 import { OpApplier } from './op-applier.ts';
 import { ConsumerFactory } from './consumer-factory.ts';
 import { costOf } from './cost.ts';
@@ -95,6 +96,15 @@ export class Broker {
     return this.#state.access;
   }
 
+  /** `load` replaces this object. */
+  get damage(): State['checkpoints']['damage'] {
+    return this.#state.checkpoints.damage;
+  }
+
+  get damagedQueues(): DamagedQueues {
+    return new DamagedQueues(this.#state);
+  }
+
   /** The last applied entry; 0 if none was applied since `load`. */
   get appliedSeq(): number {
     return this.#appliedSeq;
@@ -153,10 +163,12 @@ export class Broker {
     this.#state.router.selectors.renew();
     const outcomes: OpOutcome[] = [];
     let index = 0;
+    this.damage.isApplying = true;
     for (const op of decodeOps(body)) {
       outcomes.push(this.#applier.apply(op, { seq: at, index }));
       index += opIdCount(op);
     }
+    this.damage.isApplying = false;
     this.#appliedSeq = at;
     this.#steps += outcomes.length;
     return outcomes;

@@ -72,7 +72,7 @@ export {
 } from './operations/op.ts';
 export { type QueueBounds } from './operations/queue-bounds.ts';
 export { type MessageQueue } from './queues/queue.ts';
-export { isOverdue, queuedBytes, queuedTimes } from './checkpoint/stored-page.ts';
+export { isOverdue, queuedBytes, queuedTimes, readMessage } from './checkpoint/stored-page.ts';
 export { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 export { isPartOfReplay, type RetainedReplay } from './retained/retained-replays.ts';
 export { type RetainedBounds, type RetainedCandidate } from './retained/retained-store.ts';
@@ -88,7 +88,7 @@ export {
 } from './queues/drops.ts';
 export { annotationsCost } from './queues/failure-counts.ts';
 export { isFullFor } from './queues/overflow.ts';
-export { type StateReader, type StoredPair } from './checkpoint/state-reader.ts';
+export { EMPTY_STATE, type StateReader, type StoredPair } from './checkpoint/state-reader.ts';
 export { DuplicateIds } from './duplicate-ids.ts';
 export { storedMessages } from './stored-messages.ts';
 export { type Session } from './sessions/session.ts';
@@ -121,3 +121,5 @@ export {
 } from './operations/submission.ts';
 export { SortedMap } from './topics/sorted-map.ts';
 export type { DropOp } from './overflow-forecast.ts';
+export { ACCURACIES, type Accuracy } from './checkpoint/state-damage.ts';
+export { isMessageKey, type DamagedQueue, type DamagedQueuesFound } from './damaged-queues.ts';

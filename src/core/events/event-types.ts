@@ -84,6 +84,7 @@ const COMMANDS = [
   'profile',
   'clients',
   'salvage',
+  'store',
   'service',
   'repository',
   'trigger',
@@ -129,6 +130,8 @@ const NEED_TEXTS: Readonly<Record<string, string>> = {
   clients: "its connection to the clients' network",
   room: 'disk space',
   disk: 'a store that can be written',
+  integrity: 'a whole store',
+  copy: 'a way to copy the store',
   speed: 'a disk that keeps up',
   certificates: 'valid certificates',
   services: 'one of its services',
@@ -220,7 +223,7 @@ export const eventTypes = {
     'This server is missing something that it needs to be active alone, or has it again.',
     {
       need: choice(
-        'gateway, share (also for a witness), lock (no other process holds it or the relief file), acknowledgements (they have not stalled), ports, cable (the link of the network interface for clients), networks (the link of each interface, if there are several), clients (clientNetwork.host responds), room (disk space), disk (the store can be written), speed (its disk is not far slower than the other one), certificates (those for clients are valid), services (those with `whenFailed: switchover` can run) or descriptors (open files).',
+        'gateway, share (also for a witness), lock (no other process holds it or the relief file), acknowledgements (they have not stalled), ports, cable (the link of the network interface for clients), networks (the link of each interface, if there are several), clients (clientNetwork.host responds), room (disk space), disk (the store can be written), speed (its disk is not far slower than the other one), integrity (the store has no known damage), copy (a full synchronisation can be installed), certificates (those for clients are valid), services (those with `whenFailed: switchover` can run) or descriptors (open files).',
         'share',
         [
           'gateway',
@@ -234,6 +237,8 @@ export const eventTypes = {
           'room',
           'disk',
           'speed',
+          'integrity',
+          'copy',
           'certificates',
           'services',
           'descriptors',
@@ -290,7 +295,7 @@ export const eventTypes = {
     'This server got a command from an operator.',
     {
       order: choice(
-        'switchover, stop, restart, reload, force-active, replace (the machine of the other server), certificates (ca.key was copied), access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again or dismissed), retained (retained messages were deleted), watch (a filter was watched), publish (a test message), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted), queue (one was created, changed, purged or deleted, or its messages or dead letters were moved, copied, imported or deleted), browse (queued or retained messages were shown, searched or exported) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
+        'switchover, stop, restart, reload, force-active, replace (the machine of the other server), certificates (ca.key was copied), store (a check, or a decision about damage), access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again or dismissed), retained (retained messages were deleted), watch (a filter was watched), publish (a test message), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted), queue (one was created, changed, purged or deleted, or its messages or dead letters were moved, copied, imported or deleted), browse (queued or retained messages were shown, searched or exported) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
         'switchover',
         COMMANDS,
       ),
@@ -309,7 +314,7 @@ export const eventTypes = {
       `got the command ${order}${by === '' ? '' : ` from ${by}`} (${why}); ${outcome}`,
   ),
   salvage: lasting(
-    'The pair is missing messages that were or may have been acknowledged, and a server has set them aside. It lasts until an operator has sent or dismissed them.',
+    'The pair is missing messages that were or may have been acknowledged, because a server has set them aside or they were damaged. It lasts until an operator has sent or dismissed them, or confirmed the loss.',
     {
       present: choice('missing, or decided.', 'missing', ['missing', 'decided']),
       messages: { ...number('Number of missing messages.', 5), min: 1 },
@@ -323,6 +328,18 @@ export const eventTypes = {
       present === 'missing'
         ? `reports: ${why} To fix that, ${todo}`
         : 'reports that the missing messages were sent or dismissed',
+  ),
+  store: momentary(
+    'This server has found damage in its store, has repaired it, or has given up damaged messages.',
+    {
+      what: choice('damaged, repaired or given up.', 'repaired', ['damaged', 'repaired', 'given up']),
+      why: text(
+        'The damage, the kind of repair, or the messages. After repeated repairs, it asks for a new disk.',
+        "it was replaced by a copy of the other server's",
+      ),
+    },
+    ({ what, why }) =>
+      what === 'given up' ? `has given up ${why}` : `reports that its store is ${what}: ${why}`,
   ),
   drill: momentary(
     'A drill has finished: `lockstep drill` has made the other server active and switched back, while it sent test messages.',

@@ -16,6 +16,7 @@ import {
   isOverdue,
   queuedBytes,
   UnackedDelivery,
+  readMessage,
   type Delivery,
   type MessageQueue,
   type QueuedMessage,
@@ -44,7 +45,7 @@ const RESERVED_MIN = 64;
 export type WindowSession = Pick<Session, 'isDurable' | 'groupDeliveries' | 'unsentFrom'> &
   Readonly<{
     qos2: Readonly<{ assignedThrough: number; releasing: Iterable<number> }>;
-    queue: Pick<MessageQueue, 'from' | 'get' | 'next' | 'skip'>;
+    queue: Pick<MessageQueue, 'from' | 'get' | 'next' | 'skip' | 'mayDeliver' | 'damagedFrom'>;
   }>;
 
 /** The settings of one connection. */
@@ -288,8 +289,8 @@ export class InflightWindow {
     for (const packetId of this.#toRedeliver) {
       const unacked = required(this.#unacked.get(packetId), 'a message to send again');
       const queued = unacked instanceof UnackedDelivery ? null : this.#session.queue.get(unacked.number);
-      if (queued === null) {
-        // It was dropped from a full queue in the meantime.
+      if (queued === null || readMessage(queued) === null) {
+        // It was dropped from a full queue in the meantime, or it is damaged.
         this.#forget(packetId);
       } else if (this.#settings.fits(queued)) {
         this.#toRedeliver.delete(packetId);
@@ -337,10 +338,12 @@ export class InflightWindow {
 
   /** Returns the next message of the session's own queue. */
   #peekQueue(): QueuedMessage | null {
-    const queued = this.#session.queue.from(this.#sentThrough);
+    const { queue } = this.#session;
+    const queued = queue.from(this.#sentThrough);
+    if (queued !== null) return queue.mayDeliver(queued) ? queued : null;
     // Skips the dropped numbers from now on.
-    if (queued === null) this.#sentThrough = this.#session.queue.next;
-    return queued;
+    if (queue.damagedFrom === Infinity) this.#sentThrough = queue.next;
+    return null;
   }
 
   /** Returns true if the message must be dropped. Source: MQTT-3.3.2-5, MQTT5-3.1.2-25, MQTT5-4.3.3-7. */

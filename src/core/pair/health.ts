@@ -31,6 +31,7 @@ export const verdictDelayMs = (timing: PairOptions): number =>
  * server continue. `lock`: no other process keeps this server from the lock or its relief file.
  * `acknowledgements`: the active server commits its entries. `disk`: the store can be written now. `speed`: its disk
  * is not far slower than the other server's. `certificates`: those of the enabled listeners are valid.
+ * `integrity`: the store has no known damage. `copy`: nothing keeps this server from installing a full synchronisation.
  */
 export type Need =
   | 'gateway'
@@ -44,6 +45,8 @@ export type Need =
   | 'room'
   | 'disk'
   | 'speed'
+  | 'integrity'
+  | 'copy'
   | 'certificates'
   | 'services'
   | 'descriptors';

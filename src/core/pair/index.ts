@@ -157,5 +157,6 @@ export {
   type WriteStart,
   type WriteStep,
 } from './write.ts';
-export { whyYield, YIELD_PAUSE_MS, type NeedsReport } from './yield.ts';
+export { whyYield, URGENT_PAUSE_MS, YIELD_PAUSE_MS, type NeedsReport } from './yield.ts';
 export { withLockLabels, lockLabels, type LockLocation } from './lock-labels.ts';
+export { mayHaveMessages, needsRepair, reportsDamage } from './repair.ts';

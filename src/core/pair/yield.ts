@@ -17,9 +17,10 @@ export type NeedsReport = Readonly<{
 
 /**
  * `afterMs`: how long the active must be missing it while the passive has it. `isOptional`: a passive that does not
- * report it, such as an earlier release, is no worse off for that.
+ * report it, such as an earlier release, is no worse off for that. `isUrgent`: such a passive is even better off, and neither
+ * an operator's switchover nor a recent automatic one is a reason to stay.
  */
-type YieldReason = Readonly<{ need: Need; afterMs: number; isOptional?: true }>;
+type YieldReason = Readonly<{ need: Need; afterMs: number; isOptional?: true; isUrgent?: true }>;
 
 /** Most serious first. */
 export const YIELD_REASONS: readonly YieldReason[] = [
@@ -31,6 +32,8 @@ export const YIELD_REASONS: readonly YieldReason[] = [
   { need: 'certificates', afterMs: 5_000, isOptional: true },
   // As long as publishers wait for a passive that is the only one short of space (rule Shrink).
   { need: 'room', afterMs: 60_000 },
+  // The repair follows at once, so the roles can't flap (rule Repair).
+  { need: 'integrity', afterMs: 0, isUrgent: true },
   // By then, the service has been restarted several times.
   { need: 'services', afterMs: 2_000 },
   // Only if the profile allows it (rule Crawl).
@@ -39,6 +42,8 @@ export const YIELD_REASONS: readonly YieldReason[] = [
 
 /** Minimum time between two such switchovers, for either server. */
 export const YIELD_PAUSE_MS = 300_000;
+/** The same before an urgent one. */
+export const URGENT_PAUSE_MS = 10_000;
 
 /**
  * Returns the reason why the active should yield to its passive; null if there is none. `peer`: null if it
@@ -53,7 +58,7 @@ export function whyYield(
   for (const reason of YIELD_REASONS) {
     const { need } = reason;
     const unmet = own.lacks.find((one) => one.need === need);
-    const peerHas = peer.has.includes(need);
+    const peerHas = reason.isUrgent ? !peer.lacks.some((one) => one.need === need) : peer.has.includes(need);
     if (unmet !== undefined && peerHas) return { ...reason, why: unmet.why };
     // The passive may be worse off in a more serious matter.
     if (

@@ -22,6 +22,7 @@ import {
 } from './queue-report.ts';
 import { sortQueues } from './queue-order.ts';
 import { salvageProblems, type SalvageReport } from './salvage-report.ts';
+import { failingDiskText, type IntegrityReport } from './store-report.ts';
 
 /** A monitor warns of a forward that has been stuck for this long. */
 const STUCK_MS = 5 * 60_000;
@@ -45,6 +46,7 @@ type Status = Readonly<{
   clients?: number | undefined;
   lastTakeover?: Readonly<{ at: number; clientsBefore: number | null }> | undefined;
   salvage?: Listed<SalvageReport>;
+  integrity?: IntegrityReport | undefined;
   forwards?: Listed<ForwardReport>;
   queues?: Listed<QueueReport>;
   moreQueues?: MoreQueues | undefined;
@@ -168,6 +170,7 @@ function problemsOf(status: Status, now: number): Problem[] {
   // The standby has the same queues, but no readers.
   const isActive = /^(ACTIVE|ACTIVE_SYNC|STANDALONE)$/.test(status.state);
   return [
+    ...diskProblem(status, now),
     ...ldapProblem(status),
     ...services
       .filter(({ state }) => state === 'failed' || state === 'stuck')
@@ -204,6 +207,11 @@ function problemsOf(status: Status, now: number): Problem[] {
     ...(isActive ? queueProblems(queues, time) : []),
     ...(isActive ? (status.dropAccounts ?? []).flatMap((account) => accountProblem(account, time)) : []),
   ];
+}
+
+function diskProblem({ server, integrity }: Status, now: number): Problem[] {
+  const text = failingDiskText(server, integrity?.repairs ?? [], now);
+  return text === null ? [] : [{ command: 'status', text, isWarning: true }];
 }
 
 function throttlingProblem({ replication }: Status): Problem[] {

@@ -51,3 +51,10 @@ export { costOfStop } from './cost-of-stop.ts';
 export { syncText, throttlingText } from './replication-text.ts';
 export { dependsOn, riskText, verdict, type Risk, type ServerVerdict } from './verdict.ts';
 export { RENEW_CERTIFICATE } from './certificate-report.ts';
+export {
+  failingDiskText,
+  lossesText,
+  lostMessages,
+  type DamageLoss,
+  type IntegrityReport,
+} from './store-report.ts';

@@ -18,6 +18,7 @@ import {
 } from './obstacle.ts';
 import { certificateOutage, outageOf, diskFullOutage, type Outage } from './outage.ts';
 import { syncRemedy } from './replication-text.ts';
+import { withStoreObstacle } from './store-obstacle.ts';
 import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 import { verdict, type ServerVerdict } from './verdict.ts';
 import { type ReportedStatus } from './reported-status.ts';
@@ -43,7 +44,7 @@ export type Silences = Readonly<Partial<Record<ServerName, Obstacle>>>;
 
 /** Known causes come first, because they explain what the servers only see as a silence. */
 export function pairVerdict(pair: ReportedStatuses & Readonly<{ silences?: Silences }>): PairVerdict {
-  const found = verdictByStates(pair);
+  const found = withStoreObstacle(verdictByStates(pair), pair);
   const causes = SERVERS.flatMap((server) => {
     const names = pair[server]?.unresolvedNames ?? [];
     const isConnected = (pair[otherServer(server)]?.peer.state ?? 'DEAD') !== 'DEAD';

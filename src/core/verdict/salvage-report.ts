@@ -1,5 +1,6 @@
 /** Defines what a server reports about missing messages that were or may have been acknowledged, and the words for it. */
 import { countText, countWithNoun, type ServerName } from '../../base/index.ts';
+import { lossesText, type IntegrityReport } from './store-report.ts';
 
 export type SalvageReport = Readonly<{
   id: string;
@@ -16,16 +17,33 @@ export type SalvageReport = Readonly<{
 export type SalvageProblem = Readonly<{ text: string; todo: string }>;
 
 export function salvageProblems(
-  statuses: readonly (Readonly<{ salvage?: readonly SalvageReport[] | undefined }> | null)[],
+  statuses: readonly (Readonly<{
+    state?: string;
+    salvage?: readonly SalvageReport[] | undefined;
+    integrity?: Pick<IntegrityReport, 'lost'> | undefined;
+  }> | null)[],
 ): SalvageProblem[] {
   const reports = new Map(statuses.flatMap((one) => one?.salvage ?? []).map((one) => [one.id, one]));
-  return [...reports.values()].map((report) => {
+  const setAside = [...reports.values()].map((report) => {
     const { id, server } = report;
     return {
       text: `The pair is missing ${messagesText(report)}. The ${server} has a copy.`,
       todo: `run lockstep salvage send ${server} ${id} on the machine of the ${server} to publish the missing messages, or lockstep salvage dismiss ${server} ${id} to do without them`,
     };
   });
+  // A server that is not active may not know yet that the loss was confirmed.
+  const reporting =
+    statuses.find((one) => /^(ACTIVE|STANDALONE)/.test(one?.state ?? '')) ??
+    statuses.find((one) => one !== null);
+  const lost = reporting?.integrity?.lost ?? [];
+  if (lost.length === 0) return setAside;
+  return [
+    ...setAside,
+    {
+      text: `The pair has lost ${lossesText(lost)}.`,
+      todo: 'have the lost messages sent again if you can, and run lockstep store confirm-loss',
+    },
+  ];
 }
 
 function messagesText({ messages, acknowledged, isExact }: SalvageReport): string {

@@ -15,11 +15,12 @@ import {
   type Entry,
   type JournalPosition,
 } from '../../core/replication/index.ts';
-import type { CutTail, Journal } from '../../ports/index.ts';
-import { platform, SHORT_WAIT_MS } from '../platform/index.ts';
+import type { CutTail, Journal, CheckStep } from '../../ports/index.ts';
+import { platform, SHORT_WAIT_MS, UncachedReader } from '../platform/index.ts';
 import { saveCutTail } from './cut-tail.ts';
 import { journalErrors, JournalStoppedError, storageErrorReason } from './errors.ts';
 import type { JournalOptions } from './options.ts';
+import { checkSegment } from './segment-check.ts';
 import { DISK_BLOCK_BYTES, TERMINATOR_BYTES } from './segment-header.ts';
 import { Segment } from './segment.ts';
 import type { SegmentPool } from './segment-pool.ts';
@@ -62,6 +63,7 @@ export class FileJournal implements Journal {
   #dropping: Promise<void> = Promise.resolve();
   /** Trimmed segments whose files stay until the next trim, because another program has the first one open. */
   readonly #inUse: Segment[] = [];
+  #cuts = 0;
 
   /** `segments` must end at `position` and be durable. */
   constructor(deps: FileJournalDeps, segments: readonly Segment[], position: JournalPosition) {
@@ -108,6 +110,16 @@ export class FileJournal implements Journal {
     return found === null ? null : found.bytes;
   }
 
+  async *check(): AsyncGenerator<CheckStep> {
+    const reader = new UncachedReader();
+    for (const segment of this.#segments)
+      for (let cuts = -1; cuts !== this.#cuts;) {
+        const before = (cuts = this.#cuts);
+        await this.quiesce();
+        yield* checkSegment(segment, reader, () => before === this.#cuts && this.#segments.includes(segment));
+      }
+  }
+
   bytesAfter(at: Seq): number {
     return this.#segments.reduce((sum, segment) => sum + segment.bytesAfter(at), 0);
   }
@@ -152,6 +164,7 @@ export class FileJournal implements Journal {
         parts: this.#bytesFrom(firstSeq),
         note,
       });
+      this.#cuts += 1;
       await this.#cutFiles(after);
       this.#position = start;
       return { file, entries: last.seq - after, firstSeq, lastSeq: last.seq };

@@ -35,3 +35,4 @@ export { ignoreStopSignals } from './signals.ts';
 export { refusalOf, refusalUnlessLocal, requireFeature } from './unsupported.ts';
 export { userDirectory } from './user-directory.ts';
 export { WindowsService } from './windows-service.ts';
+export { UncachedReader, type ReadAt } from './uncached-reader.ts';

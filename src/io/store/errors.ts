@@ -13,9 +13,6 @@ import { isDiskFullError, remedyFor } from '../journal/index.ts';
 const ONLY_THEN =
   'Start with an empty store.path only while the other server is active, because that server then has every message';
 
-const REBUILD =
-  'If the state is damaged, rebuild this server from the other one: make sure that the other server is active (lockstep status), move everything in store.path to another directory, and start this server. It then copies all messages. If the other server is not active, keep the store, and see docs/EMERGENCY.md';
-
 export const storeErrors = {
   LS_STORE_READABLE: (path: string) =>
     `Other users of this machine can read ${path}, which contains messages and password records, and Lockstep can't change its permissions. Make the server's user the owner, on a disk that supports permissions`,
@@ -32,13 +29,16 @@ export const storeErrors = {
   LS_STORE_STATE: (path: string, why: string) =>
     isDiskFullError(why)
       ? `the state in ${path} can't be written, because the disk is full (${why}). ${remedyFor(why)}, then start the server again`
-      : `the state in ${path} can't be used (${why}). ${remedyFor(why)}, then start the server again. ${REBUILD}`,
+      : `the state in ${path} can't be used (${why}). ${remedyFor(why)}, then start the server again`,
   LS_STORE_ROOM: (path: string, why: string) =>
     `this server did not take over, because there is not enough disk space at ${path} for the data that a takeover writes (${why}). ${remedyFor(why)}, then start the server again`,
   LS_STORE_WRITE: (path: string, why: string) =>
     `a test write to ${path} failed (${why}). ${remedyFor(why)}, then start the server again`,
   LS_STORE_CLOSED: (path: string) => `the state in ${path} is closed`,
 } as const;
+
+export const damagedStateText = (path: string, why: string): string =>
+  `the state in ${path} is damaged (${why}). Check the disk. A running server repairs it from the other one if it can: see "A damaged store" in docs/EMERGENCY.md`;
 
 /** The store can't be opened, or can't be used as it is. `message` is a sentence for operators. */
 export class StoreError extends CodedError<keyof typeof storeErrors> {

@@ -3,19 +3,21 @@
  * has cut something.
  * Source: PROTOCOL.md §1, §5.
  */
-import { mkdir, readdir, statfs } from 'node:fs/promises';
+import { mkdir, readdir, statfs, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { assert, type Log } from '../../base/index.ts';
-import {
-  COPY_BYTES,
-  covers,
-  FIRST_FORMATS,
-  seq,
-  type PairId,
-  type StoreFormats,
-} from '../../core/pair/index.ts';
+import { assert, DamageError, damageIn, errorText, type Log } from '../../base/index.ts';
+import { COPY_BYTES, covers, FIRST_FORMATS, seq, type PairId, type StoreFormats } from '../../core/pair/index.ts';
 import { journalStart, type JournalPosition } from '../../core/replication/index.ts';
-import type { StoreIdentity, Journal, DiskSpace, StateStore, Store } from '../../ports/index.ts';
+import {
+  UNCHECKED,
+  type StoreIdentity,
+  type Journal,
+  type DiskSpace,
+  type StateStore,
+  type Store,
+  type CheckStep,
+  type IntegrityRecord,
+} from '../../ports/index.ts';
 import {
   createJournal,
   journalErrors,
@@ -30,15 +32,27 @@ import {
   PRIVATE_DIRECTORY,
   reserveDurably,
   writeFileDurably,
+  UncachedReader,
 } from '../platform/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
-import { readIdentity, writeIdentity } from './identity-file.ts';
+import { readIdentity, writeIdentity, identityIn } from './identity-file.ts';
+import { readIntegrity, writeIntegrity } from './integrity-file.ts';
 import { openLmdbState } from './lmdb-state.ts';
 import { testWrite } from './test-write.ts';
-import { readVersion, writeVersion, type StoreProgram, type StoreVersion } from './version-file.ts';
+import { unreadableState } from './unreadable-state.ts';
+import {
+  readVersion,
+  writeVersion,
+  isVersion,
+  type StoreProgram,
+  type StoreVersion,
+} from './version-file.ts';
 
 /** Enough for one record and some names. A record is no longer than its copy on the share. */
 const IDENTITY_BYTES_MAX = 2 * COPY_BYTES;
+
+/** How systems report a file that is gone, a bad sector, or a wrong checksum of their own. */
+const UNREADABLE = ['ENOENT', 'EIO', 'EBADMSG', 'ENODATA'];
 
 export type FileStoreDeps = Readonly<{
   directory: string;
@@ -53,6 +67,7 @@ export class FileStore implements Store {
   readonly journal: Journal;
   readonly state: StateStore;
   clearedOf: PairId | undefined;
+  readonly integrity: IntegrityRecord;
   readonly #closed: () => Promise<void>;
   #identity: StoreIdentity;
   #version: StoreVersion;
@@ -60,7 +75,11 @@ export class FileStore implements Store {
 
   private constructor(
     deps: FileStoreDeps,
-    { identity, version }: Readonly<{ identity: StoreIdentity; version: StoreVersion }>,
+    {
+      identity,
+      version,
+      integrity,
+    }: Pick<Store, 'identity' | 'integrity'> & Readonly<{ version: StoreVersion }>,
     journal: Journal,
     state: StateStore,
   ) {
@@ -68,6 +87,7 @@ export class FileStore implements Store {
     this.#closed = deps.closed;
     this.#identity = identity;
     this.#version = version;
+    this.integrity = integrity;
     this.journal = journal;
     this.state = state;
   }
@@ -85,7 +105,7 @@ export class FileStore implements Store {
     const version = { program, uses: { journal: FIRST_FORMATS.journal, store: FIRST_FORMATS.store } };
     await writeVersion(deps.directory, version);
     await writeIdentity(deps.directory, identity, version.uses);
-    return new FileStore(deps, { identity, version }, journal, state);
+    return new FileStore(deps, { identity, version, integrity: UNCHECKED }, journal, state);
   }
 
   /**
@@ -103,7 +123,12 @@ export class FileStore implements Store {
     const version = { program, uses };
     let identity = await readIdentity(directory, basename(directory));
     if (previous !== program) await writeVersion(directory, version);
-    const state = await openLmdbState(join(directory, 'state'));
+    let integrity = await readIntegrity(directory);
+    const unreadable: { error?: DamageError } = {};
+    let state = await openLmdbState(join(directory, 'state')).catch((error: unknown) => {
+      if (!(error instanceof DamageError)) throw error;
+      return unreadableState((unreadable.error = error), seq(0));
+    });
     try {
       const paths = journalPaths(deps);
       const isMade = identity.isComplete || (await hasSegments(paths.directory));
@@ -111,16 +136,16 @@ export class FileStore implements Store {
       if (opening?.kind === 'opened') {
         const { torn, journal } = opening;
         if (identity.isComplete && journal.firstSeq > state.appliedSeq + 1) {
-          await journal.close();
-          const why = `it is missing or outdated: it ends with entry ${state.appliedSeq}, but the journal begins with entry ${journal.firstSeq}`;
-          throw new StoreError('LS_STORE_STATE', storeErrors.LS_STORE_STATE(join(directory, 'state'), why));
+          await state.close();
+          const why = `the state is missing or outdated: it ends with entry ${state.appliedSeq}, but the journal begins with entry ${journal.firstSeq}`;
+          state = unreadableState(unreadable.error ?? new DamageError(why), seq(journal.firstSeq - 1));
         }
         if (torn !== null)
           log.write({
             level: 'info',
             text: `The last write before this server stopped was incomplete and was removed (${torn.file}, byte ${torn.offset})`,
           });
-        return new FileStore(deps, { identity, version }, journal, state);
+        return new FileStore(deps, { identity, version, integrity }, journal, state);
       }
       if (opening !== null) {
         const { file, offset, why } = opening;
@@ -128,6 +153,11 @@ export class FileStore implements Store {
         identity = { ...identity, isComplete: false };
         // Written before the journal is changed, so that after a crash from here on, the store can't claim.
         await writeIdentity(directory, identity, uses);
+        integrity = {
+          ...integrity,
+          damage: [{ key: null, why: `the journal is corrupt in ${basename(file)}: ${why}` }],
+        };
+        await writeIntegrity(directory, integrity);
         const aside = await setJournalAside(directory, text);
         log.write({
           level: 'error',
@@ -136,7 +166,12 @@ export class FileStore implements Store {
           fields: { file, offset },
         });
       }
-      return new FileStore(deps, { identity, version }, await createJournal(paths, journalStart), state);
+      return new FileStore(
+        deps,
+        { identity, version, integrity },
+        await createJournal(paths, journalStart),
+        state,
+      );
     } catch (error) {
       await state.close();
       throw error;
@@ -154,6 +189,31 @@ export class FileStore implements Store {
     // Reserves space for the next identity while there is some. If there is none, the next claim finds out
     // before it starts.
     await this.#reserveIdentity().catch(() => undefined);
+  }
+
+  saveIntegrity(record: IntegrityRecord): Promise<void> {
+    return writeIntegrity(this.directory, record);
+  }
+
+  async *check(): AsyncGenerator<CheckStep> {
+    const damaged = (why: string, isOutsideState?: true): CheckStep => ({
+      bytes: 0,
+      damage: [{ key: null, why, isOutsideState }],
+    });
+    try {
+      yield* this.state.check();
+      yield* this.journal.check();
+      const reader = new UncachedReader();
+      const read = async (path: string): Promise<string> =>
+        String(await reader.with(path, (readAt) => readAt(0, 4 * IDENTITY_BYTES_MAX)));
+      const identity = identityIn(await read(join(this.directory, 'identity.json')));
+      if (typeof identity === 'string') yield damaged(`identity.json is corrupt: ${identity}`, true);
+      if (!isVersion(await read(join(this.directory, 'version.json'))))
+        yield damaged('version.json is corrupt', true);
+    } catch (error) {
+      const isLost = !this.#isClosed && UNREADABLE.includes(storageErrorReason(error));
+      yield damaged(isLost ? `a file can't be read (${errorText(error)})` : damageIn(error).why);
+    }
   }
 
   async reserveClaim(): Promise<void> {
@@ -184,6 +244,14 @@ export class FileStore implements Store {
     } catch {
       return null;
     }
+  }
+
+  async sizeOnDisk(): Promise<number> {
+    const names = (await readdir(this.directory, { recursive: true })).filter(
+      (name) => !name.startsWith('cut'),
+    );
+    const files = await Promise.all(names.map((name) => stat(join(this.directory, name)).catch(() => null)));
+    return files.reduce((sum, file) => sum + (file?.size ?? 0), 0);
   }
 
   #reserveIdentity(): Promise<void> {

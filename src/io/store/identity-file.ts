@@ -86,9 +86,13 @@ export async function readIdentity(directory: string, expected: string): Promise
 }
 
 /** Returns the identity, or the reason why there is none that can be trusted. */
-export async function tryIdentity(directory: string): Promise<StoreIdentity | string> {
+export const tryIdentity = (directory: string): Promise<StoreIdentity | string> =>
+  readFile(pathIn(directory), 'utf8').then(identityIn, storageErrorReason);
+
+/** The same for the text of the file. */
+export function identityIn(text: string): StoreIdentity | string {
   try {
-    const { identity, checksum } = fileSchema.parse(JSON.parse(await readFile(pathIn(directory), 'utf8')));
+    const { identity, checksum } = fileSchema.parse(JSON.parse(text));
     if (checksumOf(identity) !== checksum.replace(GUARD, '')) return 'its checksum is wrong';
     return identitySchema.parse(identity);
   } catch (error) {

@@ -4,13 +4,20 @@
  * Source: PROTOCOL.md §1 (state), §5.
  */
 import type { RootDatabase } from 'lmdb';
-import { ByteWriter } from '../../base/index.ts';
+import { ByteWriter, DamageError } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import { putKeyValue } from '../../core/replication/index.ts';
 import type { Snapshot } from '../../ports/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
-import { usedBytesIn, freeBytesIn } from './lmdb-space.ts';
-import { appliedSeqIn, FIRST_KEY, META_KEY, decodeStored, type KeyValue } from './stored-key.ts';
+import { usedBytesIn, freeBytesIn, entriesIn } from './lmdb-space.ts';
+import {
+  appliedSeqIn,
+  FIRST_KEY,
+  META_KEY,
+  decodeStored,
+  META_CHECK_KEY,
+  type KeyValue,
+} from './stored-key.ts';
 
 type Database = RootDatabase<Buffer, Buffer>;
 type ReadTransaction = ReturnType<Database['useReadTransaction']>;
@@ -24,7 +31,7 @@ const CHUNK_SPARE = 32 * 1024;
 type LmdbSnapshotContext = Readonly<{
   closed: (self: LmdbSnapshot) => void;
   /** Makes the error to throw if the snapshot can't be read. */
-  toError: (error: unknown) => StoreError;
+  toError: (error: unknown) => Error;
 }>;
 
 export class LmdbSnapshot implements Snapshot {
@@ -36,6 +43,8 @@ export class LmdbSnapshot implements Snapshot {
   readonly #chunkBytes: number;
   readonly #context: LmdbSnapshotContext;
   #isClosed = false;
+  /** A damaged page of the tree can hide entries, so they are counted. */
+  #entriesLeft: number;
   /** The last stored key that was returned. */
   #after: Buffer | null = null;
 
@@ -45,6 +54,8 @@ export class LmdbSnapshot implements Snapshot {
     this.#context = context;
     this.#transaction = database.useReadTransaction();
     this.appliedSeq = appliedSeqIn(database.get(META_KEY, { transaction: this.#transaction }));
+    const metas = [META_KEY, META_CHECK_KEY].filter((key) => database.get(key) !== undefined);
+    this.#entriesLeft = entriesIn(database) - metas.length;
     this.bytes = usedBytesIn(database);
     this.freeBefore = freeBytesIn(database);
   }
@@ -65,9 +76,12 @@ export class LmdbSnapshot implements Snapshot {
       const { key, value } = decodeStored(stored);
       putKeyValue(chunk, key, value);
       this.#after = stored.key;
+      this.#entriesLeft -= 1;
       if (chunk.length >= this.#chunkBytes) break;
     }
-    return chunk.length === 0 ? null : chunk.take();
+    if (chunk.length > 0) return chunk.take();
+    if (this.#entriesLeft > 0) throw new DamageError(`${this.#entriesLeft} of its entries are missing`);
+    return null;
   }
 
   close(): void {

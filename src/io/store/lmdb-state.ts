@@ -2,7 +2,7 @@
  * The state's store on LMDB: one database that maps bytes to bytes. A checkpoint writes its changes and
  * `appliedSeq` in one transaction, and reports success only after the sync. LMDB reads from the system's page
  * cache, so a store of any size opens immediately. If a value can't be read or is not what was written,
- * `LS_STORE_STATE` is thrown and ends the process, and the peer takes over. After a failed write, every later one
+ * `DamageError` is thrown. After a failed write, every later one
  * fails too. (If the disk returns nothing at all, the kernel ends the process with SIGBUS.)
  * Pages that were read stay mapped, and count as memory of the
  * process, until the database is closed. If they take too much, the database is closed after a checkpoint and
@@ -12,17 +12,27 @@
 import { chmodSync, mkdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
-import { assert } from '../../base/index.ts';
+import { assert, DamageError, errorText } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import { keyValuesIn } from '../../core/replication/index.ts';
-import type { StateChange, Snapshot, StateStore } from '../../ports/index.ts';
+import type { StateChange, Snapshot, StateStore, CheckStep } from '../../ports/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
 import { flushLibraryWrites, platform, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../platform/index.ts';
-import { StoreError, storeErrors } from './errors.ts';
+import { StoreError, storeErrors, damagedStateText } from './errors.ts';
 import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
-import { checkLmdbFiles, DATA_FILE, LOCK_FILE, truncated, type Unsynced } from './lmdb-file.ts';
+import { checkLmdb } from './lmdb-check.ts';
+import { checkLmdbFiles, LOCK_FILE } from './lmdb-file.ts';
+import { DATA_FILE, truncated, type Unsynced } from './lmdb-pages.ts';
 import { LmdbSnapshot } from './lmdb-snapshot.ts';
-import { usedBytesIn, diskFreeAt, fileBytes, freeBytesIn, pageBytesOf, treeBytes } from './lmdb-space.ts';
+import {
+  usedBytesIn,
+  diskFreeAt,
+  fileBytes,
+  freeBytesIn,
+  pageBytesOf,
+  treeBytes,
+  lastTransactionIn,
+} from './lmdb-space.ts';
 import {
   appliedSeqIn,
   encodedSeq,
@@ -32,6 +42,9 @@ import {
   storedKey,
   storedValue,
   unverifiedPair,
+  checkAppliedSeq,
+  META_CHECK_KEY,
+  metaCheckValue,
   type KeyValue,
 } from './stored-key.ts';
 import { ValuesInUse } from './values-in-use.ts';
@@ -66,11 +79,14 @@ const MAPPED_BYTES_MAX = 256 * 1024 * 1024;
  * that stay mapped from one checkpoint to the next, except for snapshots. Rejects with `LS_STORE_STATE`.
  */
 export async function openLmdbState(path: string, mappedBytesMax = MAPPED_BYTES_MAX): Promise<StateStore> {
+  let database: Database | undefined;
   try {
     mkdirSync(path, { recursive: true, mode: PRIVATE_DIRECTORY });
     await discardUnsynced(path, checkLmdbFiles(path));
-    return new LmdbState(path, openPrivateDatabase(path), mappedBytesMax);
+    database = openPrivateDatabase(path);
+    return new LmdbState(path, database, mappedBytesMax);
   } catch (error) {
+    await database?.close();
     throw stateError(path, error);
   }
 }
@@ -143,7 +159,7 @@ class LmdbState implements StateStore {
   #readBytes = 0;
   #isClosed = false;
   /** The error of a write. Later ones would be missing its changes. */
-  #failure: StoreError | null = null;
+  #failure: Error | null = null;
   /** The greatest length that the file has had. LMDB never shortens it. */
   #fileBytes = 0;
   /** Reads that follow each other without a pause share one check of the length. */
@@ -158,6 +174,7 @@ class LmdbState implements StateStore {
     this.#database = database;
     this.#checkLength();
     this.#usedBytes = usedBytesIn(database);
+    checkAppliedSeq(database.get(META_KEY), database.get(META_CHECK_KEY), lastTransactionIn(database));
     this.#appliedSeq = appliedSeqIn(database.get(META_KEY));
   }
 
@@ -196,7 +213,12 @@ class LmdbState implements StateStore {
       const found = this.#database.getBinaryFast(stored);
       if (found === undefined) return null;
       const value = Buffer.from(found.buffer, found.byteOffset, found.length);
-      return pick(unverifiedPair({ key: stored, value }).value);
+      try {
+        return pick(unverifiedPair({ key: stored, value }).value);
+      } catch {
+        // The checksum shows whether the value is to blame.
+        return pick(decodeStored({ key: stored, value }).value);
+      }
     });
   }
 
@@ -237,6 +259,13 @@ class LmdbState implements StateStore {
     });
     this.#snapshots.add(snapshot);
     return snapshot;
+  }
+
+  check(): AsyncIterable<CheckStep> {
+    return checkLmdb(join(this.#path, DATA_FILE), () => {
+      this.#assertOpen();
+      return this.#read(() => this.snapshot(0));
+    });
   }
 
   async install(chunk: Uint8Array): Promise<void> {
@@ -317,13 +346,16 @@ class LmdbState implements StateStore {
     this.#checkLength();
     const mayBeShort = this.#freeList.mayBeShort(diskFreeAt(this.#path));
     if (mayBeShort !== this.#hasShortList) await this.#reopen(mayBeShort);
+    const check = metaCheckValue(appliedSeq ?? this.#appliedSeq, lastTransactionIn(this.#database) + 1);
     const parts = new Set<PromiseLike<boolean>>();
     // `batch` and not `transaction`: everything that is put within one call becomes one transaction, without
     // a callback from LMDB's thread.
     const transaction = this.#database.batch(() => {
       for (const { key, value } of stored)
         parts.add(value === null ? this.#database.remove(key) : this.#database.put(key, value));
-      if (appliedSeq !== null) parts.add(this.#database.put(META_KEY, encodedSeq(appliedSeq)));
+      if (appliedSeq === null) return;
+      parts.add(this.#database.put(META_KEY, encodedSeq(appliedSeq)));
+      parts.add(this.#database.put(META_CHECK_KEY, check));
     });
     // Each part may have a promise of its own. All of them succeed or fail with the transaction, and every
     // rejection must be handled.
@@ -385,7 +417,11 @@ async function causeOfFailure(error: unknown): Promise<never> {
 }
 
 /** If the disk takes only part of a write, LMDB reports an input/output error. */
-function stateError(path: string, error: unknown): StoreError {
+function stateError(path: string, error: unknown): Error {
+  if (error instanceof DamageError || /MDB_(CORRUPTED|PAGE_NOTFOUND)/.test(errorText(error))) {
+    const { why, key } = error instanceof DamageError ? error.damage : { why: errorText(error), key: null };
+    return new DamageError(why, key, damagedStateText(path, why));
+  }
   const why =
     diskFreeAt(path) < FULL_BYTES ? `ENOSPC, ${storageErrorReason(error)}` : storageErrorReason(error);
   return new StoreError('LS_STORE_STATE', storeErrors.LS_STORE_STATE(path, why));

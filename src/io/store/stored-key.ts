@@ -5,6 +5,8 @@
  * messages may be read long after that. So every value has a checksum of itself and its key.
  *
  *     0                    the meta entry: appliedSeq (one byte, below every key)
+ *     0 0                  its check: u32 CRC-32 of stored key and rest, appliedSeq again, u64 the transaction that
+ *                          wrote it. Releases before 0.6.0 neither see nor update it
  *     1 key                a key of up to 1024 bytes; u32 CRC-32 of stored key and rest, then its value as it is
  *     1 key[0..1024] hash  a longer one (SHA-256, so no two collide); u32 CRC-32 of stored key and rest, size, key, value
  *
@@ -12,16 +14,17 @@
  */
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { assert, ByteReader, ByteWriter } from '../../base/index.ts';
+import { ByteReader, ByteWriter, DamageError } from '../../base/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
 
 export type KeyValue = Readonly<{ key: Buffer; value: Buffer }>;
 
 export const META_KEY = Buffer.from([0]);
+export const META_CHECK_KEY = Buffer.from([0, 0]);
 /** Sorts before every stored key of the state. */
 export const FIRST_KEY = Buffer.from([1]);
 const HEAD_BYTES = 1024;
-const CRC_BYTES = 4;
+export const CRC_BYTES = 4;
 const META_BYTES = 8;
 
 /** The value of the meta entry. */
@@ -29,9 +32,33 @@ export const encodedSeq = (value: Seq): Buffer => new ByteWriter(META_BYTES).u64
 
 export function appliedSeqIn(meta: Buffer | undefined): Seq {
   if (meta === undefined) return seq(0);
-  assert(meta.length === META_BYTES, 'the meta entry of the state has an unknown format');
+  if (meta.length !== META_BYTES) throw corruptEntry(META_KEY);
   return seq(meta.readUInt32LE(0) + meta.readUInt32LE(4) * 2 ** 32);
 }
+
+export const metaCheckValue = (appliedSeq: Seq, transaction: number): Buffer =>
+  storedValue(
+    META_CHECK_KEY,
+    new ByteWriter(2 * META_BYTES).u64(appliedSeq).u64(transaction).take(),
+    META_CHECK_KEY,
+  );
+
+/** Throws if the meta entry differs from its check, unless an earlier release has written the last `transaction`. */
+export function checkAppliedSeq(
+  meta: Buffer | undefined,
+  check: Buffer | undefined,
+  transaction: number,
+): void {
+  if (check === undefined) return;
+  const reader = new ByteReader(decodeStored({ key: META_CHECK_KEY, value: check }).value);
+  if (reader.u64() !== appliedSeqIn(meta) && reader.u64() >= transaction) throw corruptEntry(META_KEY);
+}
+
+export const corruptEntry = (stored: Buffer): DamageError =>
+  new DamageError(
+    `the entry ${stored.toString('hex', 0, 32)} is corrupt`,
+    stored[0] === FIRST_KEY[0] && !isLong(stored) ? stored.toString('hex', FIRST_KEY.length) : null,
+  );
 
 export function storedKey(key: Uint8Array): Buffer {
   if (key.length <= HEAD_BYTES) return Buffer.concat([FIRST_KEY, key]);
@@ -55,7 +82,7 @@ const isLong = (stored: Buffer): boolean => stored.length > FIRST_KEY.length + H
 export function decodeStored(stored: KeyValue): KeyValue {
   const value = stored.value.subarray(CRC_BYTES);
   if (stored.value.length < CRC_BYTES || crc32(value, crc32(stored.key)) !== stored.value.readUInt32LE(0))
-    throw new Error(`the entry ${stored.key.toString('hex', 0, 32)} is corrupt`);
+    throw corruptEntry(stored.key);
   return unverifiedPair(stored, value);
 }
 

@@ -7,6 +7,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { parseJson } from '../../core/events/index.ts';
 import { covers, FIRST_FORMATS, type StoreFormats } from '../../core/pair/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
 import { writeFileDurably } from '../platform/index.ts';
@@ -40,6 +41,8 @@ export async function readVersion(directory: string, knows: StoreFormats): Promi
   if (covers(knows, version.uses)) return version;
   throw new StoreError('LS_STORE_NEWER', storeErrors.LS_STORE_NEWER(directory, version.program));
 }
+
+export const isVersion = (text: string): boolean => versionSchema.safeParse(parseJson(text)).success;
 
 async function stored(directory: string): Promise<StoreVersion> {
   try {

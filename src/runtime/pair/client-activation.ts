@@ -64,6 +64,8 @@ export class ClientActivation {
   #takesClients = false;
   /** The ports are bound, or being bound, for a claim. */
   #hasBound = false;
+  /** If the peer does not claim then, this server does at its next turn. */
+  #hasLeftTurn = false;
   /**
    * The number of the last request to bind. Results of older requests are not reported, because they would be
    * mistaken for the latest result.
@@ -80,15 +82,22 @@ export class ClientActivation {
     return this.#takesClients;
   }
 
-  async bindPorts(): Promise<void> {
+  async bindPorts(isPeerWaiting: boolean): Promise<void> {
     const { clients, emit, logWaitReason } = this.#deps;
     const requestId = ++this.#lastRequestId;
     this.#hasBound = true;
-    const why = await clients.bind();
+    const why = this.#whyLeaveTurn(isPeerWaiting) ?? (await clients.bind());
     if (requestId !== this.#lastRequestId) return;
     if (why === null) return emit({ type: 'portsBound' });
     logWaitReason(why);
     emit({ type: 'portsRefused', why });
+  }
+
+  /** A claim with a state that has diverged would remove the peer's store from the record (rule Repair). */
+  #whyLeaveTurn(isPeerWaiting: boolean): string | null {
+    const leaves = isPeerWaiting && !this.#deps.replication.replica.integrity.canFollow && !this.#hasLeftTurn;
+    this.#hasLeftTurn = leaves;
+    return leaves ? 'its store was damaged, so the other server goes first' : null;
   }
 
   /**

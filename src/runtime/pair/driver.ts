@@ -99,6 +99,7 @@ export class PairDriver extends PairView {
   #stopMonitors(): void {
     const { healthMonitor, clientNetworkMonitor, yieldMonitor, replication } = this.components;
     this.#isStopping = true;
+    this.#deps.events.stopping();
     for (const monitor of [healthMonitor, clientNetworkMonitor, yieldMonitor, replication.writes])
       monitor.stop();
   }
@@ -222,7 +223,7 @@ export class PairDriver extends PairView {
       case 'releaseLock':
         return this.#run(arbiter.release());
       case 'bindPorts':
-        return this.#run(clientActivation.bindPorts());
+        return this.#run(clientActivation.bindPorts(this.peerState === 'WAITING'));
       case 'writeRecord':
         return this.#run(arbitration.writeRecord(effect));
       case 'saveRecordSeen':

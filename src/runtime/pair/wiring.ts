@@ -72,6 +72,8 @@ export type DriverDeps = Readonly<{
      * Yield).
      */
     yields: (why: string) => void;
+    /** The server begins to stop, cleanly or not. */
+    stopping: () => void;
     /** This process can't continue. */
     fatal: (why: string) => void;
   }>;

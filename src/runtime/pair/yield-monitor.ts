@@ -4,7 +4,7 @@
  * the service to it is no reason to yield, as long as that lasts. Source: PROTOCOL.md §2 Yield.
  */
 import { otherServer, type Cancel, type Clock, type ServerName } from '../../base/index.ts';
-import { whyYield, YIELD_PAUSE_MS, type NeedsReport } from '../../core/pair/index.ts';
+import { whyYield, YIELD_PAUSE_MS, URGENT_PAUSE_MS, type NeedsReport } from '../../core/pair/index.ts';
 
 export type YieldMonitorDeps = Readonly<{
   clock: Clock;
@@ -26,7 +26,7 @@ type Reason = NonNullable<ReturnType<typeof whyYield>>;
 export class YieldMonitor {
   readonly #deps: YieldMonitorDeps;
   #pending: Readonly<{ need: string; cancel: Cancel }> | null = null;
-  #pauseEnds = -Infinity;
+  #pausedAt = -Infinity;
   /**
    * What this server was missing when an operator moved the service to it, and is still missing with the same
    * passive.
@@ -48,7 +48,10 @@ export class YieldMonitor {
     if (reason?.need === this.#pending?.need) return;
     this.stop();
     if (reason === null) return;
-    const waitMs = Math.max(reason.afterMs, this.#pauseEnds - clock.now());
+    const waitMs = Math.max(
+      reason.afterMs,
+      this.#pausedAt + (reason.isUrgent ? URGENT_PAUSE_MS : YIELD_PAUSE_MS) - clock.now(),
+    );
     this.#pending = { need: reason.need, cancel: clock.after(waitMs, () => this.#requestSwitchover(reason)) };
   }
 
@@ -72,7 +75,7 @@ export class YieldMonitor {
     const { own, peer, leavesSlowDisk = false } = this.#deps;
     const reason = whyYield(own(), peer());
     if (reason?.need === 'speed' && !leavesSlowDisk) return null;
-    return reason === null || this.#accepted.includes(reason.need) ? null : reason;
+    return reason === null || (!reason.isUrgent && this.#accepted.includes(reason.need)) ? null : reason;
   }
 
   #requestSwitchover({ why, need }: Reason): void {
@@ -84,6 +87,6 @@ export class YieldMonitor {
   }
 
   #pause(): void {
-    this.#pauseEnds = this.#deps.clock.now() + YIELD_PAUSE_MS;
+    this.#pausedAt = this.#deps.clock.now();
   }
 }

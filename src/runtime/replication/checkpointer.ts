@@ -124,8 +124,12 @@ export class Checkpointer {
     return Math.max(freshBytes / this.#times.freshBytesMax, changedBodies / CHANGED_BODIES_MAX);
   }
 
+  get #isStopped(): boolean {
+    return this.#isClosed || this.#hasFailed || !this.#replica.integrity.isUsable;
+  }
+
   #schedule(): void {
-    if (this.#isClosed || this.#hasFailed) return;
+    if (this.#isStopped) return;
     const { intervalMs, bytesMax } = this.#times;
     const { hasOrphanedPages, isMostlyBacklog } = this.#replica.broker;
     const bytes = this.#bytes + this.#replica.store.state.readBytes - this.#readAt;
@@ -161,8 +165,8 @@ export class Checkpointer {
   }
 
   async #write(): Promise<void> {
-    if (this.#isClosed || this.#hasFailed) return;
-    const { store, broker } = this.#replica;
+    if (this.#isStopped) return;
+    const { store, broker, integrity } = this.#replica;
     // The changes and the seq belong together: both are taken within one turn.
     const at = this.#replica.appliedSeq;
     this.#inProgressBytes = broker.freshBytes;
@@ -170,6 +174,8 @@ export class Checkpointer {
     this.#bytes = 0;
     this.#readAt = store.state.readBytes;
     try {
+      const saving = integrity.saveAccuracy();
+      if (saving !== null) await saving;
       await store.state.checkpoint(changes, at);
       this.#inProgressBytes = 0;
       broker.markStored();

@@ -112,6 +112,7 @@ export class EntryStream {
   #noteDamage(damage: unknown): null {
     const text = damage instanceof Error ? damage.message : String(damage);
     this.#deps.log.write({ level: 'error', code: 'LS_JOURNAL_DAMAGED', text });
+    this.#deps.replica.integrity.reportError(damage);
     return null;
   }
 

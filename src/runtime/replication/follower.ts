@@ -20,12 +20,13 @@ import {
   type ReplicationSession,
   type ShareView,
 } from '../../core/pair/index.ts';
-import { readEntries, type Entry } from '../../core/replication/index.ts';
+import { readEntries, journalStart, type Entry } from '../../core/replication/index.ts';
 import type { Store } from '../../ports/index.ts';
+import type { CopyAttempts, CopyObstacle } from './copy-attempts.ts';
 import type { PartialCopy } from './partial-copy.ts';
 import type { Replica } from './replica.ts';
 import { SyncProgressLogger } from './sync-progress.ts';
-import { CHECKSUMS_DIFFER, cutTail, reasonToKeep } from './set-aside.ts';
+import { CHECKSUMS_DIFFER, cutTail, reasonToKeep, keepOnlyTail } from './set-aside.ts';
 
 export type FollowerDeps = Readonly<{
   replica: Replica;
@@ -43,6 +44,9 @@ export type FollowerDeps = Readonly<{
    */
   adopt: (next: Store, keep: string | null) => Promise<void>;
   partial: PartialCopy;
+  attempts: CopyAttempts;
+  /** Returns true if this store must be replaced (rule Repair). */
+  needsRepair: () => boolean;
   /** Resolves when the disk can take more entries; null if it can now. */
   waitForCapacity: () => Promise<void> | null;
 }>;
@@ -72,6 +76,9 @@ export class Follower {
   /** The bytes of all bodies in this session. */
   #receivedBytes = 0;
   #hasFailed = false;
+  /** What `needsRepair` returned for the join. Null before that. */
+  #isRepairing: boolean | null = null;
+  #isInstalling = false;
   #wantsFull: string | null = null;
   #progress: SyncProgressLogger | null = null;
 
@@ -84,6 +91,16 @@ export class Follower {
 
   get progress(): SyncReport | null {
     return this.#progress?.view() ?? null;
+  }
+
+  /** Ends the session if a join would now ask for something else (rule Repair). */
+  reviewRepair(): void {
+    if (this.#isStopped || this.#isInstalling || this.#isRepairing !== !this.#deps.needsRepair()) return;
+    this.#fail(
+      this.#isRepairing
+        ? "the active server can't repair this store now"
+        : 'this store is damaged, and needs a full synchronisation',
+    );
   }
 
   /** Stops accepting frames of this session. Resolves when the work in progress has finished. */
@@ -164,23 +181,33 @@ export class Follower {
       try {
         await work();
       } catch (failure) {
+        if (!this.#isInstalling) this.#deps.replica.integrity.reportError(failure);
         this.#fail(failure instanceof Error ? failure.message : String(failure));
       }
     });
   }
 
-  #fail(why: string): void {
+  #fail(
+    why: string,
+    obstacle: CopyObstacle = {
+      why: `a full synchronisation failed: ${why}`,
+      needs: null,
+      isStoreInTheWay: false,
+    },
+  ): void {
     this.#hasFailed = true;
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#progress?.end(why);
+    if (this.#isInstalling) this.#deps.attempts.failed(obstacle);
     this.#deps.emit({ type: 'joinFailed', why });
   }
 
   // Delta or full -------------------------------------------------------------------------------------------
 
   async #join(): Promise<void> {
-    const { replica, send, adoptFormats, log } = this.#deps;
+    const { replica, send, adoptFormats, log, attempts, needsRepair } = this.#deps;
+    if (attempts.obstacle !== null) await attempts.due(() => this.#isStopped);
     await replica.quiesce();
     await adoptFormats();
     if (this.#isStopped) return;
@@ -200,11 +227,12 @@ export class Follower {
         code: 'LS_STORE_CLONED',
         text: "this store is a copy of the other server's, perhaps because a machine was cloned. A full synchronisation will replace it; until then it provides no protection",
       });
+    this.#isRepairing = needsRepair();
     send({
       type: 'join',
       session: this.#session,
       // This makes every release send a full synchronisation, which gives the store its own id.
-      store: isClone ? { ...store, isComplete: false } : store,
+      store: isClone || this.#isRepairing ? { ...store, isComplete: false } : store,
       firstSeq: replica.store.journal.firstSeq,
       appliedSeq: replica.appliedSeq,
       ...this.#deps.partial.resumePoint,
@@ -242,7 +270,9 @@ export class Follower {
     const { partial, clock, log } = this.#deps;
     const { id, bytes } = frame;
     const resumedBytes = id !== undefined && id === partial.snapshot?.id ? partial.snapshot.bytes : undefined;
+    this.#isInstalling = true;
     if (resumedBytes === undefined) await this.#beginInstall(frame);
+    if (this.#isStopped) return;
     this.#progress = new SyncProgressLogger(
       { kind: 'full', side: 'gets', entries: 0, bytes, resumedBytes },
       clock,
@@ -250,12 +280,33 @@ export class Follower {
     );
   }
 
-  async #beginInstall({ id, parted, origin }: FrameOf<'full'>): Promise<void> {
-    const { replica, partial } = this.#deps;
-    const keep = await reasonToKeep(this.#deps, origin, this.#record, this.#wantsFull ?? parted);
+  async #beginInstall({ id, parted, origin, bytes }: FrameOf<'full'>): Promise<void> {
+    const { replica, partial, attempts } = this.#deps;
+    let keep = await reasonToKeep(this.#deps, origin, this.#record, this.#wantsFull ?? parted);
     await partial.discardSnapshot();
+    const onRemoval = attempts.takeRemoval();
+    if (onRemoval !== null) {
+      keep = await this.#removeStore(keep);
+      onRemoval(keep);
+    }
+    const obstacle = await attempts.lackOfSpace(bytes);
+    if (obstacle !== null) return this.#fail(obstacle.why, obstacle);
+    attempts.obstacle = null;
+    if (replica.integrity.record.isKept)
+      keep ??= "the other server's store was damaged when it replaced this one";
     const store = await replica.beginInstall(origin, this.#record.pairId);
     partial.snapshot = { id, store, keep, taken: 0, bytes: 0 };
+  }
+
+  /**
+   * Replaces the store by an empty one, which inherits its tails. A snapshot is sent only to a store that the record
+   * doesn't name (rule Tail). `keep`: from `reasonToKeep`. Returns null, or why the store must stay.
+   */
+  async #removeStore(keep: string | null): Promise<string | null> {
+    const { replica, adopt } = this.#deps;
+    if (keep !== null && !(await keepOnlyTail(this.#deps, keep))) return keep;
+    await adopt(await replica.beginInstall(journalStart, this.#record.pairId), null);
+    return null;
   }
 
   /** Installs the chunks received so far, which all belong to one snapshot. */
@@ -338,6 +389,8 @@ export class Follower {
 
   #aligned(): void {
     this.#isAligned = true;
+    this.#isRepairing = this.#isInstalling = false;
+    this.#deps.attempts.succeeded();
     this.#apply();
   }
 

@@ -3,3 +3,5 @@ export { Replication, type ReplicationDeps } from './replication.ts';
 export { type Replica } from './replica.ts';
 export { DISK_RESERVE, type DiskReserve } from './disk-space-monitor.ts';
 export type { InitialFormats } from './formats-in-use.ts';
+export type { CopyObstacle } from './copy-attempts.ts';
+export { CHECK_RESULTS, StoreCheck } from './store-check.ts';

@@ -142,6 +142,12 @@ export class Leader {
     this.#takeInterrupted()?.end();
   }
 
+  /** From now on, the follower needs a new snapshot (rule Repair). */
+  diverged(): void {
+    this.discardInterrupted();
+    this.#sender?.diverged();
+  }
+
   /** Asks for the proof of rule Grow, as soon as clients would not have to wait for the follower. */
   proveJoiner(): void {
     const { needsPeer, progress } = this.writer;

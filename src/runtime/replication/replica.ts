@@ -20,6 +20,7 @@ import {
 import { readEntries, type Entry } from '../../core/replication/index.ts';
 import type { CutTail, StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
 import { EntryCache } from './entry-cache.ts';
+import { StoreIntegrity } from './store-integrity.ts';
 
 const CACHE_BYTES = 32 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
@@ -34,6 +35,8 @@ export type ReplicaEvents = Readonly<{
   appending?: () => boolean;
   /** An append to the journal is durable, and has taken this long. */
   appended?: ((ms: number) => void) | undefined;
+  /** Damage has kept an entry from having the same effect as in a whole store. Called before `applied`. */
+  diverged?: () => void;
   /** The disk failed, so this store must not be used for clients any more. */
   diskFailed: (why: string) => void;
 }>;
@@ -54,6 +57,7 @@ export class Replica {
   readonly #events: ReplicaEvents;
   readonly cache = new EntryCache(CACHE_BYTES);
   readonly broker: Broker;
+  readonly integrity: StoreIntegrity;
   /** The epochs that this process has claimed, so that it knows each of their commits. */
   readonly ownEpochs = new Set<number>();
   #store: Store;
@@ -78,6 +82,7 @@ export class Replica {
     this.#budget = turns.apply;
     this.#store = store;
     this.broker = broker;
+    this.integrity = new StoreIntegrity(broker, store);
     this.#log = log;
     this.#events = events;
     this.#appliedSeq = store.state.appliedSeq;
@@ -91,9 +96,7 @@ export class Replica {
    * be committed.
    */
   static async open(deps: ReplicaDeps): Promise<Replica> {
-    const store = await deps.root.open();
-    deps.broker.load(store.state);
-    return new Replica(deps, store);
+    return new Replica(deps, await deps.root.open());
   }
 
   get store(): Store {
@@ -119,7 +122,7 @@ export class Replica {
     return {
       storeId: identity.storeId,
       pairId: identity.pairId,
-      isComplete: identity.isComplete,
+      isComplete: identity.isComplete && this.integrity.isUsable,
       recordSeen: identity.recordSeen,
       stamp: this.#durable,
       epochs: journal.epochs,
@@ -232,7 +235,7 @@ export class Replica {
    * rest later.
    */
   commitThrough(to: Seq): void {
-    if (to <= this.#committedSeq) return;
+    if (to <= this.#committedSeq || !this.integrity.isUsable) return;
     assert(to <= this.lastSeq, "a commit index beyond the journal's end", to);
     this.#committedSeq = to;
     if (this.#applying === null && !this.#budget.isSpent) this.#budget.charge(this.#applyFromMemory);
@@ -243,6 +246,7 @@ export class Replica {
   applied(): Promise<void> {
     if (this.#appliedSeq >= this.#committedSeq) return Promise.resolve();
     this.#applying ??= this.#replayJournal()
+      .catch((failure: unknown) => this.#stopApplying(failure))
       .catch((failure: unknown) => this.fail(failure))
       .finally(() => {
         this.#applying = null;
@@ -287,10 +291,27 @@ export class Replica {
 
   #apply(entry: Entry): void {
     assert(entry.seq === this.#appliedSeq + 1, 'entries are applied densely');
-    const outcomes = entry.kind === 'batch' ? this.broker.apply(entry.body, entry.seq) : [];
+    const { divergences } = this.broker.damage;
+    let outcomes: readonly OpOutcome[];
+    try {
+      outcomes = entry.kind === 'batch' ? this.broker.apply(entry.body, entry.seq) : [];
+    } catch (failure) {
+      return this.#stopApplying(failure);
+    }
     this.#appliedSeq = entry.seq;
     this.cache.applied(entry.seq);
+    if (this.broker.damage.divergences > divergences) this.#events.diverged?.();
     this.#events.applied(entry, outcomes);
+  }
+
+  /** After damage, the state may have half of an entry, so it is not used any more. Throws any other failure again. */
+  #stopApplying(failure: unknown): void {
+    const damage = this.integrity.reportError(failure);
+    if (damage === null) throw failure;
+    this.broker.damage.isApplying = false;
+    this.integrity.giveUpStore(damage);
+    this.#committedSeq = this.#appliedSeq;
+    this.#events.diverged?.();
   }
 
   /**
@@ -335,17 +356,20 @@ export class Replica {
     const own = next.identity;
     const isOfPair = recordSeen !== null && recordSeen.pairId === own.pairId;
     await next.saveIdentity({ ...own, isComplete: true, recordSeen: isOfPair ? recordSeen : null });
+    const integrity = this.integrity.successor(this.#clock.wall());
+    if (integrity.repairs.length > 0) await next.saveIntegrity(integrity);
+    await this.integrity.release();
     await this.#orNever(this.#root.swap(previous, next, keep));
     this.#store = next;
     this.cache.clear();
-    this.broker.load(next.state);
+    this.integrity.load(next, integrity);
     this.#appliedSeq = next.state.appliedSeq;
     this.#committedSeq = next.state.appliedSeq;
     this.#durable = next.journal.last;
     this.#lastSeq = this.#durable.seq;
     this.#log.write({
       level: 'info',
-      text: `The store was replaced by a full synchronisation (${own.storeId})`,
+      text: `The store was replaced by ${this.#lastSeq === 0 ? 'an empty one' : 'a full synchronisation'} (${own.storeId})`,
     });
   }
 
@@ -366,6 +390,7 @@ export class Replica {
   async close(): Promise<void> {
     await this.#appending;
     await this.#applying;
+    await this.integrity.release();
     await this.#store.close();
   }
 }

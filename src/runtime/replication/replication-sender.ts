@@ -29,7 +29,9 @@ import { originAt } from './store-copy.ts';
 import { SyncProgressLogger } from './sync-progress.ts';
 import { CAUGHT_UP_BYTES, Synchronisation, type SynchronisationDeps } from './synchronisation.ts';
 
+const DIVERGED = "damage has changed the active server's state";
 const CHUNK_BYTES = 512 * 1024;
+const READABLE_POLL_MS = 200;
 
 export type ReplicationSenderDeps = SendWindowDeps &
   SynchronisationDeps &
@@ -63,6 +65,8 @@ export class ReplicationSender {
   #isRequired: boolean;
   #sync: Synchronisation | null = null;
   #snapshots = 0;
+  #joinedWith: StoreView | null = null;
+  #isBlocked = false;
   #isSendingChunks = false;
   #progress: SyncProgressLogger | null = null;
 
@@ -86,6 +90,18 @@ export class ReplicationSender {
   /** Null once the follower has caught up. After `end`, the caller must continue or end it. */
   get sync(): Synchronisation | null {
     return this.#sync;
+  }
+
+  /** The follower's store, while its full synchronisation waits because this one can't be read whole (rule Repair). */
+  get blockedFor(): StoreView | null {
+    return this.#isBlocked ? this.#joinedWith : null;
+  }
+
+  /** The follower would no longer derive the same state from what it was sent (rule Repair). */
+  diverged(): void {
+    if (this.#phase === 'offered' || this.#isBlocked) return;
+    this.#endSync();
+    this.#deps.emit({ type: 'sessionFailed', why: DIVERGED });
   }
 
   /** How far the follower is behind. */
@@ -167,7 +183,9 @@ export class ReplicationSender {
 
   #run(work: Promise<void>): void {
     work.catch((failure: unknown) => {
+      const damage = this.#deps.replica.integrity.reportError(failure);
       if (this.#phase === 'over') return;
+      if (damage !== null) this.#endSync();
       const why = failure instanceof Error ? failure.message : String(failure);
       this.#deps.emit({ type: 'sessionFailed', why });
     });
@@ -178,6 +196,7 @@ export class ReplicationSender {
   async #compare(frame: Extract<Frame, { type: 'join' }>): Promise<void> {
     if (this.#phase !== 'offered') return;
     this.#phase = 'comparing';
+    this.#joinedWith = frame.store;
     const { replica, send } = this.#deps;
     // The follower is required from the first entry on (rules Consent, Resume). It has synced everything that it
     // reports.
@@ -208,7 +227,9 @@ export class ReplicationSender {
       return this.#sendFull(found.why, found.kind === 'conflict' ? found.why : null);
     replica.pin(this, found.seq);
     // In a switchover, clients are waiting and only the claim's own entry is missing, so try the cache first.
-    const chain = replica.cache.at(found.seq + 1)?.before ?? (await journal.chainAt(found.seq));
+    const chain =
+      replica.cache.at(found.seq + 1)?.before ??
+      (await journal.chainAt(found.seq).catch(replica.integrity.nullIfDamaged));
     if (this.#isStopped()) return;
     if (chain === null) return this.#sendFull('the journal no longer holds the common point');
     this.#entries.sentSeq = found.seq;
@@ -227,6 +248,7 @@ export class ReplicationSender {
   /** Returns why a delta can't be applied to that store; null if it can. */
   #unfit({ isComplete, storeId }: StoreView): string | null {
     if (!isComplete) return 'its store is not complete';
+    if (!this.#deps.replica.integrity.canFollow) return DIVERGED;
     return isCloneOfHolder(storeId, this.#record) ? 'its store is a clone of this one' : null;
   }
 
@@ -236,7 +258,7 @@ export class ReplicationSender {
    */
   async #sendFull(why: string, parted: string | null = null): Promise<void> {
     if (this.#phase === 'snapshot') return;
-    const { replica, log, checkpoint } = this.#deps;
+    const { replica, log, clock, checkpoint } = this.#deps;
     // A full synchronisation replaces the follower's store, so a required store must first be removed from the
     // record (rule Tail).
     if (this.#isRequired)
@@ -245,6 +267,8 @@ export class ReplicationSender {
       );
     this.#phase = 'snapshot';
     this.#endSync();
+    while ((this.#isBlocked = replica.integrity.unreadable.length > 0) && !this.#isStopped())
+      await new Promise<void>((resolve) => clock.after(READABLE_POLL_MS, resolve));
     // A new checkpoint leaves fewer entries to send afterwards, and none from before a damaged part of the journal.
     await checkpoint();
     if (this.#isStopped()) return;
@@ -315,8 +339,10 @@ export class ReplicationSender {
     this.#durableSeq = through;
     replica.pin(this, through);
     // A report on the follower's previous store can cross the start of a snapshot.
-    if (this.#phase === 'streaming' && through >= (this.#sync?.snapshot?.seq ?? 0))
+    if (this.#phase === 'streaming' && through >= (this.#sync?.snapshot?.seq ?? 0)) {
+      if (this.#sync?.snapshot) replica.integrity.copied();
       this.#sync?.stored(through);
+    }
     this.#received(this.#window.stored('entries', through));
     if (this.#follower !== null) claim.peerDurable(this.#follower, through);
     if (!this.#wasNear && this.isNear) {

@@ -6,10 +6,11 @@
  */
 import {
   seq,
+  knowsFrame,
+  needsRepair,
   type ArbitrationRecord,
   type FormatTable,
   type Frame,
-  knowsFrame,
   type ReplicationReport,
   type ShrinkOutlook,
   type SyncReport,
@@ -20,6 +21,7 @@ import {
   type ReplicationSession,
   type ShareView,
   type Stamp,
+  type UnmetNeed,
 } from '../../core/pair/index.ts';
 import { assert, type Cancel, type Clock, type Log } from '../../base/index.ts';
 import type { Broker, OpOutcome } from '../../core/broker/index.ts';
@@ -28,6 +30,7 @@ import type { DiskSpace, StoreRoot } from '../../ports/index.ts';
 import type { Pipeline } from '../proposals.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
 import type { ClaimWriter, ClaimSettings } from './claim-writer.ts';
+import { CopyAttempts } from './copy-attempts.ts';
 import { FormatsInUse, type InitialFormats } from './formats-in-use.ts';
 import { Replica } from './replica.ts';
 import { LowDiskPolicy, type LowDiskHooks } from './low-disk-policy.ts';
@@ -56,6 +59,8 @@ export type ReplicationDeps = Readonly<{
     readShareView: () => Promise<ShareView>;
     /** What the connected peer has announced, including its last heartbeat; null if it is not connected. */
     peer: () => Release | null;
+    /** What the connected peer is missing. */
+    peerLacks?: () => readonly UnmetNeed[];
     shrinkOutlook: () => ShrinkOutlook;
     whyLeftOut?: () => string | null;
     /** For the mark in the lock file. */
@@ -76,6 +81,7 @@ export class Replication {
   /** Takes proposals for the current claim. Between claims, they are ignored. */
   readonly pipeline: Pipeline;
   readonly formats: FormatsInUse;
+  readonly attempts: CopyAttempts;
   readonly writes: WriteMonitor;
   readonly #checkpointer: Checkpointer;
   readonly #lowDisk: LowDiskPolicy | null;
@@ -122,6 +128,7 @@ export class Replication {
       isPeerShort: () => this.#lowDisk?.isPeerAloneShort ?? false,
       checkpoint: () => this.#checkpointer.checkpoint(),
     };
+    this.attempts = new CopyAttempts(replica, clock);
     this.#partial = new PartialCopy(replica);
     this.pipeline = {
       propose: (op, done) => this.#claim?.gate.propose('propose', op, done),
@@ -180,6 +187,7 @@ export class Replication {
           late.replication?.writes.end('append');
           deps.appended?.(ms);
         },
+        diverged: () => late.replication?.diverged(),
         diskFailed: (why) => hooks.emit({ type: 'diskFailed', why }),
       },
     });
@@ -199,6 +207,24 @@ export class Replication {
     this.#checkpointer.applied(entry.bytes.length);
     this.#lowDisk?.taken(entry.bytes.length);
     this.#emitApplied();
+  }
+
+  /** No client may learn the result of an entry that has another one in a required store (rule Repair). */
+  diverged(): void {
+    if (this.#claim !== null && (this.#claim.needsPeer || !this.replica.integrity.isUsable))
+      void this.writes.stall('an entry needs a damaged part of the store');
+    this.#leader?.diverged();
+    this.reviewRepair();
+  }
+
+  /** Call this when the damage of either store may have changed. */
+  reviewRepair(): void {
+    this.#follower?.reviewRepair();
+  }
+
+  /** Brings the state on disk up to date. */
+  checkpoint(): Promise<void> {
+    return this.#checkpointer.checkpoint();
   }
 
   #emitApplied(): void {
@@ -320,6 +346,8 @@ export class Replication {
           readShareView: hooks.readShareView,
           adoptFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
           partial: this.#partial,
+          attempts: this.attempts,
+          needsRepair: () => needsRepair(replica.integrity, hooks.peerLacks?.() ?? []),
           waitForCapacity: () =>
             this.#checkpointer.isBehind() || this.#lowDisk?.mayDelay === true
               ? this.#checkpointer.waitForCapacity().then(() => this.#lowDisk?.waitForPeerNotice())

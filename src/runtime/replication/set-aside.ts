@@ -12,10 +12,11 @@ import {
   readEntries,
   sharedEpochs,
   tailNoteLine,
+  parseTailNote,
   type Entry,
   type TailNote,
 } from '../../core/replication/index.ts';
-import type { Journal, JournalOrigin } from '../../ports/index.ts';
+import type { JournalOrigin } from '../../ports/index.ts';
 import type { Replica } from './replica.ts';
 
 /** Bytes scanned in one turn. */
@@ -73,6 +74,7 @@ export async function reasonToKeep(
       after: Math.min(common, epochs[shared - 1]?.firstSeq ?? 0),
     };
   if (diverged === null && !mayBeLoss(tail)) {
+    if (!canCut(replica) && common < last.seq) return `its journal was corrupt\n${tailNoteLine(tail)}`;
     // The new store inherits the file, which is much smaller than this store.
     await cutTail(deps, common, record);
     return null;
@@ -85,6 +87,21 @@ export async function reasonToKeep(
   });
   return `${why}\n${tailNoteLine(tail)}`;
 }
+
+/**
+ * Cuts the tail of a store that would otherwise be set aside whole. `reason`: from `reasonToKeep`. Returns false if the
+ * tail would not have all that the pair is missing.
+ */
+export async function keepOnlyTail({ replica }: Deps, reason: string): Promise<boolean> {
+  const note = parseTailNote(reason);
+  if (note === null || !canCut(replica) || note.after < replica.appliedSeq) return false;
+  await replica.cut(seq(note.after), tailNoteLine(note));
+  return true;
+}
+
+/** A cut reads the journal, and must not fail. */
+const canCut = ({ integrity }: Replica): boolean =>
+  !integrity.record.damage.some(({ isOutsideState }) => isOutsideState);
 
 export const CHECKSUMS_DIFFER = 'the checksums at the common point differ';
 
@@ -100,7 +117,7 @@ async function analyse(replica: Replica, after: Seq, record: ArbitrationRecord):
       endOf(journal.epochs, n, journal.last.seq) <= Math.max(after, start.firstSeq),
   );
   const times = { first: Infinity, last: -Infinity };
-  for await (const entry of entriesAfter(journal, seq(Math.max(after, replica.appliedSeq)))) {
+  for await (const entry of entriesAfter(replica, seq(Math.max(after, replica.appliedSeq)))) {
     committed = Math.max(committed, entry.committed);
     for (const at of timesIn(entry)) {
       times.first = Math.min(times.first, at);
@@ -136,9 +153,9 @@ function lossText({ after, committed, last, forced, times }: Tail): string {
   return `${parts.join(' and ')}${when}. ${cause}. Run lockstep salvage list on this machine (see docs/EMERGENCY.md)`;
 }
 
-async function* entriesAfter(journal: Journal, common: Seq): AsyncGenerator<Entry> {
+async function* entriesAfter({ store: { journal }, integrity }: Replica, common: Seq): AsyncGenerator<Entry> {
   for (let from = seq(common + 1); from <= journal.last.seq;) {
-    const bytes = await journal.read(from, READ_BYTES);
+    const bytes = await journal.read(from, READ_BYTES).catch(integrity.nullIfDamaged);
     const entries = bytes === null ? null : readEntries(bytes);
     const last = entries?.at(-1);
     if (entries === null || last === undefined) return;

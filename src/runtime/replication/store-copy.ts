@@ -38,7 +38,7 @@ export async function copyOf(
     await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
   await checkpoint();
   const { store } = replica;
-  const { pairId, isComplete } = store.identity;
+  const { pairId, isComplete } = replica.view();
   if (!isComplete) throw new Error('its store is not complete until the full synchronisation has finished');
   if (pairId === null) throw new Error('its store has never been in use');
   const snapshot = store.state.snapshot(CHUNK_BYTES);
@@ -51,14 +51,20 @@ export async function copyOf(
     replica.pin(holder, snapshot.appliedSeq);
     const origin = await originAt(store.journal, snapshot.appliedSeq);
     const chunks = async function* (): Bytes {
-      for (let chunk = snapshot.next(); chunk !== null; chunk = snapshot.next()) {
-        yield chunk;
-        // Let clients be served between chunks.
-        await new Promise<void>((resolve) => clock.after(0, resolve));
+      try {
+        for (let chunk = snapshot.next(); chunk !== null; chunk = snapshot.next()) {
+          yield chunk;
+          // Let clients be served between chunks.
+          await new Promise<void>((resolve) => clock.after(0, resolve));
+        }
+      } catch (failure) {
+        replica.integrity.reportError(failure);
+        throw failure;
       }
     };
     return { pairId, uses: store.uses, origin, bytes: snapshot.bytes, chunks: chunks(), close };
   } catch (failure) {
+    replica.integrity.reportError(failure);
     close();
     throw failure;
   }

@@ -60,12 +60,14 @@ import {
   type AutoQueueOptions,
   type QueuePatterns,
 } from '../queues/index.ts';
+import { StoreRepair } from '../repair/index.ts';
 import {
   Replication,
   type ReplicationDeps,
   type DiskReserve,
   type InitialFormats,
 } from '../replication/index.ts';
+import type { StoreCheckOptions } from '../replication/options.ts';
 import { OperatorPublisher, Watches } from '../topics/index.ts';
 import { pairLabel } from './pair-label.ts';
 import type { AttachedPlugin, PluginHost, ServerPlugin } from './plugin.ts';
@@ -93,6 +95,7 @@ export type ServerSettings = Readonly<{
   paging: PagingSizes;
   checkpoint: ReplicationDeps['times']['checkpoint'];
   diskReserve: DiskReserve;
+  storeCheck: StoreCheckOptions;
   /** The queues to declare while this server is active, besides those of plugins. */
   queues: readonly DeclaredQueue[];
   /** Absent: the defaults. */
@@ -120,7 +123,7 @@ export type ServerSettings = Readonly<{
   >;
 
 /** These are only called after the server was opened. */
-export type ServerEvents = Omit<DriverDeps['events'], 'fatal'> &
+export type ServerEvents = Omit<DriverDeps['events'], 'fatal' | 'stopping'> &
   Readonly<{
     /** This server is active and has committed an entry. */
     committed?: (stamp: Stamp) => void;
@@ -176,6 +179,7 @@ export class ServerCore {
   readonly watches: Watches;
   readonly queueMessages: QueueMessages;
   readonly pair: PairDriver;
+  readonly repair: StoreRepair;
   readonly resolver: SettingsResolver;
   readonly settingsSweep: SettingsSweep;
   #queues: readonly DeclaredQueue[];
@@ -213,6 +217,7 @@ export class ServerCore {
         readShareView: () =>
           late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
         peer: () => late.server?.pair.peerRelease ?? null,
+        peerLacks: () => late.server?.pair.peerLacks ?? [],
         shrinkOutlook: () => late.server?.pair.shrinkOutlook ?? 'impossible',
         whyLeftOut: () => late.server?.pair.whyLeftOut() ?? null,
         committed: (stamp) => {
@@ -404,7 +409,20 @@ export class ServerCore {
       site: settings.site,
       leavesSlowDisk: settings.leavesSlowDisk,
       clients: this.connections,
-      events: { ...events, fatal: (why) => this.#fail(why, settings, ports, events) },
+      events: {
+        ...events,
+        fatal: (why) => this.#fail(why, settings, ports, events),
+        stopping: () => this.repair.stop(),
+      },
+    });
+    this.repair = new StoreRepair({
+      me,
+      replication,
+      clock,
+      log,
+      pair: this.pair,
+      metadata: this.metadata,
+      options: settings.storeCheck,
     });
   }
 

@@ -38,6 +38,13 @@ import { pairEndpoint, watchEndpoint, webLinkEndpoint, webSessionEndpoint } from
 import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
 import { publishEndpoint } from './publish.ts';
 import { retainedDeletionEndpoint, retainedEndpoint } from './retained.ts';
+import {
+  storeEndpoint,
+  storeCheckEndpoint,
+  storeGiveUpEndpoint,
+  storeConfirmLossEndpoint,
+  storeRemoveOutdatedEndpoint,
+} from './store.ts';
 import { watchesEndpoint } from './watches.ts';
 import { caKeyEndpoint, replaceEndpoint } from './replace.ts';
 import { reloadEndpoint } from './reload.ts';
@@ -78,6 +85,7 @@ export const endpoints = {
   'GET /forwards': forwardsEndpoint,
   'GET /triggers': triggersEndpoint,
   'GET /repositories': repositoriesEndpoint,
+  'GET /store': storeEndpoint,
   'GET /salvage': salvageProgressEndpoint,
   'GET /operators': operatorsEndpoint,
   'GET /profile': profileEndpoint,
@@ -109,6 +117,10 @@ export const endpoints = {
   'POST /forwards': forwardCommandEndpoint,
   'POST /forward-queue': forwardQueueEndpoint,
   'POST /repositories': repositoryCommandEndpoint,
+  'POST /store-check': storeCheckEndpoint,
+  'POST /store-give-up': storeGiveUpEndpoint,
+  'POST /store-confirm-loss': storeConfirmLossEndpoint,
+  'POST /store-remove-outdated': storeRemoveOutdatedEndpoint,
   'POST /salvage': salvageEndpoint,
   'POST /salvage-decision': salvageDecisionEndpoint,
   'POST /backup': backupEndpoint,

@@ -22,6 +22,7 @@ import { dropAccountSchema, dropAccountsOf } from './queue-facts.ts';
 import { forwardSchema, forwardReportsOf } from '../../features/forwards/server/forward-endpoints.ts';
 import { repositorySummaryFields } from '../../features/repositories/server/repository-endpoints.ts';
 import { serviceSchema } from '../../features/services/server/service-endpoints.ts';
+import { integrityReportOf, integritySchema } from './store.ts';
 
 const stamp = z.object({ epoch: z.number(), seq: z.number() });
 const unmetNeed = z.object({ need: z.string(), why: z.string(), remedy: z.string() });
@@ -187,6 +188,7 @@ export const statusEndpoint = endpoint({
       .describe(
         'The drops of all temporary queues, the messages that have ended with their durable subscription, and those that were too much work for the selectors of subscriptions that are not durable.',
       ),
+    integrity: integritySchema.optional().describe('Absent in older releases.'),
     salvage: listOf(salvageReportSchema)
       .optional()
       .describe(
@@ -265,6 +267,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
     ...(server.directory.status === null ? {} : { ldap: server.directory.status }),
+    integrity: integrityReportOf(server),
     ...(salvage.length === 0 ? {} : { salvage }),
     ...(report === null ? {} : { profile: report }),
     ...(pairTime === null ? {} : { pairTime }),

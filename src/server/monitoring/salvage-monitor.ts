@@ -33,7 +33,7 @@ const casesSchema = z.array(
 );
 type SalvageCase = Readonly<z.infer<typeof casesSchema>[number]>;
 
-export type SalvageMonitorDeps = Pick<ServerCore, 'pair' | 'replication' | 'metadata'> &
+export type SalvageMonitorDeps = Pick<ServerCore, 'pair' | 'replication' | 'metadata' | 'repair'> &
   Readonly<{
     server: ServerName;
     /** The directory of the stores. */
@@ -82,6 +82,11 @@ export class SalvageMonitor {
   async decide(id: string): Promise<ApiRefusal | 'unknown' | null> {
     const found = [...this.#shared(), ...this.#own].find(({ report }) => report.id === id);
     return found === undefined ? 'unknown' : this.#enter([{ ...found, isDecided: true }]);
+  }
+
+  /** Call this when damaged messages were given up, or when their loss was confirmed. */
+  lossesChanged(): void {
+    this.#checkAfter(0);
   }
 
   close(): void {
@@ -184,20 +189,25 @@ export class SalvageMonitor {
   }
 
   async #record(): Promise<ApiRefusal | null> {
-    const { metadata, changes, recorder, pair } = this.#deps;
+    const { metadata, changes, recorder, pair, repair } = this.#deps;
     if (!pair.takesClients) return null;
     const salvage = undecided(this.#shared());
-    const problems = salvageProblems([{ salvage }]);
+    const lost = repair.losses.unconfirmed;
+    const problems = salvageProblems([{ salvage, integrity: { lost } }]);
     const fields = {
-      present: salvage.length === 0 ? 'decided' : 'missing',
-      messages: salvage.reduce((sum, { messages }) => sum + messages, 0),
+      present: problems.length === 0 ? 'decided' : 'missing',
+      messages: [...salvage, ...lost].reduce((sum, { messages }) => sum + messages, 0),
       why: problems.map(({ text }) => text).join(' '),
       todo: problems.map(({ todo }) => todo).join('; then '),
     };
     const [previous] = parseEvents(metadata.read(EVENT_KEY) ?? '');
-    if (fields.todo === (previous?.type === 'salvage' ? previous.fields.todo : '')) return null;
+    if (
+      fields.why + fields.todo ===
+      (previous?.type === 'salvage' ? previous.fields.why + previous.fields.todo : '')
+    )
+      return null;
     const event = recorder.emit({ type: 'salvage', fields });
-    return changes.write(EVENT_KEY, salvage.length === 0 ? '' : eventLine(event));
+    return changes.write(EVENT_KEY, problems.length === 0 ? '' : eventLine(event));
   }
 }
 

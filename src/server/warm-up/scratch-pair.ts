@@ -115,6 +115,7 @@ function settingsOf(me: ServerName, { profile, timeoutMs, random }: ScratchPairD
     clients: { peerReference: () => null, self: { version: '', heapBytes: () => 0, pair: () => null } },
     paging: PAGING,
     checkpoint: { intervalMs: timeoutMs, bytesMax: Infinity, freshBytesMax: Infinity },
+    storeCheck: { checkInterval: 0, checkRate: Infinity },
     diskReserve: { reserveBytes: 0, reserveFraction: 0, inFlightBytesMax: 0 },
     queues: [],
     plugins: [],

@@ -23,6 +23,8 @@ const BLOCKED_ROUTES = [
   'POST /backup',
   'POST /salvage',
   'POST /salvage-decision',
+  'POST /store-give-up',
+  'POST /store-remove-outdated',
   'POST /drill',
   'POST /registry',
   // This could change a value in only one profile although it must match in both.

@@ -17,7 +17,7 @@ import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 const REFUSED = {
   code: 'LS_STORE_STATE',
-  message: expect.stringMatching(/rebuild this server from the other one/),
+  message: expect.stringMatching(/Check the disk/),
 };
 
 /** Short and long values, which come and go. */

@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import { claimId, epoch, seq, type Frame, type PairFact } from '../../../src/core/pair/index.ts';
+import { CopyAttempts } from '../../../src/runtime/replication/copy-attempts.ts';
 import { Replica } from '../../../src/runtime/replication/replica.ts';
 import { Follower } from '../../../src/runtime/replication/follower.ts';
 import { PartialCopy } from '../../../src/runtime/replication/partial-copy.ts';
@@ -54,6 +55,8 @@ test('a commit index that comes before the tail is cut applies nothing of the ta
       readShareView: () => Promise.resolve({ kind: 'unreachable' }),
       adoptFormats: () => Promise.resolve(),
       adopt: () => Promise.resolve(),
+      attempts: new CopyAttempts(replica, realClock),
+      needsRepair: () => false,
       partial: new PartialCopy(replica),
       waitForCapacity: () => Promise.resolve(),
     },

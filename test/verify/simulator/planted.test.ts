@@ -32,6 +32,7 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   backoffIgnored: 'a failed message waits for its redelivery',
   moveInTwoSteps: 'a message is in exactly one queue until it is acknowledged or deleted',
   pauseForgotten: 'a paused queue delivers nothing',
+  givesUpTooSoon: 'no message is given up while one store is whole',
   lateDiskFails: 'when a fault has passed, the pair is protected again without an operator',
   startsOnlyOnce: 'when a fault has passed, the pair is protected again without an operator',
   resumesForEver: 'the active server makes progress during a lasting fault',
@@ -45,7 +46,14 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
 const SHORT: readonly PlantName[] = [
   ...['acknowledgementForAll', 'noFence', 'offerKept', 'replaySkipsLastEntry', 'answeredBeforeStored'],
   ...['refusalIsTemporary', 'purgeForgetsFilters', 'resendStoredAgain', 'failuresForgotten'],
-  ...['prefetchedCounted', 'retryNeverDue', 'moveInTwoSteps', 'lateDiskFails', 'startsOnlyOnce'],
+  ...[
+    'prefetchedCounted',
+    'retryNeverDue',
+    'moveInTwoSteps',
+    'lateDiskFails',
+    'startsOnlyOnce',
+    'givesUpTooSoon',
+  ],
 ];
 
 for (const name of PLANT_NAMES) {

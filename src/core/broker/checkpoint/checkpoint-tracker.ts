@@ -12,6 +12,7 @@ import { OrphanedPages } from './orphaned-pages.ts';
 import { PageCache, type PageOwner } from './page-cache.ts';
 import type { QueuePage } from './page.ts';
 import { inlineBytesMax, type PagingSizes } from './paging.ts';
+import { StateDamage } from './state-damage.ts';
 import type { StateReader } from './state-reader.ts';
 import type { PagedMessage } from './stored-page.ts';
 
@@ -33,6 +34,7 @@ export class CheckpointTracker {
   readonly reader: StateReader;
   readonly sizes: PagingSizes;
   readonly bodies: SharedBodies;
+  readonly damage = new StateDamage();
   readonly cache: PageCache;
   readonly orphanedPages: OrphanedPages;
   /** Counts the messages in all queues that both servers keep. */
@@ -55,7 +57,7 @@ export class CheckpointTracker {
   constructor(reader: StateReader, sizes: PagingSizes) {
     this.reader = reader;
     this.sizes = sizes;
-    this.bodies = new SharedBodies(reader, sizes);
+    this.bodies = new SharedBodies(reader, sizes, this.damage);
     this.cache = new PageCache(sizes.memoryBytes);
     this.orphanedPages = new OrphanedPages(reader, this.bodies, sizes.cleanupCostMax);
   }

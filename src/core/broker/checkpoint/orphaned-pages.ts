@@ -59,13 +59,19 @@ export class OrphanedPages {
         continue;
       }
       if (after > durable || cost >= this.#costMax) continue;
-      for (const { key, value } of this.#reader.range(
-        pageKey(opId, 0),
-        pageKey(opId, Number.MAX_SAFE_INTEGER),
-      )) {
-        if (cost >= this.#costMax) break;
-        cost += PAGE_COST + this.#release(numberInKey(key), value, first) * BODY_COST;
-        yield { key, value: null };
+      try {
+        for (const { key, value } of this.#reader.range(
+          pageKey(opId, 0),
+          pageKey(opId, Number.MAX_SAFE_INTEGER),
+        )) {
+          if (cost >= this.#costMax) break;
+          cost += PAGE_COST + this.#release(numberInKey(key), value, first) * BODY_COST;
+          yield { key, value: null };
+        }
+      } catch (error) {
+        // Its shared bodies stay in the store. The next checkpoint continues behind it.
+        yield { key: this.#bodies.damage.keyIn(error), value: null };
+        cost = this.#costMax;
       }
       ended.after = next;
       if (cost >= this.#costMax) continue;

@@ -46,6 +46,8 @@ export class QueuePage {
   isClosed = false;
   /** True once the queue no longer uses the page. */
   isGone = false;
+  /** True if the stored page can't be read. This one then has no messages, and stays in memory in its place. */
+  isDamaged = false;
   /** Size of the packed messages. */
   bytes = 0;
   readonly #bodies: SharedBodies;

@@ -21,6 +21,7 @@ import {
 } from './keys.ts';
 import { PAGING, type PagingSizes } from './paging.ts';
 import { RecentCache } from './recent-cache.ts';
+import { StateDamage, NO_TIMES } from './state-damage.ts';
 import type { StateReader } from './state-reader.ts';
 
 type Body = {
@@ -40,6 +41,9 @@ type KnownTimes = MessageTimes & Readonly<{ isVerified: boolean }>;
 /** Approximate memory used by one entry, without its message. */
 const BODY_MEMORY_BYTES = 300;
 
+/** Replaces a damaged count. The body is then never deleted, so no holder loses it. */
+const UNKNOWN_HOLDERS = 2 ** 31;
+
 const memoryOf = ({ address, bytes }: Message): number => 2 * BODY_MEMORY_BYTES + address.length + bytes;
 
 /** Encodes a body when it is read, and does not keep that copy for the rest of the checkpoint. */
@@ -58,6 +62,9 @@ class StoredBody implements KeyChange {
 }
 
 export class SharedBodies {
+  readonly damage: StateDamage;
+  /** The op IDs of the bodies that can't be read, by their text. */
+  readonly damaged = new Map<string, OpId>();
   readonly #reader: StateReader;
   /** Keyed by op ID. */
   readonly #known = new Map<string, Body>();
@@ -71,7 +78,8 @@ export class SharedBodies {
   readonly #times: RecentCache<KnownTimes>;
   readonly #sizes: PagingSizes;
 
-  constructor(reader: StateReader, sizes = PAGING) {
+  constructor(reader: StateReader, sizes = PAGING, damage = new StateDamage()) {
+    this.damage = damage;
     this.#reader = reader;
     this.#sizes = sizes;
     this.#messages = new RecentCache(sizes.memoryBytes / 2, memoryOf);
@@ -117,27 +125,60 @@ export class SharedBodies {
     this.#changed.add(body);
   }
 
+  isDamaged(opId: OpId): boolean {
+    return this.damaged.size > 0 && this.damaged.has(opIdText(opId));
+  }
+
+  /** Throws `DamageError`, except while an entry is applied. */
   get(opId: OpId): Message {
     const name = opIdText(opId);
     const known = this.#inMemory(name);
     if (known !== undefined) return known;
-    const message = this.#read(opId);
-    this.#messages.set(name, message);
-    return message;
+    try {
+      const message = this.#read(opId);
+      this.#messages.set(name, message);
+      return message;
+    } catch (error) {
+      this.#markDamaged(opId, error);
+      if (this.damage.isApplying) return this.damage.placeholder(opId);
+      throw error;
+    }
   }
 
-  /** Reads the body only if the times `mustBeVerified` and are not in memory. It is not kept then. */
+  /**
+   * Call this for a body that is damaged in the store. Returns the change that writes it again, if it is still in
+   * memory. `retained`: the retained message with this op ID.
+   */
+  onDamaged(opId: OpId, retained: Message | undefined): KeyChange | null {
+    if (this.#known.get(opIdText(opId))?.holders === 0) return null;
+    const message = retained ?? this.#inMemory(opIdText(opId));
+    if (message !== undefined) return new StoredBody(stateKey('message', opId), message);
+    this.damaged.set(opIdText(opId), opId);
+    return null;
+  }
+
+  #markDamaged(opId: OpId, error: unknown): void {
+    this.damage.keyIn(error);
+    this.damaged.set(opIdText(opId), opId);
+  }
+
+  /** Reads the body only if the times `mustBeVerified` and are not in memory. It is not kept then. A damaged body has no times. */
   timesOf(opId: OpId, mustBeVerified: boolean): MessageTimes {
     const name = opIdText(opId);
     const known = this.#times.get(name);
     if (known !== undefined && (known.isVerified || !mustBeVerified)) return known;
-    const message = this.#inMemory(name) ?? (mustBeVerified ? this.#read(opId) : null);
-    const times =
-      message === null
-        ? required(this.#reader.peek(stateKey('message', opId), timesIn), `the body at ${name}`)
-        : knownTimes(message, true);
-    this.#times.set(name, times);
-    return times;
+    try {
+      const message = this.#inMemory(name) ?? (mustBeVerified ? this.#read(opId) : null);
+      const times =
+        message === null
+          ? required(this.#reader.peek(stateKey('message', opId), timesIn), `the body at ${name}`)
+          : knownTimes(message, true);
+      this.#times.set(name, times);
+      return times;
+    } catch (error) {
+      this.#markDamaged(opId, error);
+      return NO_TIMES;
+    }
   }
 
   /** Returns the changes since the last checkpoint. */
@@ -175,6 +216,7 @@ export class SharedBodies {
     if (holders === 0) {
       this.#messages.delete(name);
       this.#times.delete(name);
+      this.damaged.delete(name);
     } else if (message !== null && message.bytes > this.#sizes.pageBytes) {
       this.#times.set(name, knownTimes(message, true));
       // A message that was copied out of its journal entry is in use. Later readers get the same copy.
@@ -196,8 +238,18 @@ export class SharedBodies {
   #find(opId: OpId): Body | null {
     const known = this.#known.get(opIdText(opId));
     if (known !== undefined) return known;
-    const value = this.#reader.get(stateKey('holders', opId));
-    return value === null ? null : this.#track({ holders: holdersFrom(value), isStored: true }, opId);
+    const holders = this.#storedHolders(opId);
+    return holders === null ? null : this.#track({ holders, isStored: true }, opId);
+  }
+
+  #storedHolders(opId: OpId): number | null {
+    try {
+      const value = this.#reader.get(stateKey('holders', opId));
+      return value === null ? null : holdersFrom(value);
+    } catch (error) {
+      this.damage.keyIn(error);
+      return UNKNOWN_HOLDERS;
+    }
   }
 
   #begin(opId: OpId): Body {

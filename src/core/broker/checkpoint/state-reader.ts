@@ -7,7 +7,7 @@ export type StoredPair = Readonly<{ key: Buffer; value: Buffer }>;
 
 /**
  * Answers synchronously. Returned buffers are copies or never change. Bounds of ranges may have up to 1024
- * bytes.
+ * bytes. Throws `DamageError` instead of returning other bytes than were written.
  */
 export interface StateReader {
   /** Returns null if there is no such key. */

@@ -7,13 +7,15 @@
  *
  * Source: PROTOCOL.md §1 (state).
  */
-import { ByteReader, ByteWriter, required } from '../../../base/index.ts';
+import { ByteReader, ByteWriter, required, damageIn } from '../../../base/index.ts';
 import { decodeContent, encodeContent, readList, writeList } from '../operations/content-codec.ts';
 import { type DeliveryFlags, NO_IDS, type QueuedMessage, type QueuedQos } from '../operations/delivery.ts';
 import { Message, type MessageTimes, type OpId } from '../operations/message.ts';
 import type { SharedBodies } from './shared-bodies.ts';
 
 const [RETAINED, QOS_2, SHARED, IDS] = [1, 2, 4, 8] as const;
+
+type BodyReader = Pick<SharedBodies, 'get' | 'timesOf'>;
 
 /** One message of a page. */
 export class PagedMessage implements QueuedMessage {
@@ -26,14 +28,14 @@ export class PagedMessage implements QueuedMessage {
   readonly bytes: number;
   /** True if the message is stored under a key of its own. */
   isShared = false;
-  readonly #bodies: SharedBodies | null;
+  readonly #bodies: BodyReader | null;
   #message: Message | null;
 
   /** `of`: the message, or its op ID for reading it when it is needed. */
   constructor(
     number: number,
     { isRetained, qos, ids }: DeliveryFlags,
-    of: Message | Readonly<{ opId: OpId; bytes: number; bodies: SharedBodies }>,
+    of: Message | Readonly<{ opId: OpId; bytes: number; bodies: BodyReader }>,
   ) {
     this.number = number;
     this.isRetained = isRetained;
@@ -66,6 +68,16 @@ export class PagedMessage implements QueuedMessage {
   /** Releases the journal entry that the message came with. */
   compact(): void {
     this.#message?.compact();
+  }
+}
+
+/** Returns the message; null if its body turns out to be damaged. Its queue leaves it out from then on. */
+export function readMessage(queued: QueuedMessage | null): Message | null {
+  try {
+    return queued?.message ?? null;
+  } catch (error) {
+    if (damageIn(error).key === null) throw error;
+    return null;
   }
 }
 

@@ -163,6 +163,7 @@ export class Cursor {
         continue;
       }
       if (source.isAvailable(number, reader.isBrowser)) {
+        if (!queue.mayDeliver(queued)) break;
         if (this.#isWanted(queued, priority, now)) {
           this.#foundIn = unread;
           return queued;
@@ -210,6 +211,7 @@ export class Cursor {
       const [number = -1] = group.held;
       const queued = this.#source.isAvailable(number, false) ? this.#source.queue.get(number) : null;
       if (queued !== null) {
+        if (!this.#source.queue.mayDeliver(queued)) return null;
         this.#foundIn = group;
         return queued;
       }

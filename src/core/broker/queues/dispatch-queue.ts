@@ -4,6 +4,7 @@
  * `Unacked`: the record kept of each message dispatched (see unacked-deliveries.ts).
  */
 import { IntMap } from '../../../base/index.ts';
+import { readMessage } from '../checkpoint/stored-page.ts';
 import { type DeliveryHistory, NO_IDS, type QueuedMessage, type QueuedQos } from '../operations/delivery.ts';
 import { DEFAULT_PRIORITY, type Message } from '../operations/message.ts';
 import { Cursor, type CursorReader, type CursorSource } from './cursor.ts';
@@ -147,6 +148,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Returns this message out of turn; null if it is not available. */
   pick(reader: CursorReader, number: number): AvailableMessage<Unacked> | null {
     const queued = this.isAvailable(number, false) ? this.queue.get(number) : null;
+    if (readMessage(queued) === null) return null;
     return queued && { source: this, cursor: this.#cursorOf(reader), queued, history: null };
   }
 
@@ -230,8 +232,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     if (next === undefined || next.done === true) return (this.#toRestore = null);
     const [number, { dueAt = 0 }] = next.value;
     const delayMs = Math.min(dueAt - now, delayMaxMs);
-    const message = delayMs > 0 ? this.queue.get(number)?.message : undefined;
-    if (message !== undefined) this.postpone(number, delayMs, message.groupId);
+    const message = delayMs > 0 ? readMessage(this.queue.get(number)) : null;
+    if (message !== null) this.postpone(number, delayMs, message.groupId);
     return message?.bytes ?? 0;
   }
 

@@ -9,13 +9,15 @@
  * before the oldest message: it may go immediately, because nothing reads there. The queue's keys contain the ID of
  * the operation that began it. Source: PROTOCOL.md §1 (state).
  */
+import type { SlicedWork } from '../../../base/index.ts';
 import { type QueueCounter, counterValue, stateKey, numberInKey, pageKey } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { QueuePage } from '../checkpoint/page.ts';
 import type { StoredPair } from '../checkpoint/state-reader.ts';
-import { PagedMessage, queuedTimes } from '../checkpoint/stored-page.ts';
+import { PagedMessage, queuedTimes, readMessage } from '../checkpoint/stored-page.ts';
 import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message, OpId } from '../operations/message.ts';
+import { DamagedMessages } from './damaged-messages.ts';
 import type { MessageQueue } from './queue.ts';
 
 /** If a queue is entirely in memory and has no more messages than this, `end` removes them immediately. */
@@ -56,6 +58,7 @@ export class DurableQueue implements MessageQueue {
   #emptied: number[] = [];
   /** The result of `oldestAt`, until that message is removed. */
   #oldest: Readonly<{ number: number; at: number | null }> | null = null;
+  #damaged: DamagedMessages | null = null;
 
   /** `stored`: the counter in the stored state; null for a new queue. */
   constructor(opId: OpId, checkpoints: CheckpointTracker, stored: QueueCounter | null = null) {
@@ -111,6 +114,7 @@ export class DurableQueue implements MessageQueue {
     this.#bytes += paged.bytes;
     this.#checkpoints.totals.add(1, paged.bytes);
     this.#checkpoints.trackUnstored(paged);
+    this.#damaged?.count(paged, 1);
     this.#markDirty();
     return paged;
   }
@@ -124,21 +128,27 @@ export class DurableQueue implements MessageQueue {
   }
 
   get(number: number): QueuedMessage | null {
-    return this.#pageOf(number)?.read(number) ?? null;
+    const page = this.#pageOf(number);
+    if (page?.isDamaged === true) return this.#damage.placeholder(number, this.#checkpoints.damage);
+    const paged = page?.read(number) ?? null;
+    return paged !== null && this.#isLeftOut(paged) ? null : paged;
   }
 
   from(number: number): QueuedMessage | null {
     let at = Math.max(number, this.#first);
-    while (at < this.#next && this.#length > 0) {
+    const { damage } = this.#checkpoints;
+    while (at < this.#next && !this.#isEmpty) {
       const page = this.#seek(at);
       if (page === null) return null;
       const paged = page.after(at);
-      if (paged !== null) {
+      if (paged !== null && !this.#isLeftOut(paged)) {
         // Skips the settled numbers before this one from now on.
-        if (number <= this.#first) this.#first = paged.number;
+        if (number <= this.#first && this.#damaged === null) this.#first = paged.number;
         return page.read(paged.number);
       }
-      at = page.to;
+      // A full queue now drops other messages than it would with a whole store.
+      if (page.isDamaged && damage.isApplying) damage.lowerAccuracy('diverged');
+      at = paged === null ? page.to : paged.number + 1;
     }
     return null;
   }
@@ -149,14 +159,14 @@ export class DurableQueue implements MessageQueue {
 
   remove(number: number): QueuedMessage | null {
     const page = this.#pageOf(number);
+    if (page?.isDamaged === true) return this.#removeUnreadable(number);
     const paged = page?.at(number) ?? null;
     if (page === null || paged === null) return null;
     const isOldest = page.from <= this.#first && page.after(this.#first) === paged;
     page.remove(paged, isOldest);
     if (number === this.#oldest?.number) this.#oldest = null;
-    this.#length -= 1;
-    this.#bytes -= paged.bytes;
-    this.#checkpoints.totals.subtract(1, paged.bytes);
+    this.#damaged?.count(paged, -1);
+    this.#subtract(Math.min(1, this.#length), paged.bytes);
     if (number >= page.freshFrom) this.#checkpoints.untrackUnstored(paged);
     else if (paged.isShared) this.#checkpoints.bodies.release(paged.opId);
     if (!isOldest || page.live === 0) this.#markChanged(page);
@@ -176,11 +186,10 @@ export class DurableQueue implements MessageQueue {
     // The checkpoint tracker deletes the stored pages little by little. Messages on changed pages are removed now.
     for (const page of this.#changed) for (const { number } of page.messages()) this.remove(number);
     this.#dropEmptied();
-    if (this.#length > 0) this.#checkpoints.orphanPages(this.opId, this.#first);
+    if (!this.#isEmpty) this.#checkpoints.orphanPages(this.opId, this.#first);
     if (this.#wasStored) this.#checkpoints.drop(stateKey('counter', this.opId));
-    this.#checkpoints.totals.subtract(this.#length, this.#bytes);
-    this.#length = 0;
-    this.#bytes = 0;
+    this.#subtract(this.#length, this.#bytes);
+    this.#forgetDamage();
     this.#advanceHead();
     this.#checkpoints.markClean(this);
   }
@@ -222,6 +231,12 @@ export class DurableQueue implements MessageQueue {
     if (this.#lastUsed === page) this.#lastUsed = null;
   }
 
+  #subtract(messages: number, bytes: number): void {
+    this.#length -= messages;
+    this.#bytes -= bytes;
+    this.#checkpoints.totals.subtract(messages, bytes);
+  }
+
   #dropEmptied(): void {
     for (const from of this.#emptied) this.#checkpoints.drop(pageKey(this.opId, from));
     this.#emptied = [];
@@ -260,13 +275,14 @@ export class DurableQueue implements MessageQueue {
 
   /** Moves `#first` to the oldest message, as far as the pages in memory show it. */
   #advanceHead(): void {
-    if (this.#length === 0) {
+    if (this.#isEmpty) {
       this.#first = this.#next;
       for (const page of this.#pages) this.#discardPage(page);
       this.#pages = [];
       return;
     }
     for (let page = this.#pages[0]; page !== undefined && page.from <= this.#first; page = this.#pages[0]) {
+      if (page.isDamaged) return;
       const oldest = page.after(this.#first);
       if (oldest !== null) {
         this.#first = oldest.number;
@@ -322,9 +338,13 @@ export class DurableQueue implements MessageQueue {
    */
   #fetchUpTo(number: number, before: QueuePage | undefined): QueuePage | null {
     const { opId } = this;
-    return this.#fetched(
-      this.#checkpoints.reader.last(pageKey(opId, before?.to ?? 0), pageKey(opId, number)),
-    );
+    try {
+      return this.#fetched(
+        this.#checkpoints.reader.last(pageKey(opId, before?.to ?? 0), pageKey(opId, number)),
+      );
+    } catch (error) {
+      return this.#damagedPage(error);
+    }
   }
 
   /**
@@ -335,12 +355,16 @@ export class DurableQueue implements MessageQueue {
     const at = this.#indexBefore(number + 1);
     const after = this.#pages[at + 1];
     const end = after?.from ?? this.#next;
-    for (const stored of this.#checkpoints.reader.range(
-      pageKey(this.opId, number),
-      pageKey(this.opId, end),
-    )) {
-      const page = this.#fetched(stored);
-      if (page !== null) return page;
+    try {
+      for (const stored of this.#checkpoints.reader.range(
+        pageKey(this.opId, number),
+        pageKey(this.opId, end),
+      )) {
+        const page = this.#fetched(stored);
+        if (page !== null) return page;
+      }
+    } catch (error) {
+      return this.#damagedPage(error);
     }
     const before = this.#pages[at];
     if (before !== undefined) before.to = end;
@@ -381,5 +405,123 @@ export class DurableQueue implements MessageQueue {
     let inMemory = 0;
     for (const { live } of this.#pages) inMemory += live;
     return inMemory === this.#length;
+  }
+
+  // Damage in the store (rule Repair) -----------------------------------------------------------------------
+
+  get damagedFrom(): number {
+    return this.#damaged?.first ?? Infinity;
+  }
+
+  mayDeliver(queued: QueuedMessage): boolean {
+    if (readMessage(queued) === null) this.#damage.bodies.add(queued.number);
+    return queued.number < this.damagedFrom;
+  }
+
+  onFull(): void {
+    const { damage } = this.#checkpoints;
+    if (this.#hasDamagedPage && damage.isApplying && damage.accuracy === 'estimated')
+      damage.lowerAccuracy('diverged');
+  }
+
+  /** Call this for a page that is damaged in the store. If it is still in memory, the next checkpoint writes it again. */
+  onDamaged(from: number): void {
+    const page = this.#pageOf(Math.max(from, this.#first));
+    if (page?.from === from && !page.isDamaged) this.#markChanged(page);
+    // All its messages are settled.
+    else if (page?.from !== from && from < this.#first) this.#emptied.push(from);
+    this.#markDirty();
+  }
+
+  /** Reads all pages, to count the messages that are damaged and to find their numbers. */
+  *findDamaged(): SlicedWork<Readonly<{ messages: number; numbers: readonly number[] }> | null> {
+    const { bodies, sizes } = this.#checkpoints;
+    if (this.#isEmpty || (!this.#hasDamagedPage && bodies.damaged.size === 0)) return null;
+    const damaged = this.#damage;
+    damaged.readable = { before: 0, messages: 0, bytes: 0 };
+    while (damaged.readable.before < Infinity) {
+      const at = Math.max(damaged.readable.before, this.#first);
+      const page = at < this.#next ? this.#seek(at) : null;
+      damaged.readable.before = page?.to ?? Infinity;
+      for (const paged of page?.messages() ?? []) {
+        if (paged.number >= at) damaged.count(paged, 1);
+        this.#isLeftOut(paged);
+      }
+      yield sizes.pageMessages;
+    }
+    if (damaged.first === Infinity || this.#damaged === null) return (this.#damaged = null);
+    const inPages = Math.max(0, this.#length - damaged.readable.messages);
+    return { messages: damaged.bodies.size + inPages, numbers: damaged.numbers(sizes.pageMessages) };
+  }
+
+  /** Deletes the damaged pages, unless another one was found since `findDamaged`. */
+  deleteDamagedPages(): void {
+    const damaged = this.#damaged;
+    if (damaged?.readable.before !== Infinity) return;
+    for (const page of damaged.pages) {
+      page.isDamaged = false;
+      this.#emptied.push(page.from);
+      this.#markChanged(page);
+    }
+    this.#subtract(this.#length - damaged.readable.messages, this.#bytes - damaged.readable.bytes);
+    this.#forgetDamage();
+    this.#markDirty();
+    this.#advanceHead();
+  }
+
+  #forgetDamage(): void {
+    for (const { from } of this.#damaged?.pages ?? [])
+      this.#checkpoints.damage.pages.delete(pageKey(this.opId, from).toString('hex'));
+    this.#damaged = null;
+  }
+
+  get #damage(): DamagedMessages {
+    return (this.#damaged ??= new DamagedMessages());
+  }
+
+  get #hasDamagedPage(): boolean {
+    return this.#damaged !== null && this.#damaged.pages.size > 0;
+  }
+
+  /** With a damaged page, `#length` is only an estimate. */
+  get #isEmpty(): boolean {
+    return this.#length === 0 && !this.#hasDamagedPage;
+  }
+
+  /** Returns true if its body is known to be damaged. Operations still get such a message, because few read its body. */
+  #isLeftOut({ opId, number }: PagedMessage): boolean {
+    const { bodies, damage } = this.#checkpoints;
+    if (!bodies.isDamaged(opId) || damage.isApplying) return false;
+    this.#damage.bodies.add(number);
+    return true;
+  }
+
+  #removeUnreadable(number: number): QueuedMessage | null {
+    const removed = this.get(number);
+    if (removed === null) return null;
+    this.#damage.removed.add(number);
+    this.#subtract(Math.min(1, this.#length), 0);
+    this.#markDirty();
+    return removed;
+  }
+
+  /** Puts an empty page in the place of the one that a read has failed on, up to the next page. */
+  #damagedPage(error: unknown): QueuePage {
+    const { damage, bodies, reader } = this.#checkpoints;
+    const key = damage.keyIn(error);
+    const page = new QueuePage(numberInKey(key), bodies);
+    damage.pages.add(key.toString('hex'));
+    const at = this.#indexBefore(page.from) + 1;
+    page.to = this.#pages[at]?.from ?? this.#next;
+    try {
+      const [next] = reader.range(pageKey(this.opId, page.from + 1), pageKey(this.opId, page.to));
+      if (next !== undefined) page.to = numberInKey(next.key);
+    } catch (further) {
+      page.to = numberInKey(damage.keyIn(further));
+    }
+    page.isClosed = page.isDamaged = true;
+    this.#pages.splice(at, 0, page);
+    this.#damage.addPage(page);
+    return page;
   }
 }

@@ -5,6 +5,7 @@
  */
 import { STEP_BYTES } from '../../../base/index.ts';
 import { ID_FIELDS, type Selector, type SelectorValue } from '../../selector/index.ts';
+import { readMessage } from '../checkpoint/stored-page.ts';
 import { GeneratedHeaders } from '../operations/generated-headers.ts';
 import type { Message } from '../operations/message.ts';
 import { cachedFieldsOf } from '../operations/selector-fields.ts';
@@ -91,7 +92,7 @@ export class IdIndex {
 
   /** See `IdIndexes.build`. Leaves out a backlog of MQTT messages, because those are seldom replies. */
   *build(): Generator<number, void, void> {
-    let message = this.#queue.from(0)?.message ?? null;
+    let message = readMessage(this.#queue.from(0));
     const isAmqp = message?.header !== undefined;
     while (message !== null) {
       yield READ_STEPS + Math.floor(message.bytes / STEP_BYTES);
@@ -118,8 +119,9 @@ export class IdIndex {
       this.#through = this.#queue.next;
       return null;
     }
-    const { number, message } = queued;
-    this.#record(number, message);
+    const message = readMessage(queued);
+    if (message === null) return this.#extend();
+    this.#record(queued.number, message);
     return message;
   }
 

@@ -4,11 +4,14 @@ import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { DropReason } from './drops.ts';
 import type { MessageQueue } from './queue.ts';
 
-export const isFullFor = (
-  queue: Pick<MessageQueue, 'length' | 'bytes'>,
-  bounds: QueueBounds,
-  message: Message,
-): boolean => queue.length >= bounds.messages || queue.bytes + message.bytes > bounds.bytes;
+type Size = Pick<MessageQueue, 'length' | 'bytes' | 'onFull'>;
+
+export function isFullFor(queue: Size, bounds: QueueBounds, message: Message): boolean {
+  if (queue.length >= bounds.messages) return true;
+  if (queue.bytes + message.bytes <= bounds.bytes) return false;
+  queue.onFull?.();
+  return true;
+}
 
 /** Returns why a queue with these bounds has dropped messages when this one arrived. */
 export const dropReason = (bounds: QueueBounds, message: Message): DropReason =>
@@ -39,8 +42,6 @@ export function makeSpace(
 const HAS_SPACE = { hasSpace: true, dropped: 0 } as const;
 const NO_SPACE = { hasSpace: false, dropped: 1 } as const;
 
-type Size = Pick<MessageQueue, 'length' | 'bytes'>;
-
 /** The sizes that queues will have after the steps of a transaction so far. */
 export class PlannedSpace {
   readonly #sizes = new Map<Size, { length: number; bytes: number }>();
@@ -55,6 +56,7 @@ export class PlannedSpace {
   add(queue: Size, bounds: QueueBounds, message: Message): boolean {
     const size = this.#sizeOf(queue);
     const hasSpace = !isFullFor(size, bounds, message);
+    if (!hasSpace) queue.onFull?.();
     size.length += 1;
     size.bytes += message.bytes;
     return hasSpace;

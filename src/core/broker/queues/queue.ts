@@ -20,6 +20,15 @@ export interface MessageQueue {
   readonly expiresFrom: number;
   /** Pair time (ms) at which the oldest message arrived; null if there is none, or it has no such time. Reads no body. */
   readonly oldestAt: number | null;
+  /**
+   * The number of the first message that is known to be damaged in the store; otherwise Infinity. The methods that
+   * read leave such messages out.
+   */
+  readonly damagedFrom: number;
+  /** Reads the body. Returns false if this message or an earlier one is damaged: consumers must then wait. */
+  mayDeliver(queued: QueuedMessage): boolean;
+  /** Called when `bytes` has decided that the queue is full. */
+  onFull?(): void;
   add(message: Message, flags: DeliveryFlags): QueuedMessage;
   /** Skips the next `count` numbers and returns the first of them. */
   skip(count: number): number;
@@ -36,6 +45,7 @@ export interface MessageQueue {
 
 export class MemoryQueue implements MessageQueue {
   readonly expiresFrom = 0;
+  readonly damagedFrom = Infinity;
   #slots: (QueuedMessage | null)[] = [];
   /** Index of the queue's first slot in `#slots`. All before it are settled. */
   #head = 0;
@@ -69,6 +79,10 @@ export class MemoryQueue implements MessageQueue {
 
   get oldestAt(): number | null {
     return this.from(0)?.message.arrivedAt ?? null;
+  }
+
+  mayDeliver(): boolean {
+    return true;
   }
 
   add(message: Message, { qos, isRetained, ids }: DeliveryFlags): QueuedMessage {

@@ -8,6 +8,7 @@ import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { type DeclaredQueue, readerClientId } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import { NEVER_EXPIRES } from '../operations/op.ts';
+import { UnreadableMessage } from '../queues/damaged-messages.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
 import type { Qos2State } from './qos2-state.ts';
 import { SessionOrder } from './session-order.ts';
@@ -99,7 +100,10 @@ export class DurableSessions {
 
   /** Settles a message. With QoS 2, its number is kept until `complete`. */
   settle(session: Session, number: number): void {
-    if (session.queue.remove(number)?.qos === 2) this.#qos2ForChange(session).releasing.add(number);
+    const removed = session.queue.remove(number);
+    // A needless PUBREL does no harm, but a missing one would keep the client's packet identifier in use.
+    const mayBeQos2 = removed instanceof UnreadableMessage && number < session.qos2.assignedThrough;
+    if (removed?.qos === 2 || mayBeQos2) this.#qos2ForChange(session).releasing.add(number);
   }
 
   complete(session: Session, numbers: readonly number[]): void {

@@ -19,7 +19,10 @@ export interface ForwardLink {
 }
 
 /** The messages to send, in their order. Both servers have the same numbers. A message can leave at any time. */
-type ForwardQueue = Pick<MessageQueue, 'from' | 'get' | 'since' | 'next' | 'length' | 'skip'>;
+type ForwardQueue = Pick<
+  MessageQueue,
+  'from' | 'get' | 'since' | 'next' | 'length' | 'skip' | 'mayDeliver' | 'damagedFrom'
+>;
 
 export type ForwardReader = Pick<
   Session,

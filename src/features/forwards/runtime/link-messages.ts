@@ -6,6 +6,7 @@ import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardLinkDeps } from './forward-link.ts';
 import { isReference } from './message-reference.ts';
 import type { QueueSource } from './queue-source.ts';
+import { resolvingReader } from './resolving-reader.ts';
 
 export type LinkMessages = Pick<
   ForwardLinkDeps,
@@ -22,7 +23,11 @@ export function linkMessages(deps: Deps, own: Session, source: QueueSource | nul
   const name = forwardQueueName(deps.target.name);
   const ofTopics: LinkMessages = {
     ...{ positionOf, propose, proposeLater },
-    reader: own,
+    reader: resolvingReader(
+      own,
+      (queued) => queued,
+      () => own.queue.next,
+    ),
     isTrusted: () => true,
     onRefused: (numbers, why) => {
       if (numbers.length > 0) propose({ type: 'fail', name, numbers, why, isFinal: true, at: now() }, null);
@@ -37,7 +42,7 @@ export function linkMessages(deps: Deps, own: Session, source: QueueSource | nul
     positionOf: (message) => positionOf(source.referenceOf(message) ?? message),
     // Any other position may come from a clone of this pair, or from the history that a restore has replaced.
     isTrusted: (through) => {
-      for (const { message } of own.queue.since(0)) {
+      for (const { message } of ofTopics.reader.queue.since(0)) {
         if (!isReference(message)) return true;
         if (comparePositions(positionOf(message), through) === 0) return through.epoch >= epochs().forced;
       }

@@ -40,8 +40,8 @@ export function parseReference({ payload }: Message): Readonly<{ queue: OpId; nu
 
 /** Yields the numbers of the references at the start of a forward's own queue. */
 export function* leadingReferences(queue: MessageQueue): Generator<number> {
-  for (const { number, message } of queue.since(0)) {
-    if (!isReference(message)) return;
-    yield number;
+  for (const queued of queue.since(0)) {
+    if (!queue.mayDeliver(queued) || !isReference(queued.message)) return;
+    yield queued.number;
   }
 }

@@ -8,17 +8,18 @@
  * A message is removed before its reference, and a reference without its message is discarded. So a failure in between
  * repeats nothing. A message without a reference gets a new one, with a position that no destination has.
  */
-import type {
-  ConsumedMessage,
-  ConsumerOptions,
-  DeclaredQueueView,
-  Message,
-  Op,
-  OpOutcome,
-  QueueConsumer,
-  QueuedMessage,
-  Session,
-  UnackedDelivery,
+import {
+  readMessage,
+  type ConsumedMessage,
+  type ConsumerOptions,
+  type DeclaredQueueView,
+  type Message,
+  type Op,
+  type OpOutcome,
+  type QueueConsumer,
+  type QueuedMessage,
+  type Session,
+  type UnackedDelivery,
 } from '../../../core/broker/index.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
 import { removeMessages } from './drop-messages.ts';
@@ -108,7 +109,7 @@ export class QueueSource {
     if (this.#consumer === null || this.#isPaused) return;
     this.#hasOwnMessages = false;
     for (const queued of this.#deps.own.queue.since(this.#unreadFrom)) {
-      this.#hasOwnMessages = !isReference(queued.message);
+      this.#hasOwnMessages = !this.#deps.own.queue.mayDeliver(queued) || !isReference(queued.message);
       if (this.#hasOwnMessages) break;
       this.#heldFor(queued);
       this.#unreadFrom = queued.number + 1;
@@ -230,9 +231,8 @@ export class QueueSource {
   #resolve(queued: QueuedMessage): QueuedMessage | null {
     if (!isReference(queued.message)) return queued;
     const unacked = this.#heldFor(queued);
-    const message =
-      unacked?.isQueued === true ? unacked.source.queue.get(unacked.number)?.message : undefined;
-    if (message === undefined) return null;
+    const message = unacked?.isQueued === true ? readMessage(unacked.source.queue.get(unacked.number)) : null;
+    if (message === null) return null;
     this.#references.set(message, queued.message);
     return { number: queued.number, message, isRetained: false, ids: queued.ids, qos: queued.qos };
   }

@@ -1,5 +1,5 @@
-/** Shows a forward's own queue to its links, with each reference replaced by its message. */
-import type { QueuedMessage, Session } from '../../../core/broker/index.ts';
+/** Shows a forward's own queue to its links, with each reference replaced by its message. It ends before a damaged one. */
+import { readMessage, type QueuedMessage, type Session } from '../../../core/broker/index.ts';
 import type { ForwardReader } from './forward-link.ts';
 
 /** `resolve`: returns null for a reference to leave out. */
@@ -11,6 +11,7 @@ export function resolvingReader(
   const { queue, clientId, qos2 } = own;
   const from = (number: number): QueuedMessage | null => {
     for (let queued = queue.from(number); queued !== null; queued = queue.from(queued.number + 1)) {
+      if (!queue.mayDeliver(queued)) break;
       const resolved = resolve(queued);
       if (resolved !== null) return resolved;
     }
@@ -32,7 +33,7 @@ export function resolvingReader(
       from,
       get: (number) => {
         const queued = queue.get(number);
-        return queued && resolve(queued);
+        return queued && readMessage(queued) && resolve(queued);
       },
       *since(number) {
         for (let queued = from(number); queued !== null; queued = from(queued.number + 1)) yield queued;
@@ -43,6 +44,10 @@ export function resolvingReader(
       get length() {
         return queue.length;
       },
+      get damagedFrom() {
+        return queue.damagedFrom;
+      },
+      mayDeliver: (queued) => queue.mayDeliver(queued),
       skip: (count) => queue.skip(count),
     },
   };

@@ -2,7 +2,12 @@
  * The queues in which operators find the messages of a forward. One that reads a queue may still have messages of topics,
  * from earlier settings. Commands then apply to those first.
  */
-import { deadLetterQueueOf, type Broker, type DeclaredQueueView } from '../../../core/broker/index.ts';
+import {
+  deadLetterQueueOf,
+  readMessage,
+  type Broker,
+  type DeclaredQueueView,
+} from '../../../core/broker/index.ts';
 import { forwardedQueue } from '../core/index.ts';
 import type { Forwards } from '../options.ts';
 import { forwardQueueName } from './flow-meter.ts';
@@ -18,8 +23,8 @@ export const queueReadBy = (forwards: Forwards, name: string): string | null =>
 export function backlogOf({ queues }: Queues, forwards: Forwards, name: string): DeclaredQueueView | null {
   const [own, read] = [queues.get(forwardQueueName(name)), queueReadBy(forwards, name)];
   if (own !== null && own.settings.filters.length > 0) return own;
-  const first = own?.queue.from(0)?.message;
-  if (first !== undefined && !isReference(first)) return own;
+  const first = own && readMessage(own.queue.from(0));
+  if (first !== null && !isReference(first)) return own;
   return read === null ? null : queues.get(read);
 }
 

@@ -40,6 +40,7 @@ import { rejoinPauses } from './rejoin-pauses.ts';
 import { retainedLast } from './retained-last.ts';
 import { truthfulTails } from './truthful-tails.ts';
 import { slowNotDead } from './slow-not-dead.ts';
+import { wholeStoreSuffices } from './whole-store-suffices.ts';
 import { willsPublished } from './wills-published.ts';
 
 export { LATE, LATECOMER } from './retained-last.ts';
@@ -82,6 +83,7 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   pauseHolds(view),
   activeProgress(view),
   recoversUnattended(view),
+  wholeStoreSuffices(),
   rejoinPauses(view),
   slowNotDead(view),
   protectedIsTrue(view),

@@ -1,5 +1,5 @@
 /** The contents of a journal on a simulated disk: what was written, what was synced, and what is corrupt. */
-import { required } from '../../../base/index.ts';
+import { required, CodedError } from '../../../base/index.ts';
 import { type Seq, seq } from '../../../core/pair/index.ts';
 import { claimIdIn, type Entry, type JournalPosition } from '../../../core/replication/index.ts';
 import { DISK_FAILURES } from './failures.ts';
@@ -130,11 +130,12 @@ export class JournalContent {
 
   /** Returns true if reading the journal would find changed bytes. */
   get isDamaged(): boolean {
-    return this.entries.some(({ seq: at }) => this.#corrupt.has(at));
+    return this.#corrupt.size > 0 && this.entries.some(({ seq: at }) => this.#corrupt.has(at));
   }
 
   /** Throws the error that a reader of that entry gets. */
   check(at: Seq): void {
-    if (this.#corrupt.has(at)) throw new Error(`${DISK_FAILURES.damage} in entry ${at}`);
+    if (this.#corrupt.has(at))
+      throw new CodedError('LS_JOURNAL_DAMAGED', `${DISK_FAILURES.damage} in entry ${at}`);
   }
 }

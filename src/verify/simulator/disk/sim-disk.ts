@@ -6,7 +6,13 @@
  */
 import { assert, type Clock, type Random } from '../../../base/index.ts';
 import type { PairId, StoreFormats, StoreId } from '../../../core/pair/index.ts';
-import { type CutTail, type StoreIdentity, JournalError, type DiskSpace } from '../../../ports/index.ts';
+import {
+  JournalError,
+  type CutTail,
+  type StoreIdentity,
+  type DiskSpace,
+  type IntegrityRecord,
+} from '../../../ports/index.ts';
 import { DISK_FAILURES } from './failures.ts';
 import type { JournalContent } from './journal-content.ts';
 import type { StateContent } from './state-content.ts';
@@ -15,6 +21,7 @@ import type { StateContent } from './state-content.ts';
 export type StoreContent = {
   identity: StoreIdentity;
   uses: StoreFormats;
+  integrity: IntegrityRecord;
   /** Replaced if it is found damaged. */
   journal: JournalContent;
   readonly state: StateContent;
@@ -110,8 +117,8 @@ export class SimDisk {
   cloneFrom(other: SimDisk): void {
     this.wipe();
     this.current = other.current;
-    for (const [id, { identity, uses, journal, state }] of other.stores)
-      this.stores.set(id, { identity, uses, journal: journal.image(), state: state.image() });
+    for (const [id, { journal, state, ...files }] of other.stores)
+      this.stores.set(id, { ...files, journal: journal.image(), state: state.image() });
   }
 
   /** Makes the next sync fail. The data of an append can still be read, but is not on the physical disk. */
@@ -209,6 +216,12 @@ export class SimDisk {
       this.current !== null &&
       this.contentOf(this.current).journal.corruptEntry((n) => this.below(n)) !== null
     );
+  }
+
+  /** True if bytes of the present store have changed. */
+  get hasRot(): boolean {
+    const content = this.current === null ? null : this.contentOf(this.current);
+    return content !== null && (content.state.rotten.size > 0 || content.journal.isDamaged);
   }
 
   contentOf(id: StoreId): StoreContent {

@@ -12,7 +12,8 @@ import {
   type Entry,
   type JournalPosition,
 } from '../../../core/replication/index.ts';
-import { JournalError, type CutTail, type Journal } from '../../../ports/index.ts';
+import { JournalError, type CutTail, type Journal, type CheckStep } from '../../../ports/index.ts';
+import { DISK_FAILURES } from './failures.ts';
 import type { JournalContent } from './journal-content.ts';
 import { type SimDisk } from './sim-disk.ts';
 
@@ -84,6 +85,11 @@ export class SimJournal implements Journal {
       size += entry.bytes.length;
     }
     return taken.length === 0 ? null : Buffer.concat(taken);
+  }
+
+  async *check(): AsyncIterable<CheckStep> {
+    if (this.#content.isDamaged)
+      yield { bytes: 0, damage: [{ key: null, why: DISK_FAILURES.damage, isOutsideState: true }] };
   }
 
   bytesAfter(at: Seq): number {

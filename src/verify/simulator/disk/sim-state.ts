@@ -2,10 +2,10 @@
  * The state store on a simulated disk. It maps bytes to bytes. Each change happens completely or not at all.
  * Source: PROTOCOL.md §1 (state), §5.
  */
-import { assert, ByteWriter } from '../../../base/index.ts';
+import { assert, ByteWriter, DamageError } from '../../../base/index.ts';
 import { type Seq } from '../../../core/pair/index.ts';
 import { keyValuesIn, putKeyValue } from '../../../core/replication/index.ts';
-import type { StateChange, Snapshot, StateStore } from '../../../ports/index.ts';
+import type { StateChange, Snapshot, StateStore, CheckStep } from '../../../ports/index.ts';
 import type { SimDisk } from './sim-disk.ts';
 import type { SimKeyValue, StateContent } from './state-content.ts';
 
@@ -48,7 +48,11 @@ export class SimState implements StateStore {
 
   range(from: Uint8Array, to: Uint8Array | null): Iterable<SimKeyValue> {
     this.#assertOpen();
-    return this.#content.pairs(from, to).map((pair) => this.#countRead(pair));
+    return this.#read(this.#content.pairs(from, to));
+  }
+
+  *#read(pairs: readonly SimKeyValue[]): Iterable<SimKeyValue> {
+    for (const pair of pairs) yield this.#countRead(pair);
   }
 
   last(from: Uint8Array, through: Uint8Array): SimKeyValue | null {
@@ -69,6 +73,14 @@ export class SimState implements StateStore {
     return snapshot;
   }
 
+  async *check(): AsyncIterable<CheckStep> {
+    this.#assertOpen();
+    yield {
+      bytes: this.#content.bytes,
+      damage: Array.from(this.#content.rotten, (key) => rotError(key).damage),
+    };
+  }
+
   install(chunk: Uint8Array): Promise<void> {
     const pairs = keyValuesIn(Buffer.from(chunk));
     return this.#write(() => pairs, null);
@@ -85,6 +97,7 @@ export class SimState implements StateStore {
   }
 
   #countRead<P extends SimKeyValue | null>(pair: P): P {
+    if (pair !== null) verify(pair, this.#content.rotten);
     this.#readBytes += pair?.value.length ?? 0;
     return pair;
   }
@@ -104,12 +117,19 @@ export class SimState implements StateStore {
   }
 }
 
+const rotError = (key: string): DamageError => new DamageError(`the simulated entry ${key} is corrupt`, key);
+
+function verify({ key }: SimKeyValue, rotten: ReadonlySet<string>): void {
+  if (rotten.size > 0 && rotten.has(key.toString('hex'))) throw rotError(key.toString('hex'));
+}
+
 class SimSnapshot implements Snapshot {
   readonly appliedSeq: Seq;
   readonly bytes: number;
   readonly #chunkBytes: number;
   readonly #pairs: SimKeyValue[];
   readonly #closed: (self: SimSnapshot) => void;
+  readonly #rotten: ReadonlySet<string>;
   #next = 0;
   #isClosed = false;
 
@@ -118,6 +138,7 @@ class SimSnapshot implements Snapshot {
     this.#closed = closed;
     this.appliedSeq = content.appliedSeq;
     this.#pairs = content.pairs();
+    this.#rotten = new Set(content.rotten);
     this.bytes = this.#pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
   }
 
@@ -128,6 +149,7 @@ class SimSnapshot implements Snapshot {
     while (chunk.length < this.#chunkBytes) {
       const pair = this.#pairs[this.#next];
       if (pair === undefined) break;
+      verify(pair, this.#rotten);
       putKeyValue(chunk, pair.key, pair.value);
       this.#next += 1;
     }

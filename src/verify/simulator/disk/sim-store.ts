@@ -7,19 +7,23 @@ import {
   covers,
   FIRST_FORMATS,
   storeId,
+  seq,
   type PairId,
   type StoreFormats,
   type StoreId,
 } from '../../../core/pair/index.ts';
 import { journalStart, type JournalPosition } from '../../../core/replication/index.ts';
-import type {
-  StoreIdentity,
-  Journal,
-  JournalOrigin,
-  DiskSpace,
-  StateStore,
-  Store,
-  StoreRoot,
+import {
+  UNCHECKED,
+  type StoreIdentity,
+  type Journal,
+  type JournalOrigin,
+  type DiskSpace,
+  type StateStore,
+  type Store,
+  type StoreRoot,
+  type CheckStep,
+  type IntegrityRecord,
 } from '../../../ports/index.ts';
 import { JournalContent } from './journal-content.ts';
 import type { SimDisk } from './sim-disk.ts';
@@ -94,7 +98,13 @@ export class SimStoreRoot implements StoreRoot {
 
   #make(identity: StoreIdentity, start: JournalPosition): Promise<void> {
     const uses = FIRST_FORMATS;
-    const content = { identity, uses, journal: new JournalContent(start), state: new StateContent() };
+    const content = {
+      identity,
+      uses,
+      integrity: UNCHECKED,
+      journal: new JournalContent(start),
+      state: new StateContent(),
+    };
     return this.#disk.commit(this.#run, () => {
       this.#disk.stores.set(identity.storeId, content);
     });
@@ -104,17 +114,19 @@ export class SimStoreRoot implements StoreRoot {
 class SimStore implements Store {
   readonly journal: Journal;
   readonly state: StateStore;
+  readonly integrity: IntegrityRecord;
   readonly #disk: SimDisk;
   readonly #run: number;
   #identity: StoreIdentity;
   #uses: StoreFormats;
 
   constructor(disk: SimDisk, id: StoreId) {
-    const { identity, uses, journal, state } = required(disk.stores.get(id), `the store ${id}`);
+    const { identity, uses, integrity, journal, state } = required(disk.stores.get(id), `the store ${id}`);
     this.#disk = disk;
     this.#run = disk.run;
     this.#identity = identity;
     this.#uses = uses;
+    this.integrity = integrity;
     this.journal = new SimJournal(disk, journal);
     this.state = new SimState(disk, state);
   }
@@ -147,6 +159,21 @@ class SimStore implements Store {
       content.identity = identity;
     });
     this.#identity = identity;
+  }
+
+  async saveIntegrity(record: IntegrityRecord): Promise<void> {
+    const content = this.#disk.contentOf(this.#identity.storeId);
+    await this.#disk.commit(this.#run, () => void (content.integrity = record));
+  }
+
+  async *check(): AsyncIterable<CheckStep> {
+    await this.#disk.delay(this.#run);
+    yield* this.state.check();
+    yield* this.journal.check();
+  }
+
+  async sizeOnDisk(): Promise<number> {
+    return this.#disk.contentOf(this.#identity.storeId).state.bytes + this.journal.bytesAfter(seq(0));
   }
 
   reserveClaim(): Promise<void> {

@@ -7,6 +7,8 @@ export type SimKeyValue = Readonly<{ key: Buffer; value: Buffer }>;
 /** The contents of a state store. */
 export class StateContent {
   appliedSeq: Seq = seq(0);
+  /** The keys whose values have changed on the disk, in hexadecimal. */
+  readonly rotten = new Set<string>();
   /** By the key in hexadecimal, which sorts like the bytes. */
   readonly #pairs = new Map<string, SimKeyValue>();
   /** Null if it was not needed since the last change. */
@@ -16,6 +18,7 @@ export class StateContent {
     const copy = new StateContent();
     copy.appliedSeq = this.appliedSeq;
     copy.change(this.pairs());
+    for (const name of this.rotten) copy.rotten.add(name);
     return copy;
   }
 
@@ -28,6 +31,7 @@ export class StateContent {
     const worked = Array.from(changes, ({ key, value }) => ({ key, value }));
     for (const { key, value } of worked) {
       const name = Buffer.from(key).toString('hex');
+      this.rotten.delete(name);
       if (value === null) this.#pairs.delete(name);
       else this.#pairs.set(name, { key: Buffer.from(key), value: Buffer.from(value) });
     }

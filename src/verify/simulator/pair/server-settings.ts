@@ -83,6 +83,7 @@ export const simSettings = (
   },
   paging: PAGING,
   checkpoint: CHECKPOINT,
+  storeCheck: { checkInterval: 20_000, checkRate: 1024 * 1024 },
   diskReserve: SIM_DISK_SPACE,
   // Earlier releases have no such settings.
   ...(hasFeature(formats.knows, 'declaredQueues') ? { queues, plugins } : { queues: [], plugins: [] }),

@@ -1,4 +1,4 @@
-/** Bugs by which a passing fault ends a server. */
+/** Bugs by which a passing fault ends a server, or damage is not repaired. */
 import type { Plant } from '../pair/plant.ts';
 
 const lateDiskFails = (): Plant => ({
@@ -17,5 +17,14 @@ export const RECOVERY_BUGS = {
     description: 'a start does not wait for an address or a mount (docs/operate/recovery.md)',
     plant: (): Plant => ({ waitForResources: () => Promise.resolve() }),
     faults: ['resourceLate'],
+  },
+  givesUpTooSoon: {
+    description: 'an active server gives up damaged messages that its standby has (Repair)',
+    plant: (): Plant => ({
+      opened: ({ repair, replication: { replica } }) => {
+        replica.integrity.onFound = () => queueMicrotask(() => void repair.giveUp());
+      },
+    }),
+    hasRot: true,
   },
 } as const;

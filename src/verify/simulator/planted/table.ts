@@ -52,6 +52,8 @@ export type PlantedBug = Readonly<{
   lock?: LockKind;
   /** The lasting fault that the bug needs; none if absent. */
   lasting?: LastingChoice;
+  /** True if the bug needs stored bytes that change. */
+  hasRot?: boolean;
 }>;
 
 export const PLANTED = {

@@ -35,6 +35,7 @@ const WITNESS_PART = 0.25;
 
 /** Fraction of runs that end with a lasting fault. */
 const LASTING_PART = 0.5;
+const ROT_PART = 0.3;
 
 /** What the caller can choose instead of the seed. */
 export type RunChoices = Readonly<{
@@ -42,6 +43,8 @@ export type RunChoices = Readonly<{
   faults: readonly FaultName[] | null;
   /** The fault that lasts until the end; null to let the seed decide, or for none if `faults` are given. */
   lasting: LastingChoice | null;
+  /** True: stored bytes change after the random faults. */
+  hasRot: boolean | null;
   /** True to add declared queues; null to let the seed decide. */
   hasQueues: boolean | null;
   /** True to add an operator who manages a queue; null to let the seed decide. Beside a release before 0.4.0, there is none. */
@@ -61,6 +64,7 @@ export type RunChoices = Readonly<{
 export const BY_SEED: RunChoices = {
   faults: null,
   lasting: null,
+  hasRot: null,
   hasQueues: null,
   hasOperator: null,
   hasJms: null,
@@ -93,6 +97,8 @@ export type RunPlan = Readonly<{
   orders: OrderPlan | null;
   /** Null if the run has no lasting fault. */
   lasting: LastingPlan | null;
+  /** Null if no stored bytes change. */
+  rotRandom: SimRandom | null;
 }>;
 
 /** `random`: the run's main random numbers. Only the settings use them. */
@@ -116,6 +122,10 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
     forwards,
     ...drawPrograms(seed, older, choices),
     lasting: drawLasting(seed, lock, choices),
+    rotRandom:
+      older === null
+        ? drawPart(seed + 0x407, ROT_PART, choices.hasRot ?? (choices.faults === null ? null : false))
+        : null,
   };
 }
 

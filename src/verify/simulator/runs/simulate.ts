@@ -18,6 +18,7 @@ import { SimRandom } from '../time/sim-random.ts';
 import { FinalPhase } from './final-phase.ts';
 import { LastingPhase } from './lasting-phase.ts';
 import { LIVENESS_MS, Recovery } from './recovery.ts';
+import { runRotPhase } from './rot-phase.ts';
 import { RunClients, type RunClientOptions } from './run-clients.ts';
 import { RunMonitor } from './run-monitor.ts';
 import { BY_SEED, drawRunPlan, knowsQueuesAndWitness, type RunChoices, type RunPlan } from './run-plan.ts';
@@ -73,6 +74,7 @@ export const NO_EXTRAS = {
   hasJms: false,
   forwards: 'none',
   lasting: 'none',
+  hasRot: false,
 } as const;
 
 export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<RunResult> {
@@ -250,6 +252,15 @@ class Simulation {
     this.#clients.sensor?.stopBursts();
     for (const forward of this.#clients.forwards) forward.stopFaults();
     endChanges?.();
+    const { rotRandom: random } = this.#plan;
+    if (random !== null)
+      await runRotPhase({
+        pair,
+        random,
+        clients: this.#clients,
+        monitor: this.#monitor,
+        recovery: this.#recovery,
+      });
     if (this.#lasting !== null) await this.#runLasting(this.#lasting);
     for (const publisher of this.#clients.publishers) publisher.finish();
     this.#clients.jms?.finish();

@@ -23,6 +23,10 @@ export function qos1Session({ queue, unsentFrom }: ForwardReader): WindowSession
       get next() {
         return queue.next;
       },
+      get damagedFrom() {
+        return queue.damagedFrom;
+      },
+      mayDeliver: (queued) => queue.mayDeliver(queued),
       skip: (count) => queue.skip(count),
     },
   };

@@ -1,0 +1,26 @@
+/**
+ * Rule Repair: decides when a damaged store is replaced by a full synchronisation, and when damaged messages are given
+ * up. No claim depends on it. Source: PROTOCOL.md §2 Repair.
+ */
+import { NEEDED_ALONE, type UnmetNeed } from './health.ts';
+import type { StoreView } from './model.ts';
+
+/** `canFollow`: the store still derives the same state from the same entries. */
+export type StoreCondition = Readonly<{ isDamaged: boolean; canFollow: boolean }>;
+
+export const reportsDamage = (lacks: readonly UnmetNeed[]): boolean =>
+  lacks.some(({ need }) => need === 'integrity');
+
+/**
+ * Returns true if a follower must ask for a full synchronisation. If it can, it stays in sync with an active server
+ * that is damaged too, or that could not continue alone.
+ */
+export const needsRepair = (
+  { isDamaged, canFollow }: StoreCondition,
+  activeLacks: readonly UnmetNeed[],
+): boolean =>
+  !canFollow ||
+  (isDamaged && !reportsDamage(activeLacks) && !activeLacks.some(({ need }) => NEEDED_ALONE.includes(need)));
+
+/** Returns false only for an empty store. One that is not complete may have lost its journal and kept its state. */
+export const mayHaveMessages = ({ isComplete, stamp }: StoreView): boolean => !isComplete || stamp.seq > 0;

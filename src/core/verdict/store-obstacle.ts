@@ -1,0 +1,43 @@
+/** Puts a damaged store, or what keeps a full synchronisation from succeeding, first in a verdict. */
+import { otherServer } from '../../base/index.ts';
+import { verdictSentence } from './obstacle.ts';
+import type { ReportedStatus } from './reported-status.ts';
+import { unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
+
+type Verdict = Readonly<Record<'word' | 'means' | 'why' | 'todo', string>>;
+
+export function withStoreObstacle<V extends Verdict>(
+  found: V,
+  { primary, secondary }: Readonly<Record<'primary' | 'secondary', ReportedStatus | null>>,
+): V {
+  const own = primary ?? secondary;
+  if (own === null) return found;
+  const all = [
+    ...unmetNeedsOf(own).map((unmet) => ({ server: own.server, ...unmet })),
+    ...unmetNeedsOfPeer(own, primary && secondary).map((unmet) => ({
+      server: otherServer(own.server),
+      ...unmet,
+    })),
+  ];
+  const [damaged, blocked] = [
+    all.filter(({ need }) => need === 'integrity'),
+    all.filter(({ need }) => need === 'copy'),
+  ];
+  if (damaged.length + blocked.length === 0) return found;
+  // Nothing can be promised about messages that are damaged.
+  const means =
+    damaged.length > 0
+      ? found.means.replace(/, and nothing is lost| Acknowledged messages are safe\./, '')
+      : found.means;
+  // This verdict lists every need already.
+  if (found.word === 'AT RISK') return { ...found, means };
+  const why = [...[...damaged, ...blocked].map((one) => `${one.server}: ${one.why}`), found.why].join(
+    '. Also: ',
+  );
+  // A repair waits for its copy, and the pair may be down for another reason.
+  const todos = [
+    ...(blocked.length > 0 ? blocked : damaged).map(({ remedy }) => verdictSentence(remedy)),
+    ...(found.word === 'DOWN' ? [found.todo] : []),
+  ];
+  return { ...found, means, why, todo: [...new Set(todos)].join(' ') };
+}

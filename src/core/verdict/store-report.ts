@@ -1,0 +1,35 @@
+/** Defines what a server reports about damage in its store, and the words for it. Source: PROTOCOL.md §2 Repair. */
+import { countWithNoun, type ServerName } from '../../base/index.ts';
+
+/** `name`: a queue or session with its kind, for example `queue "orders"`. */
+export type DamageLoss = Readonly<{ name: string; messages: number }>;
+
+/** Times are those of the wall clock, in milliseconds. `lost`: given up, and not confirmed yet. */
+export type IntegrityReport = Readonly<{
+  wholeAt: number | null;
+  repairs: readonly number[];
+  lost: readonly DamageLoss[];
+}>;
+
+const NAMES_MAX = 5;
+/** A disk should be replaced after this many repairs within this many days. */
+const FAILING_DISK = { repairs: 3, days: 30 };
+
+export const lostMessages = (losses: readonly DamageLoss[]): number =>
+  losses.reduce((sum, { messages }) => sum + messages, 0);
+
+export function lossesText(losses: readonly DamageLoss[]): string {
+  const names = losses
+    .slice(0, NAMES_MAX)
+    .map(({ name, messages }) => (losses.length > 1 ? `${name} (${messages})` : name));
+  const more = losses.length > NAMES_MAX ? ` and ${losses.length - NAMES_MAX} more` : '';
+  return `${countWithNoun(lostMessages(losses), 'damaged message')} of ${names.join(', ')}${more}`;
+}
+
+/** Returns null unless the store keeps getting damaged. */
+export function failingDiskText(server: ServerName, repairs: readonly number[], now: number): string | null {
+  const { length } = repairs.filter((at) => now - at < FAILING_DISK.days * 86_400_000);
+  return length < FAILING_DISK.repairs
+    ? null
+    : `The store of the ${server} was repaired ${length} times in ${FAILING_DISK.days} days. Replace its disk.`;
+}

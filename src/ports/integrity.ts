@@ -1,0 +1,26 @@
+/** What a server knows about damage in its store. Source: PROTOCOL.md §2 Repair. */
+import type { Damage } from '../base/index.ts';
+import type { Accuracy } from '../core/broker/index.ts';
+
+/** A short part of a check. `bytes`: its cost, for the rate. Nothing is held between two steps. */
+export type CheckStep = Readonly<{ bytes: number; damage: readonly Damage[] }>;
+
+/** Times are those of the wall clock, in milliseconds. */
+export type IntegrityRecord = Readonly<{
+  /** When a check last found the store whole. */
+  wholeAt: number | null;
+  damage: readonly Damage[];
+  accuracy: Accuracy;
+  /** The other store was damaged at the same time, so a repair sets this one aside instead of deleting it. */
+  isKept: boolean;
+  /** When a full synchronisation has lately replaced a damaged store on this disk. */
+  repairs: readonly number[];
+}>;
+
+export const UNCHECKED: IntegrityRecord = {
+  wholeAt: null,
+  damage: [],
+  accuracy: 'exact',
+  isKept: false,
+  repairs: [],
+};

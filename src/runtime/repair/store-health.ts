@@ -1,0 +1,52 @@
+/** Words the health checks `integrity` and `copy`: what is wrong with a store, and what happens next. */
+import { otherServer, minuteText, type ServerName } from '../../base/index.ts';
+import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
+import { lossesText, type DamageLoss } from '../../core/verdict/index.ts';
+import type { IntegrityRecord } from '../../ports/index.ts';
+import type { CopyObstacle } from '../replication/index.ts';
+
+const EMERGENCY = 'see "A damaged store" in docs/EMERGENCY.md';
+const GIVE_UP = 'lockstep store give-up';
+
+const REMEDIES = {
+  automatic: (other) => `wait: the pair repairs this store from the ${other}`,
+  checking: () => 'wait until the whole store is checked',
+  peerAway: (other) =>
+    `start the ${other}, from which this store is then repaired. If its store is lost, ${EMERGENCY}`,
+  peerAwayOrGiveUp: (other) =>
+    `start the ${other}, which may still have the damaged messages. To continue without them, run ${GIVE_UP}`,
+  peerOutdated: (other) =>
+    `the ${other} can't catch up from this store, and may still have the damaged messages: ${EMERGENCY}. To continue without them, run ${GIVE_UP}`,
+  bothDamaged: () => `both stores are damaged, so neither is replaced: ${EMERGENCY}`,
+  operator: () => `keep this store, and ${EMERGENCY}`,
+} as const satisfies Record<string, (other: ServerName) => string>;
+
+export type RepairOutlook = keyof typeof REMEDIES;
+
+export const wholeStore = ({ wholeAt }: IntegrityRecord): CheckResult =>
+  checkPassed(wholeAt === null ? 'not checked yet' : `found whole ${minuteText(wholeAt)}`);
+
+export function damageText({ damage: [first, ...more] }: IntegrityRecord): string {
+  return `${first?.why ?? 'the size of a queue is wrong'}${more.length === 0 ? '' : `, and ${more.length} more`}`;
+}
+
+export const damagedStore = (
+  me: ServerName,
+  record: IntegrityRecord,
+  outlook: RepairOutlook,
+  waiting: readonly DamageLoss[],
+): CheckResult => ({
+  isMet: false,
+  value: 'damaged',
+  why: `its store is damaged (${damageText(record)})${waiting.length === 0 ? '' : `, so delivery stops at ${lossesText(waiting)}`}`,
+  remedy: REMEDIES[outlook](otherServer(me)),
+});
+
+export const blockedCopy = (me: ServerName, { why, needs, isStoreInTheWay }: CopyObstacle): CheckResult => ({
+  isMet: false,
+  value: 'failed',
+  why,
+  remedy: isStoreInTheWay
+    ? `remove the outdated store with lockstep store remove-outdated ${me}, or free space on the machine of the ${me}`
+    : `${needs === null ? 'check the disk' : 'free space'} on the machine of the ${me}. It then retries automatically`,
+});

@@ -1,0 +1,283 @@
+/**
+ * Reports damage in this server's store as a need that is not met. The follower then asks for a full synchronisation,
+ * and the active server yields first. If there is no good copy, this gives up the damaged messages.
+ * Source: PROTOCOL.md §2 Repair.
+ */
+import { turnsOf, type Cancel, type Clock, type Log, type ServerName } from '../../base/index.ts';
+import { isMessageKey, type DamagedQueuesFound } from '../../core/broker/index.ts';
+import { checkPassed, mayHaveMessages, reportsDamage, serves } from '../../core/pair/index.ts';
+import { lossesText, type DamageLoss } from '../../core/verdict/index.ts';
+import { withTimeout } from '../../ports/index.ts';
+import type { ReplicatedMetadata } from '../metadata/index.ts';
+import type { PairDriver } from '../pair/index.ts';
+import { StoreCheck, type Replication } from '../replication/index.ts';
+import type { StoreCheckOptions } from '../replication/options.ts';
+import { DamageLosses } from './damage-losses.ts';
+import { blockedCopy, damagedStore, damageText, wholeStore, type RepairOutlook } from './store-health.ts';
+
+const TICK_MS = 1_000;
+const COMMAND_MS_MAX = 30_000;
+
+export type StoreEvent = Readonly<{ what: 'damaged' | 'repaired' | 'given up'; why: string }>;
+
+export type StoreRepairDeps = Readonly<{
+  me: ServerName;
+  pair: PairDriver;
+  replication: Replication;
+  metadata: ReplicatedMetadata;
+  options: StoreCheckOptions;
+  clock: Clock;
+  log: Log;
+}>;
+
+export class StoreRepair {
+  onEvent: ((event: StoreEvent) => void) | null = null;
+  readonly check: StoreCheck;
+  readonly losses: DamageLosses;
+  readonly #deps: StoreRepairDeps;
+  /** The store whose damage was reported last, until that is resolved. `isChecked`: a check has run since. */
+  #reported: { storeId: string; isChecked: boolean } | null = null;
+  /** The result of the last search for damaged messages, and the keys that were unreadable then. */
+  #found: Readonly<{ keys: string; queues: readonly DamageLoss[] }> | null = null;
+  /** A search, or the giving up of what it has found, is in progress. */
+  #isBusy = false;
+  /** The keys that were last given up automatically. If they stay, another attempt would not help. */
+  #givenUp = '';
+  #cancelTick: Cancel | null = () => undefined;
+
+  constructor(deps: StoreRepairDeps) {
+    const { replica } = deps.replication;
+    this.#deps = deps;
+    this.losses = new DamageLosses(deps.metadata);
+    this.check = new StoreCheck({ ...deps, replica, onEnded: () => this.#tickAfter(0) });
+    replica.integrity.onFound = () => this.#tickAfter(0);
+    this.#tickAfter(0);
+  }
+
+  /** The messages that `giveUp` would lose; null while they are being looked for. */
+  get damaged(): readonly DamageLoss[] | null {
+    if (!this.#integrity.isDamaged || !this.#deps.pair.takesClients) return [];
+    return this.#isBusy || this.#found?.keys !== this.#unreadableKeys ? null : this.#found.queues;
+  }
+
+  /** Returns null if an operator may give up the damaged messages now. */
+  whyNotGiveUp(): string | null {
+    if (!this.#integrity.isDamaged) return "the active server's store has no known damage";
+    if (this.damaged === null) return 'the store is still being checked. Try again when that is done';
+    if (!this.#hasOnlyLostMessages)
+      return 'the damage is not only in queued messages, and nothing else is ever skipped. See "A damaged store" in docs/EMERGENCY.md';
+    return this.#outlook() === 'automatic'
+      ? 'the pair is repairing this store without a loss. Wait for that'
+      : null;
+  }
+
+  /** Removes the damaged messages, and makes the other server copy this store. Returns null if that was not committed in time. */
+  giveUp(): Promise<readonly DamageLoss[] | null> {
+    const { replication, clock, log } = this.#deps;
+    const { leader, replica } = replication;
+    return this.#withDamaged(async ({ queues, ops, finish }) => {
+      if (leader === null || leader !== replication.leader) return null;
+      replica.broker.damage.lowerAccuracy('diverged');
+      leader.diverged();
+      const lost = queues.filter(({ messages }) => messages > 0);
+      const committed = new Promise<true>((resolve) =>
+        replication.pipeline.proposeTogether([...ops, this.losses.operationAdding(lost)], () => {
+          finish();
+          resolve(true);
+          if (lost.length === 0) return;
+          log.write({
+            level: 'error',
+            code: 'LS_STORE_GIVEN_UP',
+            text: `The pair has given up ${lossesText(lost)}. Have them sent again if you can, and then run lockstep store confirm-loss`,
+          });
+          this.onEvent?.({ what: 'given up', why: lossesText(lost) });
+        }),
+      );
+      if ((await withTimeout(clock, COMMAND_MS_MAX, committed)) === undefined) return null;
+      await replication.checkpoint();
+      this.#integrity.readAgain();
+      if (!this.#integrity.isDamaged) this.#reported = null;
+      this.check.start();
+      return lost;
+    });
+  }
+
+  /** Returns null if an operator may remove this store now. */
+  whyNotRemove(): string | null {
+    const {
+      pair,
+      replication: { attempts },
+    } = this.#deps;
+    // The follower makes sure of this, because the record that this server has read may be old.
+    if (serves(pair.state) || pair.state === 'PASSIVE')
+      return 'the record names this store, so it is not outdated';
+    if (!pair.peerServes) return 'the other server is not connected and active. Start it first';
+    if (this.#isPeerDamaged) return "the other server's store is damaged, so this one may still be needed";
+    if (attempts.obstacle?.isStoreInTheWay !== true)
+      return 'it is not what keeps this server from catching up. Run lockstep to see what to do';
+    return null;
+  }
+
+  /** Removes this store to make space for a full synchronisation. Returns null, or why it stays. */
+  async removeOutdated(): Promise<string | null> {
+    const {
+      replication: { attempts },
+      clock,
+    } = this.#deps;
+    const kept = await withTimeout(
+      clock,
+      COMMAND_MS_MAX,
+      new Promise<string | null>((resolve) => attempts.requestRemoval(resolve)),
+    );
+    attempts.requestRemoval(null);
+    if (kept === undefined)
+      return 'the other server has not started a full synchronisation in time. Run lockstep to see why';
+    return kept === null
+      ? null
+      : 'its state has messages that the pair may be missing. Free space, or move the store to another disk';
+  }
+
+  stop(): void {
+    this.check.stop();
+    this.#cancelTick?.();
+    this.#cancelTick = null;
+  }
+
+  #tickAfter(ms: number): void {
+    if (this.#cancelTick === null) return;
+    this.#cancelTick();
+    this.#cancelTick = this.#deps.clock.after(ms, () => {
+      this.#tickAfter(TICK_MS);
+      this.#tick();
+    });
+  }
+
+  #tick(): void {
+    const { me, pair, replication } = this.#deps;
+    const integrity = this.#integrity;
+    const { obstacle } = replication.attempts;
+    this.#reportChange();
+    if (integrity.isDamaged && !this.#isBusy) integrity.readAgain();
+    if (integrity.isDamaged && pair.takesClients) this.#examine();
+    const { isDamaged, record } = integrity;
+    const isKept = this.#isPeerDamaged
+      ? record.isKept ||
+        isDamaged ||
+        (pair.state === 'PASSIVE_SYNC' && mayHaveMessages(replication.replica.view()))
+      : record.isKept && (isDamaged || (pair.state !== 'PASSIVE' && pair.state !== 'ACTIVE'));
+    if (isKept !== record.isKept) integrity.change({ isKept });
+    pair.health.record(
+      'integrity',
+      isDamaged ? damagedStore(me, record, this.#outlook(), this.damaged ?? []) : wholeStore(record),
+    );
+    if (obstacle !== null && pair.peerServes) pair.health.record('copy', blockedCopy(me, obstacle));
+    else if (pair.health.at('copy') !== null) pair.health.record('copy', checkPassed('no obstacle'));
+    replication.reviewRepair();
+  }
+
+  #reportChange(): void {
+    const { replication, log } = this.#deps;
+    const { isDamaged, record } = this.#integrity;
+    const { storeId } = replication.replica.store.identity;
+    const reported = this.#reported;
+    if (reported !== null && (!isDamaged || reported.storeId !== storeId)) {
+      const why =
+        reported.storeId === storeId
+          ? 'the damaged data was written again, or is no longer needed'
+          : "it was replaced by a copy of the other server's";
+      this.#reported = this.#found = null;
+      log.write({ level: 'warn', code: 'LS_STORE_REPAIRED', text: `The store is repaired: ${why}` });
+      this.onEvent?.({ what: 'repaired', why });
+      this.check.start();
+    } else if (reported === null && isDamaged) {
+      this.#reported = { storeId, isChecked: false };
+      log.write({
+        level: 'error',
+        code: 'LS_STORE_DAMAGED',
+        text: `The store ${storeId} is damaged: ${damageText(record)}. Run lockstep to see whether the pair can repair it, and check the disk`,
+      });
+      this.onEvent?.({ what: 'damaged', why: damageText(record) });
+    }
+  }
+
+  /** Takes the next step towards knowing all that is damaged. Gives it up if that loses nothing that another store has. */
+  #examine(): void {
+    const { replication, pair } = this.#deps;
+    const isChecking = this.check.report?.result === null;
+    if (this.#reported === null || this.#isBusy) return;
+    if (!this.#reported.isChecked) {
+      this.#reported.isChecked = true;
+      if (!isChecking) this.check.start();
+      return;
+    }
+    if (isChecking) return;
+    const { damaged } = this;
+    // The checkpoint writes damaged messages again that are still in memory.
+    if (damaged === null) return void this.#withDamaged(() => replication.checkpoint());
+    if (this.#integrity.unreadable.length === 0 || !this.#hasOnlyLostMessages) return;
+    const waiting = replication.leader?.sender?.blockedFor ?? null;
+    const losesNothing = damaged.length === 0 && (waiting !== null || pair.state === 'STANDALONE');
+    if (
+      (losesNothing || (waiting !== null && !mayHaveMessages(waiting))) &&
+      this.#givenUp !== this.#unreadableKeys
+    ) {
+      const keys = this.#unreadableKeys;
+      void this.giveUp().then((lost) => (this.#givenUp = lost === null ? '' : keys));
+    }
+  }
+
+  async #withDamaged<T>(use: (found: DamagedQueuesFound) => Promise<T>): Promise<T | null> {
+    const { replication, clock } = this.#deps;
+    this.#isBusy = true;
+    try {
+      const found = await turnsOf(clock).run(replication.replica.broker.damagedQueues.find());
+      this.#found = {
+        keys: this.#unreadableKeys,
+        queues: found.queues.filter(({ messages }) => messages > 0),
+      };
+      return await use(found);
+    } catch (failure) {
+      // The structure is damaged too, or the store was closed.
+      this.#integrity.reportError(failure);
+      this.#found = { keys: this.#unreadableKeys, queues: [] };
+      return null;
+    } finally {
+      this.#isBusy = false;
+      this.#tickAfter(0);
+    }
+  }
+
+  #outlook(): RepairOutlook {
+    const { pair, replication } = this.#deps;
+    if (this.#isPeerDamaged) return 'bothDamaged';
+    const isAway = pair.peerState === 'DEAD' || pair.peerState === 'STOPPED';
+    if (isAway) return this.#hasOnlyLostMessages && this.damaged?.length ? 'peerAwayOrGiveUp' : 'peerAway';
+    if (!serves(pair.state))
+      return pair.peerServes || replication.replica.view().isComplete ? 'automatic' : 'operator';
+    const waiting = replication.leader?.sender?.blockedFor ?? null;
+    if (waiting === null) return 'automatic';
+    if (this.damaged === null) return 'checking';
+    return this.#hasOnlyLostMessages && mayHaveMessages(waiting) ? 'peerOutdated' : 'operator';
+  }
+
+  /** Deleting a key is not safe if the structure around it may be damaged. */
+  get #hasOnlyLostMessages(): boolean {
+    const { unreadable, record } = this.#integrity;
+    const isStructureWhole = record.damage.every(({ key, isOutsideState }) => key !== null || isOutsideState);
+    return unreadable.every(
+      ({ key }) => isStructureWhole && key !== null && isMessageKey(Buffer.from(key, 'hex')),
+    );
+  }
+
+  get #unreadableKeys(): string {
+    return this.#integrity.unreadable.map(({ key }) => key).join();
+  }
+
+  get #isPeerDamaged(): boolean {
+    return reportsDamage(this.#deps.pair.peerLacks ?? []);
+  }
+
+  get #integrity(): Replication['replica']['integrity'] {
+    return this.#deps.replication.replica.integrity;
+  }
+}

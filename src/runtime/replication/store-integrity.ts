@@ -1,0 +1,183 @@
+/**
+ * Collects the damage that checks, deliveries, backups and copies find in this server's store, and keeps it across
+ * restarts. Source: PROTOCOL.md §2 Repair.
+ */
+import { DamageError, damageIn, errorCode, errorText, type Damage } from '../../base/index.ts';
+import { EMPTY_STATE, type Broker } from '../../core/broker/index.ts';
+import { UNCHECKED, type IntegrityRecord, type Store } from '../../ports/index.ts';
+
+/** Further damage is found again when this is resolved. */
+const DAMAGE_MAX = 200;
+const REPAIRS_MAX = 10;
+
+const nameOf = ({ key, why }: Damage): string => key ?? why;
+
+export class StoreIntegrity {
+  /** Called for new damage, possibly while an entry is being applied. */
+  onFound: (() => void) | null = null;
+  readonly #broker: Broker;
+  #store: Store | null = null;
+  #record = UNCHECKED;
+  /** What reads fail on. A check can find more, while the system's cache still has the right bytes. */
+  readonly #unreadable = new Map<string, Damage>();
+  #isUsable = true;
+  #saving: Promise<void> = Promise.resolve();
+
+  constructor(broker: Broker, store: Store) {
+    this.#broker = broker;
+    this.load(store, store.integrity);
+  }
+
+  /** Loads the state of the store into the broker. If it is too damaged for that, the broker stays empty. */
+  load(store: Store, record: IntegrityRecord): void {
+    this.#store = store;
+    this.#record = record;
+    this.#isUsable = true;
+    this.#unreadable.clear();
+    try {
+      this.#broker.load(store.state);
+    } catch (error) {
+      this.#broker.load(EMPTY_STATE);
+      this.giveUpStore(damageIn(error));
+    }
+    this.#broker.damage.accuracy = record.accuracy;
+    this.#broker.damage.onFound = (damage) => this.report(damage);
+    this.readAgain();
+  }
+
+  get record(): IntegrityRecord {
+    return this.#record;
+  }
+
+  /** False if nothing may be applied or checkpointed any more. The store then counts as incomplete. */
+  get isUsable(): boolean {
+    return this.#isUsable;
+  }
+
+  get isDamaged(): boolean {
+    return this.#record.damage.length > 0 || this.#broker.damage.accuracy === 'estimated';
+  }
+
+  /** True if the same entries give the same state here as in a whole store. */
+  get canFollow(): boolean {
+    return this.#isUsable && this.#broker.damage.accuracy !== 'diverged';
+  }
+
+  /** A copy of the state would fail on these. */
+  get unreadable(): readonly Damage[] {
+    return [...this.#unreadable.values()];
+  }
+
+  /** Records the damage that a read has failed on. */
+  report(damage: Damage): void {
+    if (!damage.isOutsideState && this.#unreadable.size < DAMAGE_MAX)
+      this.#unreadable.set(nameOf(damage), damage);
+    this.add(damage);
+  }
+
+  /** The same for any error. Returns null if it has another cause. */
+  reportError(error: unknown): Damage | null {
+    const inJournal =
+      errorCode(error) === 'LS_JOURNAL_DAMAGED'
+        ? ({ key: null, why: errorText(error), isOutsideState: true } as const)
+        : null;
+    const damage = error instanceof DamageError ? error.damage : inJournal;
+    if (damage !== null) this.report(damage);
+    return damage;
+  }
+
+  /** The same for a read that may fail on damage. Throws any other error again. */
+  readonly nullIfDamaged = (error: unknown): null => {
+    if (this.reportError(error) === null) throw error;
+    return null;
+  };
+
+  /** Records damage that a check has found. */
+  add(found: Damage): void {
+    const { damage } = this.#record;
+    if (damage.length >= DAMAGE_MAX || damage.some((one) => nameOf(one) === nameOf(found))) return;
+    this.change({ damage: [...damage, found] });
+    this.onFound?.();
+  }
+
+  /** The state can't be loaded, or an entry can't be applied to it. This lasts until the next start. */
+  giveUpStore(damage: Damage): void {
+    this.#isUsable = false;
+    this.report(damage);
+  }
+
+  /** A check is complete. `gone`: what was known before it, and was not found again. */
+  checked(gone: readonly Damage[], at: number): void {
+    if (!this.#isUsable) return;
+    for (const one of gone) if (one.key === null) this.#unreadable.delete(nameOf(one));
+    const damage = this.#record.damage.filter(
+      (one) => !gone.includes(one) || this.#unreadable.has(nameOf(one)),
+    );
+    this.change({ damage, ...(damage.length === 0 ? { wholeAt: at } : {}) });
+  }
+
+  /** Tries each damaged key. It tells the broker about those that fail, and forgets those that were deleted or written again. */
+  readAgain(): void {
+    if (!this.#isUsable || this.#store === null) return;
+    const failing: Buffer[] = [];
+    const resolved = new Set<string | null>();
+    for (const name of new Set([...this.#record.damage, ...this.unreadable].map(({ key }) => key))) {
+      if (name === null) continue;
+      const key = Buffer.from(name, 'hex');
+      try {
+        this.#store.state.last(key, key);
+        if (!this.#broker.damagedQueues.isWaitingFor(key) && this.#unreadable.delete(name))
+          resolved.add(name);
+      } catch (error) {
+        this.report(damageIn(error));
+        if (damageIn(error).key !== null && !this.#broker.damagedQueues.isWaitingFor(key)) failing.push(key);
+      }
+    }
+    this.#broker.damagedQueues.mark(failing);
+    if (resolved.size > 0)
+      this.change({ damage: this.#record.damage.filter(({ key }) => !resolved.has(key)) });
+  }
+
+  /** Saves in the background. If that fails, the next check finds the damage again. */
+  change(fields: Partial<IntegrityRecord>): void {
+    const record = (this.#record = { ...this.#record, ...fields });
+    // Changes that come together share one write.
+    this.#save(() => record === this.#record).catch(() => undefined);
+  }
+
+  /** Must be durable before a checkpoint stores a state that is less accurate. Returns null if nothing has changed. */
+  saveAccuracy(): Promise<void> | null {
+    const { accuracy } = this.#broker.damage;
+    if (accuracy === this.#record.accuracy) return null;
+    this.#record = { ...this.#record, accuracy };
+    return this.#save();
+  }
+
+  /** The other server has replaced its store by a copy of this one, so both have the same state again. */
+  copied(): void {
+    if (this.#broker.damage.accuracy !== 'diverged') return;
+    this.#broker.damage.accuracy = 'exact';
+    this.change({ accuracy: 'exact' });
+  }
+
+  /** Returns the record for the store that replaces this one. */
+  successor(at: number): IntegrityRecord {
+    return {
+      ...UNCHECKED,
+      repairs: [...this.#record.repairs, ...(this.isDamaged ? [at] : [])].slice(-REPAIRS_MAX),
+    };
+  }
+
+  /** Call this before the store is closed. Nothing uses it afterwards. */
+  release(): Promise<void> {
+    this.#store = null;
+    return this.#saving;
+  }
+
+  #save(isNeeded = (): boolean => true): Promise<void> {
+    const [store, record] = [this.#store, this.#record];
+    const saved = this.#saving.then(() => (isNeeded() ? store?.saveIntegrity(record) : undefined));
+    this.#saving = saved.catch(() => undefined);
+    return saved;
+  }
+}

@@ -1,0 +1,123 @@
+/** The check of a state finds each change that matters, and nothing else. Source: PROTOCOL.md §2 Repair. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { open } from 'lmdb';
+import { expect, test } from 'vitest';
+import { DamageError, type Damage } from '../../../src/base/index.ts';
+import { seq } from '../../../src/core/pair/index.ts';
+import { openLmdbState } from '../../../src/io/store/index.ts';
+import { encodedSeq, META_KEY } from '../../../src/io/store/stored-key.ts';
+import type { StateStore } from '../../../src/ports/index.ts';
+import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
+import { forms } from '../../support/forms.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
+
+const APPLIED = seq(0x1234_5678);
+const keyOf = (n: number): Buffer => Buffer.from(`key ${n}`);
+const valuesOf = (sizes: readonly number[]) =>
+  sizes.map((size, n) => ({ key: keyOf(n), value: Buffer.alloc(size, `value ${n};`) }));
+
+async function damageOf(state: StateStore): Promise<Damage[]> {
+  const found: Damage[] = [];
+  for await (const { damage } of state.check()) found.push(...damage);
+  return found;
+}
+
+async function stateWith(sizes: readonly number[]) {
+  const directory = await scratchDirectory('state');
+  const state = await openLmdbState(directory);
+  await state.checkpoint(valuesOf(sizes), APPLIED);
+  return { directory, state, file: join(directory, 'data.mdb') };
+}
+
+async function flipLast(file: string, text: string | Buffer): Promise<void> {
+  const bytes = await readFile(file);
+  bytes[bytes.lastIndexOf(text)] ^= 1;
+  await writeFile(file, bytes, { flag: 'r+' });
+}
+
+test('each damaged value is named once, however long it is', async () => {
+  const { state, file } = await stateWith([20, 20, 9_000, 9_000, 5_000_000, 3_000_000, 20]);
+  expect(await damageOf(state)).toEqual([]);
+  for (const n of [1, 3, 4]) await flipLast(file, `value ${n};`);
+  expect((await damageOf(state)).map(({ key }) => key)).toEqual(
+    [1, 3, 4].map((n) => keyOf(n).toString('hex')),
+  );
+  await state.close();
+});
+
+test('checkpoints during a check are not taken for damage', async () => {
+  const random = new SimRandom(1);
+  const sizes = (count: number) => Array.from({ length: count }, () => random.oneOf([30, 2_000, 40_000]));
+  const { state } = await stateWith(sizes(400));
+  let isWriting = true;
+  const writing = (async () => {
+    for (let n = 0; n < 20; n += 1) await state.checkpoint(valuesOf(sizes(100)), APPLIED);
+    isWriting = false;
+  })();
+  do expect(await damageOf(state)).toEqual([]);
+  while (isWriting);
+  await writing;
+  await state.close();
+});
+
+test('a changed appliedSeq is damage, but not one that an earlier release has written', async () => {
+  const { state, file, directory } = await stateWith([20]);
+  const sound = await readFile(file);
+  await flipLast(file, encodedSeq(APPLIED));
+  expect(await damageOf(state)).toEqual([{ key: null, why: 'the entry 00 is corrupt' }]);
+  await state.close();
+  await expect(openLmdbState(directory)).rejects.toThrow(DamageError);
+
+  await writeFile(file, sound);
+  const earlier = open({
+    path: directory,
+    encoding: 'binary',
+    keyEncoding: 'binary',
+    overlappingSync: false,
+  });
+  await earlier.put(META_KEY, encodedSeq(seq(APPLIED + 1)));
+  await earlier.close();
+  const again = await openLmdbState(directory);
+  expect([again.appliedSeq, await damageOf(again)]).toEqual([APPLIED + 1, []]);
+  await again.close();
+});
+
+for (const { count, tags } of forms(60, 10_000))
+  test(
+    `each of ${count} changed bits is found, or changes nothing that is read or written later`,
+    { tags },
+    async () => {
+      const sizes = Array.from({ length: 400 }, (_, n) => (n % 100 === 0 ? 3_000 : 4));
+      const { state, file, directory } = await stateWith(sizes);
+      for (const some of [100, 0, 0]) await state.checkpoint(valuesOf(sizes).slice(0, some), APPLIED);
+      await state.close();
+      const [sound, random] = [await readFile(file), new SimRandom(count)];
+      const isFound = async (): Promise<boolean> => {
+        const opened = await openLmdbState(directory);
+        try {
+          if ((await damageOf(opened)).length > 0) return true;
+          await opened.checkpoint(valuesOf(sizes).slice(0, 50), APPLIED);
+          expect(valuesOf(sizes).filter(({ key, value }) => opened.get(key)?.equals(value) !== true)).toEqual(
+            [],
+          );
+          return false;
+        } finally {
+          await opened.close();
+        }
+      };
+      let found = 0;
+      for (let n = 0; n < count; n += 1) {
+        const bytes = Buffer.from(sound);
+        // Headers are at the start of a page, and entries at its end.
+        bytes[
+          4096 * random.below(sound.length / 4096) +
+            random.oneOf([random.below(170), 4095 - random.below(150)])
+        ] ^= 1 << random.below(8);
+        await writeFile(file, bytes);
+        if (await isFound().catch((error: unknown) => error instanceof DamageError || Promise.reject(error)))
+          found += 1;
+      }
+      expect(found).toBeGreaterThan(count / 10);
+    },
+  );

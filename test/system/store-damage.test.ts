@@ -1,0 +1,226 @@
+/**
+ * Bytes change in the files of real servers. Source: PROTOCOL.md §2 Repair, §5.
+ *
+ * @module-tag slow
+ */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdir, open, readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
+import { LmdbPages, type TreePage } from '../../src/io/store/lmdb-pages.ts';
+import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import { forms } from '../support/forms.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
+
+const SETTINGS = ['journal.segmentSize=1 MiB', 'journal.retain=0', 'store.checkRate=1 GiB'];
+const SESSION = { clientId: 'away', clean: false };
+const BLOCK = 4096;
+const textsOf = (count: number, sizeOf: (n: number) => number): string[] =>
+  Array.from({ length: count }, (_, n) => ''.padEnd(sizeOf(n), `<message ${n}>`));
+
+async function publish(pair: PairUnderTest, texts: readonly string[]): Promise<void> {
+  const [reader, writer] = [connect(pair, SESSION), connect(pair)];
+  await Promise.all([connected(reader), connected(writer)]);
+  await reader.subscribeAsync('backlog', { qos: 1 });
+  await reader.endAsync();
+  await Promise.all(texts.map((text) => writer.publishAsync('backlog', text, { qos: 1 })));
+  await writer.endAsync();
+}
+
+/** Returns the messages as they arrive. */
+function receive(pair: PairUnderTest) {
+  const received = new Set<string>();
+  const client = connect(pair, SESSION).on('message', (_, payload) => received.add(String(payload)));
+  client.on('error', () => undefined);
+  onTestFinished(() => client.endAsync(true));
+  return {
+    client,
+    async expect(texts: readonly string[]): Promise<void> {
+      await expect.poll(() => received.size).toBe(texts.length);
+      expect([...received].findIndex((text, n) => text !== texts[n])).toBe(-1);
+    },
+  };
+}
+
+async function stop(pair: PairUnderTest, name: ServerName): Promise<void> {
+  pair.server(name).kill('SIGTERM');
+  await pair.server(name).ended;
+}
+
+const storeOf = async (pair: PairUnderTest, name: ServerName): Promise<string> =>
+  join(pair.storePath(name), (await readFile(join(pair.storePath(name), 'current'), 'utf8')).trim());
+
+async function change(file: string, at: number, length: number, mask: () => number): Promise<void> {
+  const handle = await open(file, 'r+');
+  const { buffer } = await handle.read(Buffer.alloc(length), 0, length, at);
+  await handle.write(
+    buffer.map((byte) => byte ^ mask()),
+    0,
+    length,
+    at,
+  );
+  await handle.close();
+}
+
+type Range = readonly [at: number, length: number];
+
+/** Returns where the long values of a state are, and where the pages of its trees are. */
+function liveRanges(bytes: Buffer): Record<'value' | 'structure', Range[]> {
+  const pages = new LmdbPages(bytes, bytes.length);
+  const found = {
+    value: [] as Range[],
+    structure: [
+      [0, 170],
+      [pages.pageBytes, 170],
+    ] as Range[],
+  };
+  const visit = (one: TreePage): void => {
+    const page = bytes.subarray(pages.offsetOf(one.number)).subarray(0, pages.pageBytes);
+    found.structure.push(
+      [pages.offsetOf(one.number), 32],
+      [pages.offsetOf(one.number) + page.length - 64, 64],
+    );
+    if (one.height > 1) return pages.children(page, one).forEach(visit);
+    for (const { value } of pages.entries(page, one))
+      if ('first' in value && !one.isFreeList)
+        found.value.push([pages.offsetOf(value.first) + 24, value.bytes]);
+  };
+  for (const { roots } of pages.trees) roots.forEach(visit);
+  return found;
+}
+
+async function damage(
+  store: string,
+  kind: 'value' | 'structure' | 'journal',
+  random: SimRandom,
+): Promise<void> {
+  const segment = (await readdir(join(store, 'journal')))
+    .filter((name) => name.endsWith('.seg'))
+    .sort()
+    .at(-1);
+  const file = join(store, kind === 'journal' ? `journal/${segment}` : 'state/data.mdb');
+  const bytes = await readFile(file);
+  const [start, length] =
+    kind === 'journal' ? [0, bytes.indexOf('<message')] : random.oneOf(liveRanges(bytes)[kind]);
+  const at = start + random.below(length);
+  if (random.chance(0.5)) return change(file, at, 1, () => 1 << random.below(8));
+  const from = kind === 'value' ? at : at - (at % BLOCK);
+  return change(
+    file,
+    from,
+    kind === 'value' ? Math.min(BLOCK, start + length - at) : BLOCK,
+    () => 1 + random.below(255),
+  );
+}
+
+/** A backup makes a checkpoint first. */
+async function checkpoint(pair: PairUnderTest, name: ServerName): Promise<void> {
+  for await (const _ of await pair.client(name).backup());
+}
+
+for (const { count, tags } of forms(3, 100))
+  test(
+    `after each of ${count} random changes and a check, the pair is protected again with every message`,
+    { tags },
+    async () => {
+      const { pair } = await protectedPair(SETTINGS);
+      const random = new SimRandom(count);
+      for (let trial = 0; trial < count; trial += 1) {
+        const texts = textsOf(100, () => random.oneOf([100, 5_000, 70_000]));
+        await publish(pair, texts);
+        const name = random.oneOf(SERVERS);
+        const kind = (['value', 'structure', 'journal'] as const)[trial % 3];
+        const isStopped = kind === 'structure' || (trial > 2 && random.chance(0.25));
+        await (isStopped ? stop(pair, name) : checkpoint(pair, name));
+        await damage(await storeOf(pair, name), kind, random);
+        if (isStopped) await pair.start(name).line(/switched to WAITING/);
+        const { output } = await pair.run('store check', name, ['--on', name]);
+        // A start may have repaired it already, and some bits of the structure mean nothing.
+        if (!isStopped) expect(output, `trial ${trial}, ${kind}`).toContain(`${name}: damaged`);
+        await pair.until('a whole store', async () => {
+          const [status, { check }] = await Promise.all([
+            pair.status(name),
+            pair.client(name).get('/store', {}),
+          ]);
+          return check?.result === 'whole' && typeof status?.integrity?.wholeAt === 'number' ? true : null;
+        });
+        const { active } = await pair.waitUntilProtected();
+        if (active !== name)
+          expect(await pair.client(active).post('/switchover', { why: 'a test' })).toMatchObject({
+            kind: 'done',
+          });
+        const reader = receive(pair);
+        await reader.expect(texts);
+        await expect.poll(async () => (await pair.status(name))?.queuedMessages).toBe(0);
+        await reader.client.endAsync();
+        await pair.waitUntilProtected();
+      }
+    },
+  );
+
+test('a server that is alone waits at a damaged message until an operator gives it up, and reports the loss', async () => {
+  const { pair, active } = await protectedPair(SETTINGS);
+  const texts = textsOf(20, () => 70_000);
+  await publish(pair, texts);
+  await stop(pair, otherServer(active));
+  await pair.waitForState(active, 'STANDALONE');
+  await stop(pair, active);
+  const file = join(await storeOf(pair, active), 'state/data.mdb');
+  await change(file, (await readFile(file)).indexOf('<message 7>'), 1, () => 1);
+  pair.start(active);
+  const run = async (command: string, ...more: string[]) =>
+    (await pair.run(`${command} --on`, active, more)).output.replaceAll(/\s+/g, ' ');
+  const reader = receive(pair);
+  await reader.expect(texts.slice(0, 7));
+  const backup = () => run('backup', '--output', join(pair.home, 'backup'));
+  expect(await backup()).toMatch(/its store is damaged.*LS_CLI_BACKUP/);
+  expect(await run('store give-up')).toMatch(/removes 1 damaged message of session "away".*LS_CLI_ASK/);
+  expect(await run('store give-up', '--yes')).toContain('has given up 1 damaged message');
+  await reader.expect(texts.toSpliced(7, 1));
+  expect(await backup()).toContain(`from the ${active}`);
+  const summary = async () => (await pair.run('status', active, ['--short'])).output;
+  expect(await summary()).toContain('The pair has lost 1 damaged message');
+  const events = () => readFile(join(pair.storePath(active), 'events.log'), 'utf8');
+  await expect.poll(events).toMatch(/"salvage".*"missing","messages":1/);
+  expect(await run('store confirm-loss')).toContain('is confirmed');
+  await expect.poll(events).toMatch(/"salvage".*"decided"/);
+  expect(await summary()).not.toContain('confirm-loss');
+});
+
+test.runIf(process.getuid?.() === 0)(
+  'a full synchronisation without space names the outdated store, which one command removes',
+  { tags: ['integration'] },
+  async () => {
+    const pair = await freshPair([...SETTINGS, 'mqtt.packetSizeMax=128 KiB']);
+    const disk = pair.storePath('secondary');
+    await mkdir(disk, { recursive: true });
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=280m', 'small', disk]);
+    onTestFinished(() => void spawnSync('umount', ['--lazy', disk]));
+    await pair.startBoth();
+    const texts = textsOf(1_400, () => 100_000);
+    await publish(pair, texts);
+    const remove = async () =>
+      (await pair.run('store remove-outdated', 'secondary', ['--on', 'secondary'])).output;
+    expect(await remove()).toContain('the record names this store');
+    await stop(pair, 'secondary');
+    const writer = connect(pair);
+    await connected(writer);
+    for (const text of texts.slice(0, 30)) await writer.publishAsync('unread', text, { qos: 1 });
+    await writer.endAsync();
+    await checkpoint(pair, 'primary');
+    const server = pair.start('secondary');
+    await expect
+      .poll(
+        async () => (await pair.status('primary'))?.peerLacks?.find(({ need }) => need === 'copy')?.remedy,
+      )
+      .toContain('lockstep store remove-outdated secondary');
+    expect(server.lines.join()).not.toContain('from the peer begins');
+    expect(await remove()).toContain('The outdated store is removed');
+    await pair.waitUntilProtected();
+    pair.server('primary').kill('SIGKILL');
+    await receive(pair).expect(texts);
+  },
+);
