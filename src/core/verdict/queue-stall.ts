@@ -59,6 +59,10 @@ export type StallFacts = Readonly<{
   retryingMs: number;
   /** Size of a message that was too large for the consumers that could take one; 0 if there is none. */
   oversizedBytes: number;
+  /** The limit for messages that are passed over, if it is reached. */
+  limit?: Readonly<{ name: keyof typeof LIMITS; count: number }> | null;
+  /** Why the server has last refused a consumer's work on a message that is still queued. */
+  refusal?: string | undefined;
   /** Age of the oldest message. */
   ageMs: number;
   /** Per second, recently. */
@@ -77,6 +81,7 @@ const SLOWER_MAX = 3;
 /** A backlog that shrinks is reported only if it will last longer than this. */
 const LONG_MS = 300_000;
 const QUOTED_MAX = 80;
+const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
 
 /** Returns null if the queue is empty or its messages are moving. */
 export function stallOf(facts: StallFacts): QueueStall | null {
@@ -91,6 +96,7 @@ export function stallOf(facts: StallFacts): QueueStall | null {
   if (consumers.length > 0)
     return (
       forwardStall(facts) ??
+      limitStall(facts) ??
       failingStall(facts) ??
       heldStall(facts) ??
       unwantedStall(facts) ??
@@ -134,10 +140,44 @@ function forwardStall(facts: StallFacts): QueueStall | null {
   };
 }
 
+const LIMITS = {
+  held: {
+    cause: 'group',
+    what: 'wait for the consumers of their message groups',
+    todo: 'make those consumers faster, or disconnect one so that its groups move',
+  },
+  waiting: {
+    cause: 'failing',
+    what: 'wait for their redelivery or behind one that does',
+    todo: "look for the error in the consumer's log",
+  },
+  oversized: {
+    cause: 'tooLarge',
+    what: 'are too large for the idle consumers',
+    todo: 'raise their maximum message or packet size, or move these messages to another queue',
+  },
+} as const;
+
+function limitStall({ limit, consumers, ageMs }: StallFacts): QueueStall | null {
+  if (!limit || !consumers.some(isIdle) || (limit.name === 'held' && ageMs < WAIT_MS)) return null;
+  const { cause, what, todo } = LIMITS[limit.name];
+  return {
+    cause,
+    why: `${countText(limit.count)} messages ${what}, which is the limit, so later messages wait too`,
+    todo,
+  };
+}
+
 function failingStall(facts: StallFacts): QueueStall | null {
   const { ready, retrying, retryingMs, rates, failuresPerSecond, consumers } = facts;
   const todo = "look for the error in the consumer's log";
   const isMostlyFailing = failuresPerSecond > rates.acknowledged;
+  if (facts.refusal !== undefined && (retrying > 0 || rates.redelivered > rates.acknowledged))
+    return {
+      cause: 'failing',
+      why: `the server refuses what the consumer sends: ${facts.refusal.replaceAll(UNPRINTABLE, ' ')}`,
+      todo: 'remove that cause, and the messages are processed',
+    };
   // A few failures must not hide what holds up the other messages.
   const isMainCause = isMostlyFailing || retrying >= ready + facts.unacknowledged || consumers.every(isIdle);
   if (retrying > 0 && isMainCause)
@@ -239,4 +279,4 @@ function consumerText({ clientId, user, address }: ConsumerFacts): string {
 
 /** Clients choose these texts, so they may be long or contain control characters. */
 const quoted = (text: string): string =>
-  `"${text.slice(0, QUOTED_MAX).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ')}${text.length > QUOTED_MAX ? '…' : ''}"`;
+  `"${text.slice(0, QUOTED_MAX).replaceAll(UNPRINTABLE, ' ')}${text.length > QUOTED_MAX ? '…' : ''}"`;

@@ -72,14 +72,19 @@ export interface Transaction {
    * must be replicated; call `deliverReady` then. A transaction that has received messages waits for up to `waitMs` if a
    * queue is full, so that they keep their order.
    */
-  commit(sender: Sender, done: (outcome: SubmitOutcome) => void, waitMs?: number): void;
+  commit(
+    sender: Sender,
+    done: (outcome: SubmitOutcome) => void,
+    waitMs?: number,
+    explain?: ExplainRejection,
+  ): void;
   /** Rejects the commit if it waits or would have to. Call `deliverReady` then. */
   stopWaiting(): void;
   /**
    * Forgets the sends, and requeues each message with an outcome as a redelivery. Unless `isFailure` is false, it has
-   * failed once more. Call `deliverReady` then.
+   * failed once more. `refusal`: why the server has refused the work, if it has. Call `deliverReady` then.
    */
-  rollback(isFailure?: boolean): void;
+  rollback(isFailure?: boolean, refusal?: string): void;
 }
 
 export interface Destinations {
@@ -136,3 +141,8 @@ export interface Destinations {
   submit(sender: Sender, submission: Submission, done: (outcome: SubmitOutcome) => void): void;
   beginTransaction(): Transaction;
 }
+
+/** Words the rejection of a commit. If it `isPermanent`, it counts as a failure of the messages that were received. */
+export type ExplainRejection = (
+  outcome: Extract<SubmitOutcome, { type: 'rejected' }>,
+) => Readonly<{ text: string; isPermanent: boolean }>;

@@ -18,6 +18,7 @@ export {
   type DestinationOwner,
   type DestinationRefusal,
   type Destinations,
+  type ExplainRejection,
   type OpenCallbacks,
   type QueueHandle,
   type SubscriptionName,

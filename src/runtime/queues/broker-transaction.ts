@@ -16,7 +16,7 @@ import {
   type SubmitOutcome,
   type TransactedWork,
 } from '../../core/broker/index.ts';
-import type { ConnectionContext, Transaction } from '../connections/index.ts';
+import type { ConnectionContext, Transaction, ExplainRejection } from '../connections/index.ts';
 import { withCurrentId, type DuplicateReporter } from './duplicate-detection.ts';
 import { DROP_ACCOUNTS, TEMPORARY_PREFIX } from './client-queues.ts';
 
@@ -46,13 +46,16 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     this.#droppedReplies += 1;
   }
 
-  commit(sender: Sender, done: Finish, waitMs = 0): void {
+  commit(sender: Sender, done: Finish, waitMs = 0, explain?: ExplainRejection): void {
     const { broker, clock } = this.#context;
     const finish = (outcome: SubmitOutcome): void => {
       if (outcome.type === 'accepted') {
         this.committed();
         broker.drops.count(DROP_ACCOUNTS.temporary, 'deleted', this.#droppedReplies);
-      } else this.rollback(false);
+      } else {
+        const refusal = explain?.(outcome);
+        this.rollback(refusal?.isPermanent ?? false, refusal?.text);
+      }
       done(outcome);
     };
     const work = this.prepare();

@@ -107,6 +107,8 @@ export function flowOf(
     isFull: fillOf(queue, bounds) >= FULL_FROM,
     delayedMs: source.delayed.dueAt - now,
     retryingMs: dueAt - now,
+    limit: dispatcher.limitReached,
+    refusal: source.refusal?.why,
     oversizedBytes: dispatcher.oversizedBytes,
     // The messages of a shared subscription have no time of arrival.
     ageMs: now - (queue.oldestAt ?? samples.findLast(({ messages }) => messages === 0)?.at ?? first.at),

@@ -90,12 +90,18 @@ export class OpenTransaction {
   }
 
   /** See `Transaction.rollback`. */
-  rollback(isFailure = true): void {
+  rollback(isFailure = true, refusal?: string): void {
     this.#sends = [];
     const outcomes = this.#takeOutcomes();
-    const fault = !isFailure ? 'none' : outcomes.length > 1 ? 'shared' : 'own';
-    for (const [unacked] of outcomes)
-      unacked.owner.requeue(unacked, 'its transactions were rolled back', undefined, fault);
+    const blameless = refusal === undefined ? 'none' : 'refused';
+    const fault = !isFailure ? blameless : outcomes.length > 1 ? 'shared' : 'own';
+    const why =
+      refusal === undefined
+        ? 'its transactions were rolled back'
+        : isFailure
+          ? `its transactions were refused: ${refusal}`
+          : refusal;
+    for (const [unacked] of outcomes) unacked.owner.requeue(unacked, why, undefined, fault);
   }
 
   #add(unacked: UnackedDelivery, outcome: Outcome): void {

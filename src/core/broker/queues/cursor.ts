@@ -8,8 +8,10 @@ import type { QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 import { isSelected, stepsToSelect } from '../operations/selector-fields.ts';
 import type { Delays } from './delays.ts';
+import type { DispatchLimits } from './dispatch-limits.ts';
+import { numberOf, rankOf } from './held-messages.ts';
 import { IdSearch, type IdIndex } from './id-index.ts';
-import { type MessageGroup, MessageGroups, type Owner } from './message-groups.ts';
+import { MessageGroups, type Owner } from './message-groups.ts';
 import type { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
 import { UnreadNumbers } from './unread-numbers.ts';
@@ -42,6 +44,9 @@ export interface CursorSource {
   readonly queue: MessageQueue;
   /** False if priorities, delays and message groups are ignored. */
   readonly isScheduled: boolean;
+  readonly limits: DispatchLimits;
+  /** The cursors that hold messages. Each must learn when a message stops being available. */
+  readonly holding: Set<Cursor>;
   readonly priorities: Priorities;
   readonly delays: Delays;
   readonly index: IdIndex | null;
@@ -52,14 +57,16 @@ export interface CursorSource {
 const decodingCostOf = ({ bytes }: Message): number => Math.min(bytes, DECODED_BYTES_MAX) / DECODED_BYTES;
 
 export class Cursor {
+  /** True if the last search ended because too many messages are held. */
+  isAtLimit = false;
   readonly #source: CursorSource;
   readonly #reader: CursorReader;
   readonly #ids: IdSearch | null;
   /** By priority. */
   readonly #unread: (UnreadNumbers | undefined)[] = [];
   #groups: MessageGroups | null = null;
-  /** Where the last `peek` has found its message. */
-  #foundIn: UnreadNumbers | MessageGroup | null = null;
+  /** Where the last `peek` has found its message; null if that is held. */
+  #foundIn: UnreadNumbers | null = null;
 
   constructor(source: CursorSource, reader: CursorReader) {
     this.#source = source;
@@ -67,7 +74,7 @@ export class Cursor {
     this.#ids = IdSearch.of(reader.selector);
   }
 
-  /** Returns the next message; null if there is none now. `now`: pair time (ms). */
+  /** Returns the first message that a candidate may have; null if there is none now. `now`: pair time (ms). */
   peek(now: number): QueuedMessage | null {
     const { candidates } = this.#reader;
     const dueAt = this.#groups?.isRebalancing === true ? this.#groups.rebalance(now) : null;
@@ -78,23 +85,37 @@ export class Cursor {
       const groups = this.#groups;
       if (groups === null) return queued;
       if (candidates.size === 0 || this.#reader.isPaused) return null;
-      const unread = this.#foundIn;
-      const held = groups.hasHeld ? this.#firstHeld(groups) : null;
-      if (queued === null || (held !== null && held.number <= queued.number)) return held;
-      const { number, message } = queued;
-      const mustWait = message.groupId !== null && groups.mustWait(message.groupId, number, candidates);
-      if (mustWait && !groups.hold(message.groupId, number)) return held;
-      this.#foundIn = unread;
-      if (!mustWait) return queued;
-      this.shift(number);
-      this.#countSkipped(message);
+      this.isAtLimit = false;
+      const [rank, held] = [queued === null ? Infinity : rankOf(queued), groups.held.firstFor(candidates)];
+      if (held <= rank || queued === null)
+        return held === Infinity ? null : this.#heldMessage(numberOf(held));
+      const { groupId } = queued.message;
+      if (groupId === null || !groups.mustWait(groupId, rank, candidates)) return queued;
+      if (!this.#hold(queued, groupId)) return null;
+      this.#countSkipped(queued.message);
     }
   }
 
   /** Moves past the message that `peek` has just returned. */
   shift(number: number): void {
-    if (this.#foundIn instanceof UnreadNumbers) this.#foundIn.advance(number + 1);
-    else if (this.#foundIn !== null) this.#groups?.shift(this.#foundIn);
+    this.#foundIn?.advance(number + 1);
+    this.release(number);
+  }
+
+  /** The same for a message that is too large. Its group waits behind it. Returns false if too many are held. */
+  setAside(queued: QueuedMessage): boolean {
+    const { groupId } = queued.message;
+    if (groupId === null || !this.#source.isScheduled) this.shift(queued.number);
+    else if (!this.#hold(queued, groupId)) return false;
+    else if (this.#groups?.held.has(queued.number) === true) this.#groups.markOversized(groupId);
+    return true;
+  }
+
+  /** Forgets a message, if it is held. */
+  release(number: number): void {
+    if (this.#groups === null || this.#groups.held.size === 0) return;
+    this.#groups.release(number);
+    if (this.#groups.held.size === 0) this.#source.holding.delete(this);
   }
 
   /** Returns the only consumer that may get this message; null if any may. */
@@ -103,7 +124,7 @@ export class Cursor {
   }
 
   isHoldingFor(owner: Owner): boolean {
-    return this.#groups?.isHoldingFor(owner) === true;
+    return this.#groups?.held.hasAnyFor(owner) === true;
   }
 
   /** See `MessageGroups.assign`. */
@@ -129,6 +150,7 @@ export class Cursor {
 
   /** Reads the numbers from `from` to before `to` again. A browser shows each message only once. */
   reread(from: number, to: number, rangesMax: number): void {
+    this.#groups?.reread(from, to);
     if (!this.#reader.isBrowser) for (const unread of this.#unread) unread?.add(from, to, rangesMax);
   }
 
@@ -205,19 +227,34 @@ export class Cursor {
     return isSelected(selector, message, headers);
   }
 
-  #firstHeld(groups: MessageGroups): QueuedMessage | null {
-    const { candidates } = this.#reader;
-    for (let group = groups.firstReady(candidates); group !== null; group = groups.firstReady(candidates)) {
-      const [number = -1] = group.held;
-      const queued = this.#source.isAvailable(number, false) ? this.#source.queue.get(number) : null;
-      if (queued !== null) {
-        if (!this.#source.queue.mayDeliver(queued)) return null;
-        this.#foundIn = group;
-        return queued;
-      }
-      groups.shift(group);
+  /**
+   * Holds the message that was just found. Returns false at the limit. The search must get past one that comes before
+   * others that are held, so for such messages the limit is twice as high. After that, all are read again.
+   */
+  #hold(queued: QueuedMessage, groupId: string): boolean {
+    const groups = (this.#groups ??= new MessageGroups());
+    const [{ held }, { limits, holding }, rank] = [groups, this.#source, rankOf(queued)];
+    if (!held.has(queued.number)) {
+      this.isAtLimit = held.size >= limits.held && rank > held.rankMax;
+      if (this.isAtLimit) return false;
+      groups.hold(groupId, rank);
+      holding.add(this);
     }
-    return null;
+    this.#foundIn?.advance(queued.number + 1);
+    if (held.size <= 2 * limits.held) return true;
+    for (const number of held.numbers().sort((a, b) => a - b)) {
+      this.release(number);
+      this.reread(number, number + 1, limits.held);
+    }
+    return true;
+  }
+
+  /** Returns null if the store has lost it. */
+  #heldMessage(number: number): QueuedMessage | null {
+    const { queue } = this.#source;
+    const queued = queue.get(number);
+    this.#foundIn = null;
+    return queued !== null && queue.mayDeliver(queued) ? queued : null;
   }
 
   #unreadOf(priority: number): UnreadNumbers {

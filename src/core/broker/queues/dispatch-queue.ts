@@ -10,6 +10,7 @@ import { DEFAULT_PRIORITY, type Message } from '../operations/message.ts';
 import { Cursor, type CursorReader, type CursorSource } from './cursor.ts';
 import { DelayedCount } from './delayed-count.ts';
 import { Delays } from './delays.ts';
+import { DISPATCH_LIMITS, type DispatchLimits } from './dispatch-limits.ts';
 import { annotationsCost, type FailureCounts } from './failure-counts.ts';
 import type { IdIndex } from './id-index.ts';
 import type { Owner } from './message-groups.ts';
@@ -56,6 +57,8 @@ type Returned = {
 export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   readonly queue: MessageQueue;
   readonly isScheduled: boolean;
+  limits: DispatchLimits = DISPATCH_LIMITS;
+  readonly holding = new Set<Cursor>();
   readonly priorities = new Priorities();
   readonly delays = new Delays();
   /** Null if its consumers can't have selectors. */
@@ -65,6 +68,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   readonly delayed: DelayedCount;
   /** Number of failures that this server has counted. */
   failures = 0;
+  /** The last message whose work the server has refused, until it leaves or fails by itself. */
+  refusal: Readonly<{ number: number; why: string }> | null = null;
   /** Null if no message waits for its redelivery. */
   waiting: WaitingMessages | null = null;
   /** After a takeover: the stored failures that have yet to be checked for a wait. */
@@ -107,6 +112,10 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** The messages that wait for their redelivery. Only the active server knows them. */
   get backoff(): BackoffState {
     return this.waiting ?? NONE_WAITING;
+  }
+
+  get hasTooManyWaiting(): boolean {
+    return this.backoff.count + this.backoff.heldBack >= this.limits.waiting;
   }
 
   /** Call this before messages are dispatched. The first call marks those in the queue as redeliveries. */
@@ -159,6 +168,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
 
   /** Call this when the reader has no consumer left. */
   forget(reader: CursorReader): void {
+    const cursor = this.#cursors.get(reader);
+    if (cursor !== undefined) this.holding.delete(cursor);
     this.#cursors.delete(reader);
   }
 
@@ -180,6 +191,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
 
   markUnacked(unacked: Unacked, { cursor, queued }: AvailableMessage<Unacked>): void {
     this.#unacked.set(unacked.number, unacked);
+    this.#release(unacked.number);
     const { groupId } = queued.message;
     if (groupId !== null && this.isScheduled)
       this.#grouped.set(unacked.number, { id: groupId, giveUp: cursor.assign(groupId, unacked.member) });
@@ -199,6 +211,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   markLeaving(number: number): boolean {
     if (!this.isAvailable(number, false) || this.queue.get(number) === null) return false;
     this.#leaving.add(number);
+    this.#release(number);
     return true;
   }
 
@@ -252,6 +265,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Counts a failure before it is committed. */
   countFailure(number: number): void {
     this.failures += 1;
+    if (this.refusal?.number === number) this.refusal = null;
     this.#returnedOf(number).failures = this.failuresOf(number) + 1;
   }
 
@@ -296,7 +310,9 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
       this.annotationBytes -= annotationsCost(this.#returned.get(number)?.annotations?.length);
       this.#returned.delete(number);
     }
+    this.#release(number);
     this.waiting?.remove(number);
+    if (this.refusal?.number === number) this.refusal = null;
     this.#stored?.onRemoved(number);
     const removed = this.queue.remove(number);
     this.index?.onRemoved(number);
@@ -312,11 +328,12 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
       this.#returned,
       this.#grouped,
       this.#cursors,
+      this.holding,
       this.delays,
     ])
       records.clear();
     this.index?.clear();
-    this.#maybeSentThrough = this.#toReread = this.#toRestore = this.waiting = null;
+    this.#maybeSentThrough = this.#toReread = this.#toRestore = this.waiting = this.refusal = null;
     this.annotationBytes = 0;
   }
 
@@ -330,6 +347,10 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     const rangesMax = RANGES_MAX * Math.min(FEW_CURSORS / this.#cursors.size, 1);
     for (const cursor of this.#cursors.values()) cursor.reread(from, to, rangesMax);
     this.#toReread = null;
+  }
+
+  #release(number: number): void {
+    if (this.holding.size > 0) for (const cursor of this.holding) cursor.release(number);
   }
 
   #takeBack(number: number): void {

@@ -17,6 +17,7 @@ import type { MayPropose, Op } from '../operations/op.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { SearchBudget } from './cursor.ts';
+import type { DispatchLimits } from './dispatch-limits.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
 import { LastAttempts } from './last-attempts.ts';
 import { LocalMigration } from './local-migration.ts';
@@ -272,6 +273,14 @@ export class Dispatcher implements DeliveryOwner {
     return this.#oversized.firstBytes;
   }
 
+  /** The limit at which later messages wait too; null if none is reached. */
+  get limitReached(): Readonly<{ name: keyof DispatchLimits; count: number }> | null {
+    const { limits, holding, hasTooManyWaiting } = this.#source;
+    if (hasTooManyWaiting) return { name: 'waiting', count: limits.waiting };
+    if ([...holding].some(({ isAtLimit }) => isAtLimit)) return { name: 'held', count: limits.held };
+    return this.#oversized.size >= limits.oversized ? { name: 'oversized', count: limits.oversized } : null;
+  }
+
   /** Drops these expired messages of the durable queue, unless a member has them. */
   dropExpired(numbers: readonly number[]): void {
     const { durable } = this.#group;
@@ -381,9 +390,8 @@ export class Dispatcher implements DeliveryOwner {
       if (owner !== null && !selection.hasCandidate(owner)) continue;
       // The message is too long for its owner, so its group moves.
       if (owner !== null && cursor.freeGroupOf(queued.message)) continue;
-      if (this.#oversized.isFull) break;
-      cursor.shift(queued.number);
-      if (!selection.isBrowser) this.#oversized.add(available);
+      if (selection.isBrowser) cursor.shift(queued.number);
+      else if (!this.#oversized.add(available)) break;
     }
     this.#onNothingAvailable(selection);
     return false;
@@ -397,7 +405,10 @@ export class Dispatcher implements DeliveryOwner {
   get #isStopped(): boolean {
     const terms = this.#group.declared?.terms;
     const { waiting } = this.#source;
-    return terms?.isPaused === true || (waiting !== null && (terms?.keepsOrder === true || waiting.isFull));
+    return (
+      terms?.isPaused === true ||
+      (waiting !== null && (terms?.keepsOrder === true || this.#source.hasTooManyWaiting))
+    );
   }
 
   #restoreWait(source: DispatchQueue<UnackedDelivery>): boolean {

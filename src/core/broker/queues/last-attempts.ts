@@ -1,7 +1,7 @@
 /**
  * Last attempts. If a consumer fails while it has several messages, the server can't know which one was the cause. So a
- * message that has failed in this way is a suspect, and gets its last attempt alone: its consumer must first settle all
- * others, and gets no further one meanwhile.
+ * message that has failed in this way is a suspect, and is tried alone before it waits or becomes a dead letter: its
+ * consumer must first settle all others, and gets no further one meanwhile.
  */
 import type { GroupMember } from './unacked-deliveries.ts';
 

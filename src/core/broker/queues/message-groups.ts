@@ -6,10 +6,8 @@
  * After a takeover, the first consumer to return gets all groups. So later ones get a share of them. A group that moves
  * is held back until its previous consumer has none of its messages left.
  */
+import { HeldMessages, numberOf, type HoldingGroup } from './held-messages.ts';
 import { LastOwners } from './last-owners.ts';
-
-/** Maximum number of messages that are held back. Later messages of all groups wait behind them. */
-const HELD_MAX = 10_000;
 
 /** How long after a takeover a consumer still gets a share. After a power cut, clients can need minutes to return. */
 export const SHARING_MS = 5 * 60_000;
@@ -23,15 +21,11 @@ const NOBODY: Owner = {};
 /** A consumer. `isExclusive`: see `ConsumerOptions`. */
 export type Owner = Readonly<{ isExclusive?: boolean }>;
 
-export type MessageGroup = {
+type MessageGroup = HoldingGroup<Owner> & {
   readonly id: string;
-  /** Null if any consumer may get its next message. */
-  owner: Owner | null;
   unacked: number;
   /** True if it goes to another consumer as soon as nothing is unacked. */
   isPromised: boolean;
-  /** Numbers of the messages that are held back, in ascending order. */
-  readonly held: number[];
 };
 
 export class MessageGroups {
@@ -39,9 +33,7 @@ export class MessageGroups {
   readonly #byId = new Map<string, MessageGroup>();
   /** Only owners that are attached, and that may have to share the queue. */
   readonly #lastOwners = new LastOwners<Owner>();
-  /** The groups with messages that are held back, by their owner. */
-  readonly #holding = new Map<Owner | null, Set<MessageGroup>>();
-  #held = 0;
+  readonly #held = new HeldMessages<Owner, MessageGroup>();
   /** The consumers that are due a share, each with the pair time (ms) until which it is. */
   readonly #newcomers = new Map<Owner, number>();
   /** The groups that are held back for their move, with their previous owners. */
@@ -53,12 +45,11 @@ export class MessageGroups {
     return this.#newcomers.size > 0 || this.#moving.size > 0;
   }
 
-  get hasHeld(): boolean {
-    return this.#held > 0;
-  }
-
-  isHoldingFor(owner: Owner): boolean {
-    return this.#holding.has(owner);
+  get held(): Pick<
+    HeldMessages<Owner, MessageGroup>,
+    'size' | 'rankMax' | 'has' | 'hasAnyFor' | 'firstFor' | 'numbers'
+  > {
+    return this.#held;
   }
 
   ownerOf(id: string): Owner | null {
@@ -66,38 +57,33 @@ export class MessageGroups {
     return group === undefined ? this.#lastOwners.get(id) : group.owner;
   }
 
-  /** Returns true if an older message of the group is held back, or its owner is not among those with capacity. */
-  mustWait(id: string, number: number, candidates: ReadonlySet<Owner>): boolean {
+  /** Returns true if an earlier message of the group is held back, or its owner is not among those with capacity. */
+  mustWait(id: string, rank: number, candidates: ReadonlySet<Owner>): boolean {
     const owner = this.ownerOf(id);
-    return (this.#byId.get(id)?.held[0] ?? Infinity) < number || (owner !== null && !candidates.has(owner));
+    return (this.#byId.get(id)?.held[0] ?? Infinity) < rank || (owner !== null && !candidates.has(owner));
   }
 
-  /** Holds back a message that must wait. Returns false if there are too many. */
-  hold(id: string, number: number): boolean {
-    if (this.#held >= HELD_MAX) return false;
-    const group = this.#groupOf(id);
-    const before = group.held.findLastIndex((other) => other <= number);
-    if (group.held[before] === number) return true;
-    group.held.splice(before + 1, 0, number);
-    this.#held += 1;
-    this.#file(group);
-    return true;
+  hold(id: string, rank: number): void {
+    this.#held.add(this.#groupOf(id), rank);
   }
 
-  /** Returns a group whose oldest held message one of the candidates may take now; null if there is none. */
-  firstReady(candidates: ReadonlySet<Owner>): MessageGroup | null {
-    for (const [owner, [group]] of this.#holding)
-      if (group !== undefined && (owner === null || candidates.has(owner))) return group;
-    return null;
+  /** The group's first held message is too large. The group waits until that is read again, or the group changes. */
+  markOversized(id: string): void {
+    this.#held.markOversized(this.#groupOf(id));
   }
 
-  /** Forgets the group's oldest held message. */
-  shift(group: MessageGroup): void {
-    group.held.shift();
-    this.#held -= 1;
-    if (group.held.length > 0) return;
-    this.#unfile(group);
-    if (group.unacked === 0) this.#byId.delete(group.id);
+  /** See `Cursor.reread`. */
+  reread(from: number, to: number): void {
+    for (const group of this.#held.oversized) {
+      const number = numberOf(group.held[0] ?? 0);
+      if (from <= number && number < to) this.#held.refile(group);
+    }
+  }
+
+  /** Forgets a message, if it is held. */
+  release(number: number): void {
+    const group = this.#held.delete(number);
+    if (group?.held.length === 0 && group.unacked === 0) this.#byId.delete(group.id);
   }
 
   /** Records that a consumer has a message of the group. Call the result when it no longer has it. */
@@ -144,7 +130,7 @@ export class MessageGroups {
   onDetached(owner: Owner): void {
     this.#lastOwners.forget(owner);
     this.#newcomers.delete(owner);
-    for (const group of this.#holding.get(owner) ?? []) if (group.unacked === 0) this.#setOwner(group, null);
+    for (const group of this.#held.groupsOf(owner)) if (group.unacked === 0) this.#setOwner(group, null);
   }
 
   #shareWith(newcomer: Owner): void {
@@ -181,18 +167,7 @@ export class MessageGroups {
   }
 
   #setOwner(group: MessageGroup, owner: Owner | null): void {
-    if (group.owner === owner) return;
-    this.#unfile(group);
-    group.owner = owner;
-    if (group.held.length > 0) this.#file(group);
-  }
-
-  #file(group: MessageGroup): void {
-    this.#holding.set(group.owner, (this.#holding.get(group.owner) ?? new Set<MessageGroup>()).add(group));
-  }
-
-  #unfile(group: MessageGroup): void {
-    const groups = this.#holding.get(group.owner);
-    if (groups?.delete(group) === true && groups.size === 0) this.#holding.delete(group.owner);
+    if (group.held.length === 0) group.owner = owner;
+    else this.#held.refile(group, () => (group.owner = owner));
   }
 }

@@ -9,12 +9,6 @@ import type { AvailableMessage } from './dispatch-queue.ts';
 import type { DropContext, Settlements } from './settlements.ts';
 import type { GroupMember, UnackedDelivery } from './unacked-deliveries.ts';
 
-/**
- * Maximum number of messages that are set aside. Above it, later messages wait too, because those set aside are checked
- * again and again.
- */
-const OVERSIZED_MAX = 64;
-
 export type OversizedDeps = Readonly<{
   /** `memberCount` includes the members that are not connected. */
   group: Readonly<{ memberCount: number }>;
@@ -23,6 +17,9 @@ export type OversizedDeps = Readonly<{
   settlements: Settlements;
   context: DropContext;
 }>;
+
+const isQueued = ({ source, queued }: AvailableMessage<UnackedDelivery>): boolean =>
+  source.queue.get(queued.number) !== null;
 
 export class OversizedMessages {
   readonly #deps: OversizedDeps;
@@ -34,28 +31,33 @@ export class OversizedMessages {
 
   /** Size of the first one that is still in the queue; 0 if there is none. */
   get firstBytes(): number {
-    const first = this.#setAside.find(({ source, queued }) => source.queue.get(queued.number) !== null);
+    const first = this.#setAside.find(isQueued);
     return first?.queued.message.bytes ?? 0;
   }
 
-  get isFull(): boolean {
-    return this.#setAside.length === OVERSIZED_MAX;
+  get size(): number {
+    return this.#setAside.filter(isQueued).length;
   }
 
-  /** Sets the message aside, or drops it. */
-  add(available: AvailableMessage<UnackedDelivery>): void {
+  /** Sets the message aside, or drops it. Returns false if it can't be passed, because of a limit. */
+  add(available: AvailableMessage<UnackedDelivery>): boolean {
     const { group, attached, deliveryFor, settlements, context } = this.#deps;
-    const { source, queued } = available;
+    const { source, cursor, queued } = available;
+    const others = this.#setAside.filter(
+      (one) => (one.source !== source || one.queued.number !== queued.number) && isQueued(one),
+    );
+    if (others.length >= source.limits.oversized || !cursor.setAside(queued)) return false;
     // The copy of a private reply fits no member of an MQTT group, and must not hold up the others.
     const isPrivate = !source.isScheduled && temporaryNameIn(queued.message.address) !== null;
     let mayFit = group.memberCount > attached.size && !isPrivate;
     for (const [member, consumer] of attached) mayFit ||= consumer.fits(deliveryFor(member, queued));
-    if (mayFit) this.#setAside.push(available);
+    if (mayFit) this.#setAside = [...others, available];
     else if (source.markLeaving(queued.number)) {
       settlements.remove(source, queued.number);
       // Only MQTT says that such a message counts as delivered.
       if (source.isScheduled) context.dropped(1);
     }
+    return true;
   }
 
   /** Call this when a member may have capacity. Requeues the messages if one of them fits it. */

@@ -17,7 +17,7 @@ type Source = DispatchQueue<UnackedDelivery>;
 /** A subscription that is not durable has no dead letters. It drops a message that has failed this often. */
 const LOCAL_FAILURES_MAX = 20;
 
-/** A message whose work the server keeps refusing never becomes a dead letter. It waits, so that others can pass it. */
+/** A message whose work is refused for lack of space or of a right never becomes a dead letter. It waits, so that others can pass it. */
 const REFUSED = { immediate: 3, delayMs: 2_000 } as const;
 
 /**
@@ -171,10 +171,13 @@ export class Settlements {
     return declared === null ? failures >= LOCAL_FAILURES_MAX : hasFailedTooOften(declared, failures);
   }
 
-  /** Gives the message its last attempt alone, if that comes next. Returns false if it does not, or if it has had it. */
+  /** Tries the message alone from now on, if its next failure is its last or makes it wait. Returns false if nothing changes. */
   #suspect(unacked: UnackedDelivery): boolean {
     const { source, number } = unacked;
-    if (!unacked.isQueued || source.isSuspect(number) || !this.#hasOneAttemptLeft(unacked)) return false;
+    if (!unacked.isQueued || source.isSuspect(number)) return false;
+    const wouldWait =
+      backoffMs(this.#group.declared?.terms?.redelivery, source.failuresOf(number) + 1) !== undefined;
+    if (!wouldWait && !this.#hasOneAttemptLeft(unacked)) return false;
     source.markSuspect(number);
     return true;
   }
@@ -193,7 +196,8 @@ export class Settlements {
   #onFailure(unacked: UnackedDelivery, why: string, fault: Fault): boolean {
     const { source, number } = unacked;
     if (fault === 'own') return this.#reportFailure(unacked, why);
-    if (fault === 'none') {
+    if (fault === 'none' || fault === 'refused') {
+      if (fault === 'refused') source.refusal = { number, why };
       if (source.countRefusal(number) > REFUSED.immediate) source.postpone(number, REFUSED.delayMs);
       return false;
     }

@@ -43,9 +43,10 @@ export interface GroupMember {
 
 /**
  * Whose fault a failure is. `own`: that of the message. `shared`: that of one of several messages (see last-attempts.ts).
- * `none`: the server has refused or held up the program's work, so the message is only marked as a redelivery.
+ * `none`: the server has held up the program's work, so the message is only marked as a redelivery. `refused`: the same,
+ * and the reason is that of a refusal, for the status.
  */
-export type Fault = 'own' | 'shared' | 'none';
+export type Fault = 'own' | 'shared' | 'none' | 'refused';
 
 /**
  * Which of a lost connection's consumers with unacked messages this is: the `only` one, the `first` of several to get

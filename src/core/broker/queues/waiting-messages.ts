@@ -4,9 +4,6 @@
  * of work, and a waiting message is not read again before it is due.
  */
 
-/** All of them are in memory, so a queue with this many delivers nothing until some are due. */
-const WAITING_MAX = 100_000;
-
 type Wait = Readonly<{ number: number; groupId: string | null }> & { dueAt: number };
 
 /** `heldBack`: the messages behind them in their groups. `dueAt`: pair time (ms) of the next; Infinity if none waits. */
@@ -37,10 +34,6 @@ export class WaitingMessages implements BackoffState {
 
   get dueAt(): number {
     return this.#heap[0]?.dueAt ?? Infinity;
-  }
-
-  get isFull(): boolean {
-    return this.count + this.heldBack >= WAITING_MAX;
   }
 
   add(number: number, groupId: string | null, delayMs: number): void {

@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../../base/index.ts';
 import type { AmqpLink } from '../../../core/amqp/index.ts';
+import type { Refusal } from './errors.ts';
 
 /** What a program does within this time after a refusal is taken as its reaction. */
 const REACTION_MS = 1_000;
@@ -23,6 +24,7 @@ export class ClientSession {
   /** When the last refusal was or will be answered. */
   #refusedAt = -Infinity;
   #delayMs = 0;
+  #send: Readonly<{ refusal: Refusal; at: number }> | null = null;
 
   static of({ sessionKey }: AmqpLink, clock: Clock): ClientSession {
     const session = SESSIONS.get(sessionKey) ?? new ClientSession(clock);
@@ -43,6 +45,16 @@ export class ClientSession {
   /** The same, and also just after a refused commit. */
   get isHeldUp(): boolean {
     return this.lacksSpace || this.#clock.now() < this.#refusedAt + REACTION_MS;
+  }
+
+  /** Why a producer or a send has just been refused; null if none was. */
+  get sendRefusal(): Refusal | null {
+    return this.#send !== null && this.#clock.now() < this.#send.at + REACTION_MS ? this.#send.refusal : null;
+  }
+
+  /** Null forgets it, because a new transaction begins. */
+  onSendRefused(refusal: Refusal | null): void {
+    this.#send = refusal && { refusal, at: this.#clock.now() };
   }
 
   /** Call this when a send has ended for lack of space. */

@@ -322,12 +322,14 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const [rejection, failure] = [rejectionOf(outcome), failureOf(outcome)];
     const annotations = this.#annotate(acquired, outcome);
     if (rejection !== null) return consumer.reject(unacked, rejection, annotations);
-    const { isHeldUp } = this.#session;
+    const { isHeldUp, sendRefusal } = this.#session;
     // A JMS session that closes reports all unacknowledged messages as failed.
     const fault = this.#host.exceptions.settlesSeenMessages && outcome !== REQUEUED ? 'shared' : 'own';
     // A transacted consumer releases only what it has prefetched.
     if (failure === null && annotations === undefined && !this.#usesTransactions && !isHeldUp)
       consumer.release(unacked);
+    else if (failure !== null && sendRefusal?.isPermanent === false)
+      consumer.fail(unacked, sendRefusal.text, annotations, 'refused');
     else consumer.fail(unacked, failure, annotations, isHeldUp ? 'none' : fault);
   }
 

@@ -36,6 +36,14 @@ export const amqpConnectionErrors = {
   LS_AMQP_TRANSACTION: (why: string) => `the transaction ${why}`,
 } as const;
 
+const PASSING: readonly string[] = [
+  CONDITION.resourceLimitExceeded,
+  CONDITION.unauthorizedAccess,
+  CONDITION.resourceLocked,
+  CONDITION.illegalState,
+  CONDITION.transactionTimeout,
+];
+
 type Texts = typeof amqpConnectionErrors;
 
 /** Why a connection, link, message or transaction is refused. `text` is for both the client and the log. */
@@ -43,8 +51,11 @@ export class Refusal {
   readonly code: string;
   readonly condition: string;
   readonly text: string;
+  /** The work itself is the cause, so it would be refused again. That is not so for a lack of space or of a right. */
+  readonly isPermanent: boolean;
 
-  constructor(code: string, condition: string, text: string) {
+  constructor(code: string, condition: string, text: string, isPermanent = !PASSING.includes(condition)) {
+    this.isPermanent = isPermanent;
     this.code = code;
     this.condition = condition;
     this.text = text;
@@ -83,6 +94,10 @@ export class EndedDestination extends Refusal {
 export const overLimit = (why: string): Refusal =>
   refusal('LS_AMQP_FULL', CONDITION.resourceLimitExceeded, why);
 
+/** The same for a limit that the work exceeds by itself. */
+export const tooLarge = (why: string): Refusal =>
+  new Refusal('LS_AMQP_FULL', CONDITION.resourceLimitExceeded, why, true);
+
 export const TEMPORARY_DENIED = new Refusal(
   'LS_AMQP_DENIED',
   CONDITION.unauthorizedAccess,
@@ -93,7 +108,7 @@ export const DISK_FULL = overLimit(
   'a disk of the pair is nearly full. Consume messages or free some space, then send again',
 );
 
-const SELECTORS_TOO_COSTLY = overLimit(
+const SELECTORS_TOO_COSTLY = tooLarge(
   'the selectors of the subscribers would take too long. Shorten the properties that they search with LIKE, or commit more often',
 );
 
@@ -113,7 +128,7 @@ export const destinationRefusal = ({ refusal: why, text }: DestinationRefusal): 
 export function admissionRefusal({ reason, why }: Refused, address: string): Refusal {
   if (reason === 'tooLarge' || reason === 'selectors')
     return submitRefusal({ type: 'rejected', why: reason, address });
-  return reason === 'diskFull' ? DISK_FULL : overLimit(why);
+  return reason === 'diskFull' ? DISK_FULL : (reason === 'topic' ? tooLarge : overLimit)(why);
 }
 
 export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: 'rejected' }>): Refusal {
@@ -121,16 +136,21 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
     case 'full':
       return overLimit(`a queue for ${quoted(address)} is full. Consume its messages, or raise its limits`);
     case 'tooLarge':
-      return overLimit(`the message is larger than the sizeMax of a queue for ${quoted(address)}`);
+      return tooLarge(`the message is larger than the sizeMax of a queue for ${quoted(address)}`);
     case 'unknown':
       return notFound(`the queue ${quoted(address)} does not exist`);
     case 'copies':
-      return overLimit(
+      return tooLarge(
         `its subscribers would get more than ${TRANSACTION_COPIES_MAX} messages in all. Commit more often`,
       );
     case 'selectors':
       return SELECTORS_TOO_COSTLY;
     case 'gone':
-      return notFound('a message that it acknowledged has left its queue or its consumer');
+      return new Refusal(
+        'LS_AMQP_DESTINATION',
+        CONDITION.notFound,
+        'a message that it acknowledged has left its queue or its consumer',
+        false,
+      );
   }
 }

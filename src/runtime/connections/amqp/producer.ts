@@ -75,7 +75,10 @@ export function attachProducer(link: IncomingLink, target: AmqpTarget | null, de
     'send',
     host.exceptions.needsProducersBack || deps.transactions.hasOpen,
   );
-  if (destination instanceof Refusal) return link.close(host.report(destination));
+  if (destination instanceof Refusal) {
+    ClientSession.of(link, host.context.clock).onSendRefused(destination);
+    return link.close(host.report(destination));
+  }
   // A producer must not keep another client's temporary queue alive.
   if (!isQueue(destination) || temporaryQueueOf(destination) !== null)
     return void accept({ destination, handle: null });
@@ -377,6 +380,7 @@ class Producer implements IncomingHandler, HostedLink {
 
   #settle(delivery: IncomingDelivery, refused: Refusal | null): void {
     if (refused === DISK_FULL) this.#session.onFull();
+    if (refused?.code === 'LS_AMQP_DENIED') this.#session.onSendRefused(refused);
     this.updateCredit();
     if (refused === null) this.link.settle(delivery, ACCEPTED);
     else this.link.reject(delivery, this.#host.report(refused));

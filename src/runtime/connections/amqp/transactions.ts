@@ -7,7 +7,7 @@ import { CONDITION, type AmqpLink } from '../../../core/amqp/index.ts';
 import type { Submission, SubmitOutcome } from '../../../core/broker/index.ts';
 import type { Transaction } from '../destinations.ts';
 import type { ClientSession } from './client-session.ts';
-import { DISK_FULL, overLimit, refusal, submitRefusal, type Refusal } from './errors.ts';
+import { DISK_FULL, overLimit, refusal, submitRefusal, tooLarge, type Refusal } from './errors.ts';
 import type { LinkHost } from './link-host.ts';
 
 /** Memory for a message in addition to its bytes. */
@@ -46,6 +46,7 @@ export class ClientTransaction {
   constructor(host: LinkHost, id: Buffer, session: ClientSession) {
     this.#session = session;
     session.hasTimedOut = false;
+    session.onSendRefused(null);
     this.id = id;
     this.#host = host;
     this.#work = host.context.destinations().beginTransaction();
@@ -79,9 +80,13 @@ export class ClientTransaction {
     if (this.#failure !== null) return false;
     const { budget, context } = this.#host;
     const max = context.amqp.transactionSizeMax;
-    const limit = this.#bytes + bytes > max ? `amqp.transactionSizeMax is ${max}` : budget.take(bytes);
+    const isTooLarge = this.#bytes + bytes > max;
+    const limit = isTooLarge ? `amqp.transactionSizeMax is ${max}` : budget.take(bytes);
     if (limit === null) this.#bytes += bytes;
-    else this.fail(overLimit(`its messages have too many bytes: ${limit}. Commit more often`));
+    else
+      this.fail(
+        (isTooLarge ? tooLarge : overLimit)(`its messages have too many bytes: ${limit}. Commit more often`),
+      );
     return limit === null;
   }
 
@@ -129,7 +134,7 @@ export class ClientTransaction {
       for (const one of unsettled) one.committed(outcome.type === 'accepted');
       done(outcome.type === 'accepted' ? null : submitRefusal(outcome));
     };
-    this.#work.commit(host.sender, finish, host.context.amqp.transactionTimeout);
+    this.#work.commit(host.sender, finish, host.context.amqp.transactionTimeout, submitRefusal);
   }
 
   /** Call this if the client can't get the outcome of its commit any more, and `deliverReady` afterwards. */
@@ -138,12 +143,17 @@ export class ClientTransaction {
     this.#work.stopWaiting();
   }
 
-  /** Call `deliverReady` afterwards. Can be repeated. `isFailure`: the program is the cause. */
-  rollback(isFailure = this.#failure === null): void {
+  /** Call `deliverReady` afterwards. Can be repeated. `isFailure`: the program or its messages are the cause. */
+  rollback(isFailure = this.#refusal?.isPermanent ?? true): void {
     for (const outcome of this.#unsettled) if (!outcome.reopen()) outcome.addTo(this.#work);
-    this.#work.rollback(isFailure && !this.#session.lacksSpace);
+    this.#work.rollback(isFailure && !this.#session.lacksSpace, this.#refusal?.text);
     this.#work = this.#host.context.destinations().beginTransaction();
     this.#release();
+  }
+
+  /** A program also rolls back if its producer can't attach. */
+  get #refusal(): Refusal | null {
+    return this.#failure ?? this.#session.sendRefusal;
   }
 
   /** Counts one send or outcome. Returns false if the transaction has failed. */
@@ -152,7 +162,7 @@ export class ClientTransaction {
     const max = amqp.transactionMessagesMax;
     if (this.#work.size + this.#unsettled.length >= max)
       this.fail(
-        overLimit(`it has too many messages: amqp.transactionMessagesMax is ${max}. Commit more often`),
+        tooLarge(`it has too many messages: amqp.transactionMessagesMax is ${max}. Commit more often`),
       );
     this.#workedAt = clock.now();
     this.#timer ??= clock.after(amqp.transactionTimeout, () => this.#checkTimeout());

@@ -1,0 +1,273 @@
+/** Compares each delivery of a queue with the model, while random things happen to it. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import {
+  Broker,
+  NO_PROPERTIES,
+  type ConsumedMessage,
+  type Op,
+  type QueueConsumer,
+} from '../../../src/core/broker/index.ts';
+import { HeldMessages } from '../../../src/core/broker/queues/held-messages.ts';
+import { MessageGroups, SHARING_MS } from '../../../src/core/broker/queues/message-groups.ts';
+import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
+import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
+import { forms } from '../../support/forms.ts';
+import { bodyOf } from '../../support/memory/broker-harness.ts';
+import { DeliveryModel, type ModelConsumer, type ModelMessage } from './delivery-model.ts';
+
+const BACKOFF = { immediate: 1, delayMs: 300, multiplier: 1, delayMaxMs: 300 };
+const SMALL_LIMITS = { held: 2, waiting: 5, oversized: 2 };
+
+type Consumer = ModelConsumer & { real: QueueConsumer };
+
+class Run {
+  readonly model = new DeliveryModel();
+  readonly story: string[] = [];
+  readonly limitsReached = new Set<string>();
+  readonly #random: SimRandom;
+  readonly #hasSmallLimits: boolean;
+  readonly #journal: Buffer[] = [];
+  readonly #unacked = new Map<ModelMessage, NonNullable<ConsumedMessage['unacked']>>();
+  /** Who was given a message, in order. */
+  readonly #assigned: Consumer[] = [];
+  #broker = new Broker();
+  #sharesUntil = 0;
+
+  constructor(seed: number) {
+    this.#random = new SimRandom(seed);
+    this.#hasSmallLimits = seed % 2 === 0;
+    const keepsOrder = (this.model.keepsOrder = this.#random.chance(0.2));
+    const { settings } = plainQueue('q');
+    this.#commit(
+      { type: 'claimed', at: this.model.now },
+      {
+        type: 'defineQueue',
+        name: 'q',
+        origin: 'operator',
+        settings: { ...settings, failuresMax: 0 },
+        terms: { redelivery: BACKOFF, keepsOrder },
+      },
+    );
+  }
+
+  step(): void {
+    const [model, random] = [this.model, this.#random];
+    const some = <T>(items: readonly T[], act: (item: T) => unknown): unknown =>
+      items.length > 0 && act(random.oneOf(items));
+    const consumers = model.consumers as Consumer[];
+    const [held, free] = [
+      model.messages.filter(({ heldBy }) => heldBy),
+      model.messages.filter(({ heldBy }) => !heldBy),
+    ];
+    const actions: Record<string, [weight: number, act: () => unknown]> = {
+      send: [30, () => this.#send()],
+      attach: [consumers.length < 4 ? 8 : 0, () => this.#attach()],
+      leave: [2, () => some(consumers, (one) => (one.real.close('clean'), model.leave(one)))],
+      credit: [
+        15,
+        () => some(consumers, (one) => ((one.credit = random.oneOf([1, 1, 2, 8])), one.real.offer())),
+      ],
+      acknowledge: [
+        20,
+        () =>
+          some(
+            held,
+            (one) => ((one.heldBy as Consumer).real.acknowledge(this.#unacked.get(one)!), model.remove(one)),
+          ),
+      ],
+      fail: [8, () => some(held, (one) => this.#fail(one))],
+      rollBack: [
+        2,
+        () =>
+          some(consumers, (one) =>
+            held.filter(({ heldBy }) => heldBy === one).forEach((message) => this.#fail(message)),
+          ),
+      ],
+      remove: [3, () => some(free, (one) => this.#remove(one))],
+      move: [2, () => some(free, (one) => (this.#remove(one), this.#send(one)))],
+      pause: [
+        model.isPaused ? 8 : 1,
+        () => this.#commit({ type: 'pauseQueue', name: 'q', isPaused: (model.isPaused = !model.isPaused) }),
+      ],
+      wait: [10, () => (model.now += random.chance(0.1) ? SHARING_MS : 100)],
+      takeOver: [1, () => this.#takeOver()],
+    };
+    const name = random.weighted(Object.keys(actions), (one) => actions[one][0])!;
+    this.story.push(name);
+    actions[name][1]();
+    this.#dispatch();
+  }
+
+  get #group() {
+    return this.#broker.groups.queue('q')!;
+  }
+
+  #commit(...ops: readonly Op[]): void {
+    const body = bodyOf(...ops);
+    this.#broker.apply(body, this.#journal.push(body));
+  }
+
+  #send(moved?: ModelMessage): void {
+    const [{ now, messages }, random] = [this.model, this.#random];
+    const message: ModelMessage = {
+      priority: random.oneOf([4, 4, 4, 0, 6, 9]),
+      group: random.chance(0.2) ? null : random.oneOf(['a', 'a', 'b', 'c']),
+      size: random.chance(0.1) ? 200 : 10,
+      deliverAt: random.chance(0.1) ? now + 200 : 0,
+      expiresAt: random.chance(0.1) ? now + 400 : Infinity,
+      ...moved,
+      ...{ id: this.#group.durable!.queue.next, retryAt: 0, failures: 0, heldBy: null },
+    };
+    const { priority, group, size, deliverAt, expiresAt } = message;
+    messages.push(message);
+    this.story.push(JSON.stringify(message));
+    this.#commit({
+      ...{
+        type: 'send',
+        name: 'q',
+        address: '$queue/q',
+        qos: 1,
+        isRetained: false,
+        properties: NO_PROPERTIES,
+      },
+      // One data section.
+      payload: Buffer.concat([Buffer.of(0, 0x53, 0x75, 0xa0, size - 5), Buffer.alloc(size - 5)]),
+      expiresAt: expiresAt === Infinity ? null : expiresAt,
+      header: { format: 'amqp', isDurable: true, priority, deliverAt: deliverAt || null, groupId: group },
+    });
+  }
+
+  #attach(): void {
+    const priorityMin = this.#random.oneOf([0, 0, 0, 4, 6]);
+    const consumer = { priorityMin, sizeMax: this.#random.oneOf([100, 1_000, 1_000]), credit: 0 } as Consumer;
+    consumer.real = this.#broker.consumers.ofQueue(
+      'q',
+      priorityMin === 0 ? null : `JMSPriority >= ${priorityMin}`,
+      {
+        clientId: 'consumer',
+        mode: 'acknowledge',
+        credit: () => consumer.credit,
+        fits: ({ bytes }) => bytes <= consumer.sizeMax,
+        untaken: { add: (bytes) => bytes > 0 && this.#assigned.push(consumer), isFull: () => false },
+        onReady: () => undefined,
+      },
+    )!;
+    this.model.consumers.push(consumer);
+  }
+
+  #fail(message: ModelMessage): void {
+    (message.heldBy as Consumer).real.fail(this.#unacked.get(message)!, 'a test');
+    message.heldBy = null;
+    if ((message.failures += 1) > BACKOFF.immediate) message.retryAt = this.model.now + BACKOFF.delayMs;
+  }
+
+  #remove(message: ModelMessage): void {
+    this.#commit({ type: 'settleShared', group: this.#group.durable!.opId, numbers: [message.id] });
+    this.model.remove(message);
+  }
+
+  #takeOver(): void {
+    const { model } = this;
+    for (const consumer of model.consumers) model.leave(consumer);
+    this.#broker = new Broker();
+    this.#journal.forEach((body, n) => this.#broker.apply(body, n + 1));
+    this.#commit({ type: 'claimed', at: model.now });
+    this.#sharesUntil = model.now + SHARING_MS;
+  }
+
+  /** Dispatches and commits until nothing more happens. Then no consumer with credit may be waiting for a message. */
+  #dispatch(): void {
+    const { model } = this;
+    const { groupDispatch } = this.#broker;
+    const { source, queue } = this.#group.durable!;
+    if (this.#hasSmallLimits) source.limits = SMALL_LIMITS;
+    // As the expiry sweep does.
+    const expired = model.messages.filter(
+      ({ expiresAt, heldBy }) => expiresAt <= model.now && heldBy === null,
+    );
+    if (expired.length > 0)
+      groupDispatch.expire(
+        'q',
+        expired.map(({ id }) => id),
+      );
+    for (let ops: readonly Op[] | null = null; ops?.length !== 0 || groupDispatch.wakeAt <= model.now;) {
+      ops = groupDispatch.takeOps(
+        () => true,
+        () => model.now,
+      );
+      if (ops.length > 0) this.#commit(...ops);
+      for (const message of expired) if (queue.get(message.id) === null) model.remove(message);
+      groupDispatch.wake(model.now);
+      groupDispatch.dispatch(model.now);
+      for (const consumer of this.#assigned.splice(0)) this.#check(consumer);
+      if (groupDispatch.hasWork) ops = null;
+    }
+    this.#findMovable();
+    expect(queue.length).toBe(model.messages.length);
+    const limit = this.#group.dispatcher.limitReached;
+    if (limit !== null) return void this.limitsReached.add(limit.name);
+    for (const consumer of model.consumers) {
+      const [missing] = consumer.credit > 0 ? model.allowed(consumer, false) : [];
+      if (missing !== undefined) throw new Error(`message ${missing.id} is not delivered`);
+    }
+  }
+
+  #findMovable(): void {
+    const { model } = this;
+    model.findMovable();
+    if (model.now < this.#sharesUntil) for (const key of model.owners.keys()) model.movable.add(key);
+  }
+
+  #check(consumer: Consumer): void {
+    const { model } = this;
+    const unacked = consumer.real.take()!.unacked!;
+    this.story.push(`${unacked.number} goes to consumer ${model.consumers.indexOf(consumer)}`);
+    this.#findMovable();
+    const [possible, [first]] = [model.allowed(consumer, true), model.allowed(consumer, false)];
+    const message = possible.find(({ id }) => id === unacked.number);
+    if (message === undefined) throw new Error(`the consumer may not have message ${unacked.number}`);
+    if (first !== undefined && possible.indexOf(first) < possible.indexOf(message))
+      throw new Error(`message ${message.id} has passed message ${first.id}`);
+    this.#unacked.set(message, unacked);
+    model.deliver(message, consumer);
+    this.#findMovable();
+  }
+}
+
+/** Returns the limits that were reached. */
+function runSeeds(count: number): Set<string> {
+  const reached = new Set<string>();
+  for (let seed = 1; seed <= count; seed += 1) {
+    const run = new Run(seed);
+    try {
+      for (let step = 0; step < 300; step += 1) run.step();
+    } catch (error) {
+      throw new Error(`seed ${seed}: ${String(error)}, after: ${run.story.slice(-30).join('; ')}`, {
+        cause: error,
+      });
+    }
+    for (const name of run.limitsReached) reached.add(name);
+  }
+  return reached;
+}
+
+for (const { count, tags } of forms(100, 5_000))
+  test(
+    `a consumer gets the first message that it may have, in ${count} runs that reach each limit`,
+    { tags },
+    () => {
+      expect(runSeeds(count)).toEqual(new Set(Object.keys(SMALL_LIMITS)));
+    },
+  );
+
+test.each([
+  [
+    'held messages are never offered',
+    () => vi.spyOn(HeldMessages.prototype, 'firstFor').mockReturnValue(Infinity),
+  ],
+  ['a group has no owner', () => vi.spyOn(MessageGroups.prototype, 'ownerOf').mockReturnValue(null)],
+])('the model notices if %s', (_, plant) => {
+  const planted = plant();
+  onTestFinished(() => planted.mockRestore());
+  expect(() => runSeeds(20)).toThrow(/is not delivered|has passed|may not have/);
+});
