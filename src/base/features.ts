@@ -21,14 +21,14 @@ export const FEATURE_FORMATS = {
   groupRules: 5,
   /** They store nothing new, but a server that doesn't know this format doesn't have them. */
   directoryLogins: 5,
+  /** A takeover marks only the messages that a consumer may have seen. */
+  deliveryBounds: 6,
 } as const;
 
 export type Feature = keyof typeof FEATURE_FORMATS;
 
-export const LATEST_FORMAT = Math.max(...Object.values(FEATURE_FORMATS));
-
 /** The release that introduced each format, from format 1 on. */
-const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const;
+const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const;
 
 /** Returns the first release that has the feature, and the last one that does not. */
 export const releasesOf = (feature: Feature): Readonly<{ first: string; previous: string }> => ({
@@ -43,3 +43,5 @@ export const includesFeature = (feature: Feature, other: Feature): boolean =>
 /** Returns the feature that includes all the others. */
 export const newestFeature = (first: Feature, others: readonly Feature[]): Feature =>
   others.reduce((newest, other) => (includesFeature(newest, other) ? newest : other), first);
+
+export const LATEST_FEATURE = newestFeature('importedPasswords', Object.keys(FEATURE_FORMATS) as Feature[]); // Its own keys.

@@ -86,7 +86,7 @@ export {
 export { isUtf8, putText, textSize } from './utf8.ts';
 export { foreignQueueName, foreignTopic, queuePatternIssue, type ForeignName } from './foreign-names.ts';
 export { DamageError, damageIn, type Damage } from './damage-error.ts';
-export { FEATURE_FORMATS, includesFeature, LATEST_FORMAT, releasesOf, type Feature } from './features.ts';
+export { FEATURE_FORMATS, includesFeature, LATEST_FEATURE, releasesOf, type Feature } from './features.ts';
 export { matchesPattern, matchesPieces } from './pattern.ts';
 export {
   runToCompletion,

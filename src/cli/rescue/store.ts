@@ -2,9 +2,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
-import { bytesText, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
+import {
+  bytesText,
+  otherServer,
+  SERVERS,
+  LATEST_FEATURE,
+  releasesOf,
+  type ServerName,
+} from '../../base/index.ts';
 import { lossesText, lostMessages } from '../../core/verdict/index.ts';
 import { printRefusal, readFromActive, sendToActive } from '../access/active-server.ts';
+import { confirmFormat } from '../confirm-format.ts';
 import { exitCode } from '../exit-codes.ts';
 import {
   clientsOf,
@@ -28,7 +36,7 @@ const CALL = { timeoutMs: 600_000, ifOld: 'upgrade that server' };
 export function addStoreCommand(program: Command): void {
   const store = program
     .command('store')
-    .description("check the stores for damage, and decide what the pair can't repair");
+    .description('check the stores, decide about damage, and upgrade their format');
   eitherServerCommand(store, 'check', 'read both stores from their disks now, and wait for the result')
     .argument('[server]', 'check only the primary or the secondary', parseServerName)
     .option('--json', 'print the results as one JSON object', false)
@@ -46,6 +54,13 @@ export function addStoreCommand(program: Command): void {
   )
     .argument('<server>', 'primary or secondary', parseServerName)
     .action(removeOutdated);
+  eitherServerCommand(
+    store,
+    'upgrade',
+    'use the latest format of the stores, which earlier releases do not open',
+  )
+    .option('--yes', "don't ask for a confirmation", false)
+    .action(upgrade);
 }
 
 async function serversOf(flags: Flags) {
@@ -114,6 +129,18 @@ async function giveUp(flags: Flags): Promise<void> {
     result.lost.length === 0
       ? 'Done. No message was lost.'
       : `The pair has given up ${lossesText(result.lost)}. The status shows this until you run lockstep store confirm-loss.`,
+  );
+}
+
+async function upgrade(flags: Flags): Promise<void> {
+  const servers = await serversOf(flags);
+  const raiseFormat = await confirmFormat(servers, LATEST_FEATURE, flags);
+  const result = await sendToActive(servers, (client) =>
+    client.post('/store-upgrade', { raiseFormat }, { ifOld: CALL.ifOld }),
+  );
+  if (result.kind !== 'done') return printRefusal(result);
+  console.log(
+    `The stores ${raiseFormat ? 'now' : 'already'} have the format of release ${releasesOf(LATEST_FEATURE).first}.`,
   );
 }
 

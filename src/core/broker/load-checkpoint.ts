@@ -71,6 +71,9 @@ export function restore(state: State, declared: DeclaredQueues): void {
   eachOf(checkpoints, KINDS.priorities, (opId, value) =>
     required(groups.at(opId)?.durable, 'the queue of stored priorities').restorePriorities(value),
   );
+  eachOf(checkpoints, KINDS.deliveryBounds, (opId, value) =>
+    required(groups.at(opId)?.durable, 'the queue of stored bounds').deliveryBounds.restore(value),
+  );
   eachOf(checkpoints, KINDS.duplicateId, (opId, value) => state.duplicateIds.restore(opId, value));
   eachOf(checkpoints, KINDS.time, (_, value) => time.restore(timeFrom(value)));
   for (const kind of Object.values(ACCESS_KINDS))

@@ -104,6 +104,13 @@ export class OpApplier {
         return this.queues.applyRequeue(op, opId) ? APPLIED : ABSENT;
       case 'endIdleQueue':
         return { type: this.queues.endIdle(op.queue) };
+      case 'boundDeliveries': {
+        const group = this.#state.groups.at(op.queue);
+        if (!group?.declared) return ABSENT;
+        group.durable?.deliveryBounds.apply(op.bounds);
+        group.dispatcher.onBoundsCommitted();
+        return APPLIED;
+      }
       case 'pauseQueue':
         return this.queues.pause(op.name, op.isPaused) ? APPLIED : ABSENT;
       case 'configureQueue':

@@ -35,6 +35,8 @@ export function digestOf(state: State, declared: DeclaredQueues): string {
     for (const count of group.failures.entries()) digest.add(count.key, count.value);
     const priorities = group.source.priorities.value();
     if (priorities !== null) digest.add(stateKey('priorities', group.opId), priorities);
+    const bounds = group.deliveryBounds.value;
+    if (bounds !== null) digest.add(stateKey('deliveryBounds', group.opId), bounds);
     addQueue(digest, group.opId, group.queue);
   }
   for (const queue of declared.all()) {

@@ -52,3 +52,11 @@ export function forceClaim(
     above: version(newest + FORCE_MARGIN),
   };
 }
+
+/** Returns the first entry that was written after the last forced claim; 0 if none was forced. */
+export function forcedSeqOf({ recordSeen, epochs }: StoreView): number {
+  const forced = recordSeen?.forced.at(-1);
+  return forced === undefined
+    ? 0
+    : (epochs.find((start) => start.epoch >= forced.epoch)?.firstSeq ?? Infinity);
+}

@@ -12,7 +12,7 @@
  * PROTOCOL.md §1, §2 Formats; docs/reference/versions.md.
  */
 
-import { FEATURE_FORMATS, LATEST_FORMAT, type ServerName, type Feature } from '../../base/index.ts';
+import { FEATURE_FORMATS, LATEST_FEATURE, type ServerName, type Feature } from '../../base/index.ts';
 
 /** The formats of a store's contents, and of the journal entries sent from one server to the other. */
 export type StoreFormats = Readonly<{ journal: number; store: number }>;
@@ -39,7 +39,7 @@ const operationsOf = (feature: Feature, ...types: string[]): Record<string, numb
  * large bodies in parts.
  */
 export const FORMATS: FormatTable = {
-  knows: { backchannel: 2, journal: LATEST_FORMAT, store: LATEST_FORMAT },
+  knows: { backchannel: 2, journal: FEATURE_FORMATS[LATEST_FEATURE], store: FEATURE_FORMATS[LATEST_FEATURE] },
   frames: { part: 2, received: 2 },
   operations: {
     ...operationsOf('importedPasswords', 'adopt'),
@@ -49,6 +49,7 @@ export const FORMATS: FormatTable = {
     ...operationsOf('amqp', 'submit', 'transact', 'header'),
     ...operationsOf('queuePause', 'pauseQueue'),
     ...operationsOf('inheritedSettings', 'configureQueue'),
+    ...operationsOf('deliveryBounds', 'boundDeliveries'),
   },
 };
 

@@ -22,7 +22,7 @@ export {
   type Release,
   type StoreFormats,
 } from './formats.ts';
-export { mayForce } from './force.ts';
+export { forcedSeqOf, mayForce } from './force.ts';
 export { isCloneOfHolder } from './clone.ts';
 export {
   type BodyFrame,

@@ -27,3 +27,4 @@ export { BacklogIndexer } from './backlog-indexer.ts';
 export { createNameReview } from './name-review.ts';
 export { temporarySizeQuota } from './temporary-quota.ts';
 export { ForwardIntake } from './forward-intake.ts';
+export { createDeliveryTracker } from './delivery-tracker.ts';

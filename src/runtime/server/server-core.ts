@@ -6,6 +6,7 @@
 import {
   required,
   turnsOf,
+  LATEST_FEATURE,
   type Turns,
   type Clock,
   type Log,
@@ -13,7 +14,14 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
-import { covers, hasFeature, formatsOf, type PairFact, type Stamp } from '../../core/pair/index.ts';
+import {
+  covers,
+  hasFeature,
+  formatsOf,
+  forcedSeqOf,
+  type PairFact,
+  type Stamp,
+} from '../../core/pair/index.ts';
 import {
   withTimeout,
   type Arbiter,
@@ -57,6 +65,7 @@ import {
   SettingsSweep,
   createNameReview,
   temporarySizeQuota,
+  createDeliveryTracker,
   type AutoQueueOptions,
   type QueuePatterns,
 } from '../queues/index.ts';
@@ -150,15 +159,18 @@ const foundsWithBackoff = (settings: ServerSettings, ports: ServerPorts): boolea
 /** Returns the formats that the profile needs, highest first. */
 function initialFormats(settings: ServerSettings, ports: ServerPorts): InitialFormats[] {
   const { queues, queueSettings = {}, plugins, formats } = settings;
-  return [
+  const needed = [
     ...(foundsWithBackoff(settings, ports) ? [{ ...formatsOf('backoff'), isForFounder: true }] : []),
     ...(needsInheritedSettings(queues, queueSettings) ? [formatsOf('inheritedSettings')] : []),
     ...plugins.flatMap(({ features = [] }) => features.map(formatsOf)),
     ...(hasAmqp(ports) ? [formatsOf('amqp')] : []),
     ...(queuesToDeclare(queues, settings).length > 0 ? [formatsOf('declaredQueues')] : []),
-  ]
-    .filter((one) => covers(formats.knows, one))
-    .sort((a, b) => b.store - a.store);
+  ];
+  // A new pair that can't go back to the release before backoff has no reason to stay below the latest format.
+  const latest = needed.some((one) => hasFeature(one, 'backoff'))
+    ? [{ ...formatsOf(LATEST_FEATURE), isForFounder: true }]
+    : [];
+  return [...latest, ...needed].filter((one) => covers(formats.knows, one)).sort((a, b) => b.store - a.store);
 }
 
 export class ServerCore {
@@ -370,6 +382,11 @@ export class ServerCore {
         amqp: (context) => (late.amqp = new AmqpProtocol(amqp, context)),
       },
       plugins: [
+        (context) =>
+          createDeliveryTracker(context, {
+            metadata: this.metadata,
+            forcedSeq: () => forcedSeqOf(replication.replica.view()),
+          }),
         () => backoff,
         () => this.declarations,
         (context) => (late.sweep = new SettingsSweep(sweep, context)),

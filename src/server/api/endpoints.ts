@@ -44,6 +44,7 @@ import {
   storeGiveUpEndpoint,
   storeConfirmLossEndpoint,
   storeRemoveOutdatedEndpoint,
+  storeUpgradeEndpoint,
 } from './store.ts';
 import { watchesEndpoint } from './watches.ts';
 import { caKeyEndpoint, replaceEndpoint } from './replace.ts';
@@ -121,6 +122,7 @@ export const endpoints = {
   'POST /store-give-up': storeGiveUpEndpoint,
   'POST /store-confirm-loss': storeConfirmLossEndpoint,
   'POST /store-remove-outdated': storeRemoveOutdatedEndpoint,
+  'POST /store-upgrade': storeUpgradeEndpoint,
   'POST /salvage': salvageEndpoint,
   'POST /salvage-decision': salvageDecisionEndpoint,
   'POST /backup': backupEndpoint,

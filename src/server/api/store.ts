@@ -1,11 +1,13 @@
 /** Checks this server's store, and takes an operator's decisions about damage. Source: PROTOCOL.md §2 Repair. */
 import * as z from 'zod';
 import { listOf, resultSchema } from '../../admin/index.ts';
+import { LATEST_FEATURE } from '../../base/index.ts';
 import { lossesText, lostMessages, type IntegrityReport } from '../../core/verdict/index.ts';
 import { CHECK_RESULTS } from '../../runtime/replication/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult, endpoint, refusedResult } from './admin-endpoint.ts';
+import { raiseFormatSchema, requireFormat } from './require-format.ts';
 
 const lossesSchema = listOf(
   z.object({ name: z.string().describe('A queue or session, with its kind.'), messages: z.number() }),
@@ -98,6 +100,16 @@ export const storeConfirmLossEndpoint = endpoint({
       ? unconfirmedResult()
       : doneResult({ lost });
   },
+});
+
+export const storeUpgradeEndpoint = endpoint({
+  role: 'decide',
+  meaning: 'Puts the latest format of the stores into use, permanently.',
+  requestSchema: z.strictObject({ raiseFormat: raiseFormatSchema }),
+  responseSchema: resultSchema({}),
+  needsActive: () => true,
+  event: () => ({ order: 'store', why: 'upgrade the format' }),
+  handle: async (server, body) => (await requireFormat(server, LATEST_FEATURE, body)) ?? doneResult({}),
 });
 
 export const storeRemoveOutdatedEndpoint = endpoint({

@@ -185,6 +185,7 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
   defineQueue: [3, { ...definition, isAdopting: fc.boolean() }],
   configureQueue: [2, definition],
   pauseQueue: [1, { name, isPaused: fc.boolean() }],
+  boundDeliveries: [1, { queue: place, bounds: fc.array(fc.nat(20), { minLength: 10, maxLength: 10 }) }],
   purgeQueue: [1, { queue: place }],
   markUnused: [1, { queue: place, since: fc.option(at) }],
   endIdleQueue: [1, { queue: place }],

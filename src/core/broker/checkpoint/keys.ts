@@ -35,6 +35,8 @@
  *    16, 17        users and rules           see core/access/stored.ts
  *    18 priorities  queue's op ID             list of u8 priority, u64 number from which no message has it (see
  *                                             priorities.ts); no key if all messages have had the default
+ *    19 deliveryBounds queue's op ID           list of u64, one for each priority (see delivery-bounds.ts); since store
+ *                                             format 6
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { decodeContent, encodeContent, readList } from '../operations/content-codec.ts';
@@ -74,6 +76,7 @@ export const KINDS = {
   failures: 14,
   duplicateId: 15,
   priorities: 18,
+  deliveryBounds: 19,
 } as const;
 
 type Kind = keyof typeof KINDS;

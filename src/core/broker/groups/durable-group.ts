@@ -11,6 +11,7 @@ import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { QueuedQos } from '../operations/delivery.ts';
 import type { Message, OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
+import { DeliveryBounds, type DeliveryTracking } from '../queues/delivery-bounds.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
 import { DispatchQueue, type StoredFailures } from '../queues/dispatch-queue.ts';
 import { FailureCounts } from '../queues/failure-counts.ts';
@@ -25,6 +26,8 @@ export class DurableGroup implements StoredFailures {
   readonly source: DispatchQueue<UnackedDelivery>;
   /** The failures that `requeue` has counted. Those of `fail` are stored with the declared queue. */
   readonly failures: FailureCounts;
+  /** Only a declared queue uses them. */
+  readonly deliveryBounds: DeliveryBounds;
   readonly #checkpoints: CheckpointTracker;
   /** The group, or the declared queue. */
   #stored: StoredGroup | StoredQueue;
@@ -36,11 +39,21 @@ export class DurableGroup implements StoredFailures {
   constructor(
     stored: StoredGroup | StoredQueue,
     queue: DurableQueue,
-    deps: Readonly<{ checkpoints: CheckpointTracker; idIndexes: IdIndexes; wasStored: boolean }>,
+    deps: Readonly<{
+      checkpoints: CheckpointTracker;
+      idIndexes: IdIndexes;
+      tracking: DeliveryTracking;
+      wasStored: boolean;
+    }>,
   ) {
     this.#stored = stored;
     this.queue = queue;
     this.failures = new FailureCounts(queue.opId, deps.checkpoints);
+    this.deliveryBounds = new DeliveryBounds(
+      queue.opId,
+      deps.checkpoints,
+      'declared' in stored ? deps.tracking : { fromSeq: null },
+    );
     const isQueue = 'declared' in stored && stored.declared.terms?.subscription === undefined;
     const index = isQueue ? new IdIndex(queue, deps.idIndexes) : null;
     this.source = new DispatchQueue(queue, 'declared' in stored, this, index);
@@ -119,6 +132,7 @@ export class DurableGroup implements StoredFailures {
     this.queue.end();
     this.source.index?.clear();
     this.failures.clear();
+    this.deliveryBounds.end();
     if (this.#wasStored) this.#checkpoints.drop(this.entry().key);
     if (this.#hasStoredPriorities) this.#checkpoints.drop(stateKey('priorities', this.opId));
     this.#checkpoints.markClean(this);

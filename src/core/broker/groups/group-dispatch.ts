@@ -5,12 +5,14 @@
  */
 import type { MayPropose, Op } from '../operations/op.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
+import type { DeliveryTracking } from '../queues/delivery-bounds.ts';
 import type { IdIndexes } from '../queues/id-index.ts';
 import type { AcknowledgementTimes } from '../queues/queue-counters.ts';
 import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 import type { Session } from '../sessions/session.ts';
 
 export interface GroupDispatch {
+  readonly tracking: DeliveryTracking;
   readonly idIndexes: IdIndexes;
   readonly acknowledgementTimes: AcknowledgementTimes;
   /** Lets the session's client take part in its groups, including those it joins later, until `detach`. */

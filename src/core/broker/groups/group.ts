@@ -222,6 +222,7 @@ export class Group implements DispatchableGroup {
     this.#durable = new DurableGroup(stored, queue, {
       checkpoints: this.#context.checkpoints,
       idIndexes: this.#context.idIndexes,
+      tracking: this.#context.tracking,
       wasStored: true,
     });
     this.#context.onQueueStarted(this, queue.opId);
@@ -424,6 +425,7 @@ export class Group implements DispatchableGroup {
     this.#durable = new DurableGroup(stored, queue, {
       checkpoints: this.#context.checkpoints,
       idIndexes: this.#context.idIndexes,
+      tracking: this.#context.tracking,
       wasStored: false,
     });
     if ('declared' in stored || this.dispatcher.hasConnectedMembers) this.#durable.source.begin();

@@ -10,6 +10,7 @@ import type { OpId } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
+import type { DeliveryTracking } from '../queues/delivery-bounds.ts';
 import type { Dispatcher } from '../queues/dispatcher.ts';
 import type { DropCounter } from '../queues/drops.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
@@ -48,6 +49,7 @@ export type GroupsDeps = Readonly<{
 export class Groups implements GroupDispatch {
   /** False until a group has a selector or no-local. */
   mayHaveFilters = false;
+  readonly tracking: DeliveryTracking = { fromSeq: null };
   readonly idIndexes = new IdIndexes();
   readonly acknowledgementTimes = new AcknowledgementTimes();
   /** The work of dispatchers so far: see `Broker.work`. */
@@ -95,6 +97,7 @@ export class Groups implements GroupDispatch {
       hasOps: (dispatcher) => void this.#withOps.add(dispatcher),
       count: (steps) => void (this.steps += steps),
       sharesUntil: 0,
+      tracking: this.tracking,
       search: { skipsLeft: SKIPS_MAX.shared },
       paused: (dispatcher) => void this.#paused.add(dispatcher),
       delayed: (dispatcher, dueAt) => {

@@ -43,6 +43,7 @@
  *    36 markUnused   op ID of the queue, u64 1 + since, or 0 for null
  *    48 pauseQueue   name, u8 1: paused; since journal format 5, like 49
  *    49 configureQueue as 24, terms
+ *    50 boundDeliveries op ID of the queue, list of u64; since journal format 6
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -113,6 +114,7 @@ const KINDS = {
   markUnused: 36,
   pauseQueue: 48,
   configureQueue: 49,
+  boundDeliveries: 50,
 } as const satisfies Record<Op['type'], number>;
 
 const [COUNTED, FINAL] = [1, 2] as const;
@@ -194,6 +196,9 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
     case 'endIdleQueue':
       encodeOpId(writer, op.queue);
       return;
+    case 'boundDeliveries':
+      encodeOpId(writer, op.queue);
+      return writeList(writer, op.bounds, (bound) => writer.u64(bound));
     case 'pauseQueue':
       writer.text(op.name).u8(op.isPaused ? 1 : 0);
       return;
@@ -361,6 +366,12 @@ function decodeOp(reader: ByteReader): Op {
       return { type: 'purgeQueue', queue: decodeOpId(reader) };
     case KINDS.endIdleQueue:
       return { type: 'endIdleQueue', queue: decodeOpId(reader) };
+    case KINDS.boundDeliveries:
+      return {
+        type: 'boundDeliveries',
+        queue: decodeOpId(reader),
+        bounds: readList(reader, () => reader.u64()),
+      };
     case KINDS.pauseQueue:
       return { type: 'pauseQueue', name: reader.text(), isPaused: reader.u8() === 1 };
     case KINDS.configureQueue:

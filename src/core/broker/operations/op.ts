@@ -153,6 +153,8 @@ export type Op = Readonly<
   | { type: 'purgeQueue'; queue: OpId }
   /** Stops or resumes the delivery from a declared queue that clients read. */
   | { type: 'pauseQueue'; name: string; isPaused: boolean }
+  /** Replaces the delivery bounds of a queue that clients read: see delivery-bounds.ts. */
+  | { type: 'boundDeliveries'; queue: OpId; bounds: readonly number[] }
   /**
    * Changes only the bounds, `failuresMax` and `settingTerms` of an existing queue that clients read. It is `refused` if
    * the queue has another origin, or is an operator's with other `ownSettings`. So it undoes no command that has overtaken it.

@@ -10,6 +10,7 @@ import { DEFAULT_PRIORITY, type Message } from '../operations/message.ts';
 import { Cursor, type CursorReader, type CursorSource } from './cursor.ts';
 import { DelayedCount } from './delayed-count.ts';
 import { Delays } from './delays.ts';
+import type { DeliveryBounds } from './delivery-bounds.ts';
 import { DISPATCH_LIMITS, type DispatchLimits } from './dispatch-limits.ts';
 import { annotationsCost, type FailureCounts } from './failure-counts.ts';
 import type { IdIndex } from './id-index.ts';
@@ -34,6 +35,7 @@ export type AvailableMessage<Unacked extends Dispatched> = Readonly<{
 /** What both servers keep about the messages of the queue. */
 export interface StoredFailures {
   readonly failures: Pick<FailureCounts, 'all' | 'size'>;
+  readonly deliveryBounds: DeliveryBounds;
   failuresOf(number: number): number;
   annotationsOf(number: number): Uint8Array | null;
   onRemoved(number: number): void;
@@ -114,6 +116,11 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     return this.waiting ?? NONE_WAITING;
   }
 
+  /** Undefined if only this server has the queue. */
+  get bounds(): DeliveryBounds | undefined {
+    return this.#stored?.deliveryBounds;
+  }
+
   get hasTooManyWaiting(): boolean {
     return this.backoff.count + this.backoff.heldBack >= this.limits.waiting;
   }
@@ -126,6 +133,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Marks the messages in the queue as redeliveries. Call this when a server has become active. */
   onClaim(): void {
     this.#maybeSentThrough = this.queue.next;
+    this.bounds?.onClaim(this.queue.next);
     if (this.#stored !== null && this.#stored.failures.size > 0)
       this.#toRestore = this.#stored.failures.all();
     this.index?.schedule();
@@ -151,7 +159,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     if (this.queue.length === 0 && !this.#cursors.has(reader)) return null;
     const cursor = this.#cursorOf(reader);
     const queued = cursor.peek(now);
-    return queued && { source: this, cursor, queued, history: this.#historyOf(queued.number) };
+    return queued && { source: this, cursor, queued, history: this.#historyOf(queued) };
   }
 
   /** Returns this message out of turn; null if it is not available. */
@@ -376,9 +384,10 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     return returned;
   }
 
-  #historyOf(number: number): DeliveryHistory | null {
+  #historyOf(queued: QueuedMessage): DeliveryHistory | null {
+    const { number } = queued;
     const returned = this.#returned.size === 0 ? undefined : this.#returned.get(number);
-    const wasSent = number < (this.#maybeSentThrough ?? 0);
+    const wasSent = number < (this.#maybeSentThrough ?? 0) && this.bounds?.mayBeDelivered(queued) !== false;
     const annotations = returned?.annotations ?? this.#stored?.annotationsOf(number) ?? null;
     if (returned === undefined && !wasSent && annotations === null) return null;
     const least = wasSent || returned?.isRedelivery === true ? 1 : 0;

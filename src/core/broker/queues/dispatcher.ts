@@ -17,6 +17,7 @@ import type { MayPropose, Op } from '../operations/op.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { SearchBudget } from './cursor.ts';
+import type { DeliveryTracking } from './delivery-bounds.ts';
 import type { DispatchLimits } from './dispatch-limits.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
 import { LastAttempts } from './last-attempts.ts';
@@ -70,6 +71,7 @@ export interface DispatcherContext extends DropContext {
   count(steps: number): void;
   /** Pair time (ms) until which a new member gets a share of the message groups. */
   sharesUntil: number;
+  readonly tracking: DeliveryTracking;
   /** For the cursors of all selectors and browsers. */
   readonly search: SearchBudget;
   readonly acknowledgementTimes: AcknowledgementTimes;
@@ -172,6 +174,7 @@ export class Dispatcher implements DeliveryOwner {
       if (this.#selections.remove(consumer)) this.#group.durable?.source.forget(selection);
     }
     member.groupDeliveries?.removeBlocked(this);
+    if (!this.hasConnectedMembers) this.#source.bounds?.lower();
     // A retired queue may have no member left that could get its messages.
     if (!this.hasConnectedMembers) this.#context.hasOps(this);
   }
@@ -292,7 +295,8 @@ export class Dispatcher implements DeliveryOwner {
   takeOps(mayPropose: MayPropose, now: number): readonly Op[] {
     if (this.#group.durable === null) return [];
     const { opId: group } = this.#group.durable;
-    const ops: Op[] = [];
+    const { bounds } = this.#source;
+    const ops: Op[] = bounds?.hasOp === true ? [bounds.takeOp()] : [];
     for (const [{ clientId }, numbers] of this.#transfers)
       ops.push({ type: 'hand', group, clientId, numbers });
     if (this.#transfers.size > 0) this.#transfers = new Map();
@@ -301,6 +305,11 @@ export class Dispatcher implements DeliveryOwner {
       this.#migration.takeOps(group, this.#selections.plain, this.#dispatchedAt, ops);
     else if (!this.hasConnectedMembers) ops.push({ type: 'endShared', group });
     return ops;
+  }
+
+  onBoundsCommitted(): void {
+    if (this.#source.bounds?.hasOp === true) this.#context.hasOps(this);
+    this.onMessageAdded();
   }
 
   /** Call this when the group has a new message. */
@@ -378,6 +387,7 @@ export class Dispatcher implements DeliveryOwner {
         cursor.shift(queued.number);
         return true;
       }
+      if (!selection.isBrowser && candidates.size > 0 && !this.#isWithinBounds(available)) return false;
       const owner = cursor.ownerOf(queued.message);
       const assignment = this.#nextAssignment(candidates, available, owner);
       if (assignment !== null) {
@@ -396,6 +406,12 @@ export class Dispatcher implements DeliveryOwner {
     this.#onNothingAvailable(selection);
     return false;
   };
+
+  #isWithinBounds({ source, queued }: AvailableMessage<UnackedDelivery>): boolean {
+    const isWithin = source.bounds?.admit(queued, source.queue.length - source.undelivered) !== false;
+    if (source.bounds?.hasOp === true) this.#context.hasOps(this);
+    return isWithin;
+  }
 
   get #source(): DispatchQueue<UnackedDelivery> {
     return this.#group.durable?.source ?? this.#group.local;
@@ -501,6 +517,7 @@ export class Dispatcher implements DeliveryOwner {
       member.pendingQos0.push(delivery);
       return this.#context.ready(member);
     }
+    source.bounds?.onDelivered(queued);
     const counters = this.counters.consumers.get(member);
     counters?.onAssigned(qos === 1, isRedelivery, this.#dispatchedAt);
     if (qos === 1) {

@@ -3,7 +3,7 @@
  * A lasting fault may follow. Then the faults stop, and the pair must recover and empty its queues within a time
  * limit. The same seed gives exactly the same run.
  */
-import { SERVERS } from '../../../base/index.ts';
+import { SERVERS, LATEST_FEATURE } from '../../../base/index.ts';
 import { allCheckers } from '../checkers/index.ts';
 import { SIM_QUEUES } from '../clients/queue-clients.ts';
 import type { FaultWorld } from '../faults/fault.ts';
@@ -236,6 +236,10 @@ class Simulation {
     this.#faultInjector.start();
     this.#clients.operator?.start(this.#options.safetyMs / 2);
     this.#clients.jms?.scheduleUpgrade(this.#options.safetyMs / 2);
+    if (older === null)
+      this.#upgradeFormatAfter(
+        new SimRandom(this.#seed + 0xf6).oneOf([0, 0, 0.3, 100]) * this.#options.safetyMs,
+      );
     this.#clients.sensor?.startBursts();
     for (const forward of this.#clients.forwards) forward.startFaults();
     const endChanges =
@@ -284,6 +288,16 @@ class Simulation {
       jms: { ...this.#clients.jms?.log.counts(), ...this.#clients.orders?.log.counts },
       lasting: this.#lasting?.counts ?? {},
     };
+  }
+
+  /** As an operator would, at any moment in which both servers are connected. */
+  #upgradeFormatAfter(ms: number): void {
+    this.#pair.clock.after(ms, () => {
+      const formats = this.#pair.active?.replication.formats;
+      if (formats?.has(LATEST_FEATURE) === true) return;
+      if (formats?.has('amqp') === true) void formats.raise(LATEST_FEATURE);
+      this.#upgradeFormatAfter(1_000);
+    });
   }
 
   async #runLasting(phase: LastingPhase): Promise<void> {
