@@ -50,7 +50,7 @@ export { repositorySummary } from './repository-summary.ts';
 export { ROLE_MEANINGS, ROLES, type OperatorRole, type Principal } from './roles.ts';
 export { openApiPort, sendJson, acceptsGzip, type ApiPort } from './api-port.ts';
 export { openAdmin, type AdminOptions } from './server.ts';
-export { isServing, type ListenerAddresses, type ServerStatus } from './status.ts';
+export { damageOf, isServing, type ListenerAddresses, type ServerStatus } from './status.ts';
 export { readOnlyToken } from './token.ts';
 export { jsonLine, type EncodedLists } from './json-line.ts';
 export { AddedAccess } from './added-access.ts';

@@ -81,5 +81,9 @@ export type ServerStatus = ReportedStatus &
     repositories?: readonly RepositorySummary[];
   }>;
 
+/** Says how the server's store is damaged; undefined if no damage is known. */
+export const damageOf = (status: ServerStatus | null): string | undefined =>
+  status?.looks?.find(({ need, isMet }) => need === 'integrity' && isMet === false)?.why;
+
 /** Returns true if this server is active. */
 export const isServing = (status: ServerStatus): boolean => serves(status.state);

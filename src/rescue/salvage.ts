@@ -4,6 +4,7 @@
  * because the pair has the earlier ones. Source: PROTOCOL.md §2 Tail, Force.
  */
 import { join } from 'node:path';
+import { DamageError } from '../base/index.ts';
 import { isInternalAddress, topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
 import { claimId, seq, type ClaimId, type EpochStart } from '../core/pair/index.ts';
 import { claimIdIn, endOf, sharedEpochs, type TailEvidence } from '../core/replication/index.ts';
@@ -55,7 +56,7 @@ export async function salvageMessages(
         ? null
         : await onlyInState(path, files, divergedAt, first).catch((failure: unknown) => {
             // The journal may still be intact.
-            if (!(failure instanceof StoreError)) throw failure;
+            if (!(failure instanceof StoreError || failure instanceof DamageError)) throw failure;
             return null;
           });
     if (waiting === null) summary.damaged += 1;

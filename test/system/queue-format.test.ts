@@ -1,5 +1,5 @@
 /**
- * When a pair begins to use format 4, and what release 0.3.0 does before and after that. Source:
+ * When a pair begins to use formats 4 and 6, and what the previous release does before and after that. Source:
  * docs/reference/versions.md; PROTOCOL.md §2 Formats.
  *
  * @module-tag integration
@@ -10,10 +10,10 @@ import { connectAsync } from 'mqtt';
 import rhea from 'rhea';
 import { expect, test } from 'vitest';
 import { freePorts } from '../support/free-ports.ts';
-import { RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
+import { RELEASE_0_3, RELEASE_0_5, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
-import { everythingIn } from './stores/open.ts';
+import { everythingIn, readFrom } from './stores/open.ts';
 
 const released = await releasedProgram(RELEASE_0_3);
 
@@ -90,5 +90,40 @@ test.skipIf(released === null)(
     const empty = pair.start('secondary');
     await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
     expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);
+  },
+);
+
+const withFormat5 = await releasedProgram(RELEASE_0_5);
+
+test.skipIf(withFormat5 === null)(
+  'a pair with 0.5.0 keeps its format, also after the upgrade, until an operator confirms format 6',
+  async () => {
+    const pair = await freshPair([QUEUE.setting, 'queueSettings={ "*": { failuresMax: 5 } }']);
+    const today = pair.hosts.secondary;
+    const older = { ...today, main: withFormat5 ?? '' };
+    const upgrade = (...flags: string[]) => pair.run('store upgrade --on', 'primary', flags);
+    const restartAs = async (host: typeof today) => {
+      pair.server('secondary').kill('SIGTERM');
+      await pair.server('secondary').ended;
+      await pair.waitForState('primary', 'STANDALONE');
+      pair.hosts.secondary = host;
+      return pair.start('secondary');
+    };
+    pair.hosts.secondary = older;
+    expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
+    await expect.poll(async () => (await formatsOf(pair, 'secondary')).store).toBe(5);
+    const mqtt = await connectAsync({ host: '127.0.0.1', port: pair.ports.primary.mqtt, reconnectPeriod: 0 });
+    await mqtt.publishAsync(QUEUE.address, 'before', { qos: 1 });
+    expect((await upgrade('--yes')).output).toMatch(/release 0\.5\.0.* Upgrade it/);
+
+    await restartAs(today);
+    await pair.waitUntilProtected();
+    expect((await upgrade()).code).not.toBe(0);
+    expect((await formatsOf(pair, 'secondary')).store).toBe(5);
+    expect(await upgrade('--yes')).toMatchObject({ code: 0 });
+    expect((await formatsOf(pair, 'secondary')).store).toBe(6);
+    expect(await readFrom(mqtt, QUEUE.address, 1)).toEqual(['before']);
+    await mqtt.endAsync();
+    await (await restartAs(older)).line(/LS_STORE_NEWER/);
   },
 );

@@ -18,6 +18,7 @@ import {
   RELEASE_0_2,
   RELEASE_0_3,
   SECOND,
+  SIXTH,
   THIRD,
 } from '../support/processes/releases.ts';
 import { addAmqpListeners, AMQP_GETS, readAmqp } from './stores/amqp-contents.ts';
@@ -42,7 +43,18 @@ import { freshPair } from '../support/processes/traffic.ts';
 
 /** These are no releases. Later stores have the same formats, and more in them. */
 const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH, FIFTH];
-const STORES = [FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3, FOURTH, RELEASE_0_4, FIFTH, RELEASE_0_5];
+const STORES = [
+  FIRST,
+  SECOND,
+  RELEASE_0_2,
+  THIRD,
+  RELEASE_0_3,
+  FOURTH,
+  RELEASE_0_4,
+  FIFTH,
+  RELEASE_0_5,
+  SIXTH,
+];
 
 describe.each(STORES)('the stores of %s', (release) => {
   test(

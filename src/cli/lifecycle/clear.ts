@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { isServing } from '../../admin/index.ts';
+import { damageOf, isServing } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { isLocked } from '../../io/platform/index.ts';
 import type { Profile, ProfileRequest } from '../../profile/index.ts';
@@ -33,9 +33,9 @@ export function addClearCommand(program: Command): void {
       say(
         `This clears the store of the ${server} in ${path}: all messages, queues and sessions. Users, rules and operators go too.`,
       );
-      if (!isCopied) {
+      if (!isCopied || damageOf(peer) !== undefined) {
         say(
-          `The ${other} is not active, so it may be missing some of that. If you clear it too, both start as an empty pair.`,
+          `The ${other} ${isCopied ? 'has a damaged store' : 'is not active'}, so it may be missing some of that. If you clear it too, both start as an empty pair.`,
         );
         await requirePhrase(`clear ${server}`, `Type "clear ${server}" to continue: `, options.confirm);
       }

@@ -1,7 +1,7 @@
 /** Writes a consistent copy of the pair's data to one file, without interrupting clients. */
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { AdminError, isServing } from '../../admin/index.ts';
+import { AdminError, isServing, damageOf } from '../../admin/index.ts';
 import { writeWithIncrementalSync } from '../../io/system/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { BACKUP_START, readMachineFiles, withMachineFiles, type MachineFiles } from '../../rescue/index.ts';
@@ -98,12 +98,10 @@ async function fromWholeStore(
       for (const failure of failures) console.error(`${failure}, so it was taken from the ${server}.`);
       return server;
     } catch (failure) {
-      const damage = (await client.status().catch(() => null))?.looks?.find(
-        ({ need, isMet }) => need === 'integrity' && isMet === false,
-      );
+      const damage = damageOf(await client.status().catch(() => null));
       if (errorCode(failure) !== 'ECONNRESET' && !(failure instanceof AdminError && damage)) throw failure;
       failures.push(
-        `The backup from the ${server} broke off${damage === undefined ? '' : `, because ${damage.why}`}`,
+        `The backup from the ${server} broke off${damage === undefined ? '' : `, because ${damage}`}`,
       );
     }
   }

@@ -55,7 +55,7 @@ export type Need =
 export const NEEDED_TO_CLAIM: readonly string[] = ['share', 'ports', 'disk'];
 
 /** Without these a server can be active, but clients can't use it. Most serious first. */
-export const NEEDED_BY_CLIENTS: readonly string[] = ['cable', 'clients', 'certificates', 'room'];
+export const NEEDED_BY_CLIENTS: readonly string[] = ['cable', 'clients', 'certificates', 'room', 'integrity'];
 
 /** Without these a server can't continue when it loses the other one (rules Claim, Relief, Shrink). */
 export const NEEDED_ALONE: readonly string[] = ['gateway', 'lock', ...NEEDED_TO_CLAIM];

@@ -6,7 +6,14 @@
 import { mkdir, readdir, statfs, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { assert, DamageError, damageIn, errorText, type Log } from '../../base/index.ts';
-import { COPY_BYTES, covers, FIRST_FORMATS, seq, type PairId, type StoreFormats } from '../../core/pair/index.ts';
+import {
+  COPY_BYTES,
+  covers,
+  FIRST_FORMATS,
+  seq,
+  type PairId,
+  type StoreFormats,
+} from '../../core/pair/index.ts';
 import { journalStart, type JournalPosition } from '../../core/replication/index.ts';
 import {
   UNCHECKED,

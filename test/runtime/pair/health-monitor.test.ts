@@ -94,6 +94,7 @@ test('every look says when it was, by the clock on the wall (§4)', async () => 
     'cable',
     'disk',
     'gateway',
+    'integrity',
     'lock',
     'ports',
     'room',

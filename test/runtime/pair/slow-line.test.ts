@@ -47,7 +47,7 @@ describe.each([
     const { pair, client } = await start({ timing });
     pair.network.limit(10 * KB);
     expect(await ackMs(pair, client, 200)).toBeGreaterThan(19_000);
-    expect(pair.lines).toEqual([]);
+    expect(pair.lines.filter(({ text }) => !text.includes('The store was checked'))).toEqual([]);
   });
 
   test('P1: if large packets are dropped, the active server continues alone after ackTimeout', async () => {

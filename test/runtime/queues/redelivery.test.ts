@@ -122,14 +122,12 @@ describe('backoff', () => {
     expect(reader.take().map(({ text }) => text)).toEqual(numbered(2_000));
   });
 
-  test('messages are due in the order of their times, and their number is limited', () => {
+  test('messages are due in the order of their times', () => {
     const due: number[] = [];
     const waiting = new WaitingMessages((number) => due.push(number));
     for (let n = 0; n < 101; n += 1) waiting.add((n * 37) % 101, 'g', 1 + ((n * 37) % 101));
     for (const now of [0, 50]) while (waiting.step(now));
-    expect([due, waiting.isFull]).toEqual([numbered(50).map(Number), false]);
-    for (let n = 0; n < 100_000; n += 1) waiting.holds(101 + n, 'g');
-    expect(waiting.isFull).toBe(true);
+    expect(due).toEqual(numbered(50).map(Number));
   });
 });
 

@@ -31,6 +31,8 @@ export const RELEASE_0_4 = '5bef3e4';
 export const FIFTH = 'format-5';
 /** Release 0.5.0. Journal and store have number 5: backoff, groups of users, and forwards from queues. */
 export const RELEASE_0_5 = '85f27d5';
+/** Names the stores of format 6, which have delivery bounds. */
+export const SIXTH = 'format-6';
 
 /** Returns the journal format that the commit knows. */
 export const journalOf = (commit: string): number =>
@@ -40,6 +42,7 @@ export const journalOf = (commit: string): number =>
     [THIRD, RELEASE_0_3],
     [FOURTH, RELEASE_0_4],
     [FIFTH, RELEASE_0_5],
+    [SIXTH],
   ].findIndex((commits) => commits.includes(commit)) + 1;
 
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;

@@ -1,7 +1,7 @@
 /** Only a message's own failures count against it. Source: docs/QUEUES.md, "Redelivery". */
 import { expect, test } from 'vitest';
 import { amqpTarget, RELEASED } from '../../../../src/core/amqp/index.ts';
-import type { Op } from '../../../../src/core/broker/index.ts';
+import type { Op, QueueTerms } from '../../../../src/core/broker/index.ts';
 import {
   AmqpPair,
   inTransaction,
@@ -11,7 +11,7 @@ import {
 } from '../../../support/memory/amqp-pair.ts';
 
 /** By default, one failure makes a dead letter. */
-const queue = (name: string, messages: number, failuresMax = 1): Op => ({
+const queue = (name: string, messages: number, failuresMax = 1, terms?: QueueTerms): Op => ({
   type: 'defineQueue',
   name,
   origin: 'operator',
@@ -22,6 +22,7 @@ const queue = (name: string, messages: number, failuresMax = 1): Op => ({
     bounds: { messages, bytes: 1e6, whenFull: 'refuse' },
     failuresMax,
   },
+  ...(terms && { terms }),
 });
 
 /** The client has the three messages of `in`, and `out` is full. */
@@ -85,12 +86,43 @@ test('a commit waits until a full queue has space', async () => {
 test.each([
   ['has waited for too long', ['out'], 11_000],
   ['can never fit', ['out', 'out'], 400],
-  ['has a wrong address', ['queue://a/#'], 400],
 ])('a commit that %s is refused, and its message is only marked', async (_, addresses, ms) => {
   const { client, work, dead } = await start();
   client.discharge(await work(...addresses), 'commit');
   expect(await client.answers(ms)).toContainEqual(expect.stringContaining('rejected'));
   expect([await dead(), client.received[3]?.message]).toMatchObject([0, { body: '0', delivery_count: 1 }]);
+});
+
+test('a commit with a wrong address will always be refused, so its message becomes a dead letter with that reason', async () => {
+  const { pair, client, work, dead } = await start();
+  client.discharge(await work('queue://a/#'), 'commit');
+  await client.answers(400);
+  expect(await dead()).toBe(1);
+  const reader = await pair.connect();
+  await reader.consume('DLQ.in');
+  expect(JSON.stringify(reader.received[0]?.message)).toContain("refused: the name of a queue can't contain");
+});
+
+test('after a batch has failed, its messages are tried alone before any of them waits', async () => {
+  const pair = await AmqpPair.start();
+  await Promise.all([pair.server.replication.formats.raise('deliveryBounds'), pair.run(3_000)]);
+  await pair.commit(
+    queue('in', 9, 20, { redelivery: { immediate: 1, delayMs: 60_000, multiplier: 1, delayMaxMs: 60_000 } }),
+  );
+  await pair.fill('in', 'good', 'bad', 'also good');
+  const client = await pair.connect();
+  await client.consume('in');
+  const processed: unknown[] = [];
+  for (let next = 0; next < client.received.length; await client.answers(500)) {
+    const transactionId = await client.declare();
+    const batch = client.received.slice(next);
+    next += batch.length;
+    for (const { id } of batch) client.dispose(id, inTransaction(transactionId));
+    const bodies = batch.map(({ message }) => message['body']);
+    client.discharge(transactionId, bodies.includes('bad') ? 'rollback' : 'commit');
+    if (!bodies.includes('bad')) processed.push(...bodies);
+  }
+  expect([processed, pair.lengthOf('in')]).toEqual([['good', 'also good'], 1]);
 });
 
 test.each(['cut', 'close', 'switchover', 'crash'] as const)(
