@@ -237,16 +237,9 @@ async function combineResponses(
   };
   const pair = { primary: given['primary'] ?? null, secondary: given['secondary'] ?? null };
   if (tokenError !== undefined && pair.primary === null && pair.secondary === null) throw tokenError;
-  const named = (
-    [
-      [first, own],
-      [otherServer(first), peer],
-    ] as const
-  ).reduce<PairStatus>(
-    (known, [name, { unresolvedHost }]) =>
-      withSilence(known, name, unresolvedHost ? unresolvedName(unresolvedHost, 'this machine') : null),
-    pair,
-  );
+  const cause = ({ unresolvedHost }: ServerClient): Obstacle | null =>
+    unresolvedHost ? unresolvedName(unresolvedHost, 'this machine') : null;
+  const named = withSilence(withSilence(pair, first, cause(own)), otherServer(first), cause(peer));
   return stranger === null ? named : { ...named, stranger };
 }
 

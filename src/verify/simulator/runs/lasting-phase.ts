@@ -61,8 +61,11 @@ export class LastingPhase {
     const { active, witness, clock } = this.#deps.world.pair;
     const isWhole = active !== null && active.pair.context.hold !== null && witness?.hasForgotten !== true;
     this.#wholeSince = isWhole ? Math.min(this.#wholeSince, clock.now()) : Infinity;
-    // A cable that was loose counts as missing for a while, and can still cause a switchover.
-    return clock.now() - this.#wholeSince >= SETTLED_MS && active?.pair.health.at('cable')?.isMet !== false;
+    if (active === null || clock.now() - this.#wholeSince < SETTLED_MS) return false;
+    // A cable that was loose or a disk that was slow counts for a while, and can still change the roles.
+    const { health, peerLacks } = active.pair;
+    const isSlow = [...health.lacks, ...(peerLacks ?? [])].some(({ need }) => need === 'speed');
+    return !isSlow && health.at('cable')?.isMet !== false;
   }
 
   async run(): Promise<void> {
