@@ -8,6 +8,7 @@ import { appendFile, cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SERVERS, type ServerName } from '../../src/base/index.ts';
+import { projectDirectory } from '../../src/profile/index.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
@@ -37,10 +38,11 @@ test('a pair that is founded with queues has backoff, also for queues that come 
 async function mixedPair(primaryLines = '') {
   const pair = await freshPair([QUEUES]);
   const profile = ['--profile', join(pair.home, 'profiles')];
-  await cp(join(released ?? '', '../../../profiles/haprofile1'), join(pair.home, 'profiles'), {
+  await cp(join(projectDirectory, 'profiles/haprofile1'), join(pair.home, 'profiles'), {
     recursive: true,
   });
   const fileOf = (name: ServerName): string => join(pair.home, 'profiles', name, 'peer.yaml');
+  await cp(join(released ?? '', '../../../profiles/haprofile1/secondary/peer.yaml'), fileOf('secondary'));
   await appendFile(fileOf('primary'), primaryLines);
   const today = pair.hosts.secondary;
   pair.hosts.secondary = { ...today, main: released ?? '' };
