@@ -25,6 +25,7 @@ x-pair: &pair
   LOCKSTEP_SETTINGS: |
     peer: { clientHost: localhost }
     store: { whenSlow: leave }
+    durableSubscriptions: { whenFull: refuse }
   # Clients and browsers reach the two servers at different ports of this machine.
   LOCKSTEP_PRIMARY_SETTINGS: |
     web: { address: 'localhost:8380' }

@@ -29,6 +29,7 @@ export const AUTO_KEYS: readonly AutoKey[] = [
     unless: 'listeners.amqp.enabled',
   },
   { key: 'store.whenSlow', value: 'leave', file: 'leaves-slow-disk' },
+  { key: 'durableSubscriptions.whenFull', value: 'refuse', file: 'subscriptions-refuse' },
 ];
 
 /** `file`: its path. `overrides`: it is from a release whose profiles had `false` in place of `auto`. */

@@ -6,6 +6,7 @@ import { checkTriggers } from '../features/alerts/options.ts';
 import { checkLdap } from '../io/ldap/options.ts';
 import { checkListeners } from '../io/net/options.ts';
 import { checkQueues, limitWarnings, patternWarnings, queueWarnings } from '../runtime/queues/options.ts';
+import { cancelledSettings } from './cancelled-settings.ts';
 import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
 import { schemaOf } from './schema-of-options.ts';
 import { profileOptions, type Profile } from './sections.ts';
@@ -145,6 +146,9 @@ function queueIssues(source: ProfileSource): ProfileIssue[] {
     ...queueWarnings(values.queues, topicNamesIn(source)),
     ...(automatic === null ? [] : limitWarnings(automatic.autoQueues)),
     ...patternWarnings(values.queueSettings),
+    ...(automatic === null
+      ? []
+      : cancelledSettings({ ...values, ...automatic }, (path) => valueAt(source.values, path) !== undefined)),
   ]);
 }
 

@@ -22,6 +22,7 @@ import { amqpOptions } from '../runtime/connections/amqp/options.ts';
 import { mqttOptions } from '../runtime/connections/mqtt/options.ts';
 import {
   autoQueueOptions,
+  durableSubscriptionOptions,
   queuePatternsOption,
   queuesOption,
   type QueueOptions,
@@ -72,6 +73,7 @@ export const profileOptions = {
   queues: live(queuesOption),
   queueSettings: live(queuePatternsOption),
   autoQueues: live(autoQueueOptions),
+  durableSubscriptions: live(durableSubscriptionOptions),
   forwards: live(forwardsOption),
   repositories: repositoriesOption,
   swaps: swapsOption,
@@ -103,6 +105,7 @@ export const sectionDescriptions: Readonly<Record<string, string>> = {
   registry: 'Record of which server runs each service with `run: one`.',
   mail: 'Mail server for the e-mails of triggers.',
   autoQueues: 'Queues that AMQP clients create: on first use, for durable subscriptions, and temporary ones.',
+  durableSubscriptions: 'Durable subscriptions of AMQP clients, such as JMS programs.',
   synchronisation: 'Synchronisation of repositories.',
 };
 

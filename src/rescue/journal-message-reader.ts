@@ -21,6 +21,8 @@ import type { Entry } from '../core/replication/index.ts';
 export type JournalMessage = Readonly<{
   place: OpId;
   content: MessageContent;
+  /** Present if only this queue got it, as with an import. */
+  queue?: string;
   /** Its ID for duplicate detection and its sender, if it has such an ID. */
   duplicateId?: (DuplicateId & Omit<Sender, 'window'>) | undefined;
   /**
@@ -29,6 +31,14 @@ export type JournalMessage = Readonly<{
    */
   after: number | null;
 }>;
+
+/** The operations that bring no new message. `bring`, `hand`, `recall`, `fail` and `requeue` pass on one that is already there. */
+type WithoutMessage =
+  | ('closeSession' | 'claimed' | 'endSession' | 'subscribe' | 'unsubscribe' | 'recall' | 'assign')
+  | ('complete' | 'settle' | 'drop' | 'reserve' | 'hand' | 'settleShared' | 'bring' | 'endShared')
+  | ('dropRetained' | 'access' | 'adopt' | 'declareQueue' | 'defineQueue' | 'purgeQueue' | 'pauseQueue')
+  | ('boundDeliveries' | 'configureQueue' | 'endQueue' | 'endIdleQueue' | 'markUnused')
+  | ('fail' | 'requeue' | 'barrier');
 
 export class JournalMessageReader {
   /** QoS 2 messages that may be sent again, by client ID and packet ID. */
@@ -47,10 +57,15 @@ export class JournalMessageReader {
     if (kind !== 'batch') return [];
     const found: JournalMessage[] = [];
     let index = -1;
+    // The number of messages at the end of `found` that have come by consecutive operations `send`.
+    let sent = 0;
     try {
       for (const op of decodeOps(body)) {
         index += 1;
         if ('at' in op) this.#recordTime(op.at);
+        // A move: the other server still has these in their first queue, or an earlier entry offers them.
+        if (op.type === 'settleShared' && op.numbers.length <= sent) found.length -= op.numbers.length;
+        const before = found.length;
         const contents =
           op.type === 'transact'
             ? op.sends.map((send) => this.#unlessRepeated(send, op))
@@ -60,9 +75,11 @@ export class JournalMessageReader {
             found.push({
               place: { seq, index: index + n },
               content,
+              ...(op.type === 'send' && { queue: op.name }),
               duplicateId: duplicateIdIn(op, n),
               after: this.#after,
             });
+        sent = op.type === 'send' ? sent + found.length - before : 0;
         index += Math.max(0, contents.length - 1);
       }
     } catch {
@@ -71,10 +88,13 @@ export class JournalMessageReader {
     return found;
   }
 
-  #contentOf(op: Op): MessageContent | null {
+  #contentOf(op: Exclude<Op, { type: 'transact' }>): MessageContent | null {
     switch (op.type) {
       case 'publish':
         return op;
+      case 'send':
+        // A forward's own queue gets only copies of retained messages, references and its dead letters this way.
+        return op.name.startsWith('forward/') ? null : op;
       case 'submit':
         return this.#unlessRepeated(op, op);
       case 'receive': {
@@ -101,6 +121,7 @@ export class JournalMessageReader {
         return { ...will, expiresAt: expirySeconds === null ? null : op.at + expirySeconds * 1000 };
       }
       default:
+        op.type satisfies WithoutMessage;
         return null;
     }
   }

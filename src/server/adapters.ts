@@ -142,6 +142,7 @@ export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
     diskReserve: { ...DISK_RESERVE, inFlightBytesMax: inFlightBytesOf(profile) },
     queues: queuesFrom(queues),
     autoQueues: profile.autoQueues,
+    durableSubscriptions: profile.durableSubscriptions,
     queueSettings: profile.queueSettings,
     foundsWithBackoff: true,
   };

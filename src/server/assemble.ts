@@ -137,8 +137,9 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     clock,
   });
   closeLater(() => queueMonitor.update(false));
-  running.onChange(async ({ queues, queueSettings, autoQueues }, previous) => {
+  running.onChange(async ({ queues, queueSettings, autoQueues, durableSubscriptions }, previous) => {
     opened.setAutoQueues(autoQueues);
+    opened.setDurableSubscriptions(durableSubscriptions);
     if (!isDeepStrictEqual([queues, queueSettings], [previous.queues, previous.queueSettings]))
       await withCommitTimeout(clock, opened.setQueues(queuesFrom(queues), queueSettings));
   });
@@ -163,7 +164,11 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => declaredQueueMonitor.update(false));
   const declared = (): string[] => broker.queues.all().map(({ name }) => name);
   const originOf = (name: string) => broker.queues.get(name)?.origin;
-  const dropMonitor = new DropMonitor({ ...common, drops, queues: declared, originOf });
+  const sourcesOf = (name: string) => {
+    const queue = broker.queues.get(name);
+    return queue === null ? undefined : opened.resolver.explain(queue).sources;
+  };
+  const dropMonitor = new DropMonitor({ ...common, drops, queues: declared, originOf, sourcesOf });
   drops.onEnded = ({ name, origin }) => dropMonitor.flush(name, origin);
   closeLater(() => dropMonitor.update(false));
   const forwarding = openForwards({

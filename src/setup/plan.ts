@@ -172,6 +172,7 @@ function profileOf(
     ...(answers.timeouts === 'short' ? { timing: SHORT_TIMEOUTS } : {}),
     ...(addresses.length === 0 ? {} : { addresses: Object.fromEntries(addresses) }),
     store: { path: `${server}/store`, whenSlow: 'leave' },
+    durableSubscriptions: { whenFull: 'refuse' },
     listeners: {
       ...(tls === null ? { mqtt: { host } } : { mqtt: { enabled: false }, mqtts: { enabled: true, host } }),
       ...(answers.amqp === 'yes' ? { [tls === null ? 'amqp' : 'amqps']: { enabled: true, host } } : {}),

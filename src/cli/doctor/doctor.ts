@@ -14,8 +14,6 @@ import {
 import {
   homeDirectory,
   storePermissionWarnings,
-  isSetIn,
-  validateProfile,
   securityWarnings,
   type Profile,
 } from '../../profile/index.ts';
@@ -30,11 +28,11 @@ import {
   ownServerCommand,
   profileFile,
   profileOf,
-  requestFor,
   savedProfileOf,
   type TargetOptions,
 } from '../target-options.ts';
 import { isCopy } from '../copied-profile.ts';
+import { upgradeAdvice } from './upgrade-advice.ts';
 
 type DoctorOptions = TargetOptions & Readonly<{ on: ServerName } & Record<'all' | 'quick' | 'json', boolean>>;
 
@@ -89,7 +87,7 @@ async function securityFindings(on: ServerName, options: TargetOptions): Promise
   const warnings = [
     ...(await securityWarnings(profile, profileFile(on, options))),
     ...(await storePermissionWarnings(profile)),
-    ...((await isSlowDiskUndecided(profile, options)) ? [{ text: SLOW_DISK_ADVICE }] : []),
+    ...(await upgradeAdvice(profile, options)).map((text) => ({ text })),
   ];
   return warnings.map(({ text }) => {
     const [what = '', ...todo] = text.split(/(?<=\.) /);
@@ -97,18 +95,6 @@ async function securityFindings(on: ServerName, options: TargetOptions): Promise
     const sentence = what.replace(/^[a-z]+ /, (word) => word.charAt(0).toUpperCase() + word.slice(1));
     return { on, ...warningFinding('profiles', sentence, todo.join(' ')) };
   });
-}
-
-const SLOW_DISK_ADVICE =
-  'If one disk becomes slow, all clients wait for it. To continue on the other disk then, set store.whenSlow to leave once both servers have this release. To keep waiting, set it to wait.';
-
-async function isSlowDiskUndecided(profile: Profile, options: TargetOptions): Promise<boolean> {
-  if (profile.store.whenSlow === 'leave') return false;
-  const checked = await validateProfile(requestFor(profile.server, options, 'look')).catch(() => null);
-  return (
-    !isSetIn(profile, ['store', 'whenSlow']) ||
-    checked?.auto.some(({ key }) => key === 'store.whenSlow') === true
-  );
 }
 
 /** Runs the checks in the server on this machine or, if none is running, as far as possible in this process. */

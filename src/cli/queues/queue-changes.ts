@@ -9,10 +9,11 @@ import {
   mapQueueSettings,
   type QueueSettingKey,
 } from '../../base/index.ts';
-import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
+import { confirmFormat } from '../confirm-format.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import {
   confirm,
+  confirmDrops,
   fetchQueues,
   queueCommand,
   rowIn,
@@ -54,7 +55,7 @@ function withSettings(command: Command, isNew: boolean): Command {
     (filter: string, before: readonly string[] | false | undefined) => [...(before || []), filter],
   );
   addSettingFlags(command, isNew);
-  return command.option(...YES_TO_FORMAT);
+  return command.option(...YES);
 }
 
 const settingsIn = (flags: SettingsFlags) => ({
@@ -66,6 +67,7 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
   const page = await fetchQueues(flags);
   if (type === 'set' && rowIn(page, name) === null) return;
   const [settings, { reset }] = [settingsIn(flags), flags];
+  await confirmDrops(flags, { type, name, settings, reset });
   // Release 0.4.0 has the format for these, but not the command.
   const isTooNew = page.format === undefined && (reset ?? settings.whenExpired) !== undefined;
   const raiseFormat = await confirmFormat(
@@ -81,7 +83,11 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
       ? `changed ${quoteClientId(name)}`
       : `created ${quoteClientId(name)}${kept}; clients use the topic ${shellQuote(`$queue/${stripUnprintable(name)}`)}`,
   );
-  for (const warning of report.warnings ?? [])
+  printWarnings(report.warnings);
+}
+
+function printWarnings(warnings: readonly string[] = []): void {
+  for (const warning of warnings)
     console.error(`warning: ${stripUnprintable(warning.replace(FILTER_LIST_ADVICE, FROM_ADVICE))}`);
 }
 
@@ -91,7 +97,7 @@ export function addPauseCommands(group: Command): void {
     'pause <name>',
     'stop delivering from a queue; consumers stay connected, and producers go on',
   )
-    .option(...YES_TO_FORMAT)
+    .option(...YES)
     .action((name: string, flags: QueueFlags) => pause('pause', name, flags));
   queueCommand(group, 'resume <name>', 'deliver from a paused queue again').action(
     (name: string, flags: QueueFlags) => pause('resume', name, flags),
@@ -103,11 +109,13 @@ async function pause(type: 'pause' | 'resume', name: string, flags: QueueFlags):
   if (rowIn(page, name) === null) return;
   if (type === 'resume' && page.format === undefined)
     return console.log(`${quoteClientId(name)} is not paused`);
+  await confirmDrops(flags, { type, name });
   const raiseFormat = type === 'pause' && (await confirmFormat(await serversOf(flags), 'queuePause', flags));
   const report = await sendCommand(flags, { type, name, raiseFormat });
   if (report === null) return;
   const note = type === 'pause' ? '; consumers can still process those that they have received' : '';
   console.log(`${type}d ${quoteClientId(name)} with ${countWithNoun(report.messages, 'message')}${note}`);
+  printWarnings(report.warnings);
 }
 
 export function addDeleteCommands(group: Command): void {

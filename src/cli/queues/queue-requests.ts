@@ -73,3 +73,17 @@ export async function sendCommand(flags: QueueFlags, body: Body): Promise<Done |
   printRefusal(report);
   return null;
 }
+
+/** Asks first if the command would drop messages. A script only gets the warning afterwards. */
+export async function confirmDrops(
+  flags: QueueFlags,
+  body: Extract<Body, { type: 'create' | 'set' | 'pause' | 'resume' }>,
+): Promise<void> {
+  if (flags.yes === true || !process.stdin.isTTY) return;
+  // An earlier release refuses `dryRun`. The command itself reports any other failure.
+  const report = await sendToActive(await serversOf(flags), (client) =>
+    client.post('/declared-queues', { ...body, dryRun: true }),
+  ).catch(() => null);
+  const [warning] = report?.kind === 'done' ? (report.warnings ?? []) : [];
+  if (warning !== undefined) await confirm(flags, `Warning: ${warning}.`, 'the change');
+}

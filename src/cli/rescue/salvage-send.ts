@@ -3,6 +3,7 @@
  * remembers which ones it has published; see server/api/salvage.ts.
  */
 import { bytesText, pluralText } from '../../base/index.ts';
+import { queueAddress } from '../../core/broker/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { isLaterOp, salvageMessages, type SalvagedMessage, type SalvageSource } from '../../rescue/index.ts';
 import { sendToActive, readFromActive } from '../access/active-server.ts';
@@ -37,9 +38,7 @@ export async function republishSalvaged(
         progress.get(claimId) ??
         (await readFromActive(profile, (client) => client.get('/salvage', { claimId })));
       progress.set(claimId, done);
-      const keepsId = done.takesDuplicateIds === true && below === null;
-      if (isUnpublished(message, done))
-        pending.push(keepsId ? message : { ...message, duplicateId: undefined });
+      if (isUnpublished(message, done)) pending.push(asAccepted(message, below === null ? done : {}));
     }
     return pending;
   };
@@ -95,6 +94,17 @@ export async function republishSalvaged(
 
 type Progress = ResponseOf<'GET /salvage'>;
 
+/** Leaves out what the server doesn't take. A message for one queue then goes to that queue's address. */
+function asAccepted({ queue, ...message }: SalvagedMessage, server: Partial<Progress>): SalvagedMessage {
+  if (queue === undefined)
+    return server.takesDuplicateIds === true ? message : { ...message, duplicateId: undefined };
+  if (server.takesQueues === true) return { ...message, queue };
+  // A subscription has no address.
+  return queue.includes('#')
+    ? message
+    : { ...message, content: { ...message.content, address: queueAddress(queue) } };
+}
+
 const isUnpublished = ({ place }: SalvagedMessage, { through, missed }: Progress): boolean =>
   through === null ||
   isLaterOp(place, through) ||
@@ -116,7 +126,7 @@ class SalvageSender {
     this.#below = below;
   }
 
-  async add({ claimId, place, content, duplicateId }: SalvagedMessage): Promise<void> {
+  async add({ claimId, place, content, duplicateId, queue }: SalvagedMessage): Promise<void> {
     if (this.#claimId !== null && this.#claimId !== claimId) await this.end();
     this.#claimId = claimId;
     const { address, payload, qos, isRetained, properties, expiresAt, header } = content;
@@ -131,6 +141,7 @@ class SalvageSender {
       isRetained: isRetained && this.#below !== null,
       expiresAt,
       ...(header === undefined ? {} : { header }),
+      ...(queue === undefined ? {} : { queue }),
       ...(duplicateId === undefined ? {} : { duplicateId }),
     });
     this.#bytes += payload.length;

@@ -1,6 +1,6 @@
 /** Changes single fields in the section `properties` of an AMQP message. All other values keep their bytes. */
 import { AmqpMessage, AmqpWriter, DESCRIPTOR, NO_SECTION, unlessMalformed } from '../amqp/index.ts';
-import type { MessageContent } from '../broker/index.ts';
+import { queueAddress, type MessageContent } from '../broker/index.ts';
 import { nextBytes } from './to-amqp.ts';
 
 /** The positions of user-id, to and absolute-expiry-time. Source: AMQP 1.0 §3.2.4. */
@@ -16,6 +16,26 @@ export function withoutExpiry(content: MessageContent): MessageContent {
 /** Sets the address by which a link without a target routes the message. */
 export const withTo = (sections: Buffer, to: string): Buffer =>
   unlessMalformed(() => withField(new AmqpMessage(sections), TO_FIELD, to)) ?? sections;
+
+/** Gives a message the address of another queue. If it names its queue in `to`, as JMS does, that follows. */
+export function withQueue(content: MessageContent, name: string): MessageContent {
+  const { header, payload, address } = content;
+  const previous = address.slice(queueAddress('').length);
+  if (previous === name) return content;
+  const changed =
+    header &&
+    unlessMalformed(() => {
+      const message = new AmqpMessage(payload);
+      const { to } = message.properties();
+      if (typeof to !== 'string') return payload;
+      return withField(
+        message,
+        TO_FIELD,
+        (to.endsWith(previous) ? to.slice(0, -previous.length) : '') + name,
+      );
+    });
+  return { ...content, address: queueAddress(name), payload: changed ?? payload };
+}
 
 /** Removes the user-id, unless it is that of this user. */
 export function withoutUserId(message: AmqpMessage, except: string): Buffer {

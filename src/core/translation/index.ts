@@ -19,7 +19,7 @@ export { contentAt, readAmqpMessage, withDelay, type IncomingMessage } from './f
 export { mqttText } from './mqtt-text.ts';
 export { mergeAnnotations, toAmqp, type OutgoingTerms } from './to-amqp.ts';
 export { bodyIncludes, toMqtt } from './to-mqtt.ts';
-export { withoutExpiry, withoutUserId, withTo } from './changed-properties.ts';
+export { withoutExpiry, withoutUserId, withQueue, withTo } from './changed-properties.ts';
 export { hopOf, hopsAfter, storedHops, withStoredHops } from './hops.ts';
 export { jmsViewOf } from './jms-view.ts';
 export { exportLine, importLine } from './message-line.ts';

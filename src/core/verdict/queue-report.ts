@@ -103,6 +103,10 @@ export const queueOriginText = ({ origin = 'profile' }: Pick<QueueReport, 'origi
 
 export const isQueueReportFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
 
+/** Nobody may be watching a subscription, and when it is full it drops messages or stops a whole topic. */
+const isFillingUp = ({ origin, fill }: QueueReport): boolean =>
+  origin === 'subscription' && fill >= 0.5 && fill < FULL_FROM;
+
 /** The queues that a status leaves out, and how many of them need attention if the server is active. */
 export type MoreQueues = Readonly<{ count: number; problems: number }>;
 
@@ -119,6 +123,7 @@ export function queueSeverity(queue: QueueReport, now: number): 0 | 1 | 2 {
   return state === 'leftOver' ||
     deadLetters > 0 ||
     isSuspended ||
+    isFillingUp(queue) ||
     needsAttention(queue, now) ||
     isStuck(queue, now)
     ? 1
@@ -190,6 +195,7 @@ export function queueRemarks(queue: QueueReport): string[] {
 }
 
 const stateNotes = (queue: QueueReport): string[] => [
+  ...(isFillingUp(queue) ? [`${Math.floor(queue.fill * 100)} % full`] : []),
   ...queueNotes(queue, true),
   ...(queue.isSuspended === true ? [SUSPENDED_TEXT] : []),
   ...(queue.state === 'leftOver' ? [leftOverText(queue)] : []),

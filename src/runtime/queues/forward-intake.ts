@@ -177,7 +177,9 @@ class IntakeBatch {
     if (obstacle !== null) return obstacle === 'gone' ? 'unknown' : obstacle;
     target?.add(content);
     const toQueueOnly = target?.ops.splice(0) ?? [];
-    this.ops.push(...(deadLetterQueue === undefined ? [submit] : toQueueOnly));
+    this.ops.push(
+      ...(deadLetterQueue === undefined ? [submit] : [...toQueueOnly, { type: 'barrier' } as const]),
+    );
     const factor = context.congestion() === null ? 1 : CONGESTION_FACTOR;
     this.hasSpace = this.#count(context.broker.costOf(submit) + drops, factor * sizeOf(content));
     return null;

@@ -13,6 +13,7 @@ export {
   AUTO_QUEUE_DEFAULTS,
   QUEUES_MAX,
   type AutoQueueOptions,
+  type DurableSubscriptionOptions,
   type QueueOptions,
   type QueuePatterns,
 } from './options.ts';
@@ -28,3 +29,4 @@ export { createNameReview } from './name-review.ts';
 export { temporarySizeQuota } from './temporary-quota.ts';
 export { ForwardIntake } from './forward-intake.ts';
 export { createDeliveryTracker } from './delivery-tracker.ts';
+export { dropWarning, pauseWarning } from './drop-warnings.ts';

@@ -3,6 +3,7 @@
  * topics, and the limits of those that clients create.
  */
 import {
+  choice,
   count,
   filterWarning,
   flag,
@@ -115,6 +116,17 @@ export const autoQueueOptions = {
 
 export type AutoQueueOptions = ValuesOf<typeof autoQueueOptions>;
 
+export const durableSubscriptionOptions = {
+  whenFull: choice(
+    'mqtt',
+    ['refuse', 'dropOldest', 'mqtt'] as const,
+    'Handling of a new message when a durable subscription is full, unless `queueSettings` has one. refuse: the producers of its topic wait or are refused, as with a queue. dropOldest: its oldest messages are dropped. mqtt: as `mqtt.queueWhenFull`.',
+    SAME,
+  ),
+} as const;
+
+export type DurableSubscriptionOptions = ValuesOf<typeof durableSubscriptionOptions>;
+
 const defaultsOf = (options: Readonly<Record<string, AnyOption>>): unknown =>
   Object.fromEntries(Object.entries(options).map(([key, option]) => [key, option.default]));
 
@@ -126,7 +138,7 @@ export function withReleasedDefaults(queue: QueueOptions[string]): QueueOptions[
   return { messagesMax, sizeMax, whenFull, failuresMax, ...queue };
 }
 
-type QueueIssue = Readonly<{ path: readonly string[]; found?: string; wanted: string }>;
+export type QueueIssue = Readonly<{ path: readonly string[]; found?: string; wanted: string }>;
 
 /** The queues of forwards have names that start with this. */
 const FORWARDS = 'forward/';

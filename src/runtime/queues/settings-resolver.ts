@@ -21,13 +21,19 @@ import {
 } from '../../core/broker/index.ts';
 import type { MqttOptions } from '../connections/index.ts';
 import { isClientOrigin, type ClientQueue } from './client-queues.ts';
-import { DEAD_LETTER_KEYS, type AutoQueueOptions, type QueuePatterns } from './options.ts';
+import {
+  DEAD_LETTER_KEYS,
+  type AutoQueueOptions,
+  type DurableSubscriptionOptions,
+  type QueuePatterns,
+} from './options.ts';
 import { ownSettingsText, settingsOf, withSettings, type SomeSettings } from './stored-settings.ts';
 
 /** The objects with the options get new values while the server runs. */
 export type SettingsResolverDeps = Readonly<{
   autoQueues: Pick<AutoQueueOptions, 'limits'>;
   mqtt: Pick<MqttOptions, 'queueMessagesMax' | 'queueSizeMax' | 'queueWhenFull'>;
+  durableSubscriptions?: DurableSubscriptionOptions;
   patterns: () => QueuePatterns;
   hasQueue?: (name: string) => boolean;
   /** As `DefaultBackoff.isOn`. */
@@ -36,6 +42,8 @@ export type SettingsResolverDeps = Readonly<{
   isFormatInUse: () => boolean;
 }>;
 
+type Sections = Required<Pick<SettingsResolverDeps, 'autoQueues' | 'mqtt' | 'durableSubscriptions'>> &
+  Readonly<{ queueSettings: QueuePatterns }>;
 type Layer = Readonly<{ source: string; values: SomeSettings }>;
 type Explained = Readonly<{ values: QueueSettingValues; sources: Record<QueueSettingKey, string> }>;
 
@@ -57,9 +65,14 @@ export class SettingsResolver {
     this.#deps = deps;
   }
 
-  /** Returns the resolver that the pair would have with these patterns. */
-  withPatterns(patterns: QueuePatterns): SettingsResolver {
-    return new SettingsResolver({ ...this.#deps, patterns: () => patterns, isFormatInUse: () => true });
+  /** Returns the resolver that the pair would have with these sections of a profile. */
+  withProfile({ queueSettings, autoQueues, mqtt, durableSubscriptions }: Sections): SettingsResolver {
+    return new SettingsResolver({
+      ...this.#deps,
+      ...{ autoQueues, mqtt, durableSubscriptions },
+      patterns: () => queueSettings,
+      isFormatInUse: () => true,
+    });
   }
 
   /** Returns the queue with the settings that it must have. */
@@ -145,7 +158,12 @@ export class SettingsResolver {
   #mqttLayers({ origin }: ClientQueue): Layer[] {
     if (origin !== 'subscription' && origin !== 'temporary') return [];
     const { queueMessagesMax, queueSizeMax, queueWhenFull } = this.#deps.mqtt;
+    const { whenFull = 'mqtt' } = this.#deps.durableSubscriptions ?? {};
     return [
+      {
+        source: 'durableSubscriptions.whenFull',
+        values: origin === 'temporary' || whenFull === 'mqtt' ? {} : { whenFull },
+      },
       { source: 'mqtt.queueMessagesMax', values: { messagesMax: queueMessagesMax } },
       { source: 'mqtt.queueSizeMax', values: { sizeMax: queueSizeMax } },
       { source: 'mqtt.queueWhenFull', values: origin === 'temporary' ? {} : { whenFull: queueWhenFull } },

@@ -68,6 +68,7 @@ import {
   createDeliveryTracker,
   type AutoQueueOptions,
   type QueuePatterns,
+  type DurableSubscriptionOptions,
 } from '../queues/index.ts';
 import { StoreRepair } from '../repair/index.ts';
 import {
@@ -109,6 +110,7 @@ export type ServerSettings = Readonly<{
   queues: readonly DeclaredQueue[];
   /** Absent: the defaults. */
   autoQueues?: AutoQueueOptions;
+  durableSubscriptions?: DurableSubscriptionOptions;
   queueSettings?: QueuePatterns;
   /** True: a pair that is founded with queues or AMQP has backoff by default, if both servers know it. */
   foundsWithBackoff?: boolean;
@@ -198,6 +200,7 @@ export class ServerCore {
   #patterns: QueuePatterns;
   readonly #limits: Pick<ServerSettings, 'mqtt' | 'diskReserve'>;
   readonly #autoQueues: AutoQueueOptions;
+  readonly #durableSubscriptions: DurableSubscriptionOptions = { whenFull: 'mqtt' };
   #hasFailed = false;
 
   /** Opens the store. `pair.start()` then looks for the other server. */
@@ -287,6 +290,7 @@ export class ServerCore {
     const resolver = (this.resolver = new SettingsResolver({
       autoQueues,
       mqtt: settings.mqtt,
+      durableSubscriptions: Object.assign(this.#durableSubscriptions, settings.durableSubscriptions),
       patterns: () => this.#patterns,
       hasQueue: (name) => broker.queues.get(name) !== null,
       hasDefaultBackoff: () => backoff.isOn,
@@ -453,6 +457,13 @@ export class ServerCore {
   /** Replaces `autoQueues` of the settings. Existing queues get their new limits within seconds. */
   setAutoQueues(options: AutoQueueOptions): void {
     Object.assign(this.#autoQueues, options);
+  }
+
+  /** The same for `durableSubscriptions`. */
+  setDurableSubscriptions(options: DurableSubscriptionOptions): void {
+    if (options.whenFull === this.#durableSubscriptions.whenFull) return;
+    Object.assign(this.#durableSubscriptions, options);
+    void this.settingsSweep.changed();
   }
 
   /**

@@ -34,6 +34,11 @@ const TYPED = {
   flag: z.union([z.boolean(), z.string()]),
 };
 
+const dryRun = z
+  .boolean()
+  .optional()
+  .describe('True: changes nothing, and warns only of messages that would be dropped.');
+
 export const queueCommandSchema = z.discriminatedUnion('type', [
   z.strictObject({
     type: z.enum(['create', 'set']),
@@ -51,8 +56,9 @@ export const queueCommandSchema = z.discriminatedUnion('type', [
       .optional()
       .describe('Settings that follow `queueSettings` or the default again.'),
     raiseFormat,
+    dryRun,
   }),
-  z.strictObject({ type: z.enum(['pause', 'resume']), name: z.string(), raiseFormat }),
+  z.strictObject({ type: z.enum(['pause', 'resume']), name: z.string(), raiseFormat, dryRun }),
   z.strictObject({
     type: z.literal('purge'),
     name: z.string(),
@@ -79,6 +85,8 @@ export const queueResultSchema = resultSchema({
   ...heldShape,
   warnings: listOf(z.string())
     .optional()
-    .describe('For `create` and `set`: values that were accepted, but may not mean what was typed.'),
+    .describe(
+      'Messages that will be dropped, and values that were accepted but may not mean what was typed.',
+    ),
 });
 export type QueueResult = z.infer<typeof queueResultSchema>;

@@ -11,7 +11,14 @@ import {
   type DeclaredQueueView,
 } from '../../core/broker/index.ts';
 import { parseQueue } from '../../profile/index.ts';
-import { forgetDuplicateIds, hasSameSettings, QUEUES_MAX, queuesFrom } from '../../runtime/queues/index.ts';
+import {
+  forgetDuplicateIds,
+  hasSameSettings,
+  QUEUES_MAX,
+  queuesFrom,
+  dropWarning,
+  pauseWarning,
+} from '../../runtime/queues/index.ts';
 import { commit, unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { queueApiErrors } from '../errors.ts';
@@ -39,7 +46,10 @@ export const queueCommandEndpoint = endpoint({
   expectedBody: 'a command for queues',
   responseSchema: queueResultSchema,
   needsActive: () => true,
-  event: (body) => ({ order: 'queue', why: `${body.type} ${body.name}${detailText(body)}` }),
+  event: (body) =>
+    'dryRun' in body && body.dryRun === true
+      ? null
+      : { order: 'queue', why: `${body.type} ${body.name}${detailText(body)}` },
   // New queues wait for each other, because their number is limited.
   handle: (server, body) => inTurn(server, body.type === 'create' ? '' : body.name, () => run(server, body)),
 });
@@ -81,6 +91,10 @@ async function run(server: ServerContext, body: QueueCommand): Promise<QueueResu
 /** A queue that a client has created, or that is no longer in the profile, becomes the operator's, with its messages. */
 async function define(server: ServerContext, body: Definition): Promise<QueueResult> {
   const trial = planOf(server, body);
+  if (body.dryRun === true) {
+    const found = sharedQueue(server, body.name);
+    return 'kind' in trial ? trial : resultWith(found, found && dropWarning(found, trial.queue));
+  }
   const refusal =
     'kind' in trial ? trial : await requireFormat(server, featureOfSettings(body.settings ?? {}), body);
   // The profile may have changed meanwhile.
@@ -151,30 +165,33 @@ function planOf(
   return { queue, isAdopting, warnings: [...warnings, ...more] };
 }
 
-function excessWarnings({ queue }: DeclaredQueueView, { settings: { bounds } }: DeclaredQueue): string[] {
-  if (queue.length <= bounds.messages && queue.bytes <= bounds.bytes) return [];
-  const effect =
-    bounds.whenFull === 'dropOldest'
-      ? 'The next message will push out the oldest ones'
-      : 'It refuses new messages until enough were read';
-  return [`the queue holds more than its new limits allow. ${effect}`];
+function excessWarnings(found: DeclaredQueueView, next: DeclaredQueue): string[] {
+  const [{ queue }, { bounds }, drops] = [found, next.settings, dropWarning(found, next)];
+  if (drops !== null) return [drops];
+  return bounds.whenFull === 'dropOldest' || (queue.length <= bounds.messages && queue.bytes <= bounds.bytes)
+    ? []
+    : ['the queue holds more than its new limits allow. It refuses new messages until enough were read'];
 }
 
-async function pause(
-  server: ServerContext,
-  { name, queue }: DeclaredQueueView,
-  body: Pause,
-): Promise<QueueResult> {
+const resultWith = (found: DeclaredQueueView | null, warning: string | null): QueueResult =>
+  doneResult({
+    messages: found?.queue.length ?? 0,
+    isFull: false,
+    ...(warning !== null && { warnings: [warning] }),
+  });
+
+async function pause(server: ServerContext, found: DeclaredQueueView, body: Pause): Promise<QueueResult> {
+  const { name } = found;
   const isPaused = body.type === 'pause';
   // In an earlier format, no queue is paused.
-  if (isPaused || server.replication.formats.mayPropose('pauseQueue')) {
+  if (body.dryRun !== true && (isPaused || server.replication.formats.mayPropose('pauseQueue'))) {
     const refusal = await requireFormat(server, 'queuePause', body);
     if (refusal !== null) return refusal;
     const outcome = await commit(server, { type: 'pauseQueue', name, isPaused });
     if (outcome === 'unconfirmed') return unconfirmedResult();
     if (outcome.type === 'absent') return unknown(name);
   }
-  return doneResult({ messages: queue.length, isFull: false });
+  return resultWith(found, isPaused ? pauseWarning(found) : null);
 }
 
 async function purge(server: ServerContext, body: Purge): Promise<QueueResult> {

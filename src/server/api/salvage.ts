@@ -5,11 +5,17 @@
 import * as z from 'zod';
 import { pluralText } from '../../base/index.ts';
 import { listOf, opIdSchema, resultSchema, type ApiRefusal } from '../../admin/index.ts';
-import { queueAddress, type Op, type OpOutcome, type OpId } from '../../core/broker/index.ts';
+import {
+  DEAD_LETTER_SETTINGS,
+  queueAddress,
+  type Op,
+  type OpOutcome,
+  type OpId,
+} from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { toMqtt } from '../../core/translation/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
-import { dropAccountOf, withCurrentId } from '../../runtime/queues/index.ts';
+import { dropAccountOf, ownerOf, withCurrentId } from '../../runtime/queues/index.ts';
 import { withCommitTimeout } from '../commit-timeout.ts';
 import { salvageErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
@@ -33,6 +39,7 @@ export const salvageProgressEndpoint = endpoint({
     missed: listOf(opIdSchema),
     pairTime: z.number().optional().describe('The time with which `expiresAt` is compared.'),
     takesDuplicateIds: z.boolean().optional().describe('Absent in releases that refuse `duplicateId`.'),
+    takesQueues: z.boolean().optional().describe('Absent in releases that refuse `queue`.'),
   }),
   handle: ({ pair, metadata, connections }, _, { query }) => {
     const { through, missed } = readProgress(metadata, query.get('claimId') ?? '');
@@ -42,6 +49,7 @@ export const salvageProgressEndpoint = endpoint({
       missed,
       pairTime: connections.knownPairTime() ?? undefined,
       takesDuplicateIds: true,
+      takesQueues: true,
     };
   },
 });
@@ -52,6 +60,8 @@ const message = z.strictObject({
   // Identifies the message, together with the claim: the ID of its operation in that journal.
   place: z.strictObject({ seq: integer, index: integer }),
   topic: z.string(),
+  // Only this queue gets the message.
+  queue: z.string().min(1).max(TOPIC_BYTES_MAX).optional(),
   payload: bytes,
   qos: z.union([z.literal(0), z.literal(1), z.literal(2)]),
   isRetained: z.boolean(),
@@ -164,14 +174,13 @@ async function published(
   const progressOp = (what: SalvageProgress): Op =>
     metadata.operation(metadataKey(claimId), JSON.stringify(what), null);
   const ops = wanted.map((one) => opOf(one, server));
-  const outcomes = ops.length === 0 ? [] : await commit(server, [progressOp(now), ...ops]);
+  const outcomes = ops.length === 0 ? [] : await commit(server, [...ops, progressOp(now)]);
   if (outcomes === 'unconfirmed') return unconfirmed();
-  // The first outcome belongs to the progress.
-  const lost = wanted.filter((_, n) => isRefusal(outcomes[n + 1])).map((one) => one.place);
+  const lost = wanted.filter((_, n) => isRefusal(outcomes[n])).map((one) => one.place);
   const duplicates = outcomes.filter((one) => one.type === 'accepted' && one.duplicates > 0).length;
   const skipped = lost.length + duplicates;
   for (const [n, { topic }] of wanted.entries()) {
-    const outcome = outcomes[n + 1];
+    const outcome = outcomes[n];
     const account = outcome?.type === 'published' && !outcome.isMatched ? dropAccountAt(server, topic) : null;
     if (account !== null) server.broker.drops.count(account, 'deleted', 1);
   }
@@ -189,23 +198,41 @@ async function published(
 }
 
 const isRefusal = (outcome?: OpOutcome): boolean =>
-  outcome?.type === 'refused' || outcome?.type === 'rejected';
+  outcome?.type === 'refused' || outcome?.type === 'rejected' || outcome?.type === 'absent';
 
 /**
  * Creates the message's queue, because the entry that created it may have been set aside too. A temporary queue can't
  * return. Before format 4, only the profile creates queues, and `$queue/…` may be an ordinary topic of MQTT.
  */
-function ensureQueue(server: ServerContext, { topic, header }: z.infer<typeof message>): ApiRefusal | null {
+function ensureQueue(
+  server: ServerContext,
+  { topic, header, queue }: z.infer<typeof message>,
+): ApiRefusal | null {
+  if (queue !== undefined) return ensureTarget(server, queue);
   if (!topic.startsWith(QUEUE_PREFIX) || dropAccountAt(server, topic) !== null) return null;
   const name = topic.slice(QUEUE_PREFIX.length);
   const { broker, destinations, replication } = server;
   const hasPlace = replication.formats.mayPropose('defineQueue')
     ? (header === undefined && broker.hasRecipients(topic)) || destinations.ensureQueue(name) === null
     : header === undefined || broker.hasRecipients(topic);
-  return hasPlace
-    ? null
-    : refusedResult('LS_SALVAGE_QUEUE', salvageErrors.LS_SALVAGE_QUEUE(JSON.stringify(name)));
+  return hasPlace ? null : noQueue(name);
 }
+
+/** The same for a message that only one queue gets, which may be a subscription or dead letters. */
+function ensureTarget({ broker, destinations, replication }: ServerContext, name: string): ApiRefusal | null {
+  if (broker.queues.get(name) !== null) return null;
+  const owner = ownerOf(name);
+  const hasOwner =
+    broker.queues.get(owner) !== null ||
+    (replication.formats.mayPropose('defineQueue') && destinations.ensureQueue(owner) === null);
+  if (!hasOwner) return noQueue(owner);
+  if (owner !== name)
+    replication.pipeline.propose({ type: 'declareQueue', name, settings: DEAD_LETTER_SETTINGS }, null);
+  return null;
+}
+
+const noQueue = (name: string): ApiRefusal =>
+  refusedResult('LS_SALVAGE_QUEUE', salvageErrors.LS_SALVAGE_QUEUE(JSON.stringify(name)));
 
 const dropAccountAt = ({ broker }: ServerContext, topic: string): string | null =>
   topic.startsWith(QUEUE_PREFIX) ? dropAccountOf(topic.slice(QUEUE_PREFIX.length), broker.queues) : null;
@@ -265,7 +292,10 @@ function opOf(one: z.infer<typeof message>, server: ServerContext): Op {
     };
   }
   const isKept = header === undefined || replication.formats.mayPropose('header');
-  return { type: 'publish', from: null, ...(isKept ? content : toMqtt(content)) };
+  const kept = isKept ? content : toMqtt(content);
+  return one.queue === undefined
+    ? { type: 'publish', from: null, ...kept }
+    : { type: 'send', name: one.queue, ...kept };
 }
 
 const unconfirmed = (): ApiRefusal => ({

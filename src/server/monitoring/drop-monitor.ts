@@ -36,11 +36,16 @@ const ACCOUNT_ORIGINS = new Map<string, QueueOrigin>([
   [DROP_ACCOUNTS.temporary, 'temporary'],
 ]);
 
+type Limit = 'messagesMax' | 'sizeMax';
+type Sources = Readonly<Record<Limit, string>>;
+
 export type DropMonitorDeps = Readonly<{
   /** Returns the names of all declared queues. */
   queues: () => readonly string[];
   /** Returns who has created this queue, which decides where its limits are set. */
   originOf: (queue: string) => QueueOrigin | undefined;
+  /** Returns where its limits come from, as `SettingsResolver.explain` does. */
+  sourcesOf?: (queue: string) => Sources | undefined;
   drops: Pick<DropTotals, 'of' | 'sinceActive'>;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   recorder: Pick<EventRecorder, 'emit'>;
@@ -133,7 +138,7 @@ export class DropMonitor {
 
   /** Returns the drops since the last report if the next one is due, and logs them. */
   #take(queue: string, everyMs: number, origin?: QueueOrigin): Drops {
-    const { clock, log, originOf } = this.#deps;
+    const { clock, log, originOf, sourcesOf } = this.#deps;
     const account = this.#accountOf(queue);
     // The event of the operator's command reports a purge.
     const drops = { ...eachReason((reason) => account.total[reason] - account.reported[reason]), purged: 0 };
@@ -145,7 +150,12 @@ export class DropMonitor {
       eachReason((reason) => account.total[reason]),
     );
     const count = countWithNoun(totalOf(drops), 'message');
-    const todo = remediesFor(queue, drops, origin ?? ACCOUNT_ORIGINS.get(queue) ?? originOf(queue));
+    const todo = remediesFor(
+      queue,
+      drops,
+      origin ?? ACCOUNT_ORIGINS.get(queue) ?? originOf(queue),
+      sourcesOf?.(queue),
+    );
     const text = dropErrors.LS_QUEUE_DROPPED(queue, count, dropReasonsText(drops), todo);
     log.write({ level: 'warn', code: 'LS_QUEUE_DROPPED', text });
     return drops;
@@ -187,7 +197,12 @@ function eachReason(count: (reason: DropReason) => number): Drops {
 }
 
 /** Returns what to do, with the keys that apply to this queue. */
-function remediesFor(queue: string, drops: Drops, origin: QueueOrigin = 'profile'): string {
+function remediesFor(
+  queue: string,
+  drops: Drops,
+  origin: QueueOrigin = 'profile',
+  sources?: Sources,
+): string {
   const keys = isForward(queue)
     ? `forwards.${queue.slice(forwardQueueName('').length)}.limits`
     : `queues.${queue}`;
@@ -195,17 +210,20 @@ function remediesFor(queue: string, drops: Drops, origin: QueueOrigin = 'profile
   const letters = isForward(owner)
     ? `Send them again or remove them with \`lockstep forward aside ${owner.slice(forwardQueueName('').length)}\``
     : `Read them, or return them with \`lockstep queue return\``;
-  const ofClients = { all: 'mqtt.queueMessagesMax or mqtt.queueSizeMax', size: 'mqtt.queueSizeMax' };
+  const keyOf = (limit: Limit): string => {
+    const source = isForward(queue) ? '' : (sources?.[limit] ?? '');
+    if (source.startsWith('mqtt.')) return source;
+    if (/^(queueSettings|autoQueues)\./.test(source)) return `${source}.${limit}`;
+    if (origin === 'profile') return `${keys}.${limit}`;
+    if (origin === 'operator') return 'its limits with `lockstep queue set`';
+    if (queue === DROP_ACCOUNTS.subscription)
+      return limit === 'sizeMax' ? 'mqtt.queueSizeMax' : 'mqtt.queueMessagesMax';
+    return 'its limits in queueSettings';
+  };
   const limits = {
-    profile: { all: `${keys}.messagesMax or ${keys}.sizeMax`, size: `${keys}.sizeMax` },
-    operator: {
-      all: 'its limits with `lockstep queue set`',
-      size: 'its size with `lockstep queue set --size-max`',
-    },
-    automatic: { all: 'its limits in autoQueues.limits', size: 'its sizeMax in autoQueues.limits' },
-    subscription: ofClients,
-    temporary: ofClients,
-  }[origin];
+    all: [...new Set([keyOf('messagesMax'), keyOf('sizeMax')])].join(' or '),
+    size: keyOf('sizeMax'),
+  };
   const remedies: Readonly<Partial<Record<DropReason, string>>> = {
     full: isDeadLetterQueue(queue) ? letters : `Raise ${limits.all}`,
     tooLarge: isDeadLetterQueue(queue) ? 'Publish smaller messages' : `Raise ${limits.size}`,

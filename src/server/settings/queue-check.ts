@@ -1,12 +1,15 @@
 /** Checks what an apply would do to the stores and to existing queues. */
-import { QUEUE_SETTING_KEYS, queueSettingText, type Feature } from '../../base/index.ts';
+import { QUEUE_SETTING_KEYS, queueSettingText, countWithNoun, type Feature } from '../../base/index.ts';
 import { formatWarning } from '../../core/verdict/index.ts';
 import { readsQueues } from '../../features/forwards/core/index.ts';
+import { forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { needsInheritedSettings, queuesFrom } from '../../runtime/queues/index.ts';
+import { needsInheritedSettings, queuesFrom, dropWarning, ownerOf } from '../../runtime/queues/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import { queueApiErrors } from '../errors.ts';
 import { SaveError } from './save-error.ts';
+
+const NAMED_MAX = 50;
 
 /** Returns warnings. Throws `SaveError` if the new profile needs a format that the pair can't use now. */
 export function checkQueueChanges(
@@ -23,7 +26,7 @@ export function checkQueueChanges(
   const whyNot = raises ? formats.whyNotRaise(feature) : null;
   if (raises && whyNot !== null)
     throw new SaveError('LS_QUEUE_RELEASES', queueApiErrors.LS_QUEUE_RELEASES(feature, whyNot));
-  const resolver = present.withPatterns(next.queueSettings);
+  const resolver = present.withProfile(next);
   const losses = queuesFrom(next.queues).flatMap((queue) => {
     const found = broker.queues.get(queue.name);
     if (found === null || found.origin === 'profile') return [];
@@ -38,7 +41,22 @@ export function checkQueueChanges(
           `the profile takes over the queue ${JSON.stringify(queue.name)}, which loses ${lost.join('; ')}. To keep that, add it to the queue in the profile`,
         ];
   });
-  return raises ? [...losses, formatWarning(feature)] : losses;
+  const declared = new Map(
+    [
+      ...queuesFrom(next.queues).map((queue) => resolver.resolve({ ...queue, origin: 'profile' })),
+      ...forwardQueues(next.forwards),
+    ].map((queue) => [queue.name, queue]),
+  );
+  const drops = broker.queues.all().flatMap((found) => {
+    if (found.queue.length === 0) return [];
+    const isOfForward = ownerOf(found.name).startsWith(forwardQueueName(''));
+    return (
+      dropWarning(found, declared.get(found.name) ?? (isOfForward ? found : resolver.resolve(found))) ?? []
+    );
+  });
+  const more = drops.splice(NAMED_MAX).length;
+  if (more > 0) drops.push(`${countWithNoun(more, 'more queue')} will also drop messages`);
+  return [...losses, ...drops, ...(raises ? [formatWarning(feature)] : [])];
 }
 
 function featureOf({ queues, queueSettings, forwards }: Profile): Feature | null {

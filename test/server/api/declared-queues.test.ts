@@ -80,7 +80,7 @@ test('a queue that an operator creates is ready and collects messages, and `set`
     await command({ type: 'set', name: 'q', settings: { failuresMax: '0', messagesMax: 1 } }),
   ).toMatchObject({
     messages: 2,
-    warnings: [expect.stringMatching(/more than its new limits.*push out the oldest/)],
+    warnings: [expect.stringMatching(/new limits\. The next message will drop \d+ of its/)],
   });
   expect(await list('q')).toMatchObject({
     queues: [{ name: 'q', state: 'ready', origin: 'operator', messages: 2 }],

@@ -93,3 +93,21 @@ test.each([1.5, '1,1', '1.005'])('the multiplier can be %s', async (redeliveryMu
     Number(String(redeliveryMultiplier).replace(',', '.')),
   );
 });
+
+test('`set`, `pause` and an apply say how many messages would be dropped, and a dry run changes nothing', async () => {
+  const { broker, command, send, waitingIn, profile, resolver, formats } = await queueOperator();
+  await command({ type: 'create', name: 'q', settings: { whenFull: 'dropOldest' }, raiseFormat: true });
+  send('q', [...'abcde']);
+  const warnings = [expect.stringMatching(/"q".* will drop 3 of its 5 messages/)];
+  const next = { ...profile, queueSettings: { '*': { messagesMax: 3 } } };
+  const server = { broker, resolver, replication: { formats } };
+  expect(checkQueueChanges(server as never, next as never, next as never)).toEqual(warnings);
+  expect(await command(set({ messagesMax: 3 }, { dryRun: true }))).toMatchObject({ warnings });
+  expect(await command({ type: 'pause', name: 'q', dryRun: true })).toMatchObject({
+    warnings: [expect.stringContaining('space for 999,995 more messages')],
+  });
+  expect(broker.queues.get('q')?.terms?.isPaused).not.toBe(true);
+  expect(await command(set({ messagesMax: 3 }))).toMatchObject({ warnings });
+  send('q', ['f']);
+  expect(waitingIn('q')).toEqual([...'def']);
+});

@@ -143,3 +143,30 @@ test.each([
     expect(pair.lengthOf('q')).toBe(2);
   },
 );
+
+test('imported and copied messages are offered for their queue, and moved ones are not offered again', () => {
+  const send = (name: string, text: string): Op => ({
+    type: 'send',
+    name,
+    ...submission('news', text).content,
+  });
+  const settle: Op = { type: 'settleShared', group: { seq: 1, index: 0 }, numbers: [7] };
+  const body = bodyOf(
+    ...[send('q', 'copied'), { type: 'barrier' } as const, settle],
+    ...[send('q', 'moved'), settle, settle],
+    ...[send('forward/cloud', 'retained'), send('DLQ.q', 'imported')],
+  );
+  const found = new JournalMessageReader().read({ kind: 'batch', body, seq: 1 } as Entry);
+  expect(found.map(({ queue, content }) => `${queue} ${String(content.payload)}`)).toEqual([
+    'q copied',
+    'DLQ.q imported',
+  ]);
+});
+
+test.each(['new', 'DLQ.new'])('a message for %s alone returns there once, with its topic', async (queue) => {
+  const pair = await AmqpPair.start();
+  const { send, firstIn } = salvager(pair);
+  expect(await send(1, 'news', { queue })).toEqual(PUBLISHED);
+  await send(1, 'news', { queue });
+  expect([pair.lengthOf(queue), firstIn(queue)?.address]).toEqual([1, 'news']);
+});

@@ -23,6 +23,8 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   acceptedBeforeCommit: 'no accepted AMQP message is lost',
   resendStoredAgain: 'an AMQP message that is sent again is stored once',
   redeliveryUnmarked: 'every redelivery to an AMQP client is marked',
+  groupReversed: 'a message group keeps its order',
+  quietGroupWaits: 'no message group starves',
   sentBeforeCommit: 'a transaction is all or nothing',
   temporaryQueueForgotten: 'replies to a temporary queue arrive',
   prefetchedCounted: 'no message becomes a dead letter without its own failures',

@@ -45,6 +45,9 @@ export const asDeadLetter = (content: MessageContent, { queue, why, at }: DeadLe
   }),
 });
 
+export const isDeadLetter = ({ properties }: Pick<MessageContent, 'properties'>): boolean =>
+  userProperty(properties, QUEUE) !== null;
+
 /** Returns the content without these user properties, and their values; null if they are missing. */
 export function fromDeadLetter(
   content: MessageContent,

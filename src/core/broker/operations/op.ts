@@ -177,7 +177,8 @@ export type Op = Readonly<
    * Adds a message to one declared queue. No subscriber gets it. A full queue with `dropOldest` drops messages instead
    * of refusing, or this one if it is too large, so check its space first.
    *
-   * To move a message, propose this and `settleShared` with `proposeExclusive`.
+   * To move a message, propose this and `settleShared` with `proposeExclusive`. Salvage knows a move by that sequence, so
+   * let another operation follow a new message.
    */
   | ({ type: 'send'; name: string } & MessageContent)
   /**

@@ -4,6 +4,7 @@
  * it reads only the messages that the queue's index finds.
  */
 import type { Selector } from '../../selector/index.ts';
+import { isDeadLetter } from '../operations/dead-letters.ts';
 import type { QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 import { isSelected, stepsToSelect } from '../operations/selector-fields.ts';
@@ -44,6 +45,8 @@ export interface CursorSource {
   readonly queue: MessageQueue;
   /** False if priorities, delays and message groups are ignored. */
   readonly isScheduled: boolean;
+  /** Dead letters keep their delay for their return, but don't wait for it here. */
+  readonly hasDeadLetters: boolean;
   readonly limits: DispatchLimits;
   /** The cursors that hold messages. Each must learn when a message stops being available. */
   readonly holding: Set<Cursor>;
@@ -216,7 +219,7 @@ export class Cursor {
     if (this.#source.isScheduled) {
       if (message.priority !== priority) return false;
       const { deliverAt } = message;
-      if (deliverAt !== null && deliverAt > now) {
+      if (deliverAt !== null && deliverAt > now && !(this.#source.hasDeadLetters && isDeadLetter(message))) {
         if (!isBrowser) this.#source.delays.add(number, deliverAt);
         return false;
       }

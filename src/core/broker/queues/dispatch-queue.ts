@@ -59,6 +59,7 @@ type Returned = {
 export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   readonly queue: MessageQueue;
   readonly isScheduled: boolean;
+  hasDeadLetters = false;
   limits: DispatchLimits = DISPATCH_LIMITS;
   readonly holding = new Set<Cursor>();
   readonly priorities = new Priorities();

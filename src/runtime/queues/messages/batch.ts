@@ -15,7 +15,12 @@ import {
   type MessageContent,
   type Op,
 } from '../../../core/broker/index.ts';
-import { withoutExpiry, withStoredHops, type importLine } from '../../../core/translation/index.ts';
+import {
+  withoutExpiry,
+  withQueue,
+  withStoredHops,
+  type importLine,
+} from '../../../core/translation/index.ts';
 import type { ConnectionContext } from '../../connections/index.ts';
 import type { DropTotals } from '../drop-totals.ts';
 
@@ -67,9 +72,7 @@ export function entering(
   const owner = broker.queues.get(ownerOf(name));
   const hasAddress = owner?.settings.readers === 'clients' && owner.origin !== 'subscription';
   const addressed =
-    hasAddress && content.address.startsWith(queueAddress(''))
-      ? { ...content, address: queueAddress(owner.name) }
-      : content;
+    hasAddress && content.address.startsWith(queueAddress('')) ? withQueue(content, owner.name) : content;
   return isDeadLetterQueue(name)
     ? asDeadLetter(addressed, {
         queue: ownerOf(name),

@@ -103,7 +103,7 @@ export class MessageChange {
     }
     const group = broker.queues.get(name)?.opId;
     if (group === undefined || taken.length === 0) return { ops: [], stoppedAt };
-    const removal: Op[] = isCopy ? [] : [{ type: 'settleShared', group, numbers: taken }];
-    return { ops: [...(target?.ops ?? []), ...removal], stoppedAt };
+    const last: Op = isCopy ? { type: 'barrier' } : { type: 'settleShared', group, numbers: taken };
+    return { ops: [...(target?.ops ?? []), last], stoppedAt };
   }
 }

@@ -13,11 +13,13 @@ import { forwardOnce } from './forward-once.ts';
 import { forwardOrder } from './forward-order.ts';
 import { forwardProgress } from './forward-progress.ts';
 import { goodProcessed } from './good-processed.ts';
+import { groupOrder } from './group-order.ts';
 import { jmsNothingLost } from './jms-nothing-lost.ts';
 import { jmsRedeliveriesMarked } from './jms-redeliveries-marked.ts';
 import { jmsRepliesArrive } from './jms-replies-arrive.ts';
 import { jmsStoredOnce } from './jms-stored-once.ts';
 import { jmsTransactions } from './jms-transactions.ts';
+import { noGroupStarves } from './no-group-starves.ts';
 import { leavesAtOnce } from './prompt-delivery.ts';
 import { namedHoldAll } from './in-sync-stores-complete.ts';
 import { noDivergence } from './no-divergence.ts';
@@ -76,6 +78,8 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   jmsRedeliveriesMarked(),
   jmsTransactions(view),
   jmsRepliesArrive(view),
+  groupOrder(view),
+  noGroupStarves(view),
   ownFailures(view),
   goodProcessed(view),
   backoffHolds(view),

@@ -7,6 +7,7 @@ import { defaultAmqp, type SimPair } from '../pair/sim-pair.ts';
 import { CURRENT_RELEASE } from '../pair/sim-release.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import { IDLE_TIMEOUT_MS, type FailoverConnection } from './failover-connection.ts';
+import { groupPrograms } from './group-programs.ts';
 import { JmsLog, type JmsLogEvents } from './jms-log.ts';
 import { jmsPrograms, type JmsProgram, type ProgramDeps } from './programs.ts';
 
@@ -54,7 +55,7 @@ export class JmsClients {
       mayBeServed: () => this.#isUpgraded,
       isFinishing: () => this.#phase !== 'sending',
     });
-    this.#programs = deps.hasPrograms ? jmsPrograms(depsOf) : [];
+    this.#programs = deps.hasPrograms ? [...jmsPrograms(depsOf), ...groupPrograms(depsOf)] : [];
   }
 
   get isUpgraded(): boolean {

@@ -7,6 +7,10 @@ type JmsMessageKind = 'plain' | 'moved' | 'request' | 'reply' | 'order';
 
 export type JmsMessage = {
   readonly id: string;
+  /** Its place among all messages of the run, from 1. */
+  readonly number: number;
+  /** Only for the programs of group-programs.ts. */
+  readonly groupId?: string;
   readonly kind: JmsMessageKind;
   readonly to: string;
   readonly replyTo: string | null;
@@ -55,6 +59,8 @@ export class JmsLog {
   replyAddress: string | null = null;
   /** True from the moment when the durable subscription is known to exist. */
   isSubscribed = false;
+  /** The number of messages when the last worker for groups had attached; Infinity while one is attaching, and groups may move. */
+  workersSince = Infinity;
   readonly #copies = new Map<string, JmsCopy>();
 
   constructor(events: JmsLogEvents) {
@@ -62,11 +68,12 @@ export class JmsLog {
   }
 
   create(
-    fields: Pick<JmsMessage, 'kind' | 'to'> & Partial<Pick<JmsMessage, 'replyTo' | 'source'>>,
+    fields: Pick<JmsMessage, 'kind' | 'to'> & Partial<Pick<JmsMessage, 'replyTo' | 'source' | 'groupId'>>,
   ): JmsMessage {
     const id = `ID:${fields.kind}-${this.messages.length + 1}`;
     const message = {
       id,
+      number: this.messages.length + 1,
       replyTo: null,
       source: null,
       copies: [],

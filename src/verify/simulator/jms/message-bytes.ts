@@ -14,11 +14,13 @@ export type JmsFields = Readonly<{
   to: string;
   replyTo: string | null;
   duplicateId: string | null;
+  /** With it, the message has no priority and no delay. */
+  groupId?: string;
 }>;
 
 export function encodeJmsMessage(
   text: string,
-  { id, to, replyTo, duplicateId }: JmsFields,
+  { id, to, replyTo, duplicateId, groupId: given }: JmsFields,
   random: SimRandom,
 ): Buffer {
   const writer = new AmqpWriter();
@@ -26,13 +28,16 @@ export function encodeJmsMessage(
     void writer.descriptor(descriptor).value(value);
   section(
     DESCRIPTOR.header,
-    amqp.list([true, random.chance(PARTS.priority) ? amqp.ubyte(random.below(10)) : null]),
+    amqp.list([
+      true,
+      given === undefined && random.chance(PARTS.priority) ? amqp.ubyte(random.below(10)) : null,
+    ]),
   );
   const annotations = new Map([['x-opt-jms-msg-type', TEXT_MESSAGE]]);
-  if (random.chance(PARTS.delay))
+  if (given === undefined && random.chance(PARTS.delay))
     annotations.set('x-opt-delivery-delay', amqp.long(random.below(DELAY_MS_MAX)));
   section(DESCRIPTOR.messageAnnotations, amqp.fields(annotations));
-  const groupId = random.chance(PARTS.group) ? random.oneOf(['a', 'b']) : null;
+  const groupId = given ?? (random.chance(PARTS.group) ? random.oneOf(['a', 'b']) : null);
   section(
     DESCRIPTOR.properties,
     amqp.list([id, null, to, null, replyTo, null, null, null, null, null, groupId]),

@@ -1,5 +1,5 @@
 /** Bugs in the sends, deliveries, transactions and temporary queues of AMQP clients. Source: docs/clients/amqp.md. */
-import type { QueueConsumer } from '../../../core/broker/index.ts';
+import type { ConsumedMessage, QueueConsumer } from '../../../core/broker/index.ts';
 import type { Destinations } from '../../../runtime/connections/index.ts';
 import type { Plant } from '../pair/plant.ts';
 
@@ -52,6 +52,25 @@ export const redeliveryUnmarked = (): Plant =>
     const close = consumer.close.bind(consumer);
     consumer.close = () => close('clean');
   });
+
+/** Holds back the messages of the quiet group until there are two, and then hands them out with `method`. */
+const holdsQuietGroup = (method: 'pop' | 'shift'): Plant =>
+  withConsumers((consumer) => {
+    const take = consumer.take.bind(consumer);
+    const held: ConsumedMessage[] = [];
+    const due: ConsumedMessage[] = [];
+    consumer.take = () => {
+      while (due.length === 0) {
+        const next = take();
+        if (next?.message.groupId !== 'quiet') return next;
+        if (held.push(next) === 2) due.push(...held.splice(0));
+      }
+      return due[method]() ?? null;
+    };
+  });
+
+export const groupReversed = (): Plant => holdsQuietGroup('pop');
+export const quietGroupWaits = (): Plant => holdsQuietGroup('shift');
 
 export const sentBeforeCommit = (): Plant =>
   withMethod('beginTransaction', (begin, destinations) => () => {

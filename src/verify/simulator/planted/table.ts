@@ -307,6 +307,16 @@ export const PLANTED = {
     plant: jms.redeliveryUnmarked,
     hasJms: true,
   },
+  groupReversed: {
+    description: 'the held messages of a group are delivered newest first (docs/QUEUES.md)',
+    plant: jms.groupReversed,
+    hasJms: true,
+  },
+  quietGroupWaits: {
+    description: 'the messages of a busy group pass those of a quiet one (docs/QUEUES.md)',
+    plant: jms.quietGroupWaits,
+    hasJms: true,
+  },
   sentBeforeCommit: {
     description: 'the messages of a transaction are stored before its commit (docs/clients/amqp.md)',
     plant: jms.sentBeforeCommit,

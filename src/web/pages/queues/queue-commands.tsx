@@ -33,7 +33,7 @@ export function PauseButton({
         The queue has {countWithNoun(messages, 'message')}.{' '}
         {resumes.value
           ? 'Delivery to its consumers continues.'
-          : 'Consumers stay connected and keep the messages that they have, but get no more until you resume, even after a failover. Producers can still send.'}
+          : 'Consumers stay connected and keep the messages that they have, but get no more until you resume, even after a failover. Producers can still send. If the queue is set to drop its oldest messages, it does so once it is full.'}
       </p>
     </FormatButton>
   );

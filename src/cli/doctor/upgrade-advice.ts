@@ -1,0 +1,43 @@
+/** Recommends what new pairs have, and an upgrade does not turn on. */
+import { usesFormat } from '../../core/verdict/index.ts';
+import { isSetIn, validateProfile, type Profile } from '../../profile/index.ts';
+import { clientsOf, requestFor, type TargetOptions } from '../target-options.ts';
+
+const hasAmqp = ({ listeners: { amqp, amqps, amqpws, amqpwss } }: Profile): boolean =>
+  [amqp, amqps, amqpws, amqpwss].some(({ enabled }) => enabled);
+
+const SETTINGS = [
+  {
+    key: 'store.whenSlow',
+    wouldHelp: ({ store }: Profile) => store.whenSlow !== 'leave',
+    text: 'If one disk becomes slow, all clients wait for it. To continue on the other disk then, set store.whenSlow to leave once both servers have this release. To keep waiting, set it to wait.',
+  },
+  {
+    key: 'durableSubscriptions.whenFull',
+    wouldHelp: (profile: Profile) =>
+      hasAmqp(profile) &&
+      profile.durableSubscriptions.whenFull === 'mqtt' &&
+      profile.mqtt.queueWhenFull !== 'refuse',
+    text: 'A full durable subscription drops its oldest messages. To stop its producers instead, set durableSubscriptions.whenFull to refuse once both servers have this release. To keep dropping, set it to dropOldest.',
+  },
+];
+
+const FORMAT_ADVICE =
+  'After a failover, all queued messages are marked as redelivered. To mark only those that a consumer may have seen, run lockstep store upgrade. Earlier releases then no longer open the stores.';
+
+export async function upgradeAdvice(profile: Profile, options: TargetOptions): Promise<string[]> {
+  const checked = await validateProfile(requestFor(profile.server, options, 'look')).catch(() => null);
+  const isUndecided = (key: string): boolean =>
+    !isSetIn(profile, key.split('.')) || checked?.auto.some((one) => one.key === key) === true;
+  const report = hasAmqp(profile)
+    ? await clientsOf(profile)
+        .own.get('/declared-queues', { only: 'yes' })
+        .catch(() => null)
+    : null;
+  return [
+    ...SETTINGS.filter(({ key, wouldHelp }) => wouldHelp(profile) && isUndecided(key)).map(
+      ({ text }) => text,
+    ),
+    ...(report !== null && usesFormat(report, 'deliveryBounds') === false ? [FORMAT_ADVICE] : []),
+  ];
+}

@@ -1,0 +1,29 @@
+/** Says before an operator's change which messages it would cost. */
+import { bytesText, countText, countWithNoun, visibleText } from '../../base/index.ts';
+import type { DeclaredQueue, DeclaredQueueView } from '../../core/broker/index.ts';
+
+const queueText = (name: string): string => `the queue ${visibleText(JSON.stringify(name))}`;
+
+/** Returns null if the queue drops nothing because of its new settings. */
+export function dropWarning(
+  { name, queue, settings }: DeclaredQueueView,
+  next: DeclaredQueue,
+): string | null {
+  const [had, { messages, bytes, whenFull }] = [settings.bounds, next.settings.bounds];
+  const isStricter = messages < had.messages || bytes < had.bytes || whenFull !== had.whenFull;
+  if (whenFull !== 'dropOldest' || !isStricter || queue.length === 0) return null;
+  const byCount = queue.length + 1 - messages;
+  // From the average size, because most messages are not in memory.
+  const bySize = queue.length + 1 - Math.floor((queue.length * bytes) / queue.bytes);
+  const count = Math.min(queue.length, Math.max(byCount, bySize));
+  if (count <= 0) return null;
+  return `${queueText(name)} has no space within its new limits. The next message will drop ${bySize > byCount ? 'about ' : ''}${countText(count)} of its ${countWithNoun(queue.length, 'message')}, the oldest first`;
+}
+
+/** Returns null if the queue keeps its messages when it is full. */
+export function pauseWarning({ name, queue, settings: { bounds } }: DeclaredQueueView): string | null {
+  if (bounds.whenFull !== 'dropOldest') return null;
+  const messages = countWithNoun(Math.max(0, bounds.messages - queue.length), 'more message');
+  const bytes = bytesText(Math.max(0, bounds.bytes - queue.bytes));
+  return `${queueText(name)} has space for ${messages} or ${bytes}. After that, each new message drops the oldest one. To keep them, set its whenFull to refuse`;
+}
