@@ -68,7 +68,7 @@ for (const { count, tags } of forms(5_000, 100_000))
     },
   );
 
-test('the status names a subscription that fills up, and a full one makes its producer wait', async () => {
+test('the status names a subscription that fills up, and a full one refuses further messages', async () => {
   const { pair, active, connect } = await start(
     'durableSubscriptions.whenFull=refuse',
     'mqtt.queueMessagesMax=100',
@@ -81,9 +81,9 @@ test('the status names a subscription that fills up, and a full one makes its pr
   await expect.poll(status).toMatch(/subscription#shop#news.*60 % full/);
   const accepted = send(subscriber.connection, source.address, 90);
   await expect.poll(accepted).toBe(40);
-  subscriber.add_credit(150);
-  expect((await receive(subscriber, 150))[0]?.body).toBe(0);
-  await expect.poll(accepted).toBe(90);
+  await expect.poll(status).toMatch(/subscription#shop#news.*; full/);
+  subscriber.add_credit(100);
+  expect((await receive(subscriber, 100))[0]?.body).toBe(0);
 });
 
 test('a moved message names its new queue, and as a dead letter it does not wait for its delay', async () => {

@@ -55,7 +55,7 @@ listeners:
   amqpws: { enabled: false, host: 127.0.0.1, port: 5675 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 5676 }
 durableSubscriptions: # of JMS programs
-  whenFull: auto # refuse: producers wait, as in a new trial; or dropOldest
+  whenFull: auto # refuse new messages, as a new trial does; or dropOldest
 access:
   anonymous: allow # change it to deny after `lockstep user add`
 admin: # for commands, also those from the other machine

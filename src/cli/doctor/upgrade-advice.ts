@@ -18,7 +18,7 @@ const SETTINGS = [
       hasAmqp(profile) &&
       profile.durableSubscriptions.whenFull === 'mqtt' &&
       profile.mqtt.queueWhenFull !== 'refuse',
-    text: 'A full durable subscription drops its oldest messages. To stop its producers instead, set durableSubscriptions.whenFull to refuse once both servers have this release. To keep dropping, set it to dropOldest.',
+    text: 'A full durable subscription drops its oldest messages. To refuse new ones instead, set durableSubscriptions.whenFull to refuse once both servers have this release. To keep dropping, set it to dropOldest.',
   },
 ];
 

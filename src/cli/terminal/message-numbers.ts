@@ -46,7 +46,7 @@ export function reportHeldMessages({
   if (held === 0) return;
   const numbers = `${heldNumbers.slice(0, HELD_SHOWN_MAX).join(', ')}${held > HELD_SHOWN_MAX ? ', …' : ''}`;
   console.error(
-    `left ${countWithNoun(held, 'message')} that a consumer holds: ${numbers}. Stop that consumer or pause that forward, and run the command again`,
+    `left ${countWithNoun(held, 'message')} that a consumer holds: ${numbers}. Pause the queue and disconnect that consumer (lockstep clients disconnect), or pause that forward. Then run the command again`,
   );
   process.exitCode = exitCode('refused');
 }

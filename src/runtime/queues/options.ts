@@ -120,7 +120,7 @@ export const durableSubscriptionOptions = {
   whenFull: choice(
     'mqtt',
     ['refuse', 'dropOldest', 'mqtt'] as const,
-    'Handling of a new message when a durable subscription is full, unless `queueSettings` has one. refuse: the producers of its topic wait or are refused, as with a queue. dropOldest: its oldest messages are dropped. mqtt: as `mqtt.queueWhenFull`.',
+    'Handling of a new message when a durable subscription is full, unless `queueSettings` has one. refuse: the message is refused, and no subscriber gets it. dropOldest: its oldest messages are dropped. mqtt: as `mqtt.queueWhenFull`.',
     SAME,
   ),
 } as const;

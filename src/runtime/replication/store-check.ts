@@ -106,7 +106,7 @@ export class StoreCheck {
     why ||= integrity.record.damage[0]?.why ?? '';
     const result = why !== '' ? 'damaged' : failure !== '' ? 'interrupted' : 'whole';
     if (result === 'whole')
-      log.write({ level: 'info', text: `The store was checked and is whole (${bytesText(bytes)} read)` });
+      log.write({ level: 'debug', text: `The store was checked and is whole (${bytesText(bytes)} read)` });
     if (result === 'interrupted')
       log.write({
         level: 'warn',

@@ -96,12 +96,12 @@ function presentStore(scene: Scene, server: ServerName): StoreContent {
 }
 
 /** The contents of a copied directory: everything that was written, synced or not. */
-function copyOfStore({ identity, uses, journal, state }: StoreContent): StoreContent {
+function copyOfStore({ identity, uses, integrity, journal, state }: StoreContent): StoreContent {
   const entries = new JournalContent(journal.start);
   for (const entry of journal.entries) entries.write(entry, SEGMENT_BYTES);
   entries.syncedSeq = journal.syncedSeq;
   const pairs = new StateContent();
   pairs.change(state.pairs());
   pairs.appliedSeq = state.appliedSeq;
-  return { identity, uses, journal: entries, state: pairs };
+  return { identity, uses, integrity, journal: entries, state: pairs };
 }

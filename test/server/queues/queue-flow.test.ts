@@ -4,10 +4,11 @@
  * @module-tag slow
  */
 import rhea, { type EventContext, type ReceiverOptions } from 'rhea';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { clientLines, flowLines, queueTable } from '../../../src/cli/queues/queue-screen.ts';
 import { DEAD_LETTER_SETTINGS } from '../../../src/core/broker/index.ts';
+import { DISPATCH_LIMITS } from '../../../src/core/broker/queues/dispatch-limits.ts';
 import { stallText, worstQueues } from '../../../src/core/verdict/index.ts';
 import { QueueMeter } from '../../../src/server/queues/queue-meter.ts';
 import { sessionFlowOf } from '../../../src/server/queues/session-flow.ts';
@@ -234,6 +235,19 @@ test('held by a group', async () => {
   await run(11_000);
   expect((await show()).sentence).toMatch(
     /^messages are held by their message group, whose consumer "billing" /,
+  );
+});
+
+test('the limit of held messages is named', async () => {
+  const { run, send, receive, show } = await start();
+  receive({ autoaccept: false, credit_window: 0 }).add_credit(1);
+  await send(5, { group_id: 'customer 7' });
+  const limit = vi.spyOn(DISPATCH_LIMITS, 'held', 'get').mockReturnValue(2);
+  onTestFinished(() => limit.mockRestore());
+  receive({}, 'idle');
+  await run(11_000);
+  expect((await show()).sentence).toMatch(
+    /^2 messages wait for the consumers of their message groups, which is the limit/,
   );
 });
 
