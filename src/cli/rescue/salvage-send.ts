@@ -3,7 +3,6 @@
  * remembers which ones it has published; see server/api/salvage.ts.
  */
 import { bytesText, pluralText } from '../../base/index.ts';
-import { queueAddress } from '../../core/broker/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { isLaterOp, salvageMessages, type SalvagedMessage, type SalvageSource } from '../../rescue/index.ts';
 import { sendToActive, readFromActive } from '../access/active-server.ts';
@@ -102,7 +101,7 @@ function asAccepted({ queue, ...message }: SalvagedMessage, server: Partial<Prog
   // A subscription has no address.
   return queue.includes('#')
     ? message
-    : { ...message, content: { ...message.content, address: queueAddress(queue) } };
+    : { ...message, content: { ...message.content, address: `$queue/${queue}` } };
 }
 
 const isUnpublished = ({ place }: SalvagedMessage, { through, missed }: Progress): boolean =>

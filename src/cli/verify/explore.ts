@@ -147,7 +147,7 @@ function toRounds(name: string, before: readonly Round[]): readonly Round[] {
   return [...before, found];
 }
 
-const COUNTED: readonly (keyof Bounds)[] = ['operations', 'claims', 'wipes'];
+const COUNTED: readonly (keyof Bounds)[] = ['operations', 'claims', 'wipes', 'damages'];
 
 function toBounds(list: string): Bounds {
   const given = list.split(',').map((one) => {

@@ -7,7 +7,7 @@ import { DurableQueue } from './queues/durable-queue.ts';
 import type { State } from './state.ts';
 
 /** `name`: with its kind, for example `queue "orders"`. */
-export type DamagedQueue = Readonly<{ name: string; messages: number }>;
+type DamagedQueue = Readonly<{ name: string; messages: number }>;
 
 export type DamagedQueuesFound = Readonly<{
   queues: readonly DamagedQueue[];

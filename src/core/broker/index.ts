@@ -122,4 +122,4 @@ export {
 export { SortedMap } from './topics/sorted-map.ts';
 export type { DropOp } from './overflow-forecast.ts';
 export { ACCURACIES, type Accuracy } from './checkpoint/state-damage.ts';
-export { isMessageKey, type DamagedQueue, type DamagedQueuesFound } from './damaged-queues.ts';
+export { isMessageKey, type DamagedQueuesFound } from './damaged-queues.ts';

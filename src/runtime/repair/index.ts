@@ -1,2 +1,2 @@
 /** Reacts to damage in this server's store. Source: PROTOCOL.md §2 Repair. */
-export { StoreRepair, type StoreEvent } from './store-repair.ts';
+export { StoreRepair } from './store-repair.ts';

@@ -31,6 +31,8 @@ export type Bounds = Readonly<{
   delays: number;
   /** A server's own disk is late for longer than `diskTimeout`, and answers some time later. */
   stalls: number;
+  /** A running server finds its store damaged. This needs a limit. */
+  damages: number;
   /** A stopped server is cleared, and so has a new, empty store. */
   wipes: number;
   /** The witness is replaced by an empty one. This needs a limit. */
@@ -61,6 +63,7 @@ export const CLAUSES = {
   saysAnew: 'entries sent to the peer count as stored without its confirmation in this session (rule Resume)',
   clocksOutliveSession: 'a standby that was too slow may resume if its channel was down (rule Progress)',
   cloneReplaced: 'a store with the same ID as the active one catches up without being replaced (rule Grow)',
+  shrinkBeforeRepair: 'a damaged store is replaced while the record names it (rule Repair)',
   stopNoteVersion: 'the note that a server left when it stopped counts for any record (rule Stop)',
   connectionEnds: 'frames that outlive their connection',
 } as const;
@@ -96,6 +99,7 @@ export const noBounds: Bounds = {
   revocations: 0,
   delays: 0,
   stalls: 0,
+  damages: 0,
   wipes: 0,
   emptyings: 0,
   switchovers: 0,

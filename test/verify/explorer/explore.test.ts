@@ -102,6 +102,11 @@ const LEFT_OUT: [string, ExplorerSettings, string][] = [
     HOLDS,
   ],
   [
+    'the shrink before a damaged store is replaced (rule Repair)',
+    setting('protected, exclusive', { claims: 2, damages: 1 }, ['shrinkBeforeRepair']),
+    'an active server and its standby are both in the record',
+  ],
+  [
     'the session looked at, and frames that end with their connection (rule Fence)',
     setting('new, exclusive', { claims: 2, crashes: 1, operations: 1 }, ['sessionCheck', 'connectionEnds']),
     CUT,

@@ -206,7 +206,8 @@ function compare(move: MoveBuilder, frame: Extract<Frame, { type: 'join' }>): vo
   const { store, replication } = move.own;
   if (replication.sender?.phase !== 'offered') return;
   const { required } = replication.sender;
-  if (required !== null && required !== frame.store.storeId) {
+  const needsShrink = !frame.store.isComplete && !move.without('shrinkBeforeRepair');
+  if (required !== null && (required !== frame.store.storeId || needsShrink)) {
     setSender(move, { phase: 'failed' });
     return move.emit({ type: 'sessionFailed', why: '' });
   }
@@ -224,9 +225,10 @@ function compare(move: MoveBuilder, frame: Extract<Frame, { type: 'join' }>): vo
     move.counters = { ...move.counters, isAppliedCut: true };
     return setSender(move, { phase: 'failed' });
   }
-  setSender(move, { phase: 'streaming', sent: found.seq, proved: required });
+  const sent = frame.store.isComplete ? found.seq : 0;
+  setSender(move, { phase: 'streaming', sent, proved: required });
   const { session } = replication.sender;
-  send(move, { type: 'delta', session, shared: firstOf(store.journal, found.seq) });
+  send(move, { type: 'delta', session, shared: firstOf(store.journal, sent) });
 }
 
 function stored(move: MoveBuilder, through: number): void {

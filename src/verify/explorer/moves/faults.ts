@@ -1,6 +1,7 @@
 /** Faults of a server (the end of its process, its keeper or its lock) and the commands of its operator. */
 import { entryText, firstOf, lengthOf } from '../world/journal.ts';
 import { noPendingWork, linkDown, clearedStore, replicationIdle } from '../world/world.ts';
+import { failJoin, generationOf } from './joiner.ts';
 import type { MoveBuilder } from './move-builder.ts';
 import { drop, loseKeeper, writeFates, type WriteFate } from './keeper.ts';
 import { disconnect, reportNow, send } from './link.ts';
@@ -15,7 +16,7 @@ export function movesOfStopped(moves: Moves): void {
   });
   // A store that has merely vanished may do no more than a cleared one.
   moves.fault('gets an empty store directory', 'wipes', (move) => {
-    move.own.store = clearedStore(move.me, move.counters.happened.wipes, move.own.store);
+    move.own.store = clearedStore(move.me, generationOf(move), move.own.store);
   });
 }
 
@@ -23,6 +24,7 @@ export function faultsOf(moves: Moves): void {
   crashesOf(moves);
   keeperFaultsOf(moves);
   stallsOf(moves);
+  damagesOf(moves);
   if (waitsForPeer(moves.probe)) moves.fault('finds the peer too slow', 'delays', giveUpPeer);
   const state = moves.probe.state();
   if (state === 'PASSIVE' || state === 'ACTIVE')
@@ -78,6 +80,16 @@ function stallsOf(moves: Moves): void {
     });
   else if (!isWriting(moves.probe) && pending.saves.length === 0)
     moves.may('has a disk that answers again', (move) => move.emit({ type: 'diskRecovered' }));
+}
+
+/** Rule Repair. A store that is damaged still has its journal, and may claim. */
+function damagesOf(moves: Moves): void {
+  if (moves.inputs.own.store.isDamaged === true) return;
+  moves.fault('finds its store damaged', 'damages', (move) => {
+    move.own.store = { ...move.own.store, isDamaged: true };
+    if (move.own.replication.joiner !== null) failJoin(move);
+    else if (move.state() === 'ACTIVE') move.emit({ type: 'switchoverAsked', why: '' });
+  });
 }
 
 function keeperFaultsOf(moves: Moves): void {

@@ -91,7 +91,11 @@ export function doWork(move: MoveBuilder): void {
   }
 }
 
-function failJoin(move: MoveBuilder): void {
+/** Makes the ID of a new store unique. */
+export const generationOf = ({ counters: { happened } }: MoveBuilder): number =>
+  happened.wipes + happened.damages;
+
+export function failJoin(move: MoveBuilder): void {
   leaveSession(move);
   move.emit({ type: 'joinFailed', why: '' });
 }
@@ -104,8 +108,9 @@ function sendJoin(move: MoveBuilder, { session, record }: Joiner): void {
   if (seenEpoch(view) > session.epoch) return failJoin(move);
   // A full synchronisation. Journals are not trimmed here, so an empty store gets everything as a delta.
   if (isCloneOfHolder(view.storeId, record) && !move.without('cloneReplaced'))
-    move.own.store = newStore(move.me, move.counters.happened.wipes);
-  send(move, { type: 'join', session, store: move.view(), applied: move.own.store.applied });
+    move.own.store = newStore(move.me, generationOf(move));
+  const { applied, isDamaged = false } = move.own.store;
+  send(move, { type: 'join', session, store: { ...move.view(), isComplete: !isDamaged }, applied });
 }
 
 /**
@@ -114,6 +119,8 @@ function sendJoin(move: MoveBuilder, { session, record }: Joiner): void {
  */
 function cut(move: MoveBuilder, joiner: Joiner, shared: string): void {
   const { session, record, work } = joiner;
+  // The worst case of a repair: an operator removes the old store before the copy has arrived.
+  if (move.own.store.isDamaged === true) move.own.store = newStore(move.me, generationOf(move));
   const { store: own } = move.own;
   if (lengthOf(shared) < own.applied || !own.journal.startsWith(shared)) {
     move.counters = { ...move.counters, isAppliedCut: true };

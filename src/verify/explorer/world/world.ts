@@ -100,6 +100,8 @@ export type Store = Readonly<{
   recordSeen: ArbitrationRecord | null;
   /** For rule Clear. */
   clearedOf?: PairId;
+  /** For rule Repair. */
+  isDamaged?: true;
   journal: string;
   /** Number of synced entries. After a crash, the journal can have more, but never fewer. */
   durable: number;
