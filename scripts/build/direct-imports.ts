@@ -7,7 +7,7 @@ import { dirname, resolve } from 'node:path';
 import type { Plugin } from 'esbuild';
 
 const IMPORT = /^import \{([^}]*)\} from '(\.[^']*\.ts)';/gm;
-const REEXPORT = /^export \{([^}]*)\} from '(\.[^']*\.ts)';/gm;
+const REEXPORT = /^export \{([^}]*)\} from '(\.[^']*\.tsx?)';/gm;
 
 type Origin = Readonly<{ file: string; name: string }>;
 

@@ -3,7 +3,7 @@
  * a whole store. For a store, it reads only messages from after its history diverged from the current store's,
  * because the pair has the earlier ones. Source: PROTOCOL.md §2 Tail, Force.
  */
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { DamageError } from '../base/index.ts';
 import { isInternalAddress, topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
 import { claimId, seq, type ClaimId, type EpochStart } from '../core/pair/index.ts';
@@ -41,7 +41,9 @@ export async function salvageMessages(
   const { kind, path, note } = source;
   const files = kind === 'tail' ? [path] : await segmentsIn(kind === 'store' ? join(path, 'journal') : path);
   const divergedAt =
-    kind === 'tail' ? 0 : Math.min(note?.after ?? Infinity, await divergenceOf(files, root, running));
+    kind === 'tail'
+      ? 0
+      : Math.min(note?.after ?? Infinity, await divergenceOf(files, root, kind === 'journal', running));
   const found = new JournalMessageReader();
   const summary = { isAcknowledged: (note?.committed ?? 0) > divergedAt && kind === 'store', damaged: 0 };
   const first =
@@ -50,19 +52,28 @@ export async function salvageMessages(
       : kind === 'store'
         ? (await archivedSegmentStart(files[0])).last.seq
         : 0;
-  if (kind === 'store' && first > divergedAt) {
+  const store = kind === 'store' ? path : dirname(path);
+  const takeFromState = async (after: number, through: number): Promise<void> => {
+    if (kind === 'journal' && running !== undefined) return;
+    // A store that is not set aside may be open in its server.
     const waiting =
-      running !== undefined
+      running !== undefined || (kind === 'journal' && !/\.aside-\d+$/.test(store))
         ? null
-        : await onlyInState(path, files, divergedAt, first).catch((failure: unknown) => {
+        : await onlyInState(store, files, Math.max(after, divergedAt), through).catch((failure: unknown) => {
             // The journal may still be intact.
-            if (!(failure instanceof StoreError || failure instanceof DamageError)) throw failure;
+            if (![StoreError, DamageError, JournalCorruptError].some((type) => failure instanceof type))
+              throw failure;
             return null;
           });
     if (waiting === null) summary.damaged += 1;
     else await take(waiting);
-  }
+  };
+  if (kind === 'store' && first > divergedAt) await takeFromState(divergedAt, first);
+  let lastRead = 0;
   for (const file of files) {
+    const before = Number.parseInt(basename(file), 10) - 1;
+    if (kind === 'journal' && before > Math.max(lastRead, divergedAt)) await takeFromState(lastRead, before);
+    lastRead = before;
     // The claim that wrote the current entry.
     let claim: ClaimId | null = null;
     try {
@@ -70,6 +81,7 @@ export async function salvageMessages(
         const messages: SalvagedMessage[] = [];
         for (const entry of entries) {
           claim = entry.kind === 'claim' ? claimIdIn(entry) : (claim ?? claimAt(start.epochs, entry.seq));
+          lastRead = entry.seq;
           if (entry.seq <= divergedAt) continue;
           if (entry.committed > (kind === 'tail' ? start.last.seq : divergedAt))
             summary.isAcknowledged = true;
@@ -82,6 +94,8 @@ export async function salvageMessages(
       summary.damaged += 1;
     }
   }
+  // A segment is read only up to its damage.
+  if (kind === 'journal') await takeFromState(lastRead, Infinity);
   return {
     evidence: summary.isAcknowledged ? 'acknowledged' : (note?.evidence ?? 'possible'),
     times: found.times,
@@ -124,8 +138,13 @@ async function onlyInState(
   }
 }
 
-/** Returns the last entry that these segments and the current store have in common. */
-async function divergenceOf(files: readonly string[], root: string, running?: History): Promise<number> {
+/** Returns the last entry that these segments and the current store have in common. `isDamaged`: their end is unknown. */
+async function divergenceOf(
+  files: readonly string[],
+  root: string,
+  isDamaged: boolean,
+  running?: History,
+): Promise<number> {
   const current = (await readFile(join(root, 'current'), 'utf8').catch(() => '')).trim();
   if (current === '') return 0;
   const [kept, live] = [
@@ -134,7 +153,7 @@ async function divergenceOf(files: readonly string[], root: string, running?: Hi
   ];
   const shared = sharedEpochs(kept.epochs, live.epochs);
   return Math.min(
-    endOf(kept.epochs, shared - 1, seq(kept.last)),
+    endOf(kept.epochs, shared - 1, seq(isDamaged ? live.last : kept.last)),
     endOf(live.epochs, shared - 1, seq(live.last)),
   );
 }

@@ -76,7 +76,7 @@ test('bits are turned in the journal of the passive between two runs: it gets ev
   const { path, usedBytes } = await journal(pair, passive);
   await turnBits(path, [usedBytes / 3, usedBytes / 2].map(Math.floor));
   pair.start(passive);
-  await pair.server(passive).line(/\[LS_JOURNAL_DAMAGED\]/);
+  await pair.server(passive).line(/the journal is corrupt.*\[LS_STORE_DAMAGED\]/);
   await pair.server(passive).line(/Full synchronisation from the peer has ended/);
   expect(await pair.waitUntilProtected()).toEqual({ active, passive });
   await kill(pair, active);

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { damageOf, isServing } from '../../admin/index.ts';
+import { isServing } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { isLocked } from '../../io/platform/index.ts';
 import type { Profile, ProfileRequest } from '../../profile/index.ts';
@@ -12,6 +12,7 @@ import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { missingResource, serverStart } from '../late-start/index.ts';
 import { statusOf } from '../remaining-server.ts';
+import { checkStore } from '../rescue/store.ts';
 import { clientsOf, profileOf, requestFor, serverCommand, type TargetOptions } from '../target-options.ts';
 import { requirePhrase } from '../terminal/confirm.ts';
 import { wrapLines } from '../terminal/wrap.ts';
@@ -33,7 +34,8 @@ export function addClearCommand(program: Command): void {
       say(
         `This clears the store of the ${server} in ${path}: all messages, queues and sessions. Users, rules and operators go too.`,
       );
-      if (!isCopied || damageOf(peer) !== undefined) {
+      if (isCopied) say(`Checking the store of the ${other}, which will be the only one.`);
+      if (!isCopied || (await checkStore(other, clientsOf(profile).peer)).result === 'damaged') {
         say(
           `The ${other} ${isCopied ? 'has a damaged store' : 'is not active'}, so it may be missing some of that. If you clear it too, both start as an empty pair.`,
         );
@@ -47,7 +49,7 @@ export function addClearCommand(program: Command): void {
       say(
         isCopied
           ? `Start it. It then copies everything from the ${other}, which is active.`
-          : `Start both servers. If both were cleared, the primary becomes active. Otherwise the ${server} copies from the ${other}.`,
+          : `Start both servers. If both were cleared, the primary becomes active. Otherwise the ${server} copies from the ${other}, if that has all messages.`,
       );
     });
 }

@@ -1,6 +1,7 @@
 /** Defines the arguments and flags that choose messages of a queue. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { countWithNoun } from '../../base/index.ts';
+import { exitCode } from '../exit-codes.ts';
 import {
   collectMessageNumbers,
   parseMessageNumber,
@@ -65,8 +66,14 @@ export const choiceOf = (
 export const chosenText = (count: number, { deadLetters }: ChoiceFlags): string =>
   countWithNoun(count, deadLetters ? 'dead letter' : 'message');
 
-export const reportMissing = ({ search }: Progress, name: string, { deadLetters }: ChoiceFlags): void =>
+export function reportMissing({ search }: Progress, name: string, { deadLetters }: ChoiceFlags): void {
   reportMissingNumbers(
     search?.missing,
     `lockstep queue browse ${quoteClientId(name)}${deadLetters ? ' --dead-letters' : ''}`,
   );
+  if (search?.damagedFrom === undefined) return;
+  console.error(
+    `left out damaged messages, from number ${search.damagedFrom} on. Run lockstep to see how to get them [LS_STORE_DAMAGED]`,
+  );
+  process.exitCode = exitCode('refused');
+}

@@ -141,7 +141,7 @@ function itemByNumber(items: readonly SalvageItem[], number: string): SalvageIte
 function summaryText({ kind, at }: SalvageItem, { evidence, times, unreadable }: SalvageSummary): string {
   const what = { tail: 'end of a journal', store: 'whole store', journal: 'damaged journal' };
   const when = times === null ? '' : `, from ${dateText(times.first)} to ${dateText(times.last)}`;
-  const damage = unreadable === 0 ? '' : `; ${unreadable} parts are unreadable`;
+  const damage = unreadable === 0 ? '' : `; ${pluralText(unreadable, 'part is', 'parts are')} unreadable`;
   return `${what[kind]}, ${EVIDENCE_TEXTS[evidence]}${when}; set aside ${dateText(at.getTime())}${damage}`;
 }
 

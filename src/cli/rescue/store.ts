@@ -38,7 +38,8 @@ export function addStoreCommand(program: Command): void {
     .command('store')
     .description('check the stores, decide about damage, and upgrade their format');
   eitherServerCommand(store, 'check', 'read both stores from their disks now, and wait for the result')
-    .argument('[server]', 'check only the primary or the secondary', parseServerName)
+    // An argument with the name `server` would default to this machine's.
+    .argument('[which]', 'check only the primary or the secondary', parseServerName)
     .option('--json', 'print the results as one JSON object', false)
     .action(check);
   eitherServerCommand(store, 'give-up', "continue without the active server's damaged messages")
@@ -71,7 +72,9 @@ async function serversOf(flags: Flags) {
 async function check(only: ServerName | undefined, flags: Flags): Promise<void> {
   const { named } = await serversOf(flags);
   const all = await Promise.all(
-    (only ? [only] : SERVERS).map(async (server) => [server, await checkOne(server, named(server))] as const),
+    (only ? [only] : SERVERS).map(
+      async (server) => [server, await checkStore(server, named(server))] as const,
+    ),
   );
   console.log(
     flags.json ? jsonText(Object.fromEntries(all)) : all.map((one) => outcomeText(...one)).join('\n'),
@@ -86,7 +89,7 @@ async function check(only: ServerName | undefined, flags: Flags): Promise<void> 
 const outcomeText = (server: ServerName, { result, why }: CheckOutcome): string =>
   `${server}: ${result}${why === '' ? '' : `: ${why}`}`;
 
-async function checkOne(server: ServerName, client: ServerClient): Promise<CheckOutcome> {
+export async function checkStore(server: ServerName, client: ServerClient): Promise<CheckOutcome> {
   try {
     const started = await client.post('/store-check', {}, { ifOld: CALL.ifOld });
     if (started.kind !== 'done') return { result: 'not checked', why: started.why };
@@ -163,7 +166,7 @@ async function removeOutdated(server: ServerName, flags: Flags): Promise<void> {
   const allowed = await remove(true);
   if (allowed.kind !== 'done') return printRefusal(allowed);
   console.log(`Checking the store of the ${other} first, because it will be the only one.`);
-  const outcome = await checkOne(other, named(other));
+  const outcome = await checkStore(other, named(other));
   if (outcome.result !== 'whole')
     return printRefusal({
       kind: 'refused',

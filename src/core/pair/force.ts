@@ -30,7 +30,7 @@ export const mayForce = (store: StoreView, peerServes: boolean): string | null =
     ? 'the other server is connected and active'
     : store.isComplete
       ? null
-      : 'a full synchronisation into this store has not finished, so it has only part of the messages';
+      : 'this store is damaged, or a full synchronisation into it has not finished, so it has only part of the messages';
 
 export function forceClaim(
   me: ServerName,

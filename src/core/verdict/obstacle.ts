@@ -155,9 +155,15 @@ function storeObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obst
     // Two new stores are about to find that the record is another pair's.
     if (own.stamp.seq + peer.stamp.seq === 0 || hasForeignRecord(peer))
       return { why, todo: verdictSentence(lockLabels(own.lock).ifForeign) };
+    const older = otherServer(newer);
+    if ((older === server ? own : peer).isCleared === true)
+      return {
+        why,
+        todo: `The ${older} was cleared, but the ${newer} does not have all messages. To start afresh, stop and clear the ${newer} too. To keep the messages, stop the ${older}, run lockstep force-active ${newer}, and get the rest with lockstep salvage list ${older}.`,
+      };
     return {
       why,
-      todo: `Neither store has all messages: check store.path and its disk on both machines. Only if the newest store is permanently lost, stop the ${otherServer(newer)} and run lockstep force-active ${newer}.`,
+      todo: `Neither store has all messages: check store.path and its disk on both machines. Only if the newest store is permanently lost, stop the ${older} and run lockstep force-active ${newer}.`,
     };
   }
   if (isConnected(own))

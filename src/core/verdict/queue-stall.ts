@@ -49,6 +49,7 @@ export type StallFacts = Readonly<{
   name: string;
   isPaused: boolean;
   isFull: boolean;
+  isDamaged?: boolean;
   ready: number;
   unacknowledged: number;
   /** Messages that wait for their delivery time, and the time until the first is due. */
@@ -91,6 +92,12 @@ export function stallOf(facts: StallFacts): QueueStall | null {
       cause: 'paused',
       why: 'an operator has paused delivery',
       todo: `to continue, run lockstep queue resume ${shellQuote(name)}`,
+    };
+  if (facts.isDamaged === true)
+    return {
+      cause: 'failing',
+      why: 'delivery stops at a message that is damaged in the store',
+      todo: 'run lockstep to see how it is repaired',
     };
   if (ready + unacknowledged + retrying === 0) return delayed === 0 ? null : delayedStall(facts);
   if (consumers.length > 0)

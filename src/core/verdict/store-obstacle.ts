@@ -34,10 +34,11 @@ export function withStoreObstacle<V extends Verdict>(
   const why = [...[...damaged, ...blocked].map((one) => `${one.server}: ${one.why}`), found.why].join(
     '. Also: ',
   );
+  const wouldForceDamaged = damaged.some(({ server }) => found.todo.includes(`force-active ${server}`));
   // A repair waits for its copy, and the pair may be down for another reason.
   const todos = [
     ...(blocked.length > 0 ? blocked : damaged).map(({ remedy }) => verdictSentence(remedy)),
-    ...(found.word === 'DOWN' ? [found.todo] : []),
+    ...(found.word === 'DOWN' && !wouldForceDamaged ? [found.todo] : []),
   ];
   return { ...found, means, why, todo: [...new Set(todos)].join(' ') };
 }

@@ -14,3 +14,4 @@ export { archivedSegmentStart, readArchivedSegment } from './archived-segment.ts
 export { createJournal, openJournal, type JournalPaths } from './open-journal.ts';
 export { type JournalOptions } from './options.ts';
 export { segmentName } from './segment.ts';
+export { trimDamage } from './trim-damage.ts';

@@ -52,8 +52,9 @@ export function scanEntries(
  * entry, current or left over from the file's earlier use. Inside an entry that is half overwritten, a match
  * counts only if its seq is possible at that position: entries are dense, and none is shorter than its head.
  * A wrong match only causes a full synchronisation and never loses anything.
+ * With `committed` 0, it finds any entry after `bad`.
  */
-export function proofOfCommit(bytes: Buffer, bad: Seq): Entry | 'unclear' | null {
+export function proofOfCommit(bytes: Buffer, bad: Seq, committed: number = bad): Entry | 'unclear' | null {
   let left = bytes.length * CHECKED_PART_MAX;
   for (let found = bytes.indexOf(MAGIC, 1 + MAGIC_BEHIND); found !== -1;) {
     const begin = found - MAGIC_BEHIND;
@@ -67,7 +68,7 @@ export function proofOfCommit(bytes: Buffer, bad: Seq): Entry | 'unclear' | null
     }
     const { entry } = reading;
     const seqMax = bad + Math.floor(begin / ENTRY_HEAD_BYTES);
-    if (entry.seq > bad && entry.seq <= seqMax && entry.committed >= bad) return entry;
+    if (entry.seq > bad && entry.seq <= seqMax && entry.committed >= committed) return entry;
     found = bytes.indexOf(MAGIC, begin + entry.bytes.length + MAGIC_BEHIND);
   }
   return null;

@@ -30,6 +30,7 @@ import {
   journalErrors,
   openJournal,
   storageErrorReason,
+  trimDamage,
   type JournalOptions,
   type JournalPaths,
 } from '../journal/index.ts';
@@ -118,7 +119,7 @@ export class FileStore implements Store {
   /**
    * Opens the store that an earlier run left. Its journal is synced when it fulfils.
    *
-   * A damaged journal is set aside in the directory, and the store continues with an empty one as
+   * A journal with damage that can't be trimmed is set aside, and the store continues with an empty one as
    * *incomplete*. It keeps its storeId and pairId, so that its origin stays clear, but it can never claim,
    * and asks for a full synchronisation. With a new storeId or a cut journal, it could pass for a virgin
    * store, or for one that is merely out of date.
@@ -139,7 +140,14 @@ export class FileStore implements Store {
     try {
       const paths = journalPaths(deps);
       const isMade = identity.isComplete || (await hasSegments(paths.directory));
-      const opening = isMade ? await openJournal(paths, appliedOf(identity, state)) : null;
+      const applied = appliedOf(identity, state);
+      let opening = isMade ? await openJournal(paths, applied) : null;
+      if (opening?.kind === 'damaged') {
+        const why = `the journal is corrupt in ${basename(opening.file)}: ${opening.why}`;
+        integrity = { ...integrity, damage: [{ key: null, why, isOutsideState: true }, ...integrity.damage] };
+        await writeIntegrity(directory, integrity);
+        if (await trimDamage(paths.directory, applied)) opening = await openJournal(paths, applied);
+      }
       if (opening?.kind === 'opened') {
         const { torn, journal } = opening;
         if (identity.isComplete && journal.firstSeq > state.appliedSeq + 1) {
@@ -160,11 +168,6 @@ export class FileStore implements Store {
         identity = { ...identity, isComplete: false };
         // Written before the journal is changed, so that after a crash from here on, the store can't claim.
         await writeIdentity(directory, identity, uses);
-        integrity = {
-          ...integrity,
-          damage: [{ key: null, why: `the journal is corrupt in ${basename(file)}: ${why}` }],
-        };
-        await writeIntegrity(directory, integrity);
         const aside = await setJournalAside(directory, text);
         log.write({
           level: 'error',
@@ -208,6 +211,8 @@ export class FileStore implements Store {
       damage: [{ key: null, why, isOutsideState }],
     });
     try {
+      if (!this.#identity.isComplete && (await damagedJournalsIn(this.directory)).length > 0)
+        yield damaged('its journal was corrupt, and is set aside');
       yield* this.state.check();
       yield* this.journal.check();
       const reader = new UncachedReader();

@@ -34,10 +34,18 @@ const progressOf = ({
   before,
   queueId,
   missing,
+  queue,
 }: MessageSearch): TaskProgress => ({
   messages: matches,
   next,
-  search: { checked, total, before, queueId, missing },
+  search: {
+    checked,
+    total,
+    before,
+    queueId,
+    missing,
+    ...(queue && queue.damagedFrom < before && { damagedFrom: queue.damagedFrom }),
+  },
 });
 
 export function searchTask(

@@ -73,6 +73,10 @@ const progressShape = {
       before: z.number().describe('Messages from this number on arrived later, and are left out.'),
       queueId: z.string(),
       missing: listOf(z.number()).describe('Those of `numbers` that are not in the queue.'),
+      damagedFrom: z
+        .number()
+        .optional()
+        .describe('From this number on, some messages are damaged, and are left out.'),
     })
     .optional()
     .describe('Absent in an import.'),

@@ -107,6 +107,7 @@ export function flowOf(
     isFull: fillOf(queue, bounds) >= FULL_FROM,
     delayedMs: source.delayed.dueAt - now,
     retryingMs: dueAt - now,
+    isDamaged: queue.damagedFrom < Infinity,
     limit: dispatcher.limitReached,
     refusal: source.refusal?.why,
     oversizedBytes: dispatcher.oversizedBytes,

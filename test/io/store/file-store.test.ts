@@ -67,7 +67,7 @@ test('a store whose opening failed lets the directory go', async () => {
 test('a damaged journal is kept aside, and the store can never claim: it keeps its names and is incomplete (Claim, Tail)', async () => {
   const path = await freshDirectory();
   const directory = await usedStore(path);
-  await flip(firstSegment(directory), 4096 + 60);
+  await flip(firstSegment(directory), 4096 + 20);
   const damaged = await readFile(firstSegment(directory));
   const log = new LogList();
   const store = await opened(path, log);
@@ -86,10 +86,43 @@ test('a damaged journal is kept aside, and the store can never claim: it keeps i
   expect(quiet.lines).toEqual([]);
 });
 
+test.each([
+  [1, null],
+  [2, 3],
+  [3, 4],
+  [4, null],
+])(
+  'with three entries applied and entry %i damaged, the journal continues from entry %s (Repair)',
+  async (bad, first) => {
+    const path = await freshDirectory();
+    const file = firstSegment(await usedStore(path));
+    const before = await rootAt(path).open();
+    const { last, epochs } = before.journal;
+    await before.close();
+    await flip(
+      file,
+      [...(await readFile(file, 'latin1')).matchAll(/JSL/g)].filter(({ index }) => index > 4096)[bad - 1]!
+        .index,
+    );
+    await (await rootAt(path).open()).close();
+    const store = await opened(path);
+    const found = [];
+    for await (const { damage } of store.check()) found.push(...damage);
+    expect([store.identity.isComplete, found.length === 0]).toEqual([first !== null, first !== null]);
+    expect(store.integrity.damage).toHaveLength(1);
+    if (first !== null)
+      expect([store.journal.firstSeq, store.journal.last, store.journal.epochs]).toEqual([
+        first,
+        last,
+        epochs,
+      ]);
+  },
+);
+
 test('a store with a damaged journal is kept aside by the full synchronisation that replaces it', async () => {
   const path = await freshDirectory();
   const directory = await usedStore(path);
-  await flip(firstSegment(directory), 4096 + 60);
+  await flip(firstSegment(directory), 4096 + 20);
   const root = rootAt(path);
   const former = await root.open();
   const next = await root.begin(new SampleEntries().position, PAIR);
@@ -117,7 +150,7 @@ test('what was cut off a journal outlives the store that a full synchronisation 
 test('a server that ended while it put a damaged journal aside goes on from there', async () => {
   const path = await freshDirectory();
   const directory = await usedStore(path);
-  await flip(firstSegment(directory), 4096 + 60);
+  await flip(firstSegment(directory), 4096 + 20);
   await (await opened(path)).close();
   await rm(join(directory, 'journal'), { recursive: true });
   const store = await opened(path);
