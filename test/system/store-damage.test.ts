@@ -8,6 +8,7 @@ import { mkdir, open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
+import { segmentName } from '../../src/io/journal/index.ts';
 import { LmdbPages, type TreePage } from '../../src/io/store/lmdb-pages.ts';
 import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
@@ -224,3 +225,27 @@ test.runIf(process.getuid?.() === 0)(
     await receive(pair).expect(texts);
   },
 );
+
+test('if the only journal is damaged in a claim, each check says so, and salvage takes the messages from the state', async () => {
+  const { pair, active, passive } = await protectedPair();
+  await publish(pair, []);
+  await stop(pair, passive);
+  await pair.waitForState(active, 'STANDALONE');
+  const texts = textsOf(20, () => 100);
+  await publish(pair, texts);
+  await stop(pair, active);
+  await change(join(await storeOf(pair, active), 'journal', segmentName(1)), BLOCK + 20, 1, () => 1);
+  await Promise.all(SERVERS.map((name) => pair.start(name).line(/switched to WAITING/)));
+  const { output } = await pair.run('store check --on', passive);
+  expect(output).toContain(`${active}: damaged`);
+  expect(output).toContain(`${passive}: whole`);
+
+  await stop(pair, active);
+  await pair.run('force-active', passive, ['--why', 'damage'], `${active} is off\n`);
+  pair.start(active);
+  await pair.waitUntilProtected();
+  expect((await pair.run('salvage send', active, ['1', '--yes'])).output).toContain(
+    '20 messages were published',
+  );
+  await receive(pair).expect(texts);
+});
