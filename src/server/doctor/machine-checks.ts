@@ -80,7 +80,7 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     isQuick ? [] : checkDirectory(profile, running?.access),
   ]);
   const healthChecks = (running?.healthChecks ?? []).filter(({ need, isMet }) =>
-    ['lock', 'acknowledgements', 'disk', 'speed', 'certificates'].includes(need)
+    ['lock', 'acknowledgements', 'disk', 'speed', 'integrity', 'copy', 'certificates'].includes(need)
       ? isMet === false
       : need !== 'share' || lock.kind === 'share',
   );

@@ -38,16 +38,15 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
   for (const consumer of clients.consumers) consumer.stop();
   if (!(await monitor.run(AWAY_MS))) return;
   const machine = random.oneOf(machines);
-  const { active } = pair;
-  if (active !== null) {
-    monitor.trace.addToStory(`fault: rot (${machine.name})`);
-    for (let count = random.oneOf([1, 1, 5]); count > 0; count -= 1) rot(machine, random);
-    if (random.chance(0.25)) {
+  if (pair.active !== null) {
+    // With damage in a state, the operator's choice between two damaged stores can cost messages.
+    const isInBoth = random.chance(0.15);
+    monitor.trace.addToStory(`fault: rot (${isInBoth ? 'both journals' : machine.name})`);
+    if (isInBoth) for (const { disk } of machines) disk.corruptJournal();
+    else for (let count = random.oneOf([1, 1, 5]); count > 0; count -= 1) rot(machine, random);
+    if (!isInBoth && random.chance(0.25)) {
       machine.crash();
       machine.start();
-    } else if (machine.name !== active.me && random.chance(0.3)) {
-      monitor.trace.addToStory(`fault: rot in the journal (${active.me})`);
-      pair.machines[active.me].disk.corruptJournal();
     }
     for (const { server } of machines) if (random.chance(0.5)) server?.repair.check.start();
   }
