@@ -110,7 +110,10 @@ test('a restart is refused while an add-on can no longer be loaded', async () =>
   pair.hosts.primary = { ...pair.hosts.primary, environment: { LOCKSTEP_RESTARTS: 'yes' } };
   const server = pair.start('primary');
   await server.line(STARTED);
-  const addOn = new URL('../../node_modules/fs-ext/build/Release/fs_ext.node', import.meta.url).pathname;
+  // Each version of Node has its own file.
+  const load = createRequire(import.meta.url);
+  load('fs-ext');
+  const addOn = Object.keys(load.cache).find((file) => /fs-ext.*\.node$/.test(file));
   await writeFile(join(pair.home, 'other'), 'built for another Node');
   await sh(`mount --bind ${pair.home}/other ${addOn}`);
   const command = new ServerUnderTest(
