@@ -5,6 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { appendFile, cp, readdir, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ownMachine } from '../support/machines/own-machine.ts';

@@ -5,6 +5,7 @@ export function rejoinPauses({ pair }: CheckerView): Checker {
   const { ackTimeout } = pair.timing;
   let failures = 0;
   let failedAt = 0;
+  let active = -1;
   /** The wait at the last sample in which a server was ACTIVE; null if none is now. */
   let waitMs: number | null = null;
   return {
@@ -12,7 +13,10 @@ export function rejoinPauses({ pair }: CheckerView): Checker {
     onLastingSample: ({ limit, entryWaitMs }) => {
       if (limit === null) return null;
       const before = waitMs;
-      waitMs = pair.states.split('/').includes('ACTIVE') ? entryWaitMs : null;
+      const now = pair.states.split('/').indexOf('ACTIVE');
+      waitMs = now < 0 ? null : entryWaitMs;
+      // After a takeover, the standby is the other server.
+      if (now >= 0 && now !== active) [active, failures] = [now, 0];
       if (waitMs === null && before !== null && before > ackTimeout / 4) {
         failures += 1;
         failedAt = pair.clock.now();
