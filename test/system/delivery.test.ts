@@ -40,7 +40,7 @@ function receive(receiver: Receiver, count: number): Promise<Message[]> {
   return new Promise((resolve) =>
     receiver.on(
       'message',
-      ({ message }: EventContext) => messages.push(message!) === count && resolve(messages),
+      ({ message }: EventContext) => messages.push(message) === count && resolve(messages),
     ),
   );
 }

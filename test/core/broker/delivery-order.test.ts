@@ -72,7 +72,7 @@ class Run {
         () =>
           some(
             held,
-            (one) => ((one.heldBy as Consumer).real.acknowledge(this.#unacked.get(one)!), model.remove(one)),
+            (one) => ((one.heldBy as Consumer).real.acknowledge(this.#unacked.get(one)), model.remove(one)),
           ),
       ],
       fail: [8, () => some(held, (one) => this.#fail(one))],
@@ -92,14 +92,14 @@ class Run {
       wait: [10, () => (model.now += random.chance(0.1) ? SHARING_MS : 100)],
       takeOver: [1, () => this.#takeOver()],
     };
-    const name = random.weighted(Object.keys(actions), (one) => actions[one][0])!;
+    const name = random.weighted(Object.keys(actions), (one) => actions[one][0]);
     this.story.push(name);
     actions[name][1]();
     this.#dispatch();
   }
 
   get #group() {
-    return this.#broker.groups.queue('q')!;
+    return this.#broker.groups.queue('q');
   }
 
   #commit(...ops: readonly Op[]): void {
@@ -116,7 +116,7 @@ class Run {
       deliverAt: random.chance(0.1) ? now + 200 : 0,
       expiresAt: random.chance(0.1) ? now + 400 : Infinity,
       ...moved,
-      ...{ id: this.#group.durable!.queue.next, retryAt: 0, failures: 0, heldBy: null },
+      ...{ id: this.#group.durable.queue.next, retryAt: 0, failures: 0, heldBy: null },
     };
     const { priority, group, size, deliverAt, expiresAt } = message;
     messages.push(message);
@@ -151,18 +151,18 @@ class Run {
         untaken: { add: (bytes) => bytes > 0 && this.#assigned.push(consumer), isFull: () => false },
         onReady: () => undefined,
       },
-    )!;
+    );
     this.model.consumers.push(consumer);
   }
 
   #fail(message: ModelMessage): void {
-    (message.heldBy as Consumer).real.fail(this.#unacked.get(message)!, 'a test');
+    (message.heldBy as Consumer).real.fail(this.#unacked.get(message), 'a test');
     message.heldBy = null;
     if ((message.failures += 1) > BACKOFF.immediate) message.retryAt = this.model.now + BACKOFF.delayMs;
   }
 
   #remove(message: ModelMessage): void {
-    this.#commit({ type: 'settleShared', group: this.#group.durable!.opId, numbers: [message.id] });
+    this.#commit({ type: 'settleShared', group: this.#group.durable.opId, numbers: [message.id] });
     this.model.remove(message);
   }
 
@@ -179,7 +179,7 @@ class Run {
   #dispatch(): void {
     const { model } = this;
     const { groupDispatch } = this.#broker;
-    const { source, queue } = this.#group.durable!;
+    const { source, queue } = this.#group.durable;
     if (this.#hasSmallLimits) source.limits = SMALL_LIMITS;
     // As the expiry sweep does.
     const expired = model.messages.filter(
@@ -220,7 +220,7 @@ class Run {
 
   #check(consumer: Consumer): void {
     const { model } = this;
-    const unacked = consumer.real.take()!.unacked!;
+    const unacked = consumer.real.take().unacked;
     this.story.push(`${unacked.number} goes to consumer ${model.consumers.indexOf(consumer)}`);
     this.#findMovable();
     const [possible, [first]] = [model.allowed(consumer, true), model.allowed(consumer, false)];

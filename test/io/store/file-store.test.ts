@@ -101,7 +101,7 @@ test.each([
     await before.close();
     await flip(
       file,
-      [...(await readFile(file, 'latin1')).matchAll(/JSL/g)].filter(({ index }) => index > 4096)[bad - 1]!
+      [...(await readFile(file, 'latin1')).matchAll(/JSL/g)].filter(({ index }) => index > 4096)[bad - 1]
         .index,
     );
     await (await rootAt(path).open()).close();

@@ -24,7 +24,7 @@ async function prefetch(pair: AmqpPair, credit: number): Promise<FrameClient> {
 /** Returns the messages that a new consumer gets as redeliveries. */
 async function marked(pair: AmqpPair): Promise<unknown[]> {
   const { received } = await prefetch(pair, 2_000);
-  expect(received).toHaveLength(pair.lengthOf('q')!);
+  expect(received).toHaveLength(pair.lengthOf('q'));
   return received
     .filter(({ message }) => Number(message['delivery_count']) > 0)
     .map(({ message }) => message['body']);

@@ -24,8 +24,8 @@ async function filled(size: number, options: AmqpPairOptions = {}): Promise<Amqp
 
 /** Damages the value with this text, and returns the messages in it. */
 function rot({ disk }: SimMachine, text: string): number[] {
-  const { state } = disk.contentOf(disk.current!);
-  const { key, value } = state.pairs().find((one) => one.value.includes(text))!;
+  const { state } = disk.contentOf(disk.current);
+  const { key, value } = state.pairs().find((one) => one.value.includes(text));
   state.rotten.add(key.toString('hex'));
   return ALL.filter((n) => value.includes(`<${n}>`));
 }
@@ -165,7 +165,7 @@ describe.each([
     await pair.run(REST_MS);
     await pair.commit({
       type: 'settleShared',
-      group: pair.server.broker.queues.get('orders')!.opId,
+      group: pair.server.broker.queues.get('orders').opId,
       numbers: ALL.slice(0, 15),
     });
     rot(pair.primary, '<10>');
@@ -210,7 +210,7 @@ test.each(['primary', 'secondary'] as const)(
 
 test('damaged structure is never skipped: its server waits for a copy', async () => {
   const pair = await filled(20);
-  const { state } = pair.primary.disk.contentOf(pair.primary.disk.current!);
+  const { state } = pair.primary.disk.contentOf(pair.primary.disk.current);
   pair.secondary.crash();
   for (const { key } of state.pairs()) if (key[0] === KINDS.queue) state.rotten.add(key.toString('hex'));
   await restart(pair, pair.primary, 'WAITING/-');
@@ -230,8 +230,8 @@ test('the third repair asks for a new disk', async () => {
   for (let n = 0; n < 3; n += 1) {
     rot(pair.secondary, '<10>');
     await repaired(pair);
-    const { repairs } = pair.secondary.server!.replication.replica.integrity.record;
-    texts.push(failingDiskText('secondary', repairs, repairs.at(-1)!));
+    const { repairs } = pair.secondary.server.replication.replica.integrity.record;
+    texts.push(failingDiskText('secondary', repairs, repairs.at(-1)));
   }
   expect(texts).toEqual([null, null, expect.stringContaining('Replace its disk')]);
 });
