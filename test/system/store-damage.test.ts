@@ -149,10 +149,13 @@ for (const { count, tags } of forms(3, 100))
           return check?.result === 'whole' && typeof status?.integrity?.wholeAt === 'number' ? true : null;
         });
         const { active } = await pair.waitUntilProtected();
+        // The active server may not have heard yet that the damage is gone.
         if (active !== name)
-          expect(await pair.client(active).post('/switchover', { why: 'a test' })).toMatchObject({
-            kind: 'done',
-          });
+          await expect
+            .poll(() => pair.client(active).post('/switchover', { why: 'a test' }))
+            .toMatchObject({
+              kind: 'done',
+            });
         const reader = receive(pair);
         await reader.expect(texts);
         await expect.poll(async () => (await pair.status(name))?.queuedMessages).toBe(0);
