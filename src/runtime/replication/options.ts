@@ -12,10 +12,14 @@ export const storeCheckOptions = {
     ),
     needsUnit: true,
   },
-  checkRate: size(16 * MIB, 'Maximum amount that a check reads from the disk in one second.', {
-    min: MIB,
-    max: 4096 * MIB,
-  }),
+  checkRate: size(
+    16 * MIB,
+    'Maximum amount that a check reads from the disk in one second. During traffic, it reads a quarter of that.',
+    {
+      min: MIB,
+      max: 4096 * MIB,
+    },
+  ),
 } as const;
 
 export type StoreCheckOptions = Options<typeof storeCheckOptions>;

@@ -6,6 +6,8 @@ import type { Replica } from './replica.ts';
 /** No regular check starts this soon after a start or after another one. */
 const PAUSE_MS = 300_000;
 const POLL_MS = 60_000;
+/** A check is this many times slower while clients are sending or acknowledging. */
+const TRAFFIC_DIVISOR = 4;
 
 export const CHECK_RESULTS = ['whole', 'damaged', 'interrupted'] as const;
 
@@ -83,7 +85,7 @@ export class StoreCheck {
     let gone = integrity.record.damage;
     let [bytes, why, failure] = [0, '', ''];
     try {
-      let dueAt = clock.now();
+      let [dueAt, appliedSeq] = [clock.now(), replica.appliedSeq];
       for await (const step of store.check()) {
         if (!isCurrent() || store !== replica.store) break;
         for (const damage of step.damage) {
@@ -93,7 +95,11 @@ export class StoreCheck {
           integrity.add(damage);
         }
         this.#report = { number, bytes: (bytes += step.bytes), result: null, why };
-        dueAt = Math.max(clock.now(), dueAt + (1_000 * step.bytes) / options.checkRate);
+        const rate = options.checkRate / (replica.appliedSeq === appliedSeq ? 1 : TRAFFIC_DIVISOR);
+        [dueAt, appliedSeq] = [
+          Math.max(clock.now(), dueAt + (1_000 * step.bytes) / rate),
+          replica.appliedSeq,
+        ];
         await new Promise<void>((resolve) => (this.#cancelTimer = clock.after(dueAt - clock.now(), resolve)));
       }
     } catch (error) {
