@@ -37,25 +37,30 @@ export class OrderPlaces {
     );
   }
 
-  /** Ignores a broker that is not ahead of the last one. */
+  /** Ignores a broker that is not ahead of the last one, or whose queues are damaged. */
   update({ appliedSeq, queues }: Broker): OrderChanges {
     const arrived: OrderPlace[] = [];
     const left: OrderPlace[] = [];
     if (appliedSeq <= this.#seq) return { arrived, left };
-    this.#seq = appliedSeq;
-    for (const known of this.#queues) {
+    const views = this.#queues.flatMap((known) => {
       const view = queues.get(known.name);
-      if (view === null) continue;
-      for (const place of ordersIn(this.#log, view, known.next)) {
-        known.places.add(place);
-        arrived.push(place);
-      }
-      known.next = view.queue.next;
-      for (const place of known.places)
-        if (known.places.size > view.queue.length && view.queue.get(place.number) === null) {
-          known.places.delete(place);
-          left.push(place);
-        }
+      if (view === null) return [];
+      const added = ordersIn(this.#log, view, known.next);
+      let excess = known.places.size + added.length - view.queue.length;
+      const gone = [...known.places].filter(
+        ({ number }) => excess > 0 && view.queue.get(number) === null && excess-- > 0,
+      );
+      return [{ known, queue: view.queue, added, gone }];
+    });
+    // These reads may be the first to meet the damage.
+    if (views.some(({ queue }) => queue.damagedFrom < Infinity)) return { arrived, left };
+    this.#seq = appliedSeq;
+    for (const { known, queue, added, gone } of views) {
+      known.next = queue.next;
+      for (const place of added) known.places.add(place);
+      for (const place of gone) known.places.delete(place);
+      arrived.push(...added);
+      left.push(...gone);
     }
     return { arrived, left };
   }
