@@ -54,6 +54,7 @@ async function goThrough(
     const roles = { ...(await pair.waitUntilProtected()), third: 'third' } as const;
     const paused = PAUSED[name].map((role) => disks[roles[role]]);
     await Promise.all(paused.map((pause) => pause(true)));
+    // The length of the pause is what this test varies.
     await sleep(seconds * 1_000);
     if (seconds > 10) expect((await verdictOf(pair)).word, name).not.toBe('PROTECTED');
     await Promise.all(paused.map((pause) => pause(false)));

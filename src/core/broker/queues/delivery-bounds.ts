@@ -88,7 +88,7 @@ export class DeliveryBounds {
   admit({ number, message: { priority } }: QueuedMessage, inFlight: number): boolean {
     if (this.#tracking.fromSeq === null) return true;
     const ahead = Math.max(AHEAD_MIN, AHEAD_FACTOR * inFlight);
-    // Messages with a higher priority would leave before this one anyway.
+    // The bounds of higher priorities rise too, because their messages are delivered first.
     if (number + ahead / 2 >= (this.#wanted[priority] ?? 0))
       this.#wanted = this.#wanted.map((bound, other) =>
         other < priority ? bound : Math.max(bound, number + ahead),
