@@ -31,7 +31,8 @@ const LINE_MAX = 80;
 export function apiPage(page: string): string {
   const all: readonly (readonly [string, EndpointSchema])[] = Object.entries(endpoints);
   const rows = all.map(
-    ([name, { role, meaning }]) => `| [\`${name}\`](#${anchorOf(name)}) | ${role} | ${meaning} |`,
+    ([name, { role, uses, meaning }]) =>
+      `| [\`${name}\`](#${anchorOf(name)}) | ${role}${uses ? ', or a grant' : ''} | ${meaning} |`,
   );
   const made = [
     ['| route | role | |', '|---|---|---|', ...rows].join('\n'),
@@ -53,12 +54,12 @@ const anchorOf = (name: string): string => name.toLowerCase().replace(/[/]/g, ''
 
 function endpointText(
   name: string,
-  { role, meaning, query, requestSchema, responseSchema }: EndpointSchema,
+  { role, uses, meaning, query, requestSchema, responseSchema }: EndpointSchema,
 ): string {
   const asked = Object.entries(query).map(([name, what]) => `- \`?${name}=\` ${what}`);
   return [
     `## ${name}`,
-    `Role \`${role}\`. ${meaning}`,
+    `Role \`${role}\`${uses ? ', or a [grant](../clients/access.md#grants-for-queues)' : ''}. ${meaning}`,
     ...(asked.length === 0 ? [] : [asked.join('\n')]),
     ...(requestSchema === null ? [] : ['Body:', block(requestSchema)]),
     ...(typeof responseSchema === 'string'

@@ -26,6 +26,7 @@ x-pair: &pair
     peer: { clientHost: localhost }
     store: { whenSlow: leave }
     durableSubscriptions: { whenFull: refuse }
+    admin: { previews: hide }
   # Clients and browsers reach the two servers at different ports of this machine.
   LOCKSTEP_PRIMARY_SETTINGS: |
     web: { address: 'localhost:8380' }

@@ -9,6 +9,7 @@ import type { SecureContextOptions, TlsOptions } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { errorText, STEP_BYTES, turnsOf, type Cancel, type Clock, type Log } from '../base/index.ts';
 import { isSecure, TlsPort } from '../io/tls-port/index.ts';
+import { authorise, narrowed } from './authorisation.ts';
 import { parseBatchHeader } from './batch-header.ts';
 import { readJsonBody, CLIENT_BYTES_MAX } from './request-body.ts';
 import { AdminError, adminErrors, type AdminErrorCode } from './errors.ts';
@@ -16,7 +17,7 @@ import type { ApiRoute, ApiRoutes, StreamedResponse } from './endpoint-schema.ts
 import { IdleConnectionLimiter } from './idle-connection-limiter.ts';
 import { hasLongList, jsonLine } from './json-line.ts';
 import { oneAtATime } from './pipelining.ts';
-import { hasRole, type Principal } from './roles.ts';
+import type { Principal } from './roles.ts';
 
 const REQUEST_MS_MAX = 10_000;
 /** The web console polls every ten seconds. With a shorter timeout, each poll would need a new TLS connection. */
@@ -107,22 +108,19 @@ async function handleRequest(
 ): Promise<void> {
   const { routes, log } = context;
   try {
-    const [path, query] = splitUrl(request, context);
+    const [path, search] = splitUrl(request, context);
     const isHandled = context.intercept(path, request, response);
     if (isHandled === true || (isHandled !== false && (await isHandled))) return;
     const pending = context.authenticate(request);
-    const principal = pending instanceof Promise ? await pending : pending;
-    if (principal === null) throw createAdminError('LS_ADMIN_TOKEN', adminErrors.LS_ADMIN_TOKEN());
+    const sender = pending instanceof Promise ? await pending : pending;
+    if (sender === null) throw createAdminError('LS_ADMIN_TOKEN', adminErrors.LS_ADMIN_TOKEN());
     context.keepOpen(request, response);
     const route = routeFor(routes, path, request.method);
-    if (!hasRole(principal.role, route.role))
-      throw createAdminError(
-        'LS_ADMIN_ROLE',
-        adminErrors.LS_ADMIN_ROLE(principal.name, principal.role, route.role),
-      );
-    const found = await route.handle(await bodyFor(route, request), {
+    const query = new URLSearchParams(search);
+    const principal = narrowed(sender, query);
+    const found = await route.handle(await authorise(principal, route, () => bodyFor(route, request)), {
       principal,
-      query: new URLSearchParams(query),
+      query,
       batch: parseBatchHeader(request),
       isPrivate:
         isSecure(request.socket) ||
@@ -246,6 +244,7 @@ const STATUS_OF: Readonly<Partial<Record<AdminErrorCode, number>>> = {
   LS_ADMIN_TLS: 403,
   LS_ADMIN_PROXY: 403,
   LS_ADMIN_ROLE: 403,
+  LS_ADMIN_GRANT: 403,
   LS_ADMIN_NO_ROLE: 403,
   LS_ADMIN_DIRECTORY_TLS: 403,
   LS_ADMIN_DIRECTORY: 503,

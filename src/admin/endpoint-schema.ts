@@ -5,10 +5,12 @@
  */
 import type * as z from 'zod';
 import type { ChangeBatch } from './batch-header.ts';
-import type { OperatorRole, Principal } from './roles.ts';
+import type { OperatorRole, Principal, QueueUse } from './roles.ts';
 
 export type EndpointSchema = Readonly<{
   role: OperatorRole;
+  /** Opens it to grants. Returns those that the request needs without the role; null if none is enough. */
+  uses?: ((body: unknown) => readonly QueueUse[] | null) | undefined;
   meaning: string;
   /** Query parameters with their meanings. */
   query: Readonly<Record<string, string>>;

@@ -26,8 +26,10 @@ export const adminErrors = {
     `${address} runs an older release that does not support this: ${todo}`,
   LS_ADMIN_ROLE: (name: string, role: string, wanted: string) =>
     `${name} has the role ${role}, but this requires ${wanted}`,
+  LS_ADMIN_GRANT: (name: string, grant: string, queue: string) =>
+    `${name} may not ${grant} the messages of ${JSON.stringify(queue.slice(0, 400))}. That requires a grant for this queue, or the role decide`,
   LS_ADMIN_NO_ROLE: (name: string) =>
-    `${name} is not an operator, because ldap.roles names none of its groups. \`lockstep directory test\` shows them`,
+    `${name} is not an operator, because ldap.roles and ldap.queues name none of its groups. \`lockstep directory test\` shows them`,
   LS_ADMIN_DIRECTORY: () =>
     "the login can't be checked, because the directory is unavailable. Try again, or log in as a local operator. `lockstep doctor` shows the reason",
   LS_ADMIN_DIRECTORY_TLS: () =>

@@ -47,7 +47,17 @@ export {
 } from './endpoint-schema.ts';
 export { userRemovalText, type UserRemovalResult } from './user-removal-result.ts';
 export { repositorySummary } from './repository-summary.ts';
-export { ROLE_MEANINGS, ROLES, type OperatorRole, type Principal } from './roles.ts';
+export { PERMISSIONS_PARAMETER, permissionsShape, requireUses } from './authorisation.ts';
+export {
+  hasRole,
+  mayUse,
+  ROLE_MEANINGS,
+  ROLES,
+  type OperatorRole,
+  type Permissions,
+  type Principal,
+  type QueueUse,
+} from './roles.ts';
 export { openApiPort, sendJson, acceptsGzip, type ApiPort } from './api-port.ts';
 export { openAdmin, type AdminOptions } from './server.ts';
 export { damageOf, isServing, type ListenerAddresses, type ServerStatus } from './status.ts';

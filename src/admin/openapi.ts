@@ -30,13 +30,14 @@ const contentOf = (schema: EndpointSchema['responseSchema']): unknown =>
 const operationOf = ({
   meaning,
   role,
+  uses,
   query,
   requestSchema,
   status,
   responseSchema,
 }: EndpointSchema): unknown => ({
   summary: meaning,
-  description: `Role ${role}.`,
+  description: `Role ${role}${uses ? ', or a grant' : ''}.`,
   parameters: Object.entries(query).map(([name, description]) => ({
     name,
     in: 'query',

@@ -4,7 +4,8 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import * as z from 'zod';
-import { ROLES, type Principal } from './roles.ts';
+import { permissionsShape } from './authorisation.ts';
+import type { Principal } from './roles.ts';
 
 /** Marks tokens, so that people recognise one that has leaked. */
 const TOKEN_PREFIX = 'lst_';
@@ -19,7 +20,10 @@ const name = z
   .string()
   .regex(/^[A-Za-z0-9][\w.@-]{0,63}$/)
   .describe('Up to 64 letters, digits, dots, dashes, _ and @.');
-const role = z.enum(ROLES);
+const raiseFormat = z
+  .boolean()
+  .optional()
+  .describe('True: the pair may start to use the format of the stores that grants need, which is permanent.');
 /** A password that the server still has to hash. */
 export const plainPassword = z
   .string()
@@ -29,7 +33,8 @@ export const operatorChange = z.discriminatedUnion('type', [
   z.strictObject({
     type: z.literal('person').describe('A person with a password. Replaces an operator with the same name.'),
     name,
-    role,
+    ...permissionsShape,
+    raiseFormat,
     password: z.union([
       z.strictObject({
         cost: z.strictObject({ logN: z.int(), r: z.int(), p: z.int() }),
@@ -42,7 +47,8 @@ export const operatorChange = z.discriminatedUnion('type', [
   z.strictObject({
     type: z.literal('machine').describe('A program with a token. Replaces an operator with the same name.'),
     name,
-    role,
+    ...permissionsShape,
+    raiseFormat,
     tokenHash: z
       .string()
       .regex(/^[0-9a-f]{64}$/)

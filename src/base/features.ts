@@ -23,6 +23,8 @@ export const FEATURE_FORMATS = {
   directoryLogins: 5,
   /** A takeover marks only the messages that a consumer may have seen. */
   deliveryBounds: 6,
+  /** Operators who may read or manage the messages of some queues. */
+  queueGrants: 6,
 } as const;
 
 export type Feature = keyof typeof FEATURE_FORMATS;

@@ -88,6 +88,15 @@ export { foreignQueueName, foreignTopic, queuePatternIssue, type ForeignName } f
 export { DamageError, damageIn, type Damage } from './damage-error.ts';
 export { FEATURE_FORMATS, includesFeature, LATEST_FEATURE, releasesOf, type Feature } from './features.ts';
 export { matchesPattern, matchesPieces } from './pattern.ts';
+export { isInFamily, mayOverlapFamily, queueFamilyOf, QUEUES, type QueueFamily } from './queue-family.ts';
+export {
+  grantPatternIssue,
+  GRANTS,
+  grantsText,
+  isGranted,
+  type Grant,
+  type QueueGrants,
+} from './queue-grants.ts';
 export {
   runToCompletion,
   STEP_BYTES,

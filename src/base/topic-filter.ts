@@ -45,6 +45,6 @@ export function filterWarning(filter: string, topicNames = 'mqtt'): string | nul
     : null;
 }
 
-/** In a rule, this and a pattern stand for a family of queues: see `core/access/queue-family.ts`. */
+/** In a rule, this and a pattern stand for a family of queues: see `queue-family.ts`. */
 export const FAMILY_PREFIX = 'queues#';
 export const isQueueFamily = (filter: string): boolean => filter.startsWith(FAMILY_PREFIX);

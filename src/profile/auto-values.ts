@@ -30,6 +30,7 @@ export const AUTO_KEYS: readonly AutoKey[] = [
   },
   { key: 'store.whenSlow', value: 'leave', file: 'leaves-slow-disk' },
   { key: 'durableSubscriptions.whenFull', value: 'refuse', file: 'subscriptions-refuse' },
+  { key: 'admin.previews', value: 'hide', file: 'previews-hidden' },
 ];
 
 /** `file`: its path. `overrides`: it is from a release whose profiles had `false` in place of `auto`. */

@@ -61,7 +61,7 @@ export const profileOptions = {
   amqp: editable(amqpOptions),
   access: editable(accessOptions),
   ldap: live({ ...ldapOptions, ...directoryLoginOptions }),
-  admin: adminOptions,
+  admin: { ...adminOptions, previews: live(adminOptions.previews) },
   web: webOptions,
   log: editable({ ...logOptions, level: live(logOptions.level) }),
   timing: editable({ ...pairOptions, ...serviceTimeOptions }),

@@ -111,6 +111,12 @@ export const adminOptions = {
     ['offered', 'required'] as const,
     "Encryption of commands and requests. The port accepts both HTTPS and HTTP. offered: over HTTP, everything is accepted except passwords and operators' tokens. required: over HTTP, the server responds only to /health and /openapi.json and, on an enterprise server, to peer servers that request their configuration.",
   ),
+  previews: choice(
+    'show',
+    ['show', 'hide'] as const,
+    "Parts of bodies for the roles look, member and run, and for the monitors' token. show: they see the first 200 bytes and the reason of dead letters, and the texts that operators have searched for. hide: they don't; new pairs have this.",
+    { relation: 'same' },
+  ),
 } as const;
 
 export const webOptions = {

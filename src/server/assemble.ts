@@ -17,6 +17,7 @@ import {
 import { HashSemaphore, PasswordVerifier } from '../runtime/access/index.ts';
 import { queuesFrom } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
+import { recordInterrupted } from './api/message-audit.ts';
 import { AwayTimes } from './clients/away-times.ts';
 import { ClientWaits } from './clients/client-waits.ts';
 import { isPeerOlder, openDirectory } from './clients/open-directory.ts';
@@ -302,6 +303,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     record: (why, by) => emit({ type: 'order', fields: { order: 'profile', why, by, outcome: 'done' } }),
   });
   closeLater(settings.close);
+  recordInterrupted({ queueMessages: opened.queueMessages, recorder, eventReplication });
   late.server = {
     ...{ broker, replication, connections, declarations, drops, forwards, pair },
     ...{ running, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },

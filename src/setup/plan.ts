@@ -182,7 +182,7 @@ function profileOf(
     // TLS protects the password, and clients with Cyrus SASL would choose SCRAM and fail.
     ...(tls !== null && answers.amqp === 'yes' ? { amqp: { saslMechanisms: 'PLAIN' } } : {}),
     access: { anonymous: 'deny' },
-    admin: { host: answers[server], tls: 'required' },
+    admin: { host: answers[server], tls: 'required', previews: 'hide' },
     // Two servers on one machine can't share a web port that the profile names.
     ...(isLoopbackHost(host) && portOffset === undefined ? {} : { web: { host } }),
   };

@@ -1,6 +1,7 @@
 /** The header of each page: the pair, the menu, the state of the pair, and who is signed in. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { grantsText } from '../base/index.ts';
 import { activeIn, isVerdictInDoubt } from './active.ts';
 import { initialPairName } from './initial-verdict.tsx';
 import { WEB_PAGES } from './menu.ts';
@@ -20,20 +21,21 @@ export function setColours(chosen = localStorage.getItem(COLOURS) ?? 'system'): 
 export function Header(): JSX.Element {
   const pair = latestPair.value;
   const page = route.value.split('/')[0];
+  const hasRole = currentUser.value !== null && currentUser.value.role !== 'none';
   return (
     <header class="head">
       <div>
         <strong>{pair?.name ?? initialPairName()}</strong>
         {currentUser.value === null ? null : (
           <nav aria-label="Pages">
-            {WEB_PAGES.map(({ name, title }) => (
+            {WEB_PAGES.filter(({ name }) => hasRole || name === 'queues').map(({ name, title }) => (
               <a key={name} href={`#${name}`} aria-current={name === page ? 'page' : undefined}>
                 {title}
               </a>
             ))}
           </nav>
         )}
-        {pair === null || page === 'now' || currentUser.value === null ? null : (
+        {pair === null || page === 'now' || !hasRole ? null : (
           <a class="bare" href="#now" title="Now">
             <VerdictBadge
               word={isStale.value ? 'NO ANSWER' : isVerdictInDoubt(pair) ? 'CHECKING' : pair.verdict.word}
@@ -60,6 +62,7 @@ function UserMenu(): JSX.Element {
       <div id="me" popover="auto">
         <p>
           <b>{currentUser.value?.name}</b>, role {currentUser.value?.role}
+          {currentUser.value?.grants && `, may ${grantsText(currentUser.value.grants)}`}
         </p>
         <fieldset>
           <legend class="soft">Colours</legend>

@@ -8,6 +8,7 @@ import { OpenPage } from './open-page.tsx';
 import { logInByLink, LoginForm } from './login.tsx';
 import { sessionToken } from './session.ts';
 import { followPairFeed } from './pair-feed.ts';
+import { latestPair } from './state.ts';
 
 function WebConsole(): JSX.Element {
   return (
@@ -34,7 +35,11 @@ async function start(): Promise<void> {
   effect(() => {
     const controller = new AbortController();
     if (sessionToken.value !== null) void followPairFeed(controller.signal);
-    return () => controller.abort();
+    // The next operator may have another role.
+    return () => {
+      controller.abort();
+      latestPair.value = null;
+    };
   });
   document.body.replaceChildren();
   render(<WebConsole />, document.body);

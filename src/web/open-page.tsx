@@ -8,6 +8,7 @@ import { useEffect } from 'preact/hooks';
 import { WEB_PAGES } from './menu.ts';
 import type { OTHER_PAGES } from './pages/index.ts';
 import { NowPage } from './pages/now.tsx';
+import { currentUser } from './session.ts';
 import { latestPair, route } from './state.ts';
 import { isFirstPageComplete } from './use-polling.ts';
 
@@ -21,7 +22,8 @@ function loadOtherPages(): void {
 }
 
 export function OpenPage(): JSX.Element {
-  const name = WEB_PAGES.find((page) => page.name === route.value.split('/')[0])?.name ?? 'now';
+  const wanted = currentUser.value?.role === 'none' ? 'queues' : route.value.split('/')[0];
+  const name = WEB_PAGES.find((page) => page.name === wanted)?.name ?? 'now';
   const areOthersWanted = name !== 'now' || isFirstPageComplete.value;
   useEffect(() => {
     if (areOthersWanted) loadOtherPages();

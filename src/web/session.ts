@@ -1,22 +1,24 @@
 /** The web console's session in the browser: its token, the operator who is logged in, and what their role allows. */
 import { signal } from '@preact/signals';
+import type { Permissions } from '../admin/index.ts';
+import { isGranted, type Grant } from '../base/index.ts';
 import { ownPath } from './own-address.ts';
 
 // A proxy may serve several pairs below different paths.
 const TOKEN_KEY = `lockstep pass${ownPath}`;
 const USER_KEY = `lockstep me${ownPath}`;
-export type CurrentUser = Readonly<{ name: string; role: 'look' | 'member' | 'run' | 'decide' }>;
+export type CurrentUser = Permissions & Readonly<{ name: string }>;
 
 // Only this tab keeps it. A cookie would be shared by all ports of a machine, and so by two pairs.
 export const sessionToken = signal<string | null>(sessionStorage.getItem(TOKEN_KEY));
 export const currentUser = signal<CurrentUser | null>(parseUser(sessionStorage.getItem(USER_KEY)));
 
 export function startWebSession(given: Readonly<{ pass: string } & CurrentUser>): void {
-  const { name, role } = given;
+  const { name, role, grants } = given;
   sessionStorage.setItem(TOKEN_KEY, given.pass);
-  sessionStorage.setItem(USER_KEY, JSON.stringify({ name, role }));
+  sessionStorage.setItem(USER_KEY, JSON.stringify({ name, role, grants }));
+  currentUser.value = { name, role, grants };
   sessionToken.value = given.pass;
-  currentUser.value = { name, role };
 }
 
 export function endWebSession(): void {
@@ -26,13 +28,22 @@ export function endWebSession(): void {
   currentUser.value = null;
 }
 
-const ROLES = ['look', 'member', 'run', 'decide'] as const;
+const ROLES = ['none', 'look', 'member', 'run', 'decide'] as const;
 /** Null if this person may run such a command; otherwise the reason. */
 export function whyForbidden(wanted: CurrentUser['role']): string | null {
   const role = currentUser.value?.role ?? 'look';
   return ROLES.indexOf(role) >= ROLES.indexOf(wanted)
     ? null
     : `Your role is ${role}. This requires the role ${wanted}.`;
+}
+
+/** The same for the messages of a queue. Null as `queue`: they are those of a forward or a session. */
+export function whyNotGranted(wanted: Grant, queue: string | null): string | null {
+  const why = whyForbidden('decide');
+  if (why === null || queue === null) return why;
+  return isGranted(currentUser.value?.grants, wanted, queue)
+    ? null
+    : `${why} A grant to ${wanted} this queue is enough too.`;
 }
 
 function parseUser(text: string | null): CurrentUser | null {

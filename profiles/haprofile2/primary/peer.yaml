@@ -62,6 +62,7 @@ admin: # for commands, also those from the other machine
   host: 127.0.0.1
   # RMIServerPort
   port: 8311
+  previews: auto # hide: monitors see no part of a message, as in a new trial; or show
 web: # the web console
   host: 127.0.0.1
   port: 8391

@@ -1,7 +1,7 @@
 /** `lockstep directory test`: tries a login at the directory from both servers. */
 import { Option, type Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
-import { errorText, SERVERS, type ServerName } from '../../base/index.ts';
+import { errorText, SERVERS, grantsText, type ServerName } from '../../base/index.ts';
 import { shortGroupName } from '../../core/access/index.ts';
 import { readPasswordFile } from '../../io/credentials/index.ts';
 import { ruleLine } from './rule.ts';
@@ -73,7 +73,7 @@ function linesOf(server: ServerName, result: Result): string[] {
   if (result.kind === 'untried') return [`${server}: not tried: ${result.why} [${result.code}]`];
   if (result.kind !== 'accepted')
     return [`${server}: ${cliErrors.LS_CLI_DIRECTORY(result.step, result.why)} [LS_CLI_DIRECTORY]`];
-  const { directory, user, dn, groups, role, rules } = result;
+  const { directory, user, dn, groups, role, grants, rules } = result;
   return [
     `${server}: logged in at ${directory}`,
     ...rows('account', [`${user}  (${dn})`]),
@@ -82,6 +82,7 @@ function linesOf(server: ServerName, result: Result): string[] {
       groups.map((group) => `${shortGroupName(group)}  (${group})`),
     ),
     ...rows('role', [role ?? 'none, because ldap.roles names none of its groups']),
+    ...(grants === undefined ? [] : rows('may', [grantsText(grants)])),
     ...rows(
       'rules',
       rules?.map(ruleLine).sort() ?? ['the pair has none, so its clients may use all topics and queues'],

@@ -10,17 +10,21 @@ import {
   tokenHash,
   type OperatorChange,
   type OperatorRole,
+  type Permissions,
 } from '../../admin/index.ts';
-import type { ServerName } from '../../base/index.ts';
+import { grantsText, type ServerName, type QueueGrants } from '../../base/index.ts';
 import { generatedPassword, passwordRecord } from '../../io/passwords/index.ts';
+import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
+import { clientsOf } from '../running-pair.ts';
 import { sendToActive, readFromActive } from './active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readNewPassword } from '../terminal/password.ts';
 import { ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
-type Target = TargetOptions & Readonly<{ on: ServerName }>;
-type PersonOptions = Target & Readonly<{ role: OperatorRole; passwordStdin: boolean; generate: boolean }>;
-type MachineOptions = Target & Readonly<{ role: OperatorRole; days: number }>;
+type Target = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
+type RoleOptions = Target & QueueGrants & Readonly<{ role?: OperatorRole }>;
+type PersonOptions = RoleOptions & Readonly<{ passwordStdin: boolean; generate: boolean }>;
+type MachineOptions = RoleOptions & Readonly<{ days: number }>;
 
 const DAY_MS = 86_400_000;
 
@@ -32,12 +36,13 @@ export function addOperatorCommand(program: Command): void {
     ownServerCommand(
       operator,
       'add <name>',
-      'add an operator with a password, or change the password and role',
+      'add an operator with a password, or replace its password, role and grants',
     ),
   )
     .option('--password-stdin', 'read the password from standard input', false)
     .option('--generate', 'create and print a random password', false)
-    .action(async (name: string, { role, passwordStdin, generate, ...target }: PersonOptions) => {
+    .action(async (name: string, { passwordStdin, generate, ...target }: PersonOptions) => {
+      const permissions = await permissionsIn(target);
       const generated = generate ? generatedPassword() : null;
       const password = await passwordRecord(
         generated ?? (await readNewPassword(name, passwordStdin)),
@@ -46,8 +51,8 @@ export function addOperatorCommand(program: Command): void {
       if (
         await changeOperator(
           target,
-          { type: 'person', name, role, password },
-          `operator ${name} now has the role ${role}`,
+          { type: 'person', name, ...permissions, password },
+          `operator ${name} now has the role ${permissionsText(permissions)}`,
         )
       )
         printSecret(generated);
@@ -56,15 +61,16 @@ export function addOperatorCommand(program: Command): void {
     ownServerCommand(operator, 'token <name>', 'create a token for a program; it is printed only once'),
   )
     .option('--days <n>', 'number of days until the token expires', days, 365)
-    .action(async (name: string, { role, days: count, ...target }: MachineOptions) => {
+    .action(async (name: string, { days: count, ...target }: MachineOptions) => {
+      const permissions = await permissionsIn(target);
       const token = newToken();
       const until = Date.now() + count * DAY_MS;
-      const change = { type: 'machine', name, role, tokenHash: tokenHash(token), until } as const;
+      const change = { type: 'machine', name, ...permissions, tokenHash: tokenHash(token), until } as const;
       if (
         await changeOperator(
           target,
           change,
-          `operator ${name} now has the role ${role}, until ${dateOf(until)}`,
+          `operator ${name} now has the role ${permissionsText(permissions)}, until ${dateOf(until)}`,
         )
       )
         printSecret(token);
@@ -79,19 +85,53 @@ export function addOperatorCommand(program: Command): void {
       const profile = await profileOf(on, options, 'look');
       const { operators, groups = [] } = await readFromActive(profile, (client) => client.get('/operators'));
       if (operators.length + groups.length === 0) console.log('there are no operators');
-      for (const { name, role, until } of operators)
-        console.log(`${name}  ${role}  (${until === null ? 'password' : `token until ${dateOf(until)}`})`);
-      for (const { name, role } of groups) console.log(`${name}  ${role}  (group in the directory)`);
+      for (const { name, until, ...its } of operators)
+        console.log(
+          `${name}  ${permissionsText(its)}  (${until === null ? 'password' : `token until ${dateOf(until)}`})`,
+        );
+      for (const { name, ...its } of groups)
+        console.log(`${name}  ${permissionsText(its)}  (group in the directory)`);
     },
   );
 }
 
+const collect = (pattern: string, before: readonly string[] = []): string[] => [...before, pattern];
+
 const withRole = (command: Command): Command =>
-  command.addOption(
-    new Option('--role <role>', ROLES.map((role) => `${role}: ${ROLE_MEANINGS[role]}`).join('. '))
-      .choices(ROLES)
-      .makeOptionMandatory(),
-  );
+  command
+    .addOption(
+      new Option('--role <role>', ROLES.map((role) => `${role}: ${ROLE_MEANINGS[role]}`).join('. ')).choices(
+        ROLES,
+      ),
+    )
+    .option(
+      '--read <pattern>',
+      "let it browse, find and export the messages of these queues, for example 'ORDERS.*'; repeatable",
+      collect,
+    )
+    .option('--manage <pattern>', 'let it also move, copy, import and delete them; repeatable', collect)
+    .option(...YES_TO_FORMAT)
+    .hook('preAction', () => {
+      const { role, read, manage } = command.opts<RoleOptions>();
+      if ((role ?? read ?? manage) === undefined)
+        command.error('error: add --role <role>, or --read or --manage with a pattern of queues');
+    });
+
+async function permissionsIn(
+  options: RoleOptions,
+): Promise<Permissions & Readonly<{ raiseFormat?: boolean }>> {
+  const { on, role = 'none', read, manage } = options;
+  if ((read ?? manage) === undefined) return { role };
+  const servers = clientsOf(await profileOf(on, options, 'look'));
+  return {
+    role,
+    grants: { read, manage },
+    raiseFormat: await confirmFormat(servers, 'queueGrants', options),
+  };
+}
+
+const permissionsText = ({ role, grants }: Permissions): string =>
+  grants === undefined ? role : `${role}, and may ${grantsText(grants)}`;
 
 /** Returns true if the change was made. Prints to stderr, so that stdout has only the password or token. */
 async function changeOperator(

@@ -20,6 +20,11 @@ const SETTINGS = [
       profile.mqtt.queueWhenFull !== 'refuse',
     text: 'A full durable subscription drops its oldest messages. To refuse new ones instead, set durableSubscriptions.whenFull to refuse once both servers have this release. To keep dropping, set it to dropOldest.',
   },
+  {
+    key: 'admin.previews',
+    wouldHelp: ({ admin }: Profile) => admin.previews === 'show',
+    text: 'Monitors and the role look can read the start of dead letters. To prevent that, set admin.previews to hide once both servers have this release. To keep it, set it to show.',
+  },
 ];
 
 const FORMAT_ADVICE =

@@ -11,9 +11,8 @@
  * contains `/`. Otherwise a client could evade it by its choice of client ID. For names with `+` or `#` there
  * are no matching topics. An anonymous client has no `%u`.
  */
-import { matchesPieces } from '../../base/index.ts';
+import { matchesPieces, isInFamily, mayOverlapFamily, QUEUES, type QueueFamily } from '../../base/index.ts';
 import { isCovered, isMatched, isOverlap, levelsOf, type Levels } from './filters.ts';
-import { isInFamily, mayOverlapFamily, QUEUES, type QueueFamily } from './queue-family.ts';
 import type { CompiledRule, FamilyRule, RuleSet } from './rule-set.ts';
 import type { PlaceholderExpander } from './rule-tree.ts';
 import type { Rule, RuleAction } from './acl-rule.ts';

@@ -24,7 +24,7 @@ export type Rule = Readonly<{
   /** Since format 5: `who` names a group. A prefix would not do, because a user may have any name. */
   isGroup?: true | undefined;
   action: RuleAction;
-  /** A topic filter, or since format 5 a family of queues: see queue-family.ts. */
+  /** A topic filter, or since format 5 a family of queues: see base/queue-family.ts. */
   filter: string;
   /** `*` stands for any number of characters, including none. Null: any client ID. */
   clientId: string | null;

@@ -1,7 +1,6 @@
 /** The set of rules for one user, one group or everybody, compiled for checks. */
-import { isQueueFamily } from '../../base/index.ts';
+import { isQueueFamily, queueFamilyOf, type QueueFamily } from '../../base/index.ts';
 import { levelsOf, type Levels } from './filters.ts';
-import { queueFamilyOf, type QueueFamily } from './queue-family.ts';
 import { RuleTree } from './rule-tree.ts';
 import type { Rule } from './acl-rule.ts';
 

@@ -6,11 +6,11 @@ import {
   isQueueFamily,
   placeholderIn,
   shellQuote,
+  QUEUES,
 } from '../../base/index.ts';
 import type { AccessState } from './access-state.ts';
 import type { Rule } from './acl-rule.ts';
 import { DIRECTORY_PREFIX } from './directory-names.ts';
-import { QUEUES } from './queue-family.ts';
 
 type State = Readonly<{
   access: Pick<AccessState, 'user' | 'memberships'>;

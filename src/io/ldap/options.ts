@@ -1,5 +1,15 @@
 /** The keys of the profile section `ldap` that say where the directory is, and how accounts are found in it. */
-import { choice, list, milliseconds, path, text, type ValuesOf } from '../../base/index.ts';
+import {
+  choice,
+  list,
+  milliseconds,
+  path,
+  text,
+  named,
+  GRANTS,
+  grantPatternIssue,
+  type ValuesOf,
+} from '../../base/index.ts';
 
 const same = { relation: 'same' } as const;
 const optional = { isEmptyAllowed: true, ...same };
@@ -67,6 +77,20 @@ export const ldapOptions = {
     run: groupsWithRole('run'),
     decide: groupsWithRole('decide'),
   },
+  queues: named(
+    {
+      read: list('groups', 'Groups whose accounts may browse, find and export these messages.', {
+        countMax: 64,
+        ...same,
+      }),
+      manage: list('groups', 'Groups whose accounts may also move, copy, import and delete them.', {
+        countMax: 64,
+        ...same,
+      }),
+    },
+    'Grants for operators, by the pattern of a family of queues, such as ORDERS.*. It includes their dead letters.',
+    { countMax: 100, names: 'pattern', ...same },
+  ),
   timeout: milliseconds(
     2_000,
     'Timeout for connecting to a directory server, and for each request. The next server is then asked.',
@@ -118,14 +142,25 @@ export function checkLdap(options: LdapOptions): Readonly<{ path: readonly strin
       'a filter without a placeholder, because ldap.nameAttribute finds the name',
     ],
   ];
-  const inRoles = Object.entries(options.roles)
-    .filter(([, groups]) => !groups.every(isGroupName))
-    .map(([role]) => ({
-      path: ['ldap', 'roles', role],
+  const families = Object.entries(options.queues);
+  const inPatterns = families.flatMap(([pattern]) => {
+    const wanted = grantPatternIssue(pattern);
+    return wanted === null ? [] : [{ path: ['ldap', 'queues', pattern], wanted }];
+  });
+  const inRoles = [
+    ...Object.entries(options.roles).map(([role, groups]) => ({ path: ['roles', role], groups })),
+    ...families.flatMap(([pattern, its]) =>
+      GRANTS.map((grant) => ({ path: ['queues', pattern, grant], groups: its[grant] })),
+    ),
+  ]
+    .filter(({ groups }) => !groups.every(isGroupName))
+    .map(({ path: below }) => ({
+      path: ['ldap', ...below],
       wanted: "names of groups without a domain or a *, or whole DNs in 'quotes'",
     }));
   return [
     ...checks.flatMap(([key, isValid, wanted]) => (isValid ? [] : [{ path: ['ldap', key], wanted }])),
     ...inRoles,
+    ...inPatterns,
   ];
 }

@@ -21,6 +21,7 @@ export { ownerOf } from './messages/batch.ts';
 export { MessageChange, type ChangeAction } from './messages/message-change.ts';
 export { type ImportObstacle } from './messages/message-import.ts';
 export { MessageSearch, queueIdOf, STEP_MS, type MessageChoice } from './messages/message-search.ts';
+export { type MessageTally } from './messages/message-tally.ts';
 export { QueueMessages } from './messages/queue-messages.ts';
 export { DestinationManager } from './destination-manager.ts';
 export { DispatchTimer } from './dispatch-timer.ts';

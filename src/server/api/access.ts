@@ -204,6 +204,7 @@ export const accessChangeEndpoint = endpoint({
               ? `${body.type} ${body.name}${'group' in body ? `: ${body.group}` : ''}`
               : `${body.type} for ${body.rule.who}: ${ruleArguments(body.rule).join(' ')}`,
         },
+  removed: (result) => (result.removed?.messages ? userRemovalText(result.removed) : null),
   handle: async (server, body, context) => {
     const { batch, principal } = context;
     const made = await applyChange(server, asStored(await withHashedPassword(body, context), server));

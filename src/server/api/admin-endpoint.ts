@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import {
   BODY_BYTES_MAX,
+  hasRole,
   type ApiResponseBody,
   type ApiRequestBody,
   type RequestContext,
@@ -12,6 +13,7 @@ import {
   type ApiRefusal,
   type ApiRoute,
   type StreamedResponse,
+  type QueueUse,
 } from '../../admin/index.ts';
 import { otherServer } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
@@ -33,6 +35,7 @@ type EndpointDefinition<
   Q extends string,
 > = Readonly<{
   role: EndpointSchema['role'];
+  uses?: (body: ApiRequestBody<T>) => readonly QueueUse[] | null;
   meaning: string;
   query?: Readonly<Record<Q, string>>;
   requestSchema?: T;
@@ -44,6 +47,8 @@ type EndpointDefinition<
   needsActive?: (body: ApiRequestBody<T>) => boolean;
   /** Returns null if there is nothing to record. */
   event?: (body: ApiRequestBody<T>, context: RequestContext) => AuditEntry | null;
+  /** Returns what a command has removed, for its event; null if nothing. */
+  removed?: (result: Extract<HandlerResult<A>, { kind: 'done' }>) => string | null;
   handle: (
     server: ServerContext,
     body: ApiRequestBody<T>,
@@ -70,6 +75,7 @@ export function endpoint<
   const query = definition.query ?? ({} as Record<Q, string>); // Without a query, Q is never.
   const shape = {
     role,
+    uses: definition.uses as EndpointSchema['uses'], // It gets only bodies of `requestSchema`.
     meaning,
     query,
     requestSchema,
@@ -94,7 +100,7 @@ const keysOf = (body: z.ZodType | null): string =>
     : 'another one';
 
 async function execute<T extends z.ZodType | null, A extends z.ZodType | string, Q extends string>(
-  { role, needsActive, event, handle }: EndpointDefinition<T, A, Q>,
+  { role, needsActive, event, removed, handle }: EndpointDefinition<T, A, Q>,
   server: ServerContext,
   body: ApiRequestBody<T>,
   context: RequestContext,
@@ -104,10 +110,15 @@ async function execute<T extends z.ZodType | null, A extends z.ZodType | string,
   const recorded = server.eventReplication.recorded;
   const result = await handle(server, body, context);
   const entry = event?.(body, context) ?? null;
-  // An endpoint with an event returns a result with `kind`.
-  if (entry !== null) recordCommand(server, entry, context.principal.name, result as CommandOutcome);
+  if (entry !== null) {
+    // An endpoint with an event returns a result with `kind`.
+    const outcome = result as CommandOutcome;
+    const why = outcome.kind === 'done' ? removed?.(result as never) : null;
+    recordCommand(server, entry, context.principal.name, why ? { ...outcome, why } : outcome);
+  }
   // Once an operator has the result, the audit entry no longer depends on this machine.
-  if (role !== 'look' && server.eventReplication.recorded > recorded) await server.eventReplication.flush();
+  if (hasRole(role, 'member') && server.eventReplication.recorded > recorded)
+    await server.eventReplication.flush();
   return result;
 }
 

@@ -1,6 +1,13 @@
 /** Browses the messages of a queue, a forward or a client's session, without consuming them. */
 import * as z from 'zod';
-import { CLIENT_BYTES_MAX, listOf, resultSchema, timestamp, type ApiRefusal } from '../../admin/index.ts';
+import {
+  CLIENT_BYTES_MAX,
+  listOf,
+  resultSchema,
+  timestamp,
+  type ApiRefusal,
+  type QueueUse,
+} from '../../admin/index.ts';
 import {
   deadLetterQueueOf,
   fromDeadLetter,
@@ -39,8 +46,17 @@ export const browsedMessageSchema = messageSchema.extend({
 });
 type BrowsedMessage = z.infer<typeof browsedMessageSchema>;
 
+function uses({ source, name }: Where): QueueUse[] | null {
+  if (source === 'deadLetters') return [['read', deadLetterQueueOf(name)]];
+  // The messages that a forward has set aside are in no family.
+  return source === 'queue' && !name.startsWith(deadLetterQueueOf(forwardQueueName('')))
+    ? [['read', name]]
+    : null;
+}
+
 export const browseEndpoint = endpoint({
   role: 'decide',
+  uses,
   meaning: `Returns a page of queued messages, oldest first, with the first ${LISTED_BYTES_MAX} bytes of each payload. The messages stay queued.`,
   requestSchema: z.strictObject({
     ...whereShape,
@@ -80,6 +96,7 @@ export const browseEndpoint = endpoint({
 
 export const payloadEndpoint = endpoint({
   role: 'decide',
+  uses,
   meaning:
     'Returns the whole payload of a queued message, in parts of up to 2 MiB. The message stays queued.',
   requestSchema: z.strictObject({

@@ -3,7 +3,7 @@
  * each turn of its event loop, and answers with one page.
  */
 import * as z from 'zod';
-import { pluralText, turnsOf } from '../../base/index.ts';
+import { pluralText, turnsOf, countWithNoun } from '../../base/index.ts';
 import {
   AdminError,
   adminErrors,
@@ -279,6 +279,7 @@ export const clientCommandEndpoint = endpoint({
     const name = body.type === 'unsubscribe' ? ` from ${truncateId(body.name)}` : '';
     return { order: 'clients', why: `${body.type} ${truncateId(body.clientId)}${name}` };
   },
+  removed: ({ messages }) => (messages === 0 ? null : countWithNoun(messages, 'message')),
   handle: (server, body) => {
     if (body.type === 'purge') return purge(server, body);
     if (body.type === 'unsubscribe') return unsubscribe(server, body);

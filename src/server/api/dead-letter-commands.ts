@@ -1,6 +1,7 @@
 /** Returns dead letters to their queue or forward, or deletes them. A consumer may still process one that is deleted. */
 import type { ApiRefusal } from '../../admin/index.ts';
 import { deadLetterQueueOf } from '../../core/broker/index.ts';
+import type { MessageTally } from '../../runtime/queues/index.ts';
 import { commit, unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult } from './admin-endpoint.ts';
@@ -15,11 +16,13 @@ export const inTurn = <T>({ changes }: ServerContext, queue: string, command: ()
 export async function returnDeadLetters(
   server: ServerContext,
   queue: string,
-  numbers?: readonly number[],
+  numbers: readonly number[] | undefined,
+  tally: MessageTally,
 ): Promise<Result> {
   const move = server.queueMessages.change(
     { type: 'move', to: queue },
     { queue: deadLetterQueueOf(queue), numbers },
+    tally,
   );
   while (!move.isDone)
     if ((await withCommitTimeout(server.clock, move.step())) === 'unconfirmed') return unconfirmedResult();
@@ -37,10 +40,12 @@ export async function discardDeadLetters(
   server: ServerContext,
   queue: string,
   numbers: readonly number[],
+  tally: MessageTally,
 ): Promise<Result> {
   const letters = server.broker.queues.get(deadLetterQueueOf(queue));
   const { found, missing } = choose(server, queue, numbers);
   if (letters !== null && found.length > 0) {
+    for (const op of tally.addNumbers(letters.queue, found)) server.replication.pipeline.propose(op, null);
     const outcome = await commit(server, { type: 'settleShared', group: letters.opId, numbers: found });
     if (outcome === 'unconfirmed') return unconfirmedResult();
     await countPurged(server, letters.name, found.length);

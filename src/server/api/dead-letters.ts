@@ -20,12 +20,17 @@ export const deadLetterSchema = z.object({
     .describe('Only for an AMQP message.'),
   payload: z.string().describe(`The first ${SHOWN_MAX} bytes as text.`),
   bytes: z.number(),
+  isHidden: z
+    .literal(true)
+    .optional()
+    .describe('`payload` and `why` are empty, because of `admin.previews`.'),
 });
 
-/** Returns the oldest dead letters of a queue. */
+/** Returns the oldest dead letters of a queue. `isShown`: with their previews, and their reasons, which may quote a body. */
 export function* listDeadLetters(
   broker: Pick<Broker, 'queues'>,
   name: string,
+  isShown: boolean,
 ): SlicedWork<z.infer<typeof deadLetterSchema>[]> {
   const found: z.infer<typeof deadLetterSchema>[] = [];
   // The queue is looked up after each pause, because a standby may have replaced its store.
@@ -42,6 +47,7 @@ export function* listDeadLetters(
       why: letter?.why ?? '',
       payload: Buffer.from(payload.subarray(0, SHOWN_MAX)).toString(),
       bytes: payload.length,
+      ...(!isShown && { why: '', payload: '', isHidden: true }),
     });
     if (found.length === DEAD_LETTERS_SHOWN_MAX) break;
     yield 1 + message.bytes / STEP_BYTES;

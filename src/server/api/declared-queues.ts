@@ -1,6 +1,6 @@
 /** Lists the queues that clients share, with their settings, readers and dead letters. */
 import * as z from 'zod';
-import { AdminError, adminErrors, listOf, timestamp } from '../../admin/index.ts';
+import { AdminError, adminErrors, listOf, timestamp, mayUse, type Permissions } from '../../admin/index.ts';
 import { turnsOf, type SlicedWork } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
@@ -18,6 +18,7 @@ import { fillSchema, queueFacts, queueFactsIn, type QueueReportDeps } from './qu
 import { queueSettingsOf, queueSettingsShape } from './queue-settings.ts';
 import { queueClientsOf, queueClientsSchema } from './queue-clients.ts';
 import { queueFlowFields } from './queue-flow-schema.ts';
+import { seesPreviews, seesQueue } from './visibility.ts';
 
 /** Maximum number of readers in one answer. */
 const READERS_MAX = 100;
@@ -69,7 +70,8 @@ const details = z.object({
 
 export const declaredQueuesEndpoint = endpoint({
   role: 'look',
-  meaning: 'Lists the queues that clients share.',
+  uses: () => [],
+  meaning: 'Lists the queues that clients share. The role `none` gets only those of its grants.',
   query: {
     name: 'name of a queue: adds its `details` and `clients`',
     only: '`yes`: lists no other queues',
@@ -103,7 +105,7 @@ export const declaredQueuesEndpoint = endpoint({
     details: details.nullable().optional(),
     clients: queueClientsSchema.optional(),
   }),
-  handle: async (server, _, { query }) => {
+  handle: async (server, _, { query, principal }) => {
     const name = query.get('name');
     const sort = QUEUE_SORTS.find((one) => one === (query.get('sort') ?? 'name'));
     const limit = Number(query.get('limit') ?? Infinity);
@@ -115,7 +117,7 @@ export const declaredQueuesEndpoint = endpoint({
         ),
       );
     const turns = turnsOf(server.clock);
-    const queues = await turns.run(selectedReports(server, query));
+    const queues = await turns.run(selectedReports(server, query, principal));
     const pairTime = server.queueMeter.now();
     const common = {
       isServing: serves(server.pair.state),
@@ -127,10 +129,11 @@ export const declaredQueuesEndpoint = endpoint({
       pairTime,
     };
     if (name === null) return common;
+    if (!seesQueue(principal, name)) return { ...common, details: null };
     const group = groupNamed(server.broker, name);
     return {
       ...common,
-      details: await turns.run(detailsOf(server, name)),
+      details: await turns.run(detailsOf(server, name, principal)),
       ...(group && { clients: await turns.run(queueClientsOf(server, group)) }),
     };
   },
@@ -152,7 +155,11 @@ export function* queueReportsOf(server: QueueListDeps, names = sharedQueueNames(
   }
 }
 
-function* selectedReports(server: ServerContext, query: URLSearchParams): SlicedWork<Row[]> {
+function* selectedReports(
+  server: ServerContext,
+  query: URLSearchParams,
+  operator: Permissions,
+): SlicedWork<Row[]> {
   const is = (flag: string): boolean => query.get(flag) === 'yes';
   const [name, search, isOnly, isStalled] = [
     query.get('name'),
@@ -162,7 +169,8 @@ function* selectedReports(server: ServerContext, query: URLSearchParams): Sliced
   ];
   const rows: Row[] = [];
   const add = (row: Row | null): void => {
-    if (row !== null && isQueueFound(row.name, search) && (!isStalled || row.stall)) rows.push(row);
+    if (row === null || !seesQueue(operator, row.name)) return;
+    if (isQueueFound(row.name, search) && (!isStalled || row.stall)) rows.push(row);
   };
   const names = sharedQueueNames(server);
   for (const row of queueReportsOf(server, isOnly ? names.filter((one) => one === name) : names)) {
@@ -244,16 +252,21 @@ function rowOf({ broker, profile }: QueueReportDeps, name: string): Omit<Row, 'f
   };
 }
 
-function* detailsOf(server: ServerContext, name: string): SlicedWork<z.infer<typeof details> | null> {
+function* detailsOf(
+  server: ServerContext,
+  name: string,
+  operator: Permissions,
+): SlicedWork<z.infer<typeof details> | null> {
   const { broker } = server;
   const found = broker.queues.get(name);
   if (found === null) return null;
+  const mayRead = found.settings.readers === 'clients' && mayUse(operator, ['read', deadLetterQueueOf(name)]);
   return {
     ...queueSettingsOf(server, found),
     readers: broker.queues
       .readersOf(name)
       .slice(0, READERS_MAX)
       .map(({ clientId, isAttached }) => ({ clientId, isConnected: isAttached })),
-    deadLetters: yield* listDeadLetters(broker, name),
+    deadLetters: yield* listDeadLetters(broker, name, mayRead || seesPreviews(server, operator)),
   };
 }

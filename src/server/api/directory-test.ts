@@ -1,6 +1,6 @@
 /** Tries a login at the directory from this server, without the login cache. */
 import * as z from 'zod';
-import { AdminError, adminErrors, listOf, ROLES } from '../../admin/index.ts';
+import { AdminError, adminErrors, listOf, ROLES, permissionsShape } from '../../admin/index.ts';
 import { turnsOf } from '../../base/index.ts';
 import {
   appliesTo,
@@ -10,7 +10,7 @@ import {
   type Rule,
 } from '../../core/access/index.ts';
 import type { ServerContext } from '../context.ts';
-import { roleOf } from '../operators/directory-operators.ts';
+import { permissionsOfGroups } from '../operators/directory-operators.ts';
 import { ruleSchema } from './access.ts';
 import { endpoint, recordCommand } from './admin-endpoint.ts';
 
@@ -22,6 +22,7 @@ const result = z.union([
     dn: z.string(),
     groups: listOf(z.string()).describe('DNs, including nested groups.'),
     role: z.enum(ROLES).nullable().describe('Null: the account is not an operator.'),
+    grants: permissionsShape.grants,
     rules: listOf(z.object(ruleSchema.shape))
       .nullable()
       .describe('The rules that apply to it. Null: the pair has no rules.'),
@@ -88,7 +89,7 @@ async function tryLogin(server: ServerContext, name: string, password: string): 
       user,
       dn,
       groups,
-      role: roleOf(groups, profile.ldap.roles),
+      ...(permissionsOfGroups(groups, profile.ldap) ?? { role: null }),
       rules: broker.access.ruleCount === 0 ? null : rules,
     }
   );

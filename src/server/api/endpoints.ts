@@ -34,7 +34,7 @@ import { metricsEndpoint } from './metrics-endpoint.ts';
 import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';
 import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './profile.ts';
 import { longestQueuesEndpoint } from './longest-queues.ts';
-import { pairEndpoint, watchEndpoint, webLinkEndpoint, webSessionEndpoint } from './pair.ts';
+import { pairEndpoint, watchEndpoint, webLinkEndpoint, webSessionEndpoint, whoamiEndpoint } from './pair.ts';
 import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
 import { publishEndpoint } from './publish.ts';
 import { retainedDeletionEndpoint, retainedEndpoint } from './retained.ts';
@@ -88,6 +88,7 @@ export const endpoints = {
   'GET /repositories': repositoriesEndpoint,
   'GET /store': storeEndpoint,
   'GET /salvage': salvageProgressEndpoint,
+  'GET /whoami': whoamiEndpoint,
   'GET /operators': operatorsEndpoint,
   'GET /profile': profileEndpoint,
   'POST /registry': registryEndpoint,

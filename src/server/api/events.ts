@@ -5,6 +5,7 @@ import { serves } from '../../core/pair/index.ts';
 import { readEventFile, textOfLines } from '../../io/events/index.ts';
 import type { ServerContext } from '../context.ts';
 import { endpoint } from './admin-endpoint.ts';
+import { seesPreviews, withoutSearchTexts } from './visibility.ts';
 
 export const eventsEndpoint = endpoint({
   role: 'look',
@@ -14,10 +15,12 @@ export const eventsEndpoint = endpoint({
     copies: 'yes: include its copies of the events of the other server, and of replaced machines',
   },
   responseSchema: 'application/x-ndjson',
-  handle: async (server, _, { query }) => {
+  handle: async (server, _, { query, principal }) => {
     const bytes = Number(query.get('bytes'));
     const own = await (bytes > 0 ? latestEvents(server, bytes) : readEventFile(server.profile.store.path));
-    return query.get('copies') === 'yes' ? withCopies(server, own, bytes > 0 ? bytes : Infinity) : own;
+    const all =
+      query.get('copies') === 'yes' ? await withCopies(server, own, bytes > 0 ? bytes : Infinity) : own;
+    return seesPreviews(server, principal) ? all : withoutSearchTexts(all.toString());
   },
 });
 

@@ -13,6 +13,7 @@ import {
   type TimeRange,
 } from '../../core/events/index.ts';
 import { endpoint } from './admin-endpoint.ts';
+import { seesPreviews, withoutSearchTexts } from './visibility.ts';
 
 const DAY_MS = 86_400_000;
 const SEGMENTS_MAX = 300;
@@ -60,14 +61,20 @@ export const historyEndpoint = endpoint({
     details: 'yes: include state changes, lock events and the reading of messages',
   },
   responseSchema,
-  handle: async ({ clock, events: both }, _, { query }) => {
+  handle: async (server, _, { query, principal }) => {
+    const { clock, events: both } = server;
     const to = clock.wall();
     const from = Math.min(to, Number(query.get('since') ?? to - DAY_MS));
     if (Number.isNaN(from))
       throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('since=, in milliseconds since 1970'));
     const { missing, ...recorded } = await both.latest();
     const wanted = { search: query.get('search') ?? '', hasDetails: query.get('details') === 'yes' };
-    return { ...summariseHistory(recorded, { from, to }, wanted), missing };
+    const events = recorded.events.map((event) =>
+      event.type !== 'order' || seesPreviews(server, principal)
+        ? event
+        : (JSON.parse(withoutSearchTexts(JSON.stringify(event))) as typeof event),
+    );
+    return { ...summariseHistory({ ...recorded, events }, { from, to }, wanted), missing };
   },
 });
 

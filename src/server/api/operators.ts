@@ -1,11 +1,21 @@
 /** Lists and changes operators: people with passwords and programs with tokens. */
 import * as z from 'zod';
-import { listOf, operatorChange, resultSchema, ROLES, timestamp } from '../../admin/index.ts';
+import {
+  listOf,
+  operatorChange,
+  resultSchema,
+  timestamp,
+  permissionsShape,
+  type Permissions,
+} from '../../admin/index.ts';
+import { grantPatternIssue, GRANTS, grantsText } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { passwordRecord } from '../../io/passwords/index.ts';
-import { groupsWithRoles } from '../operators/directory-operators.ts';
-import { endpoint } from './admin-endpoint.ts';
+import { operatorGroups } from '../operators/directory-operators.ts';
+import { accessApiErrors } from '../errors.ts';
+import { endpoint, refusedResult } from './admin-endpoint.ts';
 import { hashIfPlain } from './hash-password.ts';
+import { requireFormat } from './require-format.ts';
 
 export const operatorsEndpoint = endpoint({
   role: 'look',
@@ -15,18 +25,23 @@ export const operatorsEndpoint = endpoint({
     operators: listOf(
       z.object({
         name: z.string(),
-        role: z.enum(ROLES),
+        ...permissionsShape,
         until: timestamp.nullable().describe('Expiry of the token; null for an operator with a password.'),
       }),
     ),
-    groups: listOf(z.object({ name: z.string(), role: z.enum(ROLES) }))
+    groups: listOf(z.object({ name: z.string(), ...permissionsShape }))
       .optional()
-      .describe('The groups of `ldap.roles`. Absent without a directory.'),
+      .describe('The groups of `ldap.roles` and `ldap.queues`. Absent without a directory.'),
+    previews: z
+      .enum(['show', 'hide'])
+      .optional()
+      .describe('`admin.previews`. Absent in older releases, which show them.'),
   }),
-  handle: ({ pair, operators, profile: { ldap } }) => ({
+  handle: ({ pair, operators, profile: { ldap, admin } }) => ({
     isServing: serves(pair.state),
     operators: operators.all,
-    groups: ldap.servers.length === 0 ? undefined : groupsWithRoles(ldap.roles),
+    groups: ldap.servers.length === 0 ? undefined : operatorGroups(ldap).map(({ key: _, ...group }) => group),
+    previews: admin.previews,
   }),
 });
 
@@ -38,12 +53,38 @@ export const operatorChangeEndpoint = endpoint({
   responseSchema: resultSchema({}),
   needsActive: () => true,
   event: (change) => {
-    const role = change.type === 'remove' ? '' : ` (${change.role})`;
+    const role =
+      change.type === 'remove'
+        ? ''
+        : ` (${[change.role, grantsText(change.grants)].filter(Boolean).join(', may ')})`;
     return { order: 'operators', why: `${change.type} ${change.name}${role}` };
   },
-  handle: async ({ operators }, change, context) => {
+  handle: async (server, change, context) => {
+    const { operators } = server;
+    if (change.type === 'remove') return operators.change(change);
+    const issue = grantsIssue(change);
+    if (issue !== null) return refusedResult('LS_ACCESS_CHANGE', accessApiErrors.LS_ACCESS_CHANGE(issue));
+    const refusal =
+      grantsText(change.grants) === '' ? null : await requireFormat(server, 'queueGrants', change);
+    if (refusal !== null) return refusal;
     if (change.type !== 'person') return operators.change(change);
     const password = await hashIfPlain(change.password, context, (typed) => passwordRecord(typed, false));
     return operators.change({ ...change, password });
   },
 });
+
+const PATTERNS_MAX = 16;
+
+function grantsIssue({ role, grants }: Permissions): string | null {
+  const patterns = GRANTS.flatMap((grant) => grants?.[grant] ?? []);
+  if (patterns.length === 0)
+    return role === 'none' ? 'an operator needs a role, or a queue to read or manage' : null;
+  if (role === 'decide')
+    return 'the role decide may use all queues, and grants do not limit it. Leave out one of them';
+  if (patterns.length > PATTERNS_MAX) return `an operator can have at most ${PATTERNS_MAX} patterns`;
+  for (const pattern of patterns) {
+    const wanted = grantPatternIssue(pattern);
+    if (wanted !== null) return `instead of ${JSON.stringify(pattern.slice(0, 100))}, write ${wanted}`;
+  }
+  return null;
+}

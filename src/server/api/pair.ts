@@ -1,9 +1,17 @@
 /** Returns the status of both servers, for the web console and for monitors. */
 import * as z from 'zod';
-import { AdminError, adminErrors, ROLES, serverNameSchema, timestamp } from '../../admin/index.ts';
-import { ownPageOf } from '../web-addresses.ts';
+import {
+  AdminError,
+  adminErrors,
+  ROLES,
+  serverNameSchema,
+  timestamp,
+  permissionsShape,
+} from '../../admin/index.ts';
+import { otherPageOf, ownPageOf } from '../web-addresses.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { statusEndpoint } from './status.ts';
+import { seesPreviews, withoutSearchTexts } from './visibility.ts';
 
 const status = statusEndpoint.responseSchema.nullable().describe('Null: that server is not responding.');
 
@@ -35,11 +43,37 @@ export const watchEndpoint = endpoint({
     'Streams the state of the pair each second and after each change, as JSON lines: `{"pair": …}`. Events are sent in between: `{"event": …}`.',
   query: statusEndpoint.query,
   responseSchema: 'application/x-ndjson',
-  handle: ({ statusFeed }, _, { query }) => {
-    const found = statusFeed.subscribe(query.get('queues') !== 'worst');
+  handle: (server, _, { query, principal }) => {
+    const found = server.statusFeed.subscribe(query.get('queues') !== 'worst', (json) =>
+      seesPreviews(server, principal) ? json : withoutSearchTexts(json),
+    );
     if (found === null) throw new AdminError('LS_ADMIN_VIEWERS', adminErrors.LS_ADMIN_VIEWERS());
     return found;
   },
+});
+
+export const whoamiEndpoint = endpoint({
+  role: 'none',
+  meaning: "Returns the sender's own name, role and grants, and which server is active.",
+  responseSchema: z.object({
+    name: z.string(),
+    ...permissionsShape,
+    pair: z.string(),
+    from: serverNameSchema,
+    state: z.string(),
+    otherState: z.string(),
+    pairTime: timestamp,
+    otherPage: pairEndpoint.responseSchema.shape.otherPage,
+  }),
+  handle: ({ profile, pair, queueMeter }, _, { principal: { name, role, grants } }) => ({
+    ...{ name, role, grants },
+    pair: profile.pair.name,
+    from: profile.server,
+    state: pair.state,
+    otherState: pair.peerState,
+    pairTime: queueMeter.now(),
+    otherPage: otherPageOf(profile),
+  }),
 });
 
 export const webLinkEndpoint = endpoint({

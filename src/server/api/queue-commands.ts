@@ -2,7 +2,7 @@
  * Runs the commands for the queues that clients share: creates, changes, pauses, purges and deletes them, and returns or
  * deletes their dead letters.
  */
-import type { ApiRefusal } from '../../admin/index.ts';
+import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
 import { featureOfSettings, required } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
@@ -18,13 +18,21 @@ import {
   queuesFrom,
   dropWarning,
   pauseWarning,
+  type MessageTally,
 } from '../../runtime/queues/index.ts';
 import { commit, unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { queueApiErrors } from '../errors.ts';
-import { doneResult, endpoint, refusedResult, refuseUnlessActive } from './admin-endpoint.ts';
+import {
+  doneResult,
+  endpoint,
+  refusedResult,
+  refuseUnlessActive,
+  type AuditEntry,
+} from './admin-endpoint.ts';
 import { countPurged, discardDeadLetters, inTurn, returnDeadLetters } from './dead-letter-commands.ts';
 import { managedQueueCount, sharedQueue } from './declared-queues.ts';
+import { tallyQueues, withTally } from './message-audit.ts';
 import {
   numbersText,
   queueCommandSchema,
@@ -36,22 +44,48 @@ import { requireFormat } from './require-format.ts';
 
 type Definition = Extract<QueueCommand, { type: 'create' | 'set' }>;
 type Pause = Extract<QueueCommand, { type: 'pause' | 'resume' }>;
+type Removal = Exclude<QueueCommand, Definition | Pause>;
 type Purge = Extract<QueueCommand, { type: 'purge' }>;
 
 export const queueCommandEndpoint = endpoint({
   role: 'decide',
+  uses,
   meaning:
-    'Creates a queue (`create`), changes it (`set`), stops and continues its delivery (`pause`, `resume`), deletes its messages (`purge`), or deletes it with its dead letters (`delete` or `end`). Sends dead letters back to their queue (`return`), or deletes some (`discard`). `set` and `delete` refuse a queue of the profile.',
+    'Creates a queue (`create`), changes it (`set`), stops and continues its delivery (`pause`, `resume`), deletes its messages (`purge`), or deletes it with its dead letters (`delete` or `end`). Sends dead letters back to their queue (`return`), or deletes some (`discard`). `set` and `delete` refuse a queue of the profile. A grant allows only `purge`, `return` and `discard`.',
   requestSchema: queueCommandSchema,
   expectedBody: 'a command for queues',
   responseSchema: queueResultSchema,
   needsActive: () => true,
-  event: (body) =>
-    'dryRun' in body && body.dryRun === true
-      ? null
-      : { order: 'queue', why: `${body.type} ${body.name}${detailText(body)}` },
-  // New queues wait for each other, because their number is limited.
-  handle: (server, body) => inTurn(server, body.type === 'create' ? '' : body.name, () => run(server, body)),
+  event: (body) => (isRemoval(body) || body.dryRun === true ? null : auditEntry(body)),
+  handle: (server, body, { principal }) => {
+    // New queues wait for each other, because their number is limited. The server may stop being active meanwhile.
+    const run = (command: () => Promise<QueueResult>): Promise<QueueResult> =>
+      inTurn(
+        server,
+        body.type === 'create' ? '' : body.name,
+        async () => (await refuseUnlessActive(server)) ?? command(),
+      );
+    return isRemoval(body)
+      ? withTally(server, auditEntry(body), principal.name, (tally) => run(() => remove(server, body, tally)))
+      : run(() => configure(server, body));
+  },
+});
+
+const isRemoval = (body: QueueCommand): body is Removal =>
+  !['create', 'set', 'pause', 'resume'].includes(body.type);
+
+function uses(body: QueueCommand): QueueUse[] | null {
+  const queue: QueueUse = ['manage', body.name];
+  const letters: QueueUse = ['manage', deadLetterQueueOf(body.name)];
+  if (body.type === 'return') return [letters, queue];
+  if (body.type === 'discard') return [letters];
+  if (body.type !== 'purge' || body.raiseFormat === true) return null;
+  return [body.deadLetters === true ? letters : queue];
+}
+
+const auditEntry = (body: QueueCommand): AuditEntry => ({
+  order: 'queue',
+  why: `${body.type} ${body.name}${detailText(body)}`,
 });
 
 function detailText(body: QueueCommand): string {
@@ -63,10 +97,7 @@ function detailText(body: QueueCommand): string {
   return reset.length > 0 ? `${given}, reset ${[...new Set(reset)].join(' ')}` : given;
 }
 
-async function run(server: ServerContext, body: QueueCommand): Promise<QueueResult> {
-  // The command may have waited for its turn.
-  const notActive = await refuseUnlessActive(server);
-  if (notActive !== null) return notActive;
+async function configure(server: ServerContext, body: Definition | Pause): Promise<QueueResult> {
   const found = sharedQueue(server, body.name);
   switch (body.type) {
     case 'create':
@@ -75,16 +106,22 @@ async function run(server: ServerContext, body: QueueCommand): Promise<QueueResu
     case 'pause':
     case 'resume':
       return found === null ? unknown(body.name) : pause(server, found, body);
+  }
+}
+
+async function remove(server: ServerContext, body: Removal, tally: MessageTally): Promise<QueueResult> {
+  const found = sharedQueue(server, body.name);
+  switch (body.type) {
     case 'purge':
-      return found === null ? unknown(body.name) : purge(server, body);
+      return found === null ? unknown(body.name) : purge(server, body, tally);
     case 'delete':
     case 'end':
       if (isInProfile(server, body.name)) return inProfile(body.name, 'delete');
-      return found === null ? unknown(body.name) : deleteQueue(server, found);
+      return found === null ? unknown(body.name) : deleteQueue(server, found, tally);
     case 'return':
-      return found === null ? unknown(body.name) : returnDeadLetters(server, body.name, body.numbers);
+      return found === null ? unknown(body.name) : returnDeadLetters(server, body.name, body.numbers, tally);
     case 'discard':
-      return found === null ? unknown(body.name) : discardDeadLetters(server, body.name, body.numbers);
+      return found === null ? unknown(body.name) : discardDeadLetters(server, body.name, body.numbers, tally);
   }
 }
 
@@ -194,12 +231,13 @@ async function pause(server: ServerContext, found: DeclaredQueueView, body: Paus
   return resultWith(found, isPaused ? pauseWarning(found) : null);
 }
 
-async function purge(server: ServerContext, body: Purge): Promise<QueueResult> {
+async function purge(server: ServerContext, body: Purge, tally: MessageTally): Promise<QueueResult> {
   const refusal = await requireFormat(server, 'managedQueues', body);
   if (refusal !== null) return refusal;
   const name = body.deadLetters === true ? deadLetterQueueOf(body.name) : body.name;
   const found = server.broker.queues.get(name);
   forgetDuplicateIds(server, name);
+  tallyQueues(server, tally, [name]);
   const outcome = found === null ? null : await commit(server, { type: 'purgeQueue', queue: found.opId });
   if (outcome === 'unconfirmed') return unconfirmedResult();
   const messages = outcome?.type === 'purged' ? outcome.messages : 0;
@@ -207,20 +245,21 @@ async function purge(server: ServerContext, body: Purge): Promise<QueueResult> {
   return doneResult({ messages, isFull: false });
 }
 
-async function deleteQueue(server: ServerContext, { name, queue }: DeclaredQueueView): Promise<QueueResult> {
-  const { broker, replication, drops, dropMonitor } = server;
+async function deleteQueue(
+  server: ServerContext,
+  { name }: DeclaredQueueView,
+  tally: MessageTally,
+): Promise<QueueResult> {
+  const { replication, drops, dropMonitor } = server;
   // A profile may name the dead-letter queue too.
   const letters = [deadLetterQueueOf(name)].filter((one) => !isInProfile(server, one));
-  const messages = letters.reduce(
-    (sum, one) => sum + (broker.queues.get(one)?.queue.length ?? 0),
-    queue.length,
-  );
+  tallyQueues(server, tally, [name, ...letters]);
   dropMonitor.flush(name);
   forgetDuplicateIds(server, name);
   for (const one of letters) replication.pipeline.propose({ type: 'endQueue', name: one }, null);
   if ((await commit(server, { type: 'endQueue', name })) === 'unconfirmed') return unconfirmedResult();
   for (const one of [name, ...letters]) drops.forget(one);
-  return doneResult({ messages, isFull: false });
+  return doneResult({ messages: tally.messages, isFull: false });
 }
 
 const isInProfile = ({ profile }: ServerContext, name: string): boolean =>

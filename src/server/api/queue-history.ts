@@ -6,9 +6,11 @@ import { HISTORY_RANGES } from '../queues/queue-history.ts';
 import { groupNamed } from '../queues/shared-subscriptions.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { queueCounts } from './queue-flow-schema.ts';
+import { seesQueue } from './visibility.ts';
 
 export const queueHistoryEndpoint = endpoint({
   role: 'look',
+  uses: () => [],
   meaning: 'Returns the depth and the rates of a queue in the last hour or day, also from before a takeover.',
   query: { name: 'name of the queue', range: '`hour` (the default) or `day`' },
   responseSchema: z.object({
@@ -27,7 +29,7 @@ export const queueHistoryEndpoint = endpoint({
         'Oldest first, without the intervals in which no server measured. Null if there is no such queue.',
       ),
   }),
-  handle: ({ broker, pair, queueMeter }, _, { query }) => {
+  handle: ({ broker, pair, queueMeter }, _, { query, principal }) => {
     const [name, range] = [query.get('name'), query.get('range') ?? 'hour'];
     if (name === null || (range !== 'hour' && range !== 'day'))
       throw new AdminError(
@@ -39,7 +41,10 @@ export const queueHistoryEndpoint = endpoint({
       isServing: serves(pair.state),
       pairTime,
       everyMs: HISTORY_RANGES[range].everyMs,
-      points: groupNamed(broker, name) === null ? null : queueMeter.history.pointsOf(name, range, pairTime),
+      points:
+        groupNamed(broker, name) === null || !seesQueue(principal, name)
+          ? null
+          : queueMeter.history.pointsOf(name, range, pairTime),
     };
   },
 });

@@ -9,6 +9,7 @@ import {
   type ImportObstacle,
   type MessageChoice,
   type MessageSearch,
+  type MessageTally,
 } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { messageTaskErrors } from '../errors.ts';
@@ -83,8 +84,9 @@ export function changeTask(
   { queueMessages, clock }: ServerContext,
   action: ChangeAction,
   choice: MessageChoice,
+  tally?: MessageTally,
 ): MessageTask {
-  const change = queueMessages.change(action, choice);
+  const change = queueMessages.change(action, choice, tally);
   return {
     step: async () => {
       for (const end = clock.now() + STEP_MS; !change.isDone && clock.now() < end;) await change.step();

@@ -1,8 +1,14 @@
 /** Finds, moves, copies, deletes, exports and imports the messages of a queue, as a task that takes several requests. */
-import { BODY_BYTES_MAX, type ApiRefusal } from '../../admin/index.ts';
-import { countWithNoun, visibleText } from '../../base/index.ts';
+import {
+  BODY_BYTES_MAX,
+  requireUses,
+  type ApiRefusal,
+  type Principal,
+  type QueueUse,
+} from '../../admin/index.ts';
+import { visibleText } from '../../base/index.ts';
 import { checkSelector } from '../../core/selector/index.ts';
-import { ownerOf, queueIdOf } from '../../runtime/queues/index.ts';
+import { ownerOf, queueIdOf, type MessageTally } from '../../runtime/queues/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { messageTaskErrors, queueApiErrors } from '../errors.ts';
@@ -16,6 +22,7 @@ import {
   type AuditEntry,
 } from './admin-endpoint.ts';
 import { sharedQueue } from './declared-queues.ts';
+import { recordTally } from './message-audit.ts';
 import { changeTask, exportTask, importTask, searchTask, type MessageTask } from './queue-message-tasks.ts';
 import {
   DATA_LENGTH_MAX,
@@ -27,12 +34,17 @@ import {
 
 type Step = Extract<TaskRequest, { task: string }>;
 type Start = Exclude<TaskRequest, Step>;
-type Started = MessageTask & Readonly<{ isActive: () => boolean; onEnded: () => void }>;
+type Started = MessageTask &
+  Readonly<{ isActive: () => boolean; uses: readonly QueueUse[]; onEnded: () => Promise<void> }>;
 
+/** The audit trail cuts longer conditions. */
+const TERM_LENGTH_MAX = 1_000;
 const CONDITIONS = ['numbers', 'id', 'selector', 'text', 'count'] as const;
 
 export const queueMessagesEndpoint = endpoint({
   role: 'decide',
+  // `proceed` checks the grants of a task again for each step.
+  uses: (body) => ('task' in body ? [] : usesOf(body)),
   meaning:
     'Starts a task on the messages that meet all given conditions: `find`, `count`, `export`, `move`, `copy` or `delete`. Or starts an `import`. Then send `continue` until `task` is null, or `stop`. A task works only during these requests, and ends with a takeover.',
   requestSchema: taskRequestSchema,
@@ -41,8 +53,13 @@ export const queueMessagesEndpoint = endpoint({
   responseSchema: taskResultSchema,
   needsActive: () => true,
   handle: (server, body, { principal }) =>
-    'task' in body ? proceed(server, body, principal.name) : start(server, body, principal.name),
+    'task' in body ? proceed(server, body, principal) : start(server, body, principal.name),
 });
+
+function usesOf(body: Start): QueueUse[] {
+  const own: QueueUse = [['move', 'delete', 'import'].includes(body.type) ? 'manage' : 'read', body.name];
+  return 'to' in body ? [own, ['manage', body.to]] : [own];
+}
 
 const TASKS = new WeakMap<ServerContext['queueMessages'], RunningTasks<Started>>();
 
@@ -55,22 +72,29 @@ function tasksOf({ queueMessages, clock }: ServerContext): RunningTasks<Started>
 
 /** Changes nothing yet, so the request can be repeated, and both servers have the audit entry before any change. */
 function start(server: ServerContext, body: Start, operator: string): TaskResult {
-  const [task, entry] = [taskOf(server, body), auditEntry(body)];
-  const isChange = entry.order === 'queue';
-  recordCommand(server, entry, operator, 'kind' in task ? task : { kind: isChange ? 'started' : 'done' });
-  if ('kind' in task) return task;
-  const onEnded = (): void => {
+  const entry = auditEntry(body);
+  const tally =
+    entry.order === 'queue' ? server.queueMessages.startTally({ ...entry, by: operator }) : undefined;
+  const task = taskOf(server, body, tally);
+  recordCommand(server, entry, operator, 'kind' in task ? task : { kind: tally ? 'started' : 'done' });
+  if ('kind' in task) {
+    if (tally) void server.queueMessages.endTally(tally);
+    return task;
+  }
+  const onEnded = async (): Promise<void> => {
+    if (tally === undefined) return;
     const { messages, stopped } = task.progress();
-    const why = countWithNoun(messages, 'message') + (stopped === undefined ? '' : ` (${stopped.code})`);
-    if (isChange)
-      recordCommand(server, entry, operator, {
-        kind: task.isDone() && stopped === undefined ? 'done' : 'stopped',
-        why,
-      });
+    const isUnconfirmed = tally.messages > messages;
+    const text = isUnconfirmed ? `up to ${tally.text()}` : tally.text(messages);
+    await recordTally(server, tally, {
+      kind: task.isDone() && stopped === undefined && !isUnconfirmed ? 'done' : 'stopped',
+      why: text + (stopped === undefined ? '' : ` (${stopped.code})`),
+    });
   };
   const id = tasksOf(server).add(operator, {
     isActive: server.queueMessages.whileActive(),
     onEnded,
+    uses: usesOf(body),
     ...task,
   });
   const selector = 'selector' in body ? checkSelector(body.selector ?? '', 'queue') : null;
@@ -85,23 +109,24 @@ function start(server: ServerContext, body: Start, operator: string): TaskResult
 async function proceed(
   server: ServerContext,
   { type, task: id, file }: Step,
-  operator: string,
+  operator: Principal,
 ): Promise<TaskResult> {
   const tasks = tasksOf(server);
-  const result = await tasks.run(id, operator, async (task) => {
+  const result = await tasks.run(id, operator.name, async (task) => {
+    requireUses(operator, task.uses);
     const part = type === 'stop' ? {} : await withCommitTimeout(server.clock, task.step(file));
     const hasEnded = type === 'stop' || part === 'unconfirmed' || task.isDone();
-    if (hasEnded) tasks.end(id);
+    const [progress, isActive] = [task.progress(), task.isActive()];
+    if (hasEnded) await tasks.end(id);
     if (part === 'unconfirmed') return unconfirmedResult();
-    const progress = task.progress();
     // A standby may replace its store, and a search would then seem complete.
-    if (!task.isActive() && progress.stopped === undefined) return null;
+    if (!isActive && progress.stopped === undefined) return null;
     return doneResult({ task: hasEnded ? null : id, ...progress, ...part });
   });
   return result ?? failedResult('LS_QUEUE_TASK', messageTaskErrors.LS_QUEUE_TASK());
 }
 
-function taskOf(server: ServerContext, body: Start): MessageTask | ApiRefusal {
+function taskOf(server: ServerContext, body: Start, tally?: MessageTally): MessageTask | ApiRefusal {
   for (const name of 'to' in body ? [body.name, body.to] : [body.name])
     if ((sharedQueue(server, name) ?? sharedQueue(server, ownerOf(name))) === null)
       return refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(ownerOf(name)));
@@ -122,12 +147,12 @@ function taskOf(server: ServerContext, body: Start): MessageTask | ApiRefusal {
         return refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('none'));
       return body.type === 'move' && body.to === body.name
         ? refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('same'))
-        : changeTask(server, body, choice);
+        : changeTask(server, body, choice, tally);
   }
 }
 
 function auditEntry({ type, name, ...rest }: Start): AuditEntry {
-  const quoted = (value: unknown): string => visibleText(JSON.stringify(value).slice(0, 400));
+  const quoted = (value: unknown): string => visibleText(JSON.stringify(value).slice(0, TERM_LENGTH_MAX));
   const terms = Object.entries<unknown>(rest).flatMap(([key, value]) =>
     value === undefined || value === false || key === 'queueId'
       ? []

@@ -14,7 +14,7 @@ import { enabledListeners, LISTENER_KINDS } from '../../io/net/index.ts';
 import { SystemClock } from '../../io/system/index.ts';
 import type { DirectoryFailure, DirectoryServerCheck } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { groupsWithRoles } from '../operators/directory-operators.ts';
+import { operatorGroups } from '../operators/directory-operators.ts';
 
 /** The other server waits for these checks. */
 const TIMEOUT_MS_MAX = 10_000;
@@ -42,9 +42,9 @@ export async function checkDirectory(
     listenerFinding(profile),
   ];
   if (working !== undefined) {
-    const named = groupsWithRoles(ldap.roles).map(({ name, role }) => ({
+    const named = operatorGroups(ldap).map(({ name, key }) => ({
       name,
-      where: `ldap.roles.${role}`,
+      where: key,
       hasLocalUsers: false,
     }));
     for (const name of access?.groupsInRules() ?? []) {

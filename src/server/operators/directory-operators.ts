@@ -1,14 +1,14 @@
-/** Operators who log in with an account of the directory. Their groups give them a role, by `ldap.roles`. */
+/** Operators who log in with an account of the directory. Their groups give them a role, by `ldap.roles`, and grants, by `ldap.queues`. */
 import {
   AdminError,
   adminErrors,
   ROLES,
   tokenHash,
   type OperatorLogin,
-  type OperatorRole,
   type Principal,
+  type Permissions,
 } from '../../admin/index.ts';
-import type { Cancel, Clock, Log } from '../../base/index.ts';
+import { GRANTS, type Cancel, type Clock, type Log } from '../../base/index.ts';
 import { accountNameOf, DIRECTORY_PREFIX, isInGroup, parseLoginName } from '../../core/access/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { DirectoryAccess, DirectoryAccount } from '../../runtime/access/index.ts';
@@ -27,12 +27,36 @@ export type DirectoryOperatorsDeps = Readonly<{
   log: Log;
 }>;
 
-/** Returns the highest role that one of these groups gives; null if none does. */
-export const roleOf = (groups: readonly string[], roles: Profile['ldap']['roles']): OperatorRole | null =>
-  ROLES.findLast((role) => roles[role].some((group) => isInGroup(groups, group))) ?? null;
+type Assignments = Pick<Profile['ldap'], 'roles' | 'queues'>;
+/** `key`: where the profile names it. */
+type OperatorGroup = Permissions & Readonly<{ name: string; key: string }>;
 
-export const groupsWithRoles = (roles: Profile['ldap']['roles']): { name: string; role: OperatorRole }[] =>
-  ROLES.flatMap((role) => roles[role].map((name) => ({ name, role })));
+export const operatorGroups = ({ roles, queues }: Assignments): OperatorGroup[] => [
+  ...ROLES.flatMap((role) =>
+    role === 'none' ? [] : roles[role].map((name) => ({ name, role, key: `ldap.roles.${role}` })),
+  ),
+  ...Object.entries(queues).flatMap(([pattern, groups]) =>
+    GRANTS.flatMap((grant) =>
+      groups[grant].map((name): OperatorGroup => ({
+        name,
+        role: 'none',
+        grants: { [grant]: [pattern] },
+        key: 'ldap.queues',
+      })),
+    ),
+  ),
+];
+
+/** Returns the highest role and all grants of these groups; null if they have neither. */
+export function permissionsOfGroups(groups: readonly string[], ldap: Assignments): Permissions | null {
+  const own = operatorGroups(ldap).filter(({ name }) => isInGroup(groups, name));
+  const role = ROLES.findLast((one) => own.some((group) => group.role === one));
+  if (role === undefined) return null;
+  const [read, manage] = GRANTS.map((grant) => [
+    ...new Set(own.flatMap(({ grants }) => grants?.[grant] ?? [])),
+  ]);
+  return own.some(({ grants }) => grants) ? { role, grants: { read, manage } } : { role };
+}
 
 export class DirectoryOperators {
   readonly #deps: DirectoryOperatorsDeps;
@@ -57,7 +81,7 @@ export class DirectoryOperators {
 
   get isEnabled(): boolean {
     const { directory, options } = this.#deps;
-    return directory.isEnabled && groupsWithRoles(options().roles).length > 0;
+    return directory.isEnabled && operatorGroups(options()).length > 0;
   }
 
   /** Rejects with `AdminError` if the login fails for another reason than its name or password. */
@@ -122,9 +146,13 @@ export class DirectoryOperators {
 
   #principalOf(account: DirectoryAccount | null): Principal | null {
     if (account === null) return null;
-    const role = roleOf(account.groups, this.#deps.options().roles);
-    return role === null
+    const permissions = permissionsOfGroups(account.groups, this.#deps.options());
+    return permissions === null
       ? null
-      : { name: account.user, role, directoryMark: tokenHash(`${role} ${account.fingerprint}`) };
+      : {
+          name: account.user,
+          ...permissions,
+          directoryMark: tokenHash(`${permissions.role} ${account.fingerprint}`),
+        };
   }
 }

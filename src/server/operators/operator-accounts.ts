@@ -9,10 +9,10 @@ import {
   type OperatorChange,
   type OperatorLogin,
   type ApiRefusal,
-  type OperatorRole,
   type Principal,
+  type Permissions,
 } from '../../admin/index.ts';
-import type { Clock, Log } from '../../base/index.ts';
+import { grantsText, type Clock, type Log } from '../../base/index.ts';
 import { credentialIssue, foldName, type ScryptCost, type User } from '../../core/access/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { PasswordVerifier } from '../../runtime/access/index.ts';
@@ -23,21 +23,22 @@ import type { TrustedAddressStore } from './trusted-addresses.ts';
 import type { MetadataUpdates } from '../metadata-updates.ts';
 
 const METADATA_KEY = 'operators';
-/** Limits the length of the stored value. Each operator takes about 200 bytes. */
+/** Limits the length of the stored value. Each operator takes about 200 bytes, and its grants. */
 const OPERATORS_MAX = 300;
 const FINGERPRINT_LENGTH = 16;
 
 /** An operator in the metadata. */
 type StoredOperator = Readonly<
-  { role: OperatorRole } & (
-    | { password: Readonly<{ cost: ScryptCost; salt: string; hash: string }> }
-    | { tokenHash: string; until: number }
-  )
+  Permissions &
+    (
+      | { password: Readonly<{ cost: ScryptCost; salt: string; hash: string }> }
+      | { tokenHash: string; until: number }
+    )
 >;
 type Operators = Readonly<Record<string, StoredOperator>>;
 type Done = Readonly<{ kind: 'done' }>;
 /** `until`: expiry of the token; null for an operator with a password. */
-type OperatorSummary = Readonly<{ name: string; role: OperatorRole; until: number | null }>;
+type OperatorSummary = Permissions & Readonly<{ name: string; until: number | null }>;
 type ParsedOperators = Readonly<{ text: string; operators: Operators; users: ReadonlyMap<string, User> }>;
 
 export type OperatorAccountsDeps = Readonly<{
@@ -81,7 +82,11 @@ export class OperatorAccounts implements OperatorAuthenticator {
 
   get all(): readonly OperatorSummary[] {
     return Object.entries(this.#read().operators)
-      .map(([name, stored]) => ({ name, role: stored.role, until: 'until' in stored ? stored.until : null }))
+      .map(([name, stored]) => ({
+        name,
+        ...permissionsOf(stored),
+        until: 'until' in stored ? stored.until : null,
+      }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -96,19 +101,19 @@ export class OperatorAccounts implements OperatorAuthenticator {
     const found = Object.entries(this.#read().operators).find(
       ([, stored]) => 'tokenHash' in stored && stored.tokenHash === hash && stored.until > now,
     );
-    return found === undefined ? null : { name: found[0], role: found[1].role };
+    return found === undefined ? null : { name: found[0], ...permissionsOf(found[1]) };
   }
 
   /**
-   * Returns the role of an operator, and a fingerprint that changes with the password or token. Null if there is no
+   * Returns the permissions of an operator, and a fingerprint that changes with the password or token. Null if there is no
    * such operator, or if the token has expired.
    */
-  fingerprintOf(name: string): Readonly<{ role: OperatorRole; mark: string }> | null {
+  fingerprintOf(name: string): (Permissions & Readonly<{ mark: string }>) | null {
     const { operators } = this.#read();
     const stored = Object.hasOwn(operators, name) ? operators[name] : undefined;
     if (stored === undefined || ('until' in stored && stored.until <= this.#deps.time())) return null;
     const credential = 'password' in stored ? stored.password.salt + stored.password.hash : stored.tokenHash;
-    return { role: stored.role, mark: tokenHash(credential).slice(0, FINGERPRINT_LENGTH) };
+    return { ...permissionsOf(stored), mark: tokenHash(credential).slice(0, FINGERPRINT_LENGTH) };
   }
 
   /** `folded`: from `foldName`. */
@@ -144,7 +149,7 @@ export class OperatorAccounts implements OperatorAuthenticator {
       return null;
     }
     this.#rateLimiter.recordSuccess(attempt);
-    return { name, role: current.role };
+    return { name, ...permissionsOf(current) };
   }
 
   async #change(change: OperatorChange): Promise<ApiRefusal | Done> {
@@ -185,11 +190,14 @@ export class OperatorAccounts implements OperatorAuthenticator {
   }
 }
 
+export const permissionsOf = ({ role, grants }: Permissions): Permissions =>
+  grantsText(grants) === '' ? { role } : { role, grants };
+
 function toStored(change: Exclude<OperatorChange, { type: 'remove' }>): StoredOperator {
-  const { role } = change;
-  if (change.type === 'machine') return { role, tokenHash: change.tokenHash, until: change.until };
+  const permissions = permissionsOf(change);
+  if (change.type === 'machine') return { ...permissions, tokenHash: change.tokenHash, until: change.until };
   const { cost, salt, hash } = change.password;
-  return { role, password: { cost, salt: base64(salt), hash: base64(hash) } };
+  return { ...permissions, password: { cost, salt: base64(salt), hash: base64(hash) } };
 }
 
 const refused = (code: string, why: string): ApiRefusal => ({ kind: 'refused', code, why });

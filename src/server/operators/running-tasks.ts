@@ -13,7 +13,7 @@ type Running<Task> = {
   cancel: Cancel;
 };
 
-export class RunningTasks<Task extends Readonly<{ onEnded: () => void }>> {
+export class RunningTasks<Task extends Readonly<{ onEnded: () => Promise<void> }>> {
   readonly #clock: Clock;
   readonly #byId = new Map<string, Running<Task>>();
 
@@ -24,7 +24,7 @@ export class RunningTasks<Task extends Readonly<{ onEnded: () => void }>> {
   /** Returns its ID. */
   add(operator: string, task: Task): string {
     const [id, [oldest = '']] = [randomUUID(), this.#byId.keys()];
-    if (this.#byId.size >= TASKS_MAX) this.end(oldest);
+    if (this.#byId.size >= TASKS_MAX) void this.end(oldest);
     this.#keep(id, { task, operator, last: Promise.resolve(), cancel: () => undefined });
     return id;
   }
@@ -39,20 +39,20 @@ export class RunningTasks<Task extends Readonly<{ onEnded: () => void }>> {
     return result;
   }
 
-  end(id: string): void {
+  async end(id: string): Promise<void> {
     const running = this.#byId.get(id);
     this.#byId.delete(id);
     running?.cancel();
-    running?.task.onEnded();
+    await running?.task.onEnded();
   }
 
   close(): void {
-    for (const id of this.#byId.keys()) this.end(id);
+    for (const id of this.#byId.keys()) void this.end(id);
   }
 
   #keep(id: string, running: Running<Task>): void {
     running.cancel();
-    running.cancel = this.#clock.after(IDLE_MS, () => this.end(id));
+    running.cancel = this.#clock.after(IDLE_MS, () => void this.end(id));
     this.#byId.delete(id);
     this.#byId.set(id, running);
   }

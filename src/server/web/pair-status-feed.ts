@@ -52,6 +52,9 @@ export type PairOverview = Readonly<{
   otherPage: string | null;
 }>;
 
+/** Returns the JSON of an event as a viewer may see it. */
+type Redact = (json: string) => string;
+
 export type PairStatusFeedDeps = Readonly<{
   server: ServerName;
   name: string;
@@ -68,7 +71,7 @@ export type PairStatusFeedDeps = Readonly<{
 }>;
 
 /** Returns the pieces of a line, with all queues or only the worst. */
-type Line = (isComplete: boolean) => readonly Buffer[] | Promise<readonly Buffer[]>;
+type Line = (isComplete: boolean, redact: Redact) => readonly Buffer[] | Promise<readonly Buffer[]>;
 type QueueList = {
   readonly queues: ReturnType<PairStatusFeedDeps['allQueues']>;
   readonly state: string;
@@ -113,7 +116,7 @@ export class PairStatusFeed {
   }
 
   /** Returns the state as JSON lines: each second, and after each step of the pair. Null if too many pages are open. */
-  subscribe(hasAllQueues = false): StreamedResponse | null {
+  subscribe(hasAllQueues = false, redact: Redact = (json) => json): StreamedResponse | null {
     if (this.#viewers.size >= VIEWERS_MAX)
       [...this.#viewers].find(({ backlog }) => backlog.length >= BACKLOG_MAX)?.close();
     if (this.#viewers.size >= VIEWERS_MAX) return null;
@@ -132,7 +135,7 @@ export class PairStatusFeed {
         const line = viewer.backlog.shift();
         if (line === undefined) await new Promise<void>((resolve) => (viewer.wake = resolve));
         else
-          for (const [n, piece] of (await line(hasAllQueues)).entries()) {
+          for (const [n, piece] of (await line(hasAllQueues, redact)).entries()) {
             if (n > 0) await turns.spend(piece.length / STEP_BYTES);
             yield piece;
           }
@@ -152,7 +155,8 @@ export class PairStatusFeed {
   }
 
   onEvent(event: PairEvent): void {
-    if (this.#viewers.size > 0) this.#send(shortLine({ event }));
+    if (this.#viewers.size > 0)
+      this.#send((_, redact) => [Buffer.from(`${redact(JSON.stringify({ event }))}\n`)]);
   }
 
   close(): void {
@@ -184,7 +188,7 @@ export class PairStatusFeed {
     const short = shortLine({ pair });
     if ((pair.primary?.moreQueues ?? pair.secondary?.moreQueues) === undefined) return this.#send(short);
     let long: Promise<readonly Buffer[]> | undefined;
-    this.#send((isComplete) => (isComplete ? (long ??= this.#longLine(pair)) : short(false)));
+    this.#send((isComplete) => (isComplete ? (long ??= this.#longLine(pair)) : short()));
   }
 
   async #longLine(brief: PairOverview): Promise<readonly Buffer[]> {
@@ -256,7 +260,7 @@ export class PairStatusFeed {
   }
 }
 
-function shortLine(value: unknown): Line {
+function shortLine(value: unknown): () => Buffer[] {
   const pieces = [Buffer.from(`${JSON.stringify(value)}\n`)];
   return () => pieces;
 }

@@ -5,12 +5,15 @@
 import {
   AdminError,
   adminErrors,
+  PERMISSIONS_PARAMETER,
   type RequestContext,
   type ApiRoute,
   type ApiRoutes,
 } from '../../admin/index.ts';
 import { otherServer } from '../../base/index.ts';
-import { serves } from '../../core/pair/index.ts';
+import { serves, hasFeature } from '../../core/pair/index.ts';
+import { seesPreviews } from '../api/visibility.ts';
+import { permissionsOf } from '../operators/operator-accounts.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import type { ServerContext } from '../context.ts';
 
@@ -34,6 +37,18 @@ const BLOCKED_ROUTES = [
   'POST /web-session',
 ];
 
+/** Their answers depend on the operator. */
+const FILTERED_ROUTES = [
+  'GET /declared-queues',
+  'GET /queue-history',
+  'GET /forwards',
+  'GET /events',
+  'GET /history',
+];
+
+const peerFilters = ({ pair: { peerRelease } }: ServerContext): boolean =>
+  peerRelease !== null && hasFeature(peerRelease.knows, 'queueGrants');
+
 export function proxyRoutes(routes: ApiRoutes, server: ServerContext): ApiRoutes {
   // Open pages ask every few seconds, so their requests share a connection.
   const reader = peerAdminClient(server.profile);
@@ -48,10 +63,11 @@ type Client = ReturnType<typeof peerAdminClient>;
 
 function proxyRoute(name: string, route: ApiRoute, server: ServerContext, reader: Client): ApiRoute {
   const [method = '', path = ''] = name.split(' ');
-  // This stream never ends, and covers both servers anyway.
-  if (path === '/watch') return route;
+  // This stream never ends, and covers both servers anyway. Only this server knows who has signed in.
+  if (path === '/watch' || path === '/whoami') return route;
   const sendToOther = async (body: unknown, { principal, query }: RequestContext): Promise<unknown> => {
     const params = Object.fromEntries([...query].filter(([key]) => key !== 'on'));
+    if (principal.role !== 'decide') params[PERMISSIONS_PARAMETER] = JSON.stringify(permissionsOf(principal));
     const isText = typeof route.responseSchema === 'string';
     const client = method === 'GET' ? reader : peerAdminClient(server.profile, principal.name);
     return client.proxy({ method, path, query: params, isText }, body);
@@ -59,6 +75,9 @@ function proxyRoute(name: string, route: ApiRoute, server: ServerContext, reader
   return {
     ...route,
     handle: async (body, context) => {
+      // An earlier release would show too much. This server has the same queues.
+      if (FILTERED_ROUTES.includes(name) && !seesPreviews(server, context.principal) && !peerFilters(server))
+        return route.handle(body, context);
       const found = isForOther(context.query.get('on'), server) ? null : await route.handle(body, context);
       return found === null || isElsewhere(found) ? sendToOther(body, context) : found;
     },

@@ -9,7 +9,7 @@ import { ROLES, type Principal } from '../../admin/index.ts';
 import { isSameSecret } from '../../io/tls-port/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { DirectoryOperators } from '../operators/directory-operators.ts';
-import type { OperatorAccounts } from '../operators/operator-accounts.ts';
+import { permissionsOf, type OperatorAccounts } from '../operators/operator-accounts.ts';
 
 const METADATA_KEY = 'web key';
 const PREFIX = 'lsp_';
@@ -96,7 +96,9 @@ export class WebSessions {
     const written: Claims = { name, role, until, mark: this.#fingerprintOf(principal), directoryMark };
     const text = Buffer.from(JSON.stringify(written)).toString('base64url');
     const signature = this.#sign(text);
-    return signature === null ? null : { pass: `${PREFIX}${text}.${signature}`, until, name, role };
+    return signature === null
+      ? null
+      : { pass: `${PREFIX}${text}.${signature}`, until, name, ...permissionsOf(principal) };
   }
 
   /** Null if the session is not valid. Only an account of the directory may have to wait. */
@@ -112,7 +114,7 @@ export class WebSessions {
       return this.#deps.directoryOperators.resume({ name, role, directoryMark });
     if (mark === null) return { name, role };
     const operator = this.#deps.operators.fingerprintOf(name);
-    return operator?.mark === mark ? { name, role: operator.role } : null;
+    return operator?.mark === mark ? { name, ...permissionsOf(operator) } : null;
   }
 
   #fingerprintOf({ name, hasSecret }: Principal): string | null {

@@ -4,6 +4,8 @@
  */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import type { Permissions } from '../../admin/index.ts';
+import { GRANTS, grantsText } from '../../base/index.ts';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
 import {
@@ -26,12 +28,21 @@ type Operator = ResponseTo<'GET /operators'>['operators'][number];
 type AccessPage = ResponseTo<'GET /access'>;
 type User = AccessPage['users'][number];
 
-const ROLES: Readonly<Record<CurrentUser['role'], string>> = {
-  look: 'see everything except messages',
-  member: 'see everything except messages, and run services of the registry',
-  run: 'switch over, restart a server, reload certificates and mute alerts',
-  decide: 'do everything',
-};
+type RoleTexts = Readonly<Record<CurrentUser['role'], string>>;
+
+function roleTexts(previews = 'show'): RoleTexts {
+  const look = `see everything except messages${previews === 'show' ? ', but the first 200 bytes of dead letters' : ''}`;
+  return {
+    none: 'use only the queues below',
+    look,
+    member: `${look}, and run services of the registry`,
+    run: `switch over, restart a server, reload certificates, mute alerts, and ${look}`,
+    decide: 'do everything',
+  };
+}
+
+const mayText = (roles: RoleTexts, { role, grants }: Permissions): string =>
+  [role !== 'none' && roles[role], grantsText(grants)].filter(Boolean).join('; also ');
 
 export function AccessPage(): JSX.Element {
   const operators = usePolling('operators', () => get('/operators', { on: 'active' }));
@@ -42,6 +53,7 @@ export function AccessPage(): JSX.Element {
       {access.data === null ? null : <WhoMayConnect access={access.data} />}
       <Operators
         rows={operators.data?.operators ?? null}
+        roles={roleTexts(operators.data?.previews)}
         groups={operators.data?.groups ?? []}
         isStale={operators.isStale}
         refresh={operators.refresh}
@@ -92,13 +104,18 @@ type Listed = Readonly<{ isStale: boolean; refresh: () => void }>;
 function Operators({
   rows,
   groups,
+  roles,
   isStale,
   refresh,
 }: Listed &
-  Readonly<{ rows: readonly Operator[] | null; groups: readonly Omit<Operator, 'until'>[] }>): JSX.Element {
+  Readonly<{
+    roles: RoleTexts;
+    rows: readonly Operator[] | null;
+    groups: readonly Omit<Operator, 'until'>[];
+  }>): JSX.Element {
   const columns: readonly TableColumn<Operator>[] = [
     { name: 'operator', cell: ({ name }) => name },
-    { name: 'may', cell: ({ role }) => ROLES[role] },
+    { name: 'may', cell: (one) => mayText(roles, one) },
     {
       name: 'signs in with',
       cell: ({ until }) => (until === null ? 'a password' : `a token, until ${localDateText(until)}`),
@@ -106,11 +123,17 @@ function Operators({
     {
       name: 'orders',
       kind: 'act',
-      cell: ({ name, role, until }) => (
+      cell: ({ name, role, grants, until }) => (
         <div class="bar">
           {/* Somebody else may have changed the role, and a new password must not change it back. */}
           {until === null ? (
-            <PersonButton key={role} label="Change …" known={{ name, role }} done={refresh} />
+            <PersonButton
+              key={role + grantsText(grants)}
+              roles={roles}
+              label="Change …"
+              known={{ name, role, grants }}
+              done={refresh}
+            />
           ) : null}
           <CommandButton
             label="Remove …"
@@ -130,7 +153,15 @@ function Operators({
     <Card
       title="Operators"
       isStale={isStale}
-      aside={<PersonButton label="Add an operator …" known={null} others={rows ?? []} done={refresh} />}
+      aside={
+        <PersonButton
+          roles={roles}
+          label="Add an operator …"
+          known={null}
+          others={rows ?? []}
+          done={refresh}
+        />
+      }
     >
       {rows === null ? <p class="soft">Not known yet.</p> : null}
       {rows?.length === 0 && groups.length === 0 ? (
@@ -139,9 +170,9 @@ function Operators({
       {rows === null || rows.length === 0 ? null : (
         <DataTable columns={columns} rows={rows} keyOf={({ name }) => name} />
       )}
-      {groups.map(({ name, role }) => (
-        <p key={`${role} ${name}`}>
-          Members of <b>{name}</b> in the directory may {ROLES[role]}.
+      {groups.map(({ name, ...its }) => (
+        <p key={name + mayText(roles, its)}>
+          Members of <b>{name}</b> in the directory may {mayText(roles, its)}.
         </p>
       ))}
       <p class="soft">
@@ -153,11 +184,12 @@ function Operators({
 
 type PersonProps = Readonly<{
   label: string;
-  known: Pick<Operator, 'name' | 'role'> | null;
+  roles: RoleTexts;
+  known: Omit<Operator, 'until'> | null;
   others?: readonly Operator[];
   done: () => void;
 }>;
-type Person = Readonly<{ name: string; role: CurrentUser['role']; password: string }>;
+type Person = CurrentUser & Readonly<{ password: string }>;
 
 /** Refuses a name in `others`, because the server would replace that operator. */
 export const savePerson = async (
@@ -166,19 +198,38 @@ export const savePerson = async (
 ): Promise<Readonly<{ kind: string; why?: string }>> =>
   others.some(({ name }) => name === person.name)
     ? { kind: 'refused', why: `${person.name} is already an operator: use Change or Remove in the list` }
-    : post('/operators', { type: 'person', ...person });
+    : post('/operators', { type: 'person', ...person }).then((report) =>
+        'code' in report && report.code === 'LS_QUEUE_FORMAT'
+          ? {
+              ...report,
+              why: withInstanceHint(
+                'grants need a newer format of the stores: run lockstep store upgrade first',
+              ),
+            }
+          : report,
+      );
 
-/** Adds a person, or replaces the role and the password. */
-function PersonButton({ label, known, others = [], done }: PersonProps): JSX.Element {
+/** Adds a person, or replaces the role, the grants and the password. */
+function PersonButton({ label, roles, known, others = [], done }: PersonProps): JSX.Element {
   const name = useSignal(known?.name ?? '');
   const role = useSignal(known?.role ?? 'run');
+  const typed = {
+    read: useSignal(known?.grants?.read?.join(', ') ?? ''),
+    manage: useSignal(known?.grants?.manage?.join(', ') ?? ''),
+  };
+  const [read, manage] = GRANTS.map((grant) =>
+    typed[grant].value.split(',').flatMap((one) => one.trim() || []),
+  );
+  // An earlier release refuses this field.
+  const grants =
+    role.value === 'decide' || grantsText({ read, manage }) === '' ? undefined : { read, manage };
   const password = useSignal('');
   return (
     <CommandButton
       label={label}
       title={known === null ? 'Add an operator' : `Change the operator ${known.name}`}
       act={known === null ? 'Add the operator' : `Change ${known.name}`}
-      run={() => savePerson({ name: name.value, role: role.value, password: password.value }, others)}
+      run={() => savePerson({ name: name.value, role: role.value, grants, password: password.value }, others)}
       closed={() => {
         password.value = '';
         done();
@@ -189,8 +240,16 @@ function PersonButton({ label, known, others = [], done }: PersonProps): JSX.Ele
       ) : null}
       <label class="field">
         <span>May</span>
-        <Select name="May" value={role.value} choices={ROLES} set={(next) => (role.value = next)} />
+        <Select name="May" value={role.value} choices={roles} set={(next) => (role.value = next)} />
       </label>
+      {(role.value === 'decide' ? [] : GRANTS).map((grant) => (
+        <TextField
+          key={grant}
+          name={`Queues to ${grant}, such as ORDERS.*`}
+          value={typed[grant].value}
+          set={(text) => (typed[grant].value = text)}
+        />
+      ))}
       <TextField
         name={known === null ? 'Password' : 'New password'}
         type="password"

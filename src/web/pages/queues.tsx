@@ -10,7 +10,7 @@ import { withInstanceHint } from '../instance-hint.ts';
 import { openItem } from '../item-link.tsx';
 import { pairTime, QUEUE_COLUMNS, queueCountIn, queuesIn } from '../named-queues.tsx';
 import { whyForbidden } from '../session.ts';
-import { activeServer, latestPair, type PairResponse } from '../state.ts';
+import { activeServer, latestPair, route, type PairResponse } from '../state.ts';
 import { usePolling } from '../use-polling.ts';
 import { FailoverNote } from './messages/index.ts';
 import { CreateButton } from './queues/queue-form.tsx';
@@ -41,7 +41,8 @@ const sort = signal<QueueSort>('worst');
 export function QueuesPage(): JSX.Element {
   const pair = latestPair.value;
   if (pair === null) return <p>Waiting for the first answer …</p>;
-  const name = openItem();
+  // The role `none` gets this page at any address.
+  const name = route.value.startsWith('queues') ? openItem() : null;
   return name === null ? <List pair={pair} /> : <QueuePage key={name} pair={pair} name={name} />;
 }
 
@@ -58,7 +59,8 @@ function List({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
   const rows = sortQueues(found, query.sort, pairTime()).slice(0, ROWS_MAX);
   const isAnswered = data !== null && requestKey === key;
   const matches = (isAnswered ? data.matches : undefined) ?? found.length;
-  const isEmpty = queueCountIn(pair) + rows.length === 0 && query.search + query.stalled === '';
+  const seesAll = whyForbidden('look') === null;
+  const isEmpty = seesAll && queueCountIn(pair) + rows.length === 0 && query.search + query.stalled === '';
   const role = whyForbidden('decide');
   const columns = QUEUE_COLUMNS.filter(({ by }) => by !== 'redelivered' || by === query.sort).map(
     (column) => ({
@@ -96,7 +98,13 @@ function List({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
             <Select name="Order" value={query.sort} choices={SORTS} set={(value) => (sort.value = value)} />
           </>
         )}
-        {role === null ? <CreateButton /> : <span class="soft">The commands are not shown. {role}</span>}
+        {role === null ? (
+          <CreateButton />
+        ) : (
+          <span class="soft">
+            {seesAll ? `The commands are not shown. ${role}` : 'Only the queues of your grants are shown.'}
+          </span>
+        )}
       </PageTitle>
       {rows.length > 0 ? (
         <Card

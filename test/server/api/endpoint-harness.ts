@@ -3,6 +3,7 @@ import type { RequestContext } from '../../../src/admin/index.ts';
 import type { EventPayload } from '../../../src/core/events/index.ts';
 import { serves, type StateName } from '../../../src/core/pair/index.ts';
 import type { ResponseOf, BodyOf } from '../../../src/cli/target-options.ts';
+import { MessageTally, type TalliedCommand } from '../../../src/runtime/queues/messages/message-tally.ts';
 import { endpoints, type Endpoints } from '../../../src/server/api/endpoints.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import type { ServerContext } from '../../../src/server/context.ts';
@@ -18,6 +19,7 @@ export class EndpointHarness {
       profile: {
         server: 'primary',
         access: {},
+        admin: { previews: 'show' },
         ldap: { servers: [], base: '', domains: [] },
         ...(context.profile as object | undefined),
       },
@@ -25,6 +27,15 @@ export class EndpointHarness {
       status: { current: () => active, waitUntil: async (isSo: () => boolean) => isSo() },
       recorder: { emit: (event: EventPayload) => void this.events.push(event) },
       eventReplication: { recorded: 0, flush: async () => undefined },
+      queueMessages: {
+        startTally: (command: TalliedCommand) =>
+          new MessageTally(
+            { broker: this.#server.broker, metadata: { operation: () => ({ type: 'barrier' }) } },
+            '',
+            command,
+          ),
+        endTally: async () => undefined,
+      },
       declarations: { whyNot: null },
       drops: { of: () => dropped({}, null), forget: () => undefined, countPurged: () => undefined },
       changes: { serialised: (_: string, change: () => Promise<unknown>) => change() },

@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { DEAD_LETTER_SETTINGS, type Op } from '../../../src/core/broker/index.ts';
 import { toMqtt } from '../../../src/core/translation/index.ts';
+import { recordInterrupted } from '../../../src/server/api/message-audit.ts';
 import type { TaskRequest, TaskResult } from '../../../src/server/api/queue-messages-schema.ts';
 import { defaultAmqp } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { numbered } from '../../runtime/queues/destination-harness.ts';
@@ -142,7 +143,7 @@ test('delayed messages are deleted and moved, and one that a consumer holds stay
   await client.answers();
   expect([textsIn('a'), textsIn('b'), client.bodies]).toEqual([['held'], ['later'], ['held']]);
   expect([messagesIn('b')[0]?.address, pair.server.drops.of('a').purged]).toEqual(['$queue/b', 1]);
-  expect(audit.at(-1)).toBe('move messages of "a", to "b", all; done: 1 message');
+  expect(audit.at(-1)).toBe('move messages of "a", to "b", all; done: 1 message: #2');
 });
 
 test.each(['refuse', 'dropOldest'] as const)(
@@ -186,8 +187,19 @@ test.each(['crash', 'switchover'] as const)(
       expect(Number(pair.lengthOf('a')) + Number(pair.lengthOf('b'))).toBe(200);
       return Number(pair.lengthOf('c')) > 10;
     }, 5_000);
+    const recorded: object[] = [];
+    for (const { server } of Object.values(pair.machines))
+      recordInterrupted({
+        queueMessages: required(server, 'a server').queueMessages,
+        recorder: { emit: ({ fields }) => recorded.push(fields) },
+        eventReplication: { flush: async () => undefined },
+      });
     await pair.takeOver(how);
     await pair.commit();
+    await pair.until(() => recorded.length > 0, 5_000);
+    expect(recorded).toMatchObject([
+      { by: 'ann', outcome: expect.stringMatching(`^interrupted: ${pair.lengthOf('b')} messages.*: "ID:`) },
+    ]);
     expect([...textsIn('b'), ...textsIn('a')]).toEqual(all);
     const skipped = textsIn('c').length;
     expect(Math.max(skipped, textsIn('b').length)).toBeLessThan(200);

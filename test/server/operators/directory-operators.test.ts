@@ -14,7 +14,7 @@ const BOB = {
 async function operators() {
   const state = { account: BOB as typeof BOB | null, isReady: true, notify: (): void => undefined };
   const roles = { look: ['staff'], member: [], run: ['CN=Shift, DC=corp'], decide: ['cn=Shift,dc=other'] };
-  const options = { base: 'dc=corp', domains: [], loginsWithoutTls: 'deny', roles };
+  const options = { base: 'dc=corp', domains: [], loginsWithoutTls: 'deny', roles, queues: {} };
   const answer = (isRight = true) =>
     isRight && state.account !== null
       ? { type: 'accepted', account: state.account }
@@ -55,6 +55,16 @@ test('an account has the highest role of its groups, and is refused without one'
   expect(await logIn('CORP\\Bob')).toMatchObject({ name: 'ldap:bob', role: 'run' });
   state.account = { ...BOB, groups: [] };
   expect(await logIn('bob')).toBe('LS_ADMIN_NO_ROLE');
+});
+
+test('an account has the grants of all its groups, and an open session follows them', async () => {
+  const { state, options, sessions, logIn } = await operators();
+  options.queues = { 'A.*': { read: ['desk'], manage: ['others'] }, B: { read: [], manage: ['night'] } };
+  state.account = { ...BOB, groups: ['cn=Desk,dc=corp', 'cn=Night,dc=corp'] };
+  const session = sessions.issue(await logIn('bob'));
+  expect(session).toMatchObject({ role: 'none', grants: { read: ['A.*'], manage: ['B'] } });
+  state.account = { ...BOB, groups: ['cn=Desk,dc=corp'] };
+  expect(await sessions.verify(session?.pass ?? '')).toMatchObject({ grants: { read: ['A.*'], manage: [] } });
 });
 
 test('the directory gets no login that is local, might be local, or has no TLS', async () => {

@@ -37,9 +37,12 @@ export function forwardLines(
   });
 }
 
-export const deadLetterLine = ({ at, topic, jms, why, payload, bytes }: DeadLetterRow): string => {
+export const deadLetterLine = ({ at, topic, jms, why, payload, bytes, isHidden }: DeadLetterRow): string => {
   // The last character may be cut.
   const isText = !payload.slice(0, -1).includes('\ufffd');
   const content = isText ? quoteClientId(payload) : `${pluralText(bytes, 'byte')} of binary data`;
-  return `${dateText(at)}  ${quoteClientId(jms?.messageId ?? jms?.type ?? topic)}  ${stripUnprintable(why)}  ${content}`;
+  const shown = isHidden
+    ? `${pluralText(bytes, 'byte')}; your role sees no reason or body`
+    : `${stripUnprintable(why)}  ${content}`;
+  return `${dateText(at)}  ${quoteClientId(jms?.messageId ?? jms?.type ?? topic)}  ${shown}`;
 };

@@ -17,7 +17,12 @@ import {
 } from '../core/index.ts';
 import type { Forward } from '../options.ts';
 import type { ForwardTarget, ConnectionTestResult } from '../ports.ts';
-import { MessageChange, MessageSearch, type DropTotals } from '../../../runtime/queues/index.ts';
+import {
+  MessageChange,
+  MessageSearch,
+  type DropTotals,
+  type MessageTally,
+} from '../../../runtime/queues/index.ts';
 import type {
   ForwardStatus,
   ForwardState,
@@ -98,7 +103,11 @@ export class ForwardAdmin {
   }
 
   /** Sets the oldest messages aside: those that arrived before `before`, or `count`. */
-  async skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<MoveResult> {
+  async skip(
+    name: string,
+    what: Readonly<{ before: number } | { count: number }>,
+    tally?: MessageTally,
+  ): Promise<MoveResult> {
     const { deps, running, skipping, sources } = this.#forwards;
     const forwarder = running.get(name);
     const { broker } = deps;
@@ -132,6 +141,7 @@ export class ForwardAdmin {
         );
       },
       (numbers) => ({ ...fail, numbers }),
+      tally,
     );
     skipping.delete(name);
     if (this.#forwards.isServing) sources.update();
@@ -140,7 +150,7 @@ export class ForwardAdmin {
   }
 
   /** Requeues the messages that were set aside. */
-  async requeueDeadLetters(name: string): Promise<MoveResult> {
+  async requeueDeadLetters(name: string, tally?: MessageTally): Promise<MoveResult> {
     const { context } = this.#forwards;
     const deadLetters = this.#deadLetters(name);
     if (deadLetters === null) return NOTHING_MOVED;
@@ -151,13 +161,14 @@ export class ForwardAdmin {
       { context, commit, isActive: () => true },
       { type: 'move', to: sourceQueueOf(deadLetters.name) },
       new MessageSearch(context, { queue: deadLetters.name }),
+      tally,
     );
     while (!move.isDone) await move.step();
     return { messages: move.messages, isFull: move.obstacle !== null, ...move.heldReport };
   }
 
   /** Removes the messages that were set aside. Returns how many. */
-  async removeDeadLetters(name: string): Promise<number> {
+  async removeDeadLetters(name: string, tally?: MessageTally): Promise<number> {
     const deadLetters = this.#deadLetters(name);
     if (deadLetters === null) return 0;
     const { queue, opId: group } = deadLetters;
@@ -165,11 +176,12 @@ export class ForwardAdmin {
       queue,
       () => true,
       (numbers) => ({ type: 'settleShared', group, numbers }),
+      tally,
     );
   }
 
   /** Removes the queue of a forward that no profile names, and the messages that were set aside. */
-  async end(name: string): Promise<RefusalReason> {
+  async end(name: string, tally?: MessageTally): Promise<RefusalReason> {
     const { deps, isServing, running } = this.#forwards;
     if (Object.hasOwn(deps.forwards(), name))
       return `forward ${name} is in the profile. Remove it there, and run \`lockstep apply\` first`;
@@ -177,6 +189,8 @@ export class ForwardAdmin {
     if (running.has(name)) return `forward ${name} is still stopping. Try again in a few seconds`;
     if (deps.broker.queues.get(forwardQueueName(name)) === null) return `there is no forward ${name}`;
     const queues = [deadLetterQueueOf(forwardQueueName(name)), forwardQueueName(name)];
+    for (const { queue } of queues.flatMap((one) => deps.broker.queues.get(one) ?? []))
+      for (const op of tally?.add(queue.length, queue.since(0)) ?? []) void this.#commit(op);
     // Both are proposed in this turn, so that they come before the queues of a new forward with this name.
     await Promise.all(queues.map((queue) => this.#commit({ type: 'endQueue', name: queue })));
     for (const queue of queues) this.#drops.forget(queue);
@@ -319,6 +333,7 @@ export class ForwardAdmin {
     queue: MessageQueue,
     shouldTake: (queued: QueuedMessage, before: number) => boolean | 'pass',
     opFor: (numbers: readonly number[]) => Op,
+    tally?: MessageTally,
   ): Promise<number> {
     let [done, from] = [0, 0];
     for (;;) {
@@ -331,6 +346,7 @@ export class ForwardAdmin {
         [checked, from] = [checked + 1, queued.number + 1];
       }
       if (checked === 0) return done;
+      for (const op of tally?.addNumbers(queue, numbers) ?? []) void this.#commit(op);
       await this.#commit(opFor(numbers));
       done += numbers.length;
     }

@@ -3,6 +3,9 @@ import * as z from 'zod';
 import { AdminError, adminErrors, listOf, resultSchema, timestamp } from '../../../admin/index.ts';
 import { turnsOf } from '../../../base/index.ts';
 import { deadLetterQueueOf } from '../../../core/broker/index.ts';
+import type { MessageTally } from '../../../runtime/queues/index.ts';
+import { withTally } from '../../../server/api/message-audit.ts';
+import { seesPreviews } from '../../../server/api/visibility.ts';
 import { addressOrigin } from '../core/index.ts';
 import { serves } from '../../../core/pair/index.ts';
 import type { ForwardReport } from '../../../core/verdict/index.ts';
@@ -116,7 +119,7 @@ export const forwardsEndpoint = endpoint({
       ),
     aside: listOf(deadLetterSchema).optional(),
   }),
-  handle: async (server, _, { query }) => {
+  handle: async (server, _, { query, principal }) => {
     const name = query.get('aside');
     const forwards = forwardReportsOf(server);
     const from = server.profile.forwards[query.get('name') ?? '']?.from;
@@ -126,7 +129,9 @@ export const forwardsEndpoint = endpoint({
       throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('the name of a forward'));
     return {
       ...common,
-      aside: await turnsOf(server.clock).run(listDeadLetters(server.broker, ownerOf(server, name))),
+      aside: await turnsOf(server.clock).run(
+        listDeadLetters(server.broker, ownerOf(server, name), seesPreviews(server, principal)),
+      ),
     };
   },
 });
@@ -176,25 +181,28 @@ export const forwardCommandEndpoint = endpoint({
   },
 });
 
+const queueCommandSchema = z.discriminatedUnion('type', [
+  z.strictObject({
+    type: z.literal('skip'),
+    name: z.string(),
+    oldest: z
+      .union([z.strictObject({ before: timestamp }), z.strictObject({ count: z.int().min(1) })])
+      .describe('The oldest messages to set aside: those that arrived before a time, or a given number.'),
+  }),
+  z.strictObject({
+    type: z.enum(['retry', 'remove']),
+    name: z.string(),
+    numbers: messageNumbersSchema.optional(),
+  }),
+  z.strictObject({ type: z.literal('end'), name: z.string() }),
+]);
+type QueueCommand = z.infer<typeof queueCommandSchema>;
+
 export const forwardQueueEndpoint = endpoint({
   role: 'decide',
   meaning:
     'Sets queued messages of a forward aside (`skip`), sends those that were set aside again (`retry`) or removes them (`remove`), or removes the queue of a forward that is no longer in any profile, with the messages that were set aside (`end`).',
-  requestSchema: z.discriminatedUnion('type', [
-    z.strictObject({
-      type: z.literal('skip'),
-      name: z.string(),
-      oldest: z
-        .union([z.strictObject({ before: timestamp }), z.strictObject({ count: z.int().min(1) })])
-        .describe('The oldest messages to set aside: those that arrived before a time, or a given number.'),
-    }),
-    z.strictObject({
-      type: z.enum(['retry', 'remove']),
-      name: z.string(),
-      numbers: messageNumbersSchema.optional(),
-    }),
-    z.strictObject({ type: z.literal('end'), name: z.string() }),
-  ]),
+  requestSchema: queueCommandSchema,
   expectedBody: 'a command for the messages of a forward',
   responseSchema: resultSchema({
     messages: z.number().describe('Number of messages affected.'),
@@ -207,44 +215,51 @@ export const forwardQueueEndpoint = endpoint({
     ...heldShape,
   }),
   needsActive: () => true,
-  event: (body) => ({
-    order: 'forward',
-    why: `${body.type} ${body.name}${'numbers' in body ? numbersText(body.numbers) : ''}`,
-  }),
-  handle: async (server, body) => {
-    const { forwards, clock } = server;
-    const { name } = body;
-    const status = forwards.list().find((one) => one.name === name);
-    if (status === undefined) return refusedBy(noSuchForward(name));
-    if (body.type === 'end') {
-      server.dropMonitor.flush(forwardQueueName(name));
-      const refusal = await withCommitTimeout(clock, forwards.end(name));
-      if (refusal === 'unconfirmed') return unconfirmedResult();
-      const { waiting, aside } = status;
-      return refusal === null ? doneResult({ messages: waiting + aside, aside }) : refusedBy(refusal);
-    }
-    const queue = ownerOf(server, name);
-    if (body.type !== 'skip' && body.numbers !== undefined) {
-      const [command, numbers] = [
-        body.type === 'retry' ? returnDeadLetters : discardDeadLetters,
-        body.numbers,
-      ];
-      return inTurn(server, queue, () => command(server, queue, numbers));
-    }
-    const moved = await whileMoving(
-      server,
-      name,
-      body.type === 'skip'
-        ? forwards.skip(name, body.oldest)
-        : body.type === 'retry'
-          ? forwards.requeueDeadLetters(name)
-          : forwards.removeDeadLetters(name).then((messages) => ({ messages, isFull: false })),
+  handle: (server, body, { principal }) => {
+    const why = `${body.type} ${body.name}${detailText(body)}`;
+    return withTally(server, { order: 'forward', why }, principal.name, (tally) =>
+      changeQueue(server, body, tally),
     );
-    if (moved === 'unconfirmed') return unconfirmedResult();
-    if (body.type === 'remove') server.drops.countPurged(deadLetterQueueOf(queue), moved.messages);
-    return doneResult(moved);
   },
 });
+
+function detailText(body: QueueCommand): string {
+  if (body.type !== 'skip') return 'numbers' in body ? numbersText(body.numbers) : '';
+  return 'count' in body.oldest
+    ? `, count ${body.oldest.count}`
+    : `, before ${new Date(body.oldest.before).toJSON()}`;
+}
+
+async function changeQueue(server: ServerContext, body: QueueCommand, tally: MessageTally) {
+  const { forwards, clock } = server;
+  const { name } = body;
+  const status = forwards.list().find((one) => one.name === name);
+  if (status === undefined) return refusedBy(noSuchForward(name));
+  if (body.type === 'end') {
+    server.dropMonitor.flush(forwardQueueName(name));
+    const refusal = await withCommitTimeout(clock, forwards.end(name, tally));
+    if (refusal === 'unconfirmed') return unconfirmedResult();
+    const { waiting, aside } = status;
+    return refusal === null ? doneResult({ messages: waiting + aside, aside }) : refusedBy(refusal);
+  }
+  const queue = ownerOf(server, name);
+  if (body.type !== 'skip' && body.numbers !== undefined) {
+    const [command, numbers] = [body.type === 'retry' ? returnDeadLetters : discardDeadLetters, body.numbers];
+    return inTurn(server, queue, () => command(server, queue, numbers, tally));
+  }
+  const moved = await whileMoving(
+    server,
+    name,
+    body.type === 'skip'
+      ? forwards.skip(name, body.oldest, tally)
+      : body.type === 'retry'
+        ? forwards.requeueDeadLetters(name, tally)
+        : forwards.removeDeadLetters(name, tally).then((messages) => ({ messages, isFull: false })),
+  );
+  if (moved === 'unconfirmed') return unconfirmedResult();
+  if (body.type === 'remove') server.drops.countPurged(deadLetterQueueOf(queue), moved.messages);
+  return doneResult(moved);
+}
 
 /** Waits as long as the dead letters of the forward change, because millions of messages take many commits. */
 async function whileMoving<T>(

@@ -2,6 +2,7 @@
 import type { MessageContent, Op } from '../../../core/broker/index.ts';
 import { batchLimit, BatchTarget, entering, leaving, sizeOf, type Obstacle, type TaskHost } from './batch.ts';
 import type { MessageSearch } from './message-search.ts';
+import type { MessageTally } from './message-tally.ts';
 
 /** `to`: the name of a declared queue, or of its dead letters. */
 export type ChangeAction = Readonly<{ type: 'move' | 'copy'; to: string } | { type: 'delete' }>;
@@ -25,8 +26,10 @@ export class MessageChange {
   next: number;
   readonly #host: TaskHost;
   readonly #action: ChangeAction;
+  readonly #tally: MessageTally | undefined;
 
-  constructor(host: TaskHost, action: ChangeAction, search: MessageSearch) {
+  constructor(host: TaskHost, action: ChangeAction, search: MessageSearch, tally?: MessageTally) {
+    this.#tally = tally;
     this.#host = host;
     this.#action = action;
     this.search = search;
@@ -102,8 +105,11 @@ export class MessageChange {
       } else if ((this.held += 1) <= HELD_NUMBERS_MAX) this.heldNumbers.push(number);
     }
     const group = broker.queues.get(name)?.opId;
-    if (group === undefined || taken.length === 0) return { ops: [], stoppedAt };
+    if (group === undefined || queue === undefined || taken.length === 0) return { ops: [], stoppedAt };
     const last: Op = isCopy ? { type: 'barrier' } : { type: 'settleShared', group, numbers: taken };
-    return { ops: [...(target?.ops ?? []), last], stoppedAt };
+    return {
+      ops: [...(target?.ops ?? []), last, ...(this.#tally?.addNumbers(queue, taken) ?? [])],
+      stoppedAt,
+    };
   }
 }

@@ -1,19 +1,26 @@
 /** Starts the tasks of operators on the messages of queues. A task ends when this server stops being active. */
 import type { Op } from '../../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../../connections/index.ts';
+import type { ReplicatedMetadata } from '../../metadata/index.ts';
 import { MessageChange, type ChangeAction } from './message-change.ts';
 import { MessageExport } from './message-export.ts';
 import { MessageImport, type ImportHost, type ImportOptions } from './message-import.ts';
 import { MessageSearch, type MessageChoice } from './message-search.ts';
+import { MessageTally, TALLY_NOTES, type TalliedCommand, type TallyNote } from './message-tally.ts';
 
 /** How long a batch waits while clients are slowed down, and how often it checks. */
 const [WAIT_MS_MAX, CHECK_MS] = [1_000, 5] as const;
 
-type Deps = Required<Pick<ImportHost, 'metadata' | 'drops' | 'admission'>>;
+type Deps = Required<Pick<ImportHost, 'drops' | 'admission'>> &
+  Readonly<{ metadata: Pick<ReplicatedMetadata, 'read' | 'operation' | 'namesBelow'> }>;
 
 export class QueueMessages implements BrokerPlugin {
   /** Called when this server stops being active. */
   onEnded: (() => void) | null = null;
+  /** Records a command that the previous active server had not finished. */
+  onInterrupted: ((note: TallyNote) => Promise<void>) | null = null;
+  /** The notes of the commands since this server became active. */
+  readonly #tallies = new Set<string>();
   readonly #context: ConnectionContext;
   readonly #deps: Deps;
   /** Gives up waiting for each commit. A new set each time this server becomes active; null while it is not. */
@@ -26,6 +33,11 @@ export class QueueMessages implements BrokerPlugin {
 
   begin(): void {
     this.#pending = new Set();
+    this.#tallies.clear();
+  }
+
+  claimed(): void {
+    if (this.onInterrupted !== null) void this.#reportInterrupted(this.onInterrupted);
   }
 
   end(): void {
@@ -40,13 +52,26 @@ export class QueueMessages implements BrokerPlugin {
     return () => pending !== null && pending === this.#pending;
   }
 
+  startTally(command: TalliedCommand): MessageTally {
+    const { broker, random } = this.#context;
+    const tally = new MessageTally({ broker, ...this.#deps }, TALLY_NOTES + random.id(), command);
+    this.#tallies.add(tally.note);
+    return tally;
+  }
+
+  /** Call this when both servers have the command's event. */
+  async endTally({ note, messages }: MessageTally): Promise<void> {
+    if (messages > 0 && this.#tallies.has(note)) await this.#removeNote(note);
+    this.#tallies.delete(note);
+  }
+
   search(choice: MessageChoice): MessageSearch {
     return new MessageSearch(this.#context, choice);
   }
 
   /** To return dead letters, move them to their queue. */
-  change(action: ChangeAction, choice: MessageChoice): MessageChange {
-    return new MessageChange(this.#host(), action, this.search(choice));
+  change(action: ChangeAction, choice: MessageChoice, tally?: MessageTally): MessageChange {
+    return new MessageChange(this.#host(), action, this.search(choice), tally);
   }
 
   export(choice: MessageChoice): MessageExport {
@@ -55,6 +80,20 @@ export class QueueMessages implements BrokerPlugin {
 
   import(options: ImportOptions): MessageImport {
     return new MessageImport(this.#host(), options);
+  }
+
+  async #reportInterrupted(report: (note: TallyNote) => Promise<void>): Promise<void> {
+    const [{ metadata }, isActive] = [this.#deps, this.whileActive()];
+    for (const id of await metadata.namesBelow(TALLY_NOTES)) {
+      const text = metadata.read(TALLY_NOTES + id);
+      if (text === null || !isActive() || this.#tallies.has(TALLY_NOTES + id)) continue;
+      await report(JSON.parse(text) as TallyNote); // Written by `MessageTally`.
+      await this.#removeNote(TALLY_NOTES + id);
+    }
+  }
+
+  #removeNote(note: string): Promise<boolean> {
+    return this.#commit(() => [this.#deps.metadata.operation(note, '', null)], this.whileActive());
   }
 
   #host(): ImportHost {

@@ -41,8 +41,10 @@ export function DeadLettersCard({
     if (tools !== undefined || how === 'returned') changed();
     return movedText(moved, how);
   };
+  // `MessagesCard` shows these buttons only with the role or the grant.
   const returnButton = (label: string, what: string, which: Which): JSX.Element => (
     <CommandButton
+      role="none"
       label={label}
       title={`Return ${what} to ${name}?`}
       act={`Return ${what}`}
@@ -69,6 +71,7 @@ export function DeadLettersCard({
         <>
           {returnButton('Return …', `message ${number}`, { numbers: [number] })}
           <CommandButton
+            role="none"
             label="Delete …"
             title={`Delete message ${number} of ${name}?`}
             act={`Delete message ${number}`}

@@ -4,10 +4,10 @@ import type { ComponentChildren, JSX } from 'preact';
 import { countWithNoun } from '../../../base/index.ts';
 import { Button, Card } from '../../components/index.ts';
 import { countText, timeText } from '../../format.ts';
-import { whyForbidden } from '../../session.ts';
+import { whyNotGranted } from '../../session.ts';
 import { isStale } from '../../state.ts';
 import { MessageList } from './message-list.tsx';
-import { FIRST_PAGE, type BrowsedMessage, type Browsing, type MessagePage } from './use-browsing.ts';
+import { FIRST_PAGE, queueOf, type BrowsedMessage, type Browsing, type MessagePage } from './use-browsing.ts';
 
 /** What only the messages and dead letters of a queue have. */
 export type MessageTools = Readonly<{
@@ -40,7 +40,8 @@ type MessagesCardProps = Readonly<{
 export function MessagesCard(props: MessagesCardProps): JSX.Element {
   const { title, browsing, tools, count, commands, commandsFor = tools?.commandsFor, children } = props;
   const { where, page, problem, show } = browsing;
-  const role = whyForbidden('decide');
+  const role = whyNotGranted('read', queueOf(where));
+  const mayManage = whyNotGranted('manage', queueOf(where)) === null;
   const found = tools?.found ?? null;
   const messages = found ?? page?.messages;
   const hasContent = count > 0 || messages !== undefined;
@@ -60,7 +61,7 @@ export function MessagesCard(props: MessagesCardProps): JSX.Element {
               </Button>
             ) : null}
             {/* Beside matches or ticks, "all" could be taken to mean only these. */}
-            {canBrowse && !tools?.chosen.value.length ? commands : null}
+            {mayManage && canBrowse && !tools?.chosen.value.length ? commands : null}
             {tools?.commands}
             {canBrowse ? (
               <span class="soft">
@@ -83,7 +84,7 @@ export function MessagesCard(props: MessagesCardProps): JSX.Element {
           where={where}
           messages={messages}
           chosen={tools?.chosen}
-          commandsFor={commandsFor}
+          commandsFor={mayManage ? commandsFor : tools?.commandsFor}
         >
           {found === null && page !== null ? <PageEnd page={page} show={show} /> : null}
         </MessageList>

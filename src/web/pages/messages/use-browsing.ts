@@ -17,6 +17,11 @@ export type MessageSource = Pick<
   ApiRequestBody<Endpoints['POST /browse']['requestSchema']>,
   'source' | 'name'
 >;
+
+/** Null unless they are the messages or dead letters of a queue. */
+export const queueOf = ({ source, name }: MessageSource): string | null =>
+  source === 'deadLetters' ? `DLQ.${name}` : source === 'queue' ? name : null;
+
 type Answer = Extract<ResponseTo<'POST /browse'>, { kind: 'done' }>;
 export type BrowsedMessage = Answer['messages'][number];
 

@@ -4,7 +4,7 @@ import { get, post } from '../../api.ts';
 import { Card, PageTitle } from '../../components/index.ts';
 import { nameText } from '../../item-link.tsx';
 import { queuesIn, type QueueRow } from '../../named-queues.tsx';
-import { whyForbidden } from '../../session.ts';
+import { whyForbidden, whyNotGranted } from '../../session.ts';
 import { activeServer, type PairResponse } from '../../state.ts';
 import { usePolling } from '../../use-polling.ts';
 import { DeadLettersCard, FailoverNote, MessagesCard, useBrowsing, useOutcome } from '../messages/index.ts';
@@ -69,7 +69,11 @@ function ExistingQueue({
         {isMqttShared ? (
           <span class="soft">A shared subscription of MQTT has no commands.</span>
         ) : role !== null ? (
-          <span class="soft">The commands are not shown. {role}</span>
+          whyNotGranted('manage', name) === null ? (
+            <PurgeButton queue={queue} outcome={outcome} changed={changed} />
+          ) : (
+            <span class="soft">The commands are not shown. {role}</span>
+          )
         ) : state === 'waits' ? null : (
           <>
             <PauseButton queue={queue} changed={refresh} />

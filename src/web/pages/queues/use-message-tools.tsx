@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { Button } from '../../components/index.ts';
+import { currentUser, whyNotGranted } from '../../session.ts';
 import { useOutcome, type Browsing, type MessageTools } from '../messages/index.ts';
 import { ImportDialog } from './import-dialog.tsx';
 import { TaskDialog, TASKS, type TaskType } from './task-dialog.tsx';
@@ -28,10 +29,12 @@ export function useMessageTools(browsing: Browsing, count: number, changed: () =
       }}
     >{`${label} …`}</Button>
   );
+  const mayManage = whyNotGranted('manage', name) === null;
+  const mayCopy = Boolean(currentUser.value?.grants?.manage?.length);
   const buttons = (choice: MessageChoice, which: string): JSX.Element[] =>
-    (['move', 'copy', 'delete', 'export'] as const).map((type) =>
-      button(type, choice, TASKS[type].verb + which),
-    );
+    (['move', 'copy', 'delete', 'export'] as const)
+      .filter((type) => mayManage || type === 'export' || (type === 'copy' && mayCopy))
+      .map((type) => button(type, choice, TASKS[type].verb + which));
   const commands = (): JSX.Element[] => {
     if (chosen.value.length > 0)
       return buttons({ name, numbers: [...chosen.value] }, ` ${chosen.value.length} chosen`);
@@ -41,7 +44,7 @@ export function useMessageTools(browsing: Browsing, count: number, changed: () =
         : buttons(search.matches, search.matches.numbers?.length === 1 ? ' the match' : ' all matches');
     // A purge deletes all of them.
     const forAll = count === 0 ? [] : buttons({ name }, ' all').filter(({ key }) => key !== 'delete');
-    return [...forAll, button('import', { name }, 'Import')];
+    return mayManage ? [...forAll, button('import', { name }, 'Import')] : forAll;
   };
   const open = dialog.value;
   const ends = {

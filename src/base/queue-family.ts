@@ -1,8 +1,9 @@
 /**
- * A family of queues in a rule: `queues#HR.*`, where `*` stands for any text. It includes the dead letters of these
+ * A family of queues in a rule or a grant: `queues#HR.*`, where `*` stands for any text. It includes the dead letters of these
  * queues. This is not a valid topic filter, so no rule from before format 5 has this form.
  */
-import { FAMILY_PREFIX, matchesPieces } from '../../base/index.ts';
+import { matchesPieces } from './pattern.ts';
+import { FAMILY_PREFIX } from './topic-filter.ts';
 
 export const QUEUES = '$queue/';
 const DEAD_LETTERS = 'DLQ.';
@@ -10,8 +11,9 @@ const DEAD_LETTERS = 'DLQ.';
 /** `pieces`: the texts between its stars. `namesDeadLetters`: it starts with `DLQ.`, so it covers only those. */
 export type QueueFamily = Readonly<{ pieces: readonly string[]; namesDeadLetters: boolean }>;
 
+/** Takes the pattern with or without its prefix. */
 export function queueFamilyOf(filter: string): QueueFamily {
-  const pattern = filter.slice(FAMILY_PREFIX.length);
+  const pattern = filter.replace(FAMILY_PREFIX, '');
   return { pieces: pattern.split('*'), namesDeadLetters: pattern.startsWith(DEAD_LETTERS) };
 }
 

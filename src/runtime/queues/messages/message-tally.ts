@@ -1,0 +1,81 @@
+/**
+ * Counts the messages that an operator's command moves or removes, with their first IDs, for the audit trail. Each batch
+ * commits a note with the tally so far. So after a takeover, the new active server knows what the command had done.
+ */
+import { countWithNoun, visibleText } from '../../../base/index.ts';
+import {
+  queuedBytes,
+  readMessage,
+  cachedFieldsOf,
+  type Broker,
+  type Op,
+  type QueuedMessage,
+} from '../../../core/broker/index.ts';
+import type { ReplicatedMetadata } from '../../metadata/index.ts';
+
+export const TALLY_NOTES = 'audit/';
+const [IDS_MAX, ID_LENGTH_MAX] = [50, 100] as const;
+/** Reading an ID reads its message, within one turn. */
+const READ_BYTES_MAX = 64 * 1024 ** 2;
+/** An earlier release does not remove the note. */
+const NOTE_MS = 90 * 86_400_000;
+
+/** The fields of the command's event. */
+export type TalliedCommand = Readonly<{ order: string; why: string; by: string }>;
+export type TallyNote = TalliedCommand & Readonly<{ text: string }>;
+type Deps = Readonly<{ broker: Pick<Broker, 'headers'>; metadata: Pick<ReplicatedMetadata, 'operation'> }>;
+
+export class MessageTally {
+  readonly note: string;
+  readonly command: TalliedCommand;
+  /** Includes those whose change is not committed yet. */
+  messages = 0;
+  readonly #deps: Deps;
+  readonly #ids: string[] = [];
+  #readBytes = 0;
+
+  constructor(deps: Deps, note: string, command: TalliedCommand) {
+    this.#deps = deps;
+    this.note = note;
+    this.command = command;
+  }
+
+  /** Returns what to propose together with the change. It reads only the first few of `messages`. */
+  add(count: number, messages: Iterable<QueuedMessage | null>): Op[] {
+    if (count === 0) return [];
+    this.messages += count;
+    for (const queued of messages) {
+      if (this.#ids.length >= IDS_MAX || this.#readBytes >= READ_BYTES_MAX) break;
+      if (queued !== null) this.#ids.push(this.#idOf(queued));
+    }
+    const note: TallyNote = { ...this.command, text: this.text() };
+    return [this.#deps.metadata.operation(this.note, JSON.stringify(note), NOTE_MS)];
+  }
+
+  /** The same for some messages of a queue. */
+  addNumbers(
+    queue: Readonly<{ get(number: number): QueuedMessage | null }>,
+    numbers: readonly number[],
+  ): Op[] {
+    return this.add(
+      numbers.length,
+      numbers.slice(0, IDS_MAX - this.#ids.length).map((number) => queue.get(number)),
+    );
+  }
+
+  /** `messages`: how many were committed. */
+  text(messages = this.messages): string {
+    const ids = this.#ids.slice(0, messages);
+    const which = ids.length < messages ? `, of which the first ${ids.length}` : '';
+    return countWithNoun(messages, 'message') + (ids.length === 0 ? '' : `${which}: ${ids.join(' ')}`);
+  }
+
+  #idOf(queued: QueuedMessage): string {
+    const message = readMessage(queued);
+    const id = message && cachedFieldsOf(message, this.#deps.broker.headers)('JMSMessageID');
+    this.#readBytes += queuedBytes(queued);
+    return typeof id === 'string'
+      ? visibleText(JSON.stringify(id.slice(0, ID_LENGTH_MAX)))
+      : `#${queued.number}`;
+  }
+}

@@ -1,0 +1,18 @@
+/** What an operator may see in the answers that several roles share. Source: docs/clients/access.md. */
+import { mayUse, type Permissions } from '../../admin/index.ts';
+import { deadLetterQueueOf } from '../../core/broker/index.ts';
+import type { ServerContext } from '../context.ts';
+
+export const seesQueue = (operator: Permissions, name: string): boolean =>
+  operator.role !== 'none' || [name, deadLetterQueueOf(name)].some((one) => mayUse(operator, ['read', one]));
+
+/** True if it may see parts of bodies without a grant. */
+export const seesPreviews = ({ profile }: Pick<ServerContext, 'profile'>, { role }: Permissions): boolean =>
+  role === 'decide' || (role !== 'none' && profile.admin.previews === 'show');
+
+/** The condition `text` of an audit entry: a string of JSON, which may be cut, within another one. */
+const SEARCH_TEXT = /, text \\"(?:[^"\\]|\\\\(?:\\.|[^"\\])?|\\[^"\\])*(?:\\")?/g;
+
+/** Removes what operators have looked for in bodies from the JSON of events, because it is a part of each match. */
+export const withoutSearchTexts = (json: string): string =>
+  json.replaceAll(SEARCH_TEXT, ', text (not shown)');
