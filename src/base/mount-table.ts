@@ -3,6 +3,8 @@
 export type MountEntry = Readonly<{
   /** `major:minor`. */
   device: string;
+  /** The directory of the file system that is mounted. */
+  root: string;
   point: string;
   /** `nfs4`, `cifs`, `ext4`. */
   type: string;
@@ -19,12 +21,13 @@ export type MountEntry = Readonly<{
 export const parseMounts = (table: string): MountEntry[] =>
   table.split('\n').flatMap((line) => {
     const [before = '', after] = line.split(' - ');
-    const [, , device, , point, mountOptions = ''] = before.split(' ');
+    const [, , device, root = '/', point, mountOptions = ''] = before.split(' ');
     if (after === undefined || device === undefined || point === undefined) return [];
     const [type = '', source = '', options = ''] = after.split(' ');
     return [
       {
         device,
+        root: unescaped(root),
         point: unescaped(point),
         type,
         source: unescaped(source),

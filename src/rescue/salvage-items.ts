@@ -1,6 +1,6 @@
 /** Finds what a server has set aside, with the notes beside it. Source: PROTOCOL.md §2 Tail. */
 import { createHash } from 'node:crypto';
-import { basename, join } from 'node:path';
+import { basename, join, dirname } from 'node:path';
 import {
   awaitsDecision,
   DECIDED_LINE,
@@ -30,9 +30,10 @@ export async function findSetAside(root: string): Promise<SetAsideItem[]> {
   const sources: SalvageSource[] = [];
   for (const store of await namesIn(root)) {
     const path = join(root, store);
-    if (/\.aside-\d+$/.test(store)) sources.push({ kind: 'store', path });
-    for (const name of await namesIn(path))
-      if (/^journal\.damaged-\d+$/.test(name)) sources.push({ kind: 'journal', path: join(path, name) });
+    const damaged = (await namesIn(path)).filter((name) => /^journal\.damaged-\d+$/.test(name));
+    // A damaged journal stands for its store, whose own journal is empty.
+    if (isSetAside(store) && damaged.length === 0) sources.push({ kind: 'store', path });
+    for (const name of damaged) sources.push({ kind: 'journal', path: join(path, name) });
     for (const name of await namesIn(join(path, 'cut')))
       if (name.endsWith('.seg')) sources.push({ kind: 'tail', path: join(path, 'cut', name) });
   }
@@ -45,7 +46,7 @@ async function itemOf(source: SalvageSource): Promise<SetAsideItem> {
   const text = await readFile(noteFileOf(source), 'utf8').catch(() => '');
   const note = parseTailNote(text);
   const line = note === null ? '' : tailNoteLine(note);
-  const hash = createHash('sha256').update(basename(source.path) + line);
+  const hash = createHash('sha256').update(basename(ownerOf(source)) + line);
   return {
     ...source,
     note,
@@ -59,7 +60,12 @@ async function itemOf(source: SalvageSource): Promise<SetAsideItem> {
 export const markDecided = (item: SalvageSource): Promise<void> =>
   writeFile(noteFileOf(item), DECIDED_LINE, { flag: 'a' });
 
-const noteFileOf = ({ kind, path }: SalvageSource): string =>
-  kind === 'tail' ? `${path}.txt` : join(path, 'reason.txt');
+export const isSetAside = (store: string): boolean => /\.aside-\d+$/.test(store);
+
+/** Returns the file or directory whose note counts. */
+const ownerOf = ({ path }: SalvageSource): string => (isSetAside(dirname(path)) ? dirname(path) : path);
+
+const noteFileOf = (source: SalvageSource): string =>
+  source.kind === 'tail' ? `${source.path}.txt` : join(ownerOf(source), 'reason.txt');
 
 const namesIn = (path: string): Promise<string[]> => readdir(path).catch(() => []);

@@ -3,16 +3,16 @@
  * a whole store. For a store, it reads only messages from after its history diverged from the current store's,
  * because the pair has the earlier ones. Source: PROTOCOL.md §2 Tail, Force.
  */
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { DamageError } from '../base/index.ts';
 import { isInternalAddress, topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
-import { claimId, seq, type ClaimId, type EpochStart } from '../core/pair/index.ts';
+import { claimId, seq, type ClaimId, type EpochStart, type Epoch, type Seq } from '../core/pair/index.ts';
 import { claimIdIn, endOf, sharedEpochs, type TailEvidence } from '../core/replication/index.ts';
-import { JournalCorruptError, archivedSegmentStart, readArchivedSegment } from '../io/journal/index.ts';
+import { JournalCorruptError, readArchivedSegment } from '../io/journal/index.ts';
 import { readdir, readFile } from '../io/side-process/index.ts';
 import { openLmdbState, StoreError } from '../io/store/index.ts';
 import { JournalMessageReader, type JournalMessage } from './journal-message-reader.ts';
-import type { SalvageSource } from './salvage-items.ts';
+import { isSetAside, type SalvageSource } from './salvage-items.ts';
 
 /** `claimId` and `place` identify a message permanently, whichever file contains it. */
 export type SalvagedMessage = JournalMessage & Readonly<{ claimId: ClaimId }>;
@@ -20,7 +20,7 @@ export type SalvagedMessage = JournalMessage & Readonly<{ claimId: ClaimId }>;
 export type SalvageSummary = Readonly<{
   evidence: TailEvidence;
   times: Readonly<{ first: number; last: number }> | null;
-  /** Number of files that can't be read to the end, plus entries from a newer release. */
+  /** Number of gaps in the journal that the state does not fill, plus entries from a newer release. */
   unreadable: number;
 }>;
 
@@ -40,62 +40,57 @@ export async function salvageMessages(
 ): Promise<SalvageSummary> {
   const { kind, path, note } = source;
   const files = kind === 'tail' ? [path] : await segmentsIn(kind === 'store' ? join(path, 'journal') : path);
-  const divergedAt =
+  const { epochs, common, isSameClaim } =
     kind === 'tail'
-      ? 0
-      : Math.min(note?.after ?? Infinity, await divergenceOf(files, root, kind === 'journal', running));
+      ? { epochs: [], common: 0, isSameClaim: false }
+      : await compareHistory(files, root, running);
+  const divergedAt = Math.min(note?.after ?? Infinity, common);
   const found = new JournalMessageReader();
-  const summary = { isAcknowledged: (note?.committed ?? 0) > divergedAt && kind === 'store', damaged: 0 };
-  const first =
-    files[0] === undefined
-      ? Infinity
-      : kind === 'store'
-        ? (await archivedSegmentStart(files[0])).last.seq
-        : 0;
+  const summary = { isAcknowledged: (note?.committed ?? 0) > divergedAt && kind !== 'tail', damaged: 0 };
   const store = kind === 'store' ? path : dirname(path);
-  const takeFromState = async (after: number, through: number): Promise<void> => {
-    if (kind === 'journal' && running !== undefined) return;
-    // A store that is not set aside may be open in its server.
-    const waiting =
-      running !== undefined || (kind === 'journal' && !/\.aside-\d+$/.test(store))
-        ? null
-        : await onlyInState(store, files, Math.max(after, divergedAt), through).catch((failure: unknown) => {
-            // The journal may still be intact.
-            if (![StoreError, DamageError, JournalCorruptError].some((type) => failure instanceof type))
-              throw failure;
-            return null;
-          });
-    if (waiting === null) summary.damaged += 1;
-    else await take(waiting);
+  // A store that is not set aside may be open in its server.
+  const hasState = running === undefined && (kind === 'store' || isSetAside(store));
+  let lastRead = kind === 'tail' ? null : divergedAt;
+  /** Takes what the journal is missing from the state. Returns false if that ends too early. */
+  const fill = async (through: number): Promise<boolean> => {
+    const stored = hasState
+      ? await onlyInState(store, epochs, lastRead ?? 0, through).catch(nullIfCorrupt)
+      : null;
+    await take(stored?.messages ?? []);
+    return stored !== null && stored.appliedSeq >= through;
   };
-  if (kind === 'store' && first > divergedAt) await takeFromState(divergedAt, first);
-  let lastRead = 0;
+  const skipTo = async (last: number): Promise<void> => {
+    if (last <= (lastRead ??= last)) return;
+    if (!(await fill(last))) summary.damaged += 1;
+    lastRead = last;
+  };
+  let isEnd = false;
   for (const file of files) {
-    const before = Number.parseInt(basename(file), 10) - 1;
-    if (kind === 'journal' && before > Math.max(lastRead, divergedAt)) await takeFromState(lastRead, before);
-    lastRead = before;
     // The claim that wrote the current entry.
     let claim: ClaimId | null = null;
-    try {
-      await readArchivedSegment(file, async (entries, start) => {
-        const messages: SalvagedMessage[] = [];
-        for (const entry of entries) {
-          claim = entry.kind === 'claim' ? claimIdIn(entry) : (claim ?? claimAt(start.epochs, entry.seq));
-          lastRead = entry.seq;
-          if (entry.seq <= divergedAt) continue;
-          if (entry.committed > (kind === 'tail' ? start.last.seq : divergedAt))
-            summary.isAcknowledged = true;
-          for (const one of found.read(entry)) messages.push({ ...one, claimId: claim });
-        }
-        await take(messages);
-      });
-    } catch (failure) {
-      if (!(failure instanceof JournalCorruptError)) throw failure;
-      summary.damaged += 1;
-    }
+    const end = await readArchivedSegment(file, async (entries, start) => {
+      lastRead ??= start.last.seq;
+      await skipTo((entries[0]?.seq ?? 0) - 1);
+      const messages: SalvagedMessage[] = [];
+      for (const entry of entries) {
+        claim =
+          entry.kind === 'claim'
+            ? claimIdIn(entry)
+            : (claim ?? claimAt(kind === 'tail' ? start.epochs : epochs, entry.seq));
+        if (entry.seq <= divergedAt) continue;
+        lastRead = entry.seq;
+        if (entry.committed > (kind === 'tail' ? start.last.seq : divergedAt)) summary.isAcknowledged = true;
+        for (const one of found.read(entry)) messages.push({ ...one, claimId: claim });
+      }
+      await take(messages);
+    }).catch(nullIfCorrupt);
+    if (end !== null) await skipTo(end.last.seq);
+    isEnd = end?.isEnd === true;
   }
-  // A segment is read only up to its damage.
-  if (kind === 'journal') await takeFromState(lastRead, Infinity);
+  // A damaged journal may also have lost its last segments.
+  if (kind === 'journal') await skipTo(note?.committed ?? 0);
+  if (!isEnd || kind === 'journal') await fill(Infinity);
+  if (!isEnd && !(kind === 'journal' && isSameClaim)) summary.damaged += 1;
   return {
     evidence: summary.isAcknowledged ? 'acknowledged' : (note?.evidence ?? 'possible'),
     times: found.times,
@@ -109,20 +104,24 @@ export const matchesTopicFilter = ({ content }: SalvagedMessage, filter: string)
 export const isLaterOp = (a: OpId, b: OpId): boolean =>
   a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
 
+function nullIfCorrupt(failure: unknown): null {
+  if ([StoreError, DamageError, JournalCorruptError].some((type) => failure instanceof type)) return null;
+  throw failure;
+}
+
 /** Returns queued messages that are still in the state but no longer in the journal. */
 async function onlyInState(
   path: string,
-  files: readonly string[],
-  divergedAt: number,
-  first: number,
-): Promise<SalvagedMessage[]> {
-  const epochs = (await historyOf(files)).epochs;
+  epochs: readonly EpochStart[],
+  after: number,
+  through: number,
+): Promise<Readonly<{ messages: SalvagedMessage[]; appliedSeq: number }>> {
   const state = await openLmdbState(join(path, 'state'));
   try {
     const found = new Map<string, SalvagedMessage>();
     for (const message of storedMessages(state)) {
       const { opId, address } = message;
-      if (opId.seq <= divergedAt || opId.seq > first || isInternalAddress(address)) continue;
+      if (opId.seq <= after || opId.seq > through || isInternalAddress(address)) continue;
       message.compact();
       const { qos, isRetained, expiresAt, payload, properties, header } = message;
       found.set(`${opId.seq}.${opId.index}`, {
@@ -132,38 +131,60 @@ async function onlyInState(
         claimId: claimAt(epochs, opId.seq),
       });
     }
-    return [...found.values()].sort((a, b) => (isLaterOp(a.place, b.place) ? 1 : -1));
+    const messages = [...found.values()].sort((a, b) => (isLaterOp(a.place, b.place) ? 1 : -1));
+    return { messages, appliedSeq: state.appliedSeq };
   } finally {
     await state.close();
   }
 }
 
-/** Returns the last entry that these segments and the current store have in common. `isDamaged`: their end is unknown. */
-async function divergenceOf(
+/** Returns the epoch table of these segments, and the last entry that they can have in common with the current store. */
+async function compareHistory(
   files: readonly string[],
   root: string,
-  isDamaged: boolean,
   running?: History,
-): Promise<number> {
+): Promise<Readonly<{ epochs: readonly EpochStart[]; common: number; isSameClaim: boolean }>> {
   const current = (await readFile(join(root, 'current'), 'utf8').catch(() => '')).trim();
-  if (current === '') return 0;
-  const [kept, live] = [
-    await historyOf(files),
-    running ?? (await historyOf(await segmentsIn(join(root, current, 'journal')))),
-  ];
-  const shared = sharedEpochs(kept.epochs, live.epochs);
-  return Math.min(
-    endOf(kept.epochs, shared - 1, seq(isDamaged ? live.last : kept.last)),
-    endOf(live.epochs, shared - 1, seq(live.last)),
-  );
+  const live =
+    running ?? (await historyOf(current === '' ? [] : await segmentsIn(join(root, current, 'journal'))));
+  const { epochs } = await historyOf(files, live.epochs);
+  const shared = sharedEpochs(epochs, live.epochs);
+  return {
+    epochs,
+    isSameClaim: shared > 0 && shared === live.epochs.length,
+    common: Math.min(...[epochs, live.epochs].map((one) => endOf(one, shared - 1, seq(live.last)))),
+  };
 }
 
-/** The epoch table through the last entry of a journal's segments. */
-async function historyOf(files: readonly string[]): Promise<History> {
+/** The epoch table through the last entry of a journal's segments. `known`: supplies the claims that damage has destroyed. */
+async function historyOf(files: readonly string[], known: readonly EpochStart[] = []): Promise<History> {
   const newest = files.at(-1);
   if (newest === undefined) return { epochs: [], last: 0 };
-  const { epochs, last } = await readArchivedSegment(newest, () => Promise.resolve());
-  return { epochs, last: last.seq };
+  const firsts = new Map<Epoch, Seq>();
+  const end = await readArchivedSegment(newest, async (entries) => {
+    for (const entry of entries) if (!firsts.has(entry.epoch)) firsts.set(entry.epoch, entry.seq);
+  }).catch(nullIfCorrupt);
+  const read = end?.epochs ?? [];
+  const lost = [...firsts]
+    .filter(([epoch]) => !read.some((one) => one.epoch === epoch))
+    .map(
+      ([epoch, firstSeq]) =>
+        known.find((one) => one.epoch === epoch && one.firstSeq < firstSeq) ?? {
+          epoch,
+          firstSeq,
+          claimId: claimId(`epoch ${epoch}`),
+        },
+    );
+  const epochs = [...read, ...lost].sort((a, b) => a.epoch - b.epoch);
+  // A damaged header takes the earlier claims with it.
+  const earlier = known.slice(
+    0,
+    Math.max(
+      0,
+      known.findIndex((one) => one.claimId === epochs[0]?.claimId),
+    ),
+  );
+  return { epochs: [...earlier, ...epochs], last: end?.last.seq ?? 0 };
 }
 
 const claimAt = (epochs: readonly EpochStart[], at: number): ClaimId =>

@@ -10,7 +10,7 @@ export const resourceErrors = {
 
 export const webErrors = {
   LS_WEB_PORT: (address: string, why: string) =>
-    `the web console is not available at ${address} (${why}). Change web.port, or set it to 0 for no web console`,
+    `the web console is not available at ${address} (${why}). If only the address is missing, it opens as soon as that is there. Otherwise change web.port, or set it to 0 for no web console`,
 } as const;
 
 export const salvageErrors = {

@@ -54,7 +54,7 @@ test.runIf(process.getuid?.() === 0)(
     await pair.server('secondary').line(/Secondary Server switched to PASSIVE /);
     cable('primary', 'down');
     const why =
-      /Primary Server switched to WAITING \(from ACTIVE: switchover: the secondary is better off.*eth0.*no link/;
+      /Primary Server switched to WAITING \(from ACTIVE: switchover: the primary has a problem.*eth0.*no link/;
     await Promise.all(SERVERS.map((server) => pair.server(server).line(why)));
     await pair.server('primary').line(/Primary Server switched to PASSIVE /);
     for (const server of SERVERS)

@@ -5,8 +5,10 @@
  * @module-tag integration
  */
 import { createHash } from 'node:crypto';
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { makeImage } from '../../scripts/package/image/image.ts';
@@ -51,13 +53,14 @@ function unpack(file: string, layout: string, root: string): Config {
   return image.config;
 }
 
-/** Arguments: the root, the user, and the command. Each container gets empty volumes and a read-only root. */
-const ENGINE = `root=$1 user=$2; shift 2
+/** Arguments: the root, the user, the file of a disk for the data or '', and the command. Other volumes are empty, and the root is read-only. */
+const ENGINE = `root=$1 user=$2 disk=$3; shift 3
   mount --bind "$root" "$root"; mount -o remount,bind,ro "$root"
   mount -t proc proc "$root/proc"; mount --rbind /dev "$root/dev"
   for volume in "$root/etc/lockstep" "$root/var/lib/lockstep"; do
     mount -t tmpfs -o "$(stat -c uid=%u,gid=%g,mode=%a "$volume")" volume "$volume"
   done
+  [ -z "$disk" ] || { mount -o loop,noinit_itable "$disk" "$volume"; chown "$user" "$volume"; }
   exec chroot --userspec="$user" "$root" "$@"`;
 
 describe.runIf(mayBoot)('the container image', () => {
@@ -81,10 +84,11 @@ describe.runIf(mayBoot)('the container image', () => {
     { pid }: Plugged,
     words: readonly string[],
     variables: readonly string[] = [],
+    disk = '',
   ): Container {
     const environment = ['env', '-i', ...config.Env, ...variables];
     const spaces = ['nsenter', `--net=/proc/${pid}/ns/net`, 'unshare', '--mount', '--pid', '--kill-child'];
-    const command = [root, config.User, ...environment, ...config.Entrypoint, ...words];
+    const command = [root, config.User, disk, ...environment, ...config.Entrypoint, ...words];
     // The shell prints its process ID, which `unshare` then has.
     const start = ['sh', '-c', 'echo $$; exec "$@"', 'sh'];
     const program = new ClientProcess([...start, ...spaces, 'sh', '-ec', ENGINE, 'sh', ...command]);
@@ -100,11 +104,16 @@ describe.runIf(mayBoot)('the container image', () => {
     return {
       program,
       signal: (name) => process.kill(first(), name),
+      pause: (isPaused) =>
+        void (
+          disk !== '' &&
+          spawnSync('/usr/sbin/fsfreeze', [isPaused ? '-f' : '-u', `/proc/${first()}/root/var/lib/lockstep`])
+        ),
       exec: (...more) => run('nsenter', [`--target=${first()}`, ...enter, ...environment, ...more]),
     };
   }
 
-  test('a pair from the environment is healthy, reaps orphans, and stops cleanly on SIGTERM', async () => {
+  async function threeMachines() {
     const [first, second, third] = await Promise.all([machine(), machine(), machine()]);
     createSwitch(third, first, second);
     first.run('ip', 'address', 'add', '10.77.0.2/24', 'dev', 'eth0');
@@ -118,6 +127,11 @@ describe.runIf(mayBoot)('the container image', () => {
       'LOCKSTEP_SECONDARY=10.77.0.3',
       'LOCKSTEP_WITNESS=10.77.0.1',
     ];
+    return { first, second, third, key, pair };
+  }
+
+  test('a pair from the environment is healthy, reaps orphans, and stops cleanly on SIGTERM', async () => {
+    const { first, second, third, key, pair } = await threeMachines();
     const witness = container(third, ['witness', 'serve'], [key]);
     const primary = container(first, ['serve'], [...pair, 'LOCKSTEP_SERVER=primary']);
     const secondary = container(second, ['serve'], [...pair, 'LOCKSTEP_SERVER=secondary']);
@@ -138,6 +152,47 @@ describe.runIf(mayBoot)('the container image', () => {
     witness.signal('SIGTERM');
     expect(await witness.program.ended).toBe(0);
   });
+
+  test(
+    'a pair recovers from late addresses, and from a pause of all three disks',
+    { tags: ['long'] },
+    async () => {
+      const { first, second, third, key, pair } = await threeMachines();
+      const roles = [
+        [first, ['serve', '--set', 'backchannel.host=10.77.0.2'], [...pair, 'LOCKSTEP_SERVER=primary']],
+        [second, ['serve', '--set', 'backchannel.host=10.77.0.3'], [...pair, 'LOCKSTEP_SERVER=secondary']],
+        [third, ['witness', 'serve'], [key, 'LOCKSTEP_WITNESS_HOST=10.77.0.1']],
+      ] as const;
+      for (const n of roles.keys()) run('/usr/sbin/mkfs.ext4', ['-q', `${root}.${n}`, '1G']);
+      const start = () =>
+        roles.map(([host, words, variables], n) => container(host, words, variables, `${root}.${n}`));
+      let all = start();
+      const isProtected = async (): Promise<void> => {
+        await all[0]?.program.waitForLine('switched to WAITING');
+        all[0]?.exec('lockstep', 'wait', 'protected', '--for', '2m');
+      };
+      await isProtected();
+      for (const { signal } of all) signal('SIGKILL');
+      await Promise.all(all.map(({ program }) => program.ended));
+
+      const addresses = (verb: string): void => {
+        for (const [n, host] of [third, first, second].entries())
+          host.run('ip', 'address', verb, `10.77.0.${n + 1}/24`, 'dev', n === 0 ? 'br0' : 'eth0');
+      };
+      addresses('del');
+      all = start();
+      await Promise.all(all.map(({ program }) => program.waitForLine('does not have the address')));
+      addresses('add');
+      await isProtected();
+
+      onTestFinished(() => all.forEach(({ pause }) => pause(false)));
+      for (const { pause } of all) pause(true);
+      // Longer than all timeouts. A server may log nothing, because a frozen file system also blocks its reads of the state.
+      await sleep(40_000);
+      for (const { pause } of all) pause(false);
+      await isProtected();
+    },
+  );
 
   test('a server is restarted if it asks for that, but not after it has stopped itself', async () => {
     // Takes the place of a server that is restarted by an operator, and whose disk then fails.
@@ -164,6 +219,8 @@ type Container = Readonly<{
   program: ClientProcess;
   /** Sends a signal to its first process. */
   signal: (name: NodeJS.Signals) => void;
+  /** Pauses its disk, or ends the pause. Only for a container with a disk. */
+  pause: (isPaused: boolean) => void;
   /** Runs a command in it, which must succeed. */
   exec: (...words: string[]) => string;
 }>;

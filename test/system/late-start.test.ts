@@ -94,7 +94,8 @@ test('a witness waits for its mount and its address', async () => {
     return new ServerUnderTest('primary', child);
   };
   const mount = `mkdir -p ${directory} ${directory}-disk; mount --bind ${directory}-disk ${directory}`;
-  await sh(`${mount}; ${ADDRESS}`);
+  // It gives up root's permissions for those of the directory's owner.
+  await sh(`${mount}; ${ADDRESS}; chown nobody ${directory}; chmod 711 ${pair.home}`);
   await killAfter(start(), /is listening/, join(pair.home, 'lockstep'));
   await sh(`umount -l ${directory}; ${NO_ADDRESS}`);
   const witness = start();
@@ -103,6 +104,18 @@ test('a witness waits for its mount and its address', async () => {
   await witness.line(/does not have the address 10\.77\.0\.5/);
   await sh(ADDRESS);
   await witness.line(/is listening/);
+});
+
+test('the web console opens when its address is there', async () => {
+  const pair = await freshPair(['web.host=10.77.0.5']);
+  const { sh } = await ownMachine(pair, true);
+  const server = pair.start('primary');
+  await server.line(/LS_WEB_PORT/);
+  await server.line(STARTED);
+  await sh(ADDRESS);
+  await server.line(/web console is now available/);
+  server.kill('SIGTERM');
+  expect(await server.ended).toBe(0);
 });
 
 test('a restart is refused while an add-on can no longer be loaded', async () => {

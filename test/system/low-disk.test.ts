@@ -130,7 +130,7 @@ test.runIf(canMount)(
       120_000,
     );
     await publisher.finish();
-    expect(pair.server(passive).lines.slice(from).join('\n')).toContain('is better off than');
+    expect(pair.server(passive).lines.slice(from).join('\n')).toContain('has a problem that');
     await rm(foreign);
     await pair.waitUntilProtected();
   },

@@ -194,6 +194,36 @@ test('a server that is alone waits at a damaged message until an operator gives 
   expect(await summary()).not.toContain('confirm-loss');
 });
 
+test('export and move name the damaged messages that they leave out, and the other store is not cleared unasked', async () => {
+  const { pair, active, passive } = await protectedPair(SETTINGS);
+  const queue = (words: string, input?: string) => pair.run(`queue ${words} --on`, active, [], input);
+  for (const name of ['orders', 'later']) await queue(`create ${name} --yes`);
+  await queue(
+    'import orders -',
+    textsOf(20, () => 70_000)
+      .map((body) => JSON.stringify({ body }))
+      .join('\n'),
+  );
+  await stop(pair, passive);
+  await pair.waitForState(active, 'STANDALONE');
+  await stop(pair, active);
+  const file = join(await storeOf(pair, active), 'state/data.mdb');
+  await change(file, (await readFile(file)).indexOf('<message 7>'), 1, () => 1);
+  pair.start(active);
+  await pair.waitForState(active, 'STANDALONE');
+  for (const words of [`export orders --file ${pair.home}/export`, 'move orders --to later --all --yes'])
+    expect(await queue(words)).toMatchObject({
+      code: 5,
+      output: expect.stringMatching(/^(?=.*ed 19 messages)(?=.*left out damaged messages, from number 7)/s),
+    });
+  const before = await storeOf(pair, passive);
+  expect(await pair.run('clear', passive, [], 'yes\n')).toMatchObject({
+    code: 5,
+    output: expect.stringContaining('has a damaged store'),
+  });
+  expect(await storeOf(pair, passive)).toBe(before);
+});
+
 test.runIf(process.getuid?.() === 0)(
   'a full synchronisation without space names the outdated store, which one command removes',
   { tags: ['integration'] },
@@ -229,14 +259,15 @@ test.runIf(process.getuid?.() === 0)(
   },
 );
 
-test('if the only journal is damaged in a claim, each check says so, and salvage takes the messages from the state', async () => {
+test('if the only journal is damaged in a claim, each check says so, and the status offers the messages behind the damage', async () => {
   const { pair, active, passive } = await protectedPair();
   await publish(pair, []);
   await stop(pair, passive);
   await pair.waitForState(active, 'STANDALONE');
   const texts = textsOf(20, () => 100);
   await publish(pair, texts);
-  await stop(pair, active);
+  pair.server(active).kill('SIGKILL');
+  await pair.server(active).ended;
   await change(join(await storeOf(pair, active), 'journal', segmentName(1)), BLOCK + 20, 1, () => 1);
   await Promise.all(SERVERS.map((name) => pair.start(name).line(/switched to WAITING/)));
   const { output } = await pair.run('store check --on', passive);
@@ -247,6 +278,9 @@ test('if the only journal is damaged in a claim, each check says so, and salvage
   await pair.run('force-active', passive, ['--why', 'damage'], `${active} is off\n`);
   pair.start(active);
   await pair.waitUntilProtected();
+  await expect
+    .poll(async () => (await pair.status(passive))?.salvage)
+    .toMatchObject([{ messages: 20, isExact: true }]);
   expect((await pair.run('salvage send', active, ['1', '--yes'])).output).toContain(
     '20 messages were published',
   );

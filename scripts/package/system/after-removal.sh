@@ -14,7 +14,7 @@ homes /etc/lockstep/pairs/*/server.env | while read -r each; do
 done
 home=$(homes /etc/lockstep/server.env)
 home=${home:-/var/lib/lockstep}
-rm -rf /etc/lockstep /var/log/lockstep
+rm -rf /etc/lockstep /var/log/lockstep /var/cache/lockstep-witness
 rmdir "$home/pairs" 2>/dev/null || true
 rmdir "$home" 2>/dev/null || [ ! -d "$home" ] ||
   echo "lockstep: the stores are still in $home, with all queued messages. Delete them once you no longer need them."

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdir, readFile, realpath, stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { dirname } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { errorCode, mountContaining, parseMounts, type MountEntry } from '../../base/index.ts';
 import { unresolvedName, type Obstacle } from '../../core/verdict/index.ts';
 import {
@@ -34,8 +34,11 @@ type Note = Readonly<{ hosts: readonly string[]; mounts: readonly UsedMount[] }>
 
 const ALWAYS_THERE = ['', '0.0.0.0', '127.0.0.1'];
 
-/** Never rejects, because a start needs no note. */
-export async function rememberResources({ notes: [first, copy], resources }: Start): Promise<void> {
+/** Never rejects, because a start needs no note. `isCopyOnly`: for root, before it gives up its permissions. */
+export async function rememberResources(
+  { notes: [first, copy], resources }: Start,
+  isCopyOnly = false,
+): Promise<void> {
   const [{ hosts, data, files }, table] = await Promise.all([resources(), mountTable()]);
   const pointOf = async (path: string): Promise<string> =>
     mountContaining(await realpath(path).catch(() => path), table)?.point ?? '/';
@@ -48,7 +51,12 @@ export async function rememberResources({ notes: [first, copy], resources }: Sta
   }
   const needsCopy = ![...early, await pointOf(dirname(copy))].includes(await pointOf(dirname(first)));
   await Promise.allSettled([
-    writeNote(first, { hosts: [...new Set(hosts)].filter((host) => !ALWAYS_THERE.includes(host)), mounts }),
+    isCopyOnly
+      ? null
+      : writeNote(first, {
+          hosts: [...new Set(hosts)].filter((host) => !ALWAYS_THERE.includes(host)),
+          mounts,
+        }),
     writeNote(copy, { hosts: [], mounts: needsCopy ? mounts : [] }),
   ]);
 }
@@ -75,7 +83,7 @@ async function missingMount(
   for (const { path, point, inode } of mounts) {
     // Data that is there without its mount is not the same data, whereas a file may have been moved.
     if (path !== data && !(files.includes(path) && (await inodeOf(path)) === '')) continue;
-    // This also triggers an automatic mount. systemd mounts some directories onto themselves, only for its services.
+    // This also triggers an automatic mount.
     if ((await inodeOf(`${point}/.`)) === inode || (await mountTable()).some((one) => one.point === point))
       continue;
     return {
@@ -102,8 +110,14 @@ async function missingHost(used: Note, { hosts }: Resources): Promise<Obstacle |
   return null;
 }
 
-const mountTable = async (): Promise<MountEntry[]> =>
-  parseMounts(await readMountTable()).filter(({ type }) => type !== 'autofs');
+/** Leaves out the directories that systemd mounts onto themselves for a service, because those are never missing. */
+async function mountTable(): Promise<MountEntry[]> {
+  const all = parseMounts(await readMountTable()).filter(({ type }) => type !== 'autofs');
+  return all.filter(({ device, root, point }) => {
+    const outer = point === '/' ? null : mountContaining(dirname(point), all);
+    return outer?.device !== device || join(outer.root, relative(outer.point, point)) !== root;
+  });
+}
 
 /** Returns an empty text if the path is missing. */
 const inodeOf = (path: string): Promise<string> =>

@@ -95,13 +95,15 @@ async function fromWholeStore(
   for (const { server, client } of await backupSources(profile)) {
     try {
       await download(client);
-      for (const failure of failures) console.error(`${failure}, so it was taken from the ${server}.`);
+      for (const failure of failures) console.error(`${failure}. The backup is from the ${server}.`);
       return server;
     } catch (failure) {
       const damage = damageOf(await client.status().catch(() => null));
       if (errorCode(failure) !== 'ECONNRESET' && !(failure instanceof AdminError && damage)) throw failure;
       failures.push(
-        `The backup from the ${server} broke off${damage === undefined ? '' : `, because ${damage}`}`,
+        damage === undefined
+          ? `The backup from the ${server} was interrupted`
+          : `The ${server} can't supply a backup, because ${damage}`,
       );
     }
   }

@@ -20,6 +20,7 @@ export async function serveWitness(settings: Omit<WitnessSettings, 'release' | '
   });
   onReloadSignal(() => undefined);
   try {
+    if (process.getuid?.() === 0) await rememberResources(start, true);
     // Root would leave files that the service can't read.
     dropPrivileges(settings.directory, null);
     const witness = await startWitness({ ...settings, release: version, log });

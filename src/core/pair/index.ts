@@ -159,4 +159,4 @@ export {
 } from './write.ts';
 export { whyYield, URGENT_PAUSE_MS, YIELD_PAUSE_MS, type NeedsReport } from './yield.ts';
 export { withLockLabels, lockLabels, type LockLocation } from './lock-labels.ts';
-export { mayHaveMessages, needsRepair, reportsDamage } from './repair.ts';
+export { FOUND_WHOLE, mayHaveMessages, needsRepair, reportsDamage } from './repair.ts';

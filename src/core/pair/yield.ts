@@ -4,6 +4,7 @@
  * to the table here. Source: PROTOCOL.md §2 Yield.
  */
 import { NEEDED_TO_CLAIM, type UnmetNeed, type Need } from './health.ts';
+import { isGoodCopy } from './repair.ts';
 
 /**
  * The needs that a server meets and does not meet, according to its own checks. Needs that it can't check are in
@@ -17,7 +18,7 @@ export type NeedsReport = Readonly<{
 
 /**
  * `afterMs`: how long the active must be missing it while the passive has it. `isOptional`: a passive that does not
- * report it, such as an earlier release, is no worse off for that. `isUrgent`: such a passive is even better off, and neither
+ * report it, such as an earlier release, is no worse off for that. `isUrgent`: neither
  * an operator's switchover nor a recent automatic one is a reason to stay.
  */
 type YieldReason = Readonly<{ need: Need; afterMs: number; isOptional?: true; isUrgent?: true }>;
@@ -33,7 +34,7 @@ export const YIELD_REASONS: readonly YieldReason[] = [
   // As long as publishers wait for a passive that is the only one short of space (rule Shrink).
   { need: 'room', afterMs: 60_000 },
   // The repair follows at once, so the roles can't flap (rule Repair).
-  { need: 'integrity', afterMs: 0, isUrgent: true },
+  { need: 'integrity', afterMs: 0, isOptional: true, isUrgent: true },
   // By then, the service has been restarted several times.
   { need: 'services', afterMs: 2_000 },
   // Only if the profile allows it (rule Crawl).
@@ -58,7 +59,7 @@ export function whyYield(
   for (const reason of YIELD_REASONS) {
     const { need } = reason;
     const unmet = own.lacks.find((one) => one.need === need);
-    const peerHas = reason.isUrgent ? !peer.lacks.some((one) => one.need === need) : peer.has.includes(need);
+    const peerHas = need === 'integrity' ? isGoodCopy(peer.lacks, peer.has) : peer.has.includes(need);
     if (unmet !== undefined && peerHas) return { ...reason, why: unmet.why };
     // The passive may be worse off in a more serious matter.
     if (

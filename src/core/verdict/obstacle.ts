@@ -10,9 +10,13 @@ import type { ReportedStatus } from './reported-status.ts';
 
 export type Obstacle = Readonly<{ why: string; todo: string }>;
 
+const NAME_REMEDY = 'Check the name service (DNS)';
+
+export const isAboutName = ({ todo }: Obstacle): boolean => todo.startsWith(NAME_REMEDY);
+
 export const unresolvedName = (name: string, machine: string): Obstacle => ({
   why: `${machine} can't resolve the name ${name}`,
-  todo: `Check the name service (DNS) of ${machine}, or add ${name} to its hosts file.`,
+  todo: `${NAME_REMEDY} of ${machine}, or add ${name} to its hosts file.`,
 });
 
 /** Returns the remaining steps of a restore to `server`, from `next` on. */

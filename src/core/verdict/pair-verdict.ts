@@ -14,6 +14,7 @@ import {
   syncProgressText,
   unresolvedName,
   verdictSentence,
+  isAboutName,
   type Obstacle,
 } from './obstacle.ts';
 import { certificateOutage, outageOf, diskFullOutage, type Outage } from './outage.ts';
@@ -54,6 +55,13 @@ export function pairVerdict(pair: ReportedStatuses & Readonly<{ silences?: Silen
   if (causes.length === 0 || found.word === 'PROTECTED') return found;
   const why = distinct(causes.map((cause) => cause.why)).join('. Also: ');
   const todo = distinct(causes.map((cause) => cause.todo)).join(' ');
+  // The name of a container resolves only while it is running.
+  if (
+    found.word === 'ALONE' &&
+    (pair.primary === null || pair.secondary === null) &&
+    causes.every(isAboutName)
+  )
+    return { ...found, why: `${found.why}. Also: ${why}`, todo: `${found.todo} If it is running: ${todo}` };
   return found === NO_RESPONSE
     ? { ...found, why, todo }
     : {

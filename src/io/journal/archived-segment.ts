@@ -3,37 +3,75 @@
  * that was set aside.
  */
 import { open } from 'node:fs/promises';
-import type { Entry, JournalPosition } from '../../core/replication/index.ts';
-import { JournalCorruptError } from './errors.ts';
+import { basename } from 'node:path';
+import { epoch, seq } from '../../core/pair/index.ts';
+import { journalStart, sizeOfEntry, type Entry, type JournalPosition } from '../../core/replication/index.ts';
+import { isZero, proofOfCommit, scanEntries } from './scan.ts';
+import { newTerminator } from './segment-header.ts';
 import { SegmentReader } from './segment-reader.ts';
 
 /** Receives entries, whose bytes are valid until the promise has fulfilled. */
 type OnEntries = (entries: readonly Entry[], start: JournalPosition) => Promise<void>;
 
-/** The position before the first entry. Rejects with `JournalCorruptError` if the file is not a segment. */
-export const archivedSegmentStart = (path: string): Promise<JournalPosition> =>
-  withReader(path, async (reader) => (await headerOf(path, reader)).start);
+/** The position after the last readable entry. `isEnd`: false if unreadable ones may follow. */
+type ArchivedEnd = JournalPosition & Readonly<{ isEnd: boolean }>;
 
 /**
- * Reads the entries, some at a time, up to the first invalid one, and returns the position after the last.
- * Rejects like `archivedSegmentStart`.
+ * Reads the entries, some at a time, and skips damaged ones. The epoch table is then missing their claims.
+ * Rejects with `JournalCorruptError` if the disk can't read the file.
  */
-export const readArchivedSegment = (path: string, onEntries: OnEntries): Promise<JournalPosition> =>
+export const readArchivedSegment = (path: string, onEntries: OnEntries): Promise<ArchivedEnd> =>
   withReader(path, async (reader) => {
-    const { start, size } = await headerOf(path, reader);
-    let found: Entry[] = [];
-    const { position } = await reader.entries(
-      size,
-      start,
-      (entry) => void found.push(entry),
-      async () => {
-        const entries = found;
-        found = [];
-        await onEntries(entries, start);
-      },
-    );
-    return position;
+    const reading = await reader.header();
+    const { start, terminator } =
+      reading.kind === 'header' ? reading.header : { start: startByName(path), terminator: newTerminator() };
+    const found: Entry[] = [];
+    const read = (at: number, from: JournalPosition) =>
+      reader.entries(
+        at,
+        from,
+        (entry) => void found.push(entry),
+        () => onEntries(found.splice(0), start),
+      );
+    let { position, end } =
+      reading.kind === 'header' ? await read(reading.size, start) : { position: start, end: 0 };
+    const { bytes, isEnded } = await reader.written(end, terminator);
+    for (const offset = end; ;) {
+      const rest = bytes.subarray(end - offset);
+      if (end > 0 && (rest.length === 0 || (!isEnded && isZero(rest)))) return { ...position, isEnd: true };
+      const next = nextIntact(rest, position, end === 0);
+      if (next === null) return { ...position, isEnd: false };
+      ({ position, end } = await read(end + next.at, next.from));
+    }
   });
+
+const startByName = (path: string): JournalPosition => ({
+  ...journalStart,
+  last: { ...journalStart.last, seq: seq((Number.parseInt(basename(path), 10) || 1) - 1) },
+});
+
+/**
+ * Finds the first entry behind the damage with which `bytes` begin. A damaged message may itself contain the bytes of
+ * entries. So an entry counts only if it directly follows the damaged entry or header, or leads to the end of the segment.
+ */
+function nextIntact(
+  bytes: Buffer,
+  { last, epochs }: JournalPosition,
+  isHeader: boolean,
+): Readonly<{ at: number; from: JournalPosition }> | null {
+  const size = sizeOfEntry(bytes, 0);
+  for (let skipped = 1; ;) {
+    const entry = proofOfCommit(bytes, seq(last.seq + (isHeader ? 0 : 1)), 0, skipped);
+    if (entry === null || entry === 'unclear') return null;
+    const at = entry.bytes.byteOffset - bytes.byteOffset;
+    const before = { epoch: epoch(entry.epoch - (entry.kind === 'claim' ? 1 : 0)), seq: seq(entry.seq - 1) };
+    const from = { last: before, chain: entry.before, epochs };
+    if (at === size || (isHeader && before.seq === last.seq)) return { at, from };
+    const { end } = scanEntries(bytes, at, from, () => undefined);
+    if (end === bytes.length) return { at, from };
+    skipped = Math.max(end, at + 1);
+  }
+}
 
 async function withReader<T>(path: string, read: (reader: SegmentReader) => Promise<T>): Promise<T> {
   const handle = await open(path, 'r');
@@ -42,13 +80,4 @@ async function withReader<T>(path: string, read: (reader: SegmentReader) => Prom
   } finally {
     await handle.close();
   }
-}
-
-async function headerOf(
-  path: string,
-  reader: SegmentReader,
-): Promise<{ start: JournalPosition; size: number }> {
-  const reading = await reader.header();
-  if (reading.kind !== 'header') throw new JournalCorruptError(path, 0, reading.why);
-  return { start: reading.header.start, size: reading.size };
 }

@@ -10,7 +10,7 @@ export {
   remedyFor,
   storageErrorReason,
 } from './errors.ts';
-export { archivedSegmentStart, readArchivedSegment } from './archived-segment.ts';
+export { readArchivedSegment } from './archived-segment.ts';
 export { createJournal, openJournal, type JournalPaths } from './open-journal.ts';
 export { type JournalOptions } from './options.ts';
 export { segmentName } from './segment.ts';

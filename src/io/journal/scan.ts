@@ -52,11 +52,16 @@ export function scanEntries(
  * entry, current or left over from the file's earlier use. Inside an entry that is half overwritten, a match
  * counts only if its seq is possible at that position: entries are dense, and none is shorter than its head.
  * A wrong match only causes a full synchronisation and never loses anything.
- * With `committed` 0, it finds any entry after `bad`.
+ * With `committed` 0, it finds any entry after `bad`. `from`: the first byte at which it may begin.
  */
-export function proofOfCommit(bytes: Buffer, bad: Seq, committed: number = bad): Entry | 'unclear' | null {
+export function proofOfCommit(
+  bytes: Buffer,
+  bad: Seq,
+  committed: number = bad,
+  from = 1,
+): Entry | 'unclear' | null {
   let left = bytes.length * CHECKED_PART_MAX;
-  for (let found = bytes.indexOf(MAGIC, 1 + MAGIC_BEHIND); found !== -1;) {
+  for (let found = bytes.indexOf(MAGIC, from + MAGIC_BEHIND); found !== -1;) {
     const begin = found - MAGIC_BEHIND;
     const size = sizeOfEntry(bytes, begin);
     left -= size ?? 0;

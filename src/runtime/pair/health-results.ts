@@ -1,8 +1,16 @@
 /** Stores the result of the last health check for each need of this server. Source: core/pair/health.ts. */
 import type { Clock } from '../../base/index.ts';
-import type { UnmetNeed, HealthCheck, Need, CheckResult } from '../../core/pair/index.ts';
+import {
+  FOUND_WHOLE,
+  type UnmetNeed,
+  type HealthCheck,
+  type Need,
+  type CheckResult,
+} from '../../core/pair/index.ts';
 
 export class HealthResults {
+  /** Set while the peer reports damage, once a check has found this store whole (rule Repair). */
+  isFoundWhole = false;
   readonly #checks = new Map<Need, HealthCheck>();
   readonly #clock: Clock;
   readonly #changed: () => void;
@@ -52,7 +60,7 @@ export class HealthResults {
   }
 
   /** The needs that are met with something to spare. Every beat reports them too. */
-  get has(): readonly Need[] {
-    return this.#has;
+  get has(): readonly string[] {
+    return this.isFoundWhole ? [...this.#has, FOUND_WHOLE] : this.#has;
   }
 }

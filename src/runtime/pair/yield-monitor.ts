@@ -82,7 +82,7 @@ export class YieldMonitor {
     const { me, requestSwitchover } = this.#deps;
     this.#pending = null;
     this.#pause();
-    this.#requestedReason = `the ${otherServer(me)} is better off than the ${me}: ${why}`;
+    this.#requestedReason = `the ${me} has a problem that the ${otherServer(me)} does not have: ${why}`;
     requestSwitchover(this.#requestedReason, need);
   }
 

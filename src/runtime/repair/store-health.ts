@@ -9,7 +9,7 @@ const EMERGENCY = 'see "A damaged store" in docs/EMERGENCY.md';
 const GIVE_UP = 'lockstep store give-up';
 
 const REMEDIES = {
-  automatic: (other) => `wait: the pair repairs this store from the ${other}`,
+  automatic: (other) => `wait: the pair checks the store of the ${other}, and repairs this one from it`,
   checking: () => 'wait until the whole store is checked',
   peerAway: (other) =>
     `start the ${other}, from which this store is then repaired. If its store is lost, ${EMERGENCY}`,

@@ -16,6 +16,7 @@ import { DamageLosses } from './damage-losses.ts';
 import { blockedCopy, damagedStore, damageText, wholeStore, type RepairOutlook } from './store-health.ts';
 
 const TICK_MS = 1_000;
+const RETRY_MS = 30_000;
 const COMMAND_MS_MAX = 30_000;
 
 export type StoreEvent = Readonly<{ what: 'damaged' | 'repaired' | 'given up'; why: string }>;
@@ -43,13 +44,20 @@ export class StoreRepair {
   #isBusy = false;
   /** The keys that were last given up automatically. If they stay, another attempt would not help. */
   #givenUp = '';
+  /** When a check last began because the active server reports damage. Null while it reports none. */
+  #askedAt: number | null = null;
   #cancelTick: Cancel | null = () => undefined;
 
   constructor(deps: StoreRepairDeps) {
     const { replica } = deps.replication;
     this.#deps = deps;
     this.losses = new DamageLosses(deps.metadata);
-    this.check = new StoreCheck({ ...deps, replica, onEnded: () => this.#tickAfter(0) });
+    this.check = new StoreCheck({
+      ...deps,
+      replica,
+      isUrgent: () => this.#askedAt !== null,
+      onEnded: () => this.#tickAfter(0),
+    });
     replica.integrity.onFound = () => this.#tickAfter(0);
     this.#tickAfter(0);
   }
@@ -160,6 +168,7 @@ export class StoreRepair {
     if (integrity.isDamaged && !this.#isBusy) integrity.readAgain();
     if (integrity.isDamaged && pair.takesClients) this.#examine();
     const { isDamaged, record } = integrity;
+    pair.health.isFoundWhole = this.#verifyForPeer();
     const isKept = this.#isPeerDamaged
       ? record.isKept ||
         isDamaged ||
@@ -173,6 +182,23 @@ export class StoreRepair {
     if (obstacle !== null && pair.peerServes) pair.health.record('copy', blockedCopy(me, obstacle));
     else if (pair.health.at('copy') !== null) pair.health.record('copy', checkPassed('no obstacle'));
     replication.reviewRepair();
+  }
+
+  /** Checks this store before a damaged active server hands over to it. Returns true once it is found whole. */
+  #verifyForPeer(): boolean {
+    if (!this.#isPeerDamaged || !this.#deps.pair.peerServes || this.#integrity.isDamaged) {
+      this.#askedAt = null;
+      return false;
+    }
+    const now = this.#deps.clock.now();
+    if (
+      this.#askedAt === null ||
+      (this.check.report?.result === 'interrupted' && now - this.#askedAt >= RETRY_MS)
+    ) {
+      this.#askedAt = now;
+      this.check.start();
+    }
+    return this.check.report?.result === 'whole';
   }
 
   #reportChange(): void {

@@ -57,6 +57,9 @@ export async function reasonToKeep(
   const { replica, log } = deps;
   const { epochs, last } = replica.store.journal;
   const isSameClaim = epochs.at(-1)?.claimId === record.claimId;
+  // The journal was set aside. Salvage finds out whether a Force has left a part of it out.
+  if (last.seq === 0 && replica.integrity.isDamaged && record.forced.length > 0)
+    return `its journal was corrupt\n${tailNoteLine({ evidence: 'possible', after: origin.last.seq, committed: replica.store.state.appliedSeq })}`;
   // The active server has more entries of its own epoch than the snapshot.
   if (diverged === null && (last.seq === 0 || isSameClaim)) return null;
   const shared = sharedEpochs(epochs, origin.epochs);

@@ -24,6 +24,8 @@ type StoreCheckDeps = Readonly<{
   clock: Clock;
   log: Log;
   options: StoreCheckOptions;
+  /** Returns true if queues may be waiting for the result. Traffic then does not slow the check down. */
+  isUrgent: () => boolean;
   onEnded: () => void;
 }>;
 
@@ -79,7 +81,7 @@ export class StoreCheck {
   }
 
   async #run({ number }: CheckReport): Promise<void> {
-    const { replica, clock, log, options, onEnded } = this.#deps;
+    const { replica, clock, log, options, isUrgent, onEnded } = this.#deps;
     const { store, integrity } = replica;
     const isCurrent = (): boolean => !this.#isStopped && this.#report?.number === number;
     let gone = integrity.record.damage;
@@ -95,7 +97,8 @@ export class StoreCheck {
           integrity.add(damage);
         }
         this.#report = { number, bytes: (bytes += step.bytes), result: null, why };
-        const rate = options.checkRate / (replica.appliedSeq === appliedSeq ? 1 : TRAFFIC_DIVISOR);
+        const rate =
+          options.checkRate / (replica.appliedSeq === appliedSeq || isUrgent() ? 1 : TRAFFIC_DIVISOR);
         [dueAt, appliedSeq] = [
           Math.max(clock.now(), dueAt + (1_000 * step.bytes) / rate),
           replica.appliedSeq,

@@ -79,9 +79,11 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     isQuick ? null : measureDisk('store', store.path, DISK_TIMES, user),
     isQuick ? [] : checkDirectory(profile, running?.access),
   ]);
+  // An expired certificate has a finding of its own.
+  const hasExpired = running?.certificates.some(({ until }) => until < Date.now()) === true;
   const healthChecks = (running?.healthChecks ?? []).filter(({ need, isMet }) =>
     ['lock', 'acknowledgements', 'disk', 'speed', 'integrity', 'copy', 'certificates'].includes(need)
-      ? isMet === false
+      ? isMet === false && !(need === 'certificates' && hasExpired)
       : need !== 'share' || lock.kind === 'share',
   );
   const findings = [

@@ -145,7 +145,7 @@ export class SalvageMonitor {
   /** Returns null if it is too early to compare a store with the pair's history. */
   async #count(item: SetAsideItem): Promise<SalvageCase | null> {
     const { server, root, pair, replication } = this.#deps;
-    if (item.kind === 'store' && !pair.takesClients && pair.state !== 'PASSIVE') return null;
+    if (item.kind !== 'tail' && !pair.takesClients && pair.state !== 'PASSIVE') return null;
     const { epochs, stamp } = replication.replica.view();
     let [messages, acknowledged, last] = [0, 0, ''];
     const isExact = await salvageMessages(

@@ -20,7 +20,7 @@ import {
   type ApiRoutes,
   type Principal,
 } from '../../admin/index.ts';
-import { errorText } from '../../base/index.ts';
+import { errorText, errorCode, type Cancel } from '../../base/index.ts';
 import { isSecure } from '../../io/tls-port/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { webErrors } from '../errors.ts';
@@ -36,20 +36,23 @@ import type { WebSession } from './web-sessions.ts';
 /** Interval at which the session of a page that is watching the pair is checked again. */
 const SESSION_CHECK_MS = 5_000;
 
+const RETRY_MS = 2_000;
+
 /** Null if the profile has no web console, or if its port can't be opened. A server runs without it. */
 export async function openWebServer(
   server: ServerContext,
   routes: ApiRoutes,
   certificate: () => SecureContextOptions,
 ): Promise<ApiPort | null> {
-  const { profile, log } = server;
+  const { profile, clock, log } = server;
   const { host, port } = profile.web;
   if (port === 0) return null;
-  try {
+  let files: ReturnType<typeof loadStaticFiles> | undefined;
+  const open = async (): Promise<ApiPort> => {
     if (ownPorts(profile).includes(port)) throw new Error('another port of this server has the same number');
-    const front = new WebServer(server, await loadStaticFiles());
+    const front = new WebServer(server, await (files ??= loadStaticFiles()));
     const isEndpoint = (path: string): boolean => `GET ${path}` in routes || `POST ${path}` in routes;
-    return await openApiPort({
+    return openApiPort({
       ...profile.web,
       tls: {},
       certificate,
@@ -60,14 +63,35 @@ export async function openWebServer(
       resolvePath: (path) => front.proxies.resolvePath(path, isEndpoint),
       isFromProxy: (request) => front.proxies.allowsPlain(request),
       acceptsPasswords: false,
-      clock: server.clock,
+      clock,
       log,
     });
-  } catch (error) {
+  };
+  const waiting: { cancel?: Cancel } = {};
+  const retry = (): null => {
+    waiting.cancel = clock.after(RETRY_MS, () => {
+      attempt = open().then((opened) => {
+        log.write({ level: 'info', text: `The web console is now available at ${host}:${port}` });
+        return opened;
+      }, retry);
+    });
+    return null;
+  };
+  let attempt = open().catch((error: unknown) => {
     const text = webErrors.LS_WEB_PORT(`${host}:${port}`, errorText(error));
     log.write({ level: 'warn', code: 'LS_WEB_PORT', text });
-    return null;
-  }
+    // An address or a name may come late. A port that is in use belongs to another program.
+    return /^(EADDRNOTAVAIL|EAFNOSUPPORT|ENOTFOUND|EAI_)/.test(errorCode(error) ?? '') ? retry() : null;
+  });
+  if ((await attempt) === null && waiting.cancel === undefined) return null;
+  return {
+    port,
+    close: async () => {
+      const opened = await attempt;
+      waiting.cancel?.();
+      await opened?.close();
+    },
+  };
 }
 
 /** The server's other ports. They are opened later, and the web console must not take one of them. */

@@ -139,6 +139,7 @@ export const rounds: readonly Round[] = [
   round('a cut, and the passive is too slow', ['long', 'cut-slow'], { claims: 2, cuts: 1, delays: 1 }),
   round('two operations and a crash', ['long', 'crash-operations'], { claims: 2, crashes: 1, operations: 2 }),
   round('a store is damaged', ['long', 'damage'], { claims: 2, damages: 1, operations: 1 }),
+  round('both stores are damaged', ['long', 'damages'], { claims: 2, damages: 2 }),
   round('both disks stall', ['long', 'stalls'], { claims: 2, stalls: 2 }),
   round('a switchover, and a disk stalls', ['long', 'switchover-stall'], {
     claims: 2,

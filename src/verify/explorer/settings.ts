@@ -64,6 +64,7 @@ export const CLAUSES = {
   clocksOutliveSession: 'a standby that was too slow may resume if its channel was down (rule Progress)',
   cloneReplaced: 'a store with the same ID as the active one catches up without being replaced (rule Grow)',
   shrinkBeforeRepair: 'a damaged store is replaced while the record names it (rule Repair)',
+  wholeSource: 'a damaged store is replaced although the active one is damaged too (rule Repair)',
   stopNoteVersion: 'the note that a server left when it stopped counts for any record (rule Stop)',
   connectionEnds: 'frames that outlive their connection',
 } as const;

@@ -246,12 +246,25 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
     'disk',
     status.disk === undefined ? null : `${sizeText(status.disk.free)} free of ${sizeText(status.disk.size)}`,
   ] as const;
+  const wholeAt = status.integrity?.wholeAt;
+  const isDamaged = status.looks?.some(({ need, isMet }) => need === 'integrity' && isMet === false);
+  const store = [
+    'store',
+    wholeAt === undefined
+      ? null
+      : isDamaged
+        ? 'damaged'
+        : wholeAt === null
+          ? 'not checked yet'
+          : `last found whole ${localDateText(wholeAt)}`,
+  ] as const;
   if (isActive(state))
     return [
       ['since', activeSince === undefined ? null : localDateText(activeSince)],
       ['clients', countText(clients)],
       ['messages', `${countText(queuedMessages)} queued`],
       disk,
+      store,
     ];
   const missing = lag === null || lag.bytes === 0 ? null : `${sizeText(lag.bytes)} behind`;
   const isAtRisk = status.looks?.some(({ isMet }) => isMet === false) === true;
@@ -260,6 +273,7 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
     ['takeover', state === 'PASSIVE' ? (isAtRisk ? 'at risk' : 'ready') : 'not possible yet'],
     ['messages', percent ?? missing ?? (state === 'PASSIVE' ? 'in sync' : null)],
     disk,
+    store,
   ];
 }
 

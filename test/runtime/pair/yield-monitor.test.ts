@@ -25,7 +25,8 @@ test('an active that alone lacks room hands over after a minute, is struck off, 
   await pair.run(15_000);
   expect(await publisher.hasAck(publisher.publish('goes'), 1_000)).toBe(true);
   expect(pair.inSync).toBe('secondary');
-  const why = /from ACTIVE: switchover: the secondary is better off than the primary: the disk of/;
+  const why =
+    /from ACTIVE: switchover: the primary has a problem that the secondary does not have: the disk of/;
   for (const console of ['primary', 'secondary'])
     expect(pair.lines.some(({ text }) => text.startsWith(`${console}: Primary`) && why.test(text))).toBe(
       true,
@@ -68,7 +69,7 @@ async function cablePulled(): Promise<TestPair> {
 
 test('an active that alone has lost its cable to the clients hands over within seconds, and clients go on (Yield)', async () => {
   const pair = await cablePulled();
-  expect(pair.said('the primary: the simulated interface has no link')).toBe(true);
+  expect(pair.said('does not have: the simulated interface has no link')).toBe(true);
   const publisher = await pair.client('publisher').connect();
   expect(await publisher.hasAck(publisher.publish('goes'), 1_000)).toBe(true);
 });

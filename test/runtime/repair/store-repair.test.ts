@@ -158,6 +158,19 @@ describe.each([
     expect([(await consumer(pair))(), pair.secondary.disk.setAside.length]).toEqual([without(lost), 1]);
   });
 
+  test("of the active server has the standby's store checked before any switchover", async () => {
+    const pair = await filled(size);
+    rot(pair.primary, '<10>');
+    rot(pair.secondary, '<20>');
+    pair.primary.server?.repair.check.start();
+    await pair.run(REST_MS);
+    expect([pair.states, pair.said('switchover'), verdictOf(pair).todo]).toEqual([
+      'ACTIVE/PASSIVE',
+      false,
+      expect.stringContaining('Both stores are damaged'),
+    ]);
+  });
+
   test('costs nothing if the journal shows that its messages were consumed', async () => {
     const pair = await filled(size);
     pair.secondary.crash();

@@ -107,6 +107,11 @@ const LEFT_OUT: [string, ExplorerSettings, string][] = [
     'an active server and its standby are both in the record',
   ],
   [
+    'a whole store as the source of a repair (rule Repair)',
+    setting('protected, exclusive', { claims: 1, damages: 2 }, ['wholeSource']),
+    CUT,
+  ],
+  [
     'the session looked at, and frames that end with their connection (rule Fence)',
     setting('new, exclusive', { claims: 2, crashes: 1, operations: 1 }, ['sessionCheck', 'connectionEnds']),
     CUT,
@@ -136,7 +141,7 @@ for (const [clause, of, sentence] of LEFT_OUT)
       expect(violation?.statement).toBe(sentence);
       const lines = violation === null ? [] : transcript(violation);
       expect(lines.length).toBeGreaterThan(10);
-      expect(lines.join('\n')).toMatch(/(channelUp|channelLost|handedOver): .* → /);
+      expect(lines.join('\n')).toMatch(/(channelUp|channelLost|handedOver|joinFailed): .* → /);
     },
   );
 

@@ -6,6 +6,7 @@ import {
   opIdText,
   queuedBytes,
   stepsToSelect,
+  readMessage,
   type Broker,
   type MessageQueue,
   type QueuedMessage,
@@ -96,8 +97,7 @@ export class MessageSearch {
   }
 
   *#scan(take: (queued: QueuedMessage) => boolean): SlicedWork<void> {
-    const { broker, clock } = this.#deps;
-    const { selector, count = Infinity } = this.#choice;
+    const { clock } = this.#deps;
     const end = clock.now() + STEP_MS;
     for (let wantsMore = true; wantsMore && !this.isDone && clock.now() < end;) {
       const number = this.#numbers?.pop();
@@ -108,16 +108,29 @@ export class MessageSearch {
         yield;
         continue;
       }
-      this.checked += 1;
-      this.next = queued.number + 1;
-      const selectorSteps =
-        selector === undefined ? 0 : stepsToSelect(selector, queued.message, broker.headers);
-      if (this.#isMatch(queued)) {
-        this.isDone = (this.matches += 1) >= count;
-        wantsMore = take(queued);
+      try {
+        const steps = this.#stepsFor(queued);
+        if (this.#isMatch(queued)) {
+          wantsMore = take(queued);
+          this.isDone = (this.matches += 1) >= (this.#choice.count ?? Infinity);
+        }
+        this.checked += 1;
+        this.next = queued.number + 1;
+        yield steps;
+      } catch (error) {
+        // Its queue leaves out a damaged message from now on.
+        if (readMessage(queued) !== null) throw error;
+        if (number !== undefined) this.#numbers?.push(number);
+        yield;
       }
-      yield 1 + queuedBytes(queued) / STEP_BYTES + selectorSteps / SELECTOR_STEPS;
     }
+  }
+
+  #stepsFor(queued: QueuedMessage): number {
+    const [{ broker }, { selector }] = [this.#deps, this.#choice];
+    const selectorSteps =
+      selector === undefined ? 0 : stepsToSelect(selector, queued.message, broker.headers);
+    return 1 + queuedBytes(queued) / STEP_BYTES + selectorSteps / SELECTOR_STEPS;
   }
 
   #read(number: number | undefined): QueuedMessage | null {

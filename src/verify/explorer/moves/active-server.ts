@@ -178,6 +178,9 @@ export function onFrameAtActive(move: MoveBuilder, frame: Frame): void {
   switch (frame.type) {
     case 'join':
       return compare(move, frame);
+    case 'foundWhole':
+      if (move.state() === 'ACTIVE') move.emit({ type: 'switchoverAsked', why: '' });
+      return;
     case 'durable':
       return stored(move, frame.seq);
     case 'proof':
@@ -206,7 +209,9 @@ function compare(move: MoveBuilder, frame: Extract<Frame, { type: 'join' }>): vo
   const { store, replication } = move.own;
   if (replication.sender?.phase !== 'offered') return;
   const { required } = replication.sender;
-  const needsShrink = !frame.store.isComplete && !move.without('shrinkBeforeRepair');
+  // Rule Repair: two damaged stores both stay.
+  const isCopy = !frame.store.isComplete && (store.isDamaged !== true || move.without('wholeSource'));
+  const needsShrink = isCopy && !move.without('shrinkBeforeRepair');
   if (required !== null && (required !== frame.store.storeId || needsShrink)) {
     setSender(move, { phase: 'failed' });
     return move.emit({ type: 'sessionFailed', why: '' });
@@ -225,10 +230,15 @@ function compare(move: MoveBuilder, frame: Extract<Frame, { type: 'join' }>): vo
     move.counters = { ...move.counters, isAppliedCut: true };
     return setSender(move, { phase: 'failed' });
   }
-  const sent = frame.store.isComplete ? found.seq : 0;
+  const sent = isCopy ? 0 : found.seq;
   setSender(move, { phase: 'streaming', sent, proved: required });
   const { session } = replication.sender;
-  send(move, { type: 'delta', session, shared: firstOf(store.journal, sent) });
+  send(move, {
+    type: 'delta',
+    session,
+    shared: firstOf(store.journal, sent),
+    ...(isCopy && { copyOf: store.isDamaged ? 'damaged' : 'whole' }),
+  });
 }
 
 function stored(move: MoveBuilder, through: number): void {

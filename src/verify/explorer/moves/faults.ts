@@ -87,8 +87,9 @@ function damagesOf(moves: Moves): void {
   if (moves.inputs.own.store.isDamaged === true) return;
   moves.fault('finds its store damaged', 'damages', (move) => {
     move.own.store = { ...move.own.store, isDamaged: true };
-    if (move.own.replication.joiner !== null) failJoin(move);
-    else if (move.state() === 'ACTIVE') move.emit({ type: 'switchoverAsked', why: '' });
+    const { joiner, sender } = move.own.replication;
+    if (joiner !== null) failJoin(move);
+    else if (sender !== null) send(move, { type: 'damaged', session: sender.session });
   });
 }
 

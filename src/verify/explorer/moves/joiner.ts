@@ -40,7 +40,10 @@ export function onFrameAtJoiner(move: MoveBuilder, frame: Frame): void {
     setJoiner(move, { ...joiner, ...change, work: [...joiner.work, work] });
   switch (frame.type) {
     case 'delta':
-      return queue({ type: 'delta', shared: frame.shared });
+      return queue({ type: 'delta', shared: frame.shared, ...(frame.copyOf && { copyOf: frame.copyOf }) });
+    case 'damaged':
+      if (move.own.store.isDamaged !== true) send(move, { type: 'foundWhole', session: joiner.session });
+      return;
     case 'entries': {
       const committed = Math.max(joiner.committed, frame.committed);
       const { before, entries } = frame;
@@ -81,7 +84,7 @@ export function doWork(move: MoveBuilder): void {
     case 'join':
       return sendJoin(move, joiner);
     case 'delta':
-      return cut(move, joiner, work.shared);
+      return cut(move, joiner, work);
     case 'append':
       return store(move, joiner);
     case 'named':
@@ -117,12 +120,17 @@ function sendJoin(move: MoveBuilder, { session, record }: Joiner): void {
  * Rule Tail. The entries to cut were never applied. Otherwise the whole store would be set aside, which
  * counts as a violation here.
  */
-function cut(move: MoveBuilder, joiner: Joiner, shared: string): void {
+function cut(
+  move: MoveBuilder,
+  joiner: Joiner,
+  { shared, copyOf }: Extract<JoinerWork, { type: 'delta' }>,
+): void {
   const { session, record, work } = joiner;
   // The worst case of a repair: an operator removes the old store before the copy has arrived.
-  if (move.own.store.isDamaged === true) move.own.store = newStore(move.me, generationOf(move));
+  if (copyOf === 'whole') move.own.store = newStore(move.me, generationOf(move));
   const { store: own } = move.own;
-  if (lengthOf(shared) < own.applied || !own.journal.startsWith(shared)) {
+  // A copy of a damaged store may be missing applied entries that only this store has.
+  if (copyOf === 'damaged' || lengthOf(shared) < own.applied || !own.journal.startsWith(shared)) {
     move.counters = { ...move.counters, isAppliedCut: true };
     return failJoin(move);
   }

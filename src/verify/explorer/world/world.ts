@@ -73,7 +73,10 @@ export type Frame = Readonly<
    * `shared`, `before`: a journal up to a certain point. It stands for the number and the running checksum
    * there.
    */
-  | { type: 'delta'; session: ReplicationSession; shared: string }
+  | { type: 'delta'; session: ReplicationSession; shared: string; copyOf?: 'whole' | 'damaged' }
+  /** Rule Repair. The heartbeats of real servers carry these two. */
+  | { type: 'damaged'; session: ReplicationSession }
+  | { type: 'foundWhole'; session: ReplicationSession }
   | { type: 'entries'; session: ReplicationSession; before: string; entries: string; committed: number }
   | { type: 'committed'; session: ReplicationSession; committed: number }
   | { type: 'durable'; session: ReplicationSession; seq: number }
@@ -203,7 +206,7 @@ export type Sender = Readonly<{
 
 export type JoinerWork = Readonly<
   | { type: 'join' }
-  | { type: 'delta'; shared: string }
+  | { type: 'delta'; shared: string; copyOf?: 'whole' | 'damaged' }
   | { type: 'append' }
   | { type: 'prove'; isReading: boolean }
   | { type: 'named'; record: ArbitrationRecord }

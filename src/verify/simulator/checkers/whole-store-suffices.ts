@@ -1,6 +1,6 @@
 /**
- * Checks that damage costs no message while one store is whole, which is so in every run. The other checkers find a
- * message that is lost without being given up. Rule Repair.
+ * Checks that damage costs no message while one store is whole. If both are damaged, the simulated operator gives up
+ * none either. The other checkers find a message that is lost without being given up. Rule Repair.
  */
 import { lossesText } from '../../../core/verdict/index.ts';
 import type { Checker } from './checker.ts';

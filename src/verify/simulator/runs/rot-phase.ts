@@ -4,7 +4,6 @@
  */
 import { required, SERVERS } from '../../../base/index.ts';
 import { isMessageKey } from '../../../core/broker/index.ts';
-import { reportsDamage } from '../../../core/pair/index.ts';
 import type { SimMachine } from '../pair/sim-machine.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
@@ -24,7 +23,8 @@ type RotDeps = Readonly<{
   random: SimRandom;
 }>;
 
-export async function runRotPhase({ pair, clients, monitor, recovery, random }: RotDeps): Promise<void> {
+/** Returns false if the run must end here, because both stores are damaged and an operator would have to give up data. */
+export async function runRotPhase({ pair, clients, monitor, recovery, random }: RotDeps): Promise<boolean> {
   const machines = SERVERS.map((name) => pair.machines[name]);
   const isWhole = (): boolean =>
     pair.active !== null &&
@@ -36,14 +36,14 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
     return pair.clock.now() - since >= SETTLED_MS;
   });
   for (const consumer of clients.consumers) consumer.stop();
-  if (!(await monitor.run(AWAY_MS))) return;
+  if (!(await monitor.run(AWAY_MS))) return false;
+  const stores = machines.map(({ disk }) => disk.current);
   const machine = random.oneOf(machines);
+  const isInBoth = random.chance(0.3);
   if (pair.active !== null) {
-    // With damage in a state, the operator's choice between two damaged stores can cost messages.
-    const isInBoth = random.chance(0.15);
-    monitor.trace.addToStory(`fault: rot (${isInBoth ? 'both journals' : machine.name})`);
-    if (isInBoth) for (const { disk } of machines) disk.corruptJournal();
-    else for (let count = random.oneOf([1, 1, 5]); count > 0; count -= 1) rot(machine, random);
+    monitor.trace.addToStory(`fault: rot (${isInBoth ? 'both' : machine.name})`);
+    for (const one of isInBoth ? machines : [machine])
+      for (let count = random.oneOf([1, 1, 5]); count > 0; count -= 1) rot(one, random);
     if (!isInBoth && random.chance(0.25)) {
       machine.crash();
       machine.start();
@@ -52,14 +52,27 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
   }
   await monitor.run(random.unit() * AWAY_MS);
   for (const consumer of clients.consumers) consumer.start();
+  let calledAt = Infinity;
   await recovery.wait('after the rot', () => {
-    // If both stores are damaged, an operator chooses that of the active server.
-    const server = pair.active;
-    if (server && reportsDamage(server.pair.peerLacks ?? []) && server.repair.whyNotGiveUp() === null)
-      void server.repair.giveUp();
-    return isWhole();
+    calledAt = isInBoth && machines.some(callsOperator) ? Math.min(calledAt, pair.clock.now()) : Infinity;
+    if (pair.clock.now() - calledAt < SETTLED_MS) return isWhole();
+    const repair = pair.active?.repair;
+    if (repair?.damaged === null) return false;
+    if (repair?.whyNotGiveUp() !== null || repair.damaged.length > 0) return true;
+    calledAt = Infinity;
+    void repair.giveUp();
+    return false;
   });
+  if (isWhole()) return true;
+  monitor.trace.addToStory('the pair has called its operator');
+  for (const [n, { name, disk }] of machines.entries())
+    if (disk.current !== stores[n])
+      monitor.reportViolation('two damaged stores are both kept', `the store of the ${name} was replaced`);
+  return false;
 }
+
+const callsOperator = ({ server }: SimMachine): boolean =>
+  server?.pair.health.at('integrity')?.remedy.includes('EMERGENCY.md') === true;
 
 function rot({ disk }: SimMachine, random: SimRandom): void {
   const { state } = disk.contentOf(required(disk.current, 'the present store'));

@@ -257,20 +257,16 @@ class Simulation {
     for (const forward of this.#clients.forwards) forward.stopFaults();
     endChanges?.();
     const { rotRandom: random } = this.#plan;
-    if (random !== null)
-      await runRotPhase({
+    const continues =
+      random === null ||
+      (await runRotPhase({
         pair,
         random,
         clients: this.#clients,
         monitor: this.#monitor,
         recovery: this.#recovery,
-      });
-    if (this.#lasting !== null) await this.#runLasting(this.#lasting);
-    for (const publisher of this.#clients.publishers) publisher.finish();
-    this.#clients.jms?.finish();
-    const since = pair.clock.now();
-    const healedMs = await this.#recovery.wait(`${LIVENESS_MS} ms after the last fault`);
-    await new FinalPhase(pair, this.#clients, this.#monitor).run(since);
+      }));
+    const healedMs = continues ? await this.#finish() : 0;
     return {
       seed: this.#seed,
       lock,
@@ -288,6 +284,18 @@ class Simulation {
       jms: { ...this.#clients.jms?.log.counts(), ...this.#clients.orders?.log.counts },
       lasting: this.#lasting?.counts ?? {},
     };
+  }
+
+  /** Returns how long the pair took to recover. */
+  async #finish(): Promise<number> {
+    const pair = this.#pair;
+    if (this.#lasting !== null) await this.#runLasting(this.#lasting);
+    for (const publisher of this.#clients.publishers) publisher.finish();
+    this.#clients.jms?.finish();
+    const since = pair.clock.now();
+    const healedMs = await this.#recovery.wait(`${LIVENESS_MS} ms after the last fault`);
+    await new FinalPhase(pair, this.#clients, this.#monitor).run(since);
+    return healedMs;
   }
 
   /** As an operator would, at any moment in which both servers are connected. */
