@@ -37,7 +37,8 @@ export function watchStates(pair: PairUnderTest): () => void {
     expect(
       marks
         .flatMap(({ lines, from }) => lines.slice(from))
-        .filter((line) => /Server (switched to|is DEAD)/.test(line)),
+        // A server may hear late of the other's last step into these two states. Any new change passes through another.
+        .filter((line) => /Server (switched to (?!ACTIVE |PASSIVE )|is DEAD)/.test(line)),
     ).toEqual([]);
 }
 
