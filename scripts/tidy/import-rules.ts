@@ -31,6 +31,8 @@ const AREAS: Readonly<Record<string, Area>> = {
   'core/broker': { may: ['base', 'core/pair', 'core/access', 'core/amqp', 'core/selector'], packages: NONE },
   'core/translation': { may: ['base', 'core/amqp', 'core/broker'], packages: NONE },
   'core/mqtt': { may: ['base', 'core/broker', 'core/translation'], packages: NONE },
+  'core/openwire': { may: ['base', 'core/amqp', 'core/translation'], packages: { zlib: ['messages'] } },
+  'core/stomp': { may: ['base', 'core/translation'], packages: NONE },
   ports: { may: ['base', 'core'], packages: NONE },
   runtime: { may: ['base', 'core', 'ports'], packages: NONE },
   io: { may: ['base', 'core', 'ports'] },
@@ -238,6 +240,12 @@ export const IMPORT_RULES: readonly Rule[] = [
     'the rest of the runtime is for all protocols, so only a directory mqtt/ may import it',
     { path: [inArea('runtime'), inLayer('runtime')], pathNot: '/mqtt/' },
     { path: inArea('core/mqtt') },
+  ),
+  rule(
+    'jms-layer',
+    'the JMS layer knows no wire format',
+    { path: inArea('runtime/connections/jms') },
+    { path: inArea('(core|runtime/connections)/(amqp|openwire|stomp)') },
   ),
   rule(
     'known-directories',

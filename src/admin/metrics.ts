@@ -3,6 +3,7 @@
  * dashboard and the alerts are made from it. Labels never contain a client, a topic or a user, so that their number
  * does not grow with the plant.
  */
+import { JMS_PROTOCOLS, PROTOCOLS, type ProtocolName } from '../base/index.ts';
 import { dropReasonsOf } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type { ServerStatus } from './status.ts';
@@ -24,7 +25,8 @@ type BrokerCounts = Readonly<{
   connects: number;
   droppedMessages: number;
   duplicates: number;
-  amqpClients: number;
+  repeats: number;
+  jmsClients: Partial<Record<ProtocolName, number>>;
   amqpSubscriptions: number;
   temporaryQueues: number;
 }>;
@@ -372,10 +374,16 @@ export const METRICS: readonly Metric[] = [
     ({ status: { replication } }) => (replication === undefined ? null : replication.ackDelayMs / 1000),
   ),
   gauge('connections', 'Connected clients, of all protocols.', ({ status }) => status.clients),
-  gauge('amqp_connections', 'Connected AMQP clients.', ({ counts }) => counts.amqpClients),
+  ...JMS_PROTOCOLS.map((name) =>
+    gauge(
+      `${name}_connections`,
+      `Connected ${PROTOCOLS[name].title} clients.`,
+      ({ counts }) => counts.jmsClients[name] ?? 0,
+    ),
+  ),
   gauge(
     'amqp_durable_subscriptions',
-    'Durable subscriptions of AMQP clients.',
+    'Durable subscriptions of AMQP, OpenWire and STOMP clients.',
     ({ counts }) => counts.amqpSubscriptions,
   ),
   gauge(
@@ -409,6 +417,11 @@ export const METRICS: readonly Metric[] = [
     'duplicates',
     'Messages that were accepted and not stored again, because duplicate detection knew their IDs.',
     ({ counts }) => counts.duplicates,
+  ),
+  counter(
+    'rejected_repeats',
+    'Dead letters that an OpenWire client made because it had already received the message.',
+    ({ counts }) => counts.repeats,
   ),
   ...queueMetrics(),
   ...forwardMetrics(),

@@ -24,8 +24,11 @@ const FOR_BOTH: readonly Form[] = [
 const FOR_QUEUES: readonly Form[] = [
   ...FOR_BOTH,
   [/(?:^|[./])[*>](?:$|[./])/, 'the name of a queue has no wildcards. Name one queue, or use a topic'],
-  [/^Consumer\.[^.]+\.VirtualTopic\./, 'there are no virtual topics. Give the queue the topic as its `from`'],
 ];
+
+/** Returns the topic, in ActiveMQ's style, that a queue such as `Consumer.A.VirtualTopic.orders` collects. */
+export const virtualTopicOf = (queue: string): string | undefined =>
+  /^Consumer\.[^.*>,]+\.(VirtualTopic\.[^,?]+)$/.exec(queue)?.[1];
 
 const DOUBTFUL_FOR_QUEUES: readonly Form[] = [
   [/\*/, '* is not a wildcard in the name of a queue'],
@@ -58,6 +61,7 @@ function pastedCause(name: string): string | null {
 
 /** Returns null for an ordinary name. */
 export function foreignQueueName(name: string): ForeignName | null {
+  if (virtualTopicOf(name) !== undefined) return null;
   const certain = causeIn(name, FOR_QUEUES);
   const why = certain ?? causeIn(name, DOUBTFUL_FOR_QUEUES) ?? pastedCause(name);
   return why === null ? null : { why, isCertain: certain !== null };

@@ -84,7 +84,27 @@ export {
   timeOfDay,
 } from './format.ts';
 export { isUtf8, putText, textSize } from './utf8.ts';
-export { foreignQueueName, foreignTopic, queuePatternIssue, type ForeignName } from './foreign-names.ts';
+export {
+  byJmsProtocol,
+  JMS_PROTOCOLS,
+  LISTENER_KINDS,
+  otherProtocolIn,
+  PROTOCOL_NAMES,
+  protocolOfKind,
+  protocolOpenedBy,
+  PROTOCOLS,
+  type JmsProtocol,
+  type ListenerKind,
+  type ProtocolName,
+  type Transport,
+} from './protocols.ts';
+export {
+  foreignQueueName,
+  foreignTopic,
+  virtualTopicOf,
+  queuePatternIssue,
+  type ForeignName,
+} from './foreign-names.ts';
 export { DamageError, damageIn, type Damage } from './damage-error.ts';
 export { FEATURE_FORMATS, includesFeature, LATEST_FEATURE, releasesOf, type Feature } from './features.ts';
 export { matchesPattern, matchesPieces } from './pattern.ts';
@@ -117,3 +137,4 @@ export {
 } from './queue-settings.ts';
 export { STALL_CAUSES, type StallCause } from './stall-causes.ts';
 export { textHash } from './text-hash.ts';
+export { WireError } from './wire-error.ts';

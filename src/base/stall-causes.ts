@@ -12,5 +12,6 @@ export const STALL_CAUSES = [
   'tooLarge',
   'paused',
   'forward',
+  'exclusive',
 ] as const;
 export type StallCause = (typeof STALL_CAUSES)[number];

@@ -108,7 +108,7 @@ const HINTS = new Map([
 export async function createProgram(commandName = ''): Promise<Command> {
   const program = new Command('lockstep')
     .description(
-      'Run and manage a broker for MQTT, AMQP 1.0 and JMS on two servers. The standby takes over if the active server fails.\n\n' +
+      'Run and manage a broker for MQTT, AMQP 1.0, OpenWire and STOMP on two servers. The standby takes over if the active server fails.\n\n' +
         'Run lockstep without a command to see whether the pair is protected, and what to do.',
     )
     .version(version)

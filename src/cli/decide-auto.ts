@@ -2,6 +2,7 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { PROTOCOLS } from '../base/index.ts';
 import { platform } from '../io/platform/index.ts';
 import {
   AUTO_KEYS,
@@ -42,13 +43,16 @@ export async function decideAutoValues(
   const turnedOn = new Set<string | undefined>();
   for (const one of AUTO_KEYS) {
     const { key, value, listener, file } = one;
-    const isWanted = (one.isImplied === true || isAuto(key).some(Boolean)) && !turnedOn.has(one.unless);
+    const isWanted =
+      (one.isImplied === true || isAuto(key).some(Boolean)) &&
+      !turnedOn.has(one.unless) &&
+      (one.needs === undefined || turnedOn.has(one.needs));
     const addresses =
       isWanted && listener !== undefined ? profiles.map(({ listeners }) => listeners[listener]) : [];
     const why = await whyNotFree(addresses, isListening);
-    if (why !== null)
+    if (why !== null && listener !== undefined)
       lines.push(
-        `This pair gets no ${listener?.toUpperCase() ?? ''} listener, because ${why}.`,
+        `This pair gets no ${PROTOCOLS[listener].title} listener, because ${why}.`,
         `A later start does not add one. To get it, set ${key} to true in both profiles.`,
       );
     const isOn = isWanted && why === null;

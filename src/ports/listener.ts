@@ -2,10 +2,11 @@
  * Listeners and their clients' byte streams, over any transport. The ports are open only while this server is active.
  */
 
+import type { ProtocolName, Transport } from '../base/index.ts';
 import type { CheckResult } from '../core/pair/index.ts';
 
 /** The transport of a stream: TCP, TLS, WebSocket, WebSocket over TLS. */
-export type Transport = 'tcp' | 'tls' | 'ws' | 'wss';
+export type { Transport };
 
 /** How a connection reached this server. */
 export type StreamRoute = Readonly<{
@@ -66,8 +67,7 @@ export type ListenerEvents = Readonly<{
 export interface Listener {
   /** The listener's name for operators. */
   readonly name: string;
-  /** The protocol of the clients: `mqtt` or `amqp`. */
-  readonly protocol: string;
+  readonly protocol: ProtocolName;
   /**
    * All topics of the listener's clients are below this prefix, which they don't see. Empty: they see all
    * topics.

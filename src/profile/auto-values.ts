@@ -5,6 +5,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { JMS_PROTOCOLS, type JmsProtocol } from '../base/index.ts';
 
 export type AutoKey = Readonly<{
   key: string;
@@ -12,15 +13,23 @@ export type AutoKey = Readonly<{
   value: boolean | number | string;
   file: string;
   /** The trial gets the value only if this listener's ports are free. */
-  listener?: 'amqp';
+  listener?: JmsProtocol;
   /** The key counts as `auto` if it is left out. A line for it would collide with a section that users add. */
   isImplied?: boolean;
   /** A pair that is founded with this earlier key has the value anyway. */
   unless?: string;
+  /** The trial gets the value only with this earlier key. A script that turns AMQP off expects no further ports. */
+  needs?: string;
 }>;
 
 export const AUTO_KEYS: readonly AutoKey[] = [
-  { key: 'listeners.amqp.enabled', value: true, file: 'amqp-enabled', listener: 'amqp' },
+  ...JMS_PROTOCOLS.map((listener) => ({
+    key: `listeners.${listener}.enabled`,
+    value: true,
+    file: `${listener}-enabled`,
+    listener,
+    ...(listener !== 'amqp' && { needs: 'listeners.amqp.enabled' }),
+  })),
   {
     key: 'queueSettings.*.redeliveryDelay',
     value: 1_000,

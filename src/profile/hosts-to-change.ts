@@ -3,7 +3,7 @@
  * also reads profiles with errors, so that one check lists everything that is left to edit.
  */
 import { isAbsolute } from 'node:path';
-import { otherServer, type ServerName } from '../base/index.ts';
+import { otherServer, protocolOfKind, type ServerName } from '../base/index.ts';
 import { bothSides, effectiveValuesIn, type Side } from './compare-pair.ts';
 import { isLoopbackHost } from './host.ts';
 import { valueAt } from './parse-yaml.ts';
@@ -76,8 +76,10 @@ function closedListeners(values: Readonly<Record<string, unknown>>): string[] {
     const [, name] = /^(listeners\..+)\.host$/.exec(key) ?? [];
     if (name === undefined || values[`${name}.enabled`] === false) return [];
     const kind = values[`${name}.kind`] ?? name.slice('listeners.'.length);
-    return [{ key, isAmqp: typeof kind === 'string' && kind.startsWith('amqp') }];
+    return [{ key, protocol: (typeof kind === 'string' ? protocolOfKind(kind) : undefined) ?? 'mqtt' }];
   });
   const open = listeners.filter(({ key }) => !isLoopbackHost(values[key]));
-  return listeners.filter(({ isAmqp }) => !open.some((one) => one.isAmqp === isAmqp)).map(({ key }) => key);
+  return listeners
+    .filter(({ protocol }) => !open.some((one) => one.protocol === protocol))
+    .map(({ key }) => key);
 }

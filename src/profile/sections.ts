@@ -18,8 +18,9 @@ import { journalOptions } from '../io/journal/options.ts';
 import { ldapOptions } from '../io/ldap/options.ts';
 import { listenerOptions, tlsOptions } from '../io/net/options.ts';
 import { accessOptions, directoryLoginOptions } from '../runtime/access/options.ts';
-import { amqpOptions } from '../runtime/connections/amqp/options.ts';
+import { amqpOptions } from '../runtime/connections/jms/options.ts';
 import { mqttOptions } from '../runtime/connections/mqtt/options.ts';
+import { stompOptions } from '../runtime/connections/stomp/options.ts';
 import {
   autoQueueOptions,
   durableSubscriptionOptions,
@@ -59,6 +60,7 @@ export const profileOptions = {
   tls: editable(tlsOptions),
   mqtt: live(editable(mqttOptions)),
   amqp: editable(amqpOptions),
+  stomp: editable(stompOptions),
   access: editable(accessOptions),
   ldap: live({ ...ldapOptions, ...directoryLoginOptions }),
   admin: { ...adminOptions, previews: live(adminOptions.previews) },
@@ -94,7 +96,8 @@ export const sectionDescriptions: Readonly<Record<string, string>> = {
   clientNetwork: 'Check that clients can reach a server.',
   tls: 'Certificates for the listeners with TLS. `lockstep reload` reloads the files.',
   mqtt: 'Limits for MQTT clients.',
-  amqp: 'Addresses, logins and limits for AMQP 1.0 clients, such as JMS programs. listeners.amqp opens their port.',
+  amqp: 'Addresses, logins and limits for AMQP 1.0 clients, such as JMS programs. listeners.amqp opens their port. The limits also apply to OpenWire and STOMP.',
+  stomp: 'STOMP clients. listeners.stomp opens their port.',
   access:
     'Access for clients. Users and rules are not set here: use `lockstep user` and `lockstep rule` while the servers are running.',
   ldap: 'Logins with accounts from LDAP or Active Directory. docs/setup/ldap.md shows how to set them up.',
@@ -104,8 +107,9 @@ export const sectionDescriptions: Readonly<Record<string, string>> = {
   timing: 'Times on which the pair bases its decisions.',
   registry: 'Record of which server runs each service with `run: one`.',
   mail: 'Mail server for the e-mails of triggers.',
-  autoQueues: 'Queues that AMQP clients create: on first use, for durable subscriptions, and temporary ones.',
-  durableSubscriptions: 'Durable subscriptions of AMQP clients, such as JMS programs.',
+  autoQueues:
+    'Queues that AMQP, OpenWire and STOMP clients create: on first use, for durable subscriptions, and temporary ones.',
+  durableSubscriptions: 'Durable subscriptions of AMQP, OpenWire and STOMP clients.',
   synchronisation: 'Synchronisation of repositories.',
 };
 

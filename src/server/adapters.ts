@@ -8,7 +8,7 @@ import { FORMATS, stepPair } from '../core/pair/index.ts';
 import { holdTimes } from '../core/witness/index.ts';
 import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitration/index.ts';
 import { WsChannel, type HttpPeerRpc } from '../io/backchannel/index.ts';
-import { enabledListeners, isAmqp } from '../io/net/index.ts';
+import { hasJmsListener } from '../io/net/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
 import { lockLocation, version, witnessAddress, type Profile } from '../profile/index.ts';
@@ -116,7 +116,7 @@ type OwnSettings = Pick<
 
 /** Returns the most data that can be accepted and not stored yet. */
 export function inFlightBytesOf({ mqtt, amqp, listeners }: Profile): number {
-  if (!enabledListeners(listeners).some(isAmqp)) return mqtt.pendingSizeMax + mqtt.packetSizeMax;
+  if (!hasJmsListener(listeners)) return mqtt.pendingSizeMax + mqtt.packetSizeMax;
   // AMQP clients are read for longer: see `Backpressure.isOverloaded`.
   return 2 * mqtt.pendingSizeMax + Math.max(mqtt.packetSizeMax, amqp.messageSizeMax, amqp.transactionSizeMax);
 }
@@ -130,6 +130,7 @@ export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
     timing,
     mqtt,
     amqp,
+    stomp: profile.stomp,
     program: version,
     formats: FORMATS,
     step: stepPair,

@@ -14,6 +14,7 @@ import {
   otherServer,
   SERVERS,
   trimmedText,
+  protocolOfKind,
   type ServerName,
 } from '../base/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
@@ -118,8 +119,8 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
     // A container's address changes, and is often not the one that the other server connects to.
     const host = isIP(hosts[server]) === 6 ? '::' : '0.0.0.0';
     const settings = merged(shared, own[server] ?? {});
-    const amqp = Object.keys(isRecord(settings['listeners']) ? settings['listeners'] : {}).filter((name) =>
-      /^amqp(s|wss?)?$/.test(name),
+    const others = Object.keys(isRecord(settings['listeners']) ? settings['listeners'] : {}).filter(
+      (name) => (protocolOfKind(name) ?? 'mqtt') !== 'mqtt',
     );
     const defaults = {
       server,
@@ -128,7 +129,7 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
       backchannel: { host, tls: 'required' },
       ...(at === null ? {} : { lock: { kind: 'witness', at } }),
       store: { path: `${server}/store` },
-      listeners: Object.fromEntries(['mqtt', ...amqp].map((name) => [name, { host }])),
+      listeners: Object.fromEntries(['mqtt', ...others].map((name) => [name, { host }])),
       access: { anonymous: 'deny' },
       admin: { host, tls: 'required' },
       web: { host },

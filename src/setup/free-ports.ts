@@ -3,7 +3,13 @@
  * machines. Source: docs/setup/several-pairs.md.
  */
 import { createServer } from 'node:net';
-import { errorCode } from '../base/index.ts';
+import {
+  errorCode,
+  JMS_PROTOCOLS,
+  LISTENER_KINDS,
+  type JmsProtocol,
+  type ListenerKind,
+} from '../base/index.ts';
 import { isLoopbackHost, profileOptions, WITNESS_PORT, type ProfileSummary } from '../profile/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 
@@ -11,35 +17,33 @@ const STEP = 10;
 /** Keeps all ports below those that Linux gives to outgoing connections. */
 export const PORT_OFFSET_MAX = 20_000;
 
-type Use =
-  | 'mqtt'
-  | 'mqtts'
-  | 'ws'
-  | 'wss'
-  | 'amqp'
-  | 'amqps'
-  | 'amqpws'
-  | 'amqpwss'
-  | 'backchannel'
-  | 'admin'
-  | 'web';
+const PORT_MAX = 65_535;
+/** A port that its offset would push beyond that is lowered by this much. */
+const WRAP = 52_000;
 
-export function portsAt(offset: number): Readonly<Record<Use, number>> {
-  const { listeners, backchannel, admin, web } = profileOptions;
+export function portsAt(
+  offset: number,
+): Readonly<Record<ListenerKind | 'backchannel' | 'admin' | 'web', number>> {
+  const { backchannel, admin, web } = profileOptions;
+  const listeners = Object.entries(LISTENER_KINDS).map(([kind, { port }]) => [
+    kind,
+    port + offset - (port + offset > PORT_MAX ? WRAP : 0),
+  ]);
   return {
-    mqtt: listeners.mqtt.port.default + offset,
-    mqtts: listeners.mqtts.port.default + offset,
-    ws: listeners.ws.port.default + offset,
-    wss: listeners.wss.port.default + offset,
-    amqp: listeners.amqp.port.default + offset,
-    amqps: listeners.amqps.port.default + offset,
-    amqpws: listeners.amqpws.port.default + offset,
-    amqpwss: listeners.amqpwss.port.default + offset,
+    ...(Object.fromEntries(listeners) as Record<ListenerKind, number>), // Each kind.
     backchannel: backchannel.port.default + offset,
     admin: admin.port.default + offset,
     web: web.port.default + offset,
   };
 }
+
+type ProtocolAnswers = Readonly<Partial<Record<JmsProtocol, string | undefined>>>;
+
+/** Returns the listeners that the answers to `init` ask for, beside that of MQTT. */
+export const chosenListeners = (answers: ProtocolAnswers, hasTls: boolean): ListenerKind[] =>
+  JMS_PROTOCOLS.filter((name) => answers[name] === 'yes').map((name) =>
+    hasTls ? (`${name}s` as const) : name,
+  );
 
 export type Neighbours = Readonly<{
   /** The other pairs of this machine, running or not. */
@@ -66,14 +70,17 @@ export async function checkPorts(
   {
     offset,
     hasTls,
-    hasAmqp = false,
+    answers = {},
     isFromSeed,
-  }: Readonly<{ offset: number; hasTls: boolean; hasAmqp?: boolean; isFromSeed: boolean }>,
+  }: Readonly<{ offset: number; hasTls: boolean; answers?: ProtocolAnswers; isFromSeed: boolean }>,
   neighbours: Neighbours,
 ): Promise<void> {
   if (offset === 0 && neighbours.pairs.length === 0) return;
-  const { mqtt, mqtts, amqp, amqps, backchannel, admin, web } = portsAt(offset);
-  const clients = [hasTls ? mqtts : mqtt, ...(hasAmqp ? [hasTls ? amqps : amqp] : [])];
+  const { backchannel, admin, web, ...ports } = portsAt(offset);
+  const clients = [
+    hasTls ? ports.mqtts : ports.mqtt,
+    ...chosenListeners(answers, hasTls).map((kind) => ports[kind]),
+  ];
   const found = await takenPortLines([...clients, backchannel, admin, web], neighbours);
   if (found.length === 0) return;
   const flag = `--port-offset ${await freeOffset(neighbours)}`;

@@ -26,7 +26,14 @@ export {
   type PairSeed,
   type PairDirectories,
 } from './plan.ts';
-export { checkPorts, freeOffset, listeningAt, PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
+export {
+  checkPorts,
+  chosenListeners,
+  freeOffset,
+  listeningAt,
+  PORT_OFFSET_MAX,
+  portsAt,
+} from './free-ports.ts';
 export { authorityFiles, expiryFor } from '../io/certificates/index.ts';
 export {
   keyElsewhereFile,

@@ -8,12 +8,12 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
-import { otherServer, SERVERS, type ServerName } from '../base/index.ts';
+import { otherServer, SERVERS, byJmsProtocol, type ServerName } from '../base/index.ts';
 import { isLoopbackHost, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
 import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import { floatingIn } from './floating-address.ts';
-import { PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
+import { PORT_OFFSET_MAX, portsAt, chosenListeners } from './free-ports.ts';
 import { FLAGS, lockFileIn, PAIR_NAME, type Answers } from './questions.ts';
 
 const issued = z.strictObject({ certificate: z.string(), key: z.string() });
@@ -28,7 +28,7 @@ const pairSeedSchema = z.strictObject({
       .string()
       .regex(/^short$/)
       .optional(),
-    amqp: z.string().regex(/^yes$/).optional(),
+    ...byJmsProtocol(() => z.string().regex(/^yes$/).optional()),
   }),
   secret: z.string(),
   /** Added to each default port. Absent if it is 0, so that earlier releases can read the file too. */
@@ -175,7 +175,9 @@ function profileOf(
     durableSubscriptions: { whenFull: 'refuse' },
     listeners: {
       ...(tls === null ? { mqtt: { host } } : { mqtt: { enabled: false }, mqtts: { enabled: true, host } }),
-      ...(answers.amqp === 'yes' ? { [tls === null ? 'amqp' : 'amqps']: { enabled: true, host } } : {}),
+      ...Object.fromEntries(
+        chosenListeners(answers, tls !== null).map((kind) => [kind, { enabled: true, host }]),
+      ),
     },
     ...(tls === null ? {} : { tls: certificatePaths(server, directory) }),
     queueSettings: { '*': { redeliveryDelay: 1_000 } },

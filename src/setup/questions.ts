@@ -5,7 +5,7 @@
  */
 import { isIP } from 'node:net';
 import { resolve, isAbsolute } from 'node:path';
-import { parseYesNo, SERVERS } from '../base/index.ts';
+import { parseYesNo, SERVERS, JMS_PROTOCOLS, PROTOCOLS } from '../base/index.ts';
 import {
   parseHostAndPort,
   hostAndPortText,
@@ -28,12 +28,17 @@ export const FLAGS = [
   'tls',
   'floating',
   'timeouts',
-  'amqp',
+  ...JMS_PROTOCOLS,
 ] as const;
 export type Flag = (typeof FLAGS)[number];
 
 /** Their answers are absent unless they are used, so that earlier releases can read the file for the other machine. */
-export const OPTIONAL_FLAGS = ['witness', 'floating', 'timeouts', 'amqp'] as const satisfies readonly Flag[];
+export const OPTIONAL_FLAGS = [
+  'witness',
+  'floating',
+  'timeouts',
+  ...JMS_PROTOCOLS,
+] as const satisfies readonly Flag[];
 type OptionalFlag = (typeof OPTIONAL_FLAGS)[number];
 
 /** Such a name is safe as that of a file and of a systemd unit. */
@@ -215,14 +220,14 @@ export const questions: readonly InitQuestion[] = [
     isExtra: true,
     read: (typed) => parseChoice(typed, ['default', 'short']),
   },
-  {
-    flag: 'amqp',
-    text: 'Port for AMQP 1.0 clients, such as JMS programs: yes or no. It has TLS if the one for MQTT has. You can turn it on later.',
+  ...JMS_PROTOCOLS.map((flag) => ({
+    flag,
+    text: `Port for ${PROTOCOLS[flag].clients}: yes or no. It has TLS if the one for MQTT has. You can turn it on later.`,
     defaultAnswer: () => 'no',
     isAlwaysAsked: true,
     isExtra: true,
     read: yesOrNo,
-  },
+  })),
 ];
 
 /** Checks the address of a server, at which it must listen and the other server must find it. */

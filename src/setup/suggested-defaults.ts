@@ -42,11 +42,7 @@ export function suggestDefaults(own: Profile, other: Profile): SuggestedDefaults
       }
       case 'tls':
         return listeners.mqtts.enabled || listeners.wss.enabled ? 'yes' : 'no';
-      case 'name':
-      case 'witness':
-      case 'floating':
-      case 'timeouts':
-      case 'amqp':
+      default:
         return undefined;
     }
   };

@@ -46,7 +46,7 @@ export function awayText({
   protocol?: string | undefined;
 }>): string {
   // A global subscription of AMQP has no connection of its own.
-  if (unusedSince === null) return protocol === 'amqp' ? 'in use' : 'not connected';
+  if (unusedSince === null) return protocol !== undefined ? 'in use' : 'not connected';
   return hasLeftEarlier === true ? 'away since an outage' : `away since ${localDateText(unusedSince)}`;
 }
 

@@ -14,7 +14,7 @@ export const clientAddress = ({
   clientId,
   protocol,
 }: Readonly<{ clientId: string; protocol?: string | undefined }>): string =>
-  `#clients/${protocol === 'amqp' ? AMQP : ''}${encodeURIComponent(clientId)}`;
+  `#clients/${(protocol ?? 'mqtt') === 'mqtt' ? '' : AMQP}${encodeURIComponent(clientId)}`;
 
 /** Returns null if the address names only the page. */
 export function openItem(): string | null {

@@ -34,7 +34,7 @@ async function demo(profile = 'haprofile1') {
       const { values, auto } = await validateProfile({ ...(await requests(enabled))[0], sets });
       return [
         values.listeners.amqp.enabled,
-        ...auto.filter(({ key }) => /^(listeners|queueSettings)/.test(key)).map(({ text }) => text),
+        ...auto.filter(({ key }) => /^(listeners.amqp|queueSettings)/.test(key)).map(({ text }) => text),
       ].join(' ');
     },
     profiles,
@@ -49,6 +49,18 @@ async function demo(profile = 'haprofile1') {
     },
   };
 }
+
+test('a new pair gets each further protocol whose ports are free, unless it has no AMQP', async () => {
+  const pair = await demo();
+  const enabled = async () =>
+    (await pair.profiles()).map(({ listeners: { openwire, stomp } }) => [openwire.enabled, stomp.enabled])[0];
+  expect([await pair.start(), await enabled()]).toEqual([null, [true, true]]);
+  expect([await pair.start(61616), await enabled()]).toEqual([
+    expect.stringContaining('no OpenWire listener'),
+    [false, true],
+  ]);
+  expect([await pair.start(undefined, 'false'), await enabled()]).toEqual([null, [false, false]]);
+});
 
 test('a new pair gets the listener, keeps it, and prints the URL', async () => {
   const pair = await demo();

@@ -4,7 +4,7 @@ import { join, relative } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { filesBelow } from '../../scripts/tidy/project.ts';
-import { SERVERS, type ServerName } from '../../src/base/index.ts';
+import { SERVERS, LISTENER_KINDS, type ServerName } from '../../src/base/index.ts';
 import {
   fullProfileText,
   loadProfile,
@@ -72,12 +72,18 @@ const RELEASED = [
 function releasedSets(pair: (typeof RELEASED)[number], server: ServerName): string[] {
   const { name, kind, lock } = pair;
   const ports = [pair[server], pair[server === 'primary' ? 'secondary' : 'primary']];
+  const offset =
+    (name === 'haprofile1' ? 0 : 1_000) + (kind === 'peer' ? 0 : 100) + (server === 'primary' ? 0 : 10);
   const home = kind === 'peer' ? `${name}/${server}` : `${name}/${server}/enterprise`;
   return [
     `server=${server}`,
     `kind=${kind}`,
     // This default was raised.
     'amqp.linksMax=16384',
+    // These listeners are newer.
+    ...Object.entries(LISTENER_KINDS).flatMap(([listener, { port }]) =>
+      /^(openwire|stomp)/.test(listener) ? [`listeners.${listener}.port=${port + offset}`] : [],
+    ),
     `lock.file=${lock}`,
     `store.path=${home}/store`,
     `log.file=${home}/log/lockstep.log`,

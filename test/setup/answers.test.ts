@@ -140,6 +140,8 @@ test('at a terminal a wrong answer is asked for again, and Enter takes what is u
     'floating',
     'timeouts',
     'amqp',
+    'openwire',
+    'stomp',
   ]);
   expect(answers).toMatchObject({
     secondary: 'srv-c',

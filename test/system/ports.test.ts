@@ -7,7 +7,7 @@
 import { readdir, readFile, readlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LISTENER_KINDS } from '../../src/io/net/index.ts';
+import { LISTENER_KINDS } from '../../src/base/index.ts';
 import { keyedClient } from '../../src/io/tls-port/index.ts';
 import { profileKeys } from '../../src/profile/index.ts';
 import { forms } from '../support/forms.ts';

@@ -46,7 +46,11 @@ test('the two commands carry an MQTT and an AMQP message through a kill -9', asy
   await primary.line(/Primary Server switched to ACTIVE \(/);
   await secondary.line(/Secondary Server switched to PASSIVE \(/);
   const [mqtt, amqp] = [clone.port('primary', 'mqtt'), clone.port('primary', 'amqp')];
-  await primary.line(new RegExp(`Clients connect to mqtt://127.0.0.1:${mqtt}, amqp://127.0.0.1:${amqp}$`));
+  await primary.line(
+    new RegExp(
+      `Clients connect to mqtt://127.0.0.1:${mqtt}, amqp://127.0.0.1:${amqp}, tcp:\\S+, stomp:\\S+$`,
+    ),
+  );
   await primary.line(new RegExp(`Web console: http://127.0.0.1:${clone.port('primary', 'web')} `));
   expect(secondary.lines.join('\n')).not.toContain('Clients connect');
 

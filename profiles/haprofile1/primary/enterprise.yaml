@@ -50,6 +50,12 @@ listeners:
   amqps: { enabled: false, host: 127.0.0.1, port: 5771 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 5775 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 5776 }
+  openwire: { enabled: false, host: 127.0.0.1, port: 61716 }
+  openwires: { enabled: false, host: 127.0.0.1, port: 61717 }
+  stomp: { enabled: false, host: 127.0.0.1, port: 61713 }
+  stomps: { enabled: false, host: 127.0.0.1, port: 61712 }
+  stompws: { enabled: false, host: 127.0.0.1, port: 61714 }
+  stompwss: { enabled: false, host: 127.0.0.1, port: 61715 }
 access:
   anonymous: allow # change it to deny after `lockstep user add`
 admin: # for commands, also those from the other machine

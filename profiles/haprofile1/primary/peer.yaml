@@ -28,7 +28,6 @@ backchannel: # where this server listens for the other one
   host: 127.0.0.1
   # Port (of the HA manager)
   port: 7301
-
 lock:
   # LockFile: on an NFSv4 or SMB share that both servers mount. Or see docs/setup/witness.md.
   file: share/lock.lck
@@ -54,6 +53,12 @@ listeners:
   amqps: { enabled: false, host: 127.0.0.1, port: 5671 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 5675 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 5676 }
+  openwire: { enabled: auto, host: 127.0.0.1, port: 61616 }
+  openwires: { enabled: false, host: 127.0.0.1, port: 61617 }
+  stomp: { enabled: auto, host: 127.0.0.1, port: 61613 }
+  stomps: { enabled: false, host: 127.0.0.1, port: 61612 }
+  stompws: { enabled: false, host: 127.0.0.1, port: 61614 }
+  stompwss: { enabled: false, host: 127.0.0.1, port: 61615 }
 durableSubscriptions: # of JMS programs
   whenFull: auto # refuse new messages, as a new trial does; or dropOldest
 access:
@@ -79,7 +84,6 @@ timing: # the same on both servers
 #repositories:
 #  applications: { path: haprofile1/primary/applications, sync: full }
 #  components: { path: haprofile1/primary/components, sync: partial }
-
 # In a new trial, failed messages are redelivered with backoff (docs/operate/queues.md).
 # A queue (docs/QUEUES.md). Remove the # from the next two lines, and run `lockstep apply`.
 #queues:

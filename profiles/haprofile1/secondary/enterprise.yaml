@@ -50,6 +50,12 @@ listeners:
   amqps: { enabled: false, host: 127.0.0.1, port: 5774 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 5777 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 5778 }
+  openwire: { enabled: false, host: 127.0.0.1, port: 61726 }
+  openwires: { enabled: false, host: 127.0.0.1, port: 61727 }
+  stomp: { enabled: false, host: 127.0.0.1, port: 61723 }
+  stomps: { enabled: false, host: 127.0.0.1, port: 61722 }
+  stompws: { enabled: false, host: 127.0.0.1, port: 61724 }
+  stompwss: { enabled: false, host: 127.0.0.1, port: 61725 }
 access:
   anonymous: allow # change it to deny after `lockstep user add`
 admin: # for commands, also those from the other machine

@@ -50,6 +50,12 @@ listeners:
   amqps: { enabled: false, host: 127.0.0.1, port: 6771 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 6775 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 6776 }
+  openwire: { enabled: false, host: 127.0.0.1, port: 62716 }
+  openwires: { enabled: false, host: 127.0.0.1, port: 62717 }
+  stomp: { enabled: false, host: 127.0.0.1, port: 62713 }
+  stomps: { enabled: false, host: 127.0.0.1, port: 62712 }
+  stompws: { enabled: false, host: 127.0.0.1, port: 62714 }
+  stompwss: { enabled: false, host: 127.0.0.1, port: 62715 }
 access:
   anonymous: allow # change it to deny after `lockstep user add`
 admin: # for commands, also those from the other machine

@@ -50,6 +50,12 @@ listeners:
   amqps: { enabled: false, host: 127.0.0.1, port: 6774 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 6777 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 6778 }
+  openwire: { enabled: false, host: 127.0.0.1, port: 62726 }
+  openwires: { enabled: false, host: 127.0.0.1, port: 62727 }
+  stomp: { enabled: false, host: 127.0.0.1, port: 62723 }
+  stomps: { enabled: false, host: 127.0.0.1, port: 62722 }
+  stompws: { enabled: false, host: 127.0.0.1, port: 62724 }
+  stompwss: { enabled: false, host: 127.0.0.1, port: 62725 }
 access:
   anonymous: allow # change it to deny after `lockstep user add`
 admin: # for commands, also those from the other machine

@@ -1,7 +1,7 @@
 /** Lists clients and their sessions, disconnects clients, and ends sessions that are no longer used. */
 import { Option, type Command } from 'commander';
 import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
-import { bytesText, minuteText, pluralText, type ServerName } from '../../base/index.ts';
+import { bytesText, minuteText, pluralText, PROTOCOLS, type ServerName } from '../../base/index.ts';
 import { stallText } from '../../core/verdict/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { sendToActive, readFromActive, printRefusal } from './active-server.ts';
@@ -42,7 +42,11 @@ type ListOptions = ShowOptions &
 type NamedOptions = TargetOptions & Readonly<{ amqp: boolean }>;
 type PurgeOptions = TargetOptions & Readonly<{ unusedFor: number; yes: boolean }>;
 
-const AMQP_FLAG = ['--amqp', 'the AMQP client, if an MQTT client has the same ID', false] as const;
+const AMQP_FLAG = [
+  '--amqp',
+  'the AMQP, OpenWire or STOMP client, if an MQTT client has the same ID',
+  false,
+] as const;
 
 /** An older release refuses the field `protocol`. */
 const named = (clientId: string, { amqp }: NamedOptions): Readonly<{ clientId: string; protocol?: 'amqp' }> =>
@@ -212,7 +216,7 @@ async function transientLines(server: ServerName, options: TargetOptions): Promi
 }
 
 const lineOf = (row: Row): string =>
-  `${quoteClientId(row.clientId)}  ${row.protocol === 'amqp' ? 'AMQP, ' : ''}${usageText(row)}, ${row.user === null ? '' : `user ${quoteClientId(row.user)}, `}${pluralText(row.subscriptions, 'subscription')}, ${pluralText(row.queuedMessages, 'queued message')}${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
+  `${quoteClientId(row.clientId)}  ${row.protocol === undefined ? '' : `${PROTOCOLS[row.protocol].title}, `}${usageText(row)}, ${row.user === null ? '' : `user ${quoteClientId(row.user)}, `}${pluralText(row.subscriptions, 'subscription')}, ${pluralText(row.queuedMessages, 'queued message')}${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
 
 const linesOf = (row: Row): string[] => [
   `client         ${quoteClientId(row.clientId)}`,

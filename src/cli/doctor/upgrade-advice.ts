@@ -1,10 +1,13 @@
 /** Recommends what new pairs have, and an upgrade does not turn on. */
+import { protocolOfKind } from '../../base/index.ts';
 import { usesFormat } from '../../core/verdict/index.ts';
 import { isSetIn, validateProfile, type Profile } from '../../profile/index.ts';
 import { clientsOf, requestFor, type TargetOptions } from '../target-options.ts';
 
-const hasAmqp = ({ listeners: { amqp, amqps, amqpws, amqpwss } }: Profile): boolean =>
-  [amqp, amqps, amqpws, amqpwss].some(({ enabled }) => enabled);
+const hasJms = ({ listeners }: Profile): boolean =>
+  Object.entries(listeners).some(
+    ([kind, { enabled }]) => enabled === true && protocolOfKind(kind) !== 'mqtt',
+  );
 
 const SETTINGS = [
   {
@@ -15,7 +18,7 @@ const SETTINGS = [
   {
     key: 'durableSubscriptions.whenFull',
     wouldHelp: (profile: Profile) =>
-      hasAmqp(profile) &&
+      hasJms(profile) &&
       profile.durableSubscriptions.whenFull === 'mqtt' &&
       profile.mqtt.queueWhenFull !== 'refuse',
     text: 'A full durable subscription drops its oldest messages. To refuse new ones instead, set durableSubscriptions.whenFull to refuse once both servers have this release. To keep dropping, set it to dropOldest.',
@@ -34,7 +37,7 @@ export async function upgradeAdvice(profile: Profile, options: TargetOptions): P
   const checked = await validateProfile(requestFor(profile.server, options, 'look')).catch(() => null);
   const isUndecided = (key: string): boolean =>
     !isSetIn(profile, key.split('.')) || checked?.auto.some((one) => one.key === key) === true;
-  const report = hasAmqp(profile)
+  const report = hasJms(profile)
     ? await clientsOf(profile)
         .own.get('/declared-queues', { only: 'yes' })
         .catch(() => null)

@@ -1,5 +1,6 @@
 /** Lists things to try once `lockstep pair` has started both servers, with the addresses of this pair. */
 import { basename } from 'node:path';
+import { JMS_PROTOCOLS, LISTENER_KINDS, PROTOCOLS, type JmsProtocol } from '../../base/index.ts';
 import { hostAndPortText, installPaths, type Profile } from '../../profile/index.ts';
 import { platform } from '../../io/platform/index.ts';
 import { commandText } from './command-prefix.ts';
@@ -20,7 +21,13 @@ export function pairHints(active: Profile, { name, pid, page, profiles }: PairFa
   const ports = listeners.mqtt.enabled
     ? ` and accepts MQTT clients on port ${listeners.mqtt.port}. The standby will use port ${peer.clientPort}`
     : ', and the other server is the standby';
-  const amqpUrls = profiles.map((profile) => `amqp://${hostAndPortText(profile.listeners.amqp)}`);
+  const urlLines = (protocol: JmsProtocol): string[] => {
+    const { title, page: manual, failoverUrl } = PROTOCOLS[protocol];
+    const urls = profiles.map(
+      (profile) => `${LISTENER_KINDS[protocol].scheme}://${hostAndPortText(profile.listeners[protocol])}`,
+    );
+    return [`  ${title.padEnd(14)} ${failoverUrl(urls)}`, `                 ${manual} has a program to try.`];
+  };
   return [
     '',
     `The pair is running. ${server} is active${ports}.`,
@@ -32,12 +39,7 @@ export function pairHints(active: Profile, { name, pid, page, profiles }: PairFa
     `  status         ${typed('status')}`,
     `  make a queue   ${typed('queue create orders')}`,
     `  switch over    ${typed('switchover')}`,
-    ...(listeners.amqp.enabled
-      ? [
-          `  JMS and AMQP   failover:(${amqpUrls.join(',')})?failover.maxReconnectDelay=200`,
-          '                 This is the URL for Qpid JMS. docs/clients/jms.md has a program to try.',
-        ]
-      : []),
+    ...JMS_PROTOCOLS.filter((protocol) => listeners[protocol].enabled).flatMap(urlLines),
     ...(page === null
       ? []
       : [

@@ -1,5 +1,5 @@
 /** Formats the numbers of queues for the terminal: a table of many, and the lines of one. */
-import { bytesText, countText, countWithNoun, durationText } from '../../base/index.ts';
+import { bytesText, countText, countWithNoun, durationText, PROTOCOLS } from '../../base/index.ts';
 import { queueRemarks, rateText, STALL_LABELS, stallText } from '../../core/verdict/index.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import type { QueueRow, QueuesPage } from './queue-requests.ts';
@@ -100,4 +100,4 @@ const clientText = ({
   user,
   address,
 }: Clients['consumers' | 'producers'][number]): string =>
-  `${quoteClientId(clientId)}, ${user === null ? 'anonymous' : `user ${quoteClientId(user)}`}, ${protocol.toUpperCase()}${address === null ? '' : ` from ${address}`}`;
+  `${quoteClientId(clientId)}, ${user === null ? 'anonymous' : `user ${quoteClientId(user)}`}, ${PROTOCOLS[protocol].title}${address === null ? '' : ` from ${address}`}`;

@@ -1,8 +1,21 @@
 /** Lists the next steps after `lockstep init`, with the names of this pair. */
 import { basename, join } from 'node:path';
-import { addInstanceToHints, otherServer } from '../../base/index.ts';
+import {
+  addInstanceToHints,
+  otherServer,
+  LISTENER_KINDS,
+  PROTOCOLS,
+  type ListenerKind,
+} from '../../base/index.ts';
 import { hostAndPortText, witnessAddress, WITNESS_PORT, type Profile } from '../../profile/index.ts';
-import { clientHosts, floatingIn, WITNESS_FILE, portsAt, type PairSeed } from '../../setup/index.ts';
+import {
+  clientHosts,
+  floatingIn,
+  WITNESS_FILE,
+  portsAt,
+  chosenListeners,
+  type PairSeed,
+} from '../../setup/index.ts';
 import type { NewInstance } from './instance-planner.ts';
 
 /** The lines of one step. */
@@ -168,18 +181,22 @@ function instanceNotes({ answers, portOffset = 0, tls }: PairSeed, instance: str
 
 function startSteps(seed: PairSeed, { directory, instance }: NewInstance, start: string): Step[] {
   const { server, answers, tls, portOffset = 0 } = seed;
-  const { mqtt, mqtts, amqp, amqps } = portsAt(portOffset);
+  const { mqtt, mqtts } = portsAt(portOffset);
   const floating = floatingIn(answers.floating).map(({ address }) => address);
   const client = floating[0] ?? clientHosts(server, answers)[0];
   const how =
     tls === null
       ? `-h ${client}${portOffset === 0 ? '' : ` -p ${mqtt}`}`
       : `-h ${client} -p ${mqtts} --cafile ca.crt`;
-  const amqpUrls = (floating[0] === undefined ? answers.clients.split(' ') : [floating[0]]).map((host) =>
-    tls === null
-      ? `amqp://${hostAndPortText({ host, port: amqp })}`
-      : `amqps://${hostAndPortText({ host, port: amqps })}`,
-  );
+  const urlStep = (kind: ListenerKind): Step => {
+    const { protocol, scheme } = LISTENER_KINDS[kind];
+    const { title, page, failoverUrl } = PROTOCOLS[protocol];
+    const hosts = floating[0] === undefined ? answers.clients.split(' ') : [floating[0]];
+    const urls = hosts.map(
+      (host) => `${scheme}://${hostAndPortText({ host, port: portsAt(portOffset)[kind] })}`,
+    );
+    return [`Tell ${title} programs where to connect (${page}):`, `  ${failoverUrl(urls)}`];
+  };
   return [
     ...(floating.length === 0 ? [] : [permissionStep(instance, start.startsWith('systemctl'))]),
     portOffset === 0 && instance === undefined
@@ -195,14 +212,7 @@ function startSteps(seed: PairSeed, { directory, instance }: NewInstance, start:
       `  mosquitto_sub ${how} -u ann -P <password> -t 'try/#'`,
       ...(tls === null ? [] : [`Clients need ${directory}/ca.crt to check the servers. It is not secret.`]),
     ],
-    ...(answers.amqp === undefined
-      ? []
-      : [
-          [
-            'Give JMS programs this URL (docs/clients/jms.md):',
-            `  failover:(${amqpUrls.join(',')})?failover.maxReconnectDelay=200`,
-          ],
-        ]),
+    ...chosenListeners(answers, tls !== null).map(urlStep),
     ...(answers.timeouts === undefined
       ? []
       : [['After a week, check that the short timeouts suit these machines:   lockstep doctor']]),

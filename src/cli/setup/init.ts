@@ -113,10 +113,7 @@ async function createPair(
   checkFloatingFree(answers, pairs);
   const neighbours = { pairs, isListening: listeningAt(answers[server]) };
   const offset = portOffset ?? (pairs.length === 0 ? 0 : await freeOffset(neighbours));
-  await checkPorts(
-    { offset, hasTls: answers.tls === 'yes', hasAmqp: answers.amqp === 'yes', isFromSeed: false },
-    neighbours,
-  );
+  await checkPorts({ offset, hasTls: answers.tls === 'yes', answers, isFromSeed: false }, neighbours);
   const pair = newPair(answers, offset);
   const seedFile = join(newInstance.directory, `for-${other}.yaml`);
   const key = pair.authority?.key;
@@ -161,10 +158,7 @@ async function initSecondMachine(file: string, planner: InstancePlanner): Promis
     const newInstance = now.instanceFor(answers.name);
     checkFloatingFree(answers, now.summaries());
     const neighbours = { pairs: now.summaries(), isListening: listeningAt(answers[server]) };
-    await checkPorts(
-      { offset, hasTls: tls !== null, hasAmqp: answers.amqp === 'yes', isFromSeed: true },
-      neighbours,
-    );
+    await checkPorts({ offset, hasTls: tls !== null, answers, isFromSeed: true }, neighbours);
     await writeNewFiles(filesFor(seed, newInstance, floating), newInstance);
     console.log(
       stepsAfterJoin(seed, newInstance, { seedFile: file, floating }, startCommand(now.first.directory)).join(

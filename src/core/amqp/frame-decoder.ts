@@ -2,7 +2,7 @@
  * Decodes a stream of bytes into protocol headers and frames. It checks a frame's announced size before it waits for
  * the rest. Its methods throw `AmqpViolation`; don't call them again after that. Source: AMQP 1.0 §2.2, §2.3, §5.3.1.
  */
-import { ReceiveBuffer } from '../../base/index.ts';
+import { ReceiveBuffer, otherProtocolIn } from '../../base/index.ts';
 import { DESCRIPTOR } from './descriptors.ts';
 import { amqpErrors, AmqpViolation, CONDITION, malformedAmqp, overAmqpLimit } from './errors.ts';
 import { isSaslType, PERFORMATIVE_FIELD, type Performative } from './performatives.ts';
@@ -128,14 +128,9 @@ const tooLarge = (size: number, max: number): AmqpViolation =>
 function otherProtocol(start: Buffer): AmqpViolation {
   const text = start.toString('latin1');
   const [what, remedy] =
-    start[0] === 0x16 || text.startsWith('AMQP\x02')
-      ? ['TLS', 'Connect it to the port of listeners.amqps, or turn off TLS in the client']
-      : start[0] === 0x10
-        ? ['MQTT', 'Connect it to the port of listeners.mqtt']
-        : text.startsWith('GET')
-          ? ['HTTP or WebSocket', 'Connect it to the port of listeners.amqpws']
-          : text.startsWith('AMQP')
-            ? ['another version of AMQP, such as 0-9-1', 'Use a library for AMQP 1.0']
-            : ['another protocol', 'Use a library for AMQP 1.0, such as Qpid JMS'];
+    otherProtocolIn(text.startsWith('AMQP\x02') ? Buffer.of(0x16) : start, 'amqp') ??
+    (text.startsWith('AMQP')
+      ? ['another version of AMQP, such as 0-9-1', 'Use a library for AMQP 1.0']
+      : ['another protocol', 'Use a library for AMQP 1.0, such as Qpid JMS']);
   return new AmqpViolation('LS_AMQP_HEADER', CONDITION.framingError, amqpErrors.LS_AMQP_HEADER(what, remedy));
 }

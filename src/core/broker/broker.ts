@@ -331,7 +331,7 @@ export class Broker {
   }
 
   /** `load` replaces this object. */
-  get duplicateIds(): Pick<State['duplicateIds'], 'hasExplicit' | 'explicitAt'> {
+  get duplicateIds(): Pick<State['duplicateIds'], 'has' | 'hasExplicit' | 'explicitAt'> {
     return this.#state.duplicateIds;
   }
 

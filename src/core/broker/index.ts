@@ -24,6 +24,7 @@ export {
   asDeadLetter,
   DEAD_LETTER_SETTINGS,
   deadLetterQueueOf,
+  ALREADY_RECEIVED,
   fromDeadLetter,
   isDeadLetterQueue,
   sourceQueueOf,
@@ -59,7 +60,13 @@ export {
 export { type Group } from './groups/group.ts';
 export { selectorFrom } from './groups/message-filter.ts';
 export { SELECTOR_STEPS_MAX } from './selector-budget.ts';
-export { cachedFieldsOf, correlationIdOf, isSelected, stepsToSelect } from './operations/selector-fields.ts';
+export {
+  jmsIdOf,
+  cachedFieldsOf,
+  correlationIdOf,
+  isSelected,
+  stepsToSelect,
+} from './operations/selector-fields.ts';
 export { CLAIM_SUFFIX, GeneratedHeaders } from './operations/generated-headers.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
 export {

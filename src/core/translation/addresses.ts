@@ -156,15 +156,29 @@ export function kindOfAddress(address: string): DestinationKind {
 }
 
 /** Returns a broker's address or filter as the client writes it, with its prefix such as `queue://`. */
-export function addressText(address: string, { topicNames, topicPrefix }: Naming): string {
+export const addressText = (address: string, naming: Naming): string =>
+  writtenText(writtenAddress(address, naming));
+
+/** An address in a protocol that names its kind apart from its name. */
+export type WrittenAddress = Readonly<{ kind: DestinationKind; name: string }>;
+
+export const writtenText = ({ kind, name }: WrittenAddress): string => SCHEMES[kind] + name;
+
+/** The reverse of `writtenText`, which checks nothing. Without a prefix, it is a queue. */
+export function splitAddress(text: string): WrittenAddress {
+  const [prefix, kind] = PREFIXES.find(([each]) => text.startsWith(each)) ?? ['', 'queue'];
+  return { kind, name: text.slice(prefix.length) };
+}
+
+export function writtenAddress(address: string, { topicNames, topicPrefix }: Naming): WrittenAddress {
   const kind = kindOfAddress(address);
   if (kind !== 'topic') {
     const own = { queue: QUEUES, temporaryQueue: TEMPORARY_QUEUES, temporaryTopic: TEMPORARY_TOPICS }[kind];
-    return SCHEMES[kind] + address.slice(own.length);
+    return { kind, name: address.slice(own.length) };
   }
   const isBelow = address.length > topicPrefix.length && address.startsWith(topicPrefix);
   const topic = isBelow ? address.slice(topicPrefix.length) : address;
-  if (topicNames === 'mqtt') return SCHEMES.topic + topic;
+  if (topicNames === 'mqtt') return { kind, name: topic };
   const [one, rest] = topicNames === 'activemq' ? ['*', '>'] : ['#', '*'];
-  return SCHEMES.topic + swapSeparators(topic).replace(/[+#]/g, (found) => (found === '+' ? one : rest));
+  return { kind, name: swapSeparators(topic).replace(/[+#]/g, (found) => (found === '+' ? one : rest)) };
 }

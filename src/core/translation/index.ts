@@ -9,11 +9,15 @@ export {
   kindOfAddress,
   kindOfCapabilities,
   parseAddress,
+  splitAddress,
   temporaryDestination,
   TOPIC_STYLES,
   type Destination,
   type DestinationKind,
   type Naming,
+  writtenAddress,
+  writtenText,
+  type WrittenAddress,
 } from './addresses.ts';
 export { contentAt, readAmqpMessage, withDelay, type IncomingMessage } from './from-amqp.ts';
 export { mqttText } from './mqtt-text.ts';
@@ -21,6 +25,9 @@ export { mergeAnnotations, toAmqp, type OutgoingTerms } from './to-amqp.ts';
 export { bodyIncludes, toMqtt } from './to-mqtt.ts';
 export { withoutExpiry, withoutUserId, withQueue, withTo } from './changed-properties.ts';
 export { hopOf, hopsAfter, storedHops, withStoredHops } from './hops.ts';
+export { fromJms, type JmsMessage } from './from-jms.ts';
+export { toJms, type DeliveredJms } from './to-jms.ts';
+export { valueText } from './json.ts';
 export { jmsViewOf } from './jms-view.ts';
 export { exportLine, importLine } from './message-line.ts';
 export { LineError } from './typed-json.ts';

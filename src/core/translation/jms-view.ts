@@ -15,7 +15,7 @@ import { addressText } from './addresses.ts';
 import { valueText } from './json.ts';
 
 /** In the order of their numbers in `x-opt-jms-msg-type`. */
-const TYPES = [
+export const JMS_TYPES = [
   'Message',
   'ObjectMessage',
   'MapMessage',
@@ -23,6 +23,7 @@ const TYPES = [
   'StreamMessage',
   'TextMessage',
 ] as const;
+export type JmsType = (typeof JMS_TYPES)[number];
 const HEADER_LENGTH_MAX = 1_000;
 
 const shown = (value: unknown): string | null =>
@@ -70,18 +71,18 @@ export function jmsViewOf(
   };
 }
 
-function markedType(message: AmqpMessage): string | undefined {
+export function markedType(message: AmqpMessage): JmsType | undefined {
   if (message.annotationsAt === NO_SECTION) return undefined;
   const reader = message.reader(message.annotationsAt, message.bareStart);
   for (reader.openMap(); reader.left > 0; reader.skip()) {
-    if (reader.skipIfText('x-opt-jms-msg-type')) return TYPES[reader.number() ?? -1];
+    if (reader.skipIfText('x-opt-jms-msg-type')) return JMS_TYPES[reader.number() ?? -1];
     reader.skip();
   }
   return undefined;
 }
 
 /** For a message that no JMS library has sent. */
-function typeOfBody(message: AmqpMessage, contentType: string | null): (typeof TYPES)[number] {
+export function typeOfBody(message: AmqpMessage, contentType: string | null): JmsType {
   const { bodyKind, bodyStart, bodyEnd } = message;
   if (bodyKind === null || bodyKind === DESCRIPTOR.data) {
     if (contentType === 'application/x-java-serialized-object') return 'ObjectMessage';

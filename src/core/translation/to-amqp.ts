@@ -44,8 +44,10 @@ type Annotations = Map<string, Uint8Array>;
 const ALL = { count: Infinity, bytes: Infinity } as const;
 const UINT_MAX = 0xffff_ffff;
 const ADDED_BYTES_MAX = 16 * 1024;
-const DEAD_LETTER_PROPERTY = /^dead-letter-(?:queue|reason|time)$/;
+export const DEAD_LETTER_PROPERTY = /^dead-letter-(?:queue|reason|time)$/;
 
+/** Has all properties in their order, if a name occurs twice. */
+export const PAIRS_ANNOTATION = 'x-opt-mqtt-user-properties';
 export const HOPS_PROPERTY = 'lockstep-hops';
 export const HOPS_ANNOTATION = `x-opt-${HOPS_PROPERTY}`;
 
@@ -214,7 +216,7 @@ function writeMqttSections(
   if (properties.responseTopic !== null)
     annotate('x-opt-jms-reply-to', KIND_BYTES.get(kindOfAddress(properties.responseTopic)));
   if (isMalformedText(properties, message.payload)) annotate('x-opt-jms-msg-type', BYTES_MESSAGE);
-  if (first.size < user.length) annotate('x-opt-mqtt-user-properties', encodeAmqpValue(pairsOf(user)));
+  if (first.size < user.length) annotate(PAIRS_ANNOTATION, encodeAmqpValue(pairsOf(user)));
   writeAnnotations([], added);
   writeProperties(message, properties, terms);
   if (first.size > 0) {
@@ -225,7 +227,7 @@ function writeMqttSections(
   writer.descriptor(DESCRIPTOR.data).binaryHead(message.payload.length);
 }
 
-const pairsOf = (user: NamedProperties['user']): AmqpValue =>
+export const pairsOf = (user: NamedProperties['user']): AmqpValue =>
   amqp.list(user.map(({ name, value }) => amqp.list([name, value])));
 
 function writeProperties(

@@ -104,7 +104,7 @@ function userPropertiesOf(
 
 const encoded = (payload: Uint8Array): Body => ({ payload, isText: false, contentType: ENCODED_TYPE });
 
-function bodyOf(message: AmqpMessage): Body {
+export function bodyOf(message: AmqpMessage): Body {
   const { bytes, bodyKind, bodyStart, bodyEnd } = message;
   if (bodyKind === null) return EMPTY_BODY;
   const body = unlessMalformed(() => (bodyKind === DESCRIPTOR.data ? dataOf(message) : valueOf(message)));
@@ -135,13 +135,19 @@ function valueOf(message: AmqpMessage): Body | null {
     return { payload, isText: type !== 'binary' && isUtf8(payload), contentType: null };
   }
   if (bodyEnd - bodyStart > JSON_SOURCE_BYTES_MAX) return null;
-  const values = [reader.value()];
+  const value = bodyValueOf(message);
+  return { payload: Buffer.from(valueJson(value)), isText: true, contentType: 'application/json' };
+}
+
+/** Decodes an amqp-value, or all amqp-sequences as one list. Throws `AmqpViolation`. */
+export function bodyValueOf(message: AmqpMessage): AmqpValue {
+  const reader = message.reader(message.bodyStart, message.bodyEnd);
+  const values: AmqpValue[] = [];
   while (reader.left > 0) {
     reader.descriptor();
     values.push(reader.value());
   }
-  const value = bodyKind === DESCRIPTOR.amqpValue ? (values[0] ?? null) : amqp.list(values.flatMap(itemsOf));
-  return { payload: Buffer.from(valueJson(value)), isText: true, contentType: 'application/json' };
+  return message.bodyKind === DESCRIPTOR.amqpValue ? (values[0] ?? null) : amqp.list(values.flatMap(itemsOf));
 }
 
 const itemsOf = (value: AmqpValue): readonly AmqpValue[] =>

@@ -21,6 +21,7 @@ export const STALL_LABELS: Readonly<Record<StallCause, string>> = {
   tooLarge: 'too large',
   paused: 'paused',
   forward: 'not forwarded',
+  exclusive: 'exclusive consumer',
 };
 
 /** `why` and `todo` are the two halves of a sentence: see `stallText`. */
@@ -41,6 +42,10 @@ export type ConsumerFacts = Readonly<{
   isIdle: boolean;
   /** Messages of its message groups wait until it can take them. */
   holdsGroup: boolean;
+  /** Another consumer is exclusive. */
+  isPassedOver?: boolean;
+  /** See `ConsumerClient`. */
+  whyNotRead?: string | null;
   /** Present if it is a forward. `failure`: why it is not sending. */
   forward?: Readonly<{ name: string; failure: Pick<QueueStall, 'why' | 'todo'> | null }> | undefined;
 }>;
@@ -100,6 +105,7 @@ export function stallOf(facts: StallFacts): QueueStall | null {
       todo: 'run lockstep to see how it is repaired',
     };
   if (ready + unacknowledged + retrying === 0) return delayed === 0 ? null : delayedStall(facts);
+  if (consumers.some(({ isPassedOver }) => isPassedOver)) return exclusiveStall(facts);
   if (consumers.length > 0)
     return (
       forwardStall(facts) ??
@@ -128,6 +134,19 @@ const delayedStall = ({ delayed, delayedMs }: StallFacts): QueueStall => ({
   why: `${countWithNoun(delayed, 'message is', 'messages are')} delayed by the producer, and the next is due in ${durationText(delayedMs)}`,
   todo: "wait, or check the producer's delivery delay",
 });
+
+function exclusiveStall(facts: StallFacts): QueueStall | null {
+  const consumers = facts.consumers.filter(({ isPassedOver }) => isPassedOver !== true);
+  const [only] = consumers;
+  const stall = stallOf({ ...facts, consumers });
+  if (stall === null || only === undefined) return null;
+  if (stall.cause === 'failing') return stall;
+  return {
+    cause: 'exclusive',
+    why: `only the exclusive consumer ${consumerText(only)} gets messages, and ${stall.why}`,
+    todo: 'check that program, or disconnect it so that the next consumer takes over',
+  };
+}
 
 /** A forward without messages holds up none while another consumer works. */
 function forwardStall(facts: StallFacts): QueueStall | null {
@@ -199,6 +218,13 @@ function failingStall(facts: StallFacts): QueueStall | null {
 }
 
 function heldStall({ consumers, ageMs }: StallFacts): QueueStall | null {
+  const unread = consumers.find(({ whyNotRead, unacknowledged }) => whyNotRead && unacknowledged > 0);
+  if (unread !== undefined)
+    return {
+      cause: 'notAcknowledging',
+      why: `the acknowledgements of consumer ${consumerText(unread)} are not read, because too many of its own messages wait: ${unread.whyNotRead}`,
+      todo: 'give its producers a connection of their own',
+    };
   const owner = consumers.find(({ holdsGroup }) => holdsGroup);
   if (owner !== undefined && ageMs >= WAIT_MS && consumers.some(isIdle))
     return {

@@ -4,7 +4,7 @@
  * Source: ports/listener.ts; PROTOCOL.md §3 (serves).
  */
 import { createServer, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
-import { ThrottledWarnings, type Cancel, type Clock, type Log } from '../../base/index.ts';
+import { ThrottledWarnings, type Cancel, type Clock, type Log, type ProtocolName } from '../../base/index.ts';
 import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, ListenerEvents, StreamEvents, Transport } from '../../ports/index.ts';
 import type { AcceptLimits } from './accept-limits.ts';
@@ -40,7 +40,7 @@ export type ClientListenerDeps = Readonly<{
   /** The listener's keys in the profile are below `listeners.` and this name. */
   name: string;
   /** The protocol that clients use here, as in `Listener`. */
-  protocol: string;
+  protocol: ProtocolName;
   /** As in `Listener`. */
   topicPrefix: string;
   /** Port 0 takes any free port. */
@@ -108,7 +108,7 @@ export class ClientListener implements Listener {
     return this.#deps.name;
   }
 
-  get protocol(): string {
+  get protocol(): ProtocolName {
     return this.#deps.protocol;
   }
 
@@ -335,7 +335,11 @@ export class ClientListener implements Listener {
     this.#webSockets.accept(carrier, {
       accepted: () => {
         const violated = (why: string): void => this.#warn(remote, error(why));
-        this.#startStream(pending, new WebSocketStream(open(), violated), events);
+        this.#startStream(
+          pending,
+          new WebSocketStream(open(), violated, this.#deps.webSocket?.isText),
+          events,
+        );
       },
       proxied: () => pending.fail(this.#unexpectedProxy),
       refused: (why) => pending.report(error(why)),

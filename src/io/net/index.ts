@@ -12,13 +12,11 @@ export { onUpgrade } from './web-socket/upgrade.ts';
 export { ClientListener } from './client-listener.ts';
 export { NetError, netErrors } from './errors.ts';
 export {
-  isAmqp,
+  hasJmsListener,
   isSecured,
   isWebSocket,
   enabledListeners,
-  LISTENER_KINDS,
   ownTls,
-  type ListenerKind,
   type ListenerConfig,
   type TlsOptions,
 } from './options.ts';

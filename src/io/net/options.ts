@@ -2,7 +2,18 @@
  * Profile sections `listeners` and `tls`: where clients connect while this server is active, and with which
  * certificates.
  */
-import { choice, flag, named, networkPort, text, type Options } from '../../base/index.ts';
+import {
+  choice,
+  flag,
+  named,
+  networkPort,
+  text,
+  LISTENER_KINDS,
+  PROTOCOLS,
+  type Options,
+  type JmsProtocol,
+  type ListenerKind,
+} from '../../base/index.ts';
 
 const OPEN_ONLY = 'It is open only while the server is active.';
 const EVERYWHERE = '0.0.0.0: all IPv4 addresses of this machine; "::": all IPv4 and IPv6 addresses.';
@@ -31,7 +42,10 @@ const mqttListenerOptions = {
     '127.0.0.1',
     `Address on which this server listens for MQTT clients. ${EVERYWHERE} This connection is not encrypted. Check access.anonymous before you open it to other machines.`,
   ),
-  port: networkPort(1883, `Port on which this server listens for MQTT clients. ${OPEN_ONLY}`),
+  port: networkPort(
+    LISTENER_KINDS.mqtt.port,
+    `Port on which this server listens for MQTT clients. ${OPEN_ONLY}`,
+  ),
   proxyProtocol,
 } as const;
 
@@ -40,14 +54,20 @@ const mqttsListenerOptions = {
     relation: 'same',
   }),
   host: text('127.0.0.1', `Address on which this server listens for MQTT clients with TLS. ${EVERYWHERE}`),
-  port: networkPort(8883, `Port on which this server listens for MQTT clients with TLS. ${OPEN_ONLY}`),
+  port: networkPort(
+    LISTENER_KINDS.mqtts.port,
+    `Port on which this server listens for MQTT clients with TLS. ${OPEN_ONLY}`,
+  ),
   proxyProtocol,
 } as const;
 
 const wsListenerOptions = {
   enabled: flag(false, 'Listener for connections over WebSocket, without encryption.', { relation: 'same' }),
   host: text('127.0.0.1', `Address on which this server listens for WebSocket clients. ${EVERYWHERE}`),
-  port: networkPort(8083, `Port on which this server listens for WebSocket clients. ${OPEN_ONLY}`),
+  port: networkPort(
+    LISTENER_KINDS.ws.port,
+    `Port on which this server listens for WebSocket clients. ${OPEN_ONLY}`,
+  ),
   path: webSocketPath,
   proxyProtocol,
 } as const;
@@ -57,17 +77,27 @@ const wssListenerOptions = {
     relation: 'same',
   }),
   host: text('127.0.0.1', `Address on which this server listens for secure WebSocket clients. ${EVERYWHERE}`),
-  port: networkPort(8084, `Port on which this server listens for secure WebSocket clients. ${OPEN_ONLY}`),
+  port: networkPort(
+    LISTENER_KINDS.wss.port,
+    `Port on which this server listens for secure WebSocket clients. ${OPEN_ONLY}`,
+  ),
   path: webSocketPath,
   proxyProtocol,
 } as const;
 
-/** The listeners for AMQP 1.0 differ only in their transport. */
-const amqpListenerOptions = (transport: string, port: number) =>
+const TRANSPORTS = {
+  tcp: 'TCP, without encryption',
+  tls: 'TLS',
+  ws: 'WebSocket, without encryption and with any path',
+  wss: 'secure WebSocket, with any path',
+} as const;
+
+/** The listeners of all other protocols have the same keys. */
+const jmsListenerOptions = ({ protocol, transport, port }: (typeof LISTENER_KINDS)[ListenerKind]) =>
   ({
     enabled: flag(
       false,
-      `Listener for AMQP 1.0 clients, such as JMS programs, over ${transport}. Its first use changes the format of the stores (docs/reference/versions.md).`,
+      `Listener for ${PROTOCOLS[protocol].clients}, over ${TRANSPORTS[transport]}. Its first use changes the format of the stores (docs/reference/versions.md).`,
       { relation: 'same' },
     ),
     host: text('127.0.0.1', `Address on which this server listens for these clients. ${EVERYWHERE}`),
@@ -108,20 +138,6 @@ export type TlsOptions = Options<typeof tlsOptions>;
 const ownFile = (meaning: string): ReturnType<typeof text> =>
   text('', `${meaning} Empty: the one in section tls.`, { form: 'path', isEmptyAllowed: true });
 
-/** The kinds of listeners. Each has a standard listener of the same name. */
-export const LISTENER_KINDS = {
-  mqtt: { protocol: 'mqtt', transport: 'tcp' },
-  mqtts: { protocol: 'mqtt', transport: 'tls' },
-  ws: { protocol: 'mqtt', transport: 'ws' },
-  wss: { protocol: 'mqtt', transport: 'wss' },
-  amqp: { protocol: 'amqp', transport: 'tcp' },
-  amqps: { protocol: 'amqp', transport: 'tls' },
-  amqpws: { protocol: 'amqp', transport: 'ws' },
-  amqpwss: { protocol: 'amqp', transport: 'wss' },
-} as const;
-
-export type ListenerKind = keyof typeof LISTENER_KINDS;
-
 const KINDS = Object.keys(LISTENER_KINDS) as ListenerKind[]; // Its own keys.
 
 const additionalListenerOptions = {
@@ -160,15 +176,18 @@ const additionalListenerOptions = {
   ),
 } as const;
 
+const jmsListeners = Object.fromEntries(
+  Object.entries(LISTENER_KINDS).flatMap(([kind, facts]) =>
+    facts.protocol === 'mqtt' ? [] : [[kind, jmsListenerOptions(facts)]],
+  ),
+) as Record<ListenerKind<JmsProtocol>, ReturnType<typeof jmsListenerOptions>>; // The kinds of these protocols.
+
 export const listenerOptions = {
   mqtt: mqttListenerOptions,
   mqtts: mqttsListenerOptions,
   ws: wsListenerOptions,
   wss: wssListenerOptions,
-  amqp: amqpListenerOptions('TCP, without encryption', 5672),
-  amqps: amqpListenerOptions('TLS', 5671),
-  amqpws: amqpListenerOptions('WebSocket, without encryption and with any path', 5675),
-  amqpwss: amqpListenerOptions('secure WebSocket, with any path', 5676),
+  ...jmsListeners,
   more: named(
     additionalListenerOptions,
     'Additional listeners, for example one for the plant and one for the office. Give each a name, with its settings below it.',
@@ -217,8 +236,10 @@ export const isSecured = ({ kind }: Pick<ListenerConfig, 'kind'>): boolean =>
   ['tls', 'wss'].includes(LISTENER_KINDS[kind].transport);
 export const isWebSocket = ({ kind }: Pick<ListenerConfig, 'kind'>): boolean =>
   ['ws', 'wss'].includes(LISTENER_KINDS[kind].transport);
-export const isAmqp = ({ kind }: Pick<ListenerConfig, 'kind'>): boolean =>
-  LISTENER_KINDS[kind].protocol === 'amqp';
+
+/** Returns true if a listener of the JMS layer is enabled. */
+export const hasJmsListener = (listeners: ListenerSettings): boolean =>
+  enabledListeners(listeners).some(({ kind }) => LISTENER_KINDS[kind].protocol !== 'mqtt');
 
 /** Returns a listener's own TLS settings and their section in the profile; null if it uses those in section tls. */
 export function ownTls({ name, further }: ListenerConfig, tls: TlsOptions): OwnTls | null {

@@ -3,14 +3,14 @@ import type { Session } from '../../core/broker/index.ts';
 import type { Connection } from './connection.ts';
 import { DisconnectHistory, type LastDisconnect } from './disconnect-history.ts';
 
-type ProtocolName = 'mqtt' | 'amqp';
+type Layer = 'mqtt' | 'jms';
 
 export class ConnectionTable {
   readonly all = new Set<Connection>();
   readonly bySession = new Map<Session, Connection>();
   /** The connected clients that have no session. */
   readonly identified = new Set<Connection>();
-  readonly #history = { mqtt: new DisconnectHistory(), amqp: new DisconnectHistory() };
+  readonly #history = { mqtt: new DisconnectHistory(), jms: new DisconnectHistory() };
 
   /** Returns the connections of accepted clients. They can open and close during the iteration. */
   *connected(): Iterable<Connection> {
@@ -19,16 +19,16 @@ export class ConnectionTable {
   }
 
   /** `describe`: returns what to remember of its end; null: nothing. */
-  remove(connection: Connection, describe: ((protocol: ProtocolName) => LastDisconnect) | null): void {
+  remove(connection: Connection, describe: (() => LastDisconnect) | null): void {
     const { clientId, session } = connection;
     this.all.delete(connection);
     if (session !== null) this.bySession.delete(session);
-    const protocol = this.identified.delete(connection) ? 'amqp' : 'mqtt';
-    if (clientId !== null && describe !== null) this.#history[protocol].add(clientId, describe(protocol));
+    const layer = this.identified.delete(connection) ? 'jms' : 'mqtt';
+    if (clientId !== null && describe !== null) this.#history[layer].add(clientId, describe());
   }
 
-  lastDisconnectOf(clientId: string, protocol: ProtocolName): LastDisconnect | null {
-    return this.#history[protocol].of(clientId);
+  lastDisconnectOf(clientId: string, layer: Layer): LastDisconnect | null {
+    return this.#history[layer].of(clientId);
   }
 
   /** Call this after all connections were closed. */

@@ -16,7 +16,7 @@ export interface Connection {
   readonly isOpen: boolean;
   readonly transport: Transport;
   /** The listener that accepted the connection. */
-  readonly listener: Pick<Listener, 'name' | 'topicPrefix'>;
+  readonly listener: Pick<Listener, 'name' | 'protocol' | 'topicPrefix'>;
   readonly remote: string;
   readonly route: ByteStream['route'];
   /** Null if the client has no name yet. */

@@ -9,6 +9,7 @@ export type ConnectionsStats = BrokerStats &
     connections: number;
     droppedMessages: number;
     duplicates: number;
+    repeats: number;
     /**
      * Messages from and to clients since this process started, the bytes of their packets, and the number of
      * accepted clients.

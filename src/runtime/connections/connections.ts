@@ -54,7 +54,7 @@ export type ConnectionsDeps = Readonly<{
   random: Random;
   log: Log;
   options: ConnectionOptions;
-  /** The protocols, by the names that listeners use. */
+  /** `mqtt`, and `jms` for the listeners of all other protocols. */
   protocols: Readonly<Record<string, (context: ConnectionContext) => Protocol>>;
   /** Other components that run while this server is active. */
   plugins?: readonly ((context: ConnectionContext) => BrokerPlugin)[];
@@ -284,8 +284,8 @@ export class Connections {
   }
 
   /** Returns when and why the client last disconnected; null if it is not known. */
-  lastDisconnectOf(clientId: string, protocol: 'mqtt' | 'amqp' = 'mqtt'): LastDisconnect | null {
-    return this.#table.lastDisconnectOf(clientId, protocol);
+  lastDisconnectOf(clientId: string, layer: 'mqtt' | 'jms' = 'mqtt'): LastDisconnect | null {
+    return this.#table.lastDisconnectOf(clientId, layer);
   }
 
   /** Returns the user of each connection, durable session and queue that a client owns. */
@@ -383,6 +383,7 @@ export class Connections {
       ...broker.stats(),
       droppedMessages: broker.droppedMessages + discarded,
       duplicates,
+      repeats: this.#traffic.repeats,
       clients: this.#countClients().connected,
       connections: this.#table.all.size,
       messagesIn,
@@ -468,7 +469,10 @@ export class Connections {
     }
     this.#traffic.sockets += 1;
     const { protocol } = listener;
-    const entry = required(this.#protocols.get(protocol), `the protocol ${protocol} of a listener`);
+    const entry = required(
+      this.#protocols.get(protocol) ?? this.#protocols.get('jms'),
+      `the protocol ${protocol} of a listener`,
+    );
     const connection = new StreamConnection(stream, listener, entry);
     this.#table.all.add(connection);
     return connection.events();
@@ -492,7 +496,10 @@ export class Connections {
     this.#table.remove(
       connection,
       this.#isServing
-        ? (protocol) => ({ at: this.#pairClock.now(), why: describeDisconnect(reason, error, protocol) })
+        ? () => ({
+            at: this.#pairClock.now(),
+            why: describeDisconnect(reason, error, connection.listener.protocol),
+          })
         : null,
     );
     if (session !== null) {

@@ -87,20 +87,32 @@ export interface Transaction {
   rollback(isFailure?: boolean, refusal?: string): void;
 }
 
+/**
+ * `keepsDeliveries`: after a rollback or a refusal, messages stay with their consumers. `alwaysWaits`: the commit waits for
+ * space even if the transaction has only sent.
+ */
+export type TransactionTerms = Readonly<{ keepsDeliveries?: boolean; alwaysWaits?: boolean }>;
+
 export interface Destinations {
   /**
    * Proposes to create the queue if it is missing and `autoQueues` allows it. Returns null if a message that is
-   * submitted from now on will find it. Cheap enough for each message of an anonymous link.
+   * submitted from now on will find it. Cheap enough for each message of an anonymous link. `from`: the filter of
+   * a virtual topic, which a new queue collects.
    */
-  ensureQueue(name: string): DestinationRefusal | null;
+  ensureQueue(name: string, from?: string): DestinationRefusal | null;
   /** Finds or creates a queue, for a producer, consumer or browser. It also finds a temporary one: see `ownerOf`. */
-  openQueue(name: string, callbacks: OpenCallbacks): void;
+  openQueue(name: string, callbacks: OpenCallbacks, from?: string): void;
   /**
    * Creates a temporary queue with a random name. `previous`: the name of one that the client asks to have again; it
    * gets that if it exists and has this owner. A temporary topic is such a queue that stays empty: its ID is the
-   * topic's, and it records the owner.
+   * topic's, and it records the owner. `isNamed`: the client has chosen the name `previous`, and can use no other.
    */
-  openTemporary(owner: DestinationOwner, previous: string | null, callbacks: OpenCallbacks): void;
+  openTemporary(
+    owner: DestinationOwner,
+    previous: string | null,
+    callbacks: OpenCallbacks,
+    isNamed?: boolean,
+  ): void;
   /** Call this before `consume` and `consumeTopic`. Returns null if the selectors of the pair have space for this one. */
   admitSelector(text: string | null, use?: SelectorUse): DestinationRefusal | null;
   /** The same before an outcome with annotations of this size. */
@@ -129,6 +141,8 @@ export interface Destinations {
   lastUseOf(queue: DeclaredQueueView): number;
   /** Deletes a temporary queue or a subscription by the name of its queue, even if it is in use. */
   remove(name: string, done: () => void): void;
+  /** Deletes a queue that clients have created, if it has no consumers. Its dead letters stay. */
+  removeUnread(name: string, done: (refusal: DestinationRefusal | null) => void): void;
   /**
    * Adds a consumer of a topic, with a subscription that is not durable and takes effect immediately. `sharedAs`: the
    * consumers with this name share it, and it ends with the last; it is `inUse` if they have another selection.
@@ -139,7 +153,7 @@ export interface Destinations {
   ): QueueConsumer | DestinationRefusal;
   /** Proposes one message. Outcomes come in the order of the calls. */
   submit(sender: Sender, submission: Submission, done: (outcome: SubmitOutcome) => void): void;
-  beginTransaction(): Transaction;
+  beginTransaction(terms?: TransactionTerms): Transaction;
 }
 
 /** Words the rejection of a commit. If it `isPermanent`, it counts as a failure of the messages that were received. */

@@ -1,4 +1,5 @@
 /** The reasons for a disconnect, and what the client is told. */
+import { PROTOCOLS, type ProtocolName } from '../../base/index.ts';
 
 /** `text`: for the log, where it follows the client's address. */
 export type ConnectionError = Readonly<{ code: string; text: string }>;
@@ -37,12 +38,12 @@ export type DisconnectReason = Readonly<
 export function describeDisconnect(
   reason: DisconnectReason['type'] | null,
   error: ConnectionError | null,
-  protocol: 'mqtt' | 'amqp',
+  protocol: ProtocolName,
 ): string {
   if (error !== null) return `the client ${error.text}`;
   switch (reason) {
     case 'lost':
-      return `the network failed, or the client closed its connection without a ${protocol === 'mqtt' ? 'DISCONNECT' : 'close frame'}`;
+      return `the network failed, or the client closed its connection without a ${PROTOCOLS[protocol].lastFrame}`;
     case 'takenOver':
       return 'another client connected with the same client ID';
     case 'sessionEnded':

@@ -9,9 +9,11 @@ export { type Connection } from './connection.ts';
 export { isPermanent, type Admission, type Refused } from './admission.ts';
 export { type BrokerPlugin } from './broker-plugin.ts';
 export { type ConnectionContext } from './connection-context.ts';
-export { type AmqpClient, type AmqpService } from './amqp/amqp-service.ts';
-export { AmqpProtocol } from './amqp/amqp-protocol.ts';
-export { amqpOptions, type AmqpOptions } from './amqp/options.ts';
+export { type JmsClient } from './jms/jms-client.ts';
+export { JmsService } from './jms/jms-service.ts';
+export { amqpOptions, type AmqpOptions } from './jms/options.ts';
+export { jmsProtocols } from './jms-protocols.ts';
+export { type StompOptions } from './stomp/options.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';
 export { boundsOf, mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';
 export {
@@ -24,6 +26,7 @@ export {
   type SubscriptionName,
   type TopicSelection,
   type Transaction,
+  type TransactionTerms,
 } from './destinations.ts';
 export {
   type Intake,

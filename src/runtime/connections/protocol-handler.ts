@@ -2,8 +2,7 @@
  * The interfaces of a protocol and its handler for each connection. The server handles the stream, timeouts,
  * permissions and proposals. A protocol handles the bytes, the acknowledgements, and what a client can be told.
  *
- * A new protocol plugs in here: implement `Protocol` in a subdirectory, as `mqtt/` does, and add it to
- * `ConnectionsDeps.protocols` under the name that its listeners have in `Listener.protocol`.
+ * MQTT implements `Protocol` in `mqtt/`. All others share the one in `jms/`: see `jms-protocols.ts`.
  */
 import type { BrokerPlugin } from './broker-plugin.ts';
 import type { Connection } from './connection.ts';

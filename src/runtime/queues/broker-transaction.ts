@@ -16,7 +16,12 @@ import {
   type SubmitOutcome,
   type TransactedWork,
 } from '../../core/broker/index.ts';
-import type { ConnectionContext, Transaction, ExplainRejection } from '../connections/index.ts';
+import type {
+  ConnectionContext,
+  Transaction,
+  ExplainRejection,
+  TransactionTerms,
+} from '../connections/index.ts';
 import { withCurrentId, type DuplicateReporter } from './duplicate-detection.ts';
 import { DROP_ACCOUNTS, TEMPORARY_PREFIX } from './client-queues.ts';
 
@@ -31,13 +36,15 @@ type Finish = (outcome: SubmitOutcome) => void;
 export class BrokerTransaction extends OpenTransaction implements Transaction {
   readonly #context: ConnectionContext;
   readonly #duplicates: DuplicateReporter;
+  readonly #alwaysWaits: boolean;
   #droppedReplies = 0;
   /** On this process's clock. */
   #waitsUntil = -Infinity;
   #endWait: (() => void) | null = null;
 
-  constructor(context: ConnectionContext, duplicates: DuplicateReporter) {
-    super();
+  constructor(context: ConnectionContext, duplicates: DuplicateReporter, terms: TransactionTerms) {
+    super(terms.keepsDeliveries);
+    this.#alwaysWaits = terms.alwaysWaits === true;
     this.#context = context;
     this.#duplicates = duplicates;
   }
@@ -64,7 +71,7 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     const why = this.#exceededLimit(work.sends);
     if (why !== null) return finish({ type: 'rejected', why, address: '' });
     // Only its outcomes are left.
-    if (this.size > 0) this.#waitsUntil = clock.now() + waitMs;
+    if (this.size > 0 || this.#alwaysWaits) this.#waitsUntil = clock.now() + waitMs;
     this.#propose({ sender, ...work }, finish);
   }
 

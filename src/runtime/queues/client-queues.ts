@@ -1,4 +1,5 @@
 /** The queues that clients create: automatic ones, subscriptions and temporary ones. `SettingsResolver` adds their settings. */
+import { virtualTopicOf } from '../../base/index.ts';
 import {
   DEAD_LETTER_SETTINGS,
   isDeadLetterQueue,
@@ -9,7 +10,7 @@ import {
   type QueueOrigin,
 } from '../../core/broker/index.ts';
 import type { DestinationOwner, SubscriptionName, TopicSelection } from '../connections/index.ts';
-import { plainQueue } from './stored-settings.ts';
+import { plainQueue, ownSettingsText, type SomeSettings } from './stored-settings.ts';
 
 /** A queue as the operation `defineQueue` needs it. */
 export type ClientQueue = DeclaredQueue & Readonly<{ origin: QueueOrigin }>;
@@ -38,6 +39,16 @@ export const automaticQueue = (name: string): ClientQueue => ({
   ...(isDeadLetterQueue(name) ? { name, settings: DEAD_LETTER_SETTINGS } : plainQueue(name)),
   origin: 'automatic',
 });
+
+/** It has the origin `operator`, because an automatic queue would expire, and older releases would remove its filter. */
+export const virtualTopicQueue = (name: string, from: string, limits: SomeSettings): ClientQueue => ({
+  ...plainQueue(name, [from]),
+  origin: 'operator',
+  terms: { ownSettings: ownSettingsText(limits) },
+});
+
+export const isVirtualTopicQueue = ({ name, origin }: ClientQueue): boolean =>
+  origin === 'operator' && virtualTopicOf(name) !== undefined;
 
 export const temporaryQueue = (name: string, owner: DestinationOwner): ClientQueue => ({
   ...plainQueue(name),

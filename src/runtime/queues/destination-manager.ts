@@ -31,6 +31,7 @@ import {
   type SubscriptionName,
   type TopicSelection,
   type Transaction,
+  type TransactionTerms,
 } from '../connections/index.ts';
 import { BrokerTransaction, submitOutcomeOf } from './broker-transaction.ts';
 import {
@@ -43,6 +44,8 @@ import {
   subscriptionQueueName,
   TEMPORARY_PREFIX,
   temporaryQueue,
+  isVirtualTopicQueue,
+  virtualTopicQueue,
   type ClientQueue,
 } from './client-queues.ts';
 import type { DropTotals } from './drop-totals.ts';
@@ -155,7 +158,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#deleted = [];
   }
 
-  ensureQueue(name: string): DestinationRefusal | null {
+  ensureQueue(name: string, from?: string): DestinationRefusal | null {
     const found = this.#queueOf(name);
     if (name.includes('#') || found?.settings.readers === 'server') return refusals.queueName();
     if (this.#changes.willExist(name)) return null;
@@ -168,7 +171,13 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const refusal = this.#whyNoMore('automatic');
       if (refusal !== null) return refusal;
     }
-    this.#define(this.#deps.resolver.resolve(automaticQueue(name)));
+    const { resolver } = this.#deps;
+    const automatic = automaticQueue(name);
+    this.#define(
+      resolver.resolve(
+        from === undefined ? automatic : virtualTopicQueue(name, from, resolver.ownOf(automatic)),
+      ),
+    );
     // A queue that a program has made before this one now needs the limits of dead letters.
     this.#changes.whenSettled(name, () => {
       const letters = this.#queueOf(deadLetterQueueOf(name));
@@ -178,24 +187,33 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     return null;
   }
 
-  openQueue(name: string, callbacks: OpenCallbacks): void {
-    const refusal = this.ensureQueue(name);
+  openQueue(name: string, callbacks: OpenCallbacks, from?: string): void {
+    const refusal = this.ensureQueue(name, from);
     if (refusal !== null) return callbacks.done(refusal);
     // A client that sends replies must not keep a temporary queue whose owner has left.
     this.#open(name, { keeps: this.#queueOf(name)?.origin !== 'temporary', isExclusive: false }, callbacks);
   }
 
-  openTemporary(owner: DestinationOwner, previous: string | null, callbacks: OpenCallbacks): void {
+  openTemporary(
+    owner: DestinationOwner,
+    previous: string | null,
+    callbacks: OpenCallbacks,
+    isNamed = false,
+  ): void {
+    const chosen = isNamed ? previous : null;
+    if (chosen !== null && this.#changes.isPending(chosen))
+      return this.#changes.whenSettled(chosen, () => this.openTemporary(owner, chosen, callbacks, true));
     const known = previous !== null && this.#changes.willExist(previous) ? this.ownerOf(previous) : null;
     const use = { keeps: true, isExclusive: false };
     if (previous !== null && known?.container === owner.container && known.user === owner.user)
       return this.#open(previous, use, callbacks);
+    if (chosen !== null && this.#queueOf(chosen) !== null) return callbacks.done(refusals.nameTaken());
     const quota = temporaryCountMax(this.#deps.autoQueues, this.#context.broker, owner.user);
     const refusal =
       this.#whyNoMore('temporary') ??
       (this.#changes.temporaryCountOf(owner.user) < quota ? null : refusals.quota(quota));
     if (refusal !== null) return callbacks.done(refusal);
-    const name = `${TEMPORARY_PREFIX}${this.#context.random.id()}`;
+    const name = chosen ?? `${TEMPORARY_PREFIX}${this.#context.random.id()}`;
     this.#define(this.#deps.resolver.resolve(temporaryQueue(name, owner)));
     this.#open(name, use, callbacks);
   }
@@ -319,6 +337,18 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     });
   }
 
+  removeUnread(name: string, done: (refusal: DestinationRefusal | null) => void): void {
+    this.#changes.whenSettled(name, () => {
+      const found = this.#queueOf(name);
+      if (found === null) return done(null);
+      if ((found.origin !== 'automatic' && !isVirtualTopicQueue(found)) || found.terms?.isPaused === true)
+        return done(refusals.managed());
+      if (this.#context.broker.queues.readersOf(name).length > 0) return done(refusals.hasConsumers());
+      this.#changes.end(name, { type: 'endQueue', name });
+      this.#changes.whenSettled(name, () => done(null));
+    });
+  }
+
   consumeTopic(
     { filter, selector, isNoLocal, container, sharedAs }: Parameters<Destinations['consumeTopic']>[0],
     options: ConsumerOptions,
@@ -354,8 +384,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     });
   }
 
-  beginTransaction(): Transaction {
-    return new BrokerTransaction(this.#context, this.#duplicates);
+  beginTransaction(terms: TransactionTerms = {}): Transaction {
+    return new BrokerTransaction(this.#context, this.#duplicates, terms);
   }
 
   #queueOf(name: string): DeclaredQueueView | null {
@@ -382,7 +412,14 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   #whyNoMore(origin: keyof typeof LIMITS): DestinationRefusal | null {
     const [what, key] = LIMITS[origin];
     const countMax = this.#deps.autoQueues[key];
-    return this.#changes.countOf(origin) < countMax ? null : refusals.limit(what, key, countMax);
+    let count =
+      this.#changes.countOf(origin) + (origin === 'automatic' ? this.#changes.countOf('operator') : 0);
+    // Of the queues with the origin `operator`, only those of virtual topics count.
+    if (origin === 'automatic' && count >= countMax && this.#changes.countOf('operator') > 0)
+      count -= this.#context.broker.queues
+        .all()
+        .filter((one) => one.origin === 'operator' && !isVirtualTopicQueue(one)).length;
+    return count < countMax ? null : refusals.limit(what, key, countMax);
   }
 
   /** The use counts from now on, so that other links and the expiry see it while the queue is being changed. */

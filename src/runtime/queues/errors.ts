@@ -47,6 +47,11 @@ export const destinationRefusals = {
     ),
   annotations: (mib: number) =>
     refusal('limit', `the pair already keeps ${mib} MiB of annotations. Consume the messages that have them`),
+  nameTaken: () =>
+    refusal('notOwner', 'another client has a temporary destination of this name. Use a new connection'),
+  managed: () =>
+    refusal('notOwner', 'an operator manages this queue. Delete it with `lockstep queue delete`'),
+  hasConsumers: () => refusal('inUse', 'the queue has consumers. Close them first'),
   inUse: () => refusal('inUse', 'another consumer is using the subscription. Close it first'),
   otherSelection: () =>
     refusal(

@@ -17,6 +17,7 @@ import {
   seconds,
   size,
   typedTextIssue,
+  virtualTopicOf,
   type AnyOption,
   type QueueSettingValues,
   type ValuesOf,
@@ -179,7 +180,13 @@ export const queueWarnings = (queues: QueueOptions, topicNames?: string): readon
 
 function foreignWarning(name: string, from: readonly string[]): string | null {
   // This is how a queue takes the place of a virtual topic.
-  const foreign = from.length > 0 && name.includes('.VirtualTopic.') ? null : foreignQueueName(name);
+  const foreign =
+    from.length === 0 && virtualTopicOf(name) !== undefined
+      ? {
+          why: 'it does not collect its virtual topic. Give the queue the topic as its `from`',
+          isCertain: true,
+        }
+      : foreignQueueName(name);
   return foreign && `a plain name, because ${foreign.why}`;
 }
 

@@ -34,12 +34,13 @@ import {
 } from '../../ports/index.ts';
 import type { AccessController } from '../access/index.ts';
 import {
-  AmqpProtocol,
+  JmsService,
+  jmsProtocols,
   Connections,
   mqttProtocol,
   type Admission,
   type AmqpOptions,
-  type AmqpService,
+  type StompOptions,
   type MqttOptions,
   type MqttProtocolDeps,
   type ConnectionContext,
@@ -99,6 +100,7 @@ export type ServerPorts = Readonly<{
 export type ServerSettings = Readonly<{
   mqtt: MqttOptions;
   amqp: AmqpOptions;
+  stomp?: StompOptions;
   /** Decides who may connect, by the users and rules of this broker. */
   access: (broker: Broker) => AccessController;
   clients: Omit<MqttProtocolDeps, 'options' | 'pair' | 'queueRefusal'>;
@@ -152,11 +154,10 @@ const queuesToDeclare = (queues: readonly DeclaredQueue[], { plugins }: ServerSe
     .filter(({ name }) => !queues.some((own) => own.name === name)),
 ];
 
-const hasAmqp = ({ listeners }: ServerPorts): boolean =>
-  listeners.some(({ protocol }) => protocol === 'amqp');
+const hasJms = ({ listeners }: ServerPorts): boolean => listeners.some(({ protocol }) => protocol !== 'mqtt');
 
 const foundsWithBackoff = (settings: ServerSettings, ports: ServerPorts): boolean =>
-  settings.foundsWithBackoff === true && (settings.queues.length > 0 || hasAmqp(ports));
+  settings.foundsWithBackoff === true && (settings.queues.length > 0 || hasJms(ports));
 
 /** Returns the formats that the profile needs, highest first. */
 function initialFormats(settings: ServerSettings, ports: ServerPorts): InitialFormats[] {
@@ -165,7 +166,7 @@ function initialFormats(settings: ServerSettings, ports: ServerPorts): InitialFo
     ...(foundsWithBackoff(settings, ports) ? [{ ...formatsOf('backoff'), isForFounder: true }] : []),
     ...(needsInheritedSettings(queues, queueSettings) ? [formatsOf('inheritedSettings')] : []),
     ...plugins.flatMap(({ features = [] }) => features.map(formatsOf)),
-    ...(hasAmqp(ports) ? [formatsOf('amqp')] : []),
+    ...(hasJms(ports) ? [formatsOf('amqp')] : []),
     ...(queuesToDeclare(queues, settings).length > 0 ? [formatsOf('declaredQueues')] : []),
   ];
   // A new pair that can't go back to the release before backoff has no reason to stay below the latest format.
@@ -182,7 +183,7 @@ export class ServerCore {
   readonly replication: Replication;
   readonly connections: Connections;
   readonly admission: Admission;
-  readonly amqp: AmqpService;
+  readonly amqp: JmsService;
   readonly access: AccessController;
   readonly metadata: ReplicatedMetadata;
   readonly declarations: QueueDeclarer;
@@ -337,9 +338,10 @@ export class ServerCore {
       publisher?: OperatorPublisher;
       watches?: Watches;
       messages?: QueueMessages;
-      amqp?: AmqpService;
+      jms?: JmsService;
     } = {};
-    const amqp = {
+    const jms = {
+      protocols: jmsProtocols(settings),
       options: settings.mqtt,
       amqp: settings.amqp,
       admission,
@@ -348,7 +350,7 @@ export class ServerCore {
       containerId: pair,
       version: program,
       peerReference: settings.clients.peerReference,
-      isEnabled: hasAmqp(ports),
+      isEnabled: hasJms(ports),
       formats: replication.formats,
     };
     const attached: AttachedPlugin[] = [];
@@ -363,7 +365,7 @@ export class ServerCore {
         declarations,
         drops,
         ensureQueue: (name) => this.destinations.ensureQueue(name),
-        intake: amqp.intake(),
+        intake: jms.intake(),
         amqp: settings.amqp,
         pairLabel: pair,
         log,
@@ -383,7 +385,7 @@ export class ServerCore {
       options: settings.mqtt,
       protocols: {
         mqtt: mqttProtocol({ options: settings.mqtt, pair, queueRefusal, ...settings.clients }),
-        amqp: (context) => (late.amqp = new AmqpProtocol(amqp, context)),
+        jms: (context) => (late.jms = new JmsService(jms, context)),
       },
       plugins: [
         (context) =>
@@ -403,7 +405,7 @@ export class ServerCore {
             context,
           ));
         },
-        (context) => createNameReview(context, amqp.isEnabled ? settings.amqp.topicNames : null),
+        (context) => createNameReview(context, jms.isEnabled ? settings.amqp.topicNames : null),
         (context) => (late.intake = new ForwardIntake(context, this.metadata)),
         (context) => new BacklogIndexer(context),
         (context) => new DispatchTimer(context),
@@ -417,7 +419,7 @@ export class ServerCore {
       ],
     });
     this.settingsSweep = required(late.sweep, 'the sweep of settings');
-    this.amqp = required(late.amqp, 'the protocol AMQP');
+    this.amqp = required(late.jms, 'the JMS layer');
     this.drops = required(late.drops, 'the totals of dropped messages');
     this.destinations = required(late.destinations, 'the destinations');
     this.intake = required(late.intake, 'the intake');

@@ -18,4 +18,6 @@ export class TrafficCounters {
   discarded = 0;
   /** Messages that were accepted and not stored again, because their IDs were known. */
   duplicates = 0;
+  /** Messages that OpenWire clients have rejected because they had them before. */
+  repeats = 0;
 }

@@ -3,7 +3,7 @@
  * each turn of its event loop, and answers with one page.
  */
 import * as z from 'zod';
-import { pluralText, turnsOf, countWithNoun } from '../../base/index.ts';
+import { pluralText, turnsOf, countWithNoun, JMS_PROTOCOLS } from '../../base/index.ts';
 import {
   AdminError,
   adminErrors,
@@ -51,9 +51,11 @@ type Server = ListingDeps & Pick<ServerContext, 'clock' | 'log'>;
 export const clientRow = z.object({
   clientId: z.string(),
   protocol: z
-    .literal('amqp')
+    .enum(JMS_PROTOCOLS)
     .optional()
-    .describe('Absent for MQTT. The session of an AMQP client consists of its durable subscriptions.'),
+    .describe(
+      'Absent for MQTT. The other protocols share their client IDs. Their session consists of their durable subscriptions, and shows `amqp` while it has no connection.',
+    ),
   user: z.string().nullable(),
   address: z.string().nullable(),
   unusedSince: timestamp.nullable(),
@@ -102,7 +104,9 @@ const details = z.object({
       'When and why the client last disconnected. The active server remembers this for the last 10,000 clients.',
     ),
   flow: sessionFlowSchema.optional().describe('How the queue of an MQTT session is moving.'),
-  amqp: amqpDetails.optional().describe('Only for an AMQP client, whose `filters` are empty.'),
+  amqp: amqpDetails
+    .optional()
+    .describe('Only for an AMQP, OpenWire or STOMP client, whose `filters` are empty.'),
 });
 
 export const clientsEndpoint = endpoint({
@@ -113,7 +117,8 @@ export const clientsEndpoint = endpoint({
     after: '`next` of the previous page',
     unusedForMs: 'only sessions that were not used for this long',
     clientId: 'only this client, with `details`',
-    protocol: '`amqp`: with `clientId`, the AMQP client even if an MQTT client has the same ID',
+    protocol:
+      '`amqp`: with `clientId`, the AMQP, OpenWire or STOMP client even if an MQTT client has the same ID',
     search: 'only clients with this text in their client ID, user or address; ignores case',
     sort: '`longest`: most queued messages first. `away`: longest disconnected first. `name`: by client ID; default with `search` or `all`. Otherwise, the oldest session comes first',
     all: '`yes`: include clients whose sessions end with their connections',
@@ -150,7 +155,9 @@ export const clientsEndpoint = endpoint({
     const sort = CLIENT_SORTS.find((each) => each === sortName) ?? null;
     const cursor = sort === null ? /^\d+\.\d+$/ : /^-?\d+\./;
     const protocol = query.get('protocol');
-    const isFlag = (slowFailover === null || isSlowOnly) && (protocol === null || protocol === 'amqp');
+    const isFlag =
+      (slowFailover === null || isSlowOnly) &&
+      (protocol === null || JMS_PROTOCOLS.some((name) => name === protocol));
     if (!(unusedForMs >= 0) || sort !== sortName || !isFlag || (after !== null && !cursor.test(after)))
       throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('a valid query for clients'));
     const { clients: connected, detachedSessions } = connections.stats();
@@ -229,7 +236,7 @@ function detailsOf(
 ): z.infer<typeof details> {
   const { connections } = server;
   const connection = (session && connectionOf(server, session))?.info ?? null;
-  const amqpLeft = connections.lastDisconnectOf(clientId, 'amqp');
+  const amqpLeft = connections.lastDisconnectOf(clientId, 'jms');
   if (session !== null && 'amqp' in session)
     return { filters: [], connection, left: amqpLeft, amqp: amqpDetailsOf(server, session.amqp) };
   const filters: { filter: string; qos: number }[] = [];
@@ -250,7 +257,10 @@ function detailsOf(
 
 const namedClient = z.object({
   clientId: z.string(),
-  protocol: z.literal('amqp').optional().describe('The AMQP client, even if an MQTT client has the same ID.'),
+  protocol: z
+    .enum(JMS_PROTOCOLS)
+    .optional()
+    .describe('The AMQP, OpenWire or STOMP client, even if an MQTT client has the same ID.'),
 });
 type NamedClient = z.infer<typeof namedClient>;
 
@@ -421,7 +431,9 @@ export function clientRowOf(
   const connection = connectionOf({ connections }, client);
   return {
     clientId,
-    ...(amqp === undefined ? {} : { protocol: 'amqp' }),
+    ...(amqp === undefined
+      ? {}
+      : { protocol: JMS_PROTOCOLS.find((name) => name === connection?.listener.protocol) ?? 'amqp' }),
     user: user ?? connection?.identity?.user ?? null,
     address: connection?.remote ?? null,
     unusedSince: detachedAt,

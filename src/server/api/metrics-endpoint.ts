@@ -17,7 +17,7 @@ export const metricsEndpoint = endpoint({
       counts: {
         ...counts,
         droppedMessages: counts.droppedMessages + dropped,
-        amqpClients: server.amqp.size,
+        jmsClients: server.amqp.counts,
         amqpSubscriptions: server.broker.queues.countOf('subscription'),
         temporaryQueues: server.broker.queues.countOf('temporary'),
       },

@@ -1,7 +1,7 @@
 /** Lists the consumers and producers of one queue. */
 import * as z from 'zod';
 import { listOf, timestamp } from '../../admin/index.ts';
-import type { SlicedWork } from '../../base/index.ts';
+import { PROTOCOL_NAMES, type SlicedWork } from '../../base/index.ts';
 import { topicMatches, type Group } from '../../core/broker/index.ts';
 import type { Connection } from '../../runtime/connections/index.ts';
 import type { ServerContext } from '../context.ts';
@@ -12,7 +12,7 @@ const [CLIENTS_MAX, TEXT_MAX] = [100, 1_000] as const;
 
 const client = {
   clientId: z.string(),
-  protocol: z.enum(['mqtt', 'amqp']),
+  protocol: z.enum(PROTOCOL_NAMES),
   user: z.string().nullable(),
   address: z.string().nullable(),
 };
@@ -58,7 +58,7 @@ function* consumersOf(
     const { user, address, isBrowser, unacknowledged, acknowledged, lastAcknowledgedAt } = view;
     const row = {
       clientId: view.clientId.slice(0, TEXT_MAX),
-      protocol: member.consumer?.client === undefined ? 'mqtt' : 'amqp',
+      protocol: member.consumer?.client === undefined ? 'mqtt' : (member.consumer.client.protocol ?? 'amqp'),
       selector: (view.selector ?? group.declared?.terms?.selector)?.slice(0, TEXT_MAX) ?? null,
       ...(view.forward && { forward: view.forward.name }),
       ...{ user, address, isBrowser, unacknowledged, acknowledged, lastAcknowledgedAt },
@@ -90,7 +90,7 @@ function* producersOf(
     if (own.length === 0 && !linked.has(connection)) continue;
     const row = {
       clientId: connection.clientId?.slice(0, TEXT_MAX) ?? '',
-      protocol: connection.info?.protocol.startsWith('AMQP') === true ? 'amqp' : 'mqtt',
+      protocol: connection.listener.protocol,
       user: connection.identity?.user ?? null,
       address: connection.remote,
       sent: own.reduce((sum, { count }) => sum + count, 0),

@@ -4,7 +4,7 @@
  * listed under the name of its queue.
  */
 import { NEVER_EXPIRES, type DeclaredQueueView, type OpId, type Session } from '../../core/broker/index.ts';
-import type { AmqpClient, Connection } from '../../runtime/connections/index.ts';
+import type { JmsClient, Connection } from '../../runtime/connections/index.ts';
 import type { ServerContext } from '../context.ts';
 
 export type ListedClient = Pick<
@@ -19,7 +19,7 @@ export type ListedClient = Pick<
   }>;
 
 /** `durables`: the queues of its durable subscriptions, oldest first. */
-export type AmqpParts = Readonly<{ clients: readonly AmqpClient[]; durables: readonly DeclaredQueueView[] }>;
+export type AmqpParts = Readonly<{ clients: readonly JmsClient[]; durables: readonly DeclaredQueueView[] }>;
 
 export type ListedAmqpClient = ListedClient & Readonly<{ amqp: AmqpParts }>;
 

@@ -1,6 +1,7 @@
 /** Lists the addresses at which devices reach the listeners of both servers. */
 import type { ListenerAddresses } from '../../admin/index.ts';
-import { enabledListeners, isWebSocket, LISTENER_KINDS, plainAddress } from '../../io/net/index.ts';
+import { LISTENER_KINDS } from '../../base/index.ts';
+import { enabledListeners, isWebSocket, plainAddress } from '../../io/net/index.ts';
 import { hostAndPortText, type Profile } from '../../profile/index.ts';
 import { peerReference } from './peer-reference.ts';
 
@@ -12,9 +13,9 @@ export function listenerAddressesOf(
   const floating = Object.values(profile.addresses).map(({ address }) => plainAddress(address));
   return enabledListeners(profile.listeners).map((listener) => {
     const { name, kind, host, port, path } = listener;
-    const { protocol, transport } = LISTENER_KINDS[kind];
+    const { protocol, transport, scheme } = LISTENER_KINDS[kind];
     const hasPath = isWebSocket(listener) && (protocol === 'mqtt' || listener.further !== null);
-    const urlOf = (hostAndPort: string): string => `${kind}://${hostAndPort}${hasPath ? path : ''}`;
+    const urlOf = (hostAndPort: string): string => `${scheme}://${hostAndPort}${hasPath ? path : ''}`;
     const urlAt = (at: string): string => urlOf(hostAndPortText({ host: at, port }));
     const isAccepted = (address: string): boolean =>
       host === '::' || address === plainAddress(host) || (host === '0.0.0.0' && !address.includes(':'));

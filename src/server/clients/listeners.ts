@@ -1,5 +1,5 @@
 /** Creates the listeners for clients that the profile enables, with their certificates. */
-import type { Clock, Log } from '../../base/index.ts';
+import { LISTENER_KINDS, PROTOCOLS, type Clock, type Log } from '../../base/index.ts';
 import { SystemClock } from '../../io/system/index.ts';
 import {
   AcceptLimits,
@@ -9,15 +9,12 @@ import {
   isWebSocket,
   OpenConnections,
   enabledListeners,
-  LISTENER_KINDS,
   ownTls,
   plainAddress,
   type ListenerConfig,
 } from '../../io/net/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
-/** MQTT 3.1 uses `mqttv3.1`. */
-const SUB_PROTOCOLS = { mqtt: ['mqtt', 'mqttv3.1'], amqp: ['amqp', 'AMQPWSB10'] } as const;
 /** The time that TCP keep-alive takes in Node, from its first probe. */
 const PROBES_MS = 10_000;
 
@@ -66,16 +63,15 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
   const listenerAt = (config: ListenerConfig): ClientListener => {
     const { name, topicPrefix, path } = config;
     const { protocol } = LISTENER_KINDS[config.kind];
-    const subProtocols = SUB_PROTOCOLS[protocol];
     return new ClientListener({
       name,
       protocol,
       topicPrefix,
       config,
       certificates: certificates.get(name) ?? null,
-      webSocket: isWebSocket(config) ? { path, subProtocols } : null,
+      webSocket: isWebSocket(config) ? { path, ...PROTOCOLS[protocol].webSocket } : null,
       // Unlike a dead machine, that of a busy program answers. So it is found before amqp.workTimeout.
-      probeAfterMs: protocol === 'amqp' ? Math.max(2 * profile.amqp.idleTimeout - PROBES_MS, PROBES_MS) : 0,
+      probeAfterMs: protocol !== 'mqtt' ? Math.max(2 * profile.amqp.idleTimeout - PROBES_MS, PROBES_MS) : 0,
       handshakeTimeoutMs: profile.mqtt.connectTimeout,
       limits,
       connections,

@@ -1,4 +1,5 @@
 /** Determines the address of the other server for clients that this one sends there. */
+import { protocolOfKind } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { Connection } from '../../runtime/connections/index.ts';
 
@@ -15,7 +16,7 @@ export function peerReference(
   const further = Object.entries(listeners.more).find(([name]) => `more.${name}` === listener.name);
   if (further !== undefined) return further[1].failover === '' ? null : further[1].failover;
   // The profile names the other server's ports only for MQTT.
-  if (listener.name.startsWith('amqp')) return null;
+  if ((protocolOfKind(listener.name) ?? 'mqtt') !== 'mqtt') return null;
   const host = peer.clientHost === '' ? peer.host : peer.clientHost;
   const ports: Readonly<Record<Transport, number>> = {
     tcp: peer.clientPort,

@@ -1,5 +1,5 @@
 /** Checks the LDAP directory from this machine. It uses connections of its own, so no server needs to be running. */
-import { pluralText } from '../../base/index.ts';
+import { pluralText, LISTENER_KINDS } from '../../base/index.ts';
 import { directoryGroupKeys, groupKey, shortGroupName, type AccessState } from '../../core/access/index.ts';
 import {
   daysLeft,
@@ -10,7 +10,7 @@ import {
   type Finding,
 } from '../../core/doctor/index.ts';
 import { LdapDirectory } from '../../io/ldap/index.ts';
-import { enabledListeners, LISTENER_KINDS } from '../../io/net/index.ts';
+import { enabledListeners } from '../../io/net/index.ts';
 import { SystemClock } from '../../io/system/index.ts';
 import type { DirectoryFailure, DirectoryServerCheck } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';

@@ -29,6 +29,7 @@ import {
 } from '../../core/doctor/index.ts';
 import type { AccessState } from '../../core/access/index.ts';
 import type { HealthCheck } from '../../core/pair/index.ts';
+import { hasJmsListener } from '../../io/net/index.ts';
 import { stat } from '../../io/side-process/index.ts';
 import type { LineProbe, RpcResult, PeerRpc } from '../../ports/index.ts';
 import {
@@ -231,13 +232,11 @@ export class Doctor {
     this.#lineTest ??= new LineTest(openLineProbe(), clock).run().finally(() => (this.#lineTest = null));
     const result = await this.#lineTest;
     const { server, peer, timing, listeners, mqtt, amqp } = this.#inEffect();
-    const hasAmqp = Object.entries(listeners).some(
-      ([name, { enabled }]) => enabled && name.startsWith('amqp'),
-    );
+    const hasJms = hasJmsListener(listeners);
     const sizeLimits = {
       'mqtt.packetSizeMax': mqtt.packetSizeMax,
-      'amqp.messageSizeMax': hasAmqp ? amqp.messageSizeMax : 0,
-      'amqp.transactionSizeMax': hasAmqp ? amqp.transactionSizeMax : 0,
+      'amqp.messageSizeMax': hasJms ? amqp.messageSizeMax : 0,
+      'amqp.transactionSizeMax': hasJms ? amqp.transactionSizeMax : 0,
     };
     const facts = { server, peerHost: peer.host, ackDelayMax: timing.ackDelayMax, sizeLimits };
     return { finding: lineFinding(result, facts), isReachable: result.kind !== 'unreachable' };

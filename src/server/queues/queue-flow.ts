@@ -63,6 +63,8 @@ export function consumerViewOf(
     heldMs: now - counters.holdsSince,
     tookMs: counters.tookMs,
     isIdle: dispatcher.hasNothingFor(member),
+    isPassedOver: dispatcher.isPassedOver(member),
+    whyNotRead: consumer.client?.whyNotRead?.() ?? null,
     holdsGroup: dispatcher.isHoldingFor(member, consumer),
   };
 }

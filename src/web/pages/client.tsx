@@ -122,7 +122,10 @@ export const EndSessionDialog = ({
   >
     <p>
       This deletes {messagesText(queuedMessages)} and{' '}
-      {protocol === 'amqp' ? 'all its durable subscriptions' : countWithNoun(subscriptions, 'subscription')}.
+      {protocol !== undefined
+        ? 'all its durable subscriptions'
+        : countWithNoun(subscriptions, 'subscription')}
+      .
     </p>
   </Dialog>
 );

@@ -10,7 +10,7 @@ import { projectDirectory } from '../../../src/profile/index.ts';
 import { freePorts } from '../free-ports.ts';
 import { ServerUnderTest, TIMING_MS } from './pair.ts';
 
-const PORTS = ['mqtt', 'amqp', 'backchannel', 'admin', 'web', 'spare'] as const;
+const PORTS = ['mqtt', 'amqp', 'openwire', 'stomp', 'backchannel', 'admin', 'web', 'spare'] as const;
 
 export class FreshClone {
   readonly path: string;
@@ -39,6 +39,8 @@ export class FreshClone {
       const values = {
         'listeners.mqtt.port': clone.port(own, 'mqtt'),
         'listeners.amqp.port': clone.port(own, 'amqp'),
+        'listeners.openwire.port': clone.port(own, 'openwire'),
+        'listeners.stomp.port': clone.port(own, 'stomp'),
         'backchannel.port': clone.port(own, 'backchannel'),
         'admin.port': clone.port(own, 'admin'),
         'web.port': clone.port(own, 'web'),

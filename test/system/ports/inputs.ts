@@ -9,7 +9,10 @@ const request = (line: string, ...fields: readonly string[]): string =>
 
 const WEB_SOCKET = [
   ...['Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13'],
-  ...[`Sec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}`, 'Sec-WebSocket-Protocol: mqtt, amqp'],
+  ...[
+    `Sec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}`,
+    'Sec-WebSocket-Protocol: mqtt, amqp, v12.stomp',
+  ],
 ];
 const H2C = ['Connection: Upgrade, HTTP2-Settings', 'Upgrade: h2c', 'HTTP2-Settings: AAMAAABk'];
 const GET = request('GET /');

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { Sender } from 'ws';
+import { encodeCommand, wireFormatInfo } from '../../../src/core/openwire/index.ts';
 import * as inputs from './inputs.ts';
 
 /** `carrier`: the TCP connection, or TLS on it. `wrap`: makes a WebSocket's frame of bytes, if it is one. */
@@ -56,6 +57,17 @@ export const LOGINS = {
     stage('the header of AMQP', inputs.AMQP_HEADER, false),
     { name: 'open', opening: inputs.AMQP_OPEN },
   ],
+  openwire: [
+    stage('WireFormatInfo', encodeCommand(wireFormatInfo(30_000)), true),
+    {
+      name: 'ConnectionInfo',
+      opening: encodeCommand({
+        kind: 'ConnectionInfo',
+        connectionId: { kind: 'ConnectionId', connection: 'c' },
+      }),
+    },
+  ],
+  stomp: [{ name: 'CONNECT', opening: Buffer.from('CONNECT\naccept-version:1.2\n\n\0') }],
   backchannel: [WEB_SOCKET, { name: 'the proof', opening: Buffer.from('{"proof":"0"}') }],
   http: [
     stage('the request', inputs.SIGN_IN_HEAD, false),

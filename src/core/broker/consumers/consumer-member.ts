@@ -54,6 +54,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     this.consumer = {
       selector,
       client: options.client,
+      isSingleActive: options.isSingleActive === true && options.mode !== 'browse',
       isBrowser: options.mode === 'browse',
       hasCapacity: () =>
         this.#untaken < options.credit() &&
@@ -106,6 +107,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     return {
       message,
       deliveryCount: history?.count ?? 0,
+      failures: history?.failures ?? 0,
       annotations: history?.annotations ?? null,
       unacked,
     };
@@ -158,6 +160,11 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     unacked.owner.requeue(unacked, why, annotations, isFirst && fault === 'shared' ? 'own' : fault);
   }
 
+  retried({ source }: UnackedDelivery): void {
+    source.failures += 1;
+    this.#membership.group.dispatcher.counters.redelivered += 1;
+  }
+
   reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
     if (unacked.stage === 'lent') unacked.owner.refuse(unacked, why, annotations);
   }
@@ -175,7 +182,10 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     const held = this.groupDeliveries.takeUnacked();
     // Those of a transaction that is being committed must not return: it may already have removed them.
     const returned = held
-      .filter(({ unacked: { stage } }) => stage === 'lent' || (stage === 'transacted' && end !== 'clean'))
+      .filter(
+        ({ unacked: { stage } }) =>
+          stage === 'lent' || (stage === 'transacted' && end !== 'clean' && end !== 'cancelled'),
+      )
       .map(({ unacked, wasSent }) => ({ unacked, wasSent: wasSent && end !== 'clean' }));
     // A program that waits for its commit has only prefetched the others.
     const hasFailed = end === 'lost' && !held.some(({ unacked }) => unacked.stage === 'committing');

@@ -17,6 +17,12 @@ const ACKNOWLEDGE: Outcome = { type: 'acknowledge' };
 export class OpenTransaction {
   #sends: Submission[] = [];
   readonly #outcomes = new Map<UnackedDelivery, Outcome>();
+  readonly #keepsDeliveries: boolean;
+
+  /** `keepsDeliveries`: a rollback leaves the messages with their consumers, which redeliver them by themselves. */
+  constructor(keepsDeliveries = false) {
+    this.#keepsDeliveries = keepsDeliveries;
+  }
 
   get size(): number {
     return this.#sends.length + this.#outcomes.size;
@@ -101,7 +107,9 @@ export class OpenTransaction {
         : isFailure
           ? `its transactions were refused: ${refusal}`
           : refusal;
-    for (const [unacked] of outcomes) unacked.owner.requeue(unacked, why, undefined, fault);
+    for (const [unacked] of outcomes)
+      if (!this.#keepsDeliveries || !unacked.member.isAttached)
+        unacked.owner.requeue(unacked, why, undefined, fault);
   }
 
   #add(unacked: UnackedDelivery, outcome: Outcome): void {

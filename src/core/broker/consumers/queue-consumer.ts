@@ -22,6 +22,8 @@ export type ConsumerOptions = Readonly<{
   mode: 'acknowledge' | 'presettled' | 'browse';
   /** True if the queue can have no other consumer meanwhile, so that its message groups need not be remembered. */
   isExclusive?: boolean;
+  /** See `Consumer`. */
+  isSingleActive?: boolean;
   /** Number of further messages that could be sent now; 0 while the socket or the session window takes none. */
   credit: () => number;
   /** False if the message is larger than the client accepts. It then waits for another consumer. */
@@ -40,6 +42,8 @@ export type ConsumedMessage = Readonly<{
   message: Message;
   /** Its failures, including uncommitted ones; at least 1 if it may have been delivered before. */
   deliveryCount: number;
+  /** The same without a mark that comes only from a takeover or a lost connection. */
+  failures: number;
   /** The bytes that were last given to `fail` or `reject`; null if none were. */
   annotations: Uint8Array | null;
   /** Names the delivery in its outcome; null unless the mode is `acknowledge`. */
@@ -53,9 +57,9 @@ export const ANNOTATIONS_BYTES_MAX = 4096;
  * What happens to the messages that a consumer has when it closes. All keep their position. `clean`: they return
  * unmarked; those that an open transaction has acknowledged stay with it. `interrupted` (such as a switchover): all
  * return as redeliveries. `lost` (a lost socket, silence, or a link that the client ends with an error): the same, and the
- * oldest has failed once more.
+ * oldest has failed once more. `cancelled`: as `clean`, but they return as redeliveries.
  */
-export type ConsumerEnd = 'clean' | 'interrupted' | 'lost';
+export type ConsumerEnd = 'clean' | 'cancelled' | 'interrupted' | 'lost';
 
 /** An outcome has no effect if the delivery has had one, if the message is gone, or after `close`. */
 export interface QueueConsumer {
@@ -92,6 +96,8 @@ export interface QueueConsumer {
    * They stay with it as a dead letter. The bytes must not change afterwards.
    */
   fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array, fault?: Fault): void;
+  /** Counts, only for operators, that the client is trying the message again by itself. */
+  retried(unacked: UnackedDelivery): void;
   /** Makes the message a dead letter; `annotations` as for `fail`. A dead letter stays with the consumer until it closes. */
   reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void;
   /** Drops a message that has expired at the client, and counts it. A dead letter stays, as with `reject`. */

@@ -33,6 +33,9 @@ export type FailedMessage = Readonly<{
 
 export type DeadLetter = Readonly<{ queue: string; why: string; at: number }>;
 
+/** The reason for a dead letter that was probably processed: an OpenWire client has rejected it as a repeat. */
+export const ALREADY_RECEIVED = 'its consumer had already received it';
+
 const [QUEUE, REASON, TIME] = ['dead-letter-queue', 'dead-letter-reason', 'dead-letter-time'] as const;
 
 /** Adds user properties that record which queue the message was in, and why and when it was removed. */

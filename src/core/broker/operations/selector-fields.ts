@@ -117,7 +117,7 @@ const textOfBinary = (value: AmqpValue | undefined): string | null =>
   typeof value === 'object' && value?.type === 'binary' ? value.value.toString() : null;
 
 /** Returns an ID as Qpid JMS shows it. `plainPrefix`: for a string that doesn't start with `ID:`. */
-function jmsIdOf(id: AmqpValue | undefined, plainPrefix: string): string | null {
+export function jmsIdOf(id: AmqpValue | undefined, plainPrefix: string): string | null {
   const text = amqpIdText(id);
   if (text === null) return null;
   if (typeof id === 'object' && id !== null && id.type !== 'symbol')

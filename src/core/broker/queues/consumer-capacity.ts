@@ -2,6 +2,7 @@
  * Reports whether a consumer has the capacity for a message now. The connection of each protocol answers for its
  * client.
  */
+import type { ProtocolName } from '../../../base/index.ts';
 import type { Selector } from '../../selector/index.ts';
 import type { Delivery } from '../operations/delivery.ts';
 import type { Message, Qos } from '../operations/message.ts';
@@ -10,6 +11,9 @@ import type { Message, Qos } from '../operations/message.ts';
 export type ConsumerClient = Readonly<{
   user: string | null;
   address: string | null;
+  protocol?: ProtocolName;
+  /** Returns what its own messages wait for, if the server has stopped reading from it. */
+  whyNotRead?: () => string | null;
   forward?: Readonly<{ name: string; failure: () => Readonly<{ why: string; todo: string }> | null }>;
 }>;
 
@@ -19,6 +23,8 @@ export interface Consumer {
   readonly selector?: Selector | null;
   /** True if it gets copies, and the messages stay in the queue. */
   readonly isBrowser?: boolean;
+  /** ActiveMQ's exclusive consumer. While a queue has such consumers, only the oldest of them gets messages. */
+  readonly isSingleActive?: boolean;
   /** For operators. Absent for an MQTT session, whose connection is found by its client ID. */
   readonly client?: ConsumerClient | undefined;
   /** For operators: how an MQTT client reads the queue of its own session. Times are pair time (ms). */

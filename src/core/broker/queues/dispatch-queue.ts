@@ -392,6 +392,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     const annotations = returned?.annotations ?? this.#stored?.annotationsOf(number) ?? null;
     if (returned === undefined && !wasSent && annotations === null) return null;
     const least = wasSent || returned?.isRedelivery === true ? 1 : 0;
-    return { count: Math.max(least, this.failuresOf(number)), annotations };
+    const failures = this.failuresOf(number);
+    return { count: Math.max(least, failures), failures, annotations };
   }
 }

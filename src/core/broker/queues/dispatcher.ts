@@ -92,6 +92,8 @@ export class Dispatcher implements DeliveryOwner {
   readonly #attached = new Map<GroupMember, Consumer>();
   /** Those that have connected soon after a takeover, and have had no capacity yet. */
   #newcomers: Set<GroupMember> | null = null;
+  /** Those with `Consumer.isSingleActive`, oldest first. */
+  #singleActive: readonly GroupMember[] = [];
   readonly #selections: Selections;
   readonly #settlements: Settlements;
   readonly #oversized: OversizedMessages;
@@ -153,6 +155,7 @@ export class Dispatcher implements DeliveryOwner {
       counters.consumers.set(member, new ConsumerCounters(counters, this.#context.acknowledgementTimes));
     if (this.#dispatchedAt < this.#context.sharesUntil) (this.#newcomers ??= new Set()).add(member);
     this.#group.durable?.source.begin();
+    if (consumer.isSingleActive === true) this.#setSingleActive([...this.#singleActive, member]);
     this.#oversized.requeue();
     this.offer(member);
     // It may need reserved numbers before it can get anything.
@@ -163,14 +166,13 @@ export class Dispatcher implements DeliveryOwner {
   detach(member: GroupMember): void {
     const consumer = this.#attached.get(member);
     if (consumer !== undefined) {
-      const selection = this.#selections.of(consumer);
+      const selection = this.#withdraw(member, consumer);
       this.#attached.delete(member);
       this.counters.consumers.delete(member);
       this.#newcomers?.delete(member);
-      selection.candidates.delete(member);
       this.#lastAttempts?.forget(member);
-      for (const source of [this.#group.durable?.source, this.#group.local])
-        if (source?.onDetached(selection, member) === true) this.onMessageAdded();
+      if (consumer.isSingleActive === true)
+        this.#setSingleActive(this.#singleActive.filter((other) => other !== member));
       if (this.#selections.remove(consumer)) this.#group.durable?.source.forget(selection);
     }
     member.groupDeliveries?.removeBlocked(this);
@@ -208,6 +210,7 @@ export class Dispatcher implements DeliveryOwner {
   offer(member: GroupMember): void {
     const consumer = this.#attached.get(member);
     if (consumer === undefined) return;
+    if (this.isPassedOver(member)) return this.#context.busy(this);
     this.#selections.of(consumer).candidates.add(member);
     member.groupDeliveries?.removeBlocked(this);
     if (this.#newcomers?.has(member) === true) this.#shareGroupsWith(member, consumer);
@@ -261,9 +264,17 @@ export class Dispatcher implements DeliveryOwner {
   /** Returns true if the member has capacity and the last `dispatch` has found nothing more for it. */
   hasNothingFor(member: GroupMember): boolean {
     const consumer = this.#attached.get(member);
-    if (consumer === undefined || this.#lastAttempts?.holdsUp(member) === true) return true;
+    if (consumer === undefined || this.isPassedOver(member) || this.#lastAttempts?.holdsUp(member) === true)
+      return true;
     const { candidates, isExhausted } = this.#selections.of(consumer);
     return isExhausted && candidates.has(member);
+  }
+
+  /** Returns true if another member is the single active consumer. */
+  isPassedOver(member: GroupMember): boolean {
+    return (
+      this.#singleActive.length > 0 && this.#singleActive[0] !== member && member.consumer?.isBrowser !== true
+    );
   }
 
   /** See `DispatchQueue.isHoldingFor`. */
@@ -406,6 +417,24 @@ export class Dispatcher implements DeliveryOwner {
     this.#onNothingAvailable(selection);
     return false;
   };
+
+  #setSingleActive(members: readonly GroupMember[]): void {
+    const [previous] = this.#singleActive;
+    this.#singleActive = members;
+    if (members[0] === previous) return;
+    for (const [member, consumer] of this.#attached)
+      if (!this.isPassedOver(member)) this.offer(member);
+      else if (previous === undefined) this.#withdraw(member, consumer);
+  }
+
+  /** The member gets no more messages, and its message groups move to others. */
+  #withdraw(member: GroupMember, consumer: Consumer): Selection {
+    const selection = this.#selections.of(consumer);
+    selection.candidates.delete(member);
+    for (const source of [this.#group.durable?.source, this.#group.local])
+      if (source?.onDetached(selection, member) === true) this.onMessageAdded();
+    return selection;
+  }
 
   #isWithinBounds({ source, queued }: AvailableMessage<UnackedDelivery>): boolean {
     const isWithin = source.bounds?.admit(queued, source.queue.length - source.undelivered) !== false;

@@ -7,15 +7,14 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { protocolOpenedBy, PROTOCOLS, type ProtocolName } from '../../../base/index.ts';
 import { beginsWithProxyHeader } from '../proxy/proxy-header.ts';
 import { connectionKey } from '../../tls-port/index.ts';
 import { contextFor, type Certificates, type CertificateSet } from './certificates.ts';
 import { HandshakeLimiter } from './handshake-limiter.ts';
 
-/** The protocols of clients without TLS, by their first byte. */
-const PLAIN_PROTOCOLS: Readonly<Partial<Record<number, string>>> = { 0x10: 'mqtt', 0x41: 'amqp' };
-const plainText = (protocol: string): string =>
-  `it uses ${protocol.toUpperCase()} without TLS. Turn on TLS in the client, or connect it to the port of listeners.${protocol}`;
+const plainText = (protocol: ProtocolName): string =>
+  `it uses ${PROTOCOLS[protocol].title} without TLS. Turn on TLS in the client, or connect it to the port of listeners.${protocol}`;
 
 export type TlsEvents = Readonly<{
   /** `certificateName`: the verified certificate's common name. */
@@ -57,7 +56,7 @@ export class TlsAcceptor {
       if (first === null) return void socket.destroy();
       if (beginsWithProxyHeader(first)) return events.proxied();
       socket.unshift(first);
-      const plain = PLAIN_PROTOCOLS[first[0] ?? 0];
+      const plain = protocolOpenedBy(first);
       const handlers =
         plain === undefined ? events : { ...events, failed: () => events.failed(plainText(plain)) };
       this.#limiter.enqueue(() => this.#begin(socket, handlers));

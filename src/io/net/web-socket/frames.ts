@@ -37,6 +37,7 @@ const violated = (violation: string, code: number = CLOSE_CODE.protocolError): C
 
 export class FrameDecoder {
   readonly #onPing: (payload: Buffer) => void;
+  readonly #acceptsText: boolean;
   readonly #header = Buffer.alloc(HEADER_BYTES_MAX);
   /** How much of the current header has arrived, and its length as far as that is known. */
   #headerAt = 0;
@@ -50,7 +51,8 @@ export class FrameDecoder {
   #isFragmented = false;
   #closing: Closing | null = null;
 
-  constructor(onPing: (payload: Buffer) => void) {
+  constructor(onPing: (payload: Buffer) => void, acceptsText = false) {
+    this.#acceptsText = acceptsText;
     this.#onPing = onPing;
   }
 
@@ -59,7 +61,7 @@ export class FrameDecoder {
     return this.#closing;
   }
 
-  /** Returns the payload of the binary messages in the next bytes of the connection. Overwrites `chunk`. */
+  /** Returns the payload of the messages in the next bytes of the connection. Overwrites `chunk`. */
   decode(chunk: Buffer): Buffer {
     let [at, end] = [0, 0];
     while (at < chunk.length && this.#closing === null) {
@@ -88,7 +90,7 @@ export class FrameDecoder {
     if (this.#headerAt < this.#headerBytes) return;
     const length = header.readUInt8(1) & LENGTH_BITS;
     if (this.#headerAt === 2) {
-      this.#closing = violationIn(header.readUInt8(0), byte, this.#isFragmented);
+      this.#closing = violationIn(header.readUInt8(0), byte, this.#isFragmented, this.#acceptsText);
       this.#headerBytes += (length === LENGTH_16 ? 2 : length === LENGTH_64 ? 8 : 0) + MASK_BYTES;
       return;
     }
@@ -115,7 +117,12 @@ export class FrameDecoder {
 }
 
 /** Checks the first two bytes of a client's frame. */
-function violationIn(first: number, second: number, isFragmented: boolean): Closing | null {
+function violationIn(
+  first: number,
+  second: number,
+  isFragmented: boolean,
+  acceptsText: boolean,
+): Closing | null {
   const opcode = first & OPCODE_BITS;
   if ((first & RESERVED_BITS) !== 0) return violated('it sent a compressed frame, or used another extension');
   if (!OPCODES.includes(opcode)) return violated(`it sent a frame with the unknown opcode ${opcode}`);
@@ -127,7 +134,7 @@ function violationIn(first: number, second: number, isFragmented: boolean): Clos
   if ((opcode === OPCODE.continuation) !== isFragmented)
     return violated('it sent the fragments of its messages out of order');
   // Source: MQTT-6.0.0-1.
-  return opcode === OPCODE.text
+  return opcode === OPCODE.text && !acceptsText
     ? violated('it sent a text message, but MQTT and AMQP need binary messages', CLOSE_CODE.unsupportedData)
     : null;
 }

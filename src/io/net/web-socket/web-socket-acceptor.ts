@@ -1,5 +1,5 @@
 /**
- * Accepts WebSocket connections for MQTT or AMQP, by handling their HTTP upgrade. All other requests are answered
+ * Accepts WebSocket connections of clients, by handling their HTTP upgrade. All other requests are answered
  * and closed. It does not check origins, because nothing here relies on a browser's cookies.
  * Source: RFC 6455 §4.2; MQTT-6.0.0-3, MQTT-6.0.0-4.
  */
@@ -33,15 +33,19 @@ export type WebSocketAcceptorOptions = Readonly<{
   path: string;
   /** Sub-protocols of which clients must name one, in order of preference. */
   subProtocols: readonly string[];
+  /** As in `ProtocolFacts`. */
+  isText?: boolean;
 }>;
 
 export class WebSocketAcceptor {
   readonly #path: string;
   readonly #subProtocols: readonly string[];
+  readonly #needsSubProtocol: boolean;
   readonly #http: Server;
   readonly #pending = new WeakMap<Duplex, WebSocketEvents>();
 
-  constructor({ path, subProtocols }: WebSocketAcceptorOptions) {
+  constructor({ path, subProtocols, isText = false }: WebSocketAcceptorOptions) {
+    this.#needsSubProtocol = !isText;
     this.#path = path;
     this.#subProtocols = subProtocols;
     // Node's own time limits work only while the server listens, which this one never does. The caller has
@@ -59,7 +63,7 @@ export class WebSocketAcceptor {
   }
 
   get #protocolName(): string {
-    return this.#subProtocols[0]?.toUpperCase() ?? '';
+    return this.#subProtocols[0]?.replace(/^v\d+\./, '').toUpperCase() ?? '';
   }
 
   accept(socket: Socket, events: WebSocketEvents): void {
@@ -78,7 +82,7 @@ export class WebSocketAcceptor {
       return this.#refuse(socket, '404 Not Found', `the path is ${this.#path}, not ${this.#shown(path)}`);
     const offered = (headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
     const subProtocol = this.#subProtocols.find((name) => offered.includes(name));
-    if (subProtocol === undefined)
+    if (subProtocol === undefined && (this.#needsSubProtocol || offered.join() !== ''))
       return this.#refuse(
         socket,
         '400 Bad Request',
@@ -93,7 +97,7 @@ export class WebSocketAcceptor {
       'Upgrade: websocket',
       'Connection: Upgrade',
       `Sec-WebSocket-Accept: ${createHash('sha1').update(`${key}${KEY_SUFFIX}`).digest('base64')}`,
-      `Sec-WebSocket-Protocol: ${subProtocol}`,
+      ...(subProtocol === undefined ? [] : [`Sec-WebSocket-Protocol: ${subProtocol}`]),
     ];
     socket.write(`${answer.join('\r\n')}\r\n\r\n`);
     if (head.length > 0) socket.unshift(head);

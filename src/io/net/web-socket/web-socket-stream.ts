@@ -1,8 +1,9 @@
 /**
- * A client's WebSocket as a byte stream: the content of its binary messages in order. Packets may start and
+ * A client's WebSocket as a byte stream: the content of its messages in order. Packets may start and
  * end anywhere in them. Bytes are passed on as they arrive, so every limit works as it does over TCP.
  * Source: ports/listener.ts; MQTT-6.0.0-1, 6.0.0-2.
  */
+import { isUtf8 } from 'node:buffer';
 import type { ByteStream, StreamEvents, Transport } from '../../../ports/index.ts';
 import type { SocketStream } from '../socket-stream.ts';
 import { WriteCoalescer } from '../write-coalescer.ts';
@@ -21,7 +22,8 @@ export class WebSocketStream implements ByteStream {
   readonly route: ByteStream['route'];
   readonly #carrier: SocketStream;
   readonly #violated: (why: string) => void;
-  readonly #decoder = new FrameDecoder((payload) => this.#answerPing(payload));
+  readonly #decoder: FrameDecoder;
+  readonly #isText: boolean;
   readonly #coalescer = new WriteCoalescer((pieces) => {
     for (const piece of pieces) this.#send(OPCODE.binary, piece);
   });
@@ -31,9 +33,11 @@ export class WebSocketStream implements ByteStream {
 
   /**
    * `carrier`: the connection after its upgrade. `violated` is called with the rule that the client broke, while the
-   * connection is being closed.
+   * connection is being closed. `isText`: as in `ProtocolFacts`.
    */
-  constructor(carrier: SocketStream, violated: (why: string) => void) {
+  constructor(carrier: SocketStream, violated: (why: string) => void, isText = false) {
+    this.#isText = isText;
+    this.#decoder = new FrameDecoder((payload) => this.#answerPing(payload), isText);
     this.transport = carrier.transport;
     this.remote = carrier.remote;
     this.certificateName = carrier.certificateName;
@@ -62,7 +66,8 @@ export class WebSocketStream implements ByteStream {
   }
 
   write(bytes: Uint8Array): void {
-    this.#coalescer.write(bytes);
+    if (this.#isText) this.#send(isUtf8(bytes) ? OPCODE.text : OPCODE.binary, bytes);
+    else this.#coalescer.write(bytes);
   }
 
   backlog(): number {

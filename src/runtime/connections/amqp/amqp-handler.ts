@@ -2,33 +2,27 @@
  * Handles one AMQP connection: it passes bytes to the engine, admits the client, and ends the connection. The client's
  * links are in `connected-client.ts`. Source: AMQP 1.0 §2.4.
  */
-import { required, type Cancel } from '../../../base/index.ts';
+import { required } from '../../../base/index.ts';
 import {
   amqp,
   AmqpConnection,
   CONDITION,
+  amqpError,
   type AmqpFields,
   type AmqpHandler as EngineHandler,
   type AmqpOpen,
 } from '../../../core/amqp/index.ts';
-import type { LoginRefusal } from '../../access/index.ts';
-import type { Admitted } from '../client-admission.ts';
 import type { Connection } from '../connection.ts';
 import type { CloseAction, DisconnectReason } from '../disconnect-reason.ts';
-import type { ProtocolHandler } from '../protocol-handler.ts';
+import { JmsHandler, type JmsHandlerDeps } from '../jms/jms-handler.ts';
 import { exceptionsFor } from './client-exceptions.ts';
 import { ConnectedClient } from './connected-client.ts';
-import type { Containers } from './containers.ts';
-import type { AmqpContext } from './context.ts';
-import { quoted, refusal, type Refusal } from './errors.ts';
-import { MemoryBudget } from './memory-budget.ts';
+import { Refusal } from '../jms/errors.ts';
 import { partingAfter, partingFor, type Parting } from './parting.ts';
 import { SaslLogin } from './sasl-login.ts';
 import { serverOpen, SOLE_CONNECTION } from './server-open.ts';
 
 const NO_BYTES = Buffer.alloc(0);
-/** Each of the client's messages is stored with its container ID. */
-const CONTAINER_ID_LENGTH_MAX = 256;
 /** Qpid JMS throws InvalidClientIDException for this, and retries with a failover URL. */
 const CONTAINER_IN_USE: AmqpFields = new Map([['invalid-field', amqp.symbol('container-id')]]);
 /**
@@ -37,40 +31,16 @@ const CONTAINER_IN_USE: AmqpFields = new Map([['invalid-field', amqp.symbol('con
  */
 const [SPARE_CHANNELS, NUMBER_MAX] = [1024, 0xffff] as const;
 
-export type AmqpHandlerDeps = Readonly<{
-  context: AmqpContext;
-  containers: Containers;
-  /** Until the stores have the format for AMQP, clients wait for a moment, or are turned away if there is a `whyNot`. */
-  gate: Readonly<{ isOpen: boolean; whyNot: string | null }>;
-  /** The connections that wait for the gate. */
-  waiting: Set<Connection>;
-  /** Called when an engine has output that waits for its `flush`. */
-  onOutput: (engine: AmqpConnection) => void;
-  /** The server's container ID. */
-  containerId: () => string;
-  version: string;
-  /** As in `MqttProtocolDeps`. */
-  peerReference: (connection: Connection) => string | null;
-}>;
-
-export class AmqpHandler implements ProtocolHandler {
+export class AmqpHandler extends JmsHandler<ConnectedClient> {
   readonly hasFlowControl = true;
-  readonly #connection: Connection;
-  readonly #deps: AmqpHandlerDeps;
-  readonly #budget: MemoryBudget;
   readonly #engine: AmqpConnection;
   readonly #sasl: SaslLogin;
-  #client: ConnectedClient | null = null;
-  #cancelHeartbeat: Cancel | null = null;
-  /** This server is no longer active, so nothing more may be delivered. */
-  #isStopping = false;
 
-  constructor(connection: Connection, deps: AmqpHandlerDeps) {
+  /** `onOutput`: called when the engine has output that waits for its `flush`. */
+  constructor(connection: Connection, deps: JmsHandlerDeps, onOutput: (engine: AmqpConnection) => void) {
+    super(connection, deps);
     const { context } = deps;
     const { frameSizeMax, sessionsMax, linksMax, messageSizeMax, idleTimeout } = context.amqp;
-    this.#connection = connection;
-    this.#deps = deps;
-    this.#budget = new MemoryBudget(context);
     this.#engine = new AmqpConnection({
       containerId: deps.containerId(),
       limits: {
@@ -82,91 +52,66 @@ export class AmqpHandler implements ProtocolHandler {
         messageSizeMax,
         idleTimeout,
       },
-      budget: this.#budget,
+      budget: this.budget,
       write: (bytes) => connection.write(bytes),
-      onOutput: () => deps.onOutput(this.#engine),
+      onOutput: () => onOutput(this.#engine),
       handler: this.#engineHandler(),
     });
     this.#sasl = new SaslLogin(context, connection, this.#engine);
-    if (!deps.gate.isOpen) deps.waiting.add(connection);
   }
 
-  get mustWait(): boolean {
-    const { gate } = this.#deps;
-    return this.#engine.isWaiting || (!gate.isOpen && gate.whyNot === null);
+  protected get isWaiting(): boolean {
+    return this.#engine.isWaiting;
   }
 
   get bufferedBytes(): number {
     return this.#engine.bufferedBytes;
   }
 
-  get isReceiver(): boolean {
-    return this.#client !== null && this.#client.consumers > 0;
-  }
-
   get nextInput(): 'message' | 'control' | 'other' {
     return this.#engine.peek();
   }
 
-  get delivered(): number {
-    return this.#client?.delivered ?? 0;
-  }
-
-  get undelivered(): number {
-    return this.#client?.furthestBehind?.undelivered ?? 0;
-  }
-
   get workMs(): number {
-    return this.#client?.workMs ?? 0;
+    return this.client?.workMs ?? 0;
   }
 
-  receive(bytes: Buffer): void {
-    if (this.#client !== null) this.#client.heardAt = this.#deps.context.clock.now();
+  protected push(bytes: Buffer): void {
     this.#engine.receive(bytes);
   }
 
-  read(): void {
-    const connection = this.#connection;
+  protected readFrames(): void {
     const engine = this.#engine;
-    if (!connection.isOpen) return;
-    // Without an answer, clients try again.
-    if (this.#deps.gate.whyNot !== null) return connection.end({ finalBytes: null, error: null });
-    if (this.#client === null) this.#sasl.proceed();
-    this.#client?.beginRead();
-    while (!engine.isClosed && !connection.mustWait && engine.step());
-    this.#client?.endRead();
-    engine.flush();
+    if (this.client === null) this.#sasl.proceed();
+    while (!engine.isClosed && !this.connection.mustWait && engine.step());
   }
 
-  deliver(): void {
-    this.#client?.deliver();
+  override read(): void {
+    super.read();
     this.#engine.flush();
   }
 
-  closeActionFor(reason: DisconnectReason): CloseAction {
-    this.#isStopping = reason.type === 'serverStops' || reason.type === 'movedToPeer';
-    if (reason.type === 'silent') this.#client?.onTimedOut();
-    if (reason.type !== 'lost') return this.#part(partingFor(reason, this.#client !== null));
+  override deliver(): void {
+    super.deliver();
     this.#engine.flush();
-    this.#client?.onLost();
+  }
+
+  protected part(reason: DisconnectReason): CloseAction {
+    if (reason.type !== 'lost') return this.#close(partingFor(reason, this.client !== null));
+    this.#engine.flush();
     this.#engine.lose();
     return { finalBytes: NO_BYTES, error: null };
   }
 
-  ended(): void {
-    const { context, containers, waiting } = this.#deps;
-    waiting.delete(this.#connection);
-    this.#cancelHeartbeat?.();
+  override ended(): void {
     this.#engine.lose();
-    if (this.#client === null) return this.#isStopping ? undefined : this.#sasl.ended();
-    containers.remove(this.#client);
-    this.#client.endRead();
-    if (!this.#isStopping) context.deliverReady();
+    super.ended();
+    if (this.client === null && !this.isStopping) this.#sasl.ended();
   }
 
   #engineHandler(): EngineHandler {
-    const connection = this.#connection;
-    const client = (): ConnectedClient => required(this.#client, 'the client of an open connection');
+    const connection = this.connection;
+    const client = (): ConnectedClient => required(this.client, 'the client of an open connection');
     return {
       saslMechanisms: () => this.#sasl.mechanisms(),
       saslInit: (mechanism, response) => this.#sasl.init(mechanism, response),
@@ -175,7 +120,7 @@ export class AmqpHandler implements ProtocolHandler {
       incomingLink: (link) => client().incomingLink(link),
       outgoingLink: (link) => client().outgoingLink(link),
       transactionBroken: (transactionId) => client().transactionBroken(transactionId),
-      violated: ({ code, message }) => this.#deps.context.warn(connection, { code, text: message }),
+      violated: ({ code, message }) => this.deps.context.warn(connection, { code, text: message }),
       closed: (violation) =>
         connection.end({
           finalBytes: NO_BYTES,
@@ -184,101 +129,55 @@ export class AmqpHandler implements ProtocolHandler {
     };
   }
 
-  /** `isConfirmed`: this server has committed something since the open arrived. */
-  #open(open: AmqpOpen, isConfirmed = false): void {
-    const { context, containers } = this.#deps;
-    const connection = this.#connection;
-    if (!connection.isOpen) return;
-    const containerId = open.containerId === '' ? `auto-${context.random.id()}` : open.containerId;
-    if (containerId.length > CONTAINER_ID_LENGTH_MAX) {
-      const why = `has ${containerId.length} characters, but the limit is ${CONTAINER_ID_LENGTH_MAX}`;
-      const condition = exceptionsFor(open).stopsOnlyIfUnauthorised
-        ? CONDITION.unauthorizedAccess
-        : CONDITION.invalidField;
-      return this.#refuse(refusal('LS_AMQP_CONTAINER', condition, why));
-    }
-    const admitted = this.#admit(containerId);
-    if (admitted.type === 'refused')
-      return connection.end(this.#part(partingAfter(CONDITION.unauthorizedAccess, admitted)));
-    // A server that was replaced without noticing can't commit. It would deliver unmarked what the client has seen.
-    if (!isConfirmed) return context.propose({ type: 'barrier' }, () => this.#resumeOpen(open));
-    if (!this.#takeContainer(open, containerId, admitted)) return;
-    const { identity } = admitted;
-    const siblings = (): readonly ConnectedClient[] => containers.of(containerId);
-    const [engine, budget] = [this.#engine, this.#budget];
-    this.#client = new ConnectedClient({ context, connection, engine, identity, open, budget, siblings });
-    if (this.#client.exceptions.stopsOnlyIfUnauthorised)
-      engine.channelCondition = CONDITION.unauthorizedAccess;
-    this.#client.beginRead();
-    containers.add(this.#client);
-    const { idleTimeout } = context.amqp;
-    connection.identify(containerId, { protocol: 'AMQP 1.0', keepAliveSeconds: open.idleTimeout / 1000 });
-    connection.setKeepAliveTimeout(2 * idleTimeout);
-    context.traffic.connects += 1;
-    this.#engine.open(serverOpen(this.#deps.version, this.#deps.peerReference(connection)));
-    this.#scheduleHeartbeat();
+  #open(open: AmqpOpen): void {
+    const { context, containers, version, peerReference } = this.deps;
+    const [engine, connection] = [this.#engine, this.connection];
+    this.connect(
+      { clientId: open.containerId, isSole: open.desired.includes(SOLE_CONNECTION) },
+      {
+        create: (deps) =>
+          new ConnectedClient({
+            ...deps,
+            engine,
+            open,
+            siblings: () => containers.of(deps.identity.clientId),
+          }),
+        accept: ({ exceptions, containerId }) => {
+          if (exceptions.stopsOnlyIfUnauthorised) engine.channelCondition = CONDITION.unauthorizedAccess;
+          connection.identify(containerId, {
+            protocol: 'AMQP 1.0',
+            keepAliveSeconds: open.idleTimeout / 1000,
+          });
+          connection.setKeepAliveTimeout(2 * context.amqp.idleTimeout);
+          engine.open(serverOpen(version, peerReference(connection)));
+          this.sendHeartbeats(engine.heartbeatMs, () => engine.heartbeat());
+        },
+        refuse: (why) =>
+          connection.end(
+            this.#close(
+              why instanceof Refusal
+                ? partingOverId(why, open)
+                : partingAfter(CONDITION.unauthorizedAccess, why),
+            ),
+          ),
+      },
+    );
   }
 
-  #resumeOpen(open: AmqpOpen): void {
-    this.#open(open, true);
-    this.#connection.read();
-  }
-
-  /** A client without SASL is anonymous, or has the name of its certificate. Neither check takes time. */
-  #admit(clientId: string): Admitted | LoginRefusal {
-    const { login } = this.#connection;
-    if (login.identity === null) {
-      login.authenticate({ clientId: '', userName: null, password: null }, null);
-      const result = required(login.takeResult(), 'the result of a login without a password');
-      if (result.type === 'refused') return result;
-    }
-    const identity = { ...required(login.identity, 'the identity of a client that has logged in'), clientId };
-    return login.setIdentity(this.#deps.context.clientAdmission.admitWithoutSession(identity));
-  }
-
-  /** Returns true if the client can have its container ID now. Otherwise it is refused, or tries again later. */
-  #takeContainer(open: AmqpOpen, containerId: string, { identity }: Admitted): boolean {
-    const { context, containers } = this.#deps;
-    const findRival = (): ConnectedClient | null =>
-      containers.rivalOf(containerId, open.desired.includes(SOLE_CONNECTION));
-    // A client can return before everything from its last connection was processed.
-    findRival()?.connection.readFirst();
-    for (let rival = findRival(); rival !== null; rival = findRival()) {
-      if (rival.connection.isLeaving) {
-        // By the next turn it is known whether the server is closing all connections.
-        rival.connection.afterClose(() => context.clock.soon(() => this.#resumeOpen(open)));
-        return false;
-      }
-      // Its time for work keeps a silent client connected, but does not protect its ID.
-      const silenceMax = (rival.owner.user === identity.user ? 1 : 2) * context.amqp.idleTimeout;
-      const rankOf = (user: string | null): number => context.clientAdmission.rankOf(containerId, user);
-      const makesWay = rankOf(identity.user) > rankOf(rival.owner.user);
-      if (!makesWay && context.clock.now() - rival.heardAt <= silenceMax) {
-        const why = `${quoted(containerId)} is in use by another connection. Give each connection its own ID`;
-        this.#refuse(refusal('LS_AMQP_CONTAINER', CONDITION.invalidField, why), CONTAINER_IN_USE);
-        return false;
-      }
-      rival.connection.close({ type: 'takenOver' });
-    }
-    return true;
-  }
-
-  #scheduleHeartbeat(): void {
-    const ms = this.#engine.heartbeatMs;
-    if (ms === 0) return;
-    this.#cancelHeartbeat = this.#deps.context.clock.after(ms, () => {
-      if (!this.#connection.isBacklogged) this.#engine.heartbeat();
-      this.#scheduleHeartbeat();
-    });
-  }
-
-  #refuse(refused: Refusal, info?: AmqpFields): void {
-    const logged = { code: refused.code, text: `was refused: ${refused.text}` };
-    this.#connection.end(this.#part({ told: refused.toError(info), logged }));
-  }
-
-  #part({ told, logged }: Parting): CloseAction {
+  #close({ told, logged }: Parting): CloseAction {
     this.#engine.close(told);
     return { finalBytes: NO_BYTES, error: logged };
   }
+}
+
+function partingOverId({ code, reason, text, description }: Refusal, open: AmqpOpen): Parting {
+  const isInUse = reason === 'inUse';
+  const condition =
+    !isInUse && exceptionsFor(open).stopsOnlyIfUnauthorised
+      ? CONDITION.unauthorizedAccess
+      : CONDITION.invalidField;
+  return {
+    told: amqpError(condition, description, isInUse ? CONTAINER_IN_USE : undefined),
+    logged: { code, text: `was refused: ${text}` },
+  };
 }

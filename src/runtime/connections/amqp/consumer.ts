@@ -1,6 +1,6 @@
 /**
- * A consumer: a link on which a client gets the messages of a queue, a subscription or a topic. It sends as far as the
- * credit and the socket allow, and passes the client's outcomes to the broker. Source: AMQP 1.0 §2.6.7, §3.4, §4.4.2.
+ * A consumer on an AMQP link. It encodes the messages, and passes the client's outcomes to the broker.
+ * Source: AMQP 1.0 §2.6.7, §3.4, §4.4.2.
  */
 import {
   FORWARD_LINK,
@@ -19,30 +19,24 @@ import {
   ANNOTATIONS_BYTES_MAX,
   type ConsumedMessage,
   type ConsumerEnd,
-  type ConsumerOptions,
   type LostConsumer,
   type Message,
-  type QueueConsumer,
   type UnackedDelivery,
 } from '../../../core/broker/index.ts';
-import { mergeAnnotations, mqttText, storedHops, toAmqp } from '../../../core/translation/index.ts';
+import { mergeAnnotations, storedHops, toAmqp } from '../../../core/translation/index.ts';
 import type { Transaction } from '../destinations.ts';
-import type { AmqpLinkView } from './amqp-service.ts';
-import { ClientSession } from './client-session.ts';
-import { amqpConnectionErrors, quoted, type Refusal } from './errors.ts';
-import type { HostedLink, LinkHost } from './link-host.ts';
-import { detachNode, leaveNode, type LinkNode } from './link-node.ts';
-import { UNKNOWN_TRANSACTION, type Transactions } from './transactions.ts';
+import { JmsConsumer, NOT_PROCESSED, rejectionText } from '../jms/consumer.ts';
+import type { LinkNode } from '../jms/link.ts';
+import { ClientSession } from '../jms/client-session.ts';
+import { jmsErrors, type Refusal } from '../jms/errors.ts';
+import { transactionKey, type HostedLink, type LinkHost } from './link-host.ts';
+import { detachNode, leaveNode } from './link-node.ts';
+import { UNKNOWN_TRANSACTION, type Transactions } from '../jms/transactions.ts';
 
-/** A consumer with this many unsettled messages gets no more, whatever its credit. */
-const UNSETTLED_MAX = 100_000;
 /** Qpid JMS judges expiry by the sender's clock and its own, so a message can expire there first. */
 const EXPIRY_TOLERANCE_MS = 2_000;
 /** The largest header, for the size of a message that is not sent yet. */
 const DELIVERY_COUNT_MAX = 0xffff_ffff;
-
-/** The consumers of a connection get no further messages while those that are not sent completely have this size. */
-const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
 
 const ANNOTATIONS_TOO_LONG = `they would have more than ${ANNOTATIONS_BYTES_MAX} bytes. Shorten them`;
 /** The encoded size of the annotations of an outcome, which may be that of thousands of messages. */
@@ -75,19 +69,13 @@ type Acquired = Readonly<{
 /** Null for a message that the client only browses. */
 export type Sent = Acquired | null;
 
-export type ConsumerDeps = Readonly<{ host: LinkHost; transactions: Transactions }>;
+export type ConsumerDeps = Readonly<{ host: LinkHost; transactions: Transactions<string> }>;
 
-export class Consumer implements OutgoingHandler<Sent>, HostedLink {
+export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, HostedLink {
   readonly link: OutgoingLink<Sent>;
-  /** For the broker's consumer, which `accept` takes. */
-  readonly options: ConsumerOptions;
-  readonly #node: LinkNode;
   readonly #host: LinkHost;
-  readonly #transactions: Transactions;
-  readonly #session: ClientSession;
-  #consumer: QueueConsumer | null = null;
-  #shown: Pick<AmqpLinkView, 'address' | 'selector'> = { address: null, selector: null };
-  #isAtUnsettledMax = false;
+  readonly #transactions: Transactions<string>;
+  readonly #source: AmqpSource;
   #isTransacted = false;
   #hasSettled = false;
   /** For the messages that the client leaves without an outcome. */
@@ -100,76 +88,49 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
   constructor(
     link: OutgoingLink<Sent>,
     node: LinkNode,
-    isBrowser: boolean,
+    { isBrowser, source }: Readonly<{ isBrowser: boolean; source: AmqpSource }>,
     { host, transactions }: ConsumerDeps,
   ) {
+    super(host, ClientSession.of(link, host.context.clock), node, {
+      name: link.attach.name,
+      address: source.address,
+      mode: isBrowser ? 'browse' : link.attach.senderSettleMode === 'settled' ? 'presettled' : 'acknowledge',
+    });
     this.link = link;
-    this.#node = node;
+    this.#source = source;
     this.#host = host;
     this.#transactions = transactions;
-    this.#session = ClientSession.of(link, host.context.clock);
     const wanted = link.attach.source?.defaultOutcome;
     const isFailure = wanted?.type === 'modified' && wanted.isFailed && !host.exceptions.settlesSeenMessages;
     this.#defaultOutcome = isFailure ? REQUEUED : RELEASED;
-    this.options = {
-      clientId: host.owner.container,
-      client: { user: host.owner.user, address: host.connection.remote },
-      mode: isBrowser ? 'browse' : link.attach.senderSettleMode === 'settled' ? 'presettled' : 'acknowledge',
-      credit: () => this.#credit(),
-      fits: (message) => this.#fits(message),
-      untaken: {
-        add: (bytes) => void (host.unsentBytes += bytes),
-        isFull: () => {
-          if (host.unsentBytes < UNSENT_BYTES_MAX) return false;
-          host.schedule(this);
-          return true;
-        },
-      },
-      onReady: () => {
-        host.schedule(this);
-        host.connection.deliver();
-      },
-    };
   }
 
-  /** Answers the attach. If the link has ended, it closes `consumer` and returns false. */
-  accept(source: AmqpSource, consumer: QueueConsumer, selector: string | null): boolean {
-    if (!this.link.accept({ source: { ...source, defaultOutcome: this.#defaultOutcome } }, this)) {
-      consumer.close('clean');
-      return false;
-    }
-    this.#consumer = consumer;
-    this.#shown = { address: source.address, selector };
-    this.#host.add(this);
-    return true;
+  end(why: Refusal): void {
+    this.link.close(this.#host.report(why));
   }
 
-  view(): AmqpLinkView {
-    const { attach, credit, unsettled } = this.link;
-    const role = this.options.mode === 'browse' ? 'browser' : 'consumer';
-    return {
-      name: attach.name,
-      role,
-      queue: this.#node.handle?.name ?? null,
-      credit,
-      unsettled,
-      ...this.#shown,
-    };
+  protected override accept(): boolean {
+    return this.link.accept({ source: { ...this.#source, defaultOutcome: this.#defaultOutcome } }, this);
   }
 
-  check(): Refusal | null {
-    const { destination } = this.#node;
-    return destination === null ? null : this.#host.addressing.check(destination, 'receive');
+  protected get credit(): number {
+    return this.link.credit;
   }
 
-  /** See `QueueConsumer.oldestOrder`. */
-  get oldestOrder(): number {
-    return this.#consumer?.oldestOrder ?? Infinity;
+  protected get unsettled(): number {
+    return this.link.unsettled;
   }
 
-  /** Counts a failure for its oldest message. The link must end next. */
-  onLost(which: LostConsumer): void {
-    this.#close('lost', which);
+  protected get isDraining(): boolean {
+    return this.link.isDraining;
+  }
+
+  protected override get canSend(): boolean {
+    return this.link.canSend;
+  }
+
+  protected drained(): void {
+    this.link.drained();
   }
 
   flow(): void {
@@ -178,27 +139,6 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
 
   sent(): void {
     this.#setUnfinished(0);
-  }
-
-  /** Sends what the broker has assigned, and asks for more. Call `deliverReady` afterwards. */
-  deliver(): void {
-    const consumer = this.#consumer;
-    if (consumer === null) return;
-    const now = this.#host.context.pairClock.now();
-    while (this.#credit() > 0) {
-      if (!this.#host.quota.allowsMore()) {
-        this.#host.schedule(this);
-        break;
-      }
-      const next = consumer.take();
-      if (next === null) break;
-      this.#send(next, now);
-      if (this.link.hasUnfinished) this.#setUnfinished(next.message.bytes);
-    }
-    if (consumer.isDrained || this.#isAtUnsettledMax) this.link.drained();
-    consumer.offer(this.link.isDraining);
-    if (consumer.undelivered >= (this.#host.furthestBehind?.undelivered ?? 0))
-      this.#host.furthestBehind = consumer;
   }
 
   outcome(
@@ -210,27 +150,26 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const { context: acquired } = delivery;
     const outcome = chosen ?? this.#defaultOutcome;
     this.#hasSettled = true;
-    if (this.#isAtUnsettledMax) this.#host.schedule(this);
+    if (this.isAtUnsettledMax) this.#host.schedule(this);
     if (acquired === null) return this.link.settle(delivery, outcome);
     if (transactionId !== null) return this.#transact(delivery, acquired, outcome, transactionId);
     this.#apply(acquired, this.#hasListenerThrown(chosen, isOldest) ? REQUEUED : outcome);
     if (delivery.isSettled) return;
     this.#host.whenCommitted(() => {
       this.link.settle(delivery, outcome);
-      if (this.#isAtUnsettledMax) this.options.onReady();
+      if (this.isAtUnsettledMax) this.options.onReady();
     });
   }
 
   /** A library that can't read a message closes the link with an error. Its program does not want to unsubscribe. */
   detaching(isClosed: boolean, error: AmqpError | null): void {
-    this.#close(error === null ? 'clean' : 'lost');
-    detachNode(this.#host, this.link, this.#node, isClosed && error === null);
+    this.stop(error === null ? 'clean' : 'lost');
+    detachNode(this.#host, this.link, this.node, isClosed && error === null);
   }
 
   detached(end: LinkEnd): void {
-    this.#close(CONSUMER_ENDS[end]);
-    this.#host.remove(this);
-    leaveNode(this.#host, this.#node, end);
+    this.close(CONSUMER_ENDS[end]);
+    leaveNode(this.#host, this.node, end);
   }
 
   /**
@@ -242,15 +181,10 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     return this.#hasSettled ? 'interrupted' : 'lost';
   }
 
-  #close(how: ConsumerEnd, which?: LostConsumer): void {
+  protected override stop(how: ConsumerEnd, which?: LostConsumer): void {
     const end = how === 'clean' ? this.#cleanEnd : how;
     if (end === 'clean' && this.#isTransacted) this.#transactions.keepOutcomesOf(this.link);
-    this.#consumer?.close(
-      end === 'lost' && (this.#session.isHeldUp || this.#session.hasTimedOut) ? 'interrupted' : end,
-      which,
-    );
-    if (this.#host.furthestBehind === this.#consumer) this.#host.furthestBehind = null;
-    this.#consumer = null;
+    super.stop(end, which);
     this.#setUnfinished(0);
   }
 
@@ -259,31 +193,25 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     this.#unfinishedBytes = bytes;
   }
 
-  #credit(): number {
-    const { link } = this;
-    if (!link.canSend) return 0;
-    const free = UNSETTLED_MAX - link.unsettled;
-    this.#isAtUnsettledMax = free <= 0;
-    if (!this.#host.connection.isBacklogged) return Math.min(link.credit, free);
-    this.#host.schedule(this);
-    return 0;
-  }
-
-  #fits(message: Message): boolean {
+  protected override fits(message: Message): boolean {
     const max = this.link.messageSizeMax;
     if (max === Infinity) return true;
     const now = this.#host.context.pairClock.now();
     const size = sizeOf(this.#encode({ message, deliveryCount: DELIVERY_COUNT_MAX, annotations: null }, now));
     if (size > max && !this.#hasSkipped) {
       this.#hasSkipped = true;
-      const text = amqpConnectionErrors.LS_AMQP_TOO_LARGE(message.address, size, max);
+      const text = jmsErrors.LS_AMQP_TOO_LARGE(message.address, size, max);
       this.#host.context.warn(this.#host.connection, { code: 'LS_AMQP_TOO_LARGE', text });
     }
     return size <= max;
   }
 
   #encode(
-    { message, deliveryCount, annotations }: Omit<ConsumedMessage, 'unacked'>,
+    {
+      message,
+      deliveryCount,
+      annotations,
+    }: Pick<ConsumedMessage, 'message' | 'deliveryCount' | 'annotations'>,
     now: number,
   ): readonly Buffer[] {
     return toAmqp(message, {
@@ -296,14 +224,9 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     });
   }
 
-  #send(consumed: ConsumedMessage, now: number): void {
+  protected send(consumed: ConsumedMessage, now: number): void {
     const { message, annotations, unacked } = consumed;
     const { link } = this;
-    const { traffic } = this.#host.context;
-    this.#host.delivered += 1;
-    traffic.messagesOut += 1;
-    traffic.payloadOut += message.payload.length;
-    this.#host.quota.sent(message.bytes);
     let parts = this.#encode(consumed, now);
     // `fits` does not know what other consumers have added.
     if (annotations !== null && sizeOf(parts) > link.messageSizeMax)
@@ -311,10 +234,11 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     if (unacked !== null) link.send(parts, { unacked, annotations, expiresAt: message.expiresAt });
     else if (link.attach.senderSettleMode === 'unsettled') link.send(parts, null);
     else link.sendSettled(parts);
+    if (link.hasUnfinished) this.#setUnfinished(message.bytes);
   }
 
   #apply(acquired: Acquired, outcome: AmqpOutcome): void {
-    const consumer = this.#consumer;
+    const consumer = this.member;
     const { unacked } = acquired;
     if (consumer === null) return;
     if (outcome.type === 'accepted') return consumer.acknowledge(unacked);
@@ -322,20 +246,18 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const [rejection, failure] = [rejectionOf(outcome), failureOf(outcome)];
     const annotations = this.#annotate(acquired, outcome);
     if (rejection !== null) return consumer.reject(unacked, rejection, annotations);
-    const { isHeldUp, sendRefusal } = this.#session;
+    const { isHeldUp } = this.session;
     // A JMS session that closes reports all unacknowledged messages as failed.
     const fault = this.#host.exceptions.settlesSeenMessages && outcome !== REQUEUED ? 'shared' : 'own';
     // A transacted consumer releases only what it has prefetched.
     if (failure === null && annotations === undefined && !this.#usesTransactions && !isHeldUp)
       consumer.release(unacked);
-    else if (failure !== null && sendRefusal?.isPermanent === false)
-      consumer.fail(unacked, sendRefusal.text, annotations, 'refused');
-    else consumer.fail(unacked, failure, annotations, isHeldUp ? 'none' : fault);
+    else this.fail(unacked, failure, fault, annotations);
   }
 
   /** A JMS library also releases the messages of a consumer from which its transacted session has received nothing. */
   get #usesTransactions(): boolean {
-    return this.#isTransacted || (this.#session.isTransacted && this.#host.exceptions.releasesAfterException);
+    return this.#isTransacted || (this.session.isTransacted && this.#host.exceptions.releasesAfterException);
   }
 
   /**
@@ -364,7 +286,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
       if (merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX) return Buffer.from(merged);
       if (refused !== null) why = refused.text;
     }
-    const text = amqpConnectionErrors.LS_AMQP_ANNOTATIONS(why);
+    const text = jmsErrors.LS_AMQP_ANNOTATIONS(why);
     this.#host.context.warn(this.#host.connection, { code: 'LS_AMQP_ANNOTATIONS', text });
     return undefined;
   }
@@ -379,7 +301,7 @@ export class Consumer implements OutgoingHandler<Sent>, HostedLink {
     const { link } = this;
     const { unacked } = acquired;
     this.#isTransacted = true;
-    const transaction = this.#transactions.find(id);
+    const transaction = this.#transactions.find(transactionKey(id));
     if (transaction === null) return link.close(this.#host.report(UNKNOWN_TRANSACTION));
     const [rejection, failure] = [rejectionOf(outcome), failureOf(outcome)];
     const merged = this.#annotate(acquired, outcome);
@@ -403,13 +325,12 @@ const sizeOf = (parts: readonly Buffer[]): number => parts.reduce((sum, { length
 
 /** Returns why the outcome counts as a failure; null if it does not. */
 const failureOf = (outcome: AmqpOutcome): string | null =>
-  outcome.type === 'modified' && outcome.isFailed ? 'its consumers could not process it' : null;
+  outcome.type === 'modified' && outcome.isFailed ? NOT_PROCESSED : null;
 
 /** Returns why the outcome makes the message a dead letter; null if it does not. */
 function rejectionOf(outcome: AmqpOutcome): string | null {
   if (outcome.type === 'modified')
     return outcome.isUndeliverableHere ? 'a client found it undeliverable' : null;
   if (outcome.type !== 'rejected') return null;
-  const reason = outcome.error?.description ?? outcome.error?.condition;
-  return reason === undefined ? 'a client rejected it' : `a client rejected it: ${mqttText(quoted(reason))}`;
+  return rejectionText(outcome.error?.description ?? outcome.error?.condition);
 }

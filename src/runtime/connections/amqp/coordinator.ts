@@ -6,7 +6,6 @@ import {
   ACCEPTED,
   amqpCoordinator,
   AmqpViolation,
-  CONDITION,
   decodeTransactionRequest,
   type AmqpConnection,
   type IncomingDelivery,
@@ -15,10 +14,11 @@ import {
   type LinkEnd,
   type TransactionRequest,
 } from '../../../core/amqp/index.ts';
-import { ClientSession } from './client-session.ts';
-import { refusal, Refusal, violationRefusal } from './errors.ts';
-import type { LinkHost } from './link-host.ts';
-import { UNKNOWN_TRANSACTION, type ClientTransaction, type Transactions } from './transactions.ts';
+import { ClientSession } from '../jms/client-session.ts';
+import { refusal, Refusal, Malformed, rolledBack, type RefusalReason } from '../jms/errors.ts';
+import { conditionOf } from './conditions.ts';
+import { transactionKey, type LinkHost } from './link-host.ts';
+import { UNKNOWN_TRANSACTION, type ClientTransaction, type Transactions } from '../jms/transactions.ts';
 
 const TARGET = amqpCoordinator([
   'amqp:local-transactions',
@@ -27,18 +27,18 @@ const TARGET = amqpCoordinator([
 ]);
 const CREDIT = 100;
 
-const misuse = (condition: string, why: string): Refusal => refusal('LS_AMQP_TRANSACTION', condition, why);
+const misuse = (reason: RefusalReason, why: string): Refusal => refusal('LS_AMQP_TRANSACTION', reason, why);
 
 export type CoordinatorDeps = Readonly<{
   host: LinkHost;
   engine: Pick<AmqpConnection, 'hasUnfinished'>;
-  transactions: Transactions;
+  transactions: Transactions<string>;
 }>;
 
 export class Coordinator implements IncomingHandler {
   readonly #deps: CoordinatorDeps;
   readonly #link: IncomingLink;
-  readonly #declared = new Set<ClientTransaction>();
+  readonly #declared = new Set<string>();
   readonly #committing = new Set<ClientTransaction>();
   readonly #session: ClientSession;
 
@@ -57,16 +57,18 @@ export class Coordinator implements IncomingHandler {
     const request = requestOf(delivery);
     if (request instanceof Refusal) return this.#reject(delivery, request);
     if (request.type === 'discharge') return this.#discharge(delivery, request);
-    const declared = this.#deps.transactions.declare(this.#session);
+    const transactionId = this.#deps.host.nextTransactionId();
+    const key = transactionKey(transactionId);
+    const declared = this.#deps.transactions.begin(key, this.#session);
     if (declared instanceof Refusal) return this.#reject(delivery, declared);
-    this.#declared.add(declared);
-    this.#link.settle(delivery, { type: 'declared', transactionId: declared.id });
+    this.#session.onSendRefused(null);
+    this.#declared.add(key);
+    this.#link.settle(delivery, { type: 'declared', transactionId });
   }
 
   detached(end: LinkEnd): void {
     const { host, transactions } = this.#deps;
-    for (const transaction of this.#declared)
-      transactions.abandon(transaction, end === 'shutdown' || end === 'server');
+    for (const key of this.#declared) transactions.abandon(key, end === 'shutdown' || end === 'server');
     for (const transaction of this.#committing) host.afterRead(() => transaction.stopWaiting());
   }
 
@@ -75,16 +77,16 @@ export class Coordinator implements IncomingHandler {
     { transactionId, isRollback }: Extract<TransactionRequest, { type: 'discharge' }>,
   ): void {
     const { host, engine, transactions } = this.#deps;
-    const transaction = transactions.find(transactionId);
+    const key = transactionKey(transactionId);
+    const transaction = transactions.find(key);
     if (transaction === null && isRollback) return this.#link.settle(delivery, ACCEPTED);
-    if (transaction === null || !this.#declared.has(transaction))
-      return this.#reject(delivery, UNKNOWN_TRANSACTION);
+    if (transaction === null || !this.#declared.has(key)) return this.#reject(delivery, UNKNOWN_TRANSACTION);
     if (engine.hasUnfinished(transactionId)) {
       const why = 'was rolled back, because it was discharged before the last frame of one of its messages';
-      return this.#link.close(host.report(misuse(CONDITION.transactionRollback, why)));
+      return this.#link.close(host.report(misuse('rolledBack', why)));
     }
-    transactions.close(transaction);
-    this.#declared.delete(transaction);
+    transactions.close(key);
+    this.#declared.delete(key);
     if (isRollback) {
       transaction.rollback();
       return this.#link.settle(delivery, ACCEPTED);
@@ -93,13 +95,10 @@ export class Coordinator implements IncomingHandler {
     transaction.commit((failure) => {
       this.#committing.delete(transaction);
       if (failure === null) return this.#link.settle(delivery, ACCEPTED);
-      if (failure.condition === CONDITION.transactionTimeout) return this.#reject(delivery, failure);
-      const condition = host.exceptions.doubtsRollbackCondition
-        ? failure.condition
-        : CONDITION.transactionRollback;
-      this.#session.refuse(() =>
-        this.#reject(delivery, misuse(condition, `was rolled back: ${failure.text}`)),
-      );
+      if (failure.reason === 'timeout') return this.#reject(delivery, failure);
+      const why = rolledBack(failure);
+      const condition = conditionOf(host.exceptions.doubtsRollbackCondition ? failure : why);
+      this.#session.refuse(() => this.#link.reject(delivery, { ...host.report(why), condition }));
     });
   }
 
@@ -111,19 +110,16 @@ export class Coordinator implements IncomingHandler {
 function requestOf({ payload, isSettled, transactionId }: IncomingDelivery): TransactionRequest | Refusal {
   if (isSettled || transactionId !== null)
     return misuse(
-      CONDITION.illegalState,
+      'illegalState',
       'must be declared and discharged unsettled, and outside of any transaction',
     );
   try {
     const request = decodeTransactionRequest(payload);
     return request.type === 'declare' && request.globalId !== null
-      ? misuse(
-          CONDITION.notImplemented,
-          'is distributed (XA), which is not supported. Use local transactions',
-        )
+      ? misuse('unsupported', 'is distributed (XA), which is not supported. Use local transactions')
       : request;
   } catch (error) {
-    if (error instanceof AmqpViolation) return violationRefusal(error);
+    if (error instanceof AmqpViolation) return new Malformed(error);
     throw error;
   }
 }

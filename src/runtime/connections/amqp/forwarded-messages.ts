@@ -6,7 +6,6 @@
 import { textHash } from '../../../base/index.ts';
 import {
   amqpText,
-  CONDITION,
   FORWARD_LINK,
   FORWARD_TEXT_MAX,
   forwardAnnotationOf,
@@ -18,7 +17,8 @@ import {
 import type { Sender, Submission } from '../../../core/broker/index.ts';
 import { withDelay, withStoredHops } from '../../../core/translation/index.ts';
 import type { IntakeMessage, IntakeObstacle, IntakeSource, PositionKey } from '../intake.ts';
-import { DISK_FULL, overLimit, Refusal, refusal, submitRefusal } from './errors.ts';
+import { DISK_FULL, overLimit, Refusal, refusal, submitRefusal } from '../jms/errors.ts';
+import { errorOf } from './conditions.ts';
 import type { LinkHost } from './link-host.ts';
 
 /** A forward gets this many times `amqp.credit`, because it carries the messages of many producers over a long line. */
@@ -28,7 +28,7 @@ const FULL_MS = 500;
 
 const NO_POSITION = new Refusal(
   'LS_AMQP_UNEXPECTED',
-  CONDITION.illegalState,
+  'illegalState',
   `a message on a link with the capability ${FORWARD_LINK.capability} needs a position, and can't be in a transaction`,
 );
 
@@ -120,7 +120,7 @@ export class ForwardedMessages implements IntakeSource<Forwarded> {
   }
 
   replaced(): void {
-    this.#link.close(refusal('LS_AMQP_STOLEN', CONDITION.stolen, this.#link.attach.name).toError());
+    this.#link.close(errorOf(refusal('LS_AMQP_STOLEN', 'replaced', this.#link.attach.name)));
   }
 
   /** The link has ended. */

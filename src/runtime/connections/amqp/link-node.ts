@@ -12,16 +12,12 @@ import {
   type AmqpLink,
   type LinkEnd,
 } from '../../../core/amqp/index.ts';
-import {
-  kindOfCapabilities,
-  parseAddress,
-  temporaryDestination,
-  type Destination,
-} from '../../../core/translation/index.ts';
-import type { OpenCallbacks, QueueHandle, SubscriptionName } from '../destinations.ts';
-import { temporaryAt, temporaryQueueOf } from './addressing.ts';
+import { kindOfCapabilities, parseAddress } from '../../../core/translation/index.ts';
+import type { LinkNode, NamedNode } from '../jms/link.ts';
+import { openTemporary, unsubscribe, type Opening } from '../jms/open-link.ts';
 import { recreatedBy } from './client-exceptions.ts';
-import { DELETED, destinationRefusal } from './errors.ts';
+import { DELETED } from '../jms/errors.ts';
+import { errorOf } from './conditions.ts';
 import type { LinkHost } from './link-host.ts';
 
 const DELETE_ON_CLOSE = new Map([
@@ -32,28 +28,10 @@ const DELETE_ON_CLOSE = new Map([
 export const nodePropertiesFor = (isDynamic: boolean): AmqpFields =>
   isDynamic ? DELETE_ON_CLOSE : NO_FIELDS;
 
-export type LinkNode = Readonly<{
-  /** Null for a producer that names a destination in each message. */
-  destination: Destination | null;
-  /** Null if the link uses no queue. */
-  handle: QueueHandle | null;
-  /** True if the link has created this temporary destination. */
-  isDynamic?: boolean;
-  subscription?: SubscriptionName;
-}>;
-
-/** Returns callbacks that refuse the link, or pass the queue to `accept`. That returns false if the link has ended. */
-export const openCallbacks = (
-  host: LinkHost,
-  link: AmqpLink,
-  accept: (handle: QueueHandle) => boolean,
-): OpenCallbacks => ({
-  done: (result) => {
-    if ('refusal' in result) link.close(host.report(destinationRefusal(result)));
-    else if (!link.owesAnswer || !accept(result)) result.release();
-    host.answered();
-  },
-  onDeleted: () => link.close(DELETED.toError()),
+export const openingOf = (host: LinkHost, link: AmqpLink): Opening => ({
+  isWanted: () => link.owesAnswer,
+  refuse: (why) => link.close(host.report(why)),
+  onDeleted: () => link.close(errorOf(DELETED)),
 });
 
 /** Creates a temporary destination for a dynamic source or target, or finds the one that the client had. */
@@ -61,18 +39,14 @@ export function openDynamic(
   host: LinkHost,
   link: AmqpLink,
   capabilities: readonly string[],
-  accept: (node: LinkNode & Readonly<{ destination: Destination }>) => boolean,
+  accept: (node: NamedNode) => boolean,
 ): void {
   const wanted = kindOfCapabilities(capabilities);
   const kind = wanted === 'temporaryTopic' || wanted === 'topic' ? 'temporaryTopic' : 'temporaryQueue';
-  const denied = host.addressing.checkTemporary(temporaryDestination(kind, 'new'));
-  if (denied !== null) return link.close(host.report(denied));
   const written = recreatedBy(link.attach.name);
   const had = written === undefined ? null : parseAddress(written, null, 'send', host.addressing.naming);
-  const previous = had === null || 'why' in had ? null : temporaryQueueOf(had);
-  const opened = (handle: QueueHandle): boolean =>
-    accept({ destination: temporaryAt(handle.name, kind), handle, isDynamic: true });
-  host.context.destinations().openTemporary(host.owner, previous, openCallbacks(host, link, opened));
+  const previous = had === null || 'why' in had ? null : had;
+  openTemporary(host, { kind, previous }, openingOf(host, link), accept);
 }
 
 /** Answers the client's detach, after the deletion that it causes is committed. Close the node's consumer first. */
@@ -81,8 +55,8 @@ export function detachNode(host: LinkHost, link: AmqpLink, node: LinkNode, isUns
   const destinations = host.context.destinations();
   handle?.release();
   if (isUnsubscribing && subscription !== undefined)
-    return destinations.unsubscribe(subscription, (refused) => {
-      link.close(refused && host.report(destinationRefusal(refused)));
+    return unsubscribe(host, subscription, (refused) => {
+      link.close(refused && host.report(refused));
       host.answered();
     });
   const answer = (): void => {

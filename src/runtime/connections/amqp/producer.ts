@@ -5,8 +5,6 @@
 import {
   ACCEPTED,
   amqpTarget,
-  AmqpViolation,
-  CONDITION,
   type AmqpTarget,
   type IncomingDelivery,
   type IncomingHandler,
@@ -14,53 +12,24 @@ import {
   type LinkAnswer,
   type LinkEnd,
 } from '../../../core/amqp/index.ts';
-import {
-  queueAddress,
-  type DuplicateId,
-  type MessageContent,
-  type Submission,
-} from '../../../core/broker/index.ts';
+import { queueAddress, type Submission } from '../../../core/broker/index.ts';
 import {
   addressText,
-  contentAt,
   DESTINATION_CAPABILITIES,
   kindOfAddress,
   kindOfCapabilities,
-  readAmqpMessage,
-  type Destination,
-  type IncomingMessage,
 } from '../../../core/translation/index.ts';
-import { isQueue, temporaryQueueOf } from './addressing.ts';
-import type { AmqpLinkView } from './amqp-service.ts';
-import { ClientSession } from './client-session.ts';
-import {
-  admissionRefusal,
-  destinationRefusal,
-  DISK_FULL,
-  EndedDestination,
-  Refusal,
-  submitRefusal,
-  violationRefusal,
-} from './errors.ts';
+import type { LinkView, LinkNode } from '../jms/link.ts';
+import { ClientSession } from '../jms/client-session.ts';
+import { DISK_FULL, Refusal, submitRefusal } from '../jms/errors.ts';
+import { openProducer } from '../jms/open-link.ts';
+import { queueSentTo, SendRules } from '../jms/send-rules.ts';
 import { FORWARD_CREDIT_FACTOR, ForwardedMessages, positionKeyOf } from './forwarded-messages.ts';
-import type { HostedLink, LinkHost } from './link-host.ts';
-import {
-  detachNode,
-  leaveNode,
-  nodePropertiesFor,
-  openCallbacks,
-  openDynamic,
-  type LinkNode,
-} from './link-node.ts';
-import { UNKNOWN_TRANSACTION, type Transactions } from './transactions.ts';
+import { transactionKey, type HostedLink, type LinkHost } from './link-host.ts';
+import { detachNode, leaveNode, nodePropertiesFor, openDynamic, openingOf } from './link-node.ts';
+import { UNKNOWN_TRANSACTION, type Transactions } from '../jms/transactions.ts';
 
-const NO_ADDRESS = new Refusal(
-  'LS_AMQP_ADDRESS',
-  CONDITION.invalidField,
-  'neither the link nor the message has an address. Set the address of the target, or the field `to`',
-);
-
-export type ProducerDeps = Readonly<{ host: LinkHost; transactions: Transactions }>;
+export type ProducerDeps = Readonly<{ host: LinkHost; transactions: Transactions<string> }>;
 
 /** Answers the attach of a client that wants to send. */
 export function attachProducer(link: IncomingLink, target: AmqpTarget | null, deps: ProducerDeps): void {
@@ -79,26 +48,20 @@ export function attachProducer(link: IncomingLink, target: AmqpTarget | null, de
     ClientSession.of(link, host.context.clock).onSendRefused(destination);
     return link.close(host.report(destination));
   }
-  // A producer must not keep another client's temporary queue alive.
-  if (!isQueue(destination) || temporaryQueueOf(destination) !== null)
-    return void accept({ destination, handle: null });
-  host.context.destinations().openQueue(
-    destination.name,
-    openCallbacks(host, link, (handle) => accept({ destination, handle })),
-  );
+  openProducer(host, destination, openingOf(host, link), accept);
 }
 
 class Producer implements IncomingHandler, HostedLink {
   readonly link: IncomingLink;
-  readonly #node: LinkNode;
+  readonly use = 'send';
+  readonly node: LinkNode;
+  readonly #rules: SendRules;
   readonly #host: LinkHost;
-  readonly #transactions: Transactions;
+  readonly #transactions: Transactions<string>;
   readonly #session: ClientSession;
   /** Null unless the client is another pair's forward. */
   readonly #forwarded: ForwardedMessages | null;
   #address: string | null = null;
-  /** The address of the last message on an anonymous link. */
-  #last: (Pick<IncomingMessage, 'to' | 'toKind'> & Readonly<{ destination: Destination }>) | null = null;
   #capacity = -1;
   #uncommitted = 0;
   /** The client's last message, if it waits for space in a full queue. */
@@ -109,7 +72,8 @@ class Producer implements IncomingHandler, HostedLink {
 
   constructor(link: IncomingLink, node: LinkNode, { host, transactions }: ProducerDeps) {
     this.link = link;
-    this.#node = node;
+    this.node = node;
+    this.#rules = new SendRules(host, node.destination);
     this.#host = host;
     this.#transactions = transactions;
     this.#session = ClientSession.of(link, host.context.clock);
@@ -120,7 +84,7 @@ class Producer implements IncomingHandler, HostedLink {
   /** True if the client can't send, because the queue or a disk is full. */
   get waitsForSpace(): boolean {
     if (this.#blocked !== null) return true;
-    return this.link.credit === 0 && (this.#node.handle?.isFull === true || this.#host.context.isDiskFull());
+    return this.link.credit === 0 && (this.node.handle?.isFull === true || this.#host.context.isDiskFull());
   }
 
   /** Returns false if the link has ended. */
@@ -129,13 +93,13 @@ class Producer implements IncomingHandler, HostedLink {
     this.#forwarded.open((answer) => {
       if (this.#accept(written, answer)) return;
       this.#forwarded?.end();
-      this.#node.handle?.release();
+      this.node.handle?.release();
     });
     return true;
   }
 
   #accept(written: string | null, answer: LinkAnswer): boolean {
-    const { destination, isDynamic = false } = this.#node;
+    const { destination, isDynamic = false } = this.node;
     const address =
       isDynamic && destination !== null
         ? addressText(destination.address, this.#host.addressing.naming)
@@ -155,29 +119,27 @@ class Producer implements IncomingHandler, HostedLink {
     return true;
   }
 
-  view(): AmqpLinkView {
-    const { destination } = this.#node;
+  view(): LinkView {
     return {
       name: this.link.attach.name,
       role: 'producer',
       address: this.#address,
-      queue: destination !== null && isQueue(destination) ? destination.name : null,
+      queue: queueSentTo(this.node),
       selector: null,
       credit: this.link.credit,
       unsettled: this.#forwarded?.waiting.length ?? this.#uncommitted,
     };
   }
 
-  check(): Refusal | null {
-    const { destination } = this.#node;
-    return destination === null ? null : this.#host.addressing.check(destination, 'send');
+  end(why: Refusal): void {
+    this.link.close(this.#host.report(why));
   }
 
   /** Grants no credit under backpressure, or while the disk or the queue is full. Retries a blocked message. */
   updateCredit(): void {
     if (!this.link.isAttached) return;
     const { context } = this.#host;
-    const isPaused = context.isThrottling() || context.isDiskFull() || this.#node.handle?.isFull === true;
+    const isPaused = context.isThrottling() || context.isDiskFull() || this.node.handle?.isFull === true;
     const capacity = isPaused
       ? 0
       : context.amqp.credit * (this.#forwarded === null ? 1 : FORWARD_CREDIT_FACTOR);
@@ -212,7 +174,7 @@ class Producer implements IncomingHandler, HostedLink {
 
   detaching(isClosed: boolean): void {
     this.#rejectBlocked();
-    const answer = (): void => detachNode(this.#host, this.link, this.#node, isClosed);
+    const answer = (): void => detachNode(this.#host, this.link, this.node, isClosed);
     if (this.#uncommitted === 0) answer();
     else this.#onIdle = answer;
   }
@@ -223,7 +185,7 @@ class Producer implements IncomingHandler, HostedLink {
     this.#host.context.paused.delete(this);
     this.#forwarded?.end();
     this.#host.remove(this);
-    leaveNode(this.#host, this.#node, end);
+    leaveNode(this.#host, this.node, end);
   }
 
   /** `sentAt`: the pair time from which its ttl and delay count, even if it has waited for space since. */
@@ -238,61 +200,23 @@ class Producer implements IncomingHandler, HostedLink {
     { payload, isSettled, transactionId }: IncomingDelivery,
     sentAt: number,
   ): Submission | Refusal {
-    const { context, addressing } = this.#host;
-    const incoming = readAmqpMessage(payload, sentAt, {
-      naming: addressing.naming,
-      needsTo: this.#node.destination === null,
-      setsJmsHeaders: this.#host.exceptions.setsJmsHeaders,
-      clock: context.pairClock,
+    const { setsJmsHeaders } = this.#host.exceptions;
+    return this.#rules.admit(payload, sentAt, {
+      isAwaited: !isSettled,
+      isTransacted: transactionId !== null,
+      setsJmsHeaders,
     });
-    if (incoming instanceof AmqpViolation) return violationRefusal(incoming);
-    const destination = this.#destinationOf(incoming);
-    if (destination instanceof Refusal) return destination;
-    const { address } = destination;
-    const isTransacted = transactionId !== null;
-    const mayBeLost = isSettled && !isTransacted && !incoming.header.isDurable && !isQueue(destination);
-    const sent = contentAt(incoming, address, mayBeLost ? 0 : 1, isQueue(destination) ? sentAt : undefined);
-    const content = context.admission.admit(sent, '', sentAt);
-    if ('reason' in content) return admissionRefusal(content, address);
-    if (content.arrivedAt !== undefined) this.#host.connection.sentAddresses.count(address, sentAt);
-    // Qpid JMS sends a message again only if it waits for the outcome, and never into another transaction.
-    return { content, duplicateId: duplicateIdOf(incoming, !isSettled && !isTransacted) };
   }
 
-  #destinationOf({ to, toKind }: IncomingMessage): Destination | Refusal {
-    const { addressing, context } = this.#host;
-    const { destination: own } = this.#node;
-    if (own !== null) return addressing.check(own, 'send') ?? own;
-    if (to === null) return NO_ADDRESS;
-    const last = this.#last;
-    const destination =
-      last?.to === to && last.toKind === toKind
-        ? (addressing.check(last.destination, 'send') ?? last.destination)
-        : addressing.resolve(to, toKind, 'send');
-    if (destination instanceof Refusal) return destination;
-    if (destination !== last?.destination) this.#last = { to, toKind, destination };
-    const mayBeMissing = isQueue(destination) && temporaryQueueOf(destination) === null;
-    const refused = mayBeMissing ? context.destinations().ensureQueue(destination.name) : null;
-    return refused === null ? destination : destinationRefusal(refused);
-  }
-
-  /** The client does not wait for this outcome, so a refusal must also fail the commit. */
   #transact(delivery: IncomingDelivery, transactionId: Buffer, submission: Submission | Refusal): void {
-    const transaction = this.#transactions.find(transactionId);
-    if (transaction === null) return this.#settle(delivery, UNKNOWN_TRANSACTION);
-    if (!(submission instanceof Refusal)) return this.#settle(delivery, transaction.send(submission));
-    if (submission instanceof EndedDestination) return this.#settle(delivery, transaction.dropReply());
-    transaction.fail(submission);
-    this.#settle(delivery, submission);
+    const transaction = this.#transactions.find(transactionKey(transactionId));
+    this.#settle(delivery, transaction === null ? UNKNOWN_TRANSACTION : transaction.send(submission));
   }
 
   #submit(delivery: IncomingDelivery, sentAt: number, submission: Submission, isRetry: boolean): void {
     const host = this.#host;
     const { context } = host;
-    if (this.#mayPass(submission)) {
-      context.broker.publishTransient(submission.content, null, host.owner.container);
-      return this.#settle(delivery, null);
-    }
+    if (this.#rules.passTransient(submission)) return this.#settle(delivery, null);
     if (context.isDiskFull()) return this.#settle(delivery, DISK_FULL);
     this.#uncommitted += 1;
     host.uncommitted += 1;
@@ -344,7 +268,7 @@ class Producer implements IncomingHandler, HostedLink {
       this.#settle(delivery, why);
     };
     // If the refusal ends the link, later messages must not be stored meanwhile.
-    if (this.#node.handle !== null || !this.link.survivesRejectionOf(delivery)) return answer();
+    if (this.node.handle !== null || !this.link.survivesRejectionOf(delivery)) return answer();
     this.#uncommitted += 1;
     this.#session.refuse(() => {
       this.#uncommitted -= 1;
@@ -373,11 +297,6 @@ class Producer implements IncomingHandler, HostedLink {
     this.#blocked = null;
   }
 
-  /** Returns true if the message needs no journal. It must not overtake the client's earlier ones. */
-  #mayPass({ content, duplicateId }: Submission): boolean {
-    return isTransient(content) && duplicateId === null && this.#host.uncommitted === 0;
-  }
-
   #settle(delivery: IncomingDelivery, refused: Refusal | null): void {
     if (refused === DISK_FULL) this.#session.onFull();
     if (refused?.code === 'LS_AMQP_DENIED') this.#session.onSendRefused(refused);
@@ -385,15 +304,4 @@ class Producer implements IncomingHandler, HostedLink {
     if (refused === null) this.link.settle(delivery, ACCEPTED);
     else this.link.reject(delivery, this.#host.report(refused));
   }
-}
-
-const isTransient = ({ qos, arrivedAt }: MessageContent): boolean => qos === 0 && arrivedAt === undefined;
-
-function duplicateIdOf(
-  { duplicateId: text, isExplicitId }: IncomingMessage,
-  mayBeResent: boolean,
-): DuplicateId | null {
-  if (text === null) return null;
-  if (isExplicitId) return { kind: 'explicit', text };
-  return mayBeResent ? { kind: 'resend', text } : null;
 }

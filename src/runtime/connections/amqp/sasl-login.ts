@@ -7,8 +7,8 @@ import type { AmqpConnection } from '../../../core/amqp/index.ts';
 import type { LoginRefusal, ScramLogin } from '../../access/index.ts';
 import type { Connection } from '../connection.ts';
 import type { ConnectionError } from '../disconnect-reason.ts';
-import type { AmqpContext } from './context.ts';
-import { amqpConnectionErrors } from './errors.ts';
+import type { JmsContext } from '../jms/context.ts';
+import { jmsErrors } from '../jms/errors.ts';
 
 const NO_BYTES = Buffer.alloc(0);
 
@@ -17,18 +17,18 @@ const CYRUS_ITERATIONS_MAX = 65_536;
 
 const saslError = (why: string): ConnectionError => ({
   code: 'LS_AMQP_SASL',
-  text: amqpConnectionErrors.LS_AMQP_SASL(why),
+  text: jmsErrors.LS_AMQP_SASL(why),
 });
 
 export class SaslLogin {
-  readonly #context: AmqpContext;
+  readonly #context: JmsContext;
   readonly #connection: Connection;
   readonly #engine: AmqpConnection;
   #scram: ScramLogin | null = null;
   /** The iterations of a SCRAM challenge that the client has not answered; otherwise 0. */
   #askedIterations = 0;
 
-  constructor(context: AmqpContext, connection: Connection, engine: AmqpConnection) {
+  constructor(context: JmsContext, connection: Connection, engine: AmqpConnection) {
     this.#context = context;
     this.#connection = connection;
     this.#engine = engine;

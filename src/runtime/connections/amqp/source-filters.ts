@@ -6,14 +6,12 @@ import {
   amqp,
   amqpNumber,
   amqpText,
-  CONDITION,
   type AmqpDescribed,
   type AmqpFields,
   type AmqpValue,
 } from '../../../core/amqp/index.ts';
-import { checkSelector, parseSelector } from '../../../core/selector/index.ts';
 import type { TopicSelection } from '../destinations.ts';
-import { Refusal } from './errors.ts';
+import { Refusal } from '../jms/errors.ts';
 
 const SELECTOR = {
   key: 'jms-selector',
@@ -26,9 +24,9 @@ const NO_LOCAL = {
   symbol: 'apache.org:no-local-filter:list',
 } as const;
 
-/** `applied`: the filters for the answer. It leaves out those that have no effect. `warning`: about the selector. */
+/** `applied`: the filters for the answer. It leaves out those that have no effect. */
 export type SourceFilters = Pick<TopicSelection, 'selector' | 'isNoLocal'> &
-  Readonly<{ applied: AmqpFields; warning?: string | undefined }>;
+  Readonly<{ applied: AmqpFields }>;
 
 function find(
   filters: AmqpFields,
@@ -52,29 +50,23 @@ function findWithoutDescriptor(filters: AmqpFields): readonly [string, AmqpDescr
   return null;
 }
 
-/**
- * `isTopic`: no-local applies only to topics, and their selectors have lower limits. `stored`: the selector that the
- * link's durable subscription has, which stays valid.
- */
+/** `isTopic`: no-local applies only to topics. */
 export function readFilters(
   filters: AmqpFields,
   isTopic: boolean,
-  stored: string | null,
+  readSelector: (text: string) => string | Refusal | null,
 ): SourceFilters | Refusal {
   const selector = find(filters, SELECTOR) ?? findWithoutDescriptor(filters);
   const noLocal = isTopic ? find(filters, NO_LOCAL) : null;
   const text = selector === null ? '' : amqpText(selector[1].value);
-  if (text === null)
-    return new Refusal('LS_SELECTOR_SYNTAX', CONDITION.invalidField, 'the selector is not a string');
-  const parse = text === stored ? parseSelector : checkSelector;
-  const parsed = text.trim() === '' ? null : parse(text, isTopic ? 'revised' : 'queue');
-  if (parsed !== null && 'why' in parsed) return new Refusal(parsed.code, CONDITION.invalidField, parsed.why);
+  if (text === null) return new Refusal('LS_SELECTOR_SYNTAX', 'invalid', 'the selector is not a string');
+  const checked = readSelector(text);
+  if (checked instanceof Refusal) return checked;
   const applied = new Map([selector, noLocal].filter((found) => found !== null));
   return {
-    selector: parsed?.text ?? null,
+    selector: checked,
     isNoLocal: noLocal !== null,
     applied,
-    warning: parsed?.mistake?.why,
   };
 }
 

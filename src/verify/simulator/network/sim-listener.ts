@@ -3,7 +3,7 @@
  * that behave like TCP: the bytes arrive in order and with random delays, and not at all while the path is blocked.
  * If a process dies, its connections are closed and the clients learn this. If a machine loses power, they don't.
  */
-import type { Clock } from '../../../base/index.ts';
+import type { Clock, JmsProtocol, ProtocolName } from '../../../base/index.ts';
 import { checkPassed } from '../../../core/pair/index.ts';
 import type { ByteStream, Listener, ListenerEvents, StreamEvents } from '../../../ports/index.ts';
 import type { LocalClock } from '../time/local-clock.ts';
@@ -26,15 +26,13 @@ export interface ClientSocket {
   atServer(): Readonly<{ closedAt: number | null; silentMs: number }>;
 }
 
-export type SimProtocol = 'mqtt' | 'amqp';
-
 const LATENCY_MS = { min: 0.1, max: 1 };
 /** Bytes that must have waited before a stream reports that it is drained, as with a socket of Node. */
 const HIGH_WATER_BYTES = 16 * 1024;
 
 /** A connection, seen from the server's side once it is accepted. */
 type Connection = {
-  protocol: SimProtocol;
+  protocol: ProtocolName;
   toServer: SimWire<TcpSegment>;
   toClient: SimWire<TcpSegment>;
   /** Null if the connection is not accepted yet, or has ended. */
@@ -68,8 +66,8 @@ export class SimListener {
   readonly #connections = new Set<Connection>();
   /** The process that listens, and its event handlers. */
   #open: Binding | null = null;
-  /** The handlers of the AMQP port; null if the process has none. */
-  #amqpEvents: ListenerEvents | null = null;
+  /** The handlers of the other ports that the process has. */
+  readonly #jmsEvents = new Map<ProtocolName, ListenerEvents>();
   /** The directions in which nothing gets through. */
   readonly #blocked = { toServer: false, toClient: false };
   #hasLink = true;
@@ -136,20 +134,20 @@ export class SimListener {
     };
   }
 
-  /** Returns a port for AMQP. It must be opened before the other one, whose state and faults it shares. */
-  amqpListener(): Listener {
+  /** Returns a further port. It must be opened before that of MQTT, whose state and faults it shares. */
+  jmsListener(protocol: JmsProtocol): Listener {
     return {
-      name: 'amqp',
-      protocol: 'amqp',
+      name: protocol,
+      protocol,
       topicPrefix: '',
       checkPort: async () => checkPassed('free'),
       bind: async () => undefined,
-      open: async (events) => void (this.#amqpEvents = events),
+      open: async (events) => void this.#jmsEvents.set(protocol, events),
       close: async () => undefined,
     };
   }
 
-  connect(events: ClientEvents, protocol: SimProtocol = 'mqtt'): ClientSocket {
+  connect(events: ClientEvents, protocol: ProtocolName = 'mqtt'): ClientSocket {
     const connection: Connection = {
       protocol,
       toServer: this.#wire(
@@ -245,14 +243,14 @@ export class SimListener {
   /** Handles the death of the process. The machine informs the clients. */
   crash(): void {
     this.#open = null;
-    this.#amqpEvents = null;
+    this.#jmsEvents.clear();
     for (const connection of this.#connections) this.#closeAtServer(connection, false);
   }
 
   /** Handles the failure of the machine. Data on its way is lost, and new data gets no answer. */
   powerLoss(): void {
     this.#open = null;
-    this.#amqpEvents = null;
+    this.#jmsEvents.clear();
     this.#isPoweredOff = true;
     for (const connection of this.#connections) {
       this.#noteActivity(connection);
@@ -285,7 +283,10 @@ export class SimListener {
     }
     const process = this.#open?.process;
     const opened = this.#open?.events ?? null;
-    const events = opened === null || connection.protocol === 'mqtt' ? opened : this.#amqpEvents;
+    const events =
+      opened === null || connection.protocol === 'mqtt'
+        ? opened
+        : (this.#jmsEvents.get(connection.protocol) ?? null);
     if (process === undefined || events === null) return this.#closeAtServer(connection, false);
     process.whenAwake(() => {
       if (connection.isServerClosed) return;

@@ -2,7 +2,7 @@
  * One machine of the pair: its clock, disk, port and connection to the gateway, and the server process if it
  * is running. The methods are the faults that can happen to it.
  */
-import type { Clock, Log, ServerName } from '../../../base/index.ts';
+import { JMS_PROTOCOLS, type Clock, type Log, type ServerName } from '../../../base/index.ts';
 import { stepPair, hasFeature, type Formats, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
 import { ForwardsPlugin } from '../../../features/forwards/runtime/index.ts';
@@ -211,7 +211,10 @@ export class SimMachine {
         },
         gateway: this.gateway.port(process),
         channel: deferredWhileFrozen(process, plant.channel?.(channel, this) ?? channel),
-        listeners: [...(hasAmqp ? [this.port.amqpListener()] : []), this.port.listener(process)],
+        listeners: [
+          ...(hasAmqp ? JMS_PROTOCOLS.map((protocol) => this.port.jmsListener(protocol)) : []),
+          this.port.listener(process),
+        ],
         clientNetwork: {
           link: () => {
             const isUp = this.port.hasLink;

@@ -73,8 +73,8 @@ export const groupReversed = (): Plant => holdsQuietGroup('pop');
 export const quietGroupWaits = (): Plant => holdsQuietGroup('shift');
 
 export const sentBeforeCommit = (): Plant =>
-  withMethod('beginTransaction', (begin, destinations) => () => {
-    const transaction = begin();
+  withMethod('beginTransaction', (begin, destinations) => (terms) => {
+    const transaction = begin(terms);
     transaction.send = (submission) =>
       destinations.submit({ container: 'planted', connection: 0, window: 1 }, submission, () => undefined);
     return transaction;

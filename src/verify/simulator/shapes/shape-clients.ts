@@ -1,4 +1,5 @@
 /** Simple clients for runs without faults. They connect to the primary once, and count what they get. */
+import type { ProtocolName } from '../../../base/index.ts';
 import {
   AmqpClient,
   amqpSource,
@@ -14,7 +15,7 @@ import {
   subscribe,
   type SimWill,
 } from '../clients/mqtt-bytes.ts';
-import type { ClientSocket, SimProtocol } from '../network/sim-listener.ts';
+import type { ClientSocket } from '../network/sim-listener.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 
 const HEARTBEAT_MS = 2_000;
@@ -43,7 +44,7 @@ export abstract class ShapeClient {
 
   protected dial(
     { primary, clock }: SimPair,
-    protocol: SimProtocol,
+    protocol: ProtocolName,
     onData: (bytes: Buffer) => void,
   ): ClientSocket {
     const data = (bytes: Buffer): void => {

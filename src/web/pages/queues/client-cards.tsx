@@ -1,6 +1,6 @@
 /** The consumers and the producers of a queue. */
 import type { JSX } from 'preact';
-import { countWithNoun, durationText, visibleText } from '../../../base/index.ts';
+import { countWithNoun, durationText, visibleText, PROTOCOLS } from '../../../base/index.ts';
 import { post } from '../../api.ts';
 import { Card, CommandButton, DataTable, type TableColumn } from '../../components/index.ts';
 import { countText } from '../../format.ts';
@@ -114,7 +114,7 @@ const WHO: readonly TableColumn<Consumer | Producer>[] = [
     cell: (client) => (
       <>
         {client.address}{' '}
-        <span class="soft">{isForward(client) ? 'forward' : client.protocol.toUpperCase()}</span>
+        <span class="soft">{isForward(client) ? 'forward' : PROTOCOLS[client.protocol].title}</span>
       </>
     ),
   },
@@ -128,7 +128,7 @@ const DisconnectButton = ({
     label="Disconnect …"
     title={`Disconnect ${nameText(clientId)}?`}
     act="Disconnect"
-    run={() => post('/clients', { type: 'disconnect', clientId, ...(protocol === 'amqp' && { protocol }) })}
+    run={() => post('/clients', { type: 'disconnect', clientId, ...(protocol !== 'mqtt' && { protocol }) })}
     closed={changed}
   >
     <p>

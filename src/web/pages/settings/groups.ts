@@ -10,7 +10,7 @@ export const SETTING_GROUPS = [
     keys: /^mqtt\.(session|message|queue|localQueues|retain)/,
   },
   { name: 'limits', title: 'Limits for clients', keys: /^mqtt\./ },
-  { name: 'amqp', title: 'JMS and AMQP', keys: /^amqp\./ },
+  { name: 'amqp', title: 'JMS and AMQP', keys: /^(amqp|stomp)\./ },
   { name: 'log', title: 'Log', keys: /^log\./ },
   { name: 'tls', title: 'TLS and certificates', keys: /^tls\./ },
   {

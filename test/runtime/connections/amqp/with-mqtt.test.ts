@@ -72,11 +72,12 @@ test('a queue and a topic of one name are different, and amqp.plainAddress decid
 });
 
 test("the topics of a client are below its listener's topicPrefix, and its queues are not", async () => {
-  const { amqpListener } = SimListener.prototype;
-  const spy = vi.spyOn(SimListener.prototype, 'amqpListener').mockImplementation(function (
+  const { jmsListener } = SimListener.prototype;
+  const spy = vi.spyOn(SimListener.prototype, 'jmsListener').mockImplementation(function (
     this: SimListener,
+    protocol,
   ) {
-    return { ...amqpListener.call(this), topicPrefix: 'office/' };
+    return { ...jmsListener.call(this, protocol), topicPrefix: 'office/' };
   });
   const pair = await AmqpPair.start().finally(() => spy.mockRestore());
   const sensor = await pair.client().connect();

@@ -1,11 +1,5 @@
-/** The errors of AMQP clients that concern the broker. `core/amqp/errors.ts` has those of the protocol itself. */
-import {
-  amqpError,
-  CONDITION,
-  type AmqpError,
-  type AmqpFields,
-  type AmqpViolation,
-} from '../../../core/amqp/index.ts';
+/** The refusals of the JMS layer. A code that AMQP clients have always had is the same in every protocol. */
+import { countWithNoun, WireError } from '../../../base/index.ts';
 import { TRANSACTION_COPIES_MAX, type SubmitOutcome } from '../../../core/broker/index.ts';
 import type { Refused } from '../admission.ts';
 import type { DestinationRefusal } from '../destinations.ts';
@@ -14,13 +8,28 @@ import type { DestinationRefusal } from '../destinations.ts';
 export const quoted = (text: string): string =>
   JSON.stringify(text.length > 100 ? `${text.slice(0, 97)}...` : text);
 
-export const amqpConnectionErrors = {
+export const jmsErrors = {
   LS_AMQP_WAITS: (whyNot: string) => `AMQP clients are not served yet: ${whyNot}`,
   LS_AMQP_SILENT: (ms: number, isOpen: boolean) =>
     isOpen
       ? `was disconnected, because it sent nothing for ${ms} ms (twice amqp.idleTimeout, or amqp.workTimeout). If its program needs longer for a message, raise amqp.workTimeout. Otherwise check the client and its network`
       : `was disconnected, because it did not log in and send open within ${ms} ms (mqtt.connectTimeout)`,
   LS_AMQP_SASL: (why: string) => `could not log in, because ${why}`,
+  LS_JMS_UNSUPPORTED: (what: string, instead: string) => `Lockstep does not support ${what}. ${instead}`,
+  LS_JMS_SILENT: (ms: number, isOpen: boolean) =>
+    isOpen
+      ? `was disconnected, because it sent nothing for ${ms} ms, not even a heartbeat. Check the client and its network`
+      : `was disconnected, because it did not log in within ${ms} ms (mqtt.connectTimeout)`,
+  LS_JMS_LOGIN: (why: string) => `${why}. The server's log has the details`,
+  LS_OPENWIRE_REPEAT: (name: string) =>
+    `has rejected a message of ${quoted(name)} because it had it before, so it is a dead letter. Its program has probably processed it. Check that before you return it`,
+  LS_STOMP_UNKNOWN_ID: (command: string, id: string) =>
+    `sent ${command} for ${quoted(id)}, which it does not have, so that was ignored. Answer each message once, on the connection that delivered it, and not with ack:auto`,
+  LS_JMS_PLAIN: (listener: string) =>
+    `sent a password without TLS, but amqp.plainWithoutTls is deny. Connect it to listeners.${listener}`,
+  LS_JMS_BLOCKED: (why: string) => `is not read any more, because too many of its messages wait: ${why}`,
+  LS_JMS_UNSTORED: (count: number, outlook: string) =>
+    `is gone, and ${countWithNoun(count, 'message')} that it sent without waiting ${outlook}`,
   LS_AMQP_CONTAINER: (why: string) => `the client ID ${why}`,
   LS_AMQP_DENIED: (action: 'publish' | 'subscribe', address: string) =>
     `no rule allows it to ${action} to ${quoted(address)}. See \`lockstep rule list\``,
@@ -36,71 +45,109 @@ export const amqpConnectionErrors = {
   LS_AMQP_TRANSACTION: (why: string) => `the transaction ${why}`,
 } as const;
 
-const PASSING: readonly string[] = [
-  CONDITION.resourceLimitExceeded,
-  CONDITION.unauthorizedAccess,
-  CONDITION.resourceLocked,
-  CONDITION.illegalState,
-  CONDITION.transactionTimeout,
-];
+/** Each protocol has its own word for these, such as a condition or a class of exception. */
+export type RefusalReason =
+  | 'denied'
+  | 'invalid'
+  | 'notFound'
+  | 'limit'
+  | 'inUse'
+  | 'illegalState'
+  | 'timeout'
+  | 'deleted'
+  | 'unknownTransaction'
+  | 'rolledBack'
+  | 'unsupported'
+  | 'replaced';
 
-type Texts = typeof amqpConnectionErrors;
+const PASSING: readonly RefusalReason[] = ['limit', 'denied', 'inUse', 'illegalState', 'timeout'];
+
+type Texts = typeof jmsErrors;
 
 /** Why a connection, link, message or transaction is refused. `text` is for both the client and the log. */
 export class Refusal {
   readonly code: string;
-  readonly condition: string;
+  readonly reason: RefusalReason;
   readonly text: string;
   /** The work itself is the cause, so it would be refused again. That is not so for a lack of space or of a right. */
   readonly isPermanent: boolean;
 
-  constructor(code: string, condition: string, text: string, isPermanent = !PASSING.includes(condition)) {
+  constructor(code: string, reason: RefusalReason, text: string, isPermanent = !PASSING.includes(reason)) {
     this.isPermanent = isPermanent;
     this.code = code;
-    this.condition = condition;
+    this.reason = reason;
     this.text = text;
   }
 
-  toError(info?: AmqpFields): AmqpError {
-    return amqpError(this.condition, `${this.text} [${this.code}]`, info);
+  /** The text with its code. */
+  get description(): string {
+    return `${this.text} [${this.code}]`;
   }
 }
 
 export function refusal<C extends keyof Texts>(
   code: C,
-  condition: string,
+  reason: RefusalReason,
   ...terms: Parameters<Texts[C]>
 ): Refusal {
-  const text = amqpConnectionErrors[code] as (...given: Parameters<Texts[C]>) => string; // The text of this code.
-  return new Refusal(code, condition, text(...terms));
+  const text = jmsErrors[code] as (...given: Parameters<Texts[C]>) => string; // The text of this code.
+  return new Refusal(code, reason, text(...terms));
 }
 
-export const violationRefusal = ({ code, condition, message }: AmqpViolation): Refusal =>
-  new Refusal(code, condition, `the client ${message}`);
+/** The refusal for bytes that can't be read. AMQP passes on the `condition`. */
+export class Malformed extends Refusal {
+  readonly condition: string;
 
-export const notFound = (why: string): Refusal => refusal('LS_AMQP_DESTINATION', CONDITION.notFound, why);
+  constructor({ code, condition, message }: Readonly<Record<'code' | 'condition' | 'message', string>>) {
+    super(code, 'invalid', `the client ${message}`);
+    this.condition = condition;
+  }
+}
+
+/** Returns the result of `read`, or the refusal for its `WireError`. */
+export function orRefusal<T>(read: () => T): T | Refusal {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof WireError) return new Refusal(error.code, 'invalid', `the client ${error.message}`);
+    throw error;
+  }
+}
+
+export const messageTooLarge = (bytes: number, max: number): Refusal =>
+  tooLarge(
+    `the message has ${bytes} bytes, but amqp.messageSizeMax is ${max}. Send less, or raise that limit`,
+  );
+
+export const unsupported = (what: string, instead: string): Refusal =>
+  refusal('LS_JMS_UNSUPPORTED', 'unsupported', what, instead);
+
+export const rolledBack = ({ text }: Refusal): Refusal =>
+  refusal('LS_AMQP_TRANSACTION', 'rolledBack', `was rolled back: ${text}`);
+
+export const invalidAddress = (why: string): Refusal => new Refusal('LS_AMQP_ADDRESS', 'invalid', why);
+
+export const notFound = (why: string): Refusal => refusal('LS_AMQP_DESTINATION', 'notFound', why);
 
 /** The refusal for a temporary destination that has ended. A transaction drops such a message instead. */
 export class EndedDestination extends Refusal {
   constructor(address: string) {
     super(
       'LS_AMQP_DESTINATION',
-      CONDITION.notFound,
+      'notFound',
       `the temporary destination ${quoted(address)} does not exist any more`,
     );
   }
 }
 
-export const overLimit = (why: string): Refusal =>
-  refusal('LS_AMQP_FULL', CONDITION.resourceLimitExceeded, why);
+export const overLimit = (why: string): Refusal => refusal('LS_AMQP_FULL', 'limit', why);
 
 /** The same for a limit that the work exceeds by itself. */
-export const tooLarge = (why: string): Refusal =>
-  new Refusal('LS_AMQP_FULL', CONDITION.resourceLimitExceeded, why, true);
+export const tooLarge = (why: string): Refusal => new Refusal('LS_AMQP_FULL', 'limit', why, true);
 
 export const TEMPORARY_DENIED = new Refusal(
   'LS_AMQP_DENIED',
-  CONDITION.unauthorizedAccess,
+  'denied',
   'a rule denies it temporary destinations ($queue/temp/… or $temp/…). See `lockstep rule list`',
 );
 
@@ -112,18 +159,18 @@ const SELECTORS_TOO_COSTLY = tooLarge(
   'the selectors of the subscribers would take too long. Shorten the properties that they search with LIKE, or commit more often',
 );
 
-export const DELETED = refusal('LS_AMQP_DESTINATION', CONDITION.resourceDeleted, 'its queue was deleted');
+export const DELETED = refusal('LS_AMQP_DESTINATION', 'deleted', 'its queue was deleted');
 
-const CONDITIONS: Readonly<Record<DestinationRefusal['refusal'], string>> = {
-  invalid: CONDITION.invalidField,
-  unknown: CONDITION.notFound,
-  limit: CONDITION.resourceLimitExceeded,
-  inUse: CONDITION.resourceLocked,
-  notOwner: CONDITION.unauthorizedAccess,
+const REASONS: Readonly<Record<DestinationRefusal['refusal'], RefusalReason>> = {
+  invalid: 'invalid',
+  unknown: 'notFound',
+  limit: 'limit',
+  inUse: 'inUse',
+  notOwner: 'denied',
 };
 
 export const destinationRefusal = ({ refusal: why, text }: DestinationRefusal): Refusal =>
-  refusal('LS_AMQP_DESTINATION', CONDITIONS[why], text);
+  refusal('LS_AMQP_DESTINATION', REASONS[why], text);
 
 export function admissionRefusal({ reason, why }: Refused, address: string): Refusal {
   if (reason === 'tooLarge' || reason === 'selectors')
@@ -148,7 +195,7 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
     case 'gone':
       return new Refusal(
         'LS_AMQP_DESTINATION',
-        CONDITION.notFound,
+        'notFound',
         'a message that it acknowledged has left its queue or its consumer',
         false,
       );

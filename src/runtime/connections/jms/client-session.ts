@@ -1,9 +1,8 @@
 /**
- * What the links of one AMQP session know about each other. A program usually receives, sends and commits on one session.
+ * What the links of one session know about each other. A program usually receives, sends and commits on one session.
  * So if the server holds up its sends, the messages that it then gives back have not failed.
  */
 import type { Clock } from '../../../base/index.ts';
-import type { AmqpLink } from '../../../core/amqp/index.ts';
 import type { Refusal } from './errors.ts';
 
 /** What a program does within this time after a refusal is taken as its reaction. */
@@ -26,13 +25,14 @@ export class ClientSession {
   #delayMs = 0;
   #send: Readonly<{ refusal: Refusal; at: number }> | null = null;
 
-  static of({ sessionKey }: AmqpLink, clock: Clock): ClientSession {
+  /** For a protocol whose engine has its own object for a session. */
+  static of({ sessionKey }: Readonly<{ sessionKey: object }>, clock: Clock): ClientSession {
     const session = SESSIONS.get(sessionKey) ?? new ClientSession(clock);
     SESSIONS.set(sessionKey, session);
     return session;
   }
 
-  private constructor(clock: Clock) {
+  constructor(clock: Clock) {
     this.#clock = clock;
   }
 

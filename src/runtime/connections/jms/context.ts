@@ -1,4 +1,4 @@
-/** The context of an AMQP connection: what it needs from the server, in addition to what every connection needs. */
+/** The context of a connection in the JMS layer: what it needs from the server, in addition to what every connection needs. */
 import type { Admission } from '../admission.ts';
 import type { ConnectionContext } from '../connection-context.ts';
 import type { Destinations } from '../destinations.ts';
@@ -7,8 +7,8 @@ import type { MqttOptions } from '../mqtt/options.ts';
 import type { LiteralWarnings } from './literal-warnings.ts';
 import type { AmqpOptions } from './options.ts';
 
-export interface AmqpContext extends ConnectionContext {
-  /** Their limits for topics, subscriptions and expiry apply to AMQP too. */
+export interface JmsContext extends ConnectionContext {
+  /** Their limits for topics, subscriptions and expiry apply here too. */
   readonly options: MqttOptions;
   readonly amqp: AmqpOptions;
   readonly admission: Admission;
@@ -17,6 +17,8 @@ export interface AmqpContext extends ConnectionContext {
   readonly literalWarnings: LiteralWarnings;
   /** Size of the open transactions and unfinished messages of all connections. */
   readonly unfinished: { bytes: number };
+  /** Messages of clients without credit that are not stored yet. They outlast their connections. */
+  readonly sendQueues: Set<Readonly<{ drop(why: string): void }>>;
   /** Producers that grant no credit. Each is called whenever the reason may have ended. */
   readonly paused: Set<Readonly<{ updateCredit(): void }>>;
 }

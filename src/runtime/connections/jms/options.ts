@@ -1,4 +1,4 @@
-/** Profile section `amqp`: addresses, logins and limits for AMQP 1.0 clients. */
+/** Profile section `amqp`: addresses, logins and limits for AMQP 1.0 clients. The limits apply to the whole JMS layer. */
 import { choice, count, milliseconds, size, type Options } from '../../../base/index.ts';
 
 const MIB = 1024 * 1024;

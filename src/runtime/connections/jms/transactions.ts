@@ -3,27 +3,35 @@
  * is rolled back immediately, and its commit is refused. Source: AMQP 1.0 §4.3, §4.4.
  */
 import type { Cancel } from '../../../base/index.ts';
-import { CONDITION, type AmqpLink } from '../../../core/amqp/index.ts';
 import type { Submission, SubmitOutcome } from '../../../core/broker/index.ts';
-import type { Transaction } from '../destinations.ts';
+import type { Transaction, TransactionTerms } from '../destinations.ts';
 import type { ClientSession } from './client-session.ts';
-import { DISK_FULL, overLimit, refusal, submitRefusal, tooLarge, type Refusal } from './errors.ts';
-import type { LinkHost } from './link-host.ts';
+import {
+  DISK_FULL,
+  overLimit,
+  refusal,
+  submitRefusal,
+  tooLarge,
+  Refusal,
+  EndedDestination,
+} from './errors.ts';
+import type { JmsClient } from './jms-client.ts';
 
 /** Memory for a message in addition to its bytes. */
 const MESSAGE_BYTES = 128;
-/** An ID has the number of its connection, so that one from before a failover is unknown, and then its own. */
-const NUMBER_BYTES = 6;
 
 export const UNKNOWN_TRANSACTION = refusal(
   'LS_AMQP_TRANSACTION',
-  CONDITION.unknownTransaction,
-  'is not open on this connection. Declare a new one',
+  'unknownTransaction',
+  'is not open on this connection. Begin a new one',
 );
+
+/** For a protocol without credit for producers, whose clients redeliver by themselves after a rollback. */
+export const CLIENT_REDELIVERS: TransactionTerms = { keepsDeliveries: true, alwaysWaits: true };
 
 /** An outcome that the client has not settled. After a rollback, the client keeps the message. */
 export type UnsettledOutcome = Readonly<{
-  link: AmqpLink;
+  link: object;
   addTo: (work: Transaction) => void;
   /** Settles the delivery when the commit has an outcome. */
   committed: (isAccepted: boolean) => void;
@@ -32,9 +40,10 @@ export type UnsettledOutcome = Readonly<{
 }>;
 
 export class ClientTransaction {
-  readonly id: Buffer;
-  readonly #host: LinkHost;
-  readonly #session: ClientSession;
+  /** OpenWire names it only with the first work. */
+  session: ClientSession;
+  readonly #terms: TransactionTerms | undefined;
+  readonly #client: JmsClient;
   #work: Transaction;
   #unsettled: UnsettledOutcome[] = [];
   #bytes = 0;
@@ -43,18 +52,24 @@ export class ClientTransaction {
   #workedAt = 0;
   #timer: Cancel | null = null;
 
-  constructor(host: LinkHost, id: Buffer, session: ClientSession) {
-    this.#session = session;
+  constructor(client: JmsClient, session: ClientSession, terms: TransactionTerms | undefined) {
+    this.session = session;
     session.hasTimedOut = false;
-    session.onSendRefused(null);
-    this.id = id;
-    this.#host = host;
-    this.#work = host.context.destinations().beginTransaction();
+    this.#terms = terms;
+    this.#client = client;
+    this.#work = client.context.destinations().beginTransaction(this.#terms);
   }
 
   /** Returns null if the message is part of the transaction, otherwise why that has failed. */
-  send({ content, duplicateId }: Submission): Refusal | null {
+  send(submission: Submission | Refusal): Refusal | null {
+    if (submission instanceof EndedDestination) return this.#dropReply();
+    if (submission instanceof Refusal) {
+      // The client does not wait for this outcome, so the commit must fail too.
+      this.fail(submission);
+      return submission;
+    }
     if (!this.#admit()) return this.#failure;
+    const { content, duplicateId } = submission;
     const { payload, properties, address, header } = content;
     const texts = address + (duplicateId?.text ?? '') + (header?.groupId ?? '');
     const bytes = payload.length + properties.length + Buffer.byteLength(texts) + MESSAGE_BYTES;
@@ -69,8 +84,7 @@ export class ClientTransaction {
     return null;
   }
 
-  /** The same for a message to a temporary destination that has ended. */
-  dropReply(): Refusal | null {
+  #dropReply(): Refusal | null {
     if (this.#admit()) this.#work.dropReply();
     return this.#failure;
   }
@@ -78,7 +92,7 @@ export class ClientTransaction {
   /** Counts the memory for a message or for annotations. Returns false if the transaction has failed. */
   reserve(bytes: number): boolean {
     if (this.#failure !== null) return false;
-    const { budget, context } = this.#host;
+    const { budget, context } = this.#client;
     const max = context.amqp.transactionSizeMax;
     const isTooLarge = this.#bytes + bytes > max;
     const limit = isTooLarge ? `amqp.transactionSizeMax is ${max}` : budget.take(bytes);
@@ -102,7 +116,7 @@ export class ClientTransaction {
   }
 
   /** Call this before a consumer closes cleanly, so that its messages stay in the transaction. */
-  keepOutcomesOf(link: AmqpLink): void {
+  keepOutcomesOf(link: object): void {
     for (const outcome of this.#unsettled) if (outcome.link === link) outcome.addTo(this.#work);
     this.#unsettled = this.#unsettled.filter((outcome) => outcome.link !== link);
   }
@@ -117,8 +131,8 @@ export class ClientTransaction {
 
   /** `done` gets null if the transaction was committed, otherwise why it was rolled back. */
   commit(done: (failure: Refusal | null) => void): void {
-    const host = this.#host;
-    if (this.#hasSends && host.context.isDiskFull()) this.fail(DISK_FULL);
+    const client = this.#client;
+    if (this.#hasSends && client.context.isDiskFull()) this.fail(DISK_FULL);
     if (this.#failure !== null) {
       this.rollback();
       return done(this.#failure);
@@ -126,15 +140,17 @@ export class ClientTransaction {
     const unsettled = this.#unsettled;
     for (const outcome of unsettled) outcome.addTo(this.#work);
     this.#timer?.();
-    host.uncommitted += 1;
+    client.uncommitted += 1;
+    client.committing.add(this);
     const finish = (outcome: SubmitOutcome): void => {
       this.#release();
-      host.uncommitted -= 1;
+      client.uncommitted -= 1;
+      client.committing.delete(this);
       // After a refusal, the broker has requeued these messages too, so the client must not keep them.
       for (const one of unsettled) one.committed(outcome.type === 'accepted');
       done(outcome.type === 'accepted' ? null : submitRefusal(outcome));
     };
-    this.#work.commit(host.sender, finish, host.context.amqp.transactionTimeout, submitRefusal);
+    this.#work.commit(client.sender, finish, client.context.amqp.transactionTimeout, submitRefusal);
   }
 
   /** Call this if the client can't get the outcome of its commit any more, and `deliverReady` afterwards. */
@@ -146,19 +162,19 @@ export class ClientTransaction {
   /** Call `deliverReady` afterwards. Can be repeated. `isFailure`: the program or its messages are the cause. */
   rollback(isFailure = this.#refusal?.isPermanent ?? true): void {
     for (const outcome of this.#unsettled) if (!outcome.reopen()) outcome.addTo(this.#work);
-    this.#work.rollback(isFailure && !this.#session.lacksSpace, this.#refusal?.text);
-    this.#work = this.#host.context.destinations().beginTransaction();
+    this.#work.rollback(isFailure && !this.session.lacksSpace, this.#refusal?.text);
+    this.#work = this.#client.context.destinations().beginTransaction(this.#terms);
     this.#release();
   }
 
   /** A program also rolls back if its producer can't attach. */
   get #refusal(): Refusal | null {
-    return this.#failure ?? this.#session.sendRefusal;
+    return this.#failure ?? this.session.sendRefusal;
   }
 
   /** Counts one send or outcome. Returns false if the transaction has failed. */
   #admit(): boolean {
-    const { amqp, clock } = this.#host.context;
+    const { amqp, clock } = this.#client.context;
     const max = amqp.transactionMessagesMax;
     if (this.#work.size + this.#unsettled.length >= max)
       this.fail(
@@ -170,22 +186,22 @@ export class ClientTransaction {
   }
 
   #checkTimeout(): void {
-    const { context } = this.#host;
+    const { context } = this.#client;
     const ms = context.amqp.transactionTimeout;
     const left = this.#workedAt + ms - context.clock.now();
     this.#timer = left > 0 ? context.clock.after(Math.ceil(left), () => this.#checkTimeout()) : null;
     if (left > 0) return;
     const why = `was idle for ${ms} ms (amqp.transactionTimeout). Commit sooner`;
     const isFailure = this.#failure === null;
-    this.#failure ??= refusal('LS_AMQP_TRANSACTION', CONDITION.transactionTimeout, why);
-    this.#host.report(this.#failure);
-    this.#session.hasTimedOut = true;
+    this.#failure ??= refusal('LS_AMQP_TRANSACTION', 'timeout', why);
+    this.#client.report(this.#failure);
+    this.session.hasTimedOut = true;
     this.rollback(isFailure);
     context.deliverReady();
   }
 
   #release(): void {
-    this.#host.budget.giveBack(this.#bytes);
+    this.#client.budget.giveBack(this.#bytes);
     this.#bytes = 0;
     this.#unsettled = [];
     this.#timer?.();
@@ -193,59 +209,63 @@ export class ClientTransaction {
   }
 }
 
-export class Transactions {
-  readonly #host: LinkHost;
-  readonly #open = new Map<number, ClientTransaction>();
+/** Each protocol has its own IDs for them. */
+export class Transactions<Id> {
+  readonly #client: JmsClient;
+  readonly #terms: TransactionTerms | undefined;
+  readonly #open = new Map<Id, ClientTransaction>();
   /** Those that are closed and wait for their rollback. */
   readonly #abandoned = new Set<ClientTransaction>();
-  #next = 0;
 
-  constructor(host: LinkHost) {
-    this.#host = host;
+  constructor(client: JmsClient, terms?: TransactionTerms) {
+    this.#terms = terms;
+    this.#client = client;
   }
 
   get hasOpen(): boolean {
     return this.#open.size > 0;
   }
 
-  declare(session: ClientSession): ClientTransaction | Refusal {
-    const max = this.#host.context.amqp.sessionsMax;
+  /** The ID must not be in use. */
+  begin(id: Id, session: ClientSession): ClientTransaction | Refusal {
+    const max = this.#client.context.amqp.sessionsMax;
     if (this.#open.size >= max)
-      return overLimit(`the connection has ${max} open transactions (amqp.sessionsMax). Discharge some`);
-    const id = Buffer.alloc(2 * NUMBER_BYTES);
-    id.writeUIntBE(this.#host.sender.connection, 0, NUMBER_BYTES);
-    id.writeUIntBE(this.#next, NUMBER_BYTES, NUMBER_BYTES);
-    const transaction = new ClientTransaction(this.#host, id, session);
-    this.#open.set(this.#next, transaction);
-    this.#next += 1;
+      return overLimit(`the connection has ${max} open transactions (amqp.sessionsMax). End some`);
+    const transaction = new ClientTransaction(this.#client, session, this.#terms);
+    this.#open.set(id, transaction);
     return transaction;
   }
 
   /** Returns null if no open transaction has this ID. */
-  find(id: Buffer): ClientTransaction | null {
-    const isOwn =
-      id.length === 2 * NUMBER_BYTES && id.readUIntBE(0, NUMBER_BYTES) === this.#host.sender.connection;
-    return (isOwn ? this.#open.get(id.readUIntBE(NUMBER_BYTES, NUMBER_BYTES)) : undefined) ?? null;
+  find(id: Id): ClientTransaction | null {
+    return this.#open.get(id) ?? null;
   }
 
   /** See `ClientTransaction.keepOutcomesOf`. */
-  keepOutcomesOf(link: AmqpLink): void {
+  keepOutcomesOf(link: object): void {
     for (const transaction of [...this.#open.values(), ...this.#abandoned]) transaction.keepOutcomesOf(link);
   }
 
   /** Closes the transaction. It is rolled back later, because the consumers of the same session must close first. */
-  abandon(transaction: ClientTransaction, isServersDoing: boolean): void {
-    if (!this.close(transaction)) return;
+  abandon(id: Id, isServersDoing: boolean): void {
+    const transaction = this.close(id);
+    if (transaction === null) return;
     this.#abandoned.add(transaction);
-    this.#host.afterRead(() => {
+    this.#client.afterRead(() => {
       this.#abandoned.delete(transaction);
       if (isServersDoing) transaction.rollback(false);
       else transaction.rollback();
     });
   }
 
-  /** From now on, the transaction takes no more work. Returns false if it was closed before. */
-  close({ id }: ClientTransaction): boolean {
-    return this.#open.delete(id.readUIntBE(NUMBER_BYTES, NUMBER_BYTES));
+  abandonAll(isServersDoing: boolean): void {
+    for (const id of this.#open.keys()) this.abandon(id, isServersDoing);
+  }
+
+  /** From now on, the transaction takes no more work. Returns it; null if it is not open. */
+  close(id: Id): ClientTransaction | null {
+    const transaction = this.find(id);
+    this.#open.delete(id);
+    return transaction;
   }
 }

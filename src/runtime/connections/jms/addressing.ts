@@ -1,9 +1,8 @@
 /**
  * Resolves the addresses of one client, and decides whether it may use them. Temporary destinations need no rule,
- * because their names are random and only their owner consumes. Rules that deny both actions still forbid them.
+ * because only their owner consumes. Rules that deny both actions still forbid them.
  */
-import { foreignQueueName, foreignTopic, type ForeignName } from '../../../base/index.ts';
-import { CONDITION } from '../../../core/amqp/index.ts';
+import { foreignQueueName, foreignTopic, virtualTopicOf, type ForeignName } from '../../../base/index.ts';
 import { excessOf, isDeadLetterQueue, sourceQueueOf } from '../../../core/broker/index.ts';
 import {
   parseAddress,
@@ -14,8 +13,16 @@ import {
 } from '../../../core/translation/index.ts';
 import type { ClientIdentity } from '../../access/index.ts';
 import type { DestinationOwner } from '../destinations.ts';
-import type { AmqpContext } from './context.ts';
-import { EndedDestination, notFound, quoted, Refusal, refusal, TEMPORARY_DENIED } from './errors.ts';
+import type { JmsContext } from './context.ts';
+import {
+  EndedDestination,
+  notFound,
+  quoted,
+  Refusal,
+  refusal,
+  TEMPORARY_DENIED,
+  unsupported,
+} from './errors.ts';
 
 export type AddressUse = 'send' | 'receive';
 
@@ -24,7 +31,7 @@ const TEMPORARY_TOPIC = temporaryDestination('temporaryTopic', '').name;
 
 const NOT_CREATOR = refusal(
   'LS_AMQP_DESTINATION',
-  CONDITION.unauthorizedAccess,
+  'denied',
   'only the client that has created a temporary destination can consume from it, or use its dead letters',
 );
 
@@ -42,14 +49,32 @@ export const topicAt = (filter: string): Destination => ({ kind: 'topic', addres
 
 export const isQueue = ({ kind }: Destination): boolean => kind === 'queue' || kind === 'temporaryQueue';
 
+/** Programs for ActiveMQ never mean these names literally. */
+function whyUnsupported(written: string): Refusal | null {
+  if (/(?:^|\/)ActiveMQ\.(?:Advisory|Statistics|Scheduler)\./.test(written))
+    return unsupported(
+      `ActiveMQ's own destinations, such as ${quoted(written)}`,
+      'Use the metrics or the API, and set staticBridge="true" in a networkConnector',
+    );
+  return /^(?:topic:\/|\/topic)\/.*,/.test(written)
+    ? unsupported('a list of topics', 'Use each on its own, or a wildcard')
+    : null;
+}
+
 export class Addressing {
   readonly naming: Naming;
-  readonly #context: AmqpContext;
+  /** For the addresses inside a stored message. */
+  readonly storedNaming: Naming;
+  readonly #isActiveMq: boolean;
+  readonly #context: JmsContext;
   readonly #identity: ClientIdentity;
 
-  constructor(context: AmqpContext, identity: ClientIdentity, topicPrefix: string) {
+  /** `isActiveMq`: the client names topics in ActiveMQ's style, whatever `amqp.topicNames` is, and has virtual topics. */
+  constructor(context: JmsContext, identity: ClientIdentity, topicPrefix: string, isActiveMq: boolean) {
     const { topicNames, plainAddress } = context.amqp;
-    this.naming = { topicNames, plainAddress, topicPrefix };
+    this.storedNaming = { topicNames, plainAddress, topicPrefix };
+    this.naming = isActiveMq ? { ...this.storedNaming, topicNames: 'activemq' } : this.storedNaming;
+    this.#isActiveMq = isActiveMq;
     this.#context = context;
     this.#identity = identity;
   }
@@ -61,15 +86,24 @@ export class Addressing {
     use: AddressUse,
     mayBeGone = false,
   ): Destination | Refusal {
+    const lacking = this.#isActiveMq ? whyUnsupported(written) : null;
+    if (lacking !== null) return lacking;
     const destination = parseAddress(written, hint, use, this.naming);
-    if ('why' in destination) return new Refusal(destination.code, CONDITION.invalidField, destination.why);
+    if ('why' in destination) return new Refusal(destination.code, 'invalid', destination.why);
     const { topicSizeMax: bytesMax, topicLevelsMax: levelsMax } = this.#context.options;
     const excess =
       destination.kind === 'topic' ? excessOf(destination.address, { bytesMax, levelsMax }) : null;
-    if (excess !== null) return new Refusal('LS_MQTT_TOPIC', CONDITION.invalidField, `the client ${excess}`);
+    if (excess !== null) return new Refusal('LS_MQTT_TOPIC', 'invalid', `the client ${excess}`);
     const refused = this.check(destination, use) ?? this.#checkForm(written, destination);
-    const isGone = refused?.condition === CONDITION.notFound && destination.kind !== 'queue';
+    const isGone = refused?.reason === 'notFound' && destination.kind !== 'queue';
     return refused === null || (isGone && mayBeGone) ? destination : refused;
+  }
+
+  /** Returns the filter of the virtual topic that this queue collects, if it is such a queue. */
+  virtualTopicOf({ kind, name }: Destination): string | undefined {
+    const written = this.#isActiveMq && kind === 'queue' ? virtualTopicOf(name) : undefined;
+    const topic = written === undefined ? null : parseAddress(written, 'topic', 'receive', this.naming);
+    return topic === null || 'why' in topic ? undefined : topic.address;
   }
 
   /** `what`: an address or a selector of this client that is taken literally. */
@@ -88,14 +122,11 @@ export class Addressing {
       // The topic is not named, because another user may have chosen it.
       const text =
         'no rule allows it to subscribe to the topic of this subscription. See `lockstep rule list`';
-      return (
-        this.check(topicAt(filter), 'receive') &&
-        new Refusal('LS_AMQP_DENIED', CONDITION.unauthorizedAccess, text)
-      );
+      return this.check(topicAt(filter), 'receive') && new Refusal('LS_AMQP_DENIED', 'denied', text);
     }
     const why =
       "a subscription with this name exists outside of the listener's topicPrefix. Use another name";
-    return refusal('LS_AMQP_DESTINATION', CONDITION.unauthorizedAccess, why);
+    return refusal('LS_AMQP_DESTINATION', 'denied', why);
   }
 
   /** Returns null if the client may use the destination now. Called for each message that it sends. */
@@ -121,14 +152,17 @@ export class Addressing {
           )
         : new EndedDestination(address);
     const { access } = clientAdmission;
+    // A queue must be no way around the rules for its topic.
+    const topic = this.virtualTopicOf(destination);
+    if (
+      topic !== undefined &&
+      (use === 'receive' || broker.queues.get(name) === null) &&
+      !access.maySubscribe(identity, topic)
+    )
+      return refusal('LS_AMQP_DENIED', 'denied', 'subscribe', topic);
     if (use === 'send' ? access.mayPublish(identity, address) : access.maySubscribe(identity, address))
       return null;
-    return refusal(
-      'LS_AMQP_DENIED',
-      CONDITION.unauthorizedAccess,
-      use === 'send' ? 'publish' : 'subscribe',
-      address,
-    );
+    return refusal('LS_AMQP_DENIED', 'denied', use === 'send' ? 'publish' : 'subscribe', address);
   }
 
   #is(owner: DestinationOwner | null): boolean {
@@ -136,7 +170,9 @@ export class Addressing {
   }
 
   /** An address in another broker's form creates no queue. A queue that exists keeps working, with a warning. */
-  #checkForm(written: string, { kind, name }: Destination): Refusal | null {
+  #checkForm(written: string, destination: Destination): Refusal | null {
+    const { kind, name } = destination;
+    if (this.virtualTopicOf(destination) !== undefined) return null;
     const foreign =
       kind === 'topic' ? foreignTopic(name) : kind === 'queue' ? this.#foreignQueue(written, name) : null;
     if (foreign === null) return null;
@@ -144,7 +180,7 @@ export class Addressing {
     if (foreign.isCertain && (queues.get(name) ?? queues.get(sourceQueueOf(name))) === null)
       return new Refusal(
         'LS_AMQP_ADDRESS',
-        CONDITION.invalidField,
+        'invalid',
         `the queue ${quoted(name)} was not created: ${foreign.why}. For exactly this name, use \`lockstep queue create\``,
       );
     this.warn(`the address ${quoted(written)}`, foreign.why);
@@ -153,11 +189,16 @@ export class Addressing {
 
   /** Adds the forms of IBM MQ, which has the name of a queue manager before that of the queue. */
   #foreignQueue(written: string, name: string): ForeignName | null {
+    const { queues } = this.#context.broker;
+    if (virtualTopicOf(name) !== undefined && (queues.get(name)?.settings.filters.length ?? 0) === 0)
+      return {
+        why: 'only OpenWire and STOMP clients create the queues of virtual topics. Give the queue the topic as its `from`',
+        isCertain: true,
+      };
     const foreign = foreignQueueName(name);
     if (foreign?.isCertain === true || !name.includes('/') || !written.startsWith('queue://')) return foreign;
     if (name.startsWith('/'))
       return { why: 'the / at its start is part of the name. Remove it', isCertain: true };
-    const { queues } = this.#context.broker;
     const plain = name.slice(name.indexOf('/') + 1);
     return queues.get(name) === null && (queues.get(plain) !== null || /^[A-Z\d._]*QM[A-Z\d._]*\//.test(name))
       ? {

@@ -1,7 +1,7 @@
 /** Warns of addresses and selectors that are accepted, but may not do what was meant. Each is logged once an hour. */
 import { describeClient, type ClientIdentity } from '../../access/index.ts';
 import type { ConnectionContext } from '../connection-context.ts';
-import { amqpConnectionErrors } from './errors.ts';
+import { jmsErrors } from './errors.ts';
 
 /** A client can make up names without end, so an hour has only this many warnings. Then all may come again. */
 const [WARNINGS_MAX, PERIOD_MS] = [100, 3_600_000] as const;
@@ -21,7 +21,7 @@ export class LiteralWarnings {
       this.#since = clock.now();
       this.#logged.clear();
     }
-    const text = amqpConnectionErrors.LS_AMQP_LITERAL(what, why);
+    const text = jmsErrors.LS_AMQP_LITERAL(what, why);
     if (this.#logged.size >= WARNINGS_MAX || this.#logged.has(text)) return;
     this.#logged.add(text);
     log.write({

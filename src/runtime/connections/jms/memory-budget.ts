@@ -1,20 +1,20 @@
 /** The memory budget of one connection, for its open transactions and its unfinished messages. */
-import type { TransferBudget } from '../../../core/amqp/index.ts';
-import type { AmqpContext } from './context.ts';
+import type { JmsContext } from './context.ts';
 
-export class MemoryBudget implements TransferBudget {
-  readonly #context: Pick<AmqpContext, 'amqp' | 'unfinished'>;
+export class MemoryBudget {
+  readonly #context: Pick<JmsContext, 'amqp' | 'unfinished'>;
   #bytes = 0;
 
-  constructor(context: Pick<AmqpContext, 'amqp' | 'unfinished'>) {
+  constructor(context: Pick<JmsContext, 'amqp' | 'unfinished'>) {
     this.#context = context;
   }
 
-  take(bytes: number): string | null {
+  /** Returns null, or else the limit that was reached. `part`: how much of each limit may be in use afterwards. */
+  take(bytes: number, part = 1): string | null {
     const { amqp, unfinished } = this.#context;
     const key = amqp.messageSizeMax > amqp.transactionSizeMax ? 'messageSizeMax' : 'transactionSizeMax';
-    if (this.#bytes + bytes > amqp[key]) return `amqp.${key} is ${amqp[key]}`;
-    if (unfinished.bytes + bytes > amqp.unfinishedSizeMax)
+    if (this.#bytes + bytes > part * amqp[key]) return `amqp.${key} is ${amqp[key]}`;
+    if (unfinished.bytes + bytes > part * amqp.unfinishedSizeMax)
       return `amqp.unfinishedSizeMax is ${amqp.unfinishedSizeMax}`;
     this.#bytes += bytes;
     unfinished.bytes += bytes;

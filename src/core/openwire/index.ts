@@ -1,0 +1,16 @@
+/** OpenWire, the protocol of ActiveMQ's own clients, without sockets, clock or broker. Source: docs/clients/openwire.md. */
+export {
+  ACK,
+  DESTINATION,
+  TRANSACTION,
+  type Command,
+  type CommandDraft,
+  type CommandOf,
+  type MessageId,
+  type OpenWireMessage,
+} from './commands.ts';
+export { encodeEntries } from './primitives.ts';
+export { malformed } from './errors.ts';
+export { encodeCommand, OpenWireDecoder } from './frames.ts';
+export { deliveryIdOf, fromOpenWire, idText, readable, toOpenWire, type DeliveryId } from './messages.ts';
+export { wireFormatInfo, wireFormatOf, type WireFormat } from './wire-format.ts';

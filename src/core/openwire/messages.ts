@@ -1,0 +1,151 @@
+/** Converts between OpenWire's messages and those of JMS. A serialised object stays bytes. Source: docs/clients/openwire.md. */
+import { inflateSync } from 'node:zlib';
+import { errorCode } from '../../base/index.ts';
+import { amqp } from '../amqp/index.ts';
+import type { DeliveredJms, JmsMessage, WrittenAddress } from '../translation/index.ts';
+import type { MessageDraft, MessageId, OpenWireMessage } from './commands.ts';
+import { DataReader, DataWriter } from './data-stream.ts';
+import { malformed, overLimit } from './errors.ts';
+import { fromJavaText, toJavaText } from './java-text.ts';
+import { decodeEntries, encodeEntries, encodeStream, PrimitiveReader } from './primitives.ts';
+
+const CONTENT_TYPES: Partial<Record<JmsMessage['type'], string>> = {
+  BytesMessage: 'application/octet-stream',
+  ObjectMessage: 'application/x-java-serialized-object',
+};
+const OWN_ID = /^([!-~]{1,200}):(0|-?[1-9]\d{0,14}):(0|[1-9]\d{0,14}):(0|[1-9]\d{0,14})$/;
+const NO_BYTES = Buffer.alloc(0);
+
+export type DeliveryId = MessageId & Readonly<{ producerId: NonNullable<MessageId['producerId']> }>;
+
+/** Returns the fields by which ActiveMQ tells messages apart. */
+export const idText = ({ producerId: from, sequence }: MessageId): string | null =>
+  from && `${from.connection}:${from.session}:${from.value}:${sequence}`;
+
+/** Throws `WireError`. `hasWaited`: it comes from another broker, so its time to live has begun earlier. */
+export function fromOpenWire(message: OpenWireMessage, sizeMax: number, hasWaited: boolean): JmsMessage {
+  const { kind, messageId: id, timestamp, expiration } = message;
+  return {
+    type: kind,
+    body: bodyOf(kind, message.isCompressed ? inflated(message, sizeMax) : message.content),
+    contentType: CONTENT_TYPES[kind] ?? null,
+    messageId: id && (id.textView?.replace(/^(?!ID:)/, 'ID:') ?? idText(id)),
+    correlationId: message.correlationId,
+    replyTo: message.replyTo,
+    jmsType: message.type,
+    timestamp,
+    expiration,
+    ttl: hasWaited || timestamp <= 0 ? 0 : expiration - timestamp,
+    priority: message.priority,
+    isPersistent: message.isPersistent,
+    groupId: message.groupId,
+    groupSequence: message.groupSequence,
+    userId: message.userId,
+    properties: decodeEntries(message.properties),
+  };
+}
+
+function bodyOf(type: JmsMessage['type'], content: Buffer | null): JmsMessage['body'] {
+  if (type === 'MapMessage') return amqp.map([...decodeEntries(content)]);
+  if (type === 'StreamMessage') return amqp.list(new PrimitiveReader(content ?? NO_BYTES).stream());
+  if (type === 'BytesMessage') return content ?? NO_BYTES;
+  if (content === null || content.length === 0 || type === 'Message') return null;
+  if (type === 'ObjectMessage') return content;
+  const reader = new DataReader(content);
+  const size = reader.int();
+  return size < 0 ? null : fromJavaText(reader.raw(size));
+}
+
+function inflated({ kind, content }: OpenWireMessage, sizeMax: number): Buffer | null {
+  if (content === null || content.length === 0) return null;
+  const reader = new DataReader(content);
+  // Java also compresses the unused part of a BytesMessage's buffer, which can be as large as the rest.
+  const size = kind === 'BytesMessage' ? Math.max(reader.int(), 0) : undefined;
+  const maxOutputLength = size === undefined ? sizeMax : 2 * sizeMax + 4096;
+  try {
+    return inflateSync(reader.raw(reader.left), { maxOutputLength }).subarray(0, size);
+  } catch (error) {
+    throw errorCode(error) === 'ERR_BUFFER_TOO_LARGE'
+      ? overLimit('a compressed message that is too large when inflated', `amqp.messageSizeMax is ${sizeMax}`)
+      : malformed("a compressed body that can't be inflated");
+  }
+}
+
+/**
+ * Returns the ID for a delivery. Clients hide a message if they have seen its fields before, and some ignore `textView`.
+ * `place`: unique, and ending in two numbers. It gives the fields unless the message has an ID of OpenWire.
+ */
+export function deliveryIdOf(
+  { messageId, isFromJms }: DeliveredJms,
+  place: () => string,
+  brokerSequence: number,
+): DeliveryId {
+  const own = isFromJms ? OWN_ID.exec(messageId ?? '') : null;
+  const [, connection = '', session, value, sequence] =
+    own ?? OWN_ID.exec(place().replace(/:(\d+):(\d+)$/, ':0:$2:$1')) ?? [];
+  return {
+    kind: 'MessageId',
+    textView: own === null ? messageId : null,
+    producerId: { kind: 'ProducerId', connection, session: Number(session), value: Number(value) },
+    sequence: Number(sequence),
+    brokerSequence,
+  };
+}
+
+type DeliveryTerms = Readonly<{
+  id: DeliveryId;
+  destination: WrittenAddress;
+  original: WrittenAddress | null;
+  redeliveries: number;
+}>;
+
+/** Never throws. */
+export function toOpenWire(
+  message: JmsMessage,
+  { id, destination, original, redeliveries }: DeliveryTerms,
+): MessageDraft {
+  const cause = message.properties.get('dead-letter-reason');
+  const properties =
+    cause === undefined
+      ? message.properties
+      : new Map(message.properties).set('dlqDeliveryFailureCause', cause);
+  return {
+    kind: message.type,
+    producerId: id.producerId,
+    destination,
+    originalDestination: readable(original),
+    messageId: id,
+    groupId: message.groupId,
+    groupSequence: message.groupSequence,
+    correlationId: message.correlationId,
+    isPersistent: message.isPersistent,
+    expiration: message.expiration,
+    priority: message.priority,
+    replyTo: readable(message.replyTo),
+    timestamp: message.timestamp,
+    type: message.jmsType,
+    content: contentOf(message),
+    properties: properties.size === 0 ? null : encodeEntries(properties),
+    redeliveryCounter: redeliveries,
+    userId: message.userId,
+  };
+}
+
+/** Java parses each name as it reads it, and drops its connection over a blank one, odd options or an odd list. */
+export const readable = (address: WrittenAddress | null): WrittenAddress | null =>
+  address === null || !/[^\0- ]/.test(address.name)
+    ? null
+    : /[?,]/.test(address.name)
+      ? { ...address, name: address.name.replaceAll(/[?,]/g, encodeURIComponent) }
+      : address;
+
+function contentOf({ type, body }: JmsMessage): Buffer | null {
+  if (Buffer.isBuffer(body))
+    return type === 'TextMessage' ? new DataWriter(4 + body.length).sized(toJavaText(body)).written : body;
+  if (typeof body !== 'object') return null;
+  return body?.type === 'map'
+    ? encodeEntries(body.value)
+    : body?.type === 'list'
+      ? encodeStream(body.value)
+      : null;
+}

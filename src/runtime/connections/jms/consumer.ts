@@ -1,0 +1,200 @@
+/**
+ * A consumer of a queue, a subscription or a topic. It sends as far as its credit, the socket and the memory allow, and
+ * decides whose fault a failure is. Each protocol extends it with its frames.
+ */
+import type {
+  ConsumedMessage,
+  ConsumerEnd,
+  ConsumerOptions,
+  LostConsumer,
+  Message,
+  QueueConsumer,
+  UnackedDelivery,
+} from '../../../core/broker/index.ts';
+import { mqttText } from '../../../core/translation/index.ts';
+import type { ClientSession } from './client-session.ts';
+import { quoted, type Refusal } from './errors.ts';
+import type { JmsClient } from './jms-client.ts';
+import type { Link, LinkNode, LinkView } from './link.ts';
+
+/** A consumer with this many unsettled messages gets no more, whatever its credit. */
+const UNSETTLED_MAX = 100_000;
+/** The consumers of a connection get no further messages while those that are not sent completely have this size. */
+const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
+
+export const NOT_PROCESSED = 'its consumers could not process it';
+
+/** Returns the reason for a dead letter. `cause`: the client's own words. */
+export const rejectionText = (cause?: string): string =>
+  cause === undefined ? 'a client rejected it' : `a client rejected it: ${mqttText(quoted(cause))}`;
+
+export type ConsumerTerms = Pick<ConsumerOptions, 'mode' | 'isSingleActive'> &
+  Pick<LinkView, 'name' | 'address'>;
+
+export abstract class JmsConsumer implements Link {
+  readonly use = 'receive';
+  readonly node: LinkNode;
+  readonly session: ClientSession;
+  /** For the broker's consumer, which `start` takes. */
+  readonly options: ConsumerOptions;
+  protected readonly client: JmsClient;
+  /** Null before `start` and after `stop`. */
+  protected member: QueueConsumer | null = null;
+  protected isAtUnsettledMax = false;
+  #shown: Pick<LinkView, 'name' | 'address' | 'selector'>;
+
+  constructor(
+    client: JmsClient,
+    session: ClientSession,
+    node: LinkNode,
+    { name, address, ...terms }: ConsumerTerms,
+  ) {
+    const { owner, connection } = client;
+    this.client = client;
+    this.session = session;
+    this.node = node;
+    this.#shown = { name, address, selector: null };
+    this.options = {
+      ...terms,
+      clientId: owner.container,
+      client: {
+        user: owner.user,
+        address: connection.remote,
+        protocol: connection.listener.protocol,
+        whyNotRead: () => client.whyNotRead(),
+      },
+      credit: () => this.#usableCredit(),
+      fits: (message) => this.fits(message),
+      untaken: {
+        add: (bytes) => void (client.unsentBytes += bytes),
+        isFull: () => {
+          if (client.unsentBytes < UNSENT_BYTES_MAX) return false;
+          client.schedule(this);
+          return true;
+        },
+      },
+      onReady: () => {
+        client.schedule(this);
+        connection.deliver();
+      },
+    };
+  }
+
+  abstract end(why: Refusal): void;
+  /** Number of further messages that the client asks for, and of those that it has not acknowledged. */
+  protected abstract get credit(): number;
+  protected abstract get unsettled(): number;
+  /** True if the client wants to be told when no more messages are there. `drained` does that. */
+  protected abstract get isDraining(): boolean;
+  protected abstract drained(): void;
+  protected abstract send(consumed: ConsumedMessage, now: number): void;
+
+  /** Returns false if the link has ended. */
+  protected accept(): boolean {
+    return true;
+  }
+
+  /** Called when it can deliver. */
+  protected started(): void {}
+
+  protected get canSend(): boolean {
+    return this.credit > 0;
+  }
+
+  /** See `ConsumerOptions.fits`. */
+  protected fits(_: Message): boolean {
+    return true;
+  }
+
+  /** If the link has ended, it closes `member` and returns false. */
+  start(member: QueueConsumer, selector: string | null): boolean {
+    if (!this.accept()) {
+      member.close('clean');
+      return false;
+    }
+    this.member = member;
+    this.#shown = { ...this.#shown, selector };
+    this.client.add(this);
+    this.started();
+    return true;
+  }
+
+  view(): LinkView {
+    const { credit, unsettled } = this;
+    const role = this.options.mode === 'browse' ? 'browser' : 'consumer';
+    return { role, queue: this.node.handle?.name ?? null, credit, unsettled, ...this.#shown };
+  }
+
+  get oldestOrder(): number {
+    return this.member?.oldestOrder ?? Infinity;
+  }
+
+  onLost(which: LostConsumer): void {
+    this.stop('lost', which);
+  }
+
+  /** Sends what the broker has assigned, and asks for more. Call `deliverReady` afterwards. */
+  deliver(): void {
+    const { member, client } = this;
+    if (member === null) return;
+    const { pairClock, traffic } = client.context;
+    const now = pairClock.now();
+    while (this.#usableCredit() > 0) {
+      if (!client.quota.allowsMore()) {
+        client.schedule(this);
+        break;
+      }
+      const next = member.take();
+      if (next === null) break;
+      client.delivered += 1;
+      traffic.messagesOut += 1;
+      traffic.payloadOut += next.message.payload.length;
+      client.quota.sent(next.message.bytes);
+      this.send(next, now);
+    }
+    if (member.isDrained || this.isAtUnsettledMax) this.drained();
+    if (this.member === null) return;
+    member.offer(this.isDraining);
+    if (member.undelivered >= (client.furthestBehind?.undelivered ?? 0)) client.furthestBehind = member;
+  }
+
+  /** Ends the link. Call `deliverReady` afterwards. Can be repeated. */
+  close(end: ConsumerEnd): void {
+    this.stop(end);
+    this.client.remove(this);
+    this.node.handle?.release();
+  }
+
+  /** Gives its messages back to the queue. */
+  protected stop(end: ConsumerEnd, which?: LostConsumer): void {
+    const { session, client } = this;
+    this.member?.close(
+      end === 'lost' && (session.isHeldUp || session.hasTimedOut) ? 'interrupted' : end,
+      which,
+    );
+    if (client.furthestBehind === this.member) client.furthestBehind = null;
+    this.member = null;
+  }
+
+  /** As `QueueConsumer.fail`, but the message is not to blame if the server has held up or refused the program's work. */
+  protected fail(
+    unacked: UnackedDelivery,
+    why: string | null,
+    fault: 'own' | 'shared',
+    annotations?: Uint8Array,
+  ): void {
+    const { isHeldUp, sendRefusal } = this.session;
+    if (why !== null && sendRefusal?.isPermanent === false)
+      this.member?.fail(unacked, sendRefusal.text, annotations, 'refused');
+    else this.member?.fail(unacked, why, annotations, isHeldUp ? 'none' : fault);
+  }
+
+  #usableCredit(): number {
+    if (!this.canSend) return 0;
+    const free = UNSETTLED_MAX - this.unsettled;
+    this.isAtUnsettledMax = free <= 0;
+    if (!this.client.connection.isBacklogged) return Math.min(this.credit, free);
+    this.client.schedule(this);
+    return 0;
+  }
+}

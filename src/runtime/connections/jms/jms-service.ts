@@ -1,0 +1,184 @@
+/**
+ * The JMS layer in one server: the broker's rules for all protocols but MQTT. This file has the data that their
+ * connections share, and what concerns all of them. Nothing in this directory knows a protocol's frames.
+ */
+import { required, type JmsProtocol } from '../../../base/index.ts';
+import { accessErrors, describeClient } from '../../access/index.ts';
+import { FormatGate, type FeatureFormats } from '../../format-gate.ts';
+import type { Connection } from '../connection.ts';
+import type { ConnectionContext } from '../connection-context.ts';
+import type { Protocol, ProtocolHandler } from '../protocol-handler.ts';
+import type { JmsClient } from './jms-client.ts';
+import type { JmsHandlerDeps } from './jms-handler.ts';
+import { Containers } from './containers.ts';
+import type { JmsContext } from './context.ts';
+import { jmsErrors } from './errors.ts';
+import { LiteralWarnings } from './literal-warnings.ts';
+
+/** A protocol on this layer. */
+export type WireProtocol = Pick<Protocol, 'createHandler' | 'delivered' | 'drain' | 'undrained' | 'end'>;
+
+export type JmsServiceDeps = Pick<JmsContext, 'options' | 'amqp' | 'admission' | 'destinations' | 'intake'> &
+  Pick<JmsHandlerDeps, 'containerId' | 'version' | 'peerReference'> &
+  Readonly<{
+    /** False if this server has only MQTT listeners. Its stores then keep their format. */
+    isEnabled: boolean;
+    formats: FeatureFormats;
+    protocols: Readonly<Record<JmsProtocol, (deps: JmsHandlerDeps) => WireProtocol>>;
+  }>;
+
+export class JmsService implements Protocol {
+  readonly isEnabled: boolean;
+  readonly #context: JmsContext;
+  readonly #handlerDeps: JmsHandlerDeps;
+  readonly #gate: FormatGate;
+  readonly #formats: FeatureFormats;
+  #isOpen = false;
+  readonly #containers = new Containers();
+  readonly #protocols: ReadonlyMap<string, WireProtocol>;
+  /** The entry after which the paused producers were last checked. */
+  #checkedSeq = 0;
+
+  constructor(deps: JmsServiceDeps, common: ConnectionContext) {
+    const { options, amqp, destinations, formats, containerId, version, peerReference } = deps;
+    const context = {
+      ...common,
+      options,
+      amqp,
+      admission: deps.admission,
+      destinations,
+      intake: deps.intake,
+      literalWarnings: new LiteralWarnings(common),
+      unfinished: { bytes: 0 },
+      paused: new Set<never>(),
+      sendQueues: new Set<never>(),
+    };
+    const waiting = new Set<Connection>();
+    this.isEnabled = deps.isEnabled;
+    this.#context = context;
+    this.#formats = formats;
+    this.#gate = new FormatGate({
+      ...common,
+      formats,
+      feature: () => 'amqp',
+      warning: (whyNot) => ({ code: 'LS_AMQP_WAITS', text: jmsErrors.LS_AMQP_WAITS(whyNot) }),
+      onRefused: () => this.#readWaiting(),
+    });
+    this.#handlerDeps = {
+      ...{ context, waiting, containerId, version, peerReference },
+      containers: this.#containers,
+      gate: this,
+    };
+    this.#protocols = new Map(
+      Object.entries(deps.protocols).map(([name, create]) => [name, create(this.#handlerDeps)]),
+    );
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** Why clients are not served yet; null if they are, without such listeners, and on the standby. */
+  get whyNot(): string | null {
+    return this.#gate.whyNot;
+  }
+
+  get size(): number {
+    return this.#containers.size;
+  }
+
+  get counts(): Containers['counts'] {
+    return this.#containers.counts;
+  }
+
+  /** Returns the connected clients. They can connect and leave during the iteration. */
+  clients(): Iterable<JmsClient> {
+    return this.#containers.all();
+  }
+
+  clientsOf(containerId: string): readonly JmsClient[] {
+    return this.#containers.of(containerId);
+  }
+
+  createHandler(connection: Connection): ProtocolHandler {
+    return required(
+      this.#protocols.get(connection.listener.protocol),
+      'the protocol of a listener',
+    ).createHandler(connection);
+  }
+
+  claimed(): void {
+    if (!this.isEnabled) return;
+    if (this.#formats.has('amqp')) this.#open();
+    else void this.#gate.open(() => this.#open());
+  }
+
+  #open(): void {
+    this.#gate.clear('AMQP clients are now served');
+    this.#isOpen = true;
+    this.#readWaiting();
+  }
+
+  #readWaiting(): void {
+    const { waiting } = this.#handlerDeps;
+    // The other plugins must know of the claim before a client is read.
+    this.#context.clock.soon(() => {
+      for (const connection of [...waiting]) connection.read();
+      if (this.#isOpen) waiting.clear();
+    });
+  }
+
+  delivered(): void {
+    // Only a commit makes space in a queue.
+    if (this.#context.paused.size > 0 && this.#context.broker.appliedSeq !== this.#checkedSeq) this.resumed();
+    if (this.size > 0) for (const protocol of this.#protocols.values()) protocol.delivered?.();
+  }
+
+  async drain(): Promise<void> {
+    await Promise.all(Array.from(this.#protocols.values(), async (protocol) => protocol.drain?.()));
+  }
+
+  undrained(): void {
+    for (const protocol of this.#protocols.values()) protocol.undrained?.();
+  }
+
+  resumed(): void {
+    this.#checkedSeq = this.#context.broker.appliedSeq;
+    for (const producer of this.#context.paused) producer.updateCredit();
+  }
+
+  end(): void {
+    this.#isOpen = false;
+    this.#gate.clear();
+    for (const protocol of this.#protocols.values()) protocol.end?.();
+    for (const sends of this.#context.sendQueues) sends.drop('this server is no longer active');
+  }
+
+  /** Ends the links that the rules no longer allow, and suspends such durable subscriptions. Their messages stay. */
+  *reviewAccess(warn: (code: string, text: string) => void): Generator<number> {
+    const { broker, clientAdmission, destinations, deliverReady } = this.#context;
+    const { access } = clientAdmission;
+    for (const client of this.#containers.all()) yield* client.reviewAccess();
+    if (this.size > 0) deliverReady();
+    for (const { name } of broker.queues.all()) {
+      // The queue may have changed since the review began.
+      const queue = broker.queues.get(name);
+      if (queue === null) continue;
+      const { origin, terms, settings } = queue;
+      const [filter] = settings.filters;
+      if (origin !== 'subscription' || terms?.owner === undefined || filter === undefined) continue;
+      // Other users may need a global subscription, and each of its links is checked.
+      if (terms.subscription?.isGlobal === true) continue;
+      const { user, container: clientId } = terms.owner;
+      const identity = { type: 'admitted', user, clientId, loginMethod: { kind: 'none' } } as const;
+      if (terms.isSuspended !== true && !access.maySubscribe(identity, filter)) {
+        warn(
+          'LS_ACCESS_UNSUBSCRIBED',
+          accessErrors.LS_ACCESS_UNSUBSCRIBED(describeClient(user, clientId), filter),
+        );
+        destinations().suspend(queue);
+      }
+      yield 1;
+    }
+  }
+}

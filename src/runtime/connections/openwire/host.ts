@@ -1,0 +1,28 @@
+/** What the parts of one OpenWire connection need from its handler. */
+import type { CommandDraft, CommandOf, WireFormat } from '../../../core/openwire/index.ts';
+import type { WrittenAddress } from '../../../core/translation/index.ts';
+import type { CommandFlow } from '../jms/command-handler.ts';
+import type { Refusal } from '../jms/errors.ts';
+import type { JmsClient } from '../jms/jms-client.ts';
+import type { Request } from './answers.ts';
+import type { Switchover } from './switchover.ts';
+
+export type OpenWireHost = Readonly<{
+  client: JmsClient;
+  flow: CommandFlow;
+  info: Pick<CommandOf<'ConnectionInfo'>, 'connectionId' | 'isReconnect'>;
+  format: WireFormat;
+  /** The client is ActiveMQ's network bridge. */
+  isBridge: boolean;
+  /** `size`: as for `encodeCommand`. */
+  write: (command: CommandDraft, size?: number) => void;
+  /** Also logs a refusal. */
+  answer: (request: Request, refused?: Refusal | null) => void;
+  /** Returns the `brokerSequenceId` for a delivery. They rise, and are above those of the client's earlier connections. */
+  nextSequence: () => number;
+  /** Closes the socket in a moment, so that a client with failover starts afresh. */
+  reconnect: () => void;
+  /** Lets the client send to this address, if it is a temporary one. */
+  announce: (address: WrittenAddress) => void;
+  switchover: Switchover;
+}>;

@@ -1,0 +1,215 @@
+/** One session of an OpenWire client: its producers and consumers, and the messages that it sends. */
+import { fromOpenWire, idText, type CommandOf, type OpenWireMessage } from '../../../core/openwire/index.ts';
+import { writtenText } from '../../../core/translation/index.ts';
+import type { Submission } from '../../../core/broker/index.ts';
+import {
+  DELETED,
+  EndedDestination,
+  messageTooLarge,
+  overLimit,
+  quoted,
+  Refusal,
+  unsupported,
+} from '../jms/errors.ts';
+import type { Link, LinkNode } from '../jms/link.ts';
+import { openConsumer, openProducer, readSelector, whyNoConsumer } from '../jms/open-link.ts';
+import type { SendQueue } from '../jms/send-queue.ts';
+import { queueSentTo } from '../jms/send-rules.ts';
+import type { ClientTransaction } from '../jms/transactions.ts';
+import { connectionError } from './answers.ts';
+import { Consumer } from './consumer.ts';
+import type { OpenWireHost } from './host.ts';
+
+/** The client counts this much for a message against its window, beside content and properties. */
+const MESSAGE_BYTES = 1024;
+const RESEND_ID_LENGTH_MAX = 512;
+/** The servers remember the IDs of this many times the sends that were in flight together. A bridge gets the most. */
+const [WINDOW_FACTOR, WINDOW_MAX] = [16, 20_000] as const;
+
+const NO_BLOBS = unsupported('blob messages', 'Send a BytesMessage, or the URL of the file as text');
+
+export type SentMessage = OpenWireMessage | CommandOf<'BlobMessage' | 'Oversized'>;
+
+export class Session {
+  readonly consumers = new Map<number, Consumer>();
+  readonly sends: SendQueue;
+  readonly #host: OpenWireHost;
+  readonly #producers = new Map<number, Link & Readonly<{ hasWindow: boolean }>>();
+
+  constructor(host: OpenWireHost) {
+    this.#host = host;
+    this.sends = host.flow.createSendQueue(host.client);
+  }
+
+  addProducer(info: CommandOf<'ProducerInfo'>): void {
+    const { client, flow, answer } = this.#host;
+    const { session, value } = info.producerId;
+    if (this.#producers.has(value)) return answer(info);
+    const address = info.destination && writtenText(info.destination);
+    const resume = flow.pause();
+    const refuse = (why: Refusal): void => {
+      this.sends.session.onSendRefused(why);
+      answer(info, why);
+      resume();
+    };
+    const accept = (node: LinkNode): boolean => {
+      const view = () =>
+        ({
+          name: `producer ${session}:${value}`,
+          role: 'producer',
+          address,
+          queue: queueSentTo(node),
+          selector: null,
+          credit: this.sends.waitsForSpace ? 0 : 1,
+          unsettled: this.sends.length,
+        }) as const;
+      // The client can't be told of its end. Each of its messages is checked anyway.
+      const producer = {
+        use: 'send',
+        node,
+        view,
+        end: () => undefined,
+        hasWindow: info.windowSize > 0,
+      } as const;
+      this.#producers.set(value, producer);
+      client.add(producer);
+      answer(info);
+      resume();
+      return true;
+    };
+    const max = client.context.amqp.linksMax;
+    if (client.producers >= max)
+      return refuse(overLimit(`the connection has ${max} producers (amqp.linksMax). Close some`));
+    const destination = address === null ? null : client.addressing.resolve(address, null, 'send', true);
+    if (destination instanceof Refusal) refuse(destination);
+    else if (destination === null) accept({ destination, handle: null });
+    else
+      openProducer(
+        client,
+        destination,
+        { isWanted: () => client.connection.isOpen, refuse, onDeleted: () => undefined },
+        accept,
+      );
+  }
+
+  removeProducers(values: Iterable<number> = this.#producers.keys()): void {
+    for (const value of values) {
+      const producer = this.#producers.get(value);
+      this.#producers.delete(value);
+      producer?.node.handle?.release();
+      if (producer !== undefined) this.#host.client.remove(producer);
+    }
+  }
+
+  /** `isReplayed`: the client may ignore the answer, because it had this consumer before a failover. */
+  addConsumer(info: CommandOf<'ConsumerInfo'>, isReplayed: boolean): void {
+    const host = this.#host;
+    const { client } = host;
+    const { consumerId, subscriptionName: name } = info;
+    if (this.consumers.has(consumerId.value)) return host.answer(info);
+    const resume = host.flow.pause();
+    const end = (why: Refusal): void => {
+      this.consumers.get(consumerId.value)?.close('interrupted');
+      if (this.consumers.delete(consumerId.value)) client.report(why);
+      host.write({ kind: 'ConsumerControl', consumerId, destination: info.destination, close: true });
+      host.write(connectionError(why));
+    };
+    const refuse = (why: Refusal): void => {
+      host.answer(info, why);
+      if (isReplayed) end(why);
+      resume();
+    };
+    const accept = (consumer: Consumer): void => {
+      this.consumers.set(consumerId.value, consumer);
+      host.answer(info);
+      resume();
+    };
+    const address = writtenText(info.destination);
+    const destination = whyNoConsumer(client) ?? client.addressing.resolve(address, null, 'receive');
+    if (destination instanceof Refusal) return refuse(destination);
+    const subscription =
+      name === null ? null : { owner: client.owner, name, isGlobal: false, isDurable: true, isShared: false };
+    const selector = readSelector(client, info.selector ?? '', { destination, subscription }, address);
+    if (selector instanceof Refusal) return refuse(selector);
+    if (info.isRetroactive)
+      client.addressing.warn(
+        `a retroactive consumer of ${quoted(address)}`,
+        'it gets no earlier messages. Use a durable subscription',
+      );
+    if (info.priority !== 0)
+      client.addressing.warn(
+        `a consumer priority for ${quoted(address)}`,
+        'all consumers take turns. Use an exclusive consumer',
+      );
+    const create = (node: LinkNode): Consumer =>
+      new Consumer(host, this.sends.session, node, info, { accept, end });
+    openConsumer(
+      client,
+      { destination, selector, isNoLocal: info.isNoLocal, subscription, create },
+      { isWanted: () => client.connection.isOpen, refuse, onDeleted: () => end(DELETED) },
+    );
+  }
+
+  /** `transaction`: null if the message is in none, and the refusal if that is not open. */
+  send(message: SentMessage, transaction: ClientTransaction | Refusal | null): void {
+    const { client, flow, answer, write, isBridge } = this.#host;
+    const { traffic, pairClock, amqp } = client.context;
+    const { producerId, responseRequired } = message;
+    const bytes =
+      'content' in message ? (message.content?.length ?? 0) + (message.properties?.length ?? 0) : 0;
+    const sentAt = pairClock.now();
+    traffic.messagesIn += 1;
+    traffic.payloadIn += bytes;
+    const done = (refused: Refusal | null): void => {
+      if (!responseRequired && this.#producers.get(producerId.value)?.hasWindow === true)
+        write({
+          kind: 'ProducerAck',
+          producerId,
+          size: MESSAGE_BYTES + (message.kind === 'Oversized' ? message.size : bytes),
+        });
+      // An ExceptionListener often closes the connection. That is too much for a late reply, or if the commit will fail.
+      if (
+        refused !== null &&
+        !responseRequired &&
+        (transaction !== null || refused instanceof EndedDestination)
+      )
+        client.report(refused);
+      else answer(message, refused);
+    };
+    if (transaction instanceof Refusal) return done(transaction);
+    if (transaction !== null) return done(transaction.send(this.#admit(message, sentAt)));
+    const window = isBridge
+      ? WINDOW_MAX
+      : Math.min(Math.max(amqp.credit, WINDOW_FACTOR * this.sends.length), WINDOW_MAX);
+    if (responseRequired && window > client.sender.window) client.sender = { ...client.sender, window };
+    flow.enqueue(this.sends, {
+      bytes: flow.commandBytes,
+      admit: () => this.#admit(message, sentAt),
+      isRepeated: responseRequired,
+      done,
+    });
+  }
+
+  #admit(message: SentMessage, sentAt: number): Submission | Refusal {
+    const { client, isBridge } = this.#host;
+    const { messageSizeMax } = client.context.amqp;
+    if (message.kind === 'BlobMessage') return NO_BLOBS;
+    if (message.kind === 'Oversized') return messageTooLarge(message.size, messageSizeMax);
+    const to = writtenText(message.destination);
+    const id = message.messageId && idText(message.messageId);
+    // ActiveMQ may have one message in several queues.
+    const resendId =
+      id === null || id.length > RESEND_ID_LENGTH_MAX ? undefined : isBridge ? `${id} ${to}` : id;
+    const terms = {
+      isAwaited: message.responseRequired,
+      isTransacted: message.transactionId !== null,
+      resendId,
+    };
+    return this.sends.rules.admitJms(
+      to,
+      () => fromOpenWire(message, messageSizeMax, isBridge),
+      sentAt,
+      terms,
+    );
+  }
+}

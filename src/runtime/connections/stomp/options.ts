@@ -1,0 +1,13 @@
+/** Profile section `stomp`. The limits of the section `amqp` apply to STOMP too. */
+import { choice, type Options } from '../../../base/index.ts';
+
+export const stompOptions = {
+  untypedBody: choice(
+    'bytes',
+    ['bytes', 'text'] as const,
+    'What JMS programs get for a body with a content-length and no content-type, as stomp.py and stompjs send by default. bytes: a BytesMessage, as in ActiveMQ. text: a TextMessage, if it is UTF-8.',
+    { relation: 'same' },
+  ),
+} as const;
+
+export type StompOptions = Options<typeof stompOptions>;

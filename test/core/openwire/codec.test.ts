@@ -1,0 +1,105 @@
+/** What OpenWire's codec writes, it reads again, also through the stored form of a message. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { amqp, type AmqpValue } from '../../../src/core/amqp/index.ts';
+import {
+  deliveryIdOf,
+  encodeCommand,
+  fromOpenWire,
+  OpenWireDecoder,
+  toOpenWire,
+  wireFormatInfo,
+  type Command,
+} from '../../../src/core/openwire/index.ts';
+import { fromJavaText, toJavaText } from '../../../src/core/openwire/java-text.ts';
+import { decodeEntries, encodeEntries } from '../../../src/core/openwire/primitives.ts';
+import { throughStore } from '../translation/through-store.ts';
+
+const text = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('\0', 'a😀\0', '€'.repeat(9_000)));
+const bytes = fc.uint8Array().map((array) => Buffer.from(array));
+const simple = fc.oneof<fc.Arbitrary<AmqpValue>[]>(
+  fc.constantFrom(null, true, false, { type: 'char', value: 0x20ac } as const),
+  text,
+  bytes.map(amqp.binary),
+  fc.integer({ min: -128, max: 127 }).map(amqp.byte),
+  fc.integer({ min: -32_768, max: 32_767 }).map(amqp.short),
+  fc.integer().map(amqp.int),
+  fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(amqp.long),
+  fc.float().map(amqp.float),
+  fc.double().map(amqp.double),
+);
+const entries = fc
+  .array(
+    fc.tuple(
+      fc.string({ unit: 'binary' }),
+      fc.oneof(simple, fc.array(simple, { maxLength: 2 }).map(amqp.list)),
+    ),
+    { maxLength: 3 },
+  )
+  .map((all) => new Map(all));
+const body = fc.oneof(
+  fc
+    .option(text)
+    .map((one) => ({ type: 'TextMessage', body: one === null ? null : Buffer.from(one) }) as const),
+  bytes.map((one) => ({ type: 'BytesMessage', body: one }) as const),
+  entries.map((one) => ({ type: 'MapMessage', body: amqp.map([...one]) }) as const),
+  fc.array(simple).map((one) => ({ type: 'StreamMessage', body: amqp.list(one) }) as const),
+  fc.constantFrom(
+    { type: 'Message', body: null } as const,
+    { type: 'ObjectMessage', body: Buffer.of(0xac, 0xed) } as const,
+  ),
+);
+const headers = fc.record({
+  messageId: fc.constantFrom('ID:host-1:1:-1:2:3', 'ID:other'),
+  correlationId: fc.oneof(fc.option(text), fc.constantFrom('ID:AMQP_ULONG:7', 'ID:AMQP_BINARY:00FF')),
+  replyTo: fc.option(
+    fc.record({
+      kind: fc.constantFrom('queue', 'topic', 'temporaryQueue', 'temporaryTopic'),
+      name: fc.constantFrom('a.b', 'a/b'),
+    }),
+  ),
+  jmsType: fc.option(text),
+  timestamp: fc.maxSafeNat(),
+  priority: fc.nat(9),
+  isPersistent: fc.boolean(),
+  groupId: fc.constantFrom(null, 'g'),
+  groupSequence: fc.integer(),
+  userId: fc.constantFrom(null, 'ann'),
+  properties: entries,
+});
+
+test('a message keeps its body, headers and types, however its bytes are split', () => {
+  fc.assert(
+    fc.property(body, headers, fc.integer({ min: 1, max: 500 }), (content, fields, step) => {
+      const stored = throughStore({ ...content, ...fields, contentType: null, expiration: 0 }, false);
+      const id = deliveryIdOf(stored, () => 'ID:lockstep:1:0', 1);
+      const sent = toOpenWire(stored, {
+        id,
+        destination: { kind: 'queue', name: 'q' },
+        original: null,
+        redeliveries: 0,
+      });
+      const stream = Buffer.concat([encodeCommand(wireFormatInfo(0)), encodeCommand(sent)]);
+      const decoder = Object.assign(new OpenWireDecoder(), { messageSizeMax: Infinity });
+      const commands: Command[] = [];
+      for (let at = 0; at < stream.length; at += step) {
+        decoder.push(stream.subarray(at, at + step));
+        for (let next = decoder.next(); next !== null; next = decoder.next()) commands.push(next);
+      }
+      expect(
+        commands.flatMap((one) => ('content' in one ? [fromOpenWire(one, 1e6, false)] : [])),
+      ).toMatchObject([{ ...content, ...fields }]);
+    }),
+  );
+});
+
+test("texts have Java's bytes, and half a surrogate pair is replaced", () => {
+  expect(toJavaText(Buffer.from('\0😀')).toString('hex')).toBe('c080eda0bdedb880');
+  expect(fromJavaText(Buffer.from('eda0bd41', 'hex')).toString()).toMatch(/^\ufffd+A$/);
+});
+
+test('nesting and counts are limited before any work is done for them', () => {
+  const deep = Array.from({ length: 30 }).reduce<AmqpValue>((inner) => amqp.list([inner]), null);
+  expect(() => decodeEntries(encodeEntries([['a', deep]]))).toThrow('24 levels');
+  expect(() => decodeEntries(Buffer.from('7fffffff', 'hex'))).toThrow('too many');
+});
