@@ -10,10 +10,10 @@ import type { JmsLog } from './jms-log.ts';
 
 /** Both sides announce this. */
 export const IDLE_TIMEOUT_MS = 2_000;
-const HEARTBEAT_MS = 1_000;
-const RESPONSE_TIMEOUT_MS = 2_500;
+export const HEARTBEAT_MS = 1_000;
+export const RESPONSE_TIMEOUT_MS = 2_500;
 const HANG_MS_MAX = 8_000;
-const RECONNECT_MS = { min: 20, max: 300 };
+export const reconnectMs = (random: JmsDeps['random']): number => 20 + random.unit() * 280;
 /** Valid reasons for a server to close: it stops, it has received nothing, or it still has the previous connection. */
 const CLOSE_CONDITIONS: readonly string[] = [CONDITION.connectionForced, CONDITION.invalidField];
 
@@ -98,7 +98,7 @@ export class FailoverConnection {
     const { clock, random } = this.#deps;
     this.#close();
     this.#server = otherServer(this.#server);
-    clock.after(RECONNECT_MS.min + random.unit() * (RECONNECT_MS.max - RECONNECT_MS.min), () => {
+    clock.after(reconnectMs(random), () => {
       if (this.#shouldConnect) this.#dial();
     });
   }

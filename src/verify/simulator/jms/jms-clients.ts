@@ -9,6 +9,7 @@ import type { SimRandom } from '../time/sim-random.ts';
 import { IDLE_TIMEOUT_MS, type FailoverConnection } from './failover-connection.ts';
 import { groupPrograms } from './group-programs.ts';
 import { JmsLog, type JmsLogEvents } from './jms-log.ts';
+import { openWirePrograms } from './openwire-programs.ts';
 import { jmsPrograms, type JmsProgram, type ProgramDeps } from './programs.ts';
 
 /** `hasPrograms`: false if the run has only the failing programs of orders/. */
@@ -38,10 +39,12 @@ export type JmsClientsDeps = Readonly<{
   report: (text: string) => void;
 }>;
 
+type Connection = Pick<FailoverConnection, 'isOpen' | 'start' | 'stop' | 'drop'>;
+
 export class JmsClients {
   readonly log: JmsLog;
   readonly #deps: JmsClientsDeps;
-  readonly #programs: readonly JmsProgram[];
+  readonly #programs: readonly JmsProgram<Connection>[];
   #isUpgraded: boolean;
   #phase: 'sending' | 'finishing' | 'stopped' = 'sending';
 
@@ -55,14 +58,16 @@ export class JmsClients {
       mayBeServed: () => this.#isUpgraded,
       isFinishing: () => this.#phase !== 'sending',
     });
-    this.#programs = deps.hasPrograms ? [...jmsPrograms(depsOf), ...groupPrograms(depsOf)] : [];
+    this.#programs = deps.hasPrograms
+      ? [...jmsPrograms(depsOf), ...groupPrograms(depsOf), ...openWirePrograms(depsOf)]
+      : [];
   }
 
   get isUpgraded(): boolean {
     return this.#isUpgraded;
   }
 
-  get connections(): readonly FailoverConnection[] {
+  get connections(): readonly Connection[] {
     return this.#programs.map(({ connection }) => connection);
   }
 
@@ -99,7 +104,13 @@ export class JmsClients {
     const replies = this.log.replyAddress?.replace('temp-queue://', 'temp/');
     const waiting = queues
       .all()
-      .filter(({ name, origin }) => origin === 'automatic' || origin === 'subscription' || name === replies)
+      .filter(
+        ({ name, origin }) =>
+          origin === 'automatic' ||
+          origin === 'subscription' ||
+          name === replies ||
+          name.startsWith('temp/ID:'),
+      )
       .find(({ name, queue }) => queue.length > 0 && !isDeadLetterQueue(name));
     return waiting === undefined ? null : `${waiting.queue.length} messages wait in ${waiting.name}`;
   }

@@ -62,6 +62,7 @@ export class JmsLog {
   /** The number of messages when the last worker for groups had attached; Infinity while one is attaching, and groups may move. */
   workersSince = Infinity;
   readonly #copies = new Map<string, JmsCopy>();
+  readonly #moved = new Map<JmsMessage, JmsMessage>();
 
   constructor(events: JmsLogEvents) {
     this.events = events;
@@ -82,6 +83,13 @@ export class JmsLog {
       ...fields,
     };
     this.messages.push(message);
+    return message;
+  }
+
+  /** Returns the same message for each attempt to move `source`. */
+  movedFrom(source: JmsMessage, to: string): JmsMessage {
+    const message = this.#moved.get(source) ?? this.create({ kind: 'moved', to, source });
+    this.#moved.set(source, message);
     return message;
   }
 

@@ -9,7 +9,7 @@ import { JmsReceiver } from './receiver.ts';
 import { JmsSender } from './sender.ts';
 import { TransactedSession } from './transacted-session.ts';
 
-const [INBOX, WORK, REQUESTS] = ['queue://inbox', 'queue://work', 'queue://requests'];
+export const [INBOX, WORK, REQUESTS] = ['queue://inbox', 'queue://work', 'queue://requests'];
 /** The filter `#` of the MQTT consumers does not match it. */
 const EVENTS = 'topic://$jms/events';
 
@@ -30,13 +30,16 @@ const REPLY_MS_MAX = 200;
 /** Fractions of the messages after which a consumer reports a failure, closes cleanly, or loses its connection. */
 const PARTS = { fails: 0.02, leaves: 0.01, drops: 0.01 };
 /** The servers keep a temporary queue for 60 s. The client may have heard of it some seconds late. */
-const AWAY_MS_MAX = 50_000;
+export const AWAY_MS_MAX = 50_000;
 
 /** `isFinishing`: returns true when programs must create no more messages. */
 export type ProgramDeps = JmsDeps & Readonly<{ isFinishing: () => boolean }>;
 
 /** `isIdle`: returns true if all its messages have their outcomes. */
-export type JmsProgram = Readonly<{ connection: FailoverConnection; isIdle: () => boolean }>;
+export type JmsProgram<Connection = FailoverConnection> = Readonly<{
+  connection: Connection;
+  isIdle: () => boolean;
+}>;
 
 /** `pauseMsMax`: for the producer and the sender of batches. */
 export function jmsPrograms(
@@ -109,17 +112,13 @@ function batchSender(deps: ProgramDeps, pauseMsMax: number): JmsProgram {
 /** Needs no duplicate IDs, because each transaction also acknowledges what it has moved. */
 function mover(deps: ProgramDeps): JmsProgram {
   const { log, random } = deps;
-  const moved = new Map<JmsMessage, JmsMessage>();
   const connection = new FailoverConnection(deps, (session) => {
     const receiver = new JmsReceiver(session, { address: INBOX });
     const transacted = new TransactedSession(session, WORK);
     const move = (): void =>
       receiver.next((delivery) => {
-        const source = delivery.message;
-        const message = moved.get(source) ?? log.create({ kind: 'moved', to: WORK, source });
-        moved.set(source, message);
         transacted.acknowledge(delivery);
-        transacted.send(message, null);
+        transacted.send(log.movedFrom(delivery.message, WORK), null);
         if (receiver.hasPrefetched && !random.chance(1 / MESSAGES_MAX)) move();
         else transacted.end(() => transacted.begin(move));
       });

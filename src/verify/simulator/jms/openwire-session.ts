@@ -1,0 +1,234 @@
+/**
+ * A session as ActiveMQ's client has it, with at most one consumer. It redelivers by itself after a rollback, keeps the
+ * messages of an open transaction through a failover, and rejects a message that it has had before.
+ */
+import {
+  ACK,
+  encodeEntries,
+  idText,
+  TRANSACTION,
+  type CommandOf,
+  type MessageId,
+} from '../../../core/openwire/index.ts';
+import { splitAddress } from '../../../core/translation/index.ts';
+import type { JmsDeps } from './failover-connection.ts';
+import type { JmsCopy, JmsMessage, JmsTransaction } from './jms-log.ts';
+import { IN_DOUBT, OpenWireConnection, type Request } from './openwire-connection.ts';
+
+const [WORK_MS_MAX, REDELIVERIES_MAX, ROLLBACK_PART] = [40, 6, 0.15] as const;
+
+/** `isMissed`: it is from an earlier socket, and the server has not delivered it again. */
+type Delivery = { readonly id: MessageId; readonly copy: JmsCopy; count: number; isMissed: boolean };
+type Open = Readonly<{ id: Readonly<{ kind: 'LocalTransactionId'; value: number }>; logged: JmsTransaction }>;
+
+export class OpenWireSession {
+  readonly connection: OpenWireConnection;
+  /** Sends without an answer. */
+  unanswered = 0;
+  readonly #deps: JmsDeps;
+  readonly #ids: Readonly<{ connection: string; session: number; value: number }>;
+  readonly #known = new Set<string | null>();
+  #prefetched: Delivery[] = [];
+  /** What the open transaction has received. */
+  #received: Delivery[] = [];
+  #open: Open | null = null;
+  #waiting: ((delivery: Delivery) => void) | null = null;
+
+  constructor(deps: JmsDeps) {
+    this.#deps = deps;
+    this.connection = new OpenWireConnection(deps);
+    this.#ids = { connection: this.connection.id, session: 1, value: 1 };
+    this.connection.onDispatch = (dispatch) => this.#onDispatch(dispatch);
+    this.connection.onInterrupted = () => {
+      this.#forget(this.#prefetched.splice(0));
+      for (const delivery of this.#received) delivery.isMissed = true;
+    };
+  }
+
+  get hasPrefetched(): boolean {
+    return this.#prefetched.length > 0;
+  }
+
+  /** Call this before the connection starts. */
+  consume(address: string): void {
+    const prefetch = this.#deps.random.oneOf([1, 5, 100]);
+    this.connection.replayed.state.push({
+      kind: 'ConsumerInfo',
+      consumerId: { kind: 'ConsumerId', ...this.#ids },
+      destination: splitAddress(address),
+      prefetch,
+    });
+  }
+
+  /** Waits for the next message, which the program must acknowledge. */
+  receive(onMessage: (message: JmsMessage, acknowledge: () => void) => void): void {
+    this.#next((delivery) =>
+      this.#work(() =>
+        onMessage(delivery.copy.message, () => {
+          delivery.copy.message.isAcknowledged = true;
+          this.#acknowledge(ACK.standard, [delivery]);
+        }),
+      ),
+    );
+  }
+
+  receiveInTransaction(onMessage: (message: JmsMessage) => void): void {
+    this.#next((delivery) => {
+      this.#begin();
+      this.#received.push(delivery);
+      this.#acknowledge(ACK.delivered, [delivery]);
+      this.#work(() => onMessage(delivery.copy.message));
+    });
+  }
+
+  send(message: JmsMessage, done: () => void): void {
+    const { clientId, log } = this.#deps;
+    this.unanswered += 1;
+    this.connection.request(
+      () => this.#encode(log.addCopy(message), null),
+      (refusal) => {
+        this.unanswered -= 1;
+        if (refusal === null) log.wasAccepted(message);
+        else if (message.kind !== 'reply' || !refusal.includes('InvalidDestination'))
+          log.events.reportViolation(`${clientId} can't send ${message.id}: ${refusal}`);
+        done();
+      },
+    );
+  }
+
+  sendInTransaction(message: JmsMessage): void {
+    const { id, logged } = this.#begin();
+    const copy = this.#deps.log.addCopy(message);
+    logged.copies.push(copy);
+    this.#track(this.#encode(copy, id));
+  }
+
+  /** Commits or rolls back. */
+  end(done: (isCommitted: boolean) => void): void {
+    const { clientId, log, random } = this.#deps;
+    const { id: transactionId, logged } = this.#begin();
+    const isWhole = !this.#received.some(({ isMissed }) => isMissed);
+    const step = isWhole && !random.chance(ROLLBACK_PART) ? TRANSACTION.commit : TRANSACTION.rollback;
+    if (isWhole) this.#acknowledge(ACK.standard, this.#received, { transactionId });
+    if (step === TRANSACTION.commit) {
+      logged.outcome = 'inDoubt';
+      for (const { copy } of this.#received) copy.message.isAcknowledged = true;
+    }
+    const ended = (refusal: string | null): void => {
+      const isCommitted = step === TRANSACTION.commit && refusal === null;
+      if (refusal !== IN_DOUBT) logged.outcome = isCommitted ? 'committed' : 'rolledBack';
+      if (refusal !== null && refusal !== IN_DOUBT && !refusal.includes('TransactionRolledBack'))
+        log.events.reportViolation(`${clientId} can't commit: ${refusal}`);
+      if (isCommitted) for (const { message } of logged.copies) log.wasAccepted(message);
+      else this.#redeliver();
+      [this.#open, this.#received, this.connection.replayed.transaction] = [null, [], []];
+      done(isCommitted);
+    };
+    // The socket can fail between the acknowledgement and the commit.
+    this.#work(() =>
+      this.connection.request(() => ({ kind: 'TransactionInfo', transactionId, step }), ended, false),
+    );
+  }
+
+  #work(then: () => void): void {
+    this.#deps.clock.after(this.#deps.random.unit() * WORK_MS_MAX, then);
+  }
+
+  #redeliver(): void {
+    const kept = this.#received.filter(({ isMissed }) => !isMissed);
+    this.#forget(this.#received.filter(({ isMissed }) => isMissed));
+    for (const delivery of kept) delivery.count += 1;
+    if ((kept[0]?.count ?? 0) <= REDELIVERIES_MAX) return void this.#prefetched.unshift(...kept);
+    this.#acknowledge(ACK.poison, kept);
+    this.#forget(kept);
+  }
+
+  #forget(deliveries: readonly Delivery[]): void {
+    for (const { id } of deliveries) this.#known.delete(idText(id));
+  }
+
+  #begin(): Open {
+    if (this.#open !== null) return this.#open;
+    const { clientId, log } = this.#deps;
+    const id = { kind: 'LocalTransactionId', value: log.transactions.length + 1 } as const;
+    const logged: JmsTransaction = {
+      name: `transaction ${id.value} of ${clientId}`,
+      copies: [],
+      outcome: 'rolledBack',
+    };
+    log.transactions.push(logged);
+    this.#track({ kind: 'TransactionInfo', transactionId: id, step: TRANSACTION.begin });
+    return (this.#open = { id, logged });
+  }
+
+  #track(command: Request): void {
+    this.connection.replayed.transaction.push(command);
+    this.connection.write(command);
+  }
+
+  #encode(
+    { message: { id, number, to, replyTo, kind }, text }: JmsCopy,
+    transactionId: Open['id'] | null,
+  ): Request {
+    const producerId = { kind: 'ProducerId', ...this.#ids } as const;
+    return {
+      kind: 'TextMessage',
+      producerId,
+      transactionId,
+      destination: splitAddress(to),
+      replyTo: replyTo === null ? null : splitAddress(replyTo),
+      messageId: { kind: 'MessageId', producerId, sequence: number },
+      isPersistent: true,
+      priority: 4,
+      properties: transactionId !== null && kind === 'plain' ? encodeEntries([['_AMQ_DUPL_ID', id]]) : null,
+      content: Buffer.concat([Buffer.of(0, 0, 0, text.length), Buffer.from(text)]),
+    };
+  }
+
+  #acknowledge(
+    ackType: number,
+    deliveries: readonly Delivery[],
+    more: Partial<Extract<Request, { kind: 'MessageAck' }>> = {},
+  ): void {
+    const [first = null, last = null] = [deliveries[0]?.id, deliveries.at(-1)?.id];
+    if (last !== null)
+      this.connection.write({
+        kind: 'MessageAck',
+        consumerId: { kind: 'ConsumerId', ...this.#ids },
+        ackType,
+        first,
+        last,
+        count: deliveries.length,
+        ...more,
+      });
+  }
+
+  #onDispatch({ message }: CommandOf<'MessageDispatch'>): void {
+    const copy = this.#deps.log.found(message?.content?.toString('utf8', 4).split('|', 1)[0] ?? '');
+    if (copy === null || !message?.messageId) return;
+    const delivery = { id: message.messageId, copy, count: message.redeliveryCounter, isMissed: false };
+    const key = idText(delivery.id);
+    const expected = this.#received.find(({ id }) => idText(id) === key);
+    if (expected !== undefined) {
+      expected.isMissed = false;
+      return this.#acknowledge(ACK.delivered, [delivery]);
+    }
+    if (this.#known.has(key))
+      return this.#acknowledge(ACK.poison, [delivery], {
+        cause: { className: null, message: 'Suppressing duplicate delivery' },
+      });
+    this.#known.add(key);
+    this.#prefetched.push(delivery);
+    if (this.#waiting !== null) this.#next(this.#waiting);
+  }
+
+  #next(onDelivery: (delivery: Delivery) => void): void {
+    const { clientId, log } = this.#deps;
+    const delivery = this.#prefetched.shift();
+    this.#waiting = delivery === undefined ? onDelivery : null;
+    if (delivery === undefined) return;
+    log.events.note(`${clientId} received ${delivery.copy.text} with redelivery count ${delivery.count}`);
+    log.events.onDelivery({ clientId, copy: delivery.copy, isMarked: delivery.count > 0 });
+    onDelivery(delivery);
+  }
+}
