@@ -1,0 +1,180 @@
+/** STOMP clients on a simulated pair. Source: docs/clients/stomp.md. */
+import { expect, test } from 'vitest';
+import { ACK } from '../../../../src/core/openwire/index.ts';
+import { AmqpPair, textMessage } from '../../../support/memory/amqp-pair.ts';
+import { frame, StompClient } from '../../../support/memory/stomp-client.ts';
+import { guarded } from '../amqp/guarded-pair.ts';
+import { addSmallQueue, deadLetterReasons } from '../jms/small-queue.ts';
+
+const send = (body: string, more = ''): string => frame(`SEND|destination:/queue/q${more}`, body);
+const subscribe = (more = ''): string => frame(`SUBSCRIBE|id:1|destination:/queue/q${more}`);
+
+async function connected(headers?: string) {
+  const pair = await AmqpPair.start();
+  return { pair, client: await StompClient.connect(pair, headers) };
+}
+
+test('when a receipt arrives, both servers have everything that came before it (Ack)', async () => {
+  const { pair, client } = await connected();
+  await client.send(send('a'), subscribe('|ack:client'));
+  client.socket.send(
+    Buffer.from(
+      frame('SEND|destination:/queue/other') +
+        client.answer('ACK', 'a') +
+        frame('BEGIN|transaction:t') +
+        frame('COMMIT|transaction:t|receipt:r'),
+    ),
+  );
+  await pair.until(() => client.frames.at(-1)?.command === 'RECEIPT', 1_000);
+  await pair.takeOver('crash');
+  expect([pair.lengthOf('q'), pair.lengthOf('other')]).toEqual([0, 1]);
+});
+
+test('a script may close right after its SEND, even before its login is checked or at a full queue', async () => {
+  const pair = await guarded();
+  await addSmallQueue(pair, 1);
+  for (const queue of ['small', 'small', 'a,b']) {
+    const { socket } = new StompClient(pair);
+    socket.send(
+      Buffer.from(frame('CONNECT|login:ann|passcode: ann') + frame(`SEND|destination: /queue/${queue}`, 'a')),
+    );
+    socket.close();
+  }
+  await pair.run(1_000);
+  expect(pair.codes).toEqual(
+    expect.arrayContaining(['primary: LS_AMQP_ADDRESS', 'primary: LS_JMS_UNSTORED']),
+  );
+  await addSmallQueue(pair, 5);
+  expect(pair.lengthOf('small')).toBe(2);
+});
+
+test('client is cumulative, NACK is a failure or a dead letter, and an unknown ID is ignored', async () => {
+  const { pair, client } = await connected();
+  expect(
+    await client.send(
+      ...['a', 'b', 'c', 'd'].map((body) => send(body)),
+      subscribe('|ack:client|prefetch-count:2|receipt:s'),
+    ),
+  ).toEqual(['RECEIPT s', 'a', 'b']);
+  expect(await client.send(client.answer('ACK', 'b'))).toEqual(['c', 'd']);
+  expect(await client.send(client.answer('NACK', 'c'))).toEqual(['c*']);
+  expect(
+    await client.send(client.answer('NACK|requeue:false', 'd'), client.answer('ACK|receipt:r', 'a')),
+  ).toEqual(['RECEIPT r']);
+  expect([pair.lengthOf('q'), deadLetterReasons(pair, 'q')]).toEqual([1, ['a client rejected it']]);
+  expect(await client.send(frame('UNSUBSCRIBE|id:1'), subscribe())).toEqual(['c*']);
+  expect(pair.lengthOf('q')).toBe(0);
+});
+
+test('a transaction has sends and acknowledgements, and DISCONNECT aborts it', async () => {
+  const { pair, client } = await connected();
+  await client.send(send('a'), send('b'), subscribe('|ack:client-individual'));
+  const work = (body: string) => [
+    frame('BEGIN|transaction:t'),
+    frame('SEND|destination:/queue/out|transaction:t'),
+    client.answer('ACK|transaction:t', body),
+  ];
+  expect(
+    await client.send(
+      ...work('b'),
+      frame('ABORT|transaction:t'),
+      ...work('b'),
+      frame('COMMIT|transaction:t|receipt:c'),
+      ...work('a'),
+      frame('DISCONNECT|receipt:d'),
+    ),
+  ).toEqual(['RECEIPT c', 'RECEIPT d']);
+  expect([pair.lengthOf('out'), client.isEnded]).toEqual([1, false]);
+  expect(await (await StompClient.connect(pair)).send(subscribe())).toEqual(['a*']);
+  await pair.run(5_000);
+  expect(client.isEnded).toBe(true);
+});
+
+test.each([
+  ['|client-id:shop', 'activemq.subscriptionName:news'],
+  ['|client-id:shop', 'durable-subscription-name:news'],
+  ['', 'durable:true|auto-delete:false'],
+])('a durable subscription collects until it is deleted: %s %s', async (login, durable) => {
+  const { client } = await connected(`accept-version:1.1${login}`);
+  const open = frame(`SUBSCRIBE|id:1|destination:/topic/news.>|selector:kind = 'a'|${durable}`);
+  const publish = ['a', 'b'].map((kind) => frame(`SEND|destination:/topic/news.local|kind:${kind}`, kind));
+  expect(await client.send(open, frame('UNSUBSCRIBE|id:1'), ...publish, open)).toEqual(['a']);
+  expect(client.messages[0]?.headers['destination']).toBe('/topic/news.local');
+  expect(await client.send(frame(`UNSUBSCRIBE|id:1|${durable}`), ...publish, open)).toEqual([]);
+});
+
+test('a browser ends, a delay holds, and a time to live runs out', async () => {
+  const { client } = await connected();
+  expect(await client.send(send('a'), subscribe('|browser:true'))).toEqual(['a', '']);
+  expect(client.messages[1]?.headers['browser']).toBe('end');
+  await client.send(
+    frame('UNSUBSCRIBE|id:1'),
+    send('late', '|AMQ_SCHEDULED_DELAY:1000'),
+    send('brief', '|x-message-ttl:100'),
+  );
+  expect([await client.send(subscribe()), await client.send()]).toEqual([['a'], ['late']]);
+});
+
+test('a reply reaches a private queue without SUBSCRIBE, and the queue ends with its connection', async () => {
+  const { pair, client } = await connected();
+  const responder = await StompClient.connect(pair);
+  await client.send(send('ping', '|reply-to:/temp-queue/mine'));
+  await responder.send(subscribe());
+  const reply = frame(`SEND|destination:${responder.messages[0]?.headers['reply-to']}`, 'pong');
+  await responder.send(reply);
+  expect(client.messages).toMatchObject([{ body: 'pong', headers: { subscription: '/temp-queue/mine' } }]);
+  await client.send(frame('DISCONNECT'));
+  expect([await responder.send(reply), pair.server.broker.queues.countOf('temporary')]).toEqual([[], 0]);
+});
+
+test.each(['1.0', '1.1', '1.2'])('no text adds a header or a frame in version %s', async (version) => {
+  const { pair, client } = await connected(`accept-version:${version}`);
+  const evil = 'x\r\nevil:1\n\n\0MESSAGE\n';
+  const properties = { a: evil, [evil]: 'b', 'evil:c': 'd', ' content-length': '1', subscription: '2' };
+  await pair.fill(
+    'q',
+    textMessage('a\0b', { correlation_id: evil, subject: evil, application_properties: properties }),
+  );
+  expect(await client.send(subscribe())).toEqual(['a\0b']);
+  expect(
+    client.messages[0]?.lines.filter((line) => /^\s*(evil|content-length|subscription):|[\r\0]/.test(line)),
+  ).toEqual(['subscription:1', 'content-length:3']);
+});
+
+test('repeated headers and spaces arrive as they were sent', async () => {
+  const { client } = await connected();
+  await client.send(send('', '|a: 1 |b:x\\cy\\n|a:2'), subscribe());
+  expect(client.messages[0]?.lines.slice(-3)).toEqual(['a: 1 ', 'b:x\\cy\\n', 'a:2']);
+});
+
+test.each([
+  [frame('SEND'), 'without the header destination'],
+  [send('größe', '|content-length:5'), 'Count its bytes'],
+  [send('', '|content-length:99999999'), 'amqp.messageSizeMax'],
+  [send('', '|path:C\\temp'), 'backslash'],
+  [send('', '|priority:high'), 'priority that is not a number'],
+  [send('', '|transaction:t'), 'BEGIN first'],
+  [send('', '|transformation:jms-map-json'), 'JSON as text'],
+  [send('', '|a:b'.repeat(1_001)), 'the limit is 1000'],
+  [frame('SEND|destination:/exchange/x'), '/topic/NAME'],
+  [subscribe('|selector:a ='), 'selector'],
+  [subscribe('|ack:manual'), 'client-individual'],
+  [frame('send'), 'capitals'],
+])('bad frame %# gets an ERROR after the earlier receipts', async (bad, cause) => {
+  const { pair, client } = await connected();
+  expect(await client.send(send('a', '|receipt:r'), bad, send('b'))).toEqual([
+    'RECEIPT r',
+    expect.stringMatching(`^ERROR .*${cause}`),
+  ]);
+  expect([client.isEnded, pair.lengthOf('q')]).toEqual([true, 1]);
+});
+
+test('only a client that has promised heart-beats is closed for its silence', async () => {
+  const { pair, client } = await connected('accept-version:1.2|heart-beat:1000,2000');
+  const idle = await StompClient.connect(pair, 'client-id:idle');
+  await pair.run(19_000);
+  expect([client.heartBeats, client.isEnded]).toEqual([19, false]);
+  await pair.run(10_000);
+  await expect(StompClient.connect(pair, 'client-id:idle')).rejects.toThrow('in use');
+  expect([client.isEnded, idle.isEnded, idle.heartBeats]).toEqual([true, false, 0]);
+});

@@ -1,0 +1,116 @@
+import java.util.*;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.jms.*;
+import javax.jms.Message;
+import javax.jms.Queue;
+import org.apache.activemq.*;
+import org.apache.activemq.broker.BrokerService;
+import org.apache.activemq.command.ActiveMQQueue;
+import org.apache.activemq.network.NetworkConnector;
+import org.apache.activemq.transport.DefaultTransportListener;
+import org.springframework.jms.connection.CachingConnectionFactory;
+import org.springframework.jms.core.JmsTemplate;
+import org.springframework.jms.listener.*;
+
+/** Programs with ActiveMQ's own libraries, for system/openwire.test.ts. Arguments: the program, a failover URL and a number. */
+public class ActiveMqPrograms {
+  static ActiveMQConnectionFactory factory;
+
+  public static void main(String[] args) throws Exception {
+    Thread.currentThread().setUncaughtExceptionHandler((thread, failure) -> {
+      failure.printStackTrace();
+      System.exit(1);
+    });
+    factory = new ActiveMQConnectionFactory(args[1]);
+    if (args[0].equals("spring")) spring(Integer.parseInt(args[2]));
+    else bridge(args[1], Integer.parseInt(args[2]));
+    System.exit(0);
+  }
+
+  /** Transacted listeners pass each order on and reply to it, through this many takeovers. One order always fails. */
+  static void spring(int takeovers) throws Exception {
+    factory.getRedeliveryPolicy().setInitialRedeliveryDelay(20);
+    factory.getRedeliveryPolicy().setRedeliveryDelay(20);
+    var listeners = new DefaultMessageListenerContainer();
+    listeners.setConnectionFactory(factory);
+    listeners.setDestinationName("orders");
+    listeners.setSessionTransacted(true);
+    listeners.setConcurrency("4-4");
+    listeners.setErrorHandler(failure -> {});
+    listeners.setMessageListener((SessionAwareMessageListener<TextMessage>) (order, session) -> {
+      if (order.getText().equals("bad")) throw new IllegalArgumentException();
+      MessageProducer producer = session.createProducer(null);
+      for (Destination to : List.of(session.createQueue("shipped"), order.getJMSReplyTo()))
+        producer.send(to, session.createTextMessage(order.getText()));
+      producer.close();
+    });
+    listeners.afterPropertiesSet();
+    listeners.start();
+
+    var connection = (ActiveMQConnection) factory.createConnection();
+    Session session = sessionOf(connection);
+    Queue replyTo = session.createTemporaryQueue();
+    var interruptions = new AtomicInteger();
+    connection.addTransportListener(new DefaultTransportListener() {
+      public void transportInterupted() { interruptions.incrementAndGet(); }
+    });
+    var template = new JmsTemplate(new CachingConnectionFactory(factory));
+    template.convertAndSend("orders", "bad");
+    System.out.println("dead letter " + ((TextMessage) template.receive("DLQ.orders")).getText());
+    int sent = 0;
+    for (int done = 0; done <= takeovers; done += 1)
+      for (int n = 0, before = 0; n <= 100 || (done < takeovers && interruptions.get() == before); n += 1) {
+        template.convertAndSend("orders", "" + sent++, order -> {
+          order.setJMSReplyTo(replyTo);
+          return order;
+        });
+        if (n != 100) continue;
+        // This waits until its connection is back too.
+        session.createProducer(null).close();
+        before = interruptions.get();
+        System.out.println("ready " + done);
+      }
+    for (Queue queue : List.of(replyTo, session.createQueue("shipped")))
+      System.out.println("missing " + (sent - new HashSet<>(read(session, queue, sent)).size()));
+    connection.close();
+  }
+
+  /** A broker with a backlog hands it over. Each line of input lets the next third go. */
+  static void bridge(String url, int count) throws Exception {
+    var broker = new BrokerService();
+    broker.setPersistent(false);
+    broker.setUseJmx(false);
+    broker.start();
+    Session old = sessionOf(new ActiveMQConnectionFactory("vm://localhost").createConnection());
+    MessageProducer producer = old.createProducer(old.createQueue("orders.eu"));
+    NetworkConnector bridge = broker.addNetworkConnector(url.replace("failover", "masterslave"));
+    bridge.setBrokerName(broker.getBrokerName());
+    bridge.setStaticBridge(true);
+    bridge.addStaticallyIncludedDestination(new ActiveMQQueue("orders.>"));
+    var handedOver = broker.getDestination(new ActiveMQQueue("orders.eu")).getDestinationStatistics().getDequeues();
+    bridge.start();
+    for (int third = 0, n = 0; third < 3; third += 1) {
+      System.in.read();
+      for (; n < count * (third + 1) / 3; n += 1) producer.send(old.createTextMessage("" + n));
+      while (handedOver.getCount() < (third == 2 ? count : n - count / 4)) Thread.sleep(1);
+      System.out.println("ready " + third);
+    }
+    Connection connection = factory.createConnection();
+    List<Integer> numbers = read(sessionOf(connection), new ActiveMQQueue("orders.eu"), count);
+    System.out.println("misplaced " + java.util.stream.IntStream.range(0, count).filter(n -> numbers.get(n) != n).count());
+    connection.close();
+  }
+
+  static Session sessionOf(Connection connection) throws JMSException {
+    connection.start();
+    return connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+  }
+
+  static List<Integer> read(Session session, Queue queue, int count) throws JMSException {
+    MessageConsumer consumer = session.createConsumer(queue);
+    List<Integer> numbers = new ArrayList<>();
+    for (Message next; numbers.size() < count && (next = consumer.receive(60_000)) != null; )
+      numbers.add(Integer.valueOf(((TextMessage) next).getText()));
+    return numbers;
+  }
+}
