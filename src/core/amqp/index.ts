@@ -16,13 +16,7 @@ export {
 export { AmqpFrameDecoder, PROTOCOL_HEADER, type ProtocolLayer } from './frame-decoder.ts';
 export { encodeAmqpFrame } from './frame-writer.ts';
 export { IncomingLink, type IncomingDelivery, type IncomingHandler } from './incoming-link.ts';
-export {
-  type AmqpLimits,
-  type AmqpLink,
-  type LinkAnswer,
-  type LinkEnd,
-  type TransferBudget,
-} from './link.ts';
+export { type AmqpLimits, type AmqpLink, type LinkAnswer, type LinkEnd } from './link.ts';
 export { OutgoingLink, type OutgoingDelivery, type OutgoingHandler } from './outgoing-link.ts';
 export {
   type AmqpAttach,

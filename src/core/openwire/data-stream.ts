@@ -3,7 +3,7 @@ import { malformed } from './errors.ts';
 import { fromJavaText, toJavaText } from './java-text.ts';
 
 const WORD = 0x1_0000_0000;
-export const SHORT_TEXT_MAX = 0xffff;
+const SHORT_TEXT_MAX = 0xffff;
 
 /** Its methods throw `WireError` at the end of the bytes. */
 export class DataReader {

@@ -1,7 +1,7 @@
 /** The errors in the bytes of OpenWire clients. Each text continues the sentence "The client …". */
 import { WireError } from '../../base/index.ts';
 
-export const openWireErrors = {
+const openWireErrors = {
   LS_OPENWIRE_MALFORMED: (what: string) =>
     `sent data that is not valid OpenWire: ${what}. Check its library and its URL`,
   LS_OPENWIRE_PROTOCOL: (what: string, remedy: string) =>

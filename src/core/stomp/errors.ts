@@ -1,7 +1,7 @@
 /** The errors in the frames of STOMP clients. Each text continues the sentence "The client …". */
 import { WireError } from '../../base/index.ts';
 
-export const stompErrors = {
+const stompErrors = {
   LS_STOMP_FRAME: (what: string, remedy: string) => `sent ${what}. ${remedy}`,
   LS_STOMP_PROTOCOL: (what: string, remedy: string) =>
     `uses ${what}, but this port is for STOMP 1.0 to 1.2. ${remedy}`,
