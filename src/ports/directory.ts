@@ -7,10 +7,20 @@ export type DirectoryEntry = Readonly<{
   dn: string;
   /** The name in the entry, folded. */
   name: string;
+  /** The same as the entry spells it, if that differs. A directory may not find it by the folded one. */
+  spelling?: string | undefined;
   /** DNs, sorted, including nested groups. */
   groups: readonly string[];
+  /** Its further groups, for which only denials apply: see `ldap.groups`. */
+  denyOnlyGroups?: readonly string[] | undefined;
   /** Changes with the password. If the directory does not record that, it changes with the entry. */
   passwordVersion: string;
+  /** True if that version is the entry's. */
+  isVersionOfEntry?: boolean;
+  /** Until this time, a domain with the default policy also accepts the previous password. */
+  oldPasswordUntil?: number | undefined;
+  /** True if the directory has counted wrong passwords, which it forgets after a right one. */
+  hasFailedBinds?: boolean;
 }>;
 
 /**
@@ -38,6 +48,9 @@ export type DirectoryFailure = Readonly<{
   name?: string;
   /** The groups of a locked account, if they were read. Its subscriptions still follow them. */
   groups?: readonly string[];
+  denyOnlyGroups?: readonly string[] | undefined;
+  /** If only the groups are unavailable, and the directory records changes of the password. */
+  passwordVersion?: string | undefined;
 }>;
 
 /** `server`: the URL of the server that answered. */
@@ -57,7 +70,7 @@ export interface Directory {
   /** Finds the account, binds as it, and reads its groups. */
   login(name: string, password: Uint8Array): Promise<DirectoryAnswer>;
   /** The same without a bind, for the name in an entry. */
-  find(name: string): Promise<DirectoryAnswer>;
+  find(name: string, spelling?: string): Promise<DirectoryAnswer>;
   /** Connects to each server, binds as the service account, and reads the bases. */
   checkServers(): Promise<readonly DirectoryServerCheck[]>;
   close(): void;

@@ -23,6 +23,7 @@ import { ClientWaits } from './clients/client-waits.ts';
 import { isPeerOlder, openDirectory } from './clients/open-directory.ts';
 import { UserRemoval } from './clients/user-removal.ts';
 import { withCommitTimeout } from './commit-timeout.ts';
+import { ruleFindings } from './doctor/rule-checks.ts';
 import { MetadataUpdates } from './metadata-updates.ts';
 import { AccessBatches } from './operators/access-batches.ts';
 import { DirectoryOperators } from './operators/directory-operators.ts';
@@ -209,6 +210,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     healthChecks: () => pair.health.all(),
     addresses: () => services.addresses,
     access: () => broker.access,
+    ruleFindings: () => ruleFindings({ broker, clock, amqp: opened.amqp, profile: running.current }),
     pauses: () => pauses.longest(),
     certificates: () => certificates.flatMap(({ current }) => current.expiries),
     emit,

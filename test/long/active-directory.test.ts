@@ -125,6 +125,39 @@ describe.runIf(process.getuid?.() === 0)('Active Directory', () => {
     },
   );
 
+  test('a client with the previous password stays only while the domain accepts that', async () => {
+    await samba.tool('user', 'add', 'reset', PASSWORD);
+    const { connect } = await pairAt(samba.urls.ldaps);
+    const before = await connect('reset');
+    await samba.tool('user', 'setpassword', 'reset', '--newpassword=Another-of-2026');
+    await expect.poll(() => before.connected, SOON).toBe(false);
+    const old = await connect('reset');
+    // Without a history, the domain refuses it before the hour is over. The account's entry stays as it is.
+    await samba.tool('domain', 'passwordsettings', 'set', '--history-length=0');
+    onTestFinished(
+      async () => void (await samba.tool('domain', 'passwordsettings', 'set', '--history-length=default')),
+    );
+    await expect.poll(() => old.connected, SOON).toBe(false);
+    await expect(connect('reset')).rejects.toThrow('Bad User Name or Password');
+    await connect('reset', 'Another-of-2026');
+  });
+
+  test('a name with İ logs in, and a rule for its principal name gets a warning', async () => {
+    await samba.tool('user', 'add', 'İzmir', PASSWORD);
+    await samba.tool('user', 'rename', 'İzmir', '--upn=order.desk@corp.example');
+    const { pair, active, connect } = await pairAt(samba.urls.ldaps);
+    await connect('İzmir');
+    const { output } = await pair.run('rule add', active, [
+      'deny',
+      'ldap:order.desk@corp.example',
+      'both',
+      '#',
+    ]);
+    const { findings } = await pair.client(active).post('/doctor', { isQuick: false });
+    for (const text of [output, JSON.stringify(findings)])
+      expect(text).toContain(`ldap:${'İzmir'.toLowerCase()}`);
+  });
+
   test('disabled, expired and regrouped accounts lose their access', async () => {
     const { standby, connect, tryLogin } = await pairAt(samba.urls.ldaps);
     const changes = {

@@ -63,8 +63,10 @@ async function addAll(
     (await confirmFormat(servers, 'groupRules', options));
   const add = async (change: AccessChange, count: number): Promise<boolean> => {
     const report = await requestAccessChange(servers, change, { id, isLast: count === total });
-    if (report.kind === 'done' && report.warning !== undefined && 'rule' in change)
-      printRuleWarning(change.rule, report.warning);
+    if (report.kind === 'done' && report.warning !== undefined) {
+      if ('rule' in change) printRuleWarning(change.rule, report.warning);
+      else console.error(`Warning: ${report.warning}. [LS_ACCESS_LITERAL]`);
+    }
     if (report.kind === 'done') done.added.count(change);
     else if (report.code === 'LS_ACCESS_USER_THERE') done.there += 1;
     else {

@@ -73,13 +73,16 @@ function linesOf(server: ServerName, result: Result): string[] {
   if (result.kind === 'untried') return [`${server}: not tried: ${result.why} [${result.code}]`];
   if (result.kind !== 'accepted')
     return [`${server}: ${cliErrors.LS_CLI_DIRECTORY(result.step, result.why)} [LS_CLI_DIRECTORY]`];
-  const { directory, user, dn, groups, role, grants, rules } = result;
+  const { directory, user, dn, groups, denyOnlyGroups = [], role, grants, rules } = result;
   return [
     `${server}: logged in at ${directory}`,
     ...rows('account', [`${user}  (${dn})`]),
     ...rows(
       'groups',
-      groups.map((group) => `${shortGroupName(group)}  (${group})`),
+      [...groups, ...denyOnlyGroups].map(
+        (group, n) =>
+          `${shortGroupName(group)}  (${group})${n < groups.length ? '' : ', only for rules that deny, unless ldap.groups is all'}`,
+      ),
     ),
     ...rows('role', [role ?? 'none, because ldap.roles names none of its groups']),
     ...(grants === undefined ? [] : rows('may', [grantsText(grants)])),

@@ -44,6 +44,7 @@ export class AccessState {
   readonly #checkpoints: AccessChangeSink;
   readonly #ruleCounter: RuleCounter = { rules: 0 };
   #usersWithoutScram = 0;
+  #groupDenials = 0;
   #rulesVersion: object = {};
   #userRevocation: object = {};
   #permissionRevocation: object = {};
@@ -87,6 +88,10 @@ export class AccessState {
   /** Number of users who have a password, but can't use it with SCRAM. */
   get usersWithoutScram(): number {
     return this.#usersWithoutScram;
+  }
+
+  get hasGroupDenials(): boolean {
+    return this.#groupDenials > 0;
   }
 
   get ruleCount(): number {
@@ -133,12 +138,13 @@ export class AccessState {
   /**
    * `anonymousName`: the rules of this name apply to clients without a user, in addition to those for
    * everybody; null: there is no such name. `directoryGroups`: the DNs of the groups of an account in the directory; null
-   * for other clients.
+   * for other clients. `denyOnlyGroups`: further ones, whose rules that allow don't apply.
    */
   aclOf(
     subject: AclSubject,
     anonymousName: string | null = null,
     directoryGroups: readonly string[] | null = null,
+    denyOnlyGroups?: readonly string[],
   ): AclChecker {
     const name =
       directoryGroups === null ? (subject.user ?? anonymousName) : directoryUser(subject.user ?? '', 1);
@@ -148,7 +154,11 @@ export class AccessState {
       this.#rulesOfGroup.get(key),
     );
     const rules = [own, common, ...ofGroups].filter((set) => set !== undefined);
-    return new AclChecker(subject, rules, this.#rules.size === 0, this.#ruleCounter);
+    const further =
+      denyOnlyGroups &&
+      [...directoryGroupKeys(denyOnlyGroups)].flatMap((key) => this.#rulesOfGroup.get(key) ?? []);
+    const deny = further === undefined ? rules : [...rules, ...further];
+    return new AclChecker(subject, { allow: rules, deny }, this.#rules.size === 0, this.#ruleCounter);
   }
 
   /** Returns false if there was nothing to remove, or no user to join a group. */
@@ -261,6 +271,7 @@ export class AccessState {
     const same = sets.get(key) ?? new RuleSet(rule.who);
     sets.set(key, same);
     same.add(rule);
+    if (rule.isGroup && rule.effect === 'deny') this.#groupDenials += 1;
     this.#rulesVersion = {};
   }
 
@@ -271,6 +282,7 @@ export class AccessState {
     const [sets, key] = this.#placeOf(rule);
     const same = sets.get(key);
     same?.delete(entry.item);
+    if (rule.isGroup && rule.effect === 'deny') this.#groupDenials -= 1;
     if (same?.isEmpty === true) sets.delete(key);
     if (!this.#unstoredRules.delete(entry)) this.#checkpoints.drop(accessKey('rule', entry.opId));
     if (rule.effect === 'allow') this.#permissionRevocation = {};

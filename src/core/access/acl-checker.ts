@@ -33,6 +33,7 @@ const SHARED = /^\$share\/[^/]+\/(?=.)/s;
 
 type Action = Exclude<RuleAction, 'both'>;
 
+type RulesByEffect = Readonly<Record<Rule['effect'], readonly RuleSet[]>>;
 /** Counts the rules checked so far. */
 export type RuleCounter = { rules: number };
 
@@ -42,13 +43,13 @@ export type RuleCounter = { rules: number };
  */
 export class AclChecker {
   readonly #subject: AclSubject;
-  readonly #rules: readonly RuleSet[];
+  readonly #rules: RulesByEffect;
   readonly #hasNoRules: boolean;
   readonly #ruleCounter: RuleCounter;
   readonly #expand: PlaceholderExpander;
   readonly #resultCache = new Map<string, boolean>();
 
-  constructor(subject: AclSubject, rules: readonly RuleSet[], hasNoRules: boolean, ruleCounter: RuleCounter) {
+  constructor(subject: AclSubject, rules: RulesByEffect, hasNoRules: boolean, ruleCounter: RuleCounter) {
     this.#subject = subject;
     this.#rules = rules;
     this.#hasNoRules = hasNoRules;
@@ -112,7 +113,7 @@ export class AclChecker {
     if (wildcard !== -1 && effect === 'allow') return false;
     const name = filter.slice(QUEUES.length, wildcard === -1 ? undefined : wildcard);
     const isHit = wildcard === -1 ? isInFamily : mayOverlapFamily;
-    for (const set of this.#rules)
+    for (const set of this.#rules[effect])
       for (const compiled of set.families?.values() ?? []) {
         const { rule } = compiled;
         this.#ruleCounter.rules += 1;
@@ -125,7 +126,7 @@ export class AclChecker {
 
   /** Returns the filters of the rules that apply to this client and may match the topics in question. */
   *#filters(action: Action, effect: Rule['effect'], requested: Levels): Generator<Levels> {
-    for (const set of this.#rules)
+    for (const set of this.#rules[effect])
       for (const compiled of set[action][effect].candidates(requested, this.#expand, effect === 'allow')) {
         this.#ruleCounter.rules += 1;
         const filter = isForClient(compiled.rule, this.#subject) ? filterFor(compiled, this.#subject) : null;

@@ -20,6 +20,7 @@ export { ACCESS_MAX } from './limits.ts';
 export { type AclChecker } from './acl-checker.ts';
 export { directoryGroupKeys, groupKey, groupNameIssue, isInGroup, shortGroupName } from './group-name.ts';
 export { appliesTo, isRuleOfUser, needsGroupRules, ruleIssue, ruleArguments, type Rule } from './acl-rule.ts';
+export { userWarning } from './user-warning.ts';
 export { ruleWarning } from './rule-warning.ts';
 export { decoyRecord, SCRAM_METHOD, scramRecord, ScramServer, type ScramStep } from './scram.ts';
 export { ACCESS_KINDS, type Membership } from './stored.ts';

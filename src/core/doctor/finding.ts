@@ -23,6 +23,7 @@ export type DoctorCheck =
   | 'timeouts'
   | 'forwards'
   | 'directory'
+  | 'rules'
   | 'server';
 
 export type Finding = Readonly<{

@@ -7,11 +7,10 @@ import type { LdapOptions } from './options.ts';
 import { refusal } from './step-error.ts';
 
 export const ID_ATTRIBUTES = ['objectGUID', 'entryUUID', 'nsUniqueId'];
-export const PASSWORD_TIME_ATTRIBUTES = ['pwdLastSet', 'pwdChangedTime'];
-export const CHANGE_TIME_ATTRIBUTES = ['entryCSN', 'modifyTimestamp'];
 const GROUP_ATTRIBUTES = ['memberOf', 'objectSid', 'primaryGroupID', 'uid', 'gidNumber'];
 
-export type FoundAccount = Readonly<{ entry: LdapEntry; name: string }>;
+/** `name`: `spelling`, folded. */
+export type FoundAccount = Readonly<{ entry: LdapEntry; name: string; spelling: string }>;
 
 const nameAttributeOf = ({ nameAttribute, kind }: LdapOptions): string =>
   nameAttribute || (kind === 'activeDirectory' ? 'sAMAccountName' : 'uid');
@@ -26,18 +25,20 @@ export async function findByLoginName(
   if (login === null) throw refusal('name', 'the name is empty or has another domain. Check ldap.domains');
   const attribute = nameAttributeOf(options);
   const { full, short } = login;
+  const unfolded = typed.replace(/^.*\\/s, '').trim();
+  const spellings = [unfolded, unfolded.replace(/@[^@]*$/, '')];
   let entry =
     options.kind === 'activeDirectory' && full.includes('@')
-      ? await findEntry(connection, options, 'userPrincipalName', full)
+      ? await findSpelled(connection, options, 'userPrincipalName', [full, ...spellings])
       : null;
   for (const value of new Set([full, short]))
-    entry ??= await findEntry(connection, options, attribute, value);
+    entry ??= await findSpelled(connection, options, attribute, [value, ...spellings]);
   if (entry === null) throw notFound(options);
-  const name = nameIn(entry, attribute);
+  const { name, spelling } = nameIn(entry, attribute);
   // Rules and sessions use this name, so it must lead to no other entry.
-  if (name !== full && (await findByName(connection, options, name)).entry.dn !== entry.dn)
+  if (name !== full && (await findByName(connection, options, name, spelling)).entry.dn !== entry.dn)
     throw refusal('name', `another entry has the same name as ${entry.dn}. Rename one of them`);
-  return { entry, name };
+  return { entry, name, spelling };
 }
 
 /** Accepts only the name that `findByLoginName` returns. */
@@ -45,11 +46,12 @@ export async function findByName(
   connection: LdapConnection,
   options: LdapOptions,
   name: string,
+  spelling = name,
 ): Promise<FoundAccount> {
   const attribute = nameAttributeOf(options);
-  const entry = await findEntry(connection, options, attribute, name);
-  if (entry === null || nameIn(entry, attribute) !== name) throw notFound(options);
-  return { entry, name };
+  const entry = await findSpelled(connection, options, attribute, [name, spelling]);
+  if (entry === null || nameIn(entry, attribute).name !== name) throw notFound(options);
+  return { entry, ...nameIn(entry, attribute) };
 }
 
 export const accountFilters = ({ kind, userFilter }: LdapOptions): string[] => [
@@ -72,6 +74,22 @@ export async function requireSomeAccount(connection: LdapConnection, options: Ld
     );
 }
 
+/** Directories fold fewer letters than `foldName`, for example not İ or a final Σ. So other spellings follow the folded one. */
+async function findSpelled(
+  connection: LdapConnection,
+  options: LdapOptions,
+  attribute: string,
+  [folded, ...others]: readonly [string, ...string[]],
+): Promise<LdapEntry | null> {
+  const spellings = [...others, folded.toUpperCase().normalize()].filter(
+    (one) => /[^ -~]/.test(one) && foldName(one) === folded,
+  );
+  let entry: LdapEntry | null = null;
+  for (const value of new Set([folded, ...spellings]))
+    entry ??= await findEntry(connection, options, attribute, value);
+  return entry;
+}
+
 async function findEntry(
   connection: LdapConnection,
   options: LdapOptions,
@@ -85,7 +103,8 @@ async function findEntry(
     filters: accountFilters(options),
     attributes: [
       ...new Set([nameAttributeOf(options), ...GROUP_ATTRIBUTES]),
-      ...[ID_ATTRIBUTES, PASSWORD_TIME_ATTRIBUTES, CHANGE_TIME_ATTRIBUTES, STATE_ATTRIBUTES].flat(),
+      ...ID_ATTRIBUTES,
+      ...STATE_ATTRIBUTES,
     ],
   });
   // A global catalogue also returns the accounts of child domains.
@@ -99,12 +118,12 @@ async function findEntry(
 }
 
 /** Of several names, the one in the DN counts, so that a new alias changes nothing. */
-function nameIn(entry: LdapEntry, attribute: string): string {
+function nameIn(entry: LdapEntry, attribute: string): Omit<FoundAccount, 'entry'> {
   const names = entry.all(attribute).map(foldName).sort();
   const name =
     names.find((one) => foldName(entry.dn).startsWith(foldName(`${attribute}=${one},`))) ?? names[0];
   if (name === undefined) throw refusal('name', `${entry.dn} shows no ${attribute}. Let ldap.bindDn read it`);
-  return name;
+  return { name, spelling: entry.all(attribute).find((one) => foldName(one) === name) ?? name };
 }
 
 const notFound = (options: LdapOptions): Error =>

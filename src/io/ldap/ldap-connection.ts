@@ -6,14 +6,18 @@ import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext, type TLSSocket } from 'node:tls';
 import type * as Ldapts from 'ldapts';
+import type { LookupAddress } from 'node:dns';
 import { errorText, type Clock } from '../../base/index.ts';
 import type { DirectoryStep } from '../../ports/index.ts';
+import { hostOf } from './host-addresses.ts';
 import { LdapEntry } from './ldap-entry.ts';
+import { parseFilter } from './parse-filter.ts';
 import { StepError } from './step-error.ts';
 
 export type LdapConnectionDeps = Readonly<{
   library: typeof Ldapts;
   url: string;
+  addresses: LookupAddress[];
   timeout: number;
   clock: Clock;
 }>;
@@ -28,6 +32,8 @@ export type Search = Readonly<{
   attributes: readonly string[];
   /** Without it, an incomplete result is an error. */
   countMax?: number;
+  /** Pages pass the server's size limit, but OpenLDAP leaves dynamic groups out of them. */
+  isPaged?: boolean;
 }>;
 
 const RESULT_TEXTS: Readonly<Record<number, string>> = {
@@ -56,14 +62,16 @@ export class LdapConnection {
   #secure: TLSSocket | null = null;
 
   constructor(deps: LdapConnectionDeps) {
-    const { hostname, port, protocol } = new URL(deps.url);
+    const { port, protocol } = new URL(deps.url);
     this.#deps = deps;
-    this.#host = hostname.replaceAll(/[[\]]/g, '');
+    this.#host = hostOf(deps.url);
     this.#usesStartTls = protocol === 'ldap:';
     this.#socket = connect({
       host: this.#host,
       port: Number(port) || (this.#usesStartTls ? 389 : 636),
       noDelay: true,
+      autoSelectFamily: true,
+      lookup: (_host, _options, found) => process.nextTick(found, null, deps.addresses),
     });
     this.#socket.on('error', () => this.close());
     this.#client = new deps.library.Client({
@@ -75,6 +83,7 @@ export class LdapConnection {
       // Makes the library ask for the TLS socket, even for ldap://.
       tlsOptions: { rejectUnauthorized: true },
     });
+    continueAfterEmptyPages(this.#client);
   }
 
   get isOpen(): boolean {
@@ -102,10 +111,10 @@ export class LdapConnection {
 
   /** Ignores references to other servers, so that no password goes to a server that the profile does not name. */
   search(step: DirectoryStep, search: Search): Promise<LdapEntry[]> {
-    const { AndFilter, EqualityFilter, FilterParser, OrFilter } = this.#deps.library;
+    const { AndFilter, EqualityFilter, OrFilter } = this.#deps.library;
     const { base, scope = 'sub', anyOf, filters = ['(objectClass=*)'], attributes, countMax } = search;
     return this.#request(step, `the search in ${base}`, async () => {
-      const all = filters.map((filter) => FilterParser.parseString(filter));
+      const all = filters.map((filter) => parseFilter(this.#deps.library, filter));
       const values = anyOf?.map(([attribute, value]) => new EqualityFilter({ attribute, value }));
       if (values !== undefined) all.unshift(new OrFilter({ filters: values }));
       const { searchEntries } = await this.#client.search(base, {
@@ -113,7 +122,7 @@ export class LdapConnection {
         filter: new AndFilter({ filters: all }),
         attributes: [...attributes],
         explicitBufferAttributes: ['objectGUID', 'objectSid'],
-        ...(countMax === undefined ? { paged: scope === 'sub' } : { sizeLimit: countMax }),
+        ...(countMax === undefined ? { paged: search.isPaged === true } : { sizeLimit: countMax }),
       });
       return searchEntries.map((entry) => new LdapEntry(entry));
     });
@@ -139,7 +148,10 @@ export class LdapConnection {
         reject(new StepError({ type: 'unavailable', step: failed, why }, result));
         if (result === null) this.close();
       };
-      const cancel = clock.after(timeout, () => fail('connect', `no answer within ${timeout} ms`, null));
+      // The groups of one account may be slow, which must not keep the server from others.
+      const cancel = clock.after(timeout, () =>
+        fail(step === 'groups' ? step : 'connect', `no answer within ${timeout} ms`, null),
+      );
       work()
         .finally(cancel)
         .then(resolve, (error: unknown) => {
@@ -152,4 +164,19 @@ export class LdapConnection {
         });
     });
   }
+}
+
+type Page = Readonly<{ searchReferences?: { uris: string[] }[] }> | undefined;
+
+/**
+ * Only an empty cookie ends a paged search, but the library also stops at a page without entries or references. So each
+ * page gets an empty reference. Source: RFC 2696 §3.
+ */
+function continueAfterEmptyPages(client: Ldapts.Client): void {
+  const send = Reflect.get(client, '_send') as (request: unknown) => Promise<Page>; // It has no public way to page.
+  Reflect.set(client, '_send', async (request: unknown): Promise<Page> => {
+    const page = await send.call(client, request);
+    page?.searchReferences?.push({ uris: [] });
+    return page;
+  });
 }

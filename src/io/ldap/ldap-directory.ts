@@ -1,20 +1,18 @@
 /** Logins by search and bind, on the first server of the directory that answers. Source: RFC 4513 §5.1. */
 import { isUtf8 } from 'node:buffer';
-import { required, type Clock } from '../../base/index.ts';
+import type { Clock } from '../../base/index.ts';
 import type {
   Directory,
   DirectoryAnswer,
   DirectoryFailure,
   DirectoryServerCheck,
 } from '../../ports/index.ts';
-import { whyDisabled, whyLocked } from './account-state.ts';
+import { whyDisabled, whyLocked, passwordStateOf, passwordTimeOf } from './account-state.ts';
 import {
   accountFilters,
-  CHANGE_TIME_ATTRIBUTES,
   findByLoginName,
   findByName,
   ID_ATTRIBUTES,
-  PASSWORD_TIME_ATTRIBUTES,
   requireSomeAccount,
   type FoundAccount,
 } from './find-account.ts';
@@ -34,8 +32,11 @@ export class LdapDirectory implements Directory {
   readonly #options: LdapOptions;
   readonly #clock: Clock;
   readonly #servers: readonly LdapServer[];
+  readonly #hasDenials: () => boolean;
 
-  constructor(options: LdapOptions, clock: Clock) {
+  /** `hasDenials`: returns true if a rule denies something to a group. */
+  constructor(options: LdapOptions, clock: Clock, hasDenials = (): boolean => true) {
+    this.#hasDenials = hasDenials;
     this.#options = options;
     this.#clock = clock;
     this.#servers = options.servers.map((url) => new LdapServer(url, options, clock));
@@ -51,20 +52,30 @@ export class LdapDirectory implements Directory {
     );
   }
 
-  find(name: string): Promise<DirectoryAnswer> {
-    return this.#ask((connection) => findByName(connection, this.#options, name), null);
+  find(name: string, spelling?: string): Promise<DirectoryAnswer> {
+    return this.#ask((connection) => findByName(connection, this.#options, name, spelling), null);
   }
 
   checkServers(): Promise<readonly DirectoryServerCheck[]> {
     return Promise.all(this.#servers.map((server) => this.#check(server)));
   }
 
-  /** For `doctor`: returns the DNs of the groups with these names. */
-  inspect(url: string, groups: readonly string[]): Promise<string[] | DirectoryFailure> {
-    const server = this.#servers.find((one) => one.url === url);
-    return required(server, 'a server of the profile').request((connection) =>
-      findGroups(connection, this.#options, groups),
-    );
+  /** Returns the DNs of the groups with these names. */
+  findGroups(
+    names: readonly string[],
+  ): Promise<Readonly<{ type: 'found'; dns: string[] }> | DirectoryFailure> {
+    return this.#first(async (connection) => ({
+      type: 'found',
+      dns: await findGroups(connection, this.#options, names),
+    }));
+  }
+
+  /** Returns the name in rules of the account that a login name leads to. */
+  findName(typed: string): Promise<Readonly<{ type: 'found'; name: string }> | DirectoryFailure> {
+    return this.#first(async (connection) => ({
+      type: 'found',
+      name: (await findByLoginName(connection, this.#options, typed)).name,
+    }));
   }
 
   close(): void {
@@ -91,18 +102,25 @@ export class LdapDirectory implements Directory {
     return { server: server.url, ms: Math.round(this.#clock.now() - start), failure, certificateExpiresAt };
   }
 
+  #ask(lookup: Lookup, password: string | null): Promise<DirectoryAnswer> {
+    return this.#first(async (connection, server) =>
+      this.#answer(server, connection, await lookup(connection), password),
+    );
+  }
+
   /** A refusal is final, because each further bind would count towards a lockout. */
-  async #ask(lookup: Lookup, password: string | null): Promise<DirectoryAnswer> {
+  async #first<T extends Readonly<{ type: 'found' }>>(
+    work: (connection: LdapConnection, server: LdapServer) => Promise<T | DirectoryFailure>,
+  ): Promise<T | DirectoryFailure> {
     const failures: DirectoryFailure[] = [];
     for (const server of this.#servers.toSorted((a, b) => Number(a.hasFailed) - Number(b.hasFailed))) {
-      const answer = await server.request(async (connection) =>
-        this.#answer(server, connection, await lookup(connection), password),
-      );
+      const answer = await server.request((connection) => work(connection, server));
       if (answer.type !== 'unavailable') return answer;
       failures.push(answer);
     }
     const why = [...new Set(failures.map((failure) => failure.why))].join('. ') || 'ldap.servers is empty';
-    return { type: 'unavailable', step: failures[0]?.step ?? 'connect', why };
+    const furthest = failures.find(({ name }) => name !== undefined) ?? failures[0];
+    return { type: 'unavailable', step: 'connect', ...furthest, why };
   }
 
   async #answer(
@@ -111,31 +129,42 @@ export class LdapDirectory implements Directory {
     found: FoundAccount,
     password: string | null,
   ): Promise<DirectoryAnswer> {
-    const { name } = found;
+    const { name, spelling } = found;
     let { entry } = found;
+    const passwordTime = passwordTimeOf(entry);
     try {
       const id = entry.first(...ID_ATTRIBUTES);
-      const passwordTime = entry.first(...PASSWORD_TIME_ATTRIBUTES);
       if (id === null)
         throw refusal('search', `${entry.dn} shows no entryUUID or objectGUID. Let ldap.bindDn read it`);
       if (password !== null) {
         await this.#bind(server, entry, password);
         // In OpenLDAP, a bind can change the entry: it removes a lock that has run out.
-        if (this.#options.kind === 'ldap') ({ entry } = await findByName(connection, this.#options, name));
+        if (this.#options.kind === 'ldap')
+          ({ entry } = await findByName(connection, this.#options, name, spelling));
       }
       this.#requireEnabled(entry);
-      const groups = await readGroups(connection, this.#options, entry);
+      const groups = await readGroups(connection, this.#options, entry, this.#hasDenials());
       const why = whyLocked(entry, this.#clock.wall());
-      if (why !== null) return { type: 'refused', step: 'lockout', why, name, groups };
-      const passwordVersion = passwordTime ?? entry.first(...CHANGE_TIME_ATTRIBUTES) ?? '';
+      if (why !== null) return { type: 'refused', step: 'lockout', why, name, ...groups };
       return {
         type: 'found',
         server: server.url,
-        entry: { id, dn: entry.dn, name, groups, passwordVersion },
+        entry: {
+          id,
+          dn: entry.dn,
+          name,
+          ...(spelling !== name && { spelling }),
+          ...groups,
+          ...passwordStateOf(entry, passwordTime),
+        },
       };
     } catch (error) {
-      if (error instanceof StepError && error.failure.type === 'refused') return { name, ...error.failure };
-      throw error;
+      if (!(error instanceof StepError)) throw error;
+      if (error.failure.type === 'refused') return { name, ...error.failure };
+      // What the entry itself shows applies even without its groups.
+      const why = whyLocked(entry, this.#clock.wall());
+      if (why !== null) return { type: 'refused', step: 'lockout', why, name };
+      throw new StepError({ name, passwordVersion: passwordTime, ...error.failure });
     }
   }
 

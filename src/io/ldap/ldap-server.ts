@@ -3,6 +3,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { errorText, type Cancel, type Clock } from '../../base/index.ts';
 import type { DirectoryFailure, DirectoryStep } from '../../ports/index.ts';
 import { authoritiesIn, readPasswordFile } from '../credentials/index.ts';
+import { HostAddresses } from './host-addresses.ts';
 import { LdapConnection } from './ldap-connection.ts';
 import type { LdapOptions } from './options.ts';
 import { StepError } from './step-error.ts';
@@ -14,6 +15,7 @@ export class LdapServer {
   readonly url: string;
   readonly #options: LdapOptions;
   readonly #clock: Clock;
+  readonly #addresses: HostAddresses;
   /** Bound as the service account. Each serves one request at a time, because OpenLDAP pages only one search. */
   readonly #idle = new Map<LdapConnection, Cancel>();
   #trusted: Readonly<{ ca: string; context: SecureContext }> | null = null;
@@ -24,6 +26,7 @@ export class LdapServer {
     this.url = url;
     this.#options = options;
     this.#clock = clock;
+    this.#addresses = new HostAddresses(url, clock);
   }
 
   get hasFailed(): boolean {
@@ -91,9 +94,17 @@ export class LdapServer {
     const context = await this.#secureContext().catch((error: unknown) => {
       throw unavailable('tls', 'ldap.caFile', error);
     });
+    const addresses = await this.#addresses.get().catch((error: unknown) => {
+      throw unavailable(
+        'connect',
+        this.url,
+        `its name was not resolved: ${errorText(error)}. Check ldap.servers and the name servers`,
+      );
+    });
     const library = await import('ldapts');
     const connection = new LdapConnection({
       library,
+      addresses,
       url: this.url,
       timeout: this.#options.timeout,
       clock: this.#clock,

@@ -66,11 +66,15 @@ export const ldapOptions = {
   ),
   groups: choice(
     'nested',
-    ['nested', 'none'] as const,
-    'Groups of an account. nested: its groups, and the groups that contain them. none: no groups are read, for a directory that has none.',
+    ['nested', 'all', 'none'] as const,
+    'Groups of an account. all: its groups, and the groups that contain them. nested: the same, but dynamic groups, and groups that contain it only through one outside ldap.groupBase, count only for rules that deny. none: no groups are read, for a directory that has none.',
     same,
   ),
-  groupBase: text('', 'DN below which groups are searched. Empty: the domain (dc=…) of ldap.base.', optional),
+  groupBase: text(
+    '',
+    'DN of the groups that rules and roles can name. Empty: the domain (dc=…) of ldap.base.',
+    optional,
+  ),
   roles: {
     look: groupsWithRole('look'),
     member: groupsWithRole('member'),

@@ -3,6 +3,7 @@
  * deny something to a missing group. Source: RFC 4519 §3.5, §3.6; RFC 2307; [MS-ADA3] primaryGroupID.
  */
 import { domainOf, foldName } from '../../core/access/index.ts';
+import type { DirectoryEntry } from '../../ports/index.ts';
 import type { LdapConnection, Search } from './ldap-connection.ts';
 import type { LdapEntry } from './ldap-entry.ts';
 import type { LdapOptions } from './options.ts';
@@ -12,6 +13,8 @@ const GROUPS_MAX = 2_000;
 const VALUES_PER_SEARCH = 100;
 /** Results that a working server gives: limits, a referral, a missing or invalid base, no permission. */
 const UNREADABLE = [1, 3, 4, 10, 11, 32, 34, 48, 50, 53];
+const TOO_MANY = [4, 11];
+const IS_DYNAMIC = '(|(memberURL=*)(labeledURI=*))';
 const HAS_MEMBERS = '(member=*)(uniqueMember=*)(memberUid=*)';
 const IS_GROUP = `(|${HAS_MEMBERS}(objectClass=group)(objectClass=posixGroup))`;
 
@@ -20,25 +23,64 @@ type Values = NonNullable<Search['anyOf']>;
 const groupBaseOf = ({ groupBase, base }: LdapOptions): string =>
   groupBase || (/(?:^|,)\s*(dc\s*=.*)$/i.exec(base)?.[1] ?? base);
 
-/** Returns their DNs, sorted. */
+/** Where the groups in between may be: in the domain, or else in what both bases have in common. */
+function nestingBaseOf(options: LdapOptions): string {
+  const base = groupBaseOf(options);
+  if (domainOf(base) !== '') return groupBaseOf({ ...options, groupBase: '', base });
+  const ancestors = base.split(/(?<!\\),/).map((_, n, parts) => parts.slice(n).join(','));
+  return ancestors.find((dn) => isBelow(options.base, dn)) ?? base;
+}
+
+/** `hasDenials`: a rule denies something to a group. Otherwise the groups that count only for those may be unreadable. */
 export async function readGroups(
   connection: LdapConnection,
   options: LdapOptions,
   account: LdapEntry,
-): Promise<string[]> {
-  if (options.groups === 'none') return [];
+  hasDenials: boolean,
+): Promise<Pick<DirectoryEntry, 'groups' | 'denyOnlyGroups'>> {
+  if (options.groups === 'none') return { groups: [] };
+  const base = groupBaseOf(options);
   try {
-    const groups = await nestedGroups(connection, options, account);
-    requireListedGroups(options, account, groups);
+    const primary =
+      options.kind === 'activeDirectory' ? [await primaryGroup(connection, options, account)] : [];
+    const near = await nestedGroups(options, base, [account, ...primary], (search) =>
+      connection.search('groups', { isPaged: true, ...search }),
+    );
     // A POSIX group is found by its number, even if its members are hidden.
-    if (groups.every((group) => group.first('gidNumber') !== null))
+    if (near.every((group) => group.first('gidNumber') !== null || !isBelow(group.dn, base)))
       await requireReadableGroups(connection, options);
-    return groups
-      .filter(isSecurityGroup)
-      .map(({ dn }) => dn)
-      .sort();
+    const all = await nestedGroups(options, nestingBaseOf(options), [account, ...near], (search) =>
+      withDynamicGroups(connection, search),
+    )
+      .then((found) => requireListedGroups(nestingBaseOf(options), account, found))
+      .catch((error: unknown) => {
+        if (hasDenials || options.groups === 'all') throw error;
+        return requireListedGroups(base, account, near);
+      });
+    const foundBelow = new Set(near.slice(primary.length).map(({ dn }) => dn));
+    const dnsOf = (some: readonly LdapEntry[]): string[] =>
+      some
+        .filter(isSecurityGroup)
+        .map(({ dn }) => dn)
+        .filter((dn) => foundBelow.has(dn) || isBelow(dn, base))
+        .sort();
+    const groups = new Set(dnsOf(options.groups === 'all' ? all : near));
+    const further = dnsOf(all).filter((dn) => !groups.has(dn));
+    return { groups: [...groups], ...(further.length > 0 && { denyOnlyGroups: further }) };
   } catch (error) {
     throw hasResult(error, UNREADABLE) ? refusal('groups', error.message) : error;
+  }
+}
+
+async function withDynamicGroups(connection: LdapConnection, search: Search): Promise<LdapEntry[]> {
+  try {
+    return await connection.search('groups', search);
+  } catch (error) {
+    if (!hasResult(error, TOO_MANY)) throw error;
+    return [
+      ...(await connection.search('groups', { isPaged: true, ...search })),
+      ...(await connection.search('groups', { ...search, filters: [IS_DYNAMIC] })),
+    ];
   }
 }
 
@@ -69,7 +111,7 @@ export async function findGroups(
     options.groups === 'none' ? [] : names.map((name) => ['cn', name.trim().normalize()] as const);
   const dns = new Set<string>();
   while (pending.length > 0) {
-    const found = await connection.search('groups', {
+    const found = await withDynamicGroups(connection, {
       anyOf: pending.splice(0, VALUES_PER_SEARCH),
       ...search,
     });
@@ -78,35 +120,33 @@ export async function findGroups(
   return [...dns].sort();
 }
 
+/** Returns the known groups of the account, and those below `base` that contain it or them. */
 async function nestedGroups(
-  connection: LdapConnection,
   options: LdapOptions,
-  account: LdapEntry,
+  base: string,
+  [account, ...known]: readonly [LdapEntry, ...LdapEntry[]],
+  find: (search: Search) => Promise<LdapEntry[]>,
 ): Promise<LdapEntry[]> {
   const isWindows = options.kind === 'activeDirectory';
   const containing = ({ dn }: LdapEntry): Values =>
     (isWindows ? ['member'] : ['member', 'uniqueMember']).map((attribute) => [attribute, dn]);
-  const search = {
-    base: groupBaseOf(options),
-    filters: [IS_GROUP],
-    attributes: ['groupType', 'memberOf', 'gidNumber'],
-  };
+  const search = { base, filters: [IS_GROUP], attributes: ['groupType', 'memberOf', 'gidNumber'] };
   const pending = [...containing(account)];
   const groups = new Map<string, LdapEntry>();
   const add = (group: LdapEntry): void => {
     if (!groups.has(group.dn) && isSecurityGroup(group)) pending.push(...containing(group));
     groups.set(group.dn, group);
   };
-  if (isWindows) {
-    const primary = await primaryGroup(connection, options, account);
-    if (isBelow(primary.dn, search.base)) add(primary);
-    else pending.push(...containing(primary));
-  } else pending.push(...posixValues(account));
+  for (const group of known) add(group);
+  if (!isWindows) pending.push(...posixValues(account));
   while (pending.length > 0) {
     const anyOf = pending.splice(0, VALUES_PER_SEARCH);
-    for (const group of await connection.search('groups', { anyOf, ...search })) add(group);
+    for (const group of await find({ anyOf, ...search })) add(group);
     if (groups.size > GROUPS_MAX)
-      throw refusal('groups', `${account.dn} has more than ${GROUPS_MAX} groups. Narrow ldap.groupBase`);
+      throw refusal(
+        'groups',
+        `${account.dn} has more than ${GROUPS_MAX} groups below ${base}. Remove it from some`,
+      );
   }
   return [...groups.values()];
 }
@@ -135,9 +175,8 @@ async function primaryGroup(
   return group;
 }
 
-/** Compares the groups with `memberOf`, if the directory has that. */
-function requireListedGroups(options: LdapOptions, account: LdapEntry, groups: readonly LdapEntry[]): void {
-  const base = groupBaseOf(options);
+/** Compares the groups with `memberOf`, if the directory has that. Returns them. */
+function requireListedGroups(base: string, account: LdapEntry, groups: LdapEntry[]): LdapEntry[] {
   const found = new Set(groups.map(({ dn }) => comparable(dn)));
   const hidden = [account, ...groups.filter(isSecurityGroup)]
     .flatMap((entry) => entry.all('memberOf'))
@@ -145,16 +184,21 @@ function requireListedGroups(options: LdapOptions, account: LdapEntry, groups: r
   if (hidden !== undefined)
     throw refusal(
       'groups',
-      `the members of ${hidden} are not visible. Let ldap.bindDn read them, or narrow ldap.groupBase`,
+      `the members of ${hidden} are not visible. Let ldap.bindDn read them, because a denial may apply through this group`,
     );
+  return groups;
 }
 
 /** Active Directory's distribution groups, whose type is positive, give no permissions. */
 const isSecurityGroup = (group: LdapEntry): boolean => Number(group.first('groupType')) <= 0;
 
 const comparable = (dn: string): string =>
-  foldName(dn)
-    .replaceAll('\\,', '\\2c')
+  foldName(
+    dn.replaceAll(/(?:\\[89a-f][\da-f])+/gi, (hex) =>
+      Buffer.from(hex.replaceAll('\\', ''), 'hex').toString(),
+    ),
+  )
+    .replaceAll(/\\([,+"\\<>;=#])/g, (_, sign: string) => `\\${Buffer.from(sign).toString('hex')}`)
     .replaceAll(/ ?([,=]) ?/g, '$1');
 
 const isBelow = (dn: string, base: string): boolean =>

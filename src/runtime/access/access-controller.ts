@@ -120,7 +120,7 @@ export class AccessController implements Access {
     const owner = this.#directory?.ownerOf(user) ?? null;
     if (owner === null) return null;
     return owner.state === 'enabled' || owner.state === 'suspended'
-      ? state.aclOf({ user: owner.name, clientId }, null, owner.groups)
+      ? state.aclOf({ user: owner.name, clientId }, null, owner.groups, owner.denyOnlyGroups)
       : NO_ACCESS;
   }
 }

@@ -3,24 +3,26 @@
  * so the other one knows it after a failover. A server that is not active keeps its changes in memory.
  */
 import type { LoginName, ScryptCost } from '../../core/access/index.ts';
+import type { DirectoryEntry } from '../../ports/index.ts';
 
 /** Times are pair times. A record is never removed, because its generation tells the owners of sessions apart. */
-export type AccountRecord = Readonly<{
-  name: string;
-  id: string;
-  /** Counts the entries that have had this name. */
-  generation: number;
-  /** `suspended`: locked or not found. It can't log in, but keeps its subscriptions. */
-  state: 'enabled' | 'suspended' | 'disabled';
-  groups: readonly string[];
-  passwordVersion: string;
-  /** Null if no earlier login is valid any more. */
-  fingerprint: string | null;
-  /** The last password that the directory accepted. Salt and hash are in base64. */
-  password: Readonly<{ cost: ScryptCost; salt: string; hash: string }> | null;
-  confirmedAt: number;
-  usedAt: number;
-}>;
+export type AccountRecord = Pick<DirectoryEntry, 'spelling' | 'denyOnlyGroups' | 'oldPasswordUntil'> &
+  Readonly<{
+    name: string;
+    id: string;
+    /** Counts the entries that have had this name. */
+    generation: number;
+    /** `suspended`: locked or not found. It can't log in, but keeps its subscriptions. */
+    state: 'enabled' | 'suspended' | 'disabled';
+    groups: readonly string[];
+    passwordVersion: string;
+    /** Null if no earlier login is valid any more. */
+    fingerprint: string | null;
+    /** The last password that the directory accepted. Salt and hash are in base64. */
+    password: Readonly<{ cost: ScryptCost; salt: string; hash: string }> | null;
+    confirmedAt: number;
+    usedAt: number;
+  }>;
 
 type Written = AccountRecord & Readonly<{ writtenAt: number }>;
 

@@ -9,8 +9,12 @@ export type DirectoryAccount = Readonly<{
   name: string;
   /** DNs, including nested groups. */
   groups: readonly string[];
-  /** A login is valid while the account has the same fingerprint. It changes with the entry's ID and password. */
+  /** A login is valid while the account has the same fingerprint. It never returns after a logout. */
   fingerprint: string;
+  /** The same on both servers. It changes with the entry's ID and password. */
+  entryMark: string;
+  /** As in `DirectoryEntry`. */
+  oldPasswordUntil?: number | undefined;
 }>;
 
 export type DirectoryLogin = Readonly<{
@@ -27,6 +31,9 @@ export type DirectoryLoginResult =
   | Readonly<{ type: 'accepted'; account: DirectoryAccount }>
   | DirectoryFailure;
 
+/** `next`: null if the account was logged out. */
+export type AccountListener = (previous: DirectoryAccount, next: DirectoryAccount | null) => void;
+
 /** Works on both servers. Only what the active server learns is replicated. */
 export interface DirectoryAccess {
   /** False while `ldap.servers` is empty. */
@@ -38,17 +45,19 @@ export interface DirectoryAccess {
    * refused, or not confirmed in time.
    */
   current(user: string): DirectoryAccount | null;
-  /** Like `current`, for the name of an account that may have logged in on the other server. Compare its fingerprint. */
+  /** Like `current`, for the name of an account that may have logged in on the other server. Compare its mark. */
   resume(name: string): Promise<DirectoryLoginResult>;
   /** `listener` is called when an account may have lost its access, or has other groups. */
   onChange(listener: () => void): void;
+  /** The same at once, for each such account. */
+  onAccountChange(listener: AccountListener): void;
   /** Asks the directory, and neither reads nor changes the cache. */
   tryLogin(name: string, password: Uint8Array): Promise<DirectoryAnswer>;
   checkServers(): Promise<readonly DirectoryServerCheck[]>;
 }
 
 /** The owner of a session, as the directory last described it, however long ago. */
-export type DirectoryOwner = Pick<AccountRecord, 'name' | 'groups'> &
+export type DirectoryOwner = Pick<AccountRecord, 'name' | 'groups' | 'denyOnlyGroups'> &
   Readonly<{
     /** `replaced`: another entry has logged in with its name. */
     state: AccountRecord['state'] | 'replaced';

@@ -2,18 +2,22 @@
  * Decides which directory accounts have access: applies the directory's answers to their records, checks them again, and
  * ends an access that was not confirmed in time.
  */
-import { turnsOf, type Cancel, type Clock } from '../../base/index.ts';
+import { turnsOf, countWithNoun, type Cancel, type Clock } from '../../base/index.ts';
 import { accountNameOf, directoryUser, sha512 } from '../../core/access/index.ts';
 import type { Directory, DirectoryEntry, DirectoryFailure } from '../../ports/index.ts';
 import type { AccountRecord, AccountRecords } from './account-records.ts';
-import type { DirectoryAccount } from './directory-access.ts';
+import type { DirectoryAccount, AccountListener } from './directory-access.ts';
 import type { DirectoryLoginOptions } from './options.ts';
+import type { PasswordsInUse } from './passwords-in-use.ts';
 
 const CONCURRENT_CHECKS = 4;
+const CHANGED = 'its password or its entry has changed';
 const LOGGED_OUT = { fingerprint: null, password: null } as const;
 
 export type DirectoryAccountsDeps = Readonly<{
   records: AccountRecords;
+  passwordsInUse: PasswordsInUse;
+  onAccountChange: AccountListener;
   options: () => DirectoryLoginOptions;
   /** Returns the users of all connections, sessions and durable subscriptions. */
   usersInUse: () => Iterable<string | null>;
@@ -27,7 +31,17 @@ export type DirectoryAccountsDeps = Readonly<{
 export const userOf = ({ name, generation }: AccountRecord): string => directoryUser(name, generation);
 
 const hasSameGroups = (a: AccountRecord, b: AccountRecord): boolean =>
-  a.groups.join('\n') === b.groups.join('\n');
+  JSON.stringify([a.groups, a.denyOnlyGroups]) === JSON.stringify([b.groups, b.denyOnlyGroups]);
+
+const recordedOf = ({
+  name,
+  id,
+  spelling,
+  groups,
+  denyOnlyGroups,
+  passwordVersion,
+  oldPasswordUntil,
+}: DirectoryEntry) => ({ name, id, spelling, groups, denyOnlyGroups, passwordVersion, oldPasswordUntil });
 
 /** A deleted account looks like one that a wrong base, a missing permission or an incomplete replica hides. */
 function stateAfter(
@@ -44,9 +58,21 @@ export class DirectoryAccounts {
   readonly #expiryTimers = new Map<string, Cancel>();
   /** The accounts that were asked for since the last check. */
   #used = new Set<string>();
+  /** How often this process has logged each account out. */
+  readonly #logouts = new Map<string, number>();
+  /** Why no server has answered the last check of an account. */
+  readonly #unanswered = new Map<string, string>();
 
   constructor(deps: DirectoryAccountsDeps) {
     this.#deps = deps;
+  }
+
+  /** Null unless an account depends on an earlier answer. */
+  get whyUnanswered(): string | null {
+    const [first] = this.#unanswered;
+    return first === undefined
+      ? null
+      : `${countWithNoun(this.#unanswered.size, 'account')} can't be checked, so earlier groups apply until ldap.outageGrace is over. For ${directoryUser(first[0], 1)}: ${first[1]}`;
   }
 
   /** Returns the record with the name of this user, which may be of a later generation. */
@@ -59,11 +85,11 @@ export class DirectoryAccounts {
   current(user: string): DirectoryAccount | null {
     const record = this.recordOf(user);
     if (record === null || userOf(record) !== user) return null;
-    const { name, groups, fingerprint, confirmedAt } = record;
+    const { name, fingerprint, confirmedAt } = record;
     if (fingerprint === null || this.#msLeft(confirmedAt) <= 0) return null;
     this.#used.add(name);
     if (!this.#expiryTimers.has(user)) this.#watchExpiry(user);
-    return { user, name, groups, fingerprint };
+    return this.#accountOf(record);
   }
 
   /**
@@ -71,7 +97,7 @@ export class DirectoryAccounts {
    * password, although its version may differ.
    */
   accept(entry: DirectoryEntry, askedAt: number, isSamePassword: boolean): AccountRecord | null {
-    const { name, id, groups, passwordVersion } = entry;
+    const { name, id, passwordVersion } = entry;
     const previous = this.#deps.records.get(name);
     const isSameEntry = previous?.id === id;
     const wasLoggedOut = isSameEntry && previous.fingerprint === null && previous.writtenAt > askedAt;
@@ -80,7 +106,7 @@ export class DirectoryAccounts {
     const kept =
       isSameEntry && (isSamePassword || previous.passwordVersion === passwordVersion) ? previous : LOGGED_OUT;
     const record: AccountRecord = {
-      ...{ name, id, groups, passwordVersion },
+      ...recordedOf(entry),
       generation: (previous?.generation ?? 0) + (isSameEntry ? 0 : 1),
       state: 'enabled',
       fingerprint: kept.fingerprint ?? sha512(Buffer.from(`${id} ${passwordVersion}`)).toString('hex', 0, 8),
@@ -88,16 +114,18 @@ export class DirectoryAccounts {
       confirmedAt: askedAt,
       usedAt: askedAt,
     };
-    this.#update(record, 'its password or its entry has changed');
+    this.#update(record, CHANGED);
     return record;
   }
 
   /** Ends the logins of an account. It keeps its subscriptions unless it is disabled. */
-  refuse(name: string, failure: Pick<DirectoryFailure, 'step' | 'why' | 'groups'>): void {
+  refuse(name: string, failure: Pick<DirectoryFailure, 'step' | 'why' | 'groups' | 'denyOnlyGroups'>): void {
     const record = this.#deps.records.get(name);
     if (record === null) return;
-    const { step, why, groups = record.groups } = failure;
-    const next = { ...record, ...LOGGED_OUT, groups, state: stateAfter(step, record.state) };
+    const { step, why } = failure;
+    const { groups = [], denyOnlyGroups } = failure.groups === undefined ? record : failure;
+    this.#deps.passwordsInUse.forget(name);
+    const next = { ...record, ...LOGGED_OUT, groups, denyOnlyGroups, state: stateAfter(step, record.state) };
     if (next.state !== record.state || record.fingerprint !== null || !hasSameGroups(record, next))
       this.#update(next, why);
   }
@@ -107,8 +135,9 @@ export class DirectoryAccounts {
    * more. `directory` returns null while it can't be asked.
    */
   async checkAll(directory: () => Directory | null, keepsPasswords: boolean): Promise<void> {
-    const { records, usersInUse, clock } = this.#deps;
-    const names = await records.names();
+    const { records, passwordsInUse, usersInUse, clock } = this.#deps;
+    const names = new Set([...(await records.names()), ...passwordsInUse.names()]);
+    for (const name of this.#unanswered.keys()) if (!names.has(name)) this.#unanswered.delete(name);
     if (names.size === 0) return;
     const used = this.#used;
     this.#used = new Set();
@@ -119,6 +148,8 @@ export class DirectoryAccounts {
       if (record === null) return;
       const isNeeded = used.has(name) || this.#msLeft(record.usedAt) > 0;
       if (isNeeded) due.push(name);
+      else this.#unanswered.delete(name);
+      if (!isNeeded || record.fingerprint === null) passwordsInUse.forget(name);
       if (!isNeeded && record.fingerprint !== null) void records.set({ ...record, ...LOGGED_OUT });
       else if (!keepsPasswords && record.password !== null) void records.set({ ...record, password: null });
     });
@@ -134,25 +165,59 @@ export class DirectoryAccounts {
   }
 
   async check(directory: Directory, name: string, isUsed: boolean): Promise<void> {
-    const askedAt = this.#deps.time();
-    const answer = await directory.find(name);
-    const record = this.#deps.records.get(name);
+    const { records, passwordsInUse, options, time } = this.#deps;
+    const [askedAt, before] = [time(), records.get(name)];
+    const found = await directory.find(name, before?.spelling);
+    const bound =
+      found.type === 'found' && found.entry.id === before?.id && !this.#hasNewPassword(before, found.entry)
+        ? await passwordsInUse.recheck(directory, found.entry, askedAt, options().recheckWithin)
+        : null;
+    const latest = bound ?? found;
+    if (latest.type === 'unavailable') this.#unanswered.set(name, latest.why);
+    else this.#unanswered.delete(name);
+    if (bound?.type === 'refused') return this.refuse(name, bound);
+    const answer = bound?.type === 'found' ? bound : found;
+    const record = records.get(name);
     // A login may have brought a newer answer meanwhile.
-    if (answer.type === 'unavailable' || record === null || record.confirmedAt > askedAt) return;
-    if (answer.type !== 'found') return this.refuse(name, answer);
-    const { id, groups, passwordVersion } = answer.entry;
-    if (id !== record.id) return this.refuse(name, { step: 'name', why: 'another entry has its name now' });
+    if (record === null || record.confirmedAt > askedAt) return;
+    if (answer.type !== 'found') {
+      if (answer.type === 'refused') this.refuse(name, answer);
+      else if ((answer.passwordVersion ?? record.passwordVersion) !== record.passwordVersion)
+        this.refuse(name, { step: 'password', why: CHANGED });
+      return;
+    }
+    if (answer.entry.id !== record.id)
+      return this.refuse(name, { step: 'name', why: 'another entry has its name now' });
     this.#update(
       {
         ...record,
-        ...(passwordVersion === record.passwordVersion ? {} : LOGGED_OUT),
-        ...{ groups, passwordVersion },
+        ...(this.#hasNewPassword(record, answer.entry) && LOGGED_OUT),
+        ...recordedOf(answer.entry),
         state: 'enabled',
-        confirmedAt: askedAt,
+        confirmedAt: latest.type === 'found' ? askedAt : record.confirmedAt,
         usedAt: isUsed ? askedAt : record.usedAt,
       },
-      'its password or its entry has changed',
+      CHANGED,
     );
+  }
+
+  /**
+   * A change of the entry counts only if no bind can tell. A password policy that counts failures would have recorded the
+   * time of a new password.
+   */
+  #hasNewPassword(record: AccountRecord, entry: DirectoryEntry): boolean {
+    if (entry.passwordVersion === record.passwordVersion) return false;
+    return (
+      !entry.isVersionOfEntry ||
+      !(entry.hasFailedBinds === true || this.#deps.passwordsInUse.hasAny(entry.name))
+    );
+  }
+
+  #accountOf(record: AccountRecord): DirectoryAccount {
+    const { name, groups, oldPasswordUntil } = record;
+    const entryMark = record.fingerprint ?? '';
+    const fingerprint = `${entryMark} ${this.#logouts.get(name) ?? 0}`;
+    return { user: userOf(record), name, groups, fingerprint, entryMark, oldPasswordUntil };
   }
 
   /** `current` starts them again. */
@@ -163,11 +228,17 @@ export class DirectoryAccounts {
 
   /** `why`: the reason if earlier logins end. */
   #update(record: AccountRecord, why: string): void {
-    const { records, onChange } = this.#deps;
+    const { records, passwordsInUse, onChange, onAccountChange } = this.#deps;
     const previous = records.get(record.name);
     void records.set(record);
     if (previous === null || previous.state === 'disabled') return;
     const isLoggedOut = previous.fingerprint !== null && previous.fingerprint !== record.fingerprint;
+    if (isLoggedOut) {
+      passwordsInUse.forget(record.name);
+      this.#logouts.set(record.name, (this.#logouts.get(record.name) ?? 0) + 1);
+    }
+    if (isLoggedOut || (previous.fingerprint !== null && !hasSameGroups(previous, record)))
+      onAccountChange(this.#accountOf(previous), isLoggedOut ? null : this.#accountOf(record));
     const isRefused = record.state !== 'enabled' && record.state !== previous.state;
     if (isLoggedOut || isRefused || record.id !== previous.id)
       onChange(userOf(previous), `was logged out: ${why}`);
@@ -184,11 +255,13 @@ export class DirectoryAccounts {
         user,
         this.#deps.clock.after(ms, () => this.#watchExpiry(user)),
       );
-    else
+    else {
+      this.#deps.onAccountChange(this.#accountOf(record), null);
       this.#deps.onChange(
         user,
         'was logged out: the directory has not confirmed it, and ldap.outageGrace is over',
       );
+    }
   }
 
   #msLeft(since: number): number {

@@ -5,6 +5,7 @@ import type { Directory, DirectoryEntry, DirectoryFailure } from '../../ports/in
 import { CachedPasswords, type CachedPasswordsDeps } from './cached-passwords.ts';
 import type { DirectoryLogin, DirectoryLoginResult } from './directory-access.ts';
 import { userOf, type DirectoryAccounts } from './directory-accounts.ts';
+import type { PasswordsInUse } from './passwords-in-use.ts';
 import { Semaphore } from './semaphore.ts';
 import type { DirectorySettings } from './options.ts';
 import { RecentLogins, TOO_MANY, type TimedResult } from './recent-logins.ts';
@@ -34,6 +35,7 @@ const CHANGED = {
 export type DirectoryLoginsDeps = CachedPasswordsDeps &
   Readonly<{
     accounts: DirectoryAccounts;
+    passwordsInUse: PasswordsInUse;
     directory: () => Directory;
     options: () => DirectorySettings;
     /** Returns for how long this server has known that the directory is down; 0 if it is not. */
@@ -46,7 +48,13 @@ export type DirectoryLoginsDeps = CachedPasswordsDeps &
   }>;
 
 /** `account`: the account that the name is expected to stand for. */
-type Request = Readonly<{ login: LoginName; account: string; password: Uint8Array; isWanted: () => boolean }>;
+type Request = Readonly<{
+  typed: string;
+  login: LoginName;
+  account: string;
+  password: Uint8Array;
+  isWanted: () => boolean;
+}>;
 
 export class DirectoryLogins {
   readonly #deps: DirectoryLoginsDeps;
@@ -90,7 +98,7 @@ export class DirectoryLogins {
         (outageMs() <= options().outageGrace &&
           accounts.current(earlier.account.user)?.fingerprint === earlier.account.fingerprint),
       run: (isGuessed, isAnyWaiting) =>
-        this.#decide({ login, account, password, isWanted: isAnyWaiting }, isGuessed),
+        this.#decide({ typed: name, login, account, password, isWanted: isAnyWaiting }, isGuessed),
     });
     if (result.type !== 'accepted') return result;
     const current = accounts.current(result.account.user);
@@ -101,12 +109,12 @@ export class DirectoryLogins {
   }
 
   async resume(name: string): Promise<DirectoryLoginResult> {
-    const { accounts, directory, time } = this.#deps;
+    const { records, accounts, directory, time } = this.#deps;
     const known = this.#accepted(name);
     if (known !== null) return known;
     const run = async (): Promise<TimedResult> => {
       const askedAt = time();
-      const answer = await directory().find(name);
+      const answer = await directory().find(name, records.get(name)?.spelling);
       if (answer.type !== 'found') return { result: answer, validMs: OUTAGE_RESULT_MS };
       accounts.accept(answer.entry, askedAt, false);
       return { result: this.#accepted(name) ?? CHANGED, validMs: 0 };
@@ -130,13 +138,13 @@ export class DirectoryLogins {
 
   async #decide(request: Request, isGuessed: boolean): Promise<TimedResult> {
     const { records, directory, options, onAnswer, time } = this.#deps;
-    const { login, account, password, isWanted } = request;
+    const { typed, account, password, isWanted } = request;
     if (isGuessed && !(await this.#passwords.matches(account, password, isWanted)))
       return { result: TOO_MANY, validMs: 0 };
     const slots = this.#slots[records.get(account) === null ? 'unknown' : 'known'];
     const { askedAt, answer } = await slots.run(async () => ({
       askedAt: time(),
-      answer: isWanted() ? await directory().login(login.full, password) : null,
+      answer: isWanted() ? await directory().login(typed, password) : null,
     }));
     if (answer === null) return { result: TOO_MANY, validMs: 0 };
     onAnswer(answer.type !== 'unavailable');
@@ -152,16 +160,22 @@ export class DirectoryLogins {
   }
 
   async #accept(
-    { login, password }: Request,
+    { typed, login, password }: Request,
     entry: DirectoryEntry,
     askedAt: number,
   ): Promise<DirectoryLoginResult> {
     const { records, accounts, options } = this.#deps;
     const hasChanged = records.get(entry.name)?.passwordVersion !== entry.passwordVersion;
-    const isSamePassword = hasChanged && (await this.#passwords.matches(entry.name, password));
+    const isSamePassword = hasChanged && (await this.#isInUse(entry.name, password));
     records.setNameFor(login, entry.name);
     const record = accounts.accept(entry, askedAt, isSamePassword);
     if (record === null) return CHANGED;
+    this.#deps.passwordsInUse.add(entry.name, {
+      login: typed,
+      password,
+      version: entry.passwordVersion,
+      acceptedAt: askedAt,
+    });
     const result = this.#accepted(entry.name) ?? CHANGED;
     const stored = options().outageGrace > 0 ? this.#passwords.store(record, password) : null;
     // A client that was accepted must get back in after a failover. One that has a hash need not wait for its comparison.
@@ -171,13 +185,21 @@ export class DirectoryLogins {
 
   /** Another password may be a new one, so its client is told to retry. */
   async #fromCache(
-    { account: name, password, isWanted }: Request,
+    { typed, account: name, password, isWanted }: Request,
     failure: DirectoryFailure,
   ): Promise<DirectoryLoginResult> {
     const { options, outageMs } = this.#deps;
     if (outageMs() >= options().outageGrace || !(await this.#passwords.matches(name, password, isWanted)))
       return failure;
+    // It is tried as soon as the directory is back.
+    this.#deps.passwordsInUse.add(name, { login: typed, password, version: '', acceptedAt: -Infinity });
     return this.#accepted(name) ?? failure;
+  }
+
+  async #isInUse(name: string, password: Uint8Array): Promise<boolean> {
+    return (
+      this.#deps.passwordsInUse.find(name, password) !== undefined || this.#passwords.matches(name, password)
+    );
   }
 
   /** Returns null if the account has no access. */
@@ -188,13 +210,12 @@ export class DirectoryLogins {
     return account === null ? null : { type: 'accepted', account };
   }
 
-  /** A wrong password ends nothing unless it is the stored one. Otherwise anyone could log an account out. */
+  /** A wrong password ends nothing unless it is in use. Otherwise anyone could log an account out. */
   async #applyRefusal({ login, account, password }: Request, failure: DirectoryFailure): Promise<void> {
     const { records, accounts, directory } = this.#deps;
     const { name, step } = failure;
     if (name !== undefined) {
-      if (step !== 'password' || (await this.#passwords.matches(name, password)))
-        accounts.refuse(name, failure);
+      if (step !== 'password' || (await this.#isInUse(name, password))) accounts.refuse(name, failure);
     } else if (step === 'name' && records.get(account)?.state === 'enabled') {
       records.setNameFor(login, login.short);
       await accounts.check(directory(), account, false);

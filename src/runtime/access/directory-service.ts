@@ -9,11 +9,13 @@ import type {
   DirectoryLogin,
   DirectoryLoginResult,
   DirectoryOwner,
+  AccountListener,
 } from './directory-access.ts';
 import { DirectoryAccounts, userOf, type DirectoryAccountsDeps } from './directory-accounts.ts';
 import { DirectoryLogins } from './directory-logins.ts';
 import { directoryErrors } from './errors.ts';
 import type { DirectorySettings } from './options.ts';
+import { PasswordsInUse } from './passwords-in-use.ts';
 import { RepeatedTask } from './repeated-task.ts';
 
 /** Changes within this time share one review of the clients. */
@@ -39,9 +41,12 @@ export class DirectoryService implements ClientDirectory {
   readonly #recheck: RepeatedTask;
   readonly #probe: RepeatedTask;
   readonly #listeners: (() => void)[] = [];
+  readonly #accountListeners: AccountListener[] = [];
   #options: DirectorySettings;
   #directory: Directory;
   #status = UP;
+  /** The same by the last check of the servers alone. */
+  #ofServers = UP;
   #downSince: number | null = null;
   #cancelNotify: Cancel | null = null;
   #wasActive = false;
@@ -54,9 +59,12 @@ export class DirectoryService implements ClientDirectory {
     this.#options = options;
     this.#directory = directory;
     const records = new AccountRecords({ ...deps, isActive: () => !this.#isClosed && deps.isActive() });
-    const shared = { ...deps, records, options: () => this.#options };
+    const shared = { ...deps, records, passwordsInUse: new PasswordsInUse(), options: () => this.#options };
     this.#accounts = new DirectoryAccounts({
       ...shared,
+      onAccountChange: (previous, next) => {
+        for (const listener of this.#accountListeners) listener(previous, next);
+      },
       onChange: (user, what) => {
         log.write({
           level: 'info',
@@ -113,6 +121,10 @@ export class DirectoryService implements ClientDirectory {
     this.#listeners.push(listener);
   }
 
+  onAccountChange(listener: AccountListener): void {
+    this.#accountListeners.push(listener);
+  }
+
   tryLogin(name: string, password: Uint8Array): Promise<DirectoryAnswer> {
     return this.#directory.login(name, password);
   }
@@ -160,6 +172,7 @@ export class DirectoryService implements ClientDirectory {
     const directory = (): Directory | null =>
       this.isEnabled && !this.#isClosed && this.#downSince === null ? this.#directory : null;
     await this.#accounts.checkAll(directory, this.isEnabled && this.#options.outageGrace > 0);
+    if (!this.#isClosed) this.#report();
     return this.#options.recheckWithin / 2;
   }
 
@@ -173,7 +186,8 @@ export class DirectoryService implements ClientDirectory {
     this.#setAvailable(
       state !== 'down' || failures.some(({ type, step }) => type === 'refused' || step === 'groups'),
     );
-    this.#report({ state, why: [...new Set(failures.map(({ why }) => why))].join('. ') });
+    this.#ofServers = { state, why: [...new Set(failures.map(({ why }) => why))].join('. ') };
+    this.#report();
     const isUnreachable = failures.some(({ step }) => step === 'connect');
     return Math.min(isUnreachable ? RETRY_MS : PROBE_MS, this.#options.recheckWithin / 2);
   }
@@ -186,7 +200,9 @@ export class DirectoryService implements ClientDirectory {
     return true;
   }
 
-  #report(status: DirectoryStatus): void {
+  #report(): void {
+    const why = this.isEnabled && this.#ofServers.state !== 'down' ? this.#accounts.whyUnanswered : null;
+    const status: DirectoryStatus = why === null ? this.#ofServers : { state: 'down', why };
     const { log, onStatus } = this.#deps;
     const previous = this.#status;
     this.#status = status;

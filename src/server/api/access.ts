@@ -23,7 +23,6 @@ import {
   isMosquitto,
   needsGroupRules,
   ruleArguments,
-  ruleWarning,
   type Rule,
   type AccessOp,
   type AccessState,
@@ -34,6 +33,7 @@ import { SortedMap, type Op } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
+import { literalWarning, RuleChecks } from '../doctor/rule-checks.ts';
 import { accessApiErrors } from '../errors.ts';
 import { addToTopN } from '../top-n.ts';
 import type { ServerContext } from '../context.ts';
@@ -97,7 +97,7 @@ export const accessEndpoint = endpoint({
     const rules = access.rules().slice(0, max ?? Infinity);
     const warnings: { rule: Rule; text: string }[] = [];
     await turnsOf(clock).each(rules, (one) => {
-      const text = warningOf(server, one);
+      const text = literalWarning(server, one);
       if (text !== null) warnings.push({ rule: one, text });
     });
     return {
@@ -111,9 +111,6 @@ export const accessEndpoint = endpoint({
     };
   },
 });
-
-const warningOf = ({ broker, amqp, profile }: ServerContext, one: Rule): string | null =>
-  ruleWarning(one, broker, amqp.isEnabled ? profile.amqp.topicNames : null);
 
 const isBefore = (a: User, b: User): boolean => a.name < b.name;
 
@@ -178,7 +175,7 @@ const changed = resultSchema({
   warning: z
     .string()
     .optional()
-    .describe('The rule was added, but probably covers something else than intended.'),
+    .describe('The change was made, but a rule probably covers something else than intended.'),
   removed: z
     .object({ rules: z.number(), sessions: z.number(), messages: z.number() })
     .optional()
@@ -207,11 +204,37 @@ export const accessChangeEndpoint = endpoint({
   removed: (result) => (result.removed?.messages ? userRemovalText(result.removed) : null),
   handle: async (server, body, context) => {
     const { batch, principal } = context;
-    const made = await applyChange(server, asStored(await withHashedPassword(body, context), server));
+    const stored = asStored(await withHashedPassword(body, context), server);
+    const made = await applyChange(server, stored);
     if (batch !== null && isAddition(body)) server.batches.recordChange(batch, principal.name, body, made);
-    return made;
+    const warning = made.kind === 'done' ? await warningOf(server, body, stored, batch !== null) : null;
+    return warning === null ? made : { ...made, warning };
   },
 });
+
+/** With more users and rules, those of a file are not compared with all others. `lockstep doctor` does that. */
+const COMPARED_MAX = 1_000;
+
+async function warningOf(
+  server: ServerContext,
+  typed: RequestedChange,
+  stored: Change,
+  isFromFile: boolean,
+): Promise<string | null> {
+  const [checks, turns, { access }] = [new RuleChecks(server), turnsOf(server.clock), server.broker];
+  if (isFromFile && access.userCount + access.ruleCount > COMPARED_MAX)
+    return stored.type === 'addRule' ? literalWarning(server, stored.rule) : null;
+  if (stored.type === 'addUser' || stored.type === 'joinGroup') return turns.run(checks.ofUser(stored.name));
+  if (stored.type !== 'addRule' || typed.type !== 'addRule') return null;
+  const why = await turns.run(checks.ofRule(stored.rule));
+  // Each rule of a file would wait for the timeout.
+  if (
+    why !== null ||
+    (isFromFile && server.profile.ldap.servers.length > 0 && server.directory.status?.state !== 'up')
+  )
+    return why;
+  return checks.inDirectory(stored.rule, typed.rule.who);
+}
 
 async function withHashedPassword(body: RequestedChange, context: RequestContext): Promise<Change> {
   if (!('credential' in body)) return body;
@@ -258,8 +281,7 @@ async function applyChange(server: ServerContext, body: Change): Promise<Report>
   };
   if ((await withCommitTimeout(clock, work())) === 'unconfirmed') return unconfirmedResult();
   log.write({ level: 'info', text: `${doneText(body)}, by an operator` });
-  const warning = body.type === 'addRule' ? warningOf(server, body.rule) : null;
-  return { kind: 'done', rules: broker.access.ruleCount, ...(warning === null ? {} : { warning }) };
+  return { kind: 'done', rules: broker.access.ruleCount };
 }
 
 /**

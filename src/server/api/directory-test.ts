@@ -21,6 +21,9 @@ const result = z.union([
     user: z.string().describe("The account's name in rules."),
     dn: z.string(),
     groups: listOf(z.string()).describe('DNs, including nested groups.'),
+    denyOnlyGroups: listOf(z.string())
+      .optional()
+      .describe('Further groups, which count only for rules that deny: see `ldap.groups`.'),
     role: z.enum(ROLES).nullable().describe('Null: the account is not an operator.'),
     grants: permissionsShape.grants,
     rules: listOf(z.object(ruleSchema.shape))
@@ -76,11 +79,12 @@ async function tryLogin(server: ServerContext, name: string, password: string): 
     const { type: kind, step, why } = answer;
     return { kind, step, why, user: answer.name === undefined ? undefined : directoryUser(answer.name, 1) };
   }
-  const { dn, groups } = answer.entry;
+  const { dn, groups, denyOnlyGroups } = answer.entry;
+  const byEffect = { allow: groups, deny: [...groups, ...(denyOnlyGroups ?? [])] };
   const user = directoryUser(answer.entry.name, 1);
   const rules: Rule[] = [];
   await turnsOf(clock).each(broker.access.rules(), (rule) => {
-    if (appliesTo(rule, user, directoryGroupKeys(groups))) rules.push(rule);
+    if (appliesTo(rule, user, directoryGroupKeys(byEffect[rule.effect]))) rules.push(rule);
   });
   return (
     localRefusal(server, [answer.entry.name]) ?? {
@@ -89,6 +93,7 @@ async function tryLogin(server: ServerContext, name: string, password: string): 
       user,
       dn,
       groups,
+      denyOnlyGroups,
       ...(permissionsOfGroups(groups, profile.ldap) ?? { role: null }),
       rules: broker.access.ruleCount === 0 ? null : rules,
     }

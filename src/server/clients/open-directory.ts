@@ -24,9 +24,10 @@ export const isPeerOlder = ({ pair: { peerRelease } }: ServerCore): boolean =>
   peerRelease !== null && !hasFeature(peerRelease.knows, 'directoryLogins');
 
 export function openDirectory(
-  { access, connections, metadata, pair }: ServerCore,
+  { access, broker, connections, metadata, pair }: ServerCore,
   { running, changes, recorder, time, clock, log }: Deps,
 ): DirectoryService {
+  const hasDenials = (): boolean => broker.access.hasGroupDenials;
   const directory = new DirectoryService(
     {
       ...{ time, clock, log },
@@ -43,10 +44,11 @@ export function openDirectory(
       onStatus: ({ state, why }) => void recorder.emit({ type: 'ldap', fields: { present: state, why } }),
     },
     running.current.ldap,
-    new LdapDirectory(running.current.ldap, clock),
+    new LdapDirectory(running.current.ldap, clock, hasDenials),
   );
   running.onChange(({ ldap }, previous) => {
-    if (!isDeepStrictEqual(ldap, previous.ldap)) directory.configure(ldap, new LdapDirectory(ldap, clock));
+    if (!isDeepStrictEqual(ldap, previous.ldap))
+      directory.configure(ldap, new LdapDirectory(ldap, clock, hasDenials));
   });
   access.useDirectory(directory);
   directory.onChange(() => connections.reviewAccess());

@@ -51,12 +51,9 @@ export async function checkDirectory(
       if (named.length === GROUPS_MAX) break;
       named.push({ name, where: 'a rule', hasLocalUsers: access?.memberships.hasMembers(name) === true });
     }
-    const found = await directory.inspect(
-      working.server,
-      named.map(({ name }) => shortGroupName(name)),
-    );
+    const found = await directory.findGroups(named.map(({ name }) => shortGroupName(name)));
     findings.push(
-      ...('step' in found ? [failureFinding(working.server, found, false)] : groupFindings(named, found)),
+      ...('step' in found ? [failureFinding(working.server, found, false)] : groupFindings(named, found.dns)),
     );
   }
   directory.close();

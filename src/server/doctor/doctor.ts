@@ -66,6 +66,7 @@ export type DoctorDeps = Readonly<{
   caKey: () => Promise<CaKeyState>;
   addresses: () => readonly FloatingAddressStatus[];
   access: () => AccessState;
+  ruleFindings: () => Promise<Finding[]>;
   pauses: () => Pauses;
   clock: Clock;
 }>;
@@ -174,10 +175,10 @@ export class Doctor {
   }
 
   #checkMachine(isQuick: boolean): Promise<MachineReport> {
-    const { healthChecks, certificates, addresses, access } = this.#deps;
+    const { healthChecks, certificates, addresses, access, ruleFindings } = this.#deps;
     const profile = this.#deps.running.current;
     const running = { healthChecks: healthChecks(), certificates: certificates(), addresses: addresses() };
-    return examineMachine({ profile, running: { ...running, access: access() }, isQuick });
+    return examineMachine({ profile, running: { ...running, access: access(), ruleFindings }, isQuick });
   }
 
   #inEffect(): Profile {

@@ -51,6 +51,7 @@ export type MachineCheckRequest = Readonly<{
     certificates: readonly CertificateExpiry[];
     addresses: readonly FloatingAddressStatus[];
     access?: AccessState;
+    ruleFindings?: () => Promise<Finding[]>;
   }> | null;
   /** Checks without writing anything, in less than a second. */
   isQuick: boolean;
@@ -74,10 +75,11 @@ const DISK_TIMES = 50;
 export async function examineMachine(request: MachineCheckRequest): Promise<MachineReport> {
   const { profile, running, isQuick, user = null } = request;
   const { lock, store, timing } = profile;
-  const [arbiter, onDisk, ofDirectory] = await Promise.all([
+  const [arbiter, onDisk, ofDirectory, ofRules = []] = await Promise.all([
     lock.kind === 'witness' ? examineWitness(request) : examineShare(request),
     isQuick ? null : measureDisk('store', store.path, DISK_TIMES, user),
     isQuick ? [] : checkDirectory(profile, running?.access),
+    isQuick ? [] : running?.ruleFindings?.(),
   ]);
   // An expired certificate has a finding of its own.
   const hasExpired = running?.certificates.some(({ until }) => until < Date.now()) === true;
@@ -111,6 +113,7 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     ...(await checkForwardFiles(profile.forwards)),
     ...(isQuick ? [] : await checkForwardReachability(profile.forwards)),
     ...ofDirectory,
+    ...ofRules,
   ];
   return { ...arbiter, findings };
 }

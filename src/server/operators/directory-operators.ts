@@ -13,13 +13,20 @@ import { accountNameOf, DIRECTORY_PREFIX, isInGroup, parseLoginName } from '../.
 import type { Profile } from '../../profile/index.ts';
 import type { DirectoryAccess, DirectoryAccount } from '../../runtime/access/index.ts';
 import { accessApiErrors } from '../errors.ts';
+import type { EndedSessions } from './ended-sessions.ts';
 import { LoginRateLimiter } from './login-rate-limiter.ts';
 
 /** Interval at which the account behind an open stream is marked as in use, and compared with `ldap.roles`. */
 const STREAM_CHECK_MS = 500;
 
 export type DirectoryOperatorsDeps = Readonly<{
-  directory: Pick<DirectoryAccess, 'isEnabled' | 'login' | 'current' | 'resume' | 'onChange'>;
+  directory: Pick<
+    DirectoryAccess,
+    'isEnabled' | 'login' | 'current' | 'resume' | 'onChange' | 'onAccountChange'
+  >;
+  endedSessions: Pick<EndedSessions, 'has' | 'end'>;
+  /** Returns the pair time. */
+  time: () => number;
   options: () => Profile['ldap'];
   /** False while this server has no data of the pair, and so can't tell which names are local. */
   isReady: () => boolean;
@@ -74,6 +81,11 @@ export class DirectoryOperators {
         deps.log.write({ level: 'warn', code: 'LS_OPERATOR_GUESSED', text });
       },
     });
+    deps.directory.onAccountChange((previous, next) => {
+      const mark = this.#principalOf(previous)?.directoryMark;
+      if (mark !== undefined && mark !== this.#principalOf(next)?.directoryMark)
+        deps.endedSessions.end(mark, deps.time());
+    });
     deps.directory.onChange(() => {
       for (const check of this.#streamChecks) check();
     });
@@ -114,25 +126,35 @@ export class DirectoryOperators {
   }
 
   /** Checks a login again, which may come from the other server or from before a restart. Null if it has ended. */
-  async resume({ name, directoryMark }: Principal): Promise<Principal | null> {
-    const { directory } = this.#deps;
-    if (!this.isEnabled) return null;
+  async resume({ name, directoryMark = '' }: Principal, startedAt: number): Promise<Principal | null> {
+    const { directory, endedSessions, time } = this.#deps;
+    if (!this.isEnabled || endedSessions.has(directoryMark, startedAt)) return null;
     let account = directory.current(name);
     if (account === null) {
       const result = await directory.resume(accountNameOf(name) ?? '');
+      if (result.type === 'unavailable') return null;
       if (result.type === 'accepted') account = result.account;
     }
     const principal = this.#principalOf(account);
-    return principal?.directoryMark === directoryMark ? principal : null;
+    // The session may come from the previous password, and outlasts the process that could try that again.
+    const { oldPasswordUntil = 0 } = account ?? {};
+    const mayHaveOldPassword = startedAt < oldPasswordUntil && time() >= oldPasswordUntil;
+    if (principal?.directoryMark === directoryMark && !mayHaveOldPassword) return principal;
+    endedSessions.end(directoryMark, startedAt);
+    return null;
   }
 
   /** Calls `end` when this operator's account loses its access, or has another password or role. */
   whenRevoked({ name, directoryMark }: Principal, end: () => void): Cancel {
-    const { directory, clock } = this.#deps;
+    const { directory, endedSessions, time, clock } = this.#deps;
+    const openedAt = time();
     if (directoryMark === undefined) return () => undefined;
     const check = (): void => {
       cancelTimer();
-      if (this.#principalOf(directory.current(name))?.directoryMark === directoryMark)
+      if (
+        this.#principalOf(directory.current(name))?.directoryMark === directoryMark &&
+        !endedSessions.has(directoryMark, openedAt)
+      )
         cancelTimer = clock.after(STREAM_CHECK_MS, check);
       else end();
     };
@@ -152,7 +174,7 @@ export class DirectoryOperators {
       : {
           name: account.user,
           ...permissions,
-          directoryMark: tokenHash(`${permissions.role} ${account.fingerprint}`),
+          directoryMark: tokenHash(`${permissions.role} ${account.entryMark}`),
         };
   }
 }

@@ -85,7 +85,7 @@ export class WebSessions {
     this.#links.delete(code);
     if (found === undefined || found.until < this.#deps.time()) return null;
     if (found.principal.directoryMark !== undefined)
-      return this.#deps.directoryOperators.resume(found.principal);
+      return this.#deps.directoryOperators.resume(found.principal, found.until - LOGIN_LINK_MS);
     return found.mark === this.#fingerprintOf(found.principal) ? found.principal : null;
   }
 
@@ -111,7 +111,10 @@ export class WebSessions {
     if (!read.success || read.data.until < this.#deps.time()) return null;
     const { name, role, mark, directoryMark } = read.data;
     if (directoryMark !== undefined)
-      return this.#deps.directoryOperators.resume({ name, role, directoryMark });
+      return this.#deps.directoryOperators.resume(
+        { name, role, directoryMark },
+        read.data.until - WEB_SESSION_MS,
+      );
     if (mark === null) return { name, role };
     const operator = this.#deps.operators.fingerprintOf(name);
     return operator?.mark === mark ? { name, ...permissionsOf(operator) } : null;

@@ -3,7 +3,9 @@
  *
  * @module-tag integration
  */
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Client } from 'ldapts';
+import { foldName } from '../../../src/core/access/index.ts';
 import { LdapDirectory } from '../../../src/io/ldap/index.ts';
 import { ldapOptions, type LdapOptions } from '../../../src/io/ldap/options.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
@@ -13,10 +15,11 @@ import { TestAuthority } from '../../support/test-authority.ts';
 
 const DEFAULTS = Object.fromEntries(Object.entries(ldapOptions).map(([key, one]) => [key, one.default]));
 
-function open(slapd: Slapd, more: Partial<LdapOptions> = {}): LdapDirectory {
+function open(slapd: Slapd, more: Partial<LdapOptions> = {}, hasDenials = true): LdapDirectory {
   const directory = new LdapDirectory(
     { ...DEFAULTS, timeout: 20_000, ...slapd.settings, ...more } as LdapOptions,
     new SystemClock(),
+    () => hasDenials,
   );
   onTestFinished(() => directory.close());
   return directory;
@@ -111,6 +114,84 @@ describe.skipIf(!hasSlapd)('with slapd', () => {
     expect(await login(open(slapd, { groups: 'none' }))).toBe('ann');
   });
 
+  test.each(['unlimited', 'size=2 size.prtotal=unlimited'])(
+    'dynamic groups, and nesting outside groupBase, count for denials (limit: %s)',
+    async (limit) => {
+      const slapd = await Slapd.create({
+        lines: [`sizelimit ${limit}`, 'overlay dynlist', 'dynlist-attrset groupOfURLs memberURL member'],
+      });
+      await slapd.addUser('eve', { employeeType: 'trainee' });
+      await slapd.add(`cn=outside,${BASE}`, { objectClass: 'groupOfNames', member: userDn('eve') });
+      await slapd.add(groupDn('dynamic'), {
+        objectClass: 'groupOfURLs',
+        memberURL: `ldap:///ou=people,${BASE}??sub?(employeeType=trainee)`,
+      });
+      await slapd.addGroup('above', [groupDn('dynamic')]);
+      await slapd.addGroup('far', [`cn=outside,${BASE}`]);
+      await slapd.addGroup('near', [userDn('eve')]);
+      const [groupBase, further] = [`ou=groups,${BASE}`, ['above', 'dynamic', 'far'].map(groupDn)];
+      expect(await open(slapd, { groupBase }).find('eve')).toMatchObject({
+        entry: { groups: [groupDn('near')], denyOnlyGroups: further },
+      });
+      expect(await open(slapd, { groupBase, groups: 'all' }).find('eve')).toMatchObject({
+        entry: { groups: [...further, groupDn('near')] },
+      });
+      expect(await open(slapd).findGroups(['dynamic'])).toMatchObject({ dns: [groupDn('dynamic')] });
+    },
+  );
+
+  test('a hidden group outside groupBase refuses the login only if a denial could apply', async () => {
+    const slapd = await Slapd.create({
+      lines: [`access to dn.base="cn=outside,${BASE}" by * none`, 'overlay memberof'],
+    });
+    await slapd.add(`cn=outside,${BASE}`, { objectClass: 'groupOfNames', member: userDn('ann') });
+    expect(await login(open(slapd, { groupBase: `ou=groups,${BASE}` }))).toBe('refused at groups');
+    expect(await login(open(slapd, { groupBase: `ou=groups,${BASE}` }, false))).toBe('ann');
+  });
+
+  test('paging continues after an empty page', async () => {
+    const slapd = await Slapd.create({ lines: ['sizelimit size=100 size.prtotal=unlimited'] });
+    for (let n = 0; n < 110; n += 1) await slapd.addGroup(`g${n}`, [userDn('bob')]);
+    type Page = { searchEntries?: unknown[] };
+    const client = Client.prototype as unknown as { _send: (request: unknown) => Promise<Page> };
+    const { _send: send } = client;
+    const spy = vi.spyOn(client, '_send').mockImplementation(async function (this: unknown, request) {
+      const page = await send.call(this, request);
+      if (page.searchEntries?.length === 100) page.searchEntries = [];
+      return page;
+    });
+    onTestFinished(() => spy.mockRestore());
+    expect(await open(slapd).find('bob')).toHaveProperty('entry.groups.length', 10);
+  });
+
+  test('names in any script log in, and are found again', async () => {
+    const slapd = await Slapd.create();
+    const directory = open(slapd);
+    for (const name of ['İzmir', 'ΟΔΟΣ', 'IŞIKLI', 'İstraße', 'ᏣᎳᎩ', 'علی\u200cرضا', '田中', 'Жанна']) {
+      await slapd.addUser(name);
+      for (const typed of [name, `CORP\\${name}`, `${name}@corp`])
+        expect(await login(directory, typed, passwordOf(name))).toBe(foldName(name));
+      expect(outcome(await directory.find(foldName(name), name))).toBe(foldName(name));
+    }
+  });
+
+  test('filters follow RFC 4515', async () => {
+    const slapd = await Slapd.create();
+    await slapd.set(userDn('ann'), 'employeeType', 'gekündigt (*)');
+    for (const filter of [
+      '(employeeType=gek\\c3\\BCndigt \\28\\2a\\29)',
+      '(employeeType=g*\\c3\\bc*\\29)',
+      '(employeeType:caseExactMatch:=gek\\c3\\bcndigt \\28\\2a\\29)',
+      '(&(2.5.4.3=ann)(|(cn;lang-de=x)(ou:dn:=people))(createTimestamp>=20000101000000Z))',
+    ]) {
+      expect(await login(open(slapd, { userFilter: filter })), filter).toBe('ann');
+      expect(await login(open(slapd, { userFilter: `(!${filter})` })), filter).toBe('refused at name');
+    }
+    expect(await open(slapd, { userFilter: '(cn=a\\,b)' }).find('ann')).toMatchObject({
+      why: expect.stringContaining('\\5c'),
+    });
+  });
+
   test('locked, expired and filtered accounts are found out without their password', async () => {
     const slapd = await Slapd.create();
     const directory = open(slapd, { userFilter: '(!(employeeType=left))' });
@@ -118,6 +199,7 @@ describe.skipIf(!hasSlapd)('with slapd', () => {
       ['pwdAccountLockedTime', '000001010000Z', 'account'],
       ['pwdAccountLockedTime', '20200101000000Z', 'lockout'],
       ['pwdEndTime', '20200101000000Z', 'account'],
+      ['pwdReset', 'TRUE', 'lockout'],
       ['shadowExpire', '1', 'account'],
       ['employeeType', 'left', 'name'],
     ] as const) {

@@ -1,7 +1,7 @@
 /** Directory logins on a simulated clock: the cache, rechecks and outages. Source: docs/setup/ldap.md. */
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { AccessState, hmacSha256, type AccessOp } from '../../../src/core/access/index.ts';
+import { AccessState, hmacSha256, parseLoginName, type AccessOp } from '../../../src/core/access/index.ts';
 import type { Directory, DirectoryAnswer, DirectoryFailure } from '../../../src/ports/index.ts';
 import {
   AccessController,
@@ -33,16 +33,23 @@ class FakeDirectory implements Directory {
   refusal: DirectoryFailure['step'] | null = null;
   isDown = false;
   logins = 0;
+  /** It is accepted too. */
+  previous = '';
+  wrongLogins = 0;
+  hasSlowGroups = false;
 
   async login(name: string, password: Uint8Array): Promise<DirectoryAnswer> {
     this.logins += 1;
-    const answer = await this.find(name);
-    const isWrong = answer.type === 'found' && Buffer.from(password).toString() !== this.password;
+    const answer = await this.find(parseLoginName(name, SETTINGS)?.full ?? '');
+    const isWrong =
+      answer.type === 'found' && ![this.password, this.previous].includes(Buffer.from(password).toString());
+    if (isWrong) this.wrongLogins += 1;
     return isWrong ? { type: 'refused', step: 'password', why: '', name: 'ann' } : answer;
   }
 
   async find(name: string): Promise<DirectoryAnswer> {
     if (this.isDown) return DOWN;
+    if (this.hasSlowGroups) return { ...DOWN, step: 'groups', passwordVersion: this.entry.passwordVersion };
     if (!['ann', 'ann@corp', 'a.smith@mail'].includes(name) || this.refusal === 'name')
       return { type: 'refused', step: 'name', why: '' };
     if (this.refusal === 'lockout')
@@ -359,4 +366,76 @@ test('a standby writes no note, and the other server resumes its login', async (
   expect(rig.notes.size).toBe(0);
   rig.failOver();
   expect(await rig.service.resume('ann')).toEqual({ type: 'accepted', account });
+});
+
+test.each([GRACE, 0])(
+  'the previous password ends when the domain refuses it, and is tried once (grace: %i)',
+  async (outageGrace) => {
+    const rig = await loggedIn({ outageGrace });
+    Object.assign(rig.ldap, { password: 'new', previous: 'secret' });
+    Object.assign(rig.ldap.entry, { passwordVersion: '2', oldPasswordUntil: rig.clock.wall() + 5 * RECHECK });
+    await rig.clock.run(RECHECK);
+    expect([await rig.login(), await rig.login('ann', 'new')]).toEqual(['ldap:ann', 'ldap:ann']);
+    await rig.clock.run(4 * RECHECK);
+    const [old] = rig.connected;
+    rig.ldap.previous = '';
+    await rig.clock.run(RECHECK);
+    await rig.login('ann', 'new');
+    expect(old && rig.access.isCurrent(old)).toBe(false);
+    await rig.clock.run(100 * RECHECK);
+    expect([rig.connected.length, rig.ldap.wrongLogins]).toEqual([1, 1]);
+  },
+);
+
+test('a change of the entry logs out only if the password is refused, and no bind resets a count of failures', async () => {
+  const rig = await loggedIn();
+  const after = async (change: object): Promise<number[]> => {
+    Object.assign(rig.ldap.entry, { isVersionOfEntry: true, ...change });
+    await rig.clock.run(2 * RECHECK);
+    return [rig.connected.length, rig.ldap.logins];
+  };
+  expect(await after({ passwordVersion: '2', hasFailedBinds: true })).toEqual([1, 1]);
+  expect(await after({ passwordVersion: '3', hasFailedBinds: false })).toEqual([1, 2]);
+  rig.ldap.password = 'new';
+  expect(await after({ passwordVersion: '4' })).toEqual([0, 3]);
+});
+
+test('a reset that the entry does not show applies within an hour', async () => {
+  const rig = await loggedIn();
+  rig.ldap.password = 'new';
+  await rig.clock.run(60 * RECHECK);
+  expect([rig.connected, rig.ldap.logins]).toEqual([[], 2]);
+});
+
+test.each([
+  ['the grace is over', '1', GRACE],
+  ['the password is reset', '2', RECHECK],
+])('slow groups give a lasting warning, and the earlier ones apply until %s', async (_, version, ms) => {
+  const rig = await loggedIn();
+  rig.ldap.hasSlowGroups = true;
+  await rig.clock.run(2 * RECHECK);
+  expect([rig.connected.length, rig.service.status]).toEqual([
+    1,
+    { state: 'down', why: expect.stringContaining('ldap:ann') },
+  ]);
+  rig.ldap.entry.passwordVersion = version;
+  await rig.clock.run(ms);
+  expect(rig.connected).toEqual([]);
+  rig.ldap.hasSlowGroups = false;
+  await rig.clock.run(RECHECK);
+  expect(rig.service.status?.state).toBe('up');
+});
+
+test('further groups deny, and allow nothing', async () => {
+  const rig = await loggedIn();
+  const rule = { action: 'both', clientId: null, isGroup: true } as const;
+  for (const [effect, who, filter] of [
+    ['allow', 'orders', 'a/#'],
+    ['deny', 'far', 'a/1'],
+    ['allow', 'far', 'b'],
+  ] as const)
+    rig.apply({ type: 'addRule', rule: { ...rule, effect, who, filter } });
+  Object.assign(rig.ldap.entry, { denyOnlyGroups: ['cn=far,dc=corp'] });
+  await rig.clock.run(RECHECK);
+  expect(['a/1', 'a/2', 'b'].filter((one) => rig.keepsSubscription(one))).toEqual(['a/2']);
 });

@@ -1,6 +1,7 @@
 /** Operators from the directory, with a directory in memory. Source: docs/setup/ldap.md. */
 import { expect, test, vi } from 'vitest';
 import { DirectoryOperators } from '../../../src/server/operators/directory-operators.ts';
+import { EndedSessions } from '../../../src/server/operators/ended-sessions.ts';
 import { WebSessions } from '../../../src/server/web/web-sessions.ts';
 import { accountsWith, HOME } from './accounts-fixture.ts';
 
@@ -8,11 +9,17 @@ const BOB = {
   user: 'ldap:bob',
   name: 'bob',
   groups: ['cn=Staff,dc=corp', 'cn=Shift,dc=corp'],
-  fingerprint: '1',
+  entryMark: '1',
 };
 
 async function operators() {
-  const state = { account: BOB as typeof BOB | null, isReady: true, notify: (): void => undefined };
+  const state = {
+    account: BOB as typeof BOB | null,
+    isReady: true,
+    now: 0,
+    changed: (..._: unknown[]): void => undefined,
+    notify: (): void => undefined,
+  };
   const roles = { look: ['staff'], member: [], run: ['CN=Shift, DC=corp'], decide: ['cn=Shift,dc=other'] };
   const options = { base: 'dc=corp', domains: [], loginsWithoutTls: 'deny', roles, queues: {} };
   const answer = (isRight = true) =>
@@ -24,23 +31,38 @@ async function operators() {
     login: vi.fn(async ({ password }) => answer(String(password) === 'right')),
     resume: async () => answer(),
     current: () => state.account,
+    onAccountChange: (listener: () => void) => (state.changed = listener),
     onChange: (listener: () => void) => (state.notify = listener),
   };
+  const { accounts, notes, useDirectory } = await accountsWith('ann');
+  const handlers: ((body: unknown) => unknown)[] = [];
+  const endedAt = (isActive: boolean) =>
+    new EndedSessions({
+      metadata: notes,
+      rpc: { handle: (_, handler) => handlers.push(handler), request: (_, body) => handlers[0]?.(body) },
+      isActive: () => isActive,
+      clock: { after: () => () => undefined },
+    });
+  endedAt(true);
   const directoryOperators = new DirectoryOperators({
+    // A standby that has just started, and so knows only the notes.
+    get endedSessions() {
+      return endedAt(false);
+    },
+    time: () => state.now,
     directory,
     options: () => options,
     isReady: () => state.isReady,
     clock: { now: () => 0, after: () => () => undefined },
     log: { write: () => undefined },
   });
-  const { accounts, notes, useDirectory } = await accountsWith('ann');
   useDirectory(directoryOperators);
   const sessions = new WebSessions({
     secret: 's',
     metadata: notes,
     operators: accounts,
     directoryOperators,
-    time: () => 0,
+    time: () => state.now,
   });
   sessions.ensureSigningKey(true);
   const logIn = (name: string, password = 'right', isEncrypted = true) =>
@@ -101,7 +123,7 @@ test('a password works again once its account is enabled', async () => {
 test.for([
   ['is disabled', null],
   ['has another role', { ...BOB, groups: ['cn=Staff,dc=corp'] }],
-  ['has another password', { ...BOB, fingerprint: '2' }],
+  ['has another password', { ...BOB, entryMark: '2' }],
 ] as const)('sessions, links and streams end if the account %s', async ([, changed]) => {
   const { state, directoryOperators, sessions, logIn } = await operators();
   const bob = await logIn('bob');
@@ -116,4 +138,30 @@ test.for([
     null,
     1,
   ]);
+});
+
+test.for(['a request', 'a check'])(
+  'a session stays ended after %s has found its account disabled',
+  async (by) => {
+    const { state, sessions, logIn } = await operators();
+    const signIn = async () => sessions.issue(await logIn('bob'))?.pass ?? '';
+    const ended = await signIn();
+    state.account = null;
+    if (by === 'a check') state.changed(BOB, null);
+    else await sessions.verify(ended);
+    Object.assign(state, { account: BOB, now: 1 });
+    expect([await sessions.verify(await signIn()), await sessions.verify(ended)]).toMatchObject([
+      { role: 'run' },
+      null,
+    ]);
+  },
+);
+
+test('a session that may come from the previous password ends with that password', async () => {
+  const { state, sessions, logIn } = await operators();
+  Object.assign(state, { account: { ...BOB, oldPasswordUntil: 100 }, now: 99 });
+  const pass = sessions.issue(await logIn('bob'))?.pass ?? '';
+  expect(await sessions.verify(pass)).not.toBeNull();
+  state.now = 100;
+  expect(await sessions.verify(pass)).toBeNull();
 });

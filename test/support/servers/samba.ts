@@ -47,7 +47,6 @@ export async function startSamba(): Promise<Samba> {
     'ncalrpc dir': join(directory, 'ncalrpc'),
     'log file': join(directory, 'log'),
     'vfs objects': 'dfs_samba4 acl_xattr xattr_tdb',
-    'old password allowed period': '0',
   }).map(([key, value]) => `--option=${key}=${value}`);
   await run(
     ...['samba-tool', 'domain', 'provision', '--realm=CORP.EXAMPLE', '--domain=CORP', '--host-name=dc1'],

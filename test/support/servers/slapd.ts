@@ -81,8 +81,10 @@ export class Slapd {
     const { certificateFile, keyFile } = this.authority.issueLocal('slapd', certificate);
     const file = join(this.#home, 'slapd.conf');
     const configuration = [
-      ...['core', 'cosine', 'nis', 'inetorgperson'].map((name) => `include /etc/ldap/schema/${name}.schema`),
-      ...['back_mdb', 'ppolicy', 'memberof'].map((name) => `moduleload ${name}`),
+      ...['core', 'cosine', 'nis', 'inetorgperson', 'dyngroup'].map(
+        (name) => `include /etc/ldap/schema/${name}.schema`,
+      ),
+      ...['back_mdb', 'ppolicy', 'memberof', 'dynlist'].map((name) => `moduleload ${name}`),
       `TLSCertificateFile ${certificateFile}`,
       `TLSCertificateKeyFile ${keyFile}`,
       // Like Active Directory, it accepts any name with an empty password.
