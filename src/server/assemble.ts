@@ -27,6 +27,7 @@ import { ruleFindings } from './doctor/rule-checks.ts';
 import { MetadataUpdates } from './metadata-updates.ts';
 import { AccessBatches } from './operators/access-batches.ts';
 import { DirectoryOperators } from './operators/directory-operators.ts';
+import { EndedSessions } from './operators/ended-sessions.ts';
 import { OperatorAccounts } from './operators/operator-accounts.ts';
 import { openTrustedAddresses } from './operators/trusted-addresses.ts';
 import { latestEvents, withCopies } from './api/events.ts';
@@ -244,8 +245,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const time = (): number => connections.knownPairTime() ?? clock.wall();
   const directory = openDirectory(opened, { ...common, time });
   closeLater(() => directory.close());
+  const endedSessions = new EndedSessions({
+    ...common,
+    isActive: () => pair.takesClients && !connections.isDraining,
+  });
+  closeLater(() => endedSessions.close());
   const directoryOperators: DirectoryOperators = new DirectoryOperators({
-    ...{ directory, clock, log },
+    ...{ directory, endedSessions, time, clock, log },
     options: () => running.current.ldap,
     isReady: () => webSessions.isReady,
   });

@@ -157,8 +157,7 @@ export class AccessState {
     const further =
       denyOnlyGroups &&
       [...directoryGroupKeys(denyOnlyGroups)].flatMap((key) => this.#rulesOfGroup.get(key) ?? []);
-    const deny = further === undefined ? rules : [...rules, ...further];
-    return new AclChecker(subject, { allow: rules, deny }, this.#rules.size === 0, this.#ruleCounter);
+    return new AclChecker(subject, rules, this.#rules.size === 0, this.#ruleCounter, further);
   }
 
   /** Returns false if there was nothing to remove, or no user to join a group. */

@@ -33,25 +33,30 @@ const SHARED = /^\$share\/[^/]+\/(?=.)/s;
 
 type Action = Exclude<RuleAction, 'both'>;
 
-type RulesByEffect = Readonly<Record<Rule['effect'], readonly RuleSet[]>>;
 /** Counts the rules checked so far. */
 export type RuleCounter = { rules: number };
 
 /**
  * The permissions of a client, valid until the rules change. `rules`: those for its user, its groups and
- * everybody.
+ * everybody. Of `denyOnly`, the rules that allow don't apply.
  */
 export class AclChecker {
   readonly #subject: AclSubject;
-  readonly #rules: RulesByEffect;
+  readonly #rules: Readonly<Record<Rule['effect'], readonly RuleSet[]>>;
   readonly #hasNoRules: boolean;
   readonly #ruleCounter: RuleCounter;
   readonly #expand: PlaceholderExpander;
   readonly #resultCache = new Map<string, boolean>();
 
-  constructor(subject: AclSubject, rules: RulesByEffect, hasNoRules: boolean, ruleCounter: RuleCounter) {
+  constructor(
+    subject: AclSubject,
+    rules: readonly RuleSet[],
+    hasNoRules: boolean,
+    ruleCounter: RuleCounter,
+    denyOnly?: readonly RuleSet[],
+  ) {
     this.#subject = subject;
-    this.#rules = rules;
+    this.#rules = { allow: rules, deny: denyOnly === undefined ? rules : [...rules, ...denyOnly] };
     this.#hasNoRules = hasNoRules;
     this.#ruleCounter = ruleCounter;
     this.#expand = (level) => expandPlaceholders(level, subject.user ?? '', subject.clientId);

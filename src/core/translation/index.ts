@@ -21,7 +21,7 @@ export {
 } from './addresses.ts';
 export { contentAt, readAmqpMessage, withDelay, type IncomingMessage } from './from-amqp.ts';
 export { mqttText } from './mqtt-text.ts';
-export { mergeAnnotations, toAmqp, type OutgoingTerms } from './to-amqp.ts';
+export { annotationOf, mergeAnnotations, toAmqp, withRemainingDelay, type OutgoingTerms } from './to-amqp.ts';
 export { bodyIncludes, toMqtt } from './to-mqtt.ts';
 export { withoutExpiry, withoutUserId, withQueue, withTo } from './changed-properties.ts';
 export { hopOf, hopsAfter, storedHops, withStoredHops } from './hops.ts';

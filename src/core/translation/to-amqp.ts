@@ -22,6 +22,7 @@ import {
   type GeneratedHeaders,
   type Message,
   type NamedProperties,
+  type MessageContent,
 } from '../broker/index.ts';
 import { addressText, DESTINATION_KINDS, kindOfAddress, type Naming } from './addresses.ts';
 
@@ -175,6 +176,19 @@ export function withoutAnnotation(message: AmqpMessage, key: string): Buffer {
   if (kept.length === 0) return bare;
   writeAnnotations(kept, new Map());
   return Buffer.concat([writer.take(), bare]);
+}
+
+const [DELAY, DELIVERY_TIME] = ['x-opt-delivery-delay', 'x-opt-delivery-time'];
+
+/** For another broker, which would otherwise delay the message again. */
+export function withRemainingDelay(content: MessageContent, delayMs: number): MessageContent {
+  const message = content.header && unlessMalformed(() => new AmqpMessage(content.payload));
+  if (message === undefined) return content;
+  const own = ownAnnotations(message);
+  const kept = own.filter(({ name }) => name !== DELAY && (name !== DELIVERY_TIME || delayMs > 0));
+  if (kept.length === own.length) return content;
+  writeAnnotations(kept, new Map(delayMs > 0 ? [[DELAY, encodeAmqpValue(amqp.long(delayMs))]] : []));
+  return { ...content, payload: Buffer.concat([writer.take(), message.bytes.subarray(message.bareStart)]) };
 }
 
 function writeAnnotations(own: readonly Entry[], added: Annotations): void {

@@ -17,7 +17,7 @@ export {
   type QueueOptions,
   type QueuePatterns,
 } from './options.ts';
-export { ownerOf } from './messages/batch.ts';
+export { ownerOf, sizeOf } from './messages/batch.ts';
 export { MessageChange, type ChangeAction } from './messages/message-change.ts';
 export { type ImportObstacle } from './messages/message-import.ts';
 export { MessageSearch, queueIdOf, STEP_MS, type MessageChoice } from './messages/message-search.ts';

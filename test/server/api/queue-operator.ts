@@ -63,7 +63,13 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
       return formats.whyNot;
     },
   };
-  const profile = { queues: { ...queues }, forwards: {}, queueSettings: {}, autoQueues: { limits: {} } };
+  const profile = {
+    queues: { ...queues },
+    forwards: {},
+    ldap: { servers: [] },
+    queueSettings: {},
+    autoQueues: { limits: {} },
+  };
   const resolver = new SettingsResolver({
     autoQueues: profile.autoQueues,
     mqtt: { queueMessagesMax: 9, queueSizeMax: 1e6, queueWhenFull: 'dropOldest' },

@@ -138,7 +138,7 @@ const forwardOption = {
   amqp: {
     address: text(
       '',
-      'Queue or other address at the other broker, for example `/amq/queue/orders` at RabbitMQ. Empty: the name of the queue in `from`, or for topics, `topic`.',
+      'Queue or other address at the other broker, for example `/queues/orders` at RabbitMQ. Empty: the name of the queue in `from`, or for topics, `topic`.',
       optional,
     ),
     virtualHost: text('', 'Virtual host of RabbitMQ. Empty: its default one.', optional),

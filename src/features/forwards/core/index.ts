@@ -4,7 +4,7 @@ export { columnSource, type ColumnSource } from './column-source.ts';
 export { CLOUD_LIMITS, remoteTopicFor, whyOverCloudLimits, type CloudLimits } from './cloud-limits.ts';
 export { comparePositions, parsePosition, positionText, type ForwardPosition } from './position.ts';
 export { CapacityForecast } from './capacity-forecast.ts';
-export { secretRedactor } from './redact-secrets.ts';
+export { secretRedactor, withoutWordsOf } from './redact-secrets.ts';
 export { mappedTopic, unknownTopicField } from './topic-template.ts';
 export { mainFailure, unexpectedFailure, type ForwardFailure } from './forward-failure.ts';
 export {

@@ -57,3 +57,11 @@ export function secretRedactor(secrets: readonly string[]): (text: string) => st
     return shown;
   };
 }
+
+const COMPARED_BYTES_MAX = 256 * 1024;
+
+/** Replaces the words and numbers of a text that also occur in the payload, unless they have only one or two characters. */
+export function withoutWordsOf({ buffer, byteOffset, length }: Uint8Array, text: string): string {
+  const payload = Buffer.from(buffer, byteOffset, Math.min(length, COMPARED_BYTES_MAX));
+  return text.replaceAll(/[\p{L}\p{N}]{3,}/gu, (word) => (payload.includes(word) ? '…' : word));
+}

@@ -271,7 +271,7 @@ class BatchLink implements ForwardLink {
     if (batch.length > 1) {
       const mayBeMessage = failure.kind === 'message' || failure.kind === 'unclear';
       if (!mayBeMessage && !(failure.kind === 'unavailable' && retries.isPassingTopics))
-        return this.#end(failure);
+        return this.#end(retries.reportable(first, failure));
       if (indexes.size > 0 && failure.kind === 'unclear')
         for (const { number } of failed) retries.failedAmongOthers(number);
       if (indexes.size > 0) await this.#commit();

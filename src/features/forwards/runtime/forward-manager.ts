@@ -74,6 +74,8 @@ export type ForwardManagerDeps = Readonly<{
   pair: () => string;
   pairId: () => string;
   forwarding: Forwarding;
+  /** Returns true if `admin.previews` is `hide`. */
+  hidesBodies: () => boolean;
   broker: Broker;
   metadata: ReplicatedMetadata;
   log: Log;
@@ -258,6 +260,7 @@ export class ForwardManager implements BrokerPlugin {
       propose: (op, done) => context.propose(op, done),
       proposeLater: (op, done) => context.proposeLater(op, done),
       isHoldingBack: () => context.isThrottling(),
+      hidesBodies: this.deps.hidesBodies,
       isSkipping: () => this.skipping.has(name),
       published: () => context.traffic.messagesIn,
       pair: pair(),

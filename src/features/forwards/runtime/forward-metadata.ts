@@ -14,6 +14,8 @@ export type StoredForwardState = Readonly<{
   /** The session of the last connection, and earlier ones: see `mqtt/remote-sessions.ts`. */
   session: string;
   leftSessions: readonly string[];
+  /** The space that fetched messages are waiting for: see `amqp/fetch-space.ts`. */
+  awaited?: Readonly<{ queue: string; bytes: number }> | undefined;
 }>;
 
 const INITIAL_STATE: StoredForwardState = {

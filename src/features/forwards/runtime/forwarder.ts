@@ -53,6 +53,7 @@ export type ForwarderDeps = Readonly<{
   epochs: () => Readonly<{ current: number; forced: number }>;
   /** True while an operator takes messages out of the queue, which no link may send. */
   isSkipping: () => boolean;
+  hidesBodies: () => boolean;
 }> &
   Pick<ForwardMarksDeps, 'sender' | 'claimAt'> &
   Pick<
@@ -106,7 +107,13 @@ export class Forwarder {
     this.health = new ForwardHealth({ name, queue: reader.queue, log, now });
     // A database has one position for all messages, and packet identifiers with QoS 2 must not be used twice.
     const mayOvertake = kindOfForward(forward) !== 'sql' && forward.mqtt.qos === '1';
-    this.#retries = new MessageRetryPolicy({ name, queue, mayOvertake, now: () => clock.now() });
+    this.#retries = new MessageRetryPolicy({
+      name,
+      queue,
+      mayOvertake,
+      hidesBodies: deps.hidesBodies,
+      now: () => clock.now(),
+    });
     this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
     if (previous !== undefined)
       [this.sent, this.fetched, this.#notBefore] = [previous.sent, previous.fetched, previous.#notBefore];

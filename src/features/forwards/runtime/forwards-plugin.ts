@@ -13,11 +13,13 @@ import { ForwardManager, forwardQueues } from './forward-manager.ts';
 
 export class ForwardsPlugin implements ServerPlugin {
   readonly #forwarding: Forwarding;
+  readonly #hidesBodies: () => boolean;
   #options: Forwards;
   #manager: ForwardManager | null = null;
   #admin: ForwardAdmin | null = null;
 
-  constructor(options: Forwards, forwarding: Forwarding) {
+  constructor(options: Forwards, forwarding: Forwarding, hidesBodies = (): boolean => false) {
+    this.#hidesBodies = hidesBodies;
     this.#options = options;
     this.#forwarding = forwarding;
   }
@@ -52,6 +54,7 @@ export class ForwardsPlugin implements ServerPlugin {
         intake: host.intake,
         amqp: host.amqp,
         forwarding: this.#forwarding,
+        hidesBodies: this.#hidesBodies,
         pair: host.pairLabel,
         pairId: () => replication.replica.store.identity.pairId ?? '',
         positionOf: ({ opId: { seq, index } }) => ({ epoch: epochOf(seq), seq, index }),

@@ -12,7 +12,7 @@
  * A timeout or `unavailable` never makes a dead letter. If it repeats, messages of other topics may pass.
  */
 import type { MessageQueue, QueuedMessage } from '../../../core/broker/index.ts';
-import type { ForwardFailure } from '../core/index.ts';
+import { withoutWordsOf, type ForwardFailure } from '../core/index.ts';
 
 /** Failures in a row that end a round. If it continues an earlier one, it depends on what a failure costs. */
 const FAILURES_MAX = { start: 128, message: 1_024, unclear: 32 } as const;
@@ -82,6 +82,8 @@ export type MessageRetryPolicyDeps = Readonly<{
   now: () => number;
   /** False if the destination must not get more than single messages ahead of older ones. */
   mayOvertake: boolean;
+  /** Returns true if the status must show no part of a body. */
+  hidesBodies: () => boolean;
 }>;
 
 export class MessageRetryPolicy {
@@ -195,7 +197,7 @@ export class MessageRetryPolicy {
     this.#searchFrom = 0;
   }
 
-  /** The connection was closed while these messages were in flight. They are sent again one at a time. */
+  /** These messages have failed while others were in flight. They are sent again one at a time. */
   isolate(first: number, last: number): void {
     this.#round.next = first;
     this.#round.aloneThrough = last;
@@ -207,8 +209,16 @@ export class MessageRetryPolicy {
     if (suspect.proofs === 0) Object.assign(suspect, { proofs: 1, attempts: -ATTEMPTS });
   }
 
+  /** Returns the failure for the status. The destination's answer may quote the message. */
+  reportable({ message }: QueuedMessage, failure: ForwardFailure): ForwardFailure {
+    return this.#deps.hidesBodies()
+      ? { ...failure, why: withoutWordsOf(message.payload, failure.why) }
+      : failure;
+  }
+
   /** This message has failed on its own. Returns true if it is a dead letter now. */
-  onFailed(queued: QueuedMessage, failure: ForwardFailure): boolean {
+  onFailed(queued: QueuedMessage, cause: ForwardFailure): boolean {
+    const failure = this.reportable(queued, cause);
     const round = this.#round;
     const { number } = queued;
     const { kind } = failure;
@@ -337,7 +347,7 @@ export class MessageRetryPolicy {
     return {
       kind: 'setUp',
       why: `the other system refused ${what} because: ${last.why}`,
-      todo: 'Compare this forward with what the other system accepts. The queued messages are kept',
+      todo: `${last.todo || 'Compare this forward with what the other system accepts'}. The queued messages are kept`,
     };
   }
 }

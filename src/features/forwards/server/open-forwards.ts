@@ -15,7 +15,11 @@ export function forwardsPluginOf(
   pairId: () => string,
 ): ForwardsPlugin {
   encodeInTurnsOf(clock);
-  const plugin = new ForwardsPlugin(forwardsOf(running.current), openForwarding({ pairId }));
+  const plugin = new ForwardsPlugin(
+    forwardsOf(running.current),
+    openForwarding({ pairId }),
+    () => running.current.admin.previews === 'hide',
+  );
   running.onChange(async (next, previous) => {
     const forwards = forwardsOf(next);
     if (!isDeepStrictEqual(forwards, forwardsOf(previous)))

@@ -18,7 +18,6 @@ import { SimAmqpBroker, type BrokerSide } from './sim-amqp-broker.ts';
 
 export type AmqpEndpointSettings = Readonly<{ isPair: boolean; credit: number; answersAfterMs: number }>;
 
-/** `invalid` leaves no doubt about the message, so only bad ones get it. */
 const OUTCOMES = {
   accept: ACCEPTED,
   busy: { type: 'rejected', error: amqpError(CONDITION.resourceLimitExceeded, 'the queue is full') },
@@ -64,7 +63,7 @@ export class AmqpEndpoint implements SimEndpoint {
       if (response === 'close') return side.drop();
       if (response === 'unclear') return link.close(amqpError(CONDITION.internalError, 'it has failed'));
       if (response === 'accept') destination.store(arrival);
-      const isInvalid = response === 'refuse' && destination.isBad(arrival.id) && delivery.id % 2 === 0;
+      const isInvalid = response === 'refuse' && delivery.id % 2 === 0;
       side.later(answersAfterMs, () => {
         unanswered -= 1;
         if (destination.losesResponse()) side.drop();

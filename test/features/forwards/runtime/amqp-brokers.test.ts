@@ -1,6 +1,6 @@
 /** AMQP forwards between a simulated pair and brokers that are made with rhea. */
 import type { AmqpError, EventContext, Message, Sender } from 'rhea';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { textMessage } from '../../../support/memory/amqp-pair.ts';
 import {
   adminOf,
@@ -23,6 +23,7 @@ const reject =
   (error?: AmqpError): Answer =>
   ({ delivery }) =>
     delivery?.reject(error);
+const release: Answer = ({ delivery }) => delivery?.release();
 const undeliverable: Answer = ({ delivery }) => delivery?.modified({ undeliverable_here: true });
 const detach =
   (condition: string): Answer =>
@@ -55,7 +56,7 @@ test('messages wait in order while the broker does not take them, and the status
   await pair.fill('Q', ...orders(5));
   const answers: Record<string, Answer> = {
     'has not confirmed a message': nothing,
-    released: ({ delivery }) => delivery?.release(),
+    released: release,
     modified: ({ delivery }) => delivery?.modified({ delivery_failed: true }),
     'has rejected the message': reject(),
     'limit-exceeded': reject({ condition: 'amqp:resource-limit-exceeded' }),
@@ -84,14 +85,100 @@ test.each([
   expect([bodies(), bodiesIn(pair, 'DLQ.Q')]).toEqual([orders(5), ['bad']]);
 });
 
-test('a rejected message becomes a dead letter although no other is accepted', async () => {
-  const { sites, pair } = await sendingTo((body) =>
-    reject(body === 'no reason' ? undefined : { condition: 'shop:bad-order' }),
+test.each([undefined, 'com.microsoft:operation-cancelled', 'amqp:decode-error'])(
+  'if every message is rejected with %s, that is an outage',
+  async (condition) => {
+    let answer: Answer | null = reject(condition === undefined ? undefined : { condition });
+    let count = 0;
+    const { sites, pair, bodies } = await sendingTo(() => ((count += 1) > 10 ? answer : null));
+    await pair.fill('Q', ...orders(30));
+    await sites.until(() => statusOf(pair).includes('messages in a row'));
+    answer = null;
+    await sites.until(() => pair.lengthOf('Q') === 0);
+    expect([bodies(), reasonsIn(pair)]).toEqual([orders(30), '']);
+  },
+);
+
+test('one rejection makes no dead letter, even if a later message is accepted first', async () => {
+  let held: EventContext | undefined;
+  const { sites, pair, bodies } = await sendingTo((body) =>
+    body === 'order 8' && !held ? (context) => void (held = context) : null,
   );
-  await pair.fill('Q', 'no reason', 'own reason');
+  await pair.fill('Q', ...orders(12));
+  await sites.until(() => pair.lengthOf('Q') === 1);
+  held?.delivery?.reject();
   await sites.until(() => pair.lengthOf('Q') === 0);
-  expect(bodiesIn(pair, 'DLQ.Q')).toEqual(['no reason', 'own reason']);
+  expect([bodies().length, reasonsIn(pair)]).toEqual([12, '']);
 });
+
+test.each([
+  ['unroutable at RabbitMQ', release, RABBITMQ],
+  ['unroutable elsewhere', release, {}],
+  ['unknown', reject({ condition: 'amqp:not-found' }), {}],
+  ['forbidden', detach('amqp:unauthorized-access'), RABBITMQ],
+])(
+  '100 messages to a topic that is %s hold up the others for less than a minute',
+  { tags: 'slow' },
+  async (_, answer, open) => {
+    const { sites, pair, bodies } = await sendingTo((body) => (body === 'bad' ? answer : null), open, {
+      from: ['plant/#'],
+    });
+    await pair.fill('topic://plant/valve', ...orders(100).fill('bad'));
+    await pair.fill('topic://plant/pump', ...orders(5));
+    await sites.until(() => adminOf(pair).list()[0]?.waiting === 0);
+    expect([bodies(), pair.lengthOf('DLQ.forward/far')]).toEqual([orders(5), 100]);
+  },
+);
+
+test('repeats to a full queue back off', async () => {
+  const refusal = vi.fn(() => reject());
+  const { pair } = await sendingTo(refusal, RABBITMQ);
+  await pair.fill('Q', 'one');
+  await pair.run(25_000);
+  expect(refusal).toHaveBeenCalledTimes(7);
+});
+
+test('a delay that is over is not passed on', async () => {
+  const { sites, pair, taken } = await sendingTo(() => null);
+  await pair.fill('Q', { body: 'late', message_annotations: { 'x-opt-delivery-delay': 2_000, 'x-own': 1 } });
+  await sites.until(() => taken.length === 1);
+  expect(Object.keys(taken[0]?.message_annotations ?? {})).toEqual(['x-own', 'x-opt-lockstep-hops']);
+});
+
+test.each([
+  ['like the others', [900, 900, 900, 900], 0],
+  ['larger than the others', [10, 10, 900, 2_500], 1],
+])(
+  'a message that is %s and does not fit is not fetched again after cuts and a takeover',
+  async (_, sizes, returns) => {
+    const sites = new Sites();
+    let [sent, accepted] = [0, 0];
+    let current: { sender: Sender | undefined; next: number } = { sender: undefined, next: 0 };
+    const send = (): void => {
+      if (current.next > accepted || accepted === sizes.length || !current.sender?.sendable()) return;
+      current.sender.send({ body: 'x'.repeat(sizes[current.next++] ?? 0) });
+      sent += 1;
+    };
+    sites
+      .rhea('far')
+      .on('sender_open', ({ sender }: EventContext) => (current = { sender, next: accepted }))
+      .on('sendable', send)
+      .on('accepted', () => {
+        accepted += 1;
+        send();
+      });
+    const pair = await sites.pair('here', { forward: fetchesFrom('far'), limits: { sizeMax: 3_300 } });
+    await sites.until(() => statusOf(pair).includes('is full'));
+    for (const cut of [async () => sites.streams.at(-1)?.destroy(), () => pair.takeOver('switchover')]) {
+      const { sender } = current;
+      await cut();
+      await sites.until(() => current.sender !== sender && statusOf(pair).includes('is full'));
+    }
+    expect([accepted, sent]).toEqual([3, 3 + returns]);
+    await sites.finish(pair.server.queueMessages.change({ type: 'delete' }, { queue: 'Q' }).step());
+    await sites.until(() => accepted === 4);
+  },
+);
 
 test('fetching warns of RabbitMQ 3, and says since when its queue is full', async () => {
   const sites = new Sites();

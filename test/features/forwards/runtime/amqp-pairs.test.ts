@@ -188,3 +188,26 @@ test("a large message to a topic empties a subscriber's queue in small operation
   expect(types.filter((type) => type === 'settleShared').length).toBeGreaterThan(5);
   expect(types.filter((type) => type === 'submit')).toHaveLength(1);
 });
+
+test('a topic that the other pair forbids is set aside, and a cut meanwhile loses nothing', async () => {
+  const sites = new Sites();
+  const office = await sites.pair('office', { limits: { from: ['plant/#'] } });
+  const rule = { effect: 'allow', who: '*', action: 'both', filter: 'plant/pump', clientId: null } as const;
+  await office.commit({ type: 'access', change: { type: 'addRule', rule } });
+  const branch = await sites.pair('branch', { forward: { ...sendsTo('office'), from: ['plant/#'] } });
+  await sites.finish(adminOf(branch).pause('far', 'ann', ''));
+  await branch.fill('topic://plant/valve', 'bad');
+  await branch.fill('topic://plant/pump', ...orders(5));
+  await branch.fill('topic://plant/valve', 'bad');
+  await branch.fill('topic://plant/pump', 'a', 'b');
+  void adminOf(branch).resume('far');
+  vi.spyOn(sites, 'losesAnswers', 'get').mockImplementation(() => office.lengthOf('Q') === 1);
+  await sites.until(() => office.lengthOf('Q') === 1);
+  vi.restoreAllMocks();
+  sites.streams.at(-1)?.destroy();
+  await sites.until(() => adminOf(branch).list()[0]?.waiting === 0);
+  expect([[...new Set(bodiesIn(office))], bodiesIn(branch, 'DLQ.forward/far')]).toEqual([
+    [...orders(5), 'a', 'b'],
+    ['bad', 'bad'],
+  ]);
+});

@@ -231,6 +231,7 @@ export class MemoryPair {
         (context) =>
           (late.forwards = new ForwardManager(
             {
+              hidesBodies: () => false,
               ...{ forwards, broker },
               admission: admissionFor(context),
               redeclare: async () => late.declarer?.redeclare(),

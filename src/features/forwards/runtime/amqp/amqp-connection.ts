@@ -12,7 +12,7 @@ import { guardCallback } from '../guard-callback.ts';
 import { RemoteStream, type RemoteStreamDeps, type RemoteStreamEvents } from '../remote-stream.ts';
 import type { AttachRequest } from './attach-requests.ts';
 import { endFailure, NEEDS_SPACE, type RemoteBroker } from './failures.ts';
-import { RABBITMQ } from './rabbitmq.ts';
+import { RABBITMQ, sourceFailure } from './rabbitmq.ts';
 
 /** The longest message that the journal takes. */
 const MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
@@ -96,6 +96,9 @@ export class AmqpBrokerConnection extends RemoteStream implements RemoteBroker {
       attach: request.attach,
       messageSizeMax: MESSAGE_BYTES_MAX,
       onAttached: (link) => {
+        const { isReceiver, source } = request.attach;
+        const failure = isReceiver ? sourceFailure(this, source?.address ?? '', link.attach.offered) : null;
+        if (failure !== null) return this.fail(failure);
         this.#isAttached = true;
         this.#silentMs = 0;
         this.#scheduleCheck();

@@ -35,11 +35,13 @@ import type {
   IntakeObstacle,
   IntakeSource,
 } from '../../../../runtime/connections/index.ts';
+import { sizeOf } from '../../../../runtime/queues/index.ts';
 import { inFlightMaxOf, type ForwardFailure } from '../../core/index.ts';
 import type { ForwardLinkDeps } from '../forward-link.ts';
 import type { AmqpBrokerConnection } from './amqp-connection.ts';
 import { waitFailure } from './failures.ts';
-import { isRabbitMq3 } from './rabbitmq.ts';
+import { FetchSpace } from './fetch-space.ts';
+import { isRabbitMq3, streamFailure } from './rabbitmq.ts';
 import { LOOP } from './transfer-encoder.ts';
 
 /** Above this size of the messages that wait for their commit, nothing more is read. */
@@ -69,10 +71,11 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
   readonly #deps: AmqpFetcherDeps;
   readonly #incoming: IncomingLink;
   readonly #hop: string;
+  readonly #fetchSpace: FetchSpace;
   /** The messages that wait or are being committed. */
   #held = 0;
   #heldBytes = 0;
-  /** The size of recent messages, by which free bytes are converted to credit. */
+  /** The size of recent messages, by which `HELD_BYTES_MAX` is converted to credit. */
   #usualBytes = HELD_BYTES_MAX;
   /** Why the oldest waiting message can't be stored. */
   #obstacle: ForwardFailure | null = null;
@@ -87,6 +90,7 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
     this.#incoming = incoming;
     this.#hop = hopOf(pair, target.name, 'fetch');
     this.#workedAt = clock.now();
+    this.#fetchSpace = new FetchSpace(deps.context.broker, deps.link.metadata, deps.queue);
     this.sender = { container: reader.clientId, connection: 0, window: 0 };
     incoming.accept({}, { message: (delivery) => this.#receive(delivery), detached: () => undefined });
     this.#updateCredit();
@@ -115,25 +119,34 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
     // Otherwise the link would renew its credit for space that these messages have taken.
     this.#incoming.setCapacity(0);
     for (const { delivery } of messages) this.#incoming.settle(delivery, ACCEPTED);
+    for (const { content } of messages) this.#fetchSpace.onStored(sizeOf(content));
     link.onFetched(messages.length);
     this.#free(messages);
     this.#updateCredit();
   }
 
   blocked({ delivery, content, deadLetterQueue }: Fetched, obstacle: IntakeObstacle): void {
+    const { link, queue } = this.#deps;
+    if (obstacle === 'full' && !link.isHoldingBack())
+      this.#fetchSpace.onFull(deadLetterQueue ?? queue, sizeOf(content));
     if (obstacle === 'tooLarge' && deadLetterQueue === undefined)
       this.waiting[0] = this.#deadLetter(delivery, content, 'it is larger than the sizeMax of the queue');
-    else this.#obstacle = obstacleFailure(obstacle, deadLetterQueue ?? this.#deps.queue);
+    else this.#obstacle = obstacleFailure(obstacle, deadLetterQueue ?? queue);
   }
 
   #receive(delivery: IncomingDelivery): void {
     // The other broker gets it back when the connection ends.
     if (this.#onDrained !== null) return;
+    const { connection, link } = this.#deps;
+    const failure = streamFailure(connection, link.target.forward.fetch.from, delivery.payload);
+    if (failure !== null) return connection.fail(failure);
     const { length } = delivery.payload;
     this.#held += 1;
     this.#heldBytes += length;
     this.#usualBytes = (this.#usualBytes + length) / 2;
-    this.waiting.push(this.#admit(delivery));
+    const fetched = this.#admit(delivery);
+    this.#fetchSpace.onArrived(sizeOf(fetched.content));
+    this.waiting.push(fetched);
     this.#deps.intake.schedule(this);
     this.#deps.connection.pause(this.#heldBytes > HELD_BYTES_MAX);
   }
@@ -213,10 +226,10 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
       return waitFailure("the pair can't store AMQP messages yet", 'Start both servers with this release');
     if (found === null) return obstacleFailure('unknown', name);
     if (context.isDiskFull()) return obstacleFailure('diskFull', name);
-    const { queue, settings } = found;
-    const bytes = Math.min(settings.bounds.bytes - queue.bytes, HELD_BYTES_MAX);
-    const space = Math.min(settings.bounds.messages - queue.length, Math.ceil(bytes / this.#usualBytes));
-    return space > 0 ? space : obstacleFailure('full', name);
+    const space = this.#fetchSpace.get();
+    return typeof space === 'string'
+      ? obstacleFailure('full', space)
+      : Math.min(space, Math.ceil(HELD_BYTES_MAX / this.#usualBytes));
   }
 }
 

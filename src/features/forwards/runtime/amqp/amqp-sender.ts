@@ -1,6 +1,7 @@
 /**
  * Sends the messages of a forward on an AMQP link, and settles those that are accepted. If the broker does not take one
- * now, it waits for the other outcomes and starts again with the oldest. A pair's position stands for all earlier
+ * now, it waits for the other outcomes and starts again with the oldest. `MessageRetryPolicy` judges refusals.
+ * A pair's position stands for all earlier
  * messages, so one that is left out leaves the queue before a later one is sent. Source: AMQP 1.0 §2.6.12, §3.4.
  */
 import { STEP_BYTES, type Turns } from '../../../../base/index.ts';
@@ -13,7 +14,7 @@ import {
   type OutgoingLink,
 } from '../../../../core/amqp/index.ts';
 import type { QueuedMessage } from '../../../../core/broker/index.ts';
-import { inFlightMaxOf, type ForwardFailure } from '../../core/index.ts';
+import { inFlightMaxOf, remoteAddressOf, type ForwardFailure } from '../../core/index.ts';
 import { BacklogThrottle } from '../backlog-throttle.ts';
 import type { ForwardLinkDeps } from '../forward-link.ts';
 import { guardCallback } from '../guard-callback.ts';
@@ -26,8 +27,10 @@ import { UnsettledTransfers } from './unsettled-transfers.ts';
 
 /** Maximum number of bytes that wait for the network. */
 const BACKLOG_MAX = 1024 * 1024;
-/** The pause before a message that was not taken is sent again. It doubles while none is accepted. */
-const [RETRY_MS_MIN, RETRY_MS_MAX] = [50, 2_000] as const;
+/** The pause before a message that was not taken is sent again. It triples while none is accepted. */
+const [RETRY_MS_MIN, RETRY_MS_MAX] = [50, 30_000] as const;
+/** A pair stores nothing of a message that it refuses. An exchange gives a copy to each queue that has space. */
+const PAIR_RETRY_MS_MAX = 2_000;
 /** A lack of credit is reported after this time. */
 const CREDIT_MS = 2_000;
 /** A broker that ends the connection because of a message does so within this time. */
@@ -53,6 +56,8 @@ export class AmqpSender {
   readonly #link: ForwardLinkDeps;
   readonly #outgoing: OutgoingLink<QueuedMessage>;
   readonly #keepsPosition: boolean;
+  /** Null if each message has its own. */
+  readonly #address: string | null;
   readonly #encode: TransferEncoder;
   readonly #sent: UnsettledTransfers;
   readonly #rateLimiter: RateLimiter;
@@ -65,6 +70,10 @@ export class AmqpSender {
   /** When to start again with the oldest message; null if all were taken so far. */
   #restartAt: number | null = null;
   #retryMs: number = RETRY_MS_MIN;
+  /** The messages that were refused while later ones were in flight. That proves nothing, so they are sent again alone. */
+  #refusedAmong: readonly [first: number, last: number] | null = null;
+  /** True while a pair may get messages ahead of older ones. */
+  #mayPass = false;
   #lacksCreditSince: number | null = null;
   #blocked: ForwardFailure | null = null;
   /** Null during a test. */
@@ -81,6 +90,7 @@ export class AmqpSender {
     this.#link = link;
     this.#outgoing = outgoing;
     this.#keepsPosition = keepsPosition;
+    this.#address = remoteAddressOf(link.target.forward);
     this.#encode = transferEncoder({ ...deps, broker: connection, messageSizeMax, keepsPosition });
     this.#sent = new UnsettledTransfers(link, inFlightMaxOf(link.target.forward), () => this.deliver());
     this.#rateLimiter = new RateLimiter(link.target.forward.rateMax);
@@ -123,15 +133,20 @@ export class AmqpSender {
   }
 
   /** A message in flight may have ended the connection. */
-  #blame(failure: AmqpFailure): ForwardFailure | null {
+  #blame(cause: AmqpFailure): ForwardFailure | null {
+    const failure = this.#ofMessage(cause);
     const { retries, onRefused } = this.#link;
     const { oldest, size, waitedMs } = this.#sent;
     const isSuspect = failure.kind === 'message' || (failure.kind === 'unclear' && waitedMs < SUSPECT_MS);
-    if (oldest === null || !isSuspect) return failure;
-    if (size > 1) retries.isolate(0, oldest.number + Math.min(size, ISOLATED_MAX));
-    else if (failure.isFinal === true || retries.onFailed(oldest, failure))
-      onRefused([oldest.number], failure.why);
+    if (oldest === null || !isSuspect) return cause;
+    if (size > 1 || this.#refusedAmong !== null)
+      retries.isolate(0, oldest.number + Math.min(size, ISOLATED_MAX));
+    else if (retries.onFailed(oldest, failure)) onRefused([oldest.number], failure.why);
     return retries.stop;
+  }
+
+  #ofMessage(failure: AmqpFailure): AmqpFailure {
+    return failure.isOfAddress && this.#address === null ? { ...failure, kind: 'message' } : failure;
   }
 
   #proceed(): void {
@@ -147,8 +162,10 @@ export class AmqpSender {
   #planned(): number {
     const { retries, clock, isHoldingBack } = this.#link;
     if (this.#awaitedCommits > 0) return 0;
+    if (this.#mayPass && !retries.isActive) this.#restartAt ??= 0;
     if (this.#restartAt === null && !retries.isActive) return Infinity;
     if (this.#sent.size > 0 || isHoldingBack()) return 0;
+    this.#refusedAmong = null;
     if (this.#restartAt !== null) {
       if (clock.now() < this.#restartAt) this.#deliverAfter(this.#restartAt - clock.now());
       else this.#restart();
@@ -166,6 +183,7 @@ export class AmqpSender {
   }
 
   #restart(): void {
+    this.#mayPass = false;
     this.#restartAt = null;
     this.#cursor = 0;
     this.#link.retries.endRound();
@@ -182,7 +200,7 @@ export class AmqpSender {
       const queued = reader.queue.from(this.#cursor);
       if (queued === null) this.#outgoing.drained();
       if (queued === null || !this.#sent.hasSpaceFor(queued) || this.#mustYield(count, allowed)) break;
-      const next = this.#encode(queued.message, this.#sent.size === 0);
+      const next = this.#encode(queued.message, this.#sent.size === 0, this.#mayPass);
       turns.count(1 + queued.message.bytes / STEP_BYTES);
       // Messages expire even without credit.
       const mayProceed =
@@ -250,19 +268,35 @@ export class AmqpSender {
   }
 
   #onFailed(queued: QueuedMessage, outcome: AmqpOutcome | null): void {
-    const { retries, clock, onRefused } = this.#link;
+    const { clock, onRefused } = this.#link;
     // A pair releases everything after a message that it has refused.
-    if (this.#restartAt !== null && outcome?.type !== 'rejected') return;
-    const failure = outcomeFailure(this.#deps.connection, outcome);
-    const needsProof = !this.#keepsPosition && (failure.kind === 'message' || failure.kind === 'unclear');
-    if (failure.isFinal === true || (needsProof && retries.onFailed(queued, failure))) {
+    const isAfterRefusal = this.#restartAt !== null || (this.#keepsPosition && this.#refusedAmong !== null);
+    if (isAfterRefusal && outcome?.type !== 'rejected') return;
+    const failure = this.#ofMessage(outcomeFailure(this.#deps.connection, outcome, this.#address));
+    const isRefusal = failure.kind === 'message' || failure.kind === 'unclear';
+    if (isRefusal && (!this.#keepsPosition || failure.isOfAddress)) this.#judge(queued, failure);
+    else if (failure.kind === 'message') {
+      // A pair names the message only if that is the cause, and a proof would cost the order.
       onRefused([queued.number], failure.why);
-      if (this.#keepsPosition) this.#restartAfter(0);
-    } else if (!needsProof && (this.#restartAt ?? 0) <= clock.now()) {
+      this.#restartAfter(0);
+    } else if ((this.#restartAt ?? 0) <= clock.now()) {
       this.#restartAfter(this.#retryMs);
-      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+      this.#retryMs = Math.min(3 * this.#retryMs, this.#keepsPosition ? PAIR_RETRY_MS_MAX : RETRY_MS_MAX);
       this.#setBlocked(failure);
     }
+  }
+
+  #judge(queued: QueuedMessage, failure: ForwardFailure): void {
+    const { retries, onRefused } = this.#link;
+    const { number } = queued;
+    this.#mayPass = this.#keepsPosition;
+    this.#sent.slowDown(false);
+    this.#setBlocked({ ...retries.reportable(queued, failure), isPause: true });
+    if (this.#refusedAmong !== null || this.#sent.size > 0 || this.#cursor > number + 1) {
+      const [first, last] = this.#refusedAmong ?? [number, number];
+      this.#refusedAmong = [Math.min(first, number), Math.max(last, number)];
+      retries.isolate(...this.#refusedAmong);
+    } else if (retries.onFailed(queued, failure)) onRefused([number], failure.why);
   }
 
   #restartAfter(ms: number): void {

@@ -24,8 +24,11 @@ const nodeAt = (address: string) => ({
 });
 
 /** `sender`: the name under which another pair keeps the position. */
-export function sendRequest({ name, forward }: ForwardTarget, sender: string): AttachRequest {
-  const address = remoteAddressOf(forward);
+export function sendRequest(
+  { name, forward }: ForwardTarget,
+  sender: string,
+  address = remoteAddressOf(forward),
+): AttachRequest {
   return {
     what: address === null ? 'a link without an address' : `messages to ${address}`,
     attach: {

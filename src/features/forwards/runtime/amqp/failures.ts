@@ -2,16 +2,17 @@
 import { visibleText } from '../../../../base/index.ts';
 import {
   CONDITION,
+  amqpText,
   type AmqpError,
   type AmqpOutcome,
   type AmqpViolation,
   type OutboundEnd,
 } from '../../../../core/amqp/index.ts';
 import type { ForwardFailure } from '../../core/index.ts';
-import { RABBITMQ } from './rabbitmq.ts';
+import { RABBITMQ, isRabbitQueue } from './rabbitmq.ts';
 
-/** `isFinal`: the message itself is the cause. Other failures of a message need the proof of `MessageRetryPolicy`. */
-export type AmqpFailure = ForwardFailure & Readonly<{ isFinal?: boolean }>;
+/** `isOfAddress`: the address is missing or forbidden. If each message has its own, others may pass. */
+export type AmqpFailure = ForwardFailure & Readonly<{ isOfAddress?: boolean }>;
 
 /** `product`: from the broker's open; null before that. */
 export type RemoteBroker = Readonly<{
@@ -46,21 +47,33 @@ export const waitFailure = (why: string, todo = NEEDS_SPACE): ForwardFailure => 
   isPause: true,
 });
 
-const finalFailure = (why: string): AmqpFailure => ({ kind: 'message', why, todo: '', isFinal: true });
+const refusal = (why: string, todo = ''): AmqpFailure => ({ kind: 'message', why, todo });
 
-/** For any outcome but `accepted`. A rejection means an invalid message, unless it shows another cause. */
-export function outcomeFailure(broker: RemoteBroker, outcome: AmqpOutcome | null): AmqpFailure {
+/** For any outcome but `accepted`. `address`: that of the link; null if each message has its own. */
+export function outcomeFailure(
+  broker: RemoteBroker,
+  outcome: AmqpOutcome | null,
+  address: string | null,
+): AmqpFailure {
   const { where, product } = broker;
   if (outcome?.type === 'modified' && outcome.isUndeliverableHere)
-    return { kind: 'message', why: `${where} has returned the message as undeliverable`, todo: '' };
+    return refusal(`${where} has returned the message as undeliverable`);
+  if (outcome?.type === 'released' && product === RABBITMQ && !isRabbitQueue(address))
+    return refusal(
+      `${where} has no queue for the message (released)`,
+      'Bind a queue to the exchange there, or correct the routing key',
+    );
+  // Routers release what they can't route, and other brokers what they can't take now.
+  if (outcome?.type === 'released' && address === null && product !== 'Lockstep')
+    return { kind: 'unclear', why: `${where} has not taken a message (released)`, todo: '' };
   if (outcome?.type !== 'rejected')
     return waitFailure(`${where} has not taken a message (${outcome?.type ?? 'no outcome'})`);
   const { error } = outcome;
   const why = `${where} has rejected the message${reasonOf(broker, error)}`;
   // That is RabbitMQ's answer for a queue that is full or down.
-  if (error === null) return product === RABBITMQ ? waitFailure(why) : finalFailure(why);
+  if (error === null) return product === RABBITMQ ? waitFailure(why) : refusal(why);
   const isUnclear = UNCLEAR.has(error.condition);
-  return clearFailure(error, why) ?? (isUnclear ? { kind: 'unclear', why, todo: '' } : finalFailure(why));
+  return clearFailure(error, why) ?? (isUnclear ? { kind: 'unclear', why, todo: '' } : refusal(why));
 }
 
 /** `asked`: what the broker had not granted yet, such as `the connection`; null if the link was attached. */
@@ -82,6 +95,19 @@ export function endFailure(broker: RemoteBroker, end: OutboundEnd, asked: string
     case 'closed': {
       const { error } = end;
       const why = `${where} ${asked === null ? 'has ended the link' : `refuses ${asked}`}${reasonOf(broker, error)}`;
+      if (
+        asked === 'the connection' &&
+        /container-id|InvalidClientID|already connected/i.test(
+          `${error?.description} ${amqpText(error?.info.get('invalid-field'))}`,
+        )
+      )
+        return {
+          kind: 'later',
+          why,
+          todo: 'Wait until that broker has noticed the end of the previous connection',
+        };
+      if (/amqp_address_v1_not_permitted/.test(error?.description ?? ''))
+        return { kind: 'setUp', why, todo: 'Write the address as /queues/NAME or /exchanges/NAME/KEY' };
       const clear = error && clearFailure(error, why);
       if (asked === null) return clear ?? { kind: 'unclear', why, todo: '' };
       return clear === null || clear.kind === 'message' ? { kind: 'setUp', why, todo: ADDRESS } : clear;
@@ -107,9 +133,9 @@ function violationFailure(where: string, { code, condition, message }: AmqpViola
 
 /** Returns null unless the error has the same meaning wherever it occurs. */
 function clearFailure({ condition, description }: AmqpError, why: string): AmqpFailure | null {
-  if (BAD_MESSAGE.has(condition) || BAD_MESSAGE_TEXT.test(description ?? '')) return finalFailure(why);
+  if (BAD_MESSAGE.has(condition) || BAD_MESSAGE_TEXT.test(description ?? '')) return refusal(why);
   const todo = SETUP_ADVICE.get(condition);
-  if (todo !== undefined) return { kind: 'setUp', why, todo };
+  if (todo !== undefined) return { kind: 'setUp', why, todo, isOfAddress: true };
   if (condition === CONDITION.resourceLimitExceeded) return waitFailure(why, '');
   return TEMPORARY.test(condition) ? { kind: 'later', why, todo: '' } : null;
 }

@@ -9,7 +9,8 @@ import type { ConnectionTestResult } from '../../ports.ts';
 import type { RemoteStreamDeps } from '../remote-stream.ts';
 import { AmqpBrokerConnection } from './amqp-connection.ts';
 import { fetchRequest, sendRequest, type AttachRequest } from './attach-requests.ts';
-import { hidesMissingQueue, isRabbitMq3 } from './rabbitmq.ts';
+import { hidesMissingQueue, isRabbitMq3, RABBITMQ } from './rabbitmq.ts';
+import { NO_ADDRESS, topicAddress } from './topic-address.ts';
 
 /** `pair`: the label of the pair. */
 type TestDeps = RemoteStreamDeps & Readonly<{ pair: string; random: Random; turns: Turns }>;
@@ -39,11 +40,33 @@ export function queueTestFor(deps: TestDeps, broker: AmqpBrokerConnection): Queu
 
 const testSending = (deps: TestDeps): Promise<ConnectionTestResult> =>
   testLink(deps, sendRequest(deps.target, deps.random.id()), async (broker, offered) => {
-    const result = (await queueTestFor(deps, broker)?.()) ?? WORKS;
+    const result = await (queueTestFor(deps, broker)?.() ?? testTopic(deps, broker));
     if (result.kind !== 'works' || offered.includes(FORWARD_LINK.capability)) return result;
     const warning = `${broker.where} keeps no position, so a message can arrive twice after a lost connection or a failover`;
-    return { kind: 'works', warnings: [warning] };
+    return { kind: 'works', warnings: [warning, ...result.warnings] };
   });
+
+/** Shows the address of a topic such as the forward collects. Only RabbitMQ is asked, because others would create it. */
+async function testTopic(deps: TestDeps, broker: AmqpBrokerConnection): Promise<ConnectionTestResult> {
+  const { forward } = deps.target;
+  if (remoteAddressOf(forward) !== null || broker.product === 'Lockstep') return WORKS;
+  const topic = (forward.from[0] ?? '').replaceAll('+', 'a').replace('#', 'a/b');
+  const address = topicAddress(broker, forward.topic, topic);
+  if (address === null)
+    return { kind: 'setUp', why: `a message to ${topic} can't be sent: ${NO_ADDRESS}`, todo: '' };
+  const result =
+    broker.product === RABBITMQ && !isRabbitMq3(broker)
+      ? await testLink(deps, sendRequest(deps.target, '', address))
+      : WORKS;
+  // A queue or exchange that is named after the example need not exist.
+  if (result.kind !== 'works' && !/^\/(?:\w+\/)?[^/]*\{\{/.test(forward.topic)) return result;
+  return {
+    kind: 'works',
+    warnings: [
+      `a message to ${topic} would go to ${address}${result.kind === 'works' ? '' : `, but ${result.why}`}`,
+    ],
+  };
+}
 
 function testLink(
   deps: TestDeps,
