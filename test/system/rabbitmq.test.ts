@@ -5,7 +5,7 @@
  */
 import { writeFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 import {
   RABBIT_LOGIN,
@@ -151,8 +151,9 @@ test(
   async () => {
     const manual = await readFile('docs/features/queue-forwards.md', 'utf8');
     for (const queue of ['orders', 'invoices']) expect(manual).toContain(`: ${rabbitAddress(queue)}`);
-    await sendOrders(atRabbit('invoices'), 0, 300);
-    const branch = await startBranch(fetching('invoices'), { sizeMax: 20_000 });
+    // Order 1,001 has 200 kB, and does not fit behind the small ones.
+    await sendOrders(atRabbit('invoices'), 800, 1_100);
+    const branch = await startBranch(fetching('invoices'), { sizeMax: 210_000 });
     const client = await activeClient(branch);
     await waitForTrouble(branch, /full/);
     for (let n = 0; n < 23; n += 1) {

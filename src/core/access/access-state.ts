@@ -7,7 +7,7 @@ import { unreachable } from '../../base/index.ts';
 import type { AccessOp } from './access-op.ts';
 import { AclChecker, type AclSubject, type RuleCounter } from './acl-checker.ts';
 import { directoryUser, foldName } from './directory-names.ts';
-import { directoryGroupKeys, groupKey } from './group-name.ts';
+import { directoryGroupKeys, groupKey, UNREAD_GROUPS } from './group-name.ts';
 import { Memberships } from './memberships.ts';
 import { RuleSet } from './rule-set.ts';
 import { EVERYBODY, ruleKey, type Rule } from './acl-rule.ts';
@@ -154,9 +154,10 @@ export class AccessState {
       this.#rulesOfGroup.get(key),
     );
     const rules = [own, common, ...ofGroups].filter((set) => set !== undefined);
-    const further =
-      denyOnlyGroups &&
-      [...directoryGroupKeys(denyOnlyGroups)].flatMap((key) => this.#rulesOfGroup.get(key) ?? []);
+    const further = denyOnlyGroups?.includes(UNREAD_GROUPS)
+      ? [...this.#rulesOfGroup.values()]
+      : denyOnlyGroups &&
+        [...directoryGroupKeys(denyOnlyGroups)].flatMap((key) => this.#rulesOfGroup.get(key) ?? []);
     return new AclChecker(subject, rules, this.#rules.size === 0, this.#ruleCounter, further);
   }
 

@@ -8,6 +8,9 @@ import { hasControlCharacters } from './user.ts';
 const NAME_BYTES_MAX = 1024;
 const DN_PART = /\s*([a-z][a-z\d-]*)\s*=((?:\\.|[^\\,])*)(?:,|$)/gisy;
 
+/** Stands for the groups of an account that could not be read. Every denial for a group applies to it. */
+export const UNREAD_GROUPS = '*';
+
 type DnPart = readonly [attribute: string, value: string];
 
 const folded = (text: string): string => text.toLowerCase().normalize('NFC').replace(/ +/g, ' ').trim();

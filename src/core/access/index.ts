@@ -18,7 +18,14 @@ export { isOverlap, levelsOf } from './filters.ts';
 export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
 export { ACCESS_MAX } from './limits.ts';
 export { type AclChecker } from './acl-checker.ts';
-export { directoryGroupKeys, groupKey, groupNameIssue, isInGroup, shortGroupName } from './group-name.ts';
+export {
+  directoryGroupKeys,
+  groupKey,
+  groupNameIssue,
+  isInGroup,
+  shortGroupName,
+  UNREAD_GROUPS,
+} from './group-name.ts';
 export { appliesTo, isRuleOfUser, needsGroupRules, ruleIssue, ruleArguments, type Rule } from './acl-rule.ts';
 export { userWarning } from './user-warning.ts';
 export { ruleWarning } from './rule-warning.ts';

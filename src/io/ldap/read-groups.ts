@@ -2,7 +2,7 @@
  * Reads all groups of an account, one level of nesting at a time. An incomplete list is an error, because a rule may
  * deny something to a missing group. Source: RFC 4519 §3.5, §3.6; RFC 2307; [MS-ADA3] primaryGroupID.
  */
-import { domainOf, foldName } from '../../core/access/index.ts';
+import { domainOf, foldName, UNREAD_GROUPS } from '../../core/access/index.ts';
 import type { DirectoryEntry } from '../../ports/index.ts';
 import type { LdapConnection, Search } from './ldap-connection.ts';
 import type { LdapEntry } from './ldap-entry.ts';
@@ -55,7 +55,8 @@ export async function readGroups(
       .then((found) => requireListedGroups(nestingBaseOf(options), account, found))
       .catch((error: unknown) => {
         if (hasDenials || options.groups === 'all') throw error;
-        return requireListedGroups(base, account, near);
+        requireListedGroups(base, account, near);
+        return null;
       });
     const foundBelow = new Set(near.slice(primary.length).map(({ dn }) => dn));
     const dnsOf = (some: readonly LdapEntry[]): string[] =>
@@ -64,6 +65,7 @@ export async function readGroups(
         .map(({ dn }) => dn)
         .filter((dn) => foundBelow.has(dn) || isBelow(dn, base))
         .sort();
+    if (all === null) return { groups: dnsOf(near), denyOnlyGroups: [UNREAD_GROUPS] };
     const groups = new Set(dnsOf(options.groups === 'all' ? all : near));
     const further = dnsOf(all).filter((dn) => !groups.has(dn));
     return { groups: [...groups], ...(further.length > 0 && { denyOnlyGroups: further }) };

@@ -23,7 +23,9 @@ const result = z.union([
     groups: listOf(z.string()).describe('DNs, including nested groups.'),
     denyOnlyGroups: listOf(z.string())
       .optional()
-      .describe('Further groups, which count only for rules that deny: see `ldap.groups`.'),
+      .describe(
+        'Further groups, which count only for rules that deny: see `ldap.groups`. `*`: some are unreadable.',
+      ),
     role: z.enum(ROLES).nullable().describe('Null: the account is not an operator.'),
     grants: permissionsShape.grants,
     rules: listOf(z.object(ruleSchema.shape))

@@ -35,7 +35,12 @@ import {
 type Step = Extract<TaskRequest, { task: string }>;
 type Start = Exclude<TaskRequest, Step>;
 type Started = MessageTask &
-  Readonly<{ isActive: () => boolean; uses: readonly QueueUse[]; onEnded: () => Promise<void> }>;
+  Readonly<{
+    isActive: () => boolean;
+    uses: readonly QueueUse[];
+    onIdle: () => void;
+    onEnded: () => Promise<void>;
+  }>;
 
 /** The audit trail cuts longer conditions. */
 const TERM_LENGTH_MAX = 1_000;
@@ -94,6 +99,13 @@ function start(server: ServerContext, body: Start, operator: string): TaskResult
   const id = tasksOf(server).add(operator, {
     isActive: server.queueMessages.whileActive(),
     onEnded,
+    onIdle: () => {
+      if (tally?.messages)
+        recordCommand(server, entry, operator, {
+          kind: 'unfinished',
+          why: tally.text(task.progress().messages),
+        });
+    },
     uses: usesOf(body),
     ...task,
   });

@@ -4,7 +4,8 @@ import type { Cancel, Clock } from '../../base/index.ts';
 
 /** With more tasks, the one that has waited longest ends. */
 const TASKS_MAX = 32;
-const IDLE_MS = 10 * 60_000;
+/** After this long without a request, a task's `onIdle` is called, and then it ends. */
+const [IDLE_MS, END_MS] = [5_000, 10 * 60_000] as const;
 
 type Running<Task> = {
   readonly task: Task;
@@ -13,7 +14,7 @@ type Running<Task> = {
   cancel: Cancel;
 };
 
-export class RunningTasks<Task extends Readonly<{ onEnded: () => Promise<void> }>> {
+export class RunningTasks<Task extends Readonly<{ onIdle: () => void; onEnded: () => Promise<void> }>> {
   readonly #clock: Clock;
   readonly #byId = new Map<string, Running<Task>>();
 
@@ -52,7 +53,10 @@ export class RunningTasks<Task extends Readonly<{ onEnded: () => Promise<void> }
 
   #keep(id: string, running: Running<Task>): void {
     running.cancel();
-    running.cancel = this.#clock.after(IDLE_MS, () => void this.end(id));
+    running.cancel = this.#clock.after(IDLE_MS, () => {
+      running.cancel = this.#clock.after(END_MS, () => void this.end(id));
+      running.task.onIdle();
+    });
     this.#byId.delete(id);
     this.#byId.set(id, running);
   }

@@ -146,7 +146,9 @@ describe.skipIf(!hasSlapd)('with slapd', () => {
     });
     await slapd.add(`cn=outside,${BASE}`, { objectClass: 'groupOfNames', member: userDn('ann') });
     expect(await login(open(slapd, { groupBase: `ou=groups,${BASE}` }))).toBe('refused at groups');
-    expect(await login(open(slapd, { groupBase: `ou=groups,${BASE}` }, false))).toBe('ann');
+    expect(await open(slapd, { groupBase: `ou=groups,${BASE}` }, false).find('ann')).toMatchObject({
+      entry: { denyOnlyGroups: ['*'] },
+    });
   });
 
   test('paging continues after an empty page', async () => {

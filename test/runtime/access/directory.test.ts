@@ -426,7 +426,7 @@ test.each([
   expect(rig.service.status?.state).toBe('up');
 });
 
-test('further groups deny, and allow nothing', async () => {
+test.each(['cn=far,dc=corp', '*'])('the further group %s denies, and allows nothing', async (group) => {
   const rig = await loggedIn();
   const rule = { action: 'both', clientId: null, isGroup: true } as const;
   for (const [effect, who, filter] of [
@@ -435,7 +435,7 @@ test('further groups deny, and allow nothing', async () => {
     ['allow', 'far', 'b'],
   ] as const)
     rig.apply({ type: 'addRule', rule: { ...rule, effect, who, filter } });
-  Object.assign(rig.ldap.entry, { denyOnlyGroups: ['cn=far,dc=corp'] });
+  Object.assign(rig.ldap.entry, { denyOnlyGroups: [group] });
   await rig.clock.run(RECHECK);
   expect(['a/1', 'a/2', 'b'].filter((one) => rig.keepsSubscription(one))).toEqual(['a/2']);
 });

@@ -211,6 +211,17 @@ test.each(['crash', 'switchover'] as const)(
   },
 );
 
+test('a command whose operator has gone is recorded with what it has done', async () => {
+  const { pair, api, wait, audit } = await operator(...sends('a', numbered(1_000)));
+  const started = await api().request('POST /queue-messages', { type: 'delete', name: 'a', all: true });
+  const task = required(started.kind === 'done' ? started.task : null, 'a task');
+  await wait(api().request('POST /queue-messages', { type: 'continue', task }));
+  await pair.run(5_000);
+  expect(audit.at(-1)).toMatch(
+    new RegExp(`unfinished: ${1_000 - Number(pair.lengthOf('a'))} messages.*"ID:`),
+  );
+});
+
 test('a dead letter whose time to live is over returns without it', async () => {
   const { pair, run, api, wait } = await operator();
   await pair.fill('a', textMessage('job', { ttl: 3_000, absolute_expiry_time: new Date(5) }));

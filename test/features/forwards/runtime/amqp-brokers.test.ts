@@ -135,7 +135,7 @@ test('repeats to a full queue back off', async () => {
   const { pair } = await sendingTo(refusal, RABBITMQ);
   await pair.fill('Q', 'one');
   await pair.run(25_000);
-  expect(refusal).toHaveBeenCalledTimes(7);
+  expect(refusal).toHaveBeenCalledTimes(6);
 });
 
 test('a delay that is over is not passed on', async () => {

@@ -195,6 +195,7 @@ test('a topic that the other pair forbids is set aside, and a cut meanwhile lose
   const rule = { effect: 'allow', who: '*', action: 'both', filter: 'plant/pump', clientId: null } as const;
   await office.commit({ type: 'access', change: { type: 'addRule', rule } });
   const branch = await sites.pair('branch', { forward: { ...sendsTo('office'), from: ['plant/#'] } });
+  await sites.until(() => statusOf(branch).includes('"runs"'));
   await sites.finish(adminOf(branch).pause('far', 'ann', ''));
   await branch.fill('topic://plant/valve', 'bad');
   await branch.fill('topic://plant/pump', ...orders(5));

@@ -139,6 +139,7 @@ function pair({ hasMarks = true, address = 'postgres://db/site', ...forward }: S
       };
       const target = targetAt(address, forward);
       const retries = new MessageRetryPolicy({
+        hidesBodies: () => false,
         name: 'f',
         queue: reader.queue,
         now: () => clock.now(),

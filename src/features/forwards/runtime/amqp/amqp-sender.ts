@@ -27,7 +27,7 @@ import { UnsettledTransfers } from './unsettled-transfers.ts';
 
 /** Maximum number of bytes that wait for the network. */
 const BACKLOG_MAX = 1024 * 1024;
-/** The pause before a message that was not taken is sent again. It triples while none is accepted. */
+/** The pause before a message that was not taken is sent again. It grows while none is accepted. */
 const [RETRY_MS_MIN, RETRY_MS_MAX] = [50, 30_000] as const;
 /** A pair stores nothing of a message that it refuses. An exchange gives a copy to each queue that has space. */
 const PAIR_RETRY_MS_MAX = 2_000;
@@ -281,7 +281,7 @@ export class AmqpSender {
       this.#restartAfter(0);
     } else if ((this.#restartAt ?? 0) <= clock.now()) {
       this.#restartAfter(this.#retryMs);
-      this.#retryMs = Math.min(3 * this.#retryMs, this.#keepsPosition ? PAIR_RETRY_MS_MAX : RETRY_MS_MAX);
+      this.#retryMs = Math.min(4 * this.#retryMs, this.#keepsPosition ? PAIR_RETRY_MS_MAX : RETRY_MS_MAX);
       this.#setBlocked(failure);
     }
   }
