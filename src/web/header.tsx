@@ -1,7 +1,6 @@
 /** The header of each page: the pair, the menu, the state of the pair, and who is signed in. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { grantsText } from '../base/index.ts';
 import { activeIn, isVerdictInDoubt } from './active.ts';
 import { initialPairName } from './initial-verdict.tsx';
 import { WEB_PAGES } from './menu.ts';
@@ -62,7 +61,6 @@ function UserMenu(): JSX.Element {
       <div id="me" popover="auto">
         <p>
           <b>{currentUser.value?.name}</b>, role {currentUser.value?.role}
-          {currentUser.value?.grants && `, may ${grantsText(currentUser.value.grants)}`}
         </p>
         <fieldset>
           <legend class="soft">Colours</legend>

@@ -4,7 +4,6 @@
  */
 import { ApiError, apiFetch } from './api.ts';
 import { ownAddress } from './own-address.ts';
-import type { ResponseTo } from './responses.ts';
 import { endWebSession, currentUser } from './session.ts';
 import { receivedAt, serverAddress, latestPair, type PairResponse } from './state.ts';
 
@@ -21,7 +20,9 @@ export async function followPairFeed(end: AbortSignal): Promise<void> {
     await visible();
     const before = receivedAt.value;
     try {
-      await (currentUser.peek()?.role === 'none' ? pollStates : follow)(serverAddress.value, end);
+      const read =
+        currentUser.peek()?.role === 'none' ? (await import('./pages/index.ts')).pollStates : follow;
+      await read(serverAddress.value, end);
     } catch (error) {
       if (hasEnded()) return;
       // Only the page's own server can tell for certain that the user is no longer signed in.
@@ -62,27 +63,6 @@ async function follow(at: string, end: AbortSignal): Promise<void> {
   } finally {
     clearTimeout(timer);
     document.removeEventListener('visibilitychange', hide);
-  }
-}
-
-/** The role `none` may not read the status. Its only page needs just the states of the servers. */
-async function pollStates(at: string, end: AbortSignal): Promise<void> {
-  while (!document.hidden) {
-    const signal = AbortSignal.any([end, AbortSignal.timeout(FEED_TIMEOUT_MS)]);
-    const own = (await (await apiFetch(at, '/whoami', { signal })).json()) as ResponseTo<'GET /whoami'>;
-    const { from, state, pairTime, otherPage } = own;
-    const status = { state, pairTime, peer: { state: own.otherState } };
-    const pair = {
-      at: pairTime,
-      name: own.pair,
-      from,
-      otherPage,
-      primary: null,
-      secondary: null,
-      [from]: status,
-    };
-    onLine({ pair: pair as unknown as PairResponse });
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   }
 }
 

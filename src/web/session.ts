@@ -1,7 +1,6 @@
 /** The web console's session in the browser: its token, the operator who is logged in, and what their role allows. */
 import { signal } from '@preact/signals';
 import type { Permissions } from '../admin/index.ts';
-import { isGranted, type Grant } from '../base/index.ts';
 import { ownPath } from './own-address.ts';
 
 // A proxy may serve several pairs below different paths.
@@ -35,15 +34,6 @@ export function whyForbidden(wanted: CurrentUser['role']): string | null {
   return ROLES.indexOf(role) >= ROLES.indexOf(wanted)
     ? null
     : `Your role is ${role}. This requires the role ${wanted}.`;
-}
-
-/** The same for the messages of a queue. Null as `queue`: they are those of a forward or a session. */
-export function whyNotGranted(wanted: Grant, queue: string | null): string | null {
-  const why = whyForbidden('decide');
-  if (why === null || queue === null) return why;
-  return isGranted(currentUser.value?.grants, wanted, queue)
-    ? null
-    : `${why} A grant to ${wanted} this queue is enough too.`;
 }
 
 function parseUser(text: string | null): CurrentUser | null {

@@ -22,3 +22,5 @@ export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now'>, () => JSX.El
   settings: SettingsPage,
   access: AccessPage,
 };
+
+export { pollStates } from './poll-states.ts';

@@ -1,7 +1,7 @@
 /** The Queues page: a sorted and filtered list of the queues and durable subscriptions, or the one that the address names. */
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { countWithNoun } from '../../base/index.ts';
+import { countWithNoun, grantsText } from '../../base/index.ts';
 import { isQueueFound, sortQueues, type QueueSort } from '../../core/verdict/index.ts';
 import { get } from '../api.ts';
 import { Card, DataTable, PageTitle, SearchField, Select } from '../components/index.ts';
@@ -9,7 +9,7 @@ import { countText } from '../format.ts';
 import { withInstanceHint } from '../instance-hint.ts';
 import { openItem } from '../item-link.tsx';
 import { pairTime, QUEUE_COLUMNS, queueCountIn, queuesIn } from '../named-queues.tsx';
-import { whyForbidden } from '../session.ts';
+import { whyForbidden, currentUser } from '../session.ts';
 import { activeServer, latestPair, route, type PairResponse } from '../state.ts';
 import { usePolling } from '../use-polling.ts';
 import { FailoverNote } from './messages/index.ts';
@@ -59,6 +59,7 @@ function List({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
   const rows = sortQueues(found, query.sort, pairTime()).slice(0, ROWS_MAX);
   const isAnswered = data !== null && requestKey === key;
   const matches = (isAnswered ? data.matches : undefined) ?? found.length;
+  const grants = grantsText(currentUser.value?.grants);
   const seesAll = whyForbidden('look') === null;
   const isEmpty = seesAll && queueCountIn(pair) + rows.length === 0 && query.search + query.stalled === '';
   const role = whyForbidden('decide');
@@ -102,7 +103,7 @@ function List({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
           <CreateButton />
         ) : (
           <span class="soft">
-            {seesAll ? `The commands are not shown. ${role}` : 'Only the queues of your grants are shown.'}
+            {grants === '' ? `The commands are not shown. ${role}` : `You may ${grants}.`}
           </span>
         )}
       </PageTitle>

@@ -5,3 +5,4 @@ export { ListPage } from './list-page.tsx';
 export { MessagesCard, type MessageTools } from './messages-card.tsx';
 export { movedText, useOutcome, type Outcome } from './outcome.tsx';
 export { useBrowsing, type BrowsedMessage, type Browsing } from './use-browsing.ts';
+export { whyNotGranted } from './grants.ts';

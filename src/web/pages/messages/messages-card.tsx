@@ -4,8 +4,8 @@ import type { ComponentChildren, JSX } from 'preact';
 import { countWithNoun } from '../../../base/index.ts';
 import { Button, Card } from '../../components/index.ts';
 import { countText, timeText } from '../../format.ts';
-import { whyNotGranted } from '../../session.ts';
 import { isStale } from '../../state.ts';
+import { whyNotGranted } from './grants.ts';
 import { MessageList } from './message-list.tsx';
 import { FIRST_PAGE, queueOf, type BrowsedMessage, type Browsing, type MessagePage } from './use-browsing.ts';
 

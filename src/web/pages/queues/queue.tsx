@@ -4,10 +4,17 @@ import { get, post } from '../../api.ts';
 import { Card, PageTitle } from '../../components/index.ts';
 import { nameText } from '../../item-link.tsx';
 import { queuesIn, type QueueRow } from '../../named-queues.tsx';
-import { whyForbidden, whyNotGranted } from '../../session.ts';
+import { whyForbidden } from '../../session.ts';
 import { activeServer, type PairResponse } from '../../state.ts';
 import { usePolling } from '../../use-polling.ts';
-import { DeadLettersCard, FailoverNote, MessagesCard, useBrowsing, useOutcome } from '../messages/index.ts';
+import {
+  DeadLettersCard,
+  FailoverNote,
+  MessagesCard,
+  useBrowsing,
+  useOutcome,
+  whyNotGranted,
+} from '../messages/index.ts';
 import { ClientCards, type QueueAnswer } from './client-cards.tsx';
 import { HistoryCard } from './history-card.tsx';
 import { DeleteButton, PauseButton, PurgeButton } from './queue-commands.tsx';
