@@ -183,7 +183,7 @@ test.for([
     await waitForStatus(branch.pair, FORWARD, ({ state }) => state === 'runs');
     for (const topic of ['plant/valve', bound, bound]) await client.post('/publish', { topic, text: 'x' });
     expect(
-      await waitForStatus(branch.pair, FORWARD, ({ waiting, sent }) => waiting === 0 && sent > 0),
+      await waitForStatus(branch.pair, FORWARD, ({ waiting, sent }) => waiting === 0 && sent >= 2),
     ).toMatchObject({ sent: 2, aside: 1 });
   },
 );

@@ -8,6 +8,8 @@ import {
   ROLE_MEANINGS,
   ROLES,
   tokenHash,
+  AdminError,
+  adminErrors,
   type OperatorChange,
   type OperatorRole,
   type Permissions,
@@ -140,7 +142,12 @@ async function changeOperator(
   done: string,
 ): Promise<boolean> {
   const profile = await profileOf(on, options, 'look');
-  const report = await sendToActive(profile, (client) => client.changeOperators(change));
+  const report = await sendToActive(profile, async (client) => {
+    // An older release would only answer that the request is not valid.
+    if ('grants' in change && (await client.get('/operators')).previews === undefined)
+      throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server'));
+    return client.changeOperators(change);
+  });
   if (report.kind === 'done') {
     console.error(done);
     return true;
