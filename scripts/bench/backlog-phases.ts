@@ -6,10 +6,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePorts } from '../../test/support/free-ports.ts';
 import type { PairUnderTest } from '../../test/support/processes/pair.ts';
 import { withAmqpLoad } from './amqp-sockets.ts';
-import { aloneRoles, unstartedPair } from './brokers.ts';
+import { addListener, aloneRoles, unstartedPair } from './brokers.ts';
 import { publishAll, served, subscribed, takeAll } from './mqtt-load.ts';
 import { memoryMiB, watch } from './processes.ts';
 import type { Sample } from './report.ts';
@@ -60,11 +59,9 @@ export class BacklogPhases {
     const { pair, end } = await unstartedPair(session, ['mqtt.inFlightMax=1000']);
     const loopDelay = new URL('./loop-delay.mjs', import.meta.url).pathname;
     pair.hosts.primary = { ...pair.hosts.primary, environment: { NODE_OPTIONS: `--import ${loopDelay}` } };
-    const amqpPort = asked.isAmqp === true ? await freePorts(1) : null;
+    const amqpPort = asked.isAmqp === true ? (await addListener(pair, 'amqp'))('primary') : null;
     if (amqpPort !== null)
       pair.serverSettings.primary.push(
-        'listeners.amqp.enabled=true',
-        `listeners.amqp.port=${amqpPort}`,
         `queues.backlog.messagesMax=${asked.messages}`,
         `queues.backlog.sizeMax=${1024 * 1024 * MIB}`,
       );

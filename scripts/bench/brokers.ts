@@ -15,6 +15,7 @@ export type Subject = Readonly<{
   endpoints: readonly string[];
   /** The port for AMQP 1.0 on this machine, if it has one. */
   amqpPort?: number;
+  openWirePort?: number;
   roles: () => Promise<Roles>;
 }>;
 
@@ -45,10 +46,8 @@ export async function unstartedPair(
   sets: readonly string[] = [],
 ): Promise<{ pair: PairUnderTest; end: () => Promise<void> }> {
   const pair = await PairUnderTest.create([...BENCH_SETTINGS, ...sets, ...session.options.sets]);
-  const { program } = session;
-  if (program !== null)
-    for (const server of ['primary', 'secondary'] as const)
-      pair.hosts[server] = { ...pair.hosts[server], main: program };
+  const { program, environment } = session;
+  for (const name of SERVERS) pair.hosts[name] = { ...pair.hosts[name], environment, main: program ?? pair.hosts[name].main };
   return { pair, end: session.closeLater(() => pair.close()) };
 }
 
@@ -86,13 +85,13 @@ export const aloneRoles = (pair: PairUnderTest): Promise<Roles> => rolesOf(pair,
 export async function startedPair(
   session: Session,
   sets: readonly string[] = [],
-  before: (pair: PairUnderTest) => void = () => undefined,
+  before: (pair: PairUnderTest) => Promise<void> | void = () => undefined,
 ): Promise<
   Subject &
     Readonly<{ pair: PairUnderTest; active: ServerName; passive: ServerName; end: () => Promise<void> }>
 > {
   const { pair, end } = await unstartedPair(session, sets);
-  before(pair);
+  await before(pair);
   const { active, passive } = await pair.startBoth();
   return {
     name: 'pair',
@@ -102,21 +101,26 @@ export async function startedPair(
   };
 }
 
-/** Returns a protected pair with an AMQP listener. */
+/** Gives both servers this listener, and returns the function that finds its port. */
+export async function addListener(pair: PairUnderTest, listener: 'amqp' | 'openwire'): Promise<(name: ServerName) => number> {
+  const first = await freePorts(SERVERS.length);
+  const portOf = (name: ServerName): number => first + SERVERS.indexOf(name);
+  for (const name of SERVERS)
+    pair.serverSettings[name].push(`listeners.${listener}.enabled=true`, `listeners.${listener}.port=${portOf(name)}`);
+  return portOf;
+}
+
+/** Returns a protected pair with an AMQP listener. That of this checkout also has one for OpenWire. */
 export async function startedAmqpPair(
   session: Session,
   sets: readonly string[] = [],
 ): ReturnType<typeof startedPair> {
-  const first = await freePorts(SERVERS.length);
-  const started = await startedPair(
-    session,
-    ['listeners.amqp.enabled=true', ...sets],
-    ({ serverSettings }) => {
-      for (const [n, name] of SERVERS.entries())
-        serverSettings[name].push(`listeners.amqp.port=${first + n}`);
-    },
-  );
-  return { ...started, amqpPort: first + SERVERS.indexOf(started.active) };
+  const ports: Partial<Record<'amqp' | 'openwire', (name: ServerName) => number>> = {};
+  const started = await startedPair(session, sets, async (pair) => {
+    ports.amqp = await addListener(pair, 'amqp');
+    if (session.program === null) ports.openwire = await addListener(pair, 'openwire');
+  });
+  return { ...started, amqpPort: ports.amqp?.(started.active) ?? 0, openWirePort: ports.openwire?.(started.active) ?? 0 };
 }
 
 /** Returns a single active server. */

@@ -15,6 +15,10 @@ const SOURCES = {
 
 export type Native = keyof typeof SOURCES;
 
+/** Returns the environment variables that delay each sync of a program. */
+export const slowSyncs = (ms: number): NodeJS.ProcessEnv =>
+  ms === 0 ? {} : { LD_PRELOAD: native('syncDelay'), SYNC_DELAY_US: String(ms * 1_000) };
+
 /** Returns the path of the program. Needs a C compiler: `cc`, or the one in CC. */
 export function native(name: Native): string {
   const [path, ...flags] = SOURCES[name];

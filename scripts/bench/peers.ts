@@ -20,7 +20,7 @@ const OPEN_WIRE_OFFSET = 6;
 
 /** `run`: kills its first node, or starts those that are not running. */
 export type Peer = Subject &
-  Readonly<{ openWirePort?: number; run: (action: 'kill' | 'start') => Promise<unknown> }>;
+  Readonly<{ run: (action: 'kill' | 'start') => Promise<unknown> }>;
 
 /**
  * Gives each broker of `--against` its turn. Everything else is stopped first, because even an idle broker takes CPU time
@@ -41,6 +41,7 @@ async function startedPeer(session: Session, name: string): Promise<Peer> {
   const port = await freePorts(PEER_PORTS);
   const env = {
     ...process.env,
+    ...session.environment,
     PEER_STATE: join(session.directory, 'peers'),
     PEER_PORT: String(port),
     MQLOAD: native('mqload'),

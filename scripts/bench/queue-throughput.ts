@@ -11,19 +11,21 @@ import { quantile } from './statistics.ts';
 const WARM_UP_MS = 1_000;
 
 const PLAIN: AmqpShape = { payload: 256, producers: 16, window: 64, batch: null };
+/** Other brokers are measured with these too. */
+const SHAPES = [{ ...PLAIN, producers: 1, window: 1 }, { ...PLAIN, window: 1 }, PLAIN];
+const nameOf = (subject: string, { producers, window }: AmqpShape): string => `${subject}: queues 256 B ${producers}×${window} AMQP`;
 const NAMES = {
   mqtt: 'pair: queues 256 B 16×64 MQTT',
-  amqp: 'pair: queues 256 B 16×64 AMQP',
   ten: 'pair: queues 256 B 16×10 AMQP',
   transacted: 'pair: queues 256 B 16×10 AMQP in transactions',
 } as const;
 
 /** Uses a pair of its own, because an AMQP listener raises the formats. */
 export async function measureQueues(session: Session, seconds: number): Promise<void> {
-  if (!Object.values(NAMES).some((name) => session.isWanted(name))) return;
+  if (![...Object.values(NAMES), ...SHAPES.map((shape) => nameOf('pair', shape))].some((name) => session.isWanted(name))) return;
   const pair = await startedAmqpPair(session).catch((failure: unknown) => {
     if (session.program === null) throw failure;
-    session.report.note(NAMES.amqp, 'this build does not start with an AMQP listener');
+    session.report.note(nameOf('pair', PLAIN), 'this build does not start with an AMQP listener');
     return null;
   });
   if (pair === null) return;
@@ -34,8 +36,8 @@ export async function measureQueues(session: Session, seconds: number): Promise<
   // MQTT clients create no queues.
   await measureAmqp(pair, PLAIN, 0, (n) => `/queue/mqtt/p${n}`);
   await session.warmedUp([
-    { name: NAMES.mqtt, measure: () => measureMqtt(session, pair, seconds) },
-    amqpPoint(NAMES.amqp, pair, PLAIN),
+    { name: NAMES.mqtt, measure: () => measureMqtt(session, pair, PLAIN, seconds, '$queue/mqtt') },
+    ...SHAPES.map((shape) => amqpPoint(nameOf('pair', shape), pair, shape)),
     amqpPoint(NAMES.ten, pair, { ...PLAIN, window: 10 }),
     amqpPoint(NAMES.transacted, pair, { ...PLAIN, batch: 10 }),
   ]);
@@ -44,20 +46,20 @@ export async function measureQueues(session: Session, seconds: number): Promise<
 
 export function measurePeerQueues(session: Session, peer: Subject, seconds: number): Promise<void> {
   // This form of address creates no queue, so it reaches only the quorum queues that run-peer.sh has declared.
-  const measure = (): Promise<Sample> => measureAmqp(peer, PLAIN, seconds, (n) => `/queues/amqp-${n}`);
-  return session.warmedUp([{ name: NAMES.amqp.replace('pair', peer.name), measure }]);
+  return session.warmedUp(SHAPES.map((shape) => ({ name: nameOf(peer.name, shape), measure: () => measureAmqp(peer, shape, seconds, (n) => `/queues/amqp-${n}`) })));
 }
 
-async function measureMqtt(
+export async function measureMqtt(
   session: Session,
   { endpoints, roles }: Subject,
+  { producers, window, payload }: AmqpShape,
   seconds: number,
+  prefix: string,
 ): Promise<Sample> {
-  const { producers, window, payload } = PLAIN;
   const traffic = { endpoints, seconds, window, payload, publishers: producers, subscribers: producers };
   const { found, costs } = await watchedLoad(
     session,
-    { ...traffic, more: ['--prefix', '$queue/mqtt'] },
+    { ...traffic, more: ['--prefix', prefix] },
     await roles(),
   );
   if (!isLossless(found)) process.exitCode = 1;

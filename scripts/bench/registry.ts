@@ -1,5 +1,6 @@
 /** All benchmarks. `npm run bench` and docs/internals/benchmarks.md are generated from this list. */
 import type { Bench } from './bench.ts';
+import { queueBacklog } from './benches/queue-backlog.ts';
 import { storeCheck } from './benches/store-check.ts';
 import { PEERS } from './peers.ts';
 import { backlog } from './benches/backlog.ts';
@@ -39,6 +40,7 @@ export const BENCHES: readonly Bench[] = [
   program,
   startup,
   backlog,
+  queueBacklog,
   forward,
   queueForward,
   connections,

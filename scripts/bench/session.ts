@@ -31,6 +31,8 @@ export class Session {
   readonly directory: string;
   /** The program of the servers; null for that of this checkout. */
   program: string | null = null;
+  /** More environment variables for every broker. */
+  environment: NodeJS.ProcessEnv = {};
   #wanted = 0;
   readonly #closers: (() => Promise<void> | void)[] = [];
   #closing: Promise<void> | null = null;

@@ -1,13 +1,14 @@
-/** Measures persistent JMS messages with the client library of each broker. */
+/** Measures persistent JMS messages with real client libraries. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClientProcess } from '../../../test/support/processes/client-process.ts';
 import type { Bench } from '../bench.ts';
 import { startedAmqpPair, type Subject } from '../brokers.ts';
+import { slowSyncs } from '../native.ts';
 import { withEachPeer } from '../peers.ts';
 import { watch } from '../processes.ts';
-import { measureAmqp } from '../queue-throughput.ts';
+import { measureAmqp, measureMqtt } from '../queue-throughput.ts';
 import type { Sample } from '../report.ts';
 import type { Point, Session } from '../session.ts';
 import { quantile } from '../statistics.ts';
@@ -16,10 +17,10 @@ import { throughput } from './throughput.ts';
 const SHAPES = [null, 10].flatMap((batch) =>
   [1, 16].map((producers) => ({ producers, batch, window: 1, payload: 256 })),
 );
-const WARM_UP_SECONDS = 10;
+const LISTENERS = 16;
 
 type Shape = (typeof SHAPES)[number];
-type Library = Readonly<{ api: 'javax' | 'jakarta'; classPath: string; factory: string; url: string }>;
+type Library = Readonly<{ name: string; api: 'javax' | 'jakarta'; classPath: string; factory: string; url: string }>;
 type Found = Record<'seconds' | 'messages' | 'delivered' | 'lost', number> & { latenciesMs: number[] };
 
 export const jms: Bench = {
@@ -27,7 +28,7 @@ export const jms: Bench = {
   question:
     'How many persistent JMS messages per second can producers send that wait for each send, or for each commit?',
   setup:
-    'Each producer has its own connection and queue, with one consumer that acknowledges automatically. Messages have 256 B, and a transaction has ten. The same Java program uses Qpid JMS 2 for a pair, and with `--against activemq` the OpenWire client of Debian’s ActiveMQ, which stores on one disk. It needs a JDK, and warms up for ten seconds in each run. `without Java` sends the same traffic with the load generator for AMQP.',
+    'Each producer has its own connection and queue, with one consumer that acknowledges automatically. Messages have 256 B, and a transaction has ten. A transacted listener receives one of the hundred messages in its queue, sends one to that queue, and commits. The same Java program uses Qpid JMS 2 and the OpenWire client of Debian’s ActiveMQ. With `--against activemq`, that client also runs against one ActiveMQ, which stores on one disk. It needs a JDK. `without Java` sends the same traffic with the load generator for AMQP, and `MQTT topics` with the one for MQTT. `--sync` delays the syncs of every broker, as in `slow-disk`.',
   unit: 'messages per second; ms for a send, or for a whole transaction',
   columns: throughput.columns,
   needsBuild: true,
@@ -35,15 +36,19 @@ export const jms: Bench = {
   runs: 3,
   options: {
     seconds: { default: '8', text: 'measured seconds of each run' },
+    warmup: { default: '10', text: 'seconds of warm-up in each run with Java' },
+    sync: { default: '0', text: 'delay of each sync, in ms' },
     qpid: {
       default: 'examples/jms/target/dependency/*',
       text: 'class path of Qpid JMS 2; examples/README.md says how to get it',
     },
   },
   async run(session) {
+    session.environment = slowSyncs(session.number('sync'));
     const pair = await startedAmqpPair(session);
     await session.alternate([
-      ...javaPoints(session, pair, {
+      ...javaPoints(session, pair, openWire(pair)),
+      ...javaPoints(session, pair, { name: 'Qpid JMS',
         api: 'jakarta',
         classPath: session.option('qpid'),
         factory: 'org.apache.qpid.jms.JmsConnectionFactory',
@@ -53,20 +58,25 @@ export const jms: Bench = {
         name: `pair without Java: ${nameOf(shape)}`,
         measure: () => measureAmqp(pair, shape, secondsOf(session), (n) => `amqp-${n}`),
       })),
+      ...SHAPES.filter(({ batch }) => batch === null).map((shape) => ({
+        name: `pair, MQTT topics: ${nameOf(shape)}`,
+        measure: () => measureMqtt(session, pair, shape, secondsOf(session), 'topics'),
+      })),
     ]);
     await withEachPeer(session, async (peer) => {
       if (peer.openWirePort === undefined) throw new Error('this benchmark measures only ActiveMQ');
-      await session.alternate(
-        javaPoints(session, peer, {
-          api: 'javax',
-          classPath: '/usr/share/activemq/lib/*',
-          factory: 'org.apache.activemq.ActiveMQConnectionFactory',
-          url: `tcp://127.0.0.1:${peer.openWirePort}`,
-        }),
-      );
+      await session.alternate(javaPoints(session, peer, openWire(peer)));
     });
   },
 };
+
+const openWire = ({ openWirePort }: Subject): Library => ({
+  name: 'OpenWire',
+  api: 'javax',
+  classPath: '/usr/share/activemq/lib/*',
+  factory: 'org.apache.activemq.ActiveMQConnectionFactory',
+  url: `tcp://127.0.0.1:${openWirePort}`,
+});
 
 const secondsOf = (session: Session): number => session.either(session.number('seconds'), 1);
 
@@ -75,10 +85,14 @@ const nameOf = ({ producers, batch }: Shape): string =>
 
 function javaPoints(session: Session, subject: Subject, library: Library): Point[] {
   let command: string[] | undefined;
-  return SHAPES.map((shape) => ({
-    name: `${subject.name}: ${nameOf(shape)}`,
-    measure: () => measureJava(session, subject, (command ??= compiled(session, library)), shape),
-  }));
+  const point = (name: string, clients: number, batch: number | 'listeners'): Point => ({
+    name: `${subject.name}, ${library.name}: ${name}`,
+    measure: () => measureJava(session, subject, [...(command ??= compiled(session, library)), `${clients}`, `${batch}`]),
+  });
+  return [
+    ...SHAPES.map((shape) => point(nameOf(shape), shape.producers, shape.batch ?? 0)),
+    point(`${LISTENERS} transacted listeners`, LISTENERS, 'listeners'),
+  ];
 }
 
 /** Returns the start of the program's command line. */
@@ -101,10 +115,9 @@ async function measureJava(
   session: Session,
   subject: Subject,
   command: readonly string[],
-  { producers, batch }: Shape,
 ): Promise<Sample> {
   const roles = await subject.roles();
-  const numbers = [producers, batch ?? 0, session.either(WARM_UP_SECONDS, 1), secondsOf(session)];
+  const numbers = [session.either(session.number('warmup'), 1), secondsOf(session)];
   const program = new ClientProcess([...command, ...numbers.map(String)], {}, (end) =>
     session.closeLater(end),
   );

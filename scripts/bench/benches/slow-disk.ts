@@ -1,8 +1,7 @@
 /** Measures how long devices wait for their acknowledgements if each sync is slow. */
-import { SERVERS } from '../../../src/base/index.ts';
 import type { Bench } from '../bench.ts';
 import { startedPair } from '../brokers.ts';
-import { native } from '../native.ts';
+import { slowSyncs } from '../native.ts';
 import type { Sample } from '../report.ts';
 import { crowd, published } from './crowd.ts';
 
@@ -22,10 +21,8 @@ export const slowDisk: Bench = {
   },
   async run(session) {
     const [syncMs, publishers] = [session.number('sync'), session.either(1_000, 50)];
-    const environment = { LD_PRELOAD: native('syncDelay'), SYNC_DELAY_US: String(syncMs * 1_000) };
-    const pair = await startedPair(session, [], ({ hosts }) => {
-      for (const name of SERVERS) hosts[name] = { ...hosts[name], environment };
-    });
+    session.environment = slowSyncs(syncMs);
+    const pair = await startedPair(session);
     const measure = async (): Promise<Sample> => {
       const sample = await published(session, pair, {
         ...{ publishers, subscribers: 1, topics: 'shared', rate: 5 * publishers },

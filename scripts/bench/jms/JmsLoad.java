@@ -5,10 +5,11 @@ import javax.jms.*;
 
 /**
  * Sends persistent messages with any JMS library. Each producer has its own connection, queue and consumer.
- * Arguments: the class of the factory, its URL, producers, messages in a transaction (0 for none), seconds of warm-up,
- * and measured seconds. Prints "measuring", "measured", and the result as JSON.
+ * Arguments: the class of the factory, its URL, producers, messages in a transaction (0 for none) or "listeners",
+ * seconds of warm-up, and measured seconds. Prints "measuring", "measured", and the result as JSON.
  */
 public class JmsLoad {
+    static final int LISTENERS = -1, MESSAGES_PER_LISTENER = 100;
     static final AtomicLong accepted = new AtomicLong(), received = new AtomicLong();
     static final List<Double> latenciesMs = new ArrayList<>();
     static volatile boolean isSending = true, isMeasuring = false;
@@ -16,7 +17,8 @@ public class JmsLoad {
     public static void main(String[] args) {
         try {
             var factory = (ConnectionFactory) Class.forName(args[0]).getConstructor(String.class).newInstance(args[1]);
-            run(factory, Integer.parseInt(args[2]), Integer.parseInt(args[3]), millis(args[4]), millis(args[5]));
+            int batch = args[3].equals("listeners") ? LISTENERS : Integer.parseInt(args[3]);
+            run(factory, Integer.parseInt(args[2]), batch, millis(args[4]), millis(args[5]));
             System.exit(0);
         } catch (Exception failure) {
             fail(failure);
@@ -27,6 +29,13 @@ public class JmsLoad {
         var connections = new ArrayList<Connection>();
         var producers = new ArrayList<Thread>();
         for (int n = 0; n < count; n++) {
+            if (batch == LISTENERS) {
+                Connection connection = factory.createConnection();
+                String queue = "listener-" + n;
+                connections.add(connection);
+                producers.add(new Thread(() -> listen(connection, queue)));
+                continue;
+            }
             String queue = "jms-" + n;
             Connection consuming = factory.createConnection(), producing = factory.createConnection();
             Session session = consuming.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -65,18 +74,47 @@ public class JmsLoad {
             producer.setDeliveryMode(DeliveryMode.PERSISTENT);
             for (int count = Math.max(1, batch); isSending; accepted.addAndGet(count)) {
                 long start = System.nanoTime();
-                for (int n = 0; n < count; n++) {
-                    BytesMessage message = session.createBytesMessage();
-                    message.writeBytes(new byte[256]);
-                    producer.send(message);
-                }
+                for (int n = 0; n < count; n++) send(session, producer);
                 if (batch > 0) session.commit();
-                double ms = (System.nanoTime() - start) / 1e6;
-                if (isMeasuring) synchronized (latenciesMs) { latenciesMs.add(ms); }
+                recordLatency(start);
             }
         } catch (JMSException failure) {
             fail(failure);
         }
+    }
+
+    static void listen(Connection connection, String queue) {
+        try {
+            Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+            MessageProducer producer = session.createProducer(session.createQueue(queue));
+            MessageConsumer consumer = session.createConsumer(session.createQueue(queue));
+            for (int n = 0; n < MESSAGES_PER_LISTENER; n++) send(session, producer);
+            session.commit();
+            accepted.addAndGet(MESSAGES_PER_LISTENER);
+            connection.start();
+            for (; isSending; accepted.incrementAndGet(), received.incrementAndGet()) {
+                long start = System.nanoTime();
+                consumer.receive();
+                send(session, producer);
+                session.commit();
+                recordLatency(start);
+            }
+            for (int n = 0; n < MESSAGES_PER_LISTENER && consumer.receive(30_000) != null; n++) received.incrementAndGet();
+            session.commit();
+        } catch (JMSException failure) {
+            fail(failure);
+        }
+    }
+
+    static void send(Session session, MessageProducer producer) throws JMSException {
+        BytesMessage message = session.createBytesMessage();
+        message.writeBytes(new byte[256]);
+        producer.send(message);
+    }
+
+    static void recordLatency(long start) {
+        double ms = (System.nanoTime() - start) / 1e6;
+        if (isMeasuring) synchronized (latenciesMs) { latenciesMs.add(ms); }
     }
 
     static long millis(String seconds) {

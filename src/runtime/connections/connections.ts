@@ -139,6 +139,8 @@ export class Connections {
       now: () => this.#pairClock.now(),
       isDraining: () => this.#drain.isDraining,
       propose: this.#pending.propose,
+      proposeLater: this.#pending.proposeLater,
+      flushPending: () => proposals.flushPending(),
       onDelivered: () => this.#forEachPlugin((plugin) => plugin.delivered?.()),
       onEmpty: () => {
         this.checkBackpressure();

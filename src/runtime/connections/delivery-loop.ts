@@ -16,6 +16,8 @@ export type DeliveryLoopDeps = Readonly<{
   now: () => number;
   isDraining: () => boolean;
   propose: (op: Op, done: null) => void;
+  proposeLater: (op: Op, done: null) => void;
+  flushPending: () => void;
   /** Called at the end of each `deliverReady`. */
   onDelivered: () => void;
   /** Called when deliveries that had to wait are done. */
@@ -84,8 +86,18 @@ export class DeliveryLoop {
   }
 
   proposeOps(): void {
-    const { broker, mayPropose, now, propose } = this.#deps;
-    for (const op of broker.groupDispatch.takeOps(mayPropose, now)) propose(op, null);
+    const {
+      broker: { groupDispatch },
+      mayPropose,
+      now,
+      propose,
+      proposeLater,
+      flushPending,
+    } = this.#deps;
+    for (const op of groupDispatch.takeOps(mayPropose, now))
+      (op.type === 'settleShared' || op.type === 'boundDeliveries' ? proposeLater : propose)(op, null);
+    if (groupDispatch.isCommitAwaited) flushPending();
+    groupDispatch.isCommitAwaited = false;
   }
 
   /** Called when this server is no longer active. */

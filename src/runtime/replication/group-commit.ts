@@ -12,8 +12,8 @@ import { Deadline } from './deadline.ts';
 /** A batch is closed at this size even while a write is in progress, so that no entry or frame grows without bound. */
 const BATCH_BYTES = 4 * 1024 * 1024;
 /**
- * Maximum delay of an operation that no client waits for, such as a consumer's acknowledgement. A separate sync
- * for each of those made up a third of a single publisher's latency.
+ * An operation that no client waits for, such as a consumer's acknowledgement, joins the next entry. It gets one of its own
+ * when the journal has been idle for this long. Any sooner, and the next message of a waiting producer would queue behind it.
  */
 const LATER_MS = 10;
 /**
@@ -86,6 +86,8 @@ export class GroupCommit {
   #isUrgent = false;
   /** The deadline for turning the open batch into an entry. */
   readonly #later: Deadline;
+  /** The same for `LATER_MS`. */
+  readonly #idleEnd: Deadline;
   /** When a client last connected, and how many had connected in a row before it. */
   #connectedAt = -Infinity;
   #connectedBefore = 0;
@@ -99,6 +101,7 @@ export class GroupCommit {
   constructor(deps: GroupCommitDeps) {
     this.#deps = deps;
     this.#later = new Deadline(deps.clock, () => this.flushPending());
+    this.#idleEnd = new Deadline(deps.clock, () => (deps.isCommitted() ? this.flushPending() : undefined));
     this.#waitEnd = new Deadline(deps.clock, () => {
       this.#slowWrites = 0;
       this.#endWait();
@@ -134,7 +137,7 @@ export class GroupCommit {
 
   proposeLater(op: Op, done: CommitCallback): void {
     this.#add(op, done);
-    this.#flushPendingAt(this.#deps.clock.now() + LATER_MS);
+    if (this.#callbacks.length === 1) this.#awaitIdle();
   }
 
   proposeBatched(op: Op, done: CommitCallback): void {
@@ -190,6 +193,7 @@ export class GroupCommit {
 
   /** Call this when the commit index has advanced. */
   onCommitted(): void {
+    if (this.#callbacks.length > 0) this.#awaitIdle();
     if (this.#journal === 'waiting' && this.#deps.isCommitted()) this.#endWait();
   }
 
@@ -197,6 +201,7 @@ export class GroupCommit {
   end(): void {
     this.#journal = 'over';
     this.#later.stop();
+    this.#idleEnd.stop();
     this.#burstEnd.stop();
     this.#waitEnd.stop();
   }
@@ -212,6 +217,10 @@ export class GroupCommit {
     this.#waitEnd.clear();
     // The batch has waited long enough, so it does not linger.
     void Promise.resolve().then(() => this.#flush());
+  }
+
+  #awaitIdle(): void {
+    if (!this.#isUrgent) this.#idleEnd.set(this.#deps.clock.now() + LATER_MS);
   }
 
   #flushPendingAt(at: number): void {
@@ -286,6 +295,7 @@ export class GroupCommit {
     this.#isUrgent = false;
     this.#later.clear();
     this.#burstEnd.clear();
+    this.#idleEnd.clear();
     const now = this.#deps.clock.now();
     this.#streak = now - this.#madeAt < STEADY_MS ? this.#streak + 1 : 0;
     this.#madeAt = now;

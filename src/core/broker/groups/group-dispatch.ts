@@ -52,6 +52,8 @@ export interface GroupDispatch {
   expire(name: string, numbers: readonly number[]): void;
   /** Keeps a message of a declared queue from its consumers, for the caller to remove. Returns false if one has it. */
   withdraw(name: string, number: number): boolean;
+  /** Becomes true when a client waits for the commit of an acknowledgement or of delivery bounds. The caller resets it. */
+  isCommitAwaited: boolean;
   /** Returns the operations to propose after messages were dispatched or couldn't be. `now`: returns the pair time. */
   takeOps(mayPropose: MayPropose, now?: () => number): readonly Op[];
   /**

@@ -97,6 +97,7 @@ export class Groups implements GroupDispatch {
       hasOps: (dispatcher) => void this.#withOps.add(dispatcher),
       count: (steps) => void (this.steps += steps),
       sharesUntil: 0,
+      isCommitAwaited: false,
       tracking: this.tracking,
       search: { skipsLeft: SKIPS_MAX.shared },
       paused: (dispatcher) => void this.#paused.add(dispatcher),
@@ -111,6 +112,14 @@ export class Groups implements GroupDispatch {
   /** Messages dropped from the full queues of shared subscriptions. */
   get dropped(): number {
     return this.#dropped;
+  }
+
+  get isCommitAwaited(): boolean {
+    return this.#context.isCommitAwaited;
+  }
+
+  set isCommitAwaited(isAwaited: boolean) {
+    this.#context.isCommitAwaited = isAwaited;
   }
 
   /** The replicated parts of all groups. */

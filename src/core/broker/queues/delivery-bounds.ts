@@ -85,7 +85,7 @@ export class DeliveryBounds {
   }
 
   /** Returns false if the message must wait for a commit. Check `hasOp` afterwards. */
-  admit({ number, message: { priority } }: QueuedMessage, inFlight: number): boolean {
+  admit(number: number, priority: number, inFlight: number): boolean {
     if (this.#tracking.fromSeq === null) return true;
     const ahead = Math.max(AHEAD_MIN, AHEAD_FACTOR * inFlight);
     // The bounds of higher priorities rise too, because their messages are delivered first.

@@ -12,7 +12,7 @@
  */
 import { assert, required } from '../../../base/index.ts';
 import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
-import { Message } from '../operations/message.ts';
+import { Message, DEFAULT_PRIORITY } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
@@ -39,6 +39,9 @@ import {
  * Maximum number of expired messages settled with one proposal. The next ones follow when it is committed.
  */
 const EXPIRED_MAX = 1024;
+
+/** Delivery bounds stay for this long after the last consumer, because many programs open one for each message. */
+const BOUNDS_KEPT_MS = 100;
 
 /** A message may have to be read from the store. This many bytes count as a step. */
 const READ_STEP_BYTES = 8 * 1024;
@@ -102,6 +105,8 @@ export class Dispatcher implements DeliveryOwner {
   #transfers = new Map<GroupMember, number[]>();
   /** The pair time at which messages were last dispatched. */
   #dispatchedAt = 0;
+  /** The pair time at which to lower the delivery bounds. Null: the next dispatch sets it. */
+  #lowersAt: number | null = Infinity;
   readonly #migration: LocalMigration;
 
   constructor(group: DispatchableGroup, context: DispatcherContext) {
@@ -155,6 +160,7 @@ export class Dispatcher implements DeliveryOwner {
       counters.consumers.set(member, new ConsumerCounters(counters, this.#context.acknowledgementTimes));
     if (this.#dispatchedAt < this.#context.sharesUntil) (this.#newcomers ??= new Set()).add(member);
     this.#group.durable?.source.begin();
+    if (consumer.isBrowser !== true) this.#prepareBounds();
     if (consumer.isSingleActive === true) this.#setSingleActive([...this.#singleActive, member]);
     this.#oversized.requeue();
     this.offer(member);
@@ -176,7 +182,14 @@ export class Dispatcher implements DeliveryOwner {
       if (this.#selections.remove(consumer)) this.#group.durable?.source.forget(selection);
     }
     member.groupDeliveries?.removeBlocked(this);
-    if (!this.hasConnectedMembers) this.#source.bounds?.lower();
+    if (
+      !this.hasConnectedMembers &&
+      this.#context.tracking.fromSeq !== null &&
+      this.#group.declared !== null
+    ) {
+      this.#lowersAt = null;
+      this.#context.busy(this);
+    }
     // A retired queue may have no member left that could get its messages.
     if (!this.hasConnectedMembers) this.#context.hasOps(this);
   }
@@ -245,8 +258,18 @@ export class Dispatcher implements DeliveryOwner {
     if (this.#settlements.requeueNext() || this.#restoreWait(source) || source.stepWaits(now)) return true;
     this.#lastAttempts?.resume(now, (member) => this.offer(member));
     if (this.#selections.takeTurn(this.#dispatchTo)) return true;
+    if ((this.#lowersAt ??= now + BOUNDS_KEPT_MS) <= now) {
+      this.#lowersAt = Infinity;
+      source.bounds?.lower();
+      this.#context.hasOps(this);
+    }
     const delayedTo = this.#isStopped ? Infinity : source.delays.dueAt;
-    const dueAt = Math.min(delayedTo, source.backoff.dueAt, this.#lastAttempts?.dueAt ?? Infinity);
+    const dueAt = Math.min(
+      delayedTo,
+      this.#lowersAt,
+      source.backoff.dueAt,
+      this.#lastAttempts?.dueAt ?? Infinity,
+    );
     if (dueAt < Infinity) this.#context.delayed(this, dueAt);
     return false;
   }
@@ -437,9 +460,25 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   #isWithinBounds({ source, queued }: AvailableMessage<UnackedDelivery>): boolean {
-    const isWithin = source.bounds?.admit(queued, source.queue.length - source.undelivered) !== false;
-    if (source.bounds?.hasOp === true) this.#context.hasOps(this);
+    const isWithin =
+      source.bounds?.admit(
+        queued.number,
+        queued.message.priority,
+        source.queue.length - source.undelivered,
+      ) !== false;
+    const hasOp = source.bounds?.hasOp === true;
+    if (hasOp) this.#context.hasOps(this);
+    // A backlog would soon reach the bound.
+    if (!isWithin || (hasOp && source.undelivered > 1)) this.#context.isCommitAwaited = true;
     return isWithin;
+  }
+
+  /** The bounds of an empty queue are committed with its next message at the latest, which then need not wait for them. */
+  #prepareBounds(): void {
+    const { bounds, queue } = this.#source;
+    this.#lowersAt = Infinity;
+    if (queue.length === 0) bounds?.admit(queue.next, DEFAULT_PRIORITY, 0);
+    if (bounds?.hasOp === true) this.#context.hasOps(this);
   }
 
   get #source(): DispatchQueue<UnackedDelivery> {

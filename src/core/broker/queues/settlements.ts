@@ -35,6 +35,8 @@ export interface SettledGroup {
 }
 
 export interface DropContext {
+  /** See `GroupDispatch`. */
+  isCommitAwaited: boolean;
   readonly drops: DropCounter;
   /** Counts messages dropped from a queue that is not declared. */
   dropped(count: number): void;
@@ -65,9 +67,10 @@ export class Settlements {
   }
 
   /** Removes a message that a member has, or that is marked as leaving. */
-  remove(source: Source, number: number): void {
-    if (source === this.#group.durable?.source) this.#settled.push(number);
-    else source.remove(number);
+  remove(source: Source, number: number, isAwaited = true): void {
+    if (source !== this.#group.durable?.source) return void source.remove(number);
+    this.#settled.push(number);
+    this.#context.isCommitAwaited ||= isAwaited;
   }
 
   /** The same for a message that has expired. A declared queue counts it, or keeps it as a dead letter. */
@@ -83,7 +86,7 @@ export class Settlements {
   settle(unacked: UnackedDelivery): void {
     if (!unacked.finish()) return;
     unacked.counters?.onAcknowledged();
-    this.remove(unacked.source, unacked.number);
+    this.remove(unacked.source, unacked.number, this.#isSpaceScarce(unacked.source));
   }
 
   /** See `DeliveryOwner.refuse`. */
@@ -151,6 +154,12 @@ export class Settlements {
     this.#settled = [];
     this.#failures.clear();
     this.#returning = this.#returning.filter(({ unacked }) => unacked.isQueued);
+  }
+
+  /** Returns true if a producer may be waiting for space. */
+  #isSpaceScarce({ queue }: Source): boolean {
+    const bounds = this.#group.declared?.settings.bounds;
+    return bounds !== undefined && (queue.length >= bounds.messages || 2 * queue.bytes >= bounds.bytes);
   }
 
   #isDeclared({ source }: UnackedDelivery): boolean {

@@ -115,15 +115,14 @@ export class ConnectedClient {
   /** Sends the receipt, if the frame asks for one, when everything so far is committed. */
   confirm(frame: StompFrame, then?: () => void): void {
     if (frame.get('receipt') === undefined) return then?.();
-    const { flow } = this.#deps;
-    flow.enqueue(this.#sends, {
-      bytes: flow.commandBytes,
-      admit: null,
-      done: () => {
-        this.#answer(frame, null);
-        then?.();
-      },
-    });
+    const { flow, client } = this.#deps;
+    const done = (): void => {
+      this.#answer(frame, null);
+      then?.();
+    };
+    // Only messages and acknowledgements can still be waiting for a commit.
+    if (this.#sends.isEmpty && client.delivered === 0) done();
+    else flow.enqueue(this.#sends, { bytes: flow.commandBytes, admit: null, done });
   }
 
   /** Reads nothing more, and sends an ERROR after the receipts for earlier frames. */
