@@ -47,7 +47,8 @@ export async function unstartedPair(
 ): Promise<{ pair: PairUnderTest; end: () => Promise<void> }> {
   const pair = await PairUnderTest.create([...BENCH_SETTINGS, ...sets, ...session.options.sets]);
   const { program, environment } = session;
-  for (const name of SERVERS) pair.hosts[name] = { ...pair.hosts[name], environment, main: program ?? pair.hosts[name].main };
+  for (const name of SERVERS)
+    pair.hosts[name] = { ...pair.hosts[name], environment, main: program ?? pair.hosts[name].main };
   return { pair, end: session.closeLater(() => pair.close()) };
 }
 
@@ -102,11 +103,17 @@ export async function startedPair(
 }
 
 /** Gives both servers this listener, and returns the function that finds its port. */
-export async function addListener(pair: PairUnderTest, listener: 'amqp' | 'openwire'): Promise<(name: ServerName) => number> {
+export async function addListener(
+  pair: PairUnderTest,
+  listener: 'amqp' | 'openwire',
+): Promise<(name: ServerName) => number> {
   const first = await freePorts(SERVERS.length);
   const portOf = (name: ServerName): number => first + SERVERS.indexOf(name);
   for (const name of SERVERS)
-    pair.serverSettings[name].push(`listeners.${listener}.enabled=true`, `listeners.${listener}.port=${portOf(name)}`);
+    pair.serverSettings[name].push(
+      `listeners.${listener}.enabled=true`,
+      `listeners.${listener}.port=${portOf(name)}`,
+    );
   return portOf;
 }
 
@@ -120,7 +127,11 @@ export async function startedAmqpPair(
     ports.amqp = await addListener(pair, 'amqp');
     if (session.program === null) ports.openwire = await addListener(pair, 'openwire');
   });
-  return { ...started, amqpPort: ports.amqp?.(started.active) ?? 0, openWirePort: ports.openwire?.(started.active) ?? 0 };
+  return {
+    ...started,
+    amqpPort: ports.amqp?.(started.active) ?? 0,
+    openWirePort: ports.openwire?.(started.active) ?? 0,
+  };
 }
 
 /** Returns a single active server. */

@@ -19,8 +19,7 @@ export const PEER_SCRIPT = join(projectDirectory, 'scripts/bench/peers/run-peer.
 const OPEN_WIRE_OFFSET = 6;
 
 /** `run`: kills its first node, or starts those that are not running. */
-export type Peer = Subject &
-  Readonly<{ run: (action: 'kill' | 'start') => Promise<unknown> }>;
+export type Peer = Subject & Readonly<{ run: (action: 'kill' | 'start') => Promise<unknown> }>;
 
 /**
  * Gives each broker of `--against` its turn. Everything else is stopped first, because even an idle broker takes CPU time

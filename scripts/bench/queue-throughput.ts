@@ -13,7 +13,8 @@ const WARM_UP_MS = 1_000;
 const PLAIN: AmqpShape = { payload: 256, producers: 16, window: 64, batch: null };
 /** Other brokers are measured with these too. */
 const SHAPES = [{ ...PLAIN, producers: 1, window: 1 }, { ...PLAIN, window: 1 }, PLAIN];
-const nameOf = (subject: string, { producers, window }: AmqpShape): string => `${subject}: queues 256 B ${producers}×${window} AMQP`;
+const nameOf = (subject: string, { producers, window }: AmqpShape): string =>
+  `${subject}: queues 256 B ${producers}×${window} AMQP`;
 const NAMES = {
   mqtt: 'pair: queues 256 B 16×64 MQTT',
   ten: 'pair: queues 256 B 16×10 AMQP',
@@ -22,7 +23,12 @@ const NAMES = {
 
 /** Uses a pair of its own, because an AMQP listener raises the formats. */
 export async function measureQueues(session: Session, seconds: number): Promise<void> {
-  if (![...Object.values(NAMES), ...SHAPES.map((shape) => nameOf('pair', shape))].some((name) => session.isWanted(name))) return;
+  if (
+    ![...Object.values(NAMES), ...SHAPES.map((shape) => nameOf('pair', shape))].some((name) =>
+      session.isWanted(name),
+    )
+  )
+    return;
   const pair = await startedAmqpPair(session).catch((failure: unknown) => {
     if (session.program === null) throw failure;
     session.report.note(nameOf('pair', PLAIN), 'this build does not start with an AMQP listener');
@@ -46,7 +52,12 @@ export async function measureQueues(session: Session, seconds: number): Promise<
 
 export function measurePeerQueues(session: Session, peer: Subject, seconds: number): Promise<void> {
   // This form of address creates no queue, so it reaches only the quorum queues that run-peer.sh has declared.
-  return session.warmedUp(SHAPES.map((shape) => ({ name: nameOf(peer.name, shape), measure: () => measureAmqp(peer, shape, seconds, (n) => `/queues/amqp-${n}`) })));
+  return session.warmedUp(
+    SHAPES.map((shape) => ({
+      name: nameOf(peer.name, shape),
+      measure: () => measureAmqp(peer, shape, seconds, (n) => `/queues/amqp-${n}`),
+    })),
+  );
 }
 
 export async function measureMqtt(

@@ -57,7 +57,7 @@ test("Spring's listeners pass on and answer each order once, through a switchove
   expect(
     program.lines.filter((line) => !line.startsWith('ready')),
     pair.transcript(),
-  ).toEqual(['dead letter bad', 'missing 0', 'missing 0']);
+  ).toEqual(['dead letter bad', 'missing 0', 'missing 0', 'redelivered true']);
   expect(await leftOn(pair, active)).toEqual([]);
   const example = java('examples/activemq/Hello.java', url);
   expect([await example.ended, example.lines]).toEqual([0, ['three pumps']]);

@@ -20,7 +20,13 @@ const SHAPES = [null, 10].flatMap((batch) =>
 const LISTENERS = 16;
 
 type Shape = (typeof SHAPES)[number];
-type Library = Readonly<{ name: string; api: 'javax' | 'jakarta'; classPath: string; factory: string; url: string }>;
+type Library = Readonly<{
+  name: string;
+  api: 'javax' | 'jakarta';
+  classPath: string;
+  factory: string;
+  url: string;
+}>;
 type Found = Record<'seconds' | 'messages' | 'delivered' | 'lost', number> & { latenciesMs: number[] };
 
 export const jms: Bench = {
@@ -48,7 +54,8 @@ export const jms: Bench = {
     const pair = await startedAmqpPair(session);
     await session.alternate([
       ...javaPoints(session, pair, openWire(pair)),
-      ...javaPoints(session, pair, { name: 'Qpid JMS',
+      ...javaPoints(session, pair, {
+        name: 'Qpid JMS',
         api: 'jakarta',
         classPath: session.option('qpid'),
         factory: 'org.apache.qpid.jms.JmsConnectionFactory',
@@ -87,7 +94,8 @@ function javaPoints(session: Session, subject: Subject, library: Library): Point
   let command: string[] | undefined;
   const point = (name: string, clients: number, batch: number | 'listeners'): Point => ({
     name: `${subject.name}, ${library.name}: ${name}`,
-    measure: () => measureJava(session, subject, [...(command ??= compiled(session, library)), `${clients}`, `${batch}`]),
+    measure: () =>
+      measureJava(session, subject, [...(command ??= compiled(session, library)), `${clients}`, `${batch}`]),
   });
   return [
     ...SHAPES.map((shape) => point(nameOf(shape), shape.producers, shape.batch ?? 0)),
@@ -111,11 +119,7 @@ function compiled(session: Session, { api, classPath, factory, url }: Library): 
   return ['java', '-cp', `${directory}:${classPath}`, 'JmsLoad', factory, url];
 }
 
-async function measureJava(
-  session: Session,
-  subject: Subject,
-  command: readonly string[],
-): Promise<Sample> {
+async function measureJava(session: Session, subject: Subject, command: readonly string[]): Promise<Sample> {
   const roles = await subject.roles();
   const numbers = [session.either(session.number('warmup'), 1), secondsOf(session)];
   const program = new ClientProcess([...command, ...numbers.map(String)], {}, (end) =>

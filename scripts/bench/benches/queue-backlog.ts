@@ -32,30 +32,48 @@ export const queueBacklog: Bench = {
     memory: { default: '1024', text: 'memory limit of each server, in MiB' },
   },
   async run(session) {
-    for (let run = 1; run <= session.options.runs; run += 1) await measure(session).finally(() => session.clear());
+    for (let run = 1; run <= session.options.runs; run += 1)
+      await measure(session).finally(() => session.clear());
   },
 };
 
 async function measure(session: Session): Promise<void> {
   const messages = session.either(session.number('messages'), 20_000);
   const limits = SERVERS.map((name) => [name, memoryLimit(session, session.number('memory'))] as const);
-  const { pair } = await unstartedPair(session, [`queues.backlog.messagesMax=${10 * messages}`, 'queues.backlog.sizeMax=1024 GiB']);
+  const { pair } = await unstartedPair(session, [
+    `queues.backlog.messagesMax=${10 * messages}`,
+    'queues.backlog.sizeMax=1024 GiB',
+  ]);
   for (const [name, command] of limits) pair.hosts[name] = { ...pair.hosts[name], command };
   const portOf = await addListener(pair, 'amqp');
   const { active, passive } = await pair.startBoth();
   const earlier = { accepted: 0, connections: 0 };
 
-  const withLoad = (server: ServerName, shape: AmqpShape, use: Parameters<typeof withAmqpLoad>[3]): Promise<void> =>
-    withAmqpLoad(portOf(server), shape, () => 'queue://backlog', async (load, waitUntil) => {
-      const startedAt = performance.now();
-      const pace = setInterval(() => load.offerUpTo((performance.now() - startedAt) * STEADY_PER_MS), 10);
-      await use(load, async (isSo) => (await waitUntil(isSo)) || fail(pair, 'messages are missing')).finally(() => clearInterval(pace));
-      earlier.accepted += load.counts.accepted;
-      earlier.connections += 1;
-    });
+  const withLoad = (
+    server: ServerName,
+    shape: AmqpShape,
+    use: Parameters<typeof withAmqpLoad>[3],
+  ): Promise<void> =>
+    withAmqpLoad(
+      portOf(server),
+      shape,
+      () => 'queue://backlog',
+      async (load, waitUntil) => {
+        const startedAt = performance.now();
+        const pace = setInterval(() => load.offerUpTo((performance.now() - startedAt) * STEADY_PER_MS), 10);
+        await use(
+          load,
+          async (isSo) => (await waitUntil(isSo)) || fail(pair, 'messages are missing'),
+        ).finally(() => clearInterval(pace));
+        earlier.accepted += load.counts.accepted;
+        earlier.connections += 1;
+      },
+    );
   const inParts = async (name: string, reach: (count: number) => Promise<unknown>): Promise<void> => {
     for (let part = 1; part <= PARTS; part += 1) {
-      const changes = await measureStep(session, pair, `${name}, part ${part} of ${PARTS}`, () => reach((messages * part) / PARTS));
+      const changes = await measureStep(session, pair, `${name}, part ${part} of ${PARTS}`, () =>
+        reach((messages * part) / PARTS),
+      );
       if (changes > 0) fail(pair, 'a server has changed its state');
     }
   };
@@ -88,18 +106,26 @@ async function measure(session: Session): Promise<void> {
 }
 
 /** Reports a step, and returns how often the servers changed their states. */
-async function measureStep(session: Session, pair: PairUnderTest, name: string, step: () => Promise<unknown>): Promise<number> {
+async function measureStep(
+  session: Session,
+  pair: PairUnderTest,
+  name: string,
+  step: () => Promise<unknown>,
+): Promise<number> {
   session.progress(name);
   const countStates = (): number => SERVERS.flatMap((server) => pair.server(server).states()).length;
   const [startedAt, statesBefore, peaks] = [performance.now(), countStates(), { primary: 0, secondary: 0 }];
   const sample = (): void => {
-    for (const server of SERVERS) peaks[server] = Math.max(peaks[server], memoryMiB(pair.server(server).pid, 'RssAnon'));
+    for (const server of SERVERS)
+      peaks[server] = Math.max(peaks[server], memoryMiB(pair.server(server).pid, 'RssAnon'));
   };
   const timer = setInterval(sample, 200);
   await step().finally(() => clearInterval(timer));
   sample();
   const changes = countStates() - statesBefore;
-  session.report.add(name, { figures: { took: (performance.now() - startedAt) / 1000, ...peaks, 'state changes': changes } });
+  session.report.add(name, {
+    figures: { took: (performance.now() - startedAt) / 1000, ...peaks, 'state changes': changes },
+  });
   return changes;
 }
 

@@ -97,18 +97,21 @@ type DeliveryTerms = Readonly<{
   destination: WrittenAddress;
   original: WrittenAddress | null;
   redeliveries: number;
+  /** It is a redelivery although it has never failed, as after a takeover. */
+  mayBeUnseen?: boolean;
 }>;
 
 /** Never throws. */
 export function toOpenWire(
   message: JmsMessage,
-  { id, destination, original, redeliveries }: DeliveryTerms,
+  { id, destination, original, redeliveries, mayBeUnseen = false }: DeliveryTerms,
 ): MessageDraft {
   const cause = message.properties.get('dead-letter-reason');
-  const properties =
-    cause === undefined
-      ? message.properties
-      : new Map(message.properties).set('dlqDeliveryFailureCause', cause);
+  let { properties } = message;
+  if (cause !== undefined) properties = new Map(properties).set('dlqDeliveryFailureCause', cause);
+  // Without this property, a client that allows no redeliveries rejects the message before its program sees it.
+  if (mayBeUnseen && !properties.has('redeliveryDelay'))
+    properties = new Map(properties).set('redeliveryDelay', amqp.long(0n));
   return {
     kind: message.type,
     producerId: id.producerId,

@@ -57,6 +57,11 @@ public class ActiveMqPrograms {
     var template = new JmsTemplate(new CachingConnectionFactory(factory));
     template.convertAndSend("orders", "bad");
     System.out.println("dead letter " + ((TextMessage) template.receive("DLQ.orders")).getText());
+    template.convertAndSend("prefetched", "unseen");
+    Session holding = sessionOf(new ActiveMQConnectionFactory(
+        factory.getBrokerURL() + "?maxReconnectAttempts=0&startupMaxReconnectAttempts=100").createConnection());
+    var holder = (ActiveMQMessageConsumer) holding.createConsumer(holding.createQueue("prefetched"));
+    while (holder.getMessageSize() == 0) Thread.sleep(10);
     int sent = 0;
     for (int done = 0; done <= takeovers; done += 1)
       for (int n = 0, before = 0; n <= 100 || (done < takeovers && interruptions.get() == before); n += 1) {
@@ -72,6 +77,10 @@ public class ActiveMqPrograms {
       }
     for (Queue queue : List.of(replyTo, session.createQueue("shipped")))
       System.out.println("missing " + (sent - new HashSet<>(read(session, queue, sent)).size()));
+    connection.getRedeliveryPolicy().setMaximumRedeliveries(0);
+    Session strict = connection.createSession(true, Session.SESSION_TRANSACTED);
+    System.out.println("redelivered " + strict.createConsumer(strict.createQueue("prefetched")).receive().getJMSRedelivered());
+    strict.commit();
     connection.close();
   }
 

@@ -187,10 +187,21 @@ export class Consumer extends JmsConsumer {
     if (jms.replyTo !== null) host.announce(jms.replyTo);
     this.#deliveries.add(id, unacked);
     this.#endPull();
-    const converted = toOpenWire(jms, { id, destination, original, redeliveries: deliveryCount });
-    // By the dispatch's own count, the client gives up on a message before its program sees it. So a takeover is not in that.
+    const converted = toOpenWire(jms, {
+      id,
+      destination,
+      original,
+      redeliveries: deliveryCount,
+      mayBeUnseen: deliveryCount > failures,
+    });
     host.write(
-      { kind: 'MessageDispatch', consumerId, destination, message: converted, redeliveryCounter: failures },
+      {
+        kind: 'MessageDispatch',
+        consumerId,
+        destination,
+        message: converted,
+        redeliveryCounter: deliveryCount,
+      },
       message.bytes + DISPATCH_BYTES,
     );
   }

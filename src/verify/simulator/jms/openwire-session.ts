@@ -203,10 +203,10 @@ export class OpenWireSession {
       });
   }
 
-  #onDispatch({ message }: CommandOf<'MessageDispatch'>): void {
+  #onDispatch({ message, redeliveryCounter }: CommandOf<'MessageDispatch'>): void {
     const copy = this.#deps.log.found(message?.content?.toString('utf8', 4).split('|', 1)[0] ?? '');
     if (copy === null || !message?.messageId) return;
-    const delivery = { id: message.messageId, copy, count: message.redeliveryCounter, isMissed: false };
+    const delivery = { id: message.messageId, copy, count: redeliveryCounter, isMissed: false };
     const key = idText(delivery.id);
     const expected = this.#received.find(({ id }) => idText(id) === key);
     if (expected !== undefined) {

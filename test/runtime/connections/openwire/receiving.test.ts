@@ -44,12 +44,12 @@ test('a consumer that closes fails what its program has seen, and returns the re
   ]);
 });
 
-test('a takeover marks a message without the count at which the client would give up unseen', async () => {
+test('a takeover marks a message, and tells the client not to give up on it unseen', async () => {
   const { pair, client } = await consuming('a');
   await pair.takeOver('crash');
-  expect((await rest(pair, client.id)).dispatches).toMatchObject([
-    { redeliveryCounter: 0, message: { redeliveryCounter: 1 } },
-  ]);
+  const [dispatch] = (await rest(pair, client.id)).dispatches;
+  expect(dispatch?.redeliveryCounter).toBe(1);
+  expect(dispatch?.message?.properties?.toString()).toContain('redeliveryDelay');
 });
 
 test('poison makes a dead letter with its cause, and a repeat is counted apart', async () => {
