@@ -107,6 +107,7 @@ class TruncatedDataError extends Error {
 export class ByteReader {
   readonly #bytes: Buffer;
   #at = 0;
+  #repeated = '';
 
   constructor(bytes: Uint8Array) {
     this.#bytes = Buffer.isBuffer(bytes)
@@ -149,6 +150,25 @@ export class ByteReader {
     const size = this.u32();
     const at = this.#advance(size);
     return size === 0 ? '' : this.#bytes.toString('utf8', at, at + size);
+  }
+
+  /** Like `text`, but faster for one that repeats, such as an address. A map also finds the same string faster than a copy. */
+  repeatedText(): string {
+    const [last, at] = [this.#repeated, this.#at];
+    let same = 0;
+    if (this.u32() === last.length)
+      while (
+        same < last.length &&
+        last.charCodeAt(same) < 0x80 &&
+        this.#bytes[this.#at + same] === last.charCodeAt(same)
+      )
+        same += 1;
+    if (same > 0 && same === last.length) this.#at += same;
+    else {
+      this.#at = at;
+      this.#repeated = this.text();
+    }
+    return this.#repeated;
   }
 
   #advance(size: number): number {

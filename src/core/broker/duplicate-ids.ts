@@ -23,9 +23,11 @@ const TOTAL_LENGTH_MAX = 48_000_000;
 /** The IDs that are compared with each other: resend IDs of one container, or explicit IDs of one address. */
 type Scope = {
   readonly name: string;
-  /** The newest entry of each ID. */
-  readonly byText: Map<string, Entry>;
+  /** The newest entry of each ID. Null while no search needs it. */
+  byText: Map<string, Entry> | null;
   size: number;
+  /** How many entries in a row the connection of the newest one has added. */
+  sameConnection: number;
   oldest: Entry | null;
   newest: Entry | null;
 };
@@ -58,7 +60,7 @@ export class DuplicateIds {
     if (duplicateId === null) return false;
     const { kind, text } = duplicateId;
     if (kind === 'explicit') return this.#lists.explicit.find(address, text) !== undefined;
-    const entry = this.#lists.resend.find(container, text);
+    const entry = this.#lists.resend.find(container, text, connection);
     return entry !== undefined && entry.connection !== connection && entry.address === address;
   }
 
@@ -143,8 +145,17 @@ class IdList {
     return this.#scopes.has(scope);
   }
 
-  find(scope: string, text: string): Entry | undefined {
-    return this.#scopes.get(scope)?.byText.get(text);
+  /** Doesn't search if all IDs are from the connection `own`. That is the usual case, and it then needs no index. */
+  find(name: string, text: string, own: number | null = null): Entry | undefined {
+    const scope = this.#scopes.get(name);
+    if (scope === undefined) return undefined;
+    if (scope.newest?.connection === own && scope.sameConnection >= scope.size) return undefined;
+    if (scope.byText === null) {
+      scope.byText = new Map();
+      for (let entry = scope.oldest; entry !== null; entry = entry.nextInScope)
+        scope.byText.set(entry.text, entry);
+    }
+    return scope.byText.get(text);
   }
 
   /**
@@ -164,7 +175,8 @@ class IdList {
   append(name: string, { opId, text, address, connection, at }: Recorded): Entry {
     let scope = this.#scopes.get(name);
     if (scope === undefined) {
-      scope = { name, byText: new Map(), size: 0, oldest: null, newest: null };
+      const byText = this.#kind === 'explicit' ? new Map<string, Entry>() : null;
+      scope = { name, byText, size: 0, sameConnection: 0, oldest: null, newest: null };
       this.#scopes.set(name, scope);
     }
     const older = this.#newest;
@@ -185,11 +197,13 @@ class IdList {
     this.#newest = entry;
     this.#size += 1;
     this.#length += lengthOf(entry);
+    scope.sameConnection = scope.newest?.connection === connection ? scope.sameConnection + 1 : 1;
+    if (this.#kind === 'resend' && scope.sameConnection === 2 * scope.size) scope.byText = null;
     if (scope.newest === null) scope.oldest = entry;
     else scope.newest.nextInScope = entry;
     scope.newest = entry;
     scope.size += 1;
-    scope.byText.set(text, entry);
+    scope.byText?.set(text, entry);
     return entry;
   }
 
@@ -217,7 +231,7 @@ class IdList {
     scope.oldest = entry.nextInScope;
     scope.size -= 1;
     if (scope.size === 0) this.#scopes.delete(scope.name);
-    if (scope.byText.get(entry.text) === entry) scope.byText.delete(entry.text);
+    if (scope.byText?.get(entry.text) === entry) scope.byText.delete(entry.text);
     if (entry.isStored) this.#checkpoints.drop(stateKey('duplicateId', entry.opId));
     // A dead entry in the old space would keep all later ones alive.
     entry.newer = entry.nextInScope = null;

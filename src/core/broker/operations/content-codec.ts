@@ -47,7 +47,7 @@ export function encodeContent(writer: ByteWriter, content: MessageContent): void
 /** Payload and properties are views. */
 export function decodeContent(reader: ByteReader): MessageContent {
   const bits = reader.u8();
-  const address = reader.text();
+  const address = reader.repeatedText();
   const payload = reader.bytes();
   const properties = (bits & PROPERTIES) === 0 ? NO_PROPERTIES : reader.bytes();
   const expiresAt = (bits & EXPIRES) === 0 ? null : reader.u64();
