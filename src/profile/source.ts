@@ -175,6 +175,16 @@ export function readSource(
     const raw = { value: leaf?.option.kind === 'text' ? value : valueFrom(value), typed: value };
     if (leaf === undefined) put(values, key.split('.'), raw.value);
     else coerceKey(leaf, raw, () => '--set');
+    // Numbers may also have units within a section, or below a name.
+    for (const inner of leaf === undefined || isRecord(raw.value) ? profileKeysOf(values) : []) {
+      const typed = valueAt(values, inner.path);
+      if (
+        inner.option.kind === 'number' &&
+        typeof typed === 'string' &&
+        `${inner.key}.`.startsWith(`${key}.`)
+      )
+        coerceKey(inner, { value: typed, typed }, () => '--set');
+    }
   }
   return {
     values,

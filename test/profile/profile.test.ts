@@ -149,6 +149,14 @@ test('the passive must wait more than twice as long as the active (PROTOCOL.md Â
   ]);
 });
 
+test.each(['queues.a.sizeMax=2 GiB', 'queues={ a: { sizeMax: 2 GiB } }'])(
+  '--set %s has a unit',
+  async (set) => {
+    const { profile } = await load({ text: GOOD, sets: [set], purpose: 'run' });
+    expect(profile.queues['a']?.sizeMax).toBe(2 * 1024 ** 3);
+  },
+);
+
 test('--set overrides a key for one run, and is judged like the file', async () => {
   const sets = ['timing.pingInterval=250', 'journal.retain=1 GiB', 'lock.file=share/a b=c.lck', 'mqtt={}'];
   const { profile, home } = await load({ text: GOOD, sets, purpose: 'run' });

@@ -1,6 +1,5 @@
 /** STOMP clients on a simulated pair. Source: docs/clients/stomp.md. */
 import { expect, test } from 'vitest';
-import { ACK } from '../../../../src/core/openwire/index.ts';
 import { AmqpPair, textMessage } from '../../../support/memory/amqp-pair.ts';
 import { frame, StompClient } from '../../../support/memory/stomp-client.ts';
 import { guarded } from '../amqp/guarded-pair.ts';
