@@ -50,6 +50,23 @@ export const field = (name: string): Expression => ({
   name,
 });
 
+/** Reads a field's text as a number or as a truth value, if it is one. Any other expression stays as it is. */
+export function converted(operand: Expression, to: Expression['type']): Expression {
+  if (operand.type !== 'field' || (to !== 'number' && to !== 'condition')) return operand;
+  const convert = (text: string): SelectorValue => {
+    if (to === 'condition') return /^(?:true|false)$/i.test(text) ? text.length === 4 : text;
+    if (/^[+-]?\d{1,19}$/.test(text)) return BigInt(text);
+    return /^[+-]?\d{0,20}\.\d{1,20}(?:e[+-]?\d{1,3})?$/i.test(text) ? Number(text) : text;
+  };
+  return {
+    type: 'field',
+    evaluate: (fields) => {
+      const value = operand.evaluate(fields);
+      return typeof value === 'string' ? convert(value) : value;
+    },
+  };
+}
+
 export const not = (operand: Expression): Expression => ({
   type: 'condition',
   evaluate: (fields) => {

@@ -4,5 +4,5 @@
  * see `SelectorUse`. `isSelected` in `core/broker` applies a selector to a message. Source: Jakarta Messaging 3.1 §3.8.
  */
 export { ID_FIELDS, OPAQUE, type SelectorFields, type SelectorValue } from './expressions.ts';
-export { checkSelector, parseSelector, type Selector } from './parse.ts';
+export { checkSelector, CONVERT_PREFIX, parseSelector, type Selector } from './parse.ts';
 export type { SelectorUse } from './parser.ts';

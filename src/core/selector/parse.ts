@@ -8,6 +8,9 @@ const QUEUE_BYTES_MAX = 128 * 1024;
 /** A term takes as much memory as this many bytes of a pattern. */
 const TERM_SIZE = 10;
 
+/** As in ActiveMQ, a selector that starts with this reads text as a number or a truth value where it needs one. */
+export const CONVERT_PREFIX = 'convert_string_expressions:';
+
 export type Selector = Readonly<{
   /** As it was written. Store this, and parse it again. */
   text: string;
@@ -17,6 +20,8 @@ export type Selector = Readonly<{
   stepsFor: (fields: SelectorFields) => number;
   /** Proportional to its memory: its bytes, and ten for each term. */
   size: number;
+  /** True if `CONVERT_PREFIX` would change its meaning. */
+  mayConvert: boolean;
   /** See `Expression.ids`. */
   ids: Expression['ids'];
   /** What its author probably did not intend. `isFatal`: it can never match because of that. */
@@ -44,16 +49,19 @@ export function checkSelector(text: string, use: SelectorUse): Selector | Select
 }
 
 function parse(text: string, use: SelectorUse): Selector | SelectorRefusal {
+  const convertsText = text.startsWith(CONVERT_PREFIX);
+  const condition = convertsText ? text.slice(CONVERT_PREFIX.length) : text;
   try {
     const bytesMax = use === 'queue' ? QUEUE_BYTES_MAX : BYTES_MAX;
-    if (textSize(text) > bytesMax) throw new SelectorLimitError(`${bytesMax} bytes`);
-    const parser = new Parser(text, use);
+    if (textSize(condition) > bytesMax) throw new SelectorLimitError(`${bytesMax} bytes`);
+    const parser = new Parser(condition, use, convertsText);
     const { evaluate, ids } = parser.selector();
     const { terms, patternSteps, scans, fatalMistake } = parser;
     const mistake = fatalMistake ?? parser.firstMistake;
     return {
       text,
       ids,
+      mayConvert: parser.hasTypedField && !convertsText,
       mistake: mistake && {
         why: `at character ${mistake.at + 1}, ${mistake.why}`,
         isFatal: fatalMistake !== null,
@@ -66,7 +74,7 @@ function parse(text: string, use: SelectorUse): Selector | SelectorRefusal {
     if (error instanceof SelectorLimitError)
       return { code: 'LS_SELECTOR_LIMIT', why: `the selector has more than ${error.message}. Shorten it` };
     if (!(error instanceof SelectorSyntaxError)) throw error;
-    const where = error.at === text.length ? 'its end' : `character ${error.at + 1}`;
+    const where = error.at === condition.length ? 'its end' : `character ${error.at + 1}`;
     return { code: 'LS_SELECTOR_SYNTAX', why: `the selector is not valid at ${where}: ${error.message}` };
   }
 }

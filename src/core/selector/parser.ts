@@ -12,6 +12,7 @@ import {
   literal,
   not,
   textTest,
+  converted,
   type Expression,
   type Unlike,
 } from './expressions.ts';
@@ -56,6 +57,9 @@ export class Parser {
   firstMistake: Mistake | null = null;
   /** A mistake because of which the current branch of OR is never true; at the end, the whole selector. */
   fatalMistake: Mistake | null = null;
+  /** A field is used as a number or as a truth value. */
+  hasTypedField = false;
+  readonly #convertsText: boolean;
   readonly #isRevised: boolean;
   readonly #unlike: Unlike;
   readonly #tokens: readonly Token[];
@@ -67,7 +71,8 @@ export class Parser {
   #predicates = 0;
   #searchSteps = 0;
 
-  constructor(text: string, use: SelectorUse) {
+  constructor(text: string, use: SelectorUse, convertsText: boolean) {
+    this.#convertsText = convertsText;
     this.#joinsLists = use === 'queue';
     this.#isRevised = use !== 'subscription';
     this.#unlike = this.#isRevised ? false : null;
@@ -79,7 +84,7 @@ export class Parser {
     if (this.#next === this.#end) return literal(true);
     const expression = this.#or();
     if (this.#next !== this.#end) throw this.#expected('AND, OR or another operator');
-    return typed(expression, 'condition', 0);
+    return this.#as(expression, 'condition', 0);
   }
 
   #or(): Expression {
@@ -89,7 +94,7 @@ export class Parser {
     let inAll = this.#takeFatalMistake();
     const lists = left.list === undefined ? [] : [left.list];
     while (this.#take('OR') !== null) {
-      typed(left, 'condition', at);
+      left = this.#as(left, 'condition', at);
       const { terms } = this;
       const right = this.#typed('condition', () => this.#and());
       if (this.#takeFatalMistake() === null) inAll = null;
@@ -151,11 +156,11 @@ export class Parser {
     const equality = this.#take('=', '<>');
     if (equality !== null) return this.#equality(equality, left, this.#comparedWith(left));
     const order = this.#take('<', '<=', '>', '>=');
-    if (order !== null) return comparison(order, typed(left, 'number', at), this.#number(), this.#unlike);
+    if (order !== null) return comparison(order, this.#as(left, 'number', at), this.#number(), this.#unlike);
     const isNullTest = this.#take('IS') !== null;
     const isNegated = this.#take('NOT') !== null;
     if (isNullTest) this.#require('NULL');
-    else if (this.#take('BETWEEN') !== null) return this.#between(typed(left, 'number', at), isNegated);
+    else if (this.#take('BETWEEN') !== null) return this.#between(this.#as(left, 'number', at), isNegated);
     const test = isNullTest ? isNull(left) : this.#test(left, at);
     if (test === null && isNegated) throw this.#expected('BETWEEN, IN or LIKE');
     return test === null ? left : isNegated ? not(test) : test;
@@ -166,14 +171,14 @@ export class Parser {
     const text = left.text ?? right.text;
     return this.#joinsLists && operator === '=' && named.name !== undefined && text !== undefined
       ? listTest(named, new Set<string>().add(text), this.#unlike)
-      : comparison(operator, left, right, this.#unlike);
+      : comparison(operator, this.#converted(left, right.type), right, this.#unlike);
   }
 
   #comparedWith(left: Expression): Expression {
     const { at, kind } = this.#next;
     if (kind === 'quotedName' && left.type === 'field')
       throw new SelectorSyntaxError(at, 'text needs single quotes. If this is a name, put it in parentheses');
-    if (left.type !== 'field') return typed(this.#sum(), left.type, at);
+    if (left.type !== 'field') return this.#as(this.#sum(), left.type, at);
     const right = this.#sum();
     if (right.type === 'field') this.scans.push({ operand: right, stepsPerCharacter: COMPARISON_STEPS });
     return right;
@@ -183,8 +188,8 @@ export class Parser {
   #test(left: Expression, at: number): Expression | null {
     const keyword = this.#take('IN', 'LIKE');
     if (keyword === null) return null;
-    if (keyword === 'IN') return listTest(typed(left, 'text', at), this.#list(), this.#unlike);
-    return textTest(typed(left, 'text', at), this.#pattern(left), this.#unlike);
+    if (keyword === 'IN') return listTest(this.#as(left, 'text', at), this.#list(), this.#unlike);
+    return textTest(this.#as(left, 'text', at), this.#pattern(left), this.#unlike);
   }
 
   #between(left: Expression, isNegated: boolean): Expression {
@@ -287,13 +292,13 @@ export class Parser {
     const { at } = this.#next;
     let left = operand();
     for (let found = this.#take(...operators); found !== null; found = this.#take(...operators))
-      left = join(found, typed(left, type, at), this.#typed(type, operand));
+      left = join(found, this.#as(left, type, at), this.#typed(type, operand));
     return left;
   }
 
   #typed(type: Expression['type'], parse: () => Expression): Expression {
     const { at } = this.#next;
-    return typed(parse(), type, at);
+    return this.#as(parse(), type, at);
   }
 
   #nested(parse: () => Expression): Expression {
@@ -329,6 +334,16 @@ export class Parser {
 
   #expected(what: string): SelectorSyntaxError {
     return new SelectorSyntaxError(this.#next.at, `expected ${what}`);
+  }
+
+  #as(expression: Expression, type: Parameters<typeof typed>[1], at: number): Expression {
+    return this.#converted(typed(expression, type, at), type);
+  }
+
+  #converted(operand: Expression, to: Expression['type']): Expression {
+    const result = converted(operand, to);
+    this.hasTypedField ||= result !== operand;
+    return this.#convertsText ? result : operand;
   }
 }
 

@@ -101,7 +101,8 @@ export class StompDecoder {
       if (bytes[at] !== LF || bytes[bytes[at - 1] === CR ? at - 2 : at - 1] !== LF) continue;
       this.#bodyAt = this.#searched = at + 1;
       const frame = (this.unfinished = this.#parse(bytes.toString('utf8', 0, at + 1)));
-      this.#length = frame.integer('content-length');
+      // Some clients repeat all headers of a message in its ACK.
+      this.#length = /^N?ACK$/.test(frame.command) ? undefined : frame.integer('content-length');
       if ((this.#length ?? 0) < 0)
         throw badFrame('a negative content-length', 'Give the number of bytes in the body');
       return frame;

@@ -17,7 +17,7 @@ import {
   type Submission,
   type SubmitOutcome,
 } from '../../core/broker/index.ts';
-import { parseSelector, type SelectorUse } from '../../core/selector/index.ts';
+import { parseSelector, CONVERT_PREFIX, type SelectorUse } from '../../core/selector/index.ts';
 import {
   boundsOf,
   type BrokerPlugin,
@@ -250,6 +250,13 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const isRevised = isSame
         ? found.terms?.isSelectorRevised === true
         : this.#context.mayPropose('configureQueue');
+      // An earlier release can't parse the prefix. It came with the same format as this operation.
+      if (
+        !isSame &&
+        asked.terms?.selector?.startsWith(CONVERT_PREFIX) &&
+        !this.#context.mayPropose('boundDeliveries')
+      )
+        return callbacks.done(refusals.conversion());
       if (!isRevised && 'why' in parseSelector(asked.terms?.selector ?? ''))
         return callbacks.done(refusals.remainder());
       if (

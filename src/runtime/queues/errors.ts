@@ -40,6 +40,11 @@ export const destinationRefusals = {
       'invalid',
       'a durable subscription can use % only when the stores have format 5. Until then, write n - n / 2 * 2 for n % 2',
     ),
+  conversion: () =>
+    refusal(
+      'invalid',
+      "a durable subscription's selector can convert text only after lockstep store upgrade. Until then, compare with text: size = '5'",
+    ),
   selectors: () =>
     refusal(
       'limit',

@@ -1,5 +1,5 @@
 /** Opens what a link needs: a queue, a temporary destination, or a subscription that is durable, shared, both or neither. */
-import { checkSelector, parseSelector } from '../../../core/selector/index.ts';
+import { checkSelector, parseSelector, CONVERT_PREFIX } from '../../../core/selector/index.ts';
 import { temporaryDestination, type Destination } from '../../../core/translation/index.ts';
 import type { OpenCallbacks, QueueHandle, SubscriptionName, TopicSelection } from '../destinations.ts';
 import { isQueue, temporaryAt, temporaryQueueOf } from './addressing.ts';
@@ -97,6 +97,7 @@ export function readSelector(
   text: string,
   { destination, subscription }: Pick<ConsumerRequest, 'destination' | 'subscription'>,
   address: string,
+  convertsText = false,
 ): string | Refusal | null {
   if (text.trim() === '') return null;
   // The selector that a durable subscription has stays valid.
@@ -106,7 +107,7 @@ export function readSelector(
   const parsed = (isStored ? parseSelector : checkSelector)(text, isQueue(destination) ? 'queue' : 'revised');
   if ('why' in parsed) return new Refusal(parsed.code, 'invalid', parsed.why);
   if (parsed.mistake) addressing.warn(`a selector for ${quoted(address)}`, parsed.mistake.why);
-  return parsed.text;
+  return convertsText && parsed.mayConvert && !isStored ? CONVERT_PREFIX + text : parsed.text;
 }
 
 export function openConsumer(client: JmsClient, request: ConsumerRequest, opening: Opening): void {

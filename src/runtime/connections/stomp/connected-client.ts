@@ -254,6 +254,7 @@ export class ConnectedClient {
         frame.get('selector') ?? '',
         { destination, subscription },
         terms.destination,
+        true,
       );
       if (selector instanceof Refusal) return refuse(selector);
       const resume = flow.pause();

@@ -102,6 +102,38 @@ test.each([
   expect(await client.send(frame(`UNSUBSCRIBE|id:1|${durable}`), ...publish, open)).toEqual([]);
 });
 
+test.each([
+  'size > 3',
+  '3 < size',
+  'size = 10',
+  'size * 2 BETWEEN 9.5 AND 20',
+  'big = TRUE',
+  "big AND size = '10'",
+  'big OR FALSE',
+])(
+  'the selector %s converts the text of a header, and an ACK may repeat content-length',
+  async (selector) => {
+    const { pair, client } = await connected();
+    await client.send(
+      send('a', '|size:2.5|big:false'),
+      send('b', '|size:10|big:True'),
+      send('c', '|size:x|big:x'),
+    );
+    expect(await client.send(subscribe(`|ack:client|selector:${selector}`))).toEqual(['b']);
+    await client.send(client.answer('ACK|content-length:1|receipt:r', 'b'));
+    expect(pair.lengthOf('q')).toBe(2);
+  },
+);
+
+test('a selector that converts text is not stored in a format that an earlier release reads', async () => {
+  const { client } = await connected();
+  expect(
+    await client.send(
+      frame('SUBSCRIBE|id:1|destination:/topic/t|selector:n > 3|durable:true|auto-delete:false'),
+    ),
+  ).toEqual([expect.stringContaining('store upgrade')]);
+});
+
 test('a browser ends, a delay holds, and a time to live runs out', async () => {
   const { client } = await connected();
   expect(await client.send(send('a'), subscribe('|browser:true'))).toEqual(['a', '']);
