@@ -75,6 +75,6 @@ async function takePictures(browser: Browser, active: ServerName): Promise<void>
   pair.server(active).kill('SIGKILL');
   await dark.locator('.verdict h1', { hasText: 'ALONE' }).waitFor();
   await dark.getByText('6 clients, 6 before').waitFor();
-  await dark.getByText('interruption').waitFor();
+  await dark.getByText('interruption').first().waitFor();
   await saveScreenshot(dark, DIRECTORY, 'alone');
 }

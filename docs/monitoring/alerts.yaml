@@ -25,6 +25,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.pair }}: messages that were or may have been acknowledged are missing. For the next step, on either machine: lockstep'
+      - alert: LockstepOpenProblems
+        expr: max by(pair) (lockstep_problems) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.pair }}: there are open problems. On either machine: lockstep problems'
       - alert: LockstepShareAway
         expr: min by(pair) (lockstep_share_reachable) == 0
         for: 5m

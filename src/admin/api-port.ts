@@ -212,9 +212,15 @@ async function bodyFor(
   if (requestSchema === null) return null;
   const read = requestSchema.safeParse(await readJsonBody(request, bodyBytesMax));
   if (read.success) return read.data;
+  const excess = read.error.issues.find((issue) => issue.code === 'too_big');
+  const unit = excess?.origin === 'string' ? ' characters' : excess?.origin === 'array' ? ' items' : '';
   throw createAdminError(
     'LS_ADMIN_BODY',
-    adminErrors.LS_ADMIN_BODY(`${expectedBody}, at most ${bodyBytesMax} bytes`),
+    adminErrors.LS_ADMIN_BODY(
+      excess
+        ? `at most ${excess.maximum}${unit} in ${excess.path.join('.')}`
+        : `${expectedBody}, at most ${bodyBytesMax} bytes`,
+    ),
   );
 }
 

@@ -38,12 +38,22 @@ type PathOf<O, M extends string> = { [K in keyof O]: K extends `${M} ${infer P}`
 export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
   readonly address: string;
   readonly #transport: AdminTransport;
-  readonly #endMs: number;
+  readonly #target: AdminAddress;
 
   constructor(target: AdminAddress) {
     this.#transport = new AdminTransport(target);
     this.address = this.#transport.address;
-    this.#endMs = target.endMs ?? 0;
+    this.#target = target;
+  }
+
+  /** Returns a client for the same server, with its own connections. */
+  copy(): AdminClient<O> {
+    return new AdminClient(this.#target);
+  }
+
+  /** Lets the running requests fail, as after their timeout. */
+  abort(): void {
+    this.#transport.abort();
   }
 
   /**
@@ -107,7 +117,12 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
   async post<P extends PathOf<O, 'POST'>>(
     path: P,
     body: ApiRequestBody<O[`POST ${P}`]['requestSchema']>,
-    { timeoutMs = COMMAND_MS_MAX + this.#endMs, batch = null, ifOld, needsTls = false }: CallOptions = {},
+    {
+      timeoutMs = COMMAND_MS_MAX + (this.#target.endMs ?? 0),
+      batch = null,
+      ifOld,
+      needsTls = false,
+    }: CallOptions = {},
   ): Promise<ApiResponseBody<O[`POST ${P}`]['responseSchema']>> {
     const found = await this.#request({ method: 'POST', path, timeoutMs, batch, needsTls }, body, ifOld);
     return found as ApiResponseBody<O[`POST ${P}`]['responseSchema']>; // As above.

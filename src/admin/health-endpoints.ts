@@ -5,7 +5,10 @@
 import { serves } from '../core/pair/index.ts';
 import { verdict, type ReportedStatus } from '../core/verdict/index.ts';
 
-type HealthEndpoint = Readonly<{ meaning: string; isHealthy: (status: ReportedStatus) => boolean }>;
+type HealthEndpoint = Readonly<{
+  meaning: string;
+  isHealthy: (status: ReportedStatus, hasProblems?: () => boolean) => boolean;
+}>;
 
 export const HEALTH_ENDPOINTS: Readonly<Record<string, HealthEndpoint>> = {
   '/health/live': {
@@ -24,5 +27,9 @@ export const HEALTH_ENDPOINTS: Readonly<Record<string, HealthEndpoint>> = {
   '/health/protected': {
     meaning: 'either server can fail without the loss of any acknowledged message',
     isHealthy: (status) => verdict(status, null).word === 'protected',
+  },
+  '/health/problems': {
+    meaning: 'the pair is protected, messages are moving, and there is no other open problem',
+    isHealthy: (_, hasProblems) => hasProblems?.() === false,
   },
 };

@@ -3,11 +3,23 @@
  * dashboard and the alerts are made from it. Labels never contain a client, a topic or a user, so that their number
  * does not grow with the plant.
  */
-import { JMS_PROTOCOLS, PROTOCOLS, type ProtocolName } from '../base/index.ts';
+import {
+  JMS_PROTOCOLS,
+  PROTOCOLS,
+  PROBLEM_AREAS,
+  PROBLEM_SEVERITIES,
+  type ProtocolName,
+} from '../base/index.ts';
 import { dropReasonsOf } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type { ServerStatus } from './status.ts';
-import { collectsNothing, verdict, lostMessages, type DropReport } from '../core/verdict/index.ts';
+import {
+  collectsNothing,
+  verdict,
+  lostMessages,
+  type DropReport,
+  type OpenProblems,
+} from '../core/verdict/index.ts';
 
 /** Counts what clients have done since this process started, and what is stored for them now. */
 type BrokerCounts = Readonly<{
@@ -43,6 +55,7 @@ type ProcessMetrics = Readonly<{
 export type MetricsSnapshot = Readonly<{
   status: ServerStatus;
   counts: BrokerCounts;
+  open: OpenProblems;
   takeovers: Readonly<Record<string, number>>;
   process: ProcessMetrics;
   now: number;
@@ -287,6 +300,23 @@ export const METRICS: readonly Metric[] = [
     'protected',
     '1: either server can fail without the loss of any acknowledged message. Both servers report it.',
     ({ status }) => Number(verdict(status, null).word === 'protected'),
+  ),
+  gauge(
+    'problems',
+    'Open problems of the pair, by `area` and `severity`. Queues beyond the worst 100 count as warnings.',
+    ({ open: { problems, more } }) =>
+      PROBLEM_AREAS.flatMap((area) =>
+        PROBLEM_SEVERITIES.map((severity): Sample => [
+          { area, severity },
+          problems.filter((one) => one.area === area && one.severity === severity).length +
+            (area === 'queue' && severity === 'warning' ? more : 0),
+        ]),
+      ),
+  ),
+  gauge(
+    'messages_moving',
+    '1 if the pair is in service, and no queue or forward is holding up messages.',
+    ({ open: { flow } }) => (flow.word === 'UNKNOWN' ? null : Number(flow.word === 'MOVING')),
   ),
   gauge(
     'salvage_pending',

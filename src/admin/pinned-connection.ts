@@ -7,9 +7,11 @@ export const connectPinned = (
   { host, port, address }: Readonly<{ host: string; port: number; address: string }>,
   fingerprints: readonly string[],
   timeoutMs: number,
+  onOpening: (socket: TLSSocket) => void,
 ): Promise<TLSSocket> =>
   new Promise((resolve, reject) => {
     const socket = connect({ host, port, rejectUnauthorized: false });
+    onOpening(socket);
     const timer = setTimeout(() => socket.destroy(new Error(`for ${timeoutMs / 1000} s`)), timeoutMs);
     socket.on('error', reject).once('close', () => clearTimeout(timer));
     socket.once('secureConnect', () => {

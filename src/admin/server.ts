@@ -34,6 +34,8 @@ export type AdminOptions = AuthenticatorOptions &
     routes: ApiRoutes;
     /** For health checks, so its cost must not depend on the queues or clients. */
     status: () => ReportedStatus;
+    /** The same holds here. Absent on a member. */
+    hasProblems?: () => boolean;
     /** Null if this is not an enterprise server. */
     configurations: ConfigurationSource | null;
     version: string;
@@ -68,7 +70,7 @@ export async function openAdmin(options: AdminOptions): Promise<ApiPort> {
       intercept: (path, request, response) => {
         const health = HEALTH_ENDPOINTS[path];
         if (health !== undefined) {
-          sendHealth(request, response, health.isHealthy(options.status()));
+          sendHealth(request, response, health.isHealthy(options.status(), options.hasProblems));
           return true;
         }
         const other =

@@ -67,6 +67,8 @@ export type ServerStatus = ReportedStatus &
     salvage?: readonly SalvageReport[];
     /** Absent in older releases. */
     integrity?: IntegrityReport;
+    /** When each open problem started, by its subject. Absent in older releases. */
+    problemsSince?: Readonly<Record<string, number>>;
     /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
     amqpWaits?: string;
     /** The certificate for clients that expires first. Absent without TLS, and in older releases. */

@@ -1,5 +1,5 @@
 /** Carries the requests of the admin client over TLS or plain HTTP: connections, credentials and timeouts. */
-import { request, type IncomingMessage, type RequestOptions } from 'node:http';
+import { request, type IncomingMessage, type RequestOptions, type ClientRequest } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { errorCode } from '../base/index.ts';
@@ -57,11 +57,21 @@ export class AdminTransport {
   readonly #agent = new KeepAliveConnection(() => this.#connect());
   /** The credentials as last read; null if this client knows the secret. */
   #login: AdminCredentials | null = null;
+  readonly #running = new Set<ClientRequest | Socket>();
 
   constructor(target: AdminAddress) {
     const { host, port } = target;
     this.address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
     this.#target = target;
+  }
+
+  abort(): void {
+    for (const one of this.#running) one.destroy(new RequestAbortedError());
+  }
+
+  #track(one: ClientRequest | Socket): void {
+    this.#running.add(one);
+    one.once('close', () => this.#running.delete(one));
   }
 
   /** Throws LS_ADMIN_SILENT with the likely cause, unless the error already has a code. */
@@ -98,6 +108,7 @@ export class AdminTransport {
         { ...this.#target, address: this.address },
         fingerprints,
         spec.timeoutMs,
+        (opening) => this.#track(opening),
       );
       return this.#send(spec, body, { createConnection: () => socket });
     }
@@ -122,6 +133,7 @@ export class AdminTransport {
     try {
       return await login();
     } catch (error) {
+      if (error instanceof AdminError) throw error;
       throw new AdminError(
         'LS_ADMIN_CREDENTIALS',
         adminErrors.LS_ADMIN_CREDENTIALS(this.address, String(Reflect.get(Object(error), 'message'))),
@@ -187,6 +199,7 @@ export class AdminTransport {
       );
       const timer = setTimeout(() => outgoing.destroy(new RequestTimeoutError()), timeoutMs);
       if (isLong) outgoing.setTimeout(timeoutMs, () => outgoing.destroy(new RequestTimeoutError()));
+      this.#track(outgoing);
       outgoing.once('socket', (socket) => this.#watchLookup(socket));
       outgoing.on('close', () => clearTimeout(timer));
       outgoing.on('error', (error) => {
@@ -209,11 +222,13 @@ const isConnectionReset = (error: unknown): boolean =>
   ['ECONNRESET', 'EPIPE'].includes(errorCode(error) ?? '');
 
 class RequestTimeoutError extends Error {}
+class RequestAbortedError extends RequestTimeoutError {}
 
 /** Explains to an operator what happened and what to do. */
 function explainNoResponse(error: unknown, timeoutMs: number): readonly [why: string, todo: string] {
   const code: unknown = error instanceof Error ? Reflect.get(error, 'code') : undefined;
   const why = error instanceof Error && error.message !== '' ? error.message : String(code ?? error);
+  if (error instanceof RequestAbortedError) return ['this command has stopped waiting', 'check its machine'];
   if (error instanceof RequestTimeoutError)
     return [`for ${timeoutMs / 1000} s`, 'the server is frozen or very busy; check its log'];
   if (code === 'ECONNREFUSED') return [why, 'the server is not running there, or uses another admin.port'];

@@ -21,6 +21,8 @@ export const FEATURE_FORMATS = {
   groupRules: 5,
   /** They store nothing new, but a server that doesn't know this format doesn't have them. */
   directoryLogins: 5,
+  /** The setting `parked` among those that a command has given to a queue. */
+  parkedQueues: 6,
   /** A takeover marks only the messages that a consumer may have seen. */
   deliveryBounds: 6,
   /** Operators who may read or manage the messages of some queues. */

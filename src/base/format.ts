@@ -81,3 +81,7 @@ export function profileTimeText(ms: number): string {
   // More digits could also be read as thousands.
   return ms > TIMES.s && ms % 100 === 0 ? `${ms / TIMES.s} s` : `${ms} ms`;
 }
+
+/** With a capital letter and a full stop. */
+export const asSentence = (text: string): string =>
+  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;

@@ -70,6 +70,7 @@ export {
 } from './topic-filter.ts';
 export { shellQuote, shellSplit } from './shell-quote.ts';
 export {
+  asSentence,
   bytesText,
   countText,
   countWithNoun,
@@ -138,3 +139,4 @@ export {
 export { STALL_CAUSES, type StallCause } from './stall-causes.ts';
 export { textHash } from './text-hash.ts';
 export { WireError } from './wire-error.ts';
+export { PROBLEM_AREAS, PROBLEM_SEVERITIES } from './problem-areas.ts';

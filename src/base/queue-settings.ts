@@ -96,6 +96,15 @@ export const QUEUE_SETTINGS = {
     ),
     { false: 'no, other messages pass', true: 'yes, the whole queue waits' },
   ),
+  parked: setting(
+    'Expect messages to stay',
+    'parkedQueues',
+    flag(
+      false,
+      'Messages are meant to stay in this queue, so a missing consumer is no problem. Delivery is not affected.',
+    ),
+    { false: 'no, it needs a consumer', true: 'yes, they are parked' },
+  ),
 } as const;
 
 export type QueueSettingKey = keyof typeof QUEUE_SETTINGS;

@@ -2,10 +2,12 @@
  * Lists the commands of `lockstep`, and creates the program from them. A new command needs a file with a function
  * that adds it, and a line in `GROUPS`. Errors reject; `run-command.ts` prints them and sets the exit code.
  */
-import { Command, Help, type Option } from 'commander';
+import { Command } from 'commander';
 import { version } from '../profile/index.ts';
 import { platform } from '../io/platform/index.ts';
-import { parseDuration } from './terminal/duration.ts';
+import { addRemoteFlags, isApiCommand } from './access/remote-flags.ts';
+import { EXAMPLES } from './help/examples.ts';
+import { HELP_STYLE } from './help/style.ts';
 
 type AddCommand = (program: Command) => void;
 
@@ -15,6 +17,7 @@ type Loaders = Readonly<Record<string, () => Promise<AddCommand>>>;
 const GROUPS: Readonly<Record<string, Loaders>> = {
   'Everyday work:': {
     status: async () => (await import('./status/status.ts')).addStatusCommand,
+    problems: async () => (await import('./status/problems.ts')).addProblemsCommand,
     web: async () => (await import('./status/web.ts')).addWebCommand,
     log: async () => (await import('./status/log.ts')).addLogCommand,
     apply: async () => (await import('./lifecycle/apply.ts')).addApplyCommand,
@@ -112,7 +115,7 @@ export async function createProgram(commandName = ''): Promise<Command> {
         'Run lockstep without a command to see whether the pair is protected, and what to do.',
     )
     .version(version)
-    .configureHelp({ optionDescription, subcommandTerm })
+    .configureHelp(HELP_STYLE)
     .configureOutput({
       writeOut: (text) => void process.stdout.write(platform.translateHints(text)),
       writeErr: (text) => void process.stderr.write(platform.translateHints(text)),
@@ -128,18 +131,15 @@ export async function createProgram(commandName = ''): Promise<Command> {
     program.commandsGroup(heading);
     for (const add of await Promise.all(wanted.map(([, load]) => load()))) add(program);
   }
+  addCommonParts(program, []);
   return program.commandsGroup('Help:').helpCommand('help [command]', 'show the options of a command');
 }
 
-/** The first page lists only the names, so that each description has more of its line. */
-const subcommandTerm = (command: Command): string =>
-  command.parent?.parent === null ? command.name() : new Help().subcommandTerm(command);
-
-/** Omits defaults that say nothing, and shows durations as users type them. */
-function optionDescription(option: Option): string {
-  const value: unknown = option.defaultValue;
-  if (value === false || (Array.isArray(value) && value.length === 0)) return option.description;
-  return option.parseArg === parseDuration && typeof value === 'number'
-    ? `${option.description} (default: ${value / 1_000}s)`
-    : new Help().optionDescription(option);
+/** Gives the commands below this one the login flags and their example. */
+function addCommonParts(command: Command, words: readonly string[]): void {
+  for (const below of command.commands) addCommonParts(below, [...words, below.name()]);
+  if (command.commands.length > 0) return;
+  if (isApiCommand(words)) addRemoteFlags(command);
+  const name = words.join(' ');
+  command.addHelpText('after', `\nExample:\n  lockstep ${name} ${EXAMPLES[name] ?? ''}`.trimEnd());
 }

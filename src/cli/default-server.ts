@@ -3,6 +3,7 @@
  * leave it out if this machine knows which server it is, or if it makes no difference.
  */
 import type { Command } from 'commander';
+import { hasServersFlag } from './access/remote-flags.ts';
 import { CliError, cliErrors } from './errors.ts';
 import { exitCode } from './exit-codes.ts';
 import { listInstances } from './server-env.ts';
@@ -47,10 +48,14 @@ const hasHelpFlag = (args: readonly string[]): boolean => args.includes('--help'
 /** Commands about the pair. Those that stop, start or change one server always need its name. */
 const PAIR_COMMANDS = [
   'apply',
+  'problems',
   ...['retained', 'watch', 'group', 'directory'],
   ...['status', 'web', 'doctor', 'log', 'report', 'switchover', 'wait', 'token', 'drill', 'backup', 'user'],
   ...['rule', 'operator', 'queue', 'trigger', 'service', 'forward', 'repository', 'access', 'clients'],
 ];
+
+/** These also report that no server responds. */
+const STATUS_COMMANDS = ['status', 'problems', 'wait'];
 
 /** Adds `--on` to a command about the pair that names no server. `program`: must be new. */
 export async function withEitherServer(
@@ -61,21 +66,26 @@ export async function withEitherServer(
   const hasOn = command.options.some(({ long }) => long === '--on');
   if (!PAIR_COMMANDS.includes(args[0] ?? '') || !hasOn || hasHelpFlag(args)) return args;
   const { operands } = command.parseOptions(args.slice(at));
-  const options = command.opts<
-    TargetOptions & { on?: string; servers?: string; user?: string; tokenFile?: string }
-  >();
+  const options = command.opts<TargetOptions & { on?: string }>();
   const isPositional = command.registeredArguments[0]?.name() === 'server' && isServer(operands[0]);
-  if (isPositional || options.on !== undefined || options.servers !== undefined) return args;
-  // The command then asks for `--servers`.
-  if (args[0] === 'queue' && (options.user ?? options.tokenFile) !== undefined)
-    return args.toSpliced(at, 0, '--on', 'primary');
+  if (isPositional || options.on !== undefined) return args;
+  const isStatus = STATUS_COMMANDS.includes(args[0] ?? '');
+  // Without `--servers`, the command then asks for it.
+  if (
+    (options.servers ?? options.tokenFile ?? (args[0] === 'rule' ? undefined : options.user)) !== undefined
+  ) {
+    // Only the user knows on which machine the profile was edited.
+    if (args[0] === 'apply') return args;
+    const { remoteServers } = await import('./access/remote-servers.ts');
+    return args.toSpliced(at, 0, '--on', isStatus ? 'primary' : (await remoteServers(options)).server);
+  }
   const { lastEditedServer, respondingServer } = await import('./responding-server.ts');
   const server = await (args[0] === 'apply' ? lastEditedServer : respondingServer)(options);
   if (server === undefined && command.getOptionValueSource('profile') !== 'cli') {
     // The command then asks for `--pair`.
     if (listInstances().length > 0) return args;
     // A script may wait for a pair that is still starting.
-    if (args[0] !== 'wait' && args[0] !== 'status' && process.env['LOCKSTEP_PROFILE'] === undefined)
+    if (!isStatus && process.env['LOCKSTEP_PROFILE'] === undefined)
       throw new CliError('LS_CLI_NO_PAIR', cliErrors.LS_CLI_NO_PAIR(), exitCode('usage'));
   }
   return args.toSpliced(at, 0, '--on', server ?? 'primary');
@@ -92,9 +102,7 @@ export function withDefaultServer(
   if (declared[0]?.name() !== 'server' || hasHelpFlag(args)) return [...args];
   const { operands } = command.parseOptions(args.slice(at));
   if (isServer(operands[0]) || operands.length >= declared.length) return [...args];
-  const { on, servers } = command.opts<{ on?: string; servers?: string }>();
-  // With the addresses of both servers, either name works.
-  const server = on ?? own ?? (servers === undefined ? undefined : 'primary');
+  const { on: server = own } = command.opts<{ on?: string }>();
   return server === undefined ? [...args] : [...args.slice(0, at), server, ...args.slice(at)];
 }
 
@@ -114,7 +122,7 @@ const SERVERLESS_COMMANDS = [
 
 /** `args`: as typed. `own`: the role of this machine. */
 export function isForMember(args: readonly string[], own: string | undefined): boolean {
-  if (args[0] === 'queue' && args.some((arg) => /^--servers(=|$)/.test(arg))) return false;
+  if (hasServersFlag(args)) return false;
   const on = args.findIndex((arg) => /^--on(=|$)/.test(arg));
   const onValue = on === -1 ? null : args[on]?.slice('--on='.length) || args[on + 1];
   if (onValue !== null) return onValue === 'member';

@@ -22,8 +22,6 @@ export const cliErrors = {
     `${name} is the first pair of this machine, so its unit is lockstep, not lockstep@${name}. Use that unit, and do not set LOCKSTEP_INSTANCE for this pair`,
   LS_CLI_PAIR_TWICE: () =>
     'nothing was done, because the command names more than one pair. Use --pair once, and without --profile',
-  LS_CLI_AFAR: () =>
-    'without a profile, status needs the admin ports of both servers and a token, for example `lockstep status --nagios --servers 10.0.0.1:8301,10.0.0.2:8301 --token-file token --ca-file ca.crt`',
   LS_CLI_REMOTE: (why: string) =>
     `no request was sent: ${why}. For example: \`lockstep queue list --servers a:8301,b:8301 --user ann --ca-file ca.crt\``,
   LS_CLI_MEMBER: (command: string) =>
@@ -65,6 +63,7 @@ export const cliErrors = {
   LS_CLI_FILE: (file: string, why: string) => `can't write ${file}: ${why}`,
   LS_CLI_IMPORT_FILE: (file: string, why: string) => `can't read ${file}: ${why}`,
   LS_CLI_STOPPED: () => 'the command was cancelled',
+  LS_CLI_TAKEOVER: () => 'the active server has changed, or the connection to it broke. The count is exact',
   LS_CLI_INTERRUPTED: () =>
     'the server is no longer active or is not responding. It may have done more than it has reported. Wait until `lockstep status` shows an active server',
   LS_CLI_FILE_THERE: (file: string) =>

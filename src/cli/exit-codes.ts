@@ -30,9 +30,10 @@ export const exitCodes = {
   down: { code: 11, meaning: '`status`: neither server is active.' },
   thoughtful: {
     code: 12,
-    meaning: '`doctor`: no repairs needed, but there is something to think about.',
+    meaning:
+      '`doctor`: no repairs needed, but there is something to think about. `problems`: there are warnings.',
   },
-  unfit: { code: 13, meaning: '`doctor`: something needs to be fixed.' },
+  unfit: { code: 13, meaning: '`doctor`: something needs to be fixed. `problems`: a problem is critical.' },
   again: {
     code: 142,
     meaning:

@@ -4,23 +4,25 @@ import { isServing, type ServerStatus } from '../admin/index.ts';
 import { otherServer } from '../base/index.ts';
 import { obstacleOf } from '../core/verdict/index.ts';
 import type { Profile } from '../profile/index.ts';
-import { clientsOf, type ServerClient } from './target-options.ts';
+import type { ReachedPair } from './access/servers.ts';
+import type { ServerClient } from './target-options.ts';
 
 /** Longer than any takeover after a clean stop. */
 const TAKEOVER_MS = 5_000;
+/** For a command without the profile. */
+const SHRINK_MS_USUAL = 30_000;
 const POLL_MS = 100;
 
 /** A server that refuses this profile's secret must not prevent the stop of the other one. */
 export const statusOf = (peer: ServerClient): Promise<ServerStatus | null> => peer.status().catch(() => null);
 
-/** `profile`, `before`: the profile and the last status of the server that has stopped. */
+/** `server` has stopped, and `before` is its last status. */
 export async function describeRemainingServer(
-  profile: Profile,
+  { server, peer, profile }: ReachedPair,
   before: ServerStatus | null,
 ): Promise<string> {
-  const other = otherServer(profile.server);
-  const { peer } = clientsOf(profile);
-  const status = await settledStatus(peer, profile.timing);
+  const other = otherServer(server);
+  const status = await settledStatus(peer, profile?.timing);
   if (status !== null) {
     if (isServing(status)) return `${other} is active (${status.state})`;
     const { why, todo } = obstacleOf(status);
@@ -36,9 +38,10 @@ export async function describeRemainingServer(
 }
 
 /** ACTIVE is no result yet: that server must still remove the stopped one from the record, which can fail. */
-async function settledStatus(peer: ServerClient, timing: Profile['timing']): Promise<ServerStatus | null> {
+async function settledStatus(peer: ServerClient, timing?: Profile['timing']): Promise<ServerStatus | null> {
   const startedAt = performance.now();
-  const shrinkMs = timing.peerTimeout + timing.shrinkTimeout + timing.keeperTimeout;
+  const shrinkMs =
+    timing === undefined ? SHRINK_MS_USUAL : timing.peerTimeout + timing.shrinkTimeout + timing.keeperTimeout;
   while (true) {
     const status = await statusOf(peer);
     if (status === null || (isServing(status) && status.state !== 'ACTIVE' && status.lock.isHeld))

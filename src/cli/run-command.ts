@@ -4,6 +4,7 @@ import { CommanderError } from 'commander';
 import { errorCode, errorText, trimmedText } from '../base/index.ts';
 import { nameSourcesOfUncaughtErrors, withSources } from '../io/system/index.ts';
 import { platform } from '../io/platform/index.ts';
+import { hasServersFlag } from './access/remote-flags.ts';
 import { selectPair } from './select-pair.ts';
 import { exitCode } from './exit-codes.ts';
 import { lockstepCodeOf, exitCodeOf } from './errors.ts';
@@ -39,14 +40,16 @@ export async function runCommand(): Promise<void> {
     if (warning !== null) console.error(`Warning: ${warning}.`);
     const chosen = await selectPair(given, process.env);
     if (!SERVER_COMMANDS.includes(chosen[0] ?? '')) warnOfMissingAddOn();
-    const own = process.env['LOCKSTEP_SERVER'];
     const typed = moveServerToFlag(chosen);
+    // The addresses may be those of another pair than this machine's.
+    if (hasServersFlag(typed)) delete process.env['LOCKSTEP_SERVER'];
+    const own = process.env['LOCKSTEP_SERVER'];
     if (isForMember(typed, own)) {
       const { runForMember } = await import('../features/services/cli/member.ts');
       return await runForMember(typed);
     }
     const withCommand = withDefaultCommand(typed, own);
-    const isUnset = own === undefined && unreadableServerEnv(process.env) === null;
+    const isUnset = hasServersFlag(typed) || (own === undefined && unreadableServerEnv(process.env) === null);
     const named = isUnset
       ? await withEitherServer(await createProgram(withCommand[0]), withCommand)
       : withCommand;

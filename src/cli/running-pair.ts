@@ -9,10 +9,11 @@ import { cliErrors } from './errors.ts';
 import { basicProfile, startedProfile } from './started-profile.ts';
 import { withServerAddress } from './copied-profile.ts';
 
-type Clients = Readonly<{ own: ServerClient; peer: ServerClient }>;
+/** Lets several requests use the same connections. */
+export type Servers = Readonly<{ own: ServerClient; peer: ServerClient }>;
 
 /** For a profile with edits that are not applied, the clients that reach the running servers. */
-const runningClients = new WeakMap<Profile, Clients>();
+const runningClients = new WeakMap<Profile, Servers>();
 const warnedFiles = new Set<string>();
 
 /** Loads a profile for a command. Edits that are not applied yet never keep it from the running pair. */
@@ -36,8 +37,8 @@ export async function reachingProfile(request: ProfileRequest): Promise<Profile>
 const SIDES = ['own', 'peer'] as const;
 
 /** Prefers the address and the secret from before an edit, as long as that server responds to them. */
-async function reachingClients(saved: Profile, started: Profile): Promise<Clients> {
-  const clientFor = async (side: keyof Clients): Promise<ServerClient> => {
+async function reachingClients(saved: Profile, started: Profile): Promise<Servers> {
+  const clientFor = async (side: keyof Servers): Promise<ServerClient> => {
     const isEdited = !isDeepStrictEqual(addressOf(saved, side), addressOf(started, side));
     return savedClientsOf(isEdited && (await responds(started, side)) ? started : saved)[side];
   };
@@ -45,13 +46,13 @@ async function reachingClients(saved: Profile, started: Profile): Promise<Client
   return { own, peer };
 }
 
-async function responds(profile: Profile, side: keyof Clients): Promise<boolean> {
+async function responds(profile: Profile, side: keyof Servers): Promise<boolean> {
   const client = savedClientsOf(profile)[side];
   const status = await client.status().catch(() => null);
   return status?.server === (side === 'own' ? profile.server : otherServer(profile.server));
 }
 
-const addressOf = ({ admin, pair, peer }: Profile, side: keyof Clients) => ({
+const addressOf = ({ admin, pair, peer }: Profile, side: keyof Servers) => ({
   ...(side === 'own'
     ? { host: reachableHost(admin.host), port: admin.port }
     : { host: peer.host, port: peer.adminPort }),
@@ -60,11 +61,11 @@ const addressOf = ({ admin, pair, peer }: Profile, side: keyof Clients) => ({
 });
 
 /** Returns clients for the admin APIs of both servers, whose addresses are in either profile. */
-export const clientsOf = (profile: Profile): Clients =>
+export const clientsOf = (profile: Profile): Servers =>
   runningClients.get(profile) ?? savedClientsOf(profile);
 
 /** Returns the clients for servers that have started with exactly this profile. */
-export function savedClientsOf(profile: Profile): Clients {
+export function savedClientsOf(profile: Profile): Servers {
   const common = { by: currentOperator(), endMs: serviceStopMsMax(profile.services) };
   return {
     own: new AdminClient<Endpoints>({ ...addressOf(profile, 'own'), ...common }),

@@ -11,6 +11,7 @@ import {
   type ProfileRequest,
 } from '../profile/index.ts';
 import type { Endpoints, ServerClient } from '../server/index.ts';
+import type { RemoteFlags } from './access/remote-flags.ts';
 import { cliErrors } from './errors.ts';
 import { unreadableServerEnv, listInstances } from './server-env.ts';
 import { reachingProfile } from './running-pair.ts';
@@ -20,7 +21,7 @@ export type { ServerClient };
 export type ResponseOf<K extends keyof Endpoints> = ApiResponseBody<Endpoints[K]['responseSchema']>;
 export type BodyOf<K extends keyof Endpoints> = ApiRequestBody<Endpoints[K]['requestSchema']>;
 
-export type TargetOptions = Readonly<{ profile: string; kind: string; set: readonly string[] }>;
+export type TargetOptions = Readonly<{ profile: string; kind: string; set: readonly string[] }> & RemoteFlags;
 
 /**
  * Adds a command for one server: `<command> [primary|secondary] [--profile …] [--kind …] [--set …]`.
@@ -46,8 +47,13 @@ export const serverCommand = (
     });
 
 /** Adds a command for this machine's server, or for the one given with `--on`. */
-export const ownServerCommand = (program: Command, name: string, description: string): Command =>
-  withProfile(program.command(name).description(description))
+export const ownServerCommand = (
+  program: Command,
+  name: string,
+  description: string,
+  options?: CommandOptions,
+): Command =>
+  withProfile(program.command(name, options).description(description))
     .option(
       '--on <server>',
       'primary or secondary; default: the server on this machine',
@@ -55,8 +61,7 @@ export const ownServerCommand = (program: Command, name: string, description: st
       own(),
     )
     .hook('preAction', (_, command) => {
-      const { on, servers } = command.opts<{ on?: ServerName; servers?: string }>();
-      if (on === undefined && servers === undefined) command.error(missingServerText(command));
+      if (command.opts<{ on?: ServerName }>().on === undefined) command.error(missingServerText(command));
     });
 
 /** Adds a command that only needs the addresses of both servers, which either profile has. */
@@ -78,6 +83,8 @@ export const eitherServerCommand = (program: Command, name: string, description:
 
 function missingServerText(command: Command): string {
   const name = command.parent?.parent ? `${command.parent.name()} ${command.name()}` : command.name();
+  if (command.opts<TargetOptions>().servers !== undefined)
+    return `error: name primary or secondary once, for example lockstep ${name} primary --servers …`;
   const isFirstMissing = own() === undefined && typeof listInstances()[0]?.instance === 'string';
   return cliErrors.LS_CLI_WHICH(name, unreadableServerEnv(process.env), isFirstMissing);
 }

@@ -6,7 +6,7 @@
 import type * as z from 'zod/mini';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { isOption, profileKeys, profileOptions } from './sections.ts';
+import { isOption, profileKeys, profileOptions, profileKeysOf } from './sections.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
 import { nearestKey, expectedText } from './describe-option.ts';
@@ -32,14 +32,28 @@ export function checkSource(source: ProfileSource): CheckedSource {
   if (!source.isReadable) return { values: null, issues: source.issues };
   schema ??= schemaOf(profileOptions);
   const parsed = schema.safeParse(source.values);
+  const excess = parsed.success ? [] : excessIssues(source);
   const issues = [
     ...source.issues,
-    ...(parsed.error?.issues ?? []).flatMap((issue) => schemaIssues(source, issue)),
+    ...excess,
+    ...(parsed.error?.issues ?? [])
+      .filter(({ path }) => !excess.some(({ key = '' }) => `${path.join('.')}.`.startsWith(`${key}.`)))
+      .flatMap((issue) => schemaIssues(source, issue)),
     ...crossKeyIssues(source),
     ...sectionIssues(source),
   ];
   return { values: parsed.data, issues };
 }
+
+/** The values in a section with too many names are not read, so only its limit is reported. */
+const excessIssues = (source: ProfileSource): ProfileIssue[] =>
+  profileKeysOf(source.values).flatMap(({ path, key, option }) => {
+    const names = valueAt(source.values, path);
+    const count = isRecord(names) ? Object.keys(names).length : 0;
+    if (option.kind !== 'named' || count <= option.countMax) return [];
+    const text = profileErrors.LS_PROFILE_VALUE(key, `${count} entries`, `at most ${option.countMax}`);
+    return [profileIssue(source.where(path, 'key'), 'LS_PROFILE_VALUE', text, key)];
+  });
 
 function schemaIssues(source: ProfileSource, issue: z.core.$ZodIssue): ProfileIssue[] {
   // An error within a list is reported for its item.

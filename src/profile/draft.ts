@@ -8,6 +8,7 @@ import { profileErrors, type ProfileIssue } from './errors.ts';
 import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';
 import { effectiveValuesIn } from './compare-pair.ts';
 import { isSecret, type EffectiveValues } from './pair-rules.ts';
+import { isTriggerKey, queueAlertOf } from './queue-alert.ts';
 import { profileKeys, profileKeysOf, type ProfileKey } from './sections.ts';
 import { optionAt, whyFixed } from './settings.ts';
 import { optionValueText } from './value-text.ts';
@@ -39,8 +40,25 @@ export async function draftProfile(
   const { file, home } = request;
   const text = decodeText(bytes);
   const before = await validateProfile({ ...request, purpose: 'look', text });
-  const readOnly = changes.flatMap(({ key }) => readOnlyIssues(key, before));
-  const next = readOnly.length > 0 ? text : applyChanges(file, text, changes);
+  const edits = changes.map((change) => ({
+    ...change,
+    ...(isTriggerKey(change.key)
+      ? queueAlertOf(change, before.source.values)
+      : { why: whyReadOnly(change.key, before) }),
+  }));
+  const readOnly = edits.flatMap(({ key, ...edit }): ProfileIssue[] =>
+    'why' in edit && edit.why !== null
+      ? [
+          {
+            where: before.source.where(key.split('.'), 'value'),
+            code: 'LS_PROFILE_FIXED',
+            text: profileErrors.LS_PROFILE_FIXED(key, edit.why),
+            key,
+          },
+        ]
+      : [],
+  );
+  const next = readOnly.length > 0 ? text : applyChanges(file, text, edits);
   const isWritten = typeof next === 'string';
   const after = await validateProfile({ ...request, text: isWritten ? next : text });
   const encoded = isWritten ? encodeTextLike(bytes, next) : bytes;
@@ -79,13 +97,10 @@ const whyMissing = (key: string): string =>
     ? `is not in this profile. Add it to the file and run lockstep apply${key.startsWith('queues.') ? ', or use lockstep queue create' : ''}`
     : 'is not in this profile. lockstep options lists all keys';
 
-function readOnlyIssues(key: string, before: ValidatedSource): ProfileIssue[] {
+function whyReadOnly(key: string, before: ValidatedSource): string | null {
   const leaf = leafIn(before, key);
   const { relation } = leaf?.option ?? {};
   // A key that mirrors a setting of the other server is changeable if that setting is.
   const decisive = typeof relation === 'object' ? leafIn(before, relation.crosses) : leaf;
-  const why = decisive === undefined ? whyMissing(key) : whyFixed(decisive, before.source);
-  if (why === null) return [];
-  const where = before.source.where(key.split('.'), 'value');
-  return [{ where, code: 'LS_PROFILE_FIXED', text: profileErrors.LS_PROFILE_FIXED(key, why), key }];
+  return decisive === undefined ? whyMissing(key) : whyFixed(decisive, before.source);
 }

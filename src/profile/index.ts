@@ -33,6 +33,7 @@ export { homeDirectory, installPaths, projectDirectory } from './install-paths.t
 export {
   fullProfileText,
   optionsManual,
+  optionRows,
   optionsText,
   shortProfileText,
   withoutSecrets,
@@ -67,3 +68,4 @@ export { writeLeaves, type LeavesByKey } from './write-leaves.ts';
 export { RunningProfile } from './running-profile.ts';
 export { generationFileOf } from './generation.ts';
 export { AUTO_KEYS, decisionText, readDecisions } from './auto-values.ts';
+export { isTriggerKey } from './queue-alert.ts';

@@ -1,7 +1,7 @@
 /** Rewrites the items of a YAML list, or of a section in braces, so that each comment stays with its item. */
 import { isScalar, isSeq, type YAMLSeq } from 'yaml';
 import { parseYaml } from './parse-yaml.ts';
-import { indentAt, lineEnd, rangeOf } from './write.ts';
+import { indentAt, lineEnd, rangeOf } from './yaml-positions.ts';
 
 type Range = readonly [start: number, end: number];
 

@@ -5,16 +5,30 @@
 import { isMap, isScalar, isSeq, type Pair, type YAMLMap } from 'yaml';
 import { parseYaml } from './parse-yaml.ts';
 import { bracketedText, dashedText, hasComment, listItems, withoutItem } from './patch-items.ts';
-import { endOf, indentAt, isEmpty, lineEnd, rangeOf, stepIn } from './write.ts';
+import { endOf, indentAt, isEmpty, lineEnd, rangeOf, stepIn } from './yaml-positions.ts';
 
 /** For each key: its new value as YAML in one line, null to remove it, or the changes below it. */
 export type Patch = {
   readonly keys: Map<string, Patch | string | null>;
   /** The order of all keys, if it has a meaning. */
   order?: readonly string[];
+  /** The lines above a key that is added. */
+  comment?: readonly string[];
 };
 
 type Item = Readonly<{ name: string; text: string }>;
+
+/** Returns null below a name that is removed. */
+export function patchAt(root: Patch, path: readonly string[]): Patch | null {
+  let patch = root;
+  for (const name of path) {
+    if (!patch.keys.has(name)) patch.keys.set(name, { keys: new Map() });
+    const below = patch.keys.get(name);
+    if (typeof below !== 'object' || below === null) return null;
+    patch = below;
+  }
+  return patch;
+}
 
 export function patchText(original: string, patch: Patch): string {
   // Every line then follows a line end.
@@ -72,7 +86,7 @@ function blockText(text: string, section: YAMLMap, patch: Patch, from: number): 
   const indent = indentAt(text, rangeOf(section.items[0]?.key)[0]);
   const added = newKeys(section, patch).map(([name, value]) => ({
     name,
-    text: newLines(name, value, indent, stepIn(text)),
+    text: commentOf(patch, indent) + newLines(name, value, indent, stepIn(text)),
   }));
   return inOrder([...items, ...added], patch)
     .map((item) => item.text)
@@ -144,7 +158,8 @@ function pairText(
     if (items !== null)
       return `${head}${change === '[]' ? ' []' : ''}${comment}${dashedText(text, value, items, [headEnd, end])}`;
   }
-  if (typeof change === 'string') return `${head} ${change}${comment === '' || isFlow ? tail : comment}`;
+  const gap = /^ +$/.exec(text.slice(colon, from))?.[0] ?? ' ';
+  if (typeof change === 'string') return `${head}${gap}${change}${comment === '' || isFlow ? tail : comment}`;
   if (isMap(value) && value.flow !== true)
     return text.slice(start, headEnd) + blockText(text, value, change, headEnd);
   if (isMap(value) && (isFlow || value.items.length > 0 || hasComment(text.slice(from, to))))
@@ -168,8 +183,11 @@ const inOrder = <T extends Pick<Item, 'name'>>(items: readonly T[], { order }: P
 
 const linesBelow = (patch: Patch, indent: string, step: string): string =>
   newKeys(null, patch)
-    .map(([name, value]) => newLines(name, value, indent, step))
+    .map(([name, value]) => commentOf(patch, indent) + newLines(name, value, indent, step))
     .join('');
+
+const commentOf = ({ comment = [] }: Patch, indent: string): string =>
+  comment.map((line) => `\n${line && indent + line}`).join('');
 
 function newLines(name: string, value: Patch | string, indent: string, step: string): string {
   const rest = typeof value === 'string' ? ` ${value}` : linesBelow(value, indent + step, step) || ' {}';

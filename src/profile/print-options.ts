@@ -62,14 +62,21 @@ function withNamed(leaf: ProfileKey): ProfileKey[] {
   return [leaf, ...below.flatMap(withNamed)];
 }
 
-/** The output of `lockstep options`. */
-export const optionsText = (): string =>
+export const optionRows = () =>
   profileKeys()
     .flatMap(withNamed)
-    .map(({ key, path, option }) => {
-      const restart = isLivePath(path) ? 'A change needs no restart.' : 'A change needs a restart.';
-      return [key, ...wrap(`${describeOption(option)} ${restart}`, '    ')].join('\n');
-    })
+    .map(({ key, path, option }) => ({
+      key,
+      meaning: describeOption(option),
+      needsRestart: !isLivePath(path),
+    }));
+
+/** The output of `lockstep options`. */
+export const optionsText = (): string =>
+  optionRows()
+    .map(({ key, meaning, needsRestart }) =>
+      [key, ...wrap(`${meaning} A change needs ${needsRestart ? 'a' : 'no'} restart.`, '    ')].join('\n'),
+    )
     .join('\n\n');
 
 /** Returns a profile with every key and its comment: the checked values in `given`, and defaults for the rest. */
@@ -122,15 +129,12 @@ function mapValues(given: unknown, change: (leaf: ProfileKey, value: unknown) =>
   return copy;
 }
 
-/**
- * Returns the lines for a key that a profile doesn't have, with comments and an empty value. `depth`: how many
- * of its sections the profile has. Empty if operators choose a name that is missing.
- */
-export function missingLines(path: readonly string[], depth: number): string[] {
-  const above = path.slice(0, depth);
-  const section = nodeAt(above);
-  const given = path.reduceRight<unknown>((below, name) => ({ [name]: below }), '');
-  return section === null || isOption(section) ? [] : sectionLines(section, above, given, true);
+/** Returns the lines above a key or a section, without their indentation. */
+export function commentLines(path: readonly string[]): string[] {
+  const node = nodeAt(path);
+  const text = node !== null && isOption(node) ? describeOption(node) : sectionDescriptions[path.join('.')];
+  const lines = text === undefined ? [] : wrap(text, `${'  '.repeat(path.length - 1)}# `);
+  return [...(path.length === 1 ? [''] : []), ...lines.map((line) => line.trimStart())];
 }
 
 function sectionLines(tree: OptionTree, above: readonly string[], given: unknown, isShort = false): string[] {

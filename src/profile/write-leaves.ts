@@ -2,7 +2,7 @@
 import { optionAtPath } from './key-tree.ts';
 import { leafChanges, leavesOf, namesIn, ORDERED_KEY, withOwnValues, type Leaf } from './leaves.ts';
 import { isRecord } from './parse-yaml.ts';
-import { patchText, quoted, type Patch } from './patch-text.ts';
+import { patchAt, patchText, quoted, type Patch } from './patch-text.ts';
 import { profileKeys } from './sections.ts';
 import type { ProfileSnapshot } from './snapshot.ts';
 import { optionValueText } from './value-text.ts';
@@ -36,28 +36,17 @@ export function writeLeaves(text: string, before: ProfileSnapshot, given: Leaves
   return { text: patch.keys.size === 0 ? text : patchText(text, patch), wanted };
 }
 
-/** Returns null below a name that is removed. */
-function patchAt(root: Patch, path: readonly string[]): Patch | null {
-  let patch = root;
-  for (const name of path) {
-    if (!patch.keys.has(name)) patch.keys.set(name, { keys: new Map() });
-    const below = patch.keys.get(name);
-    if (typeof below !== 'object' || below === null) return null;
-    patch = below;
-  }
-  return patch;
-}
-
 function yamlOf({ path, value }: Leaf): string {
   const option = optionAtPath(path);
   return option?.kind === 'number' ? optionValueText(option, value) : plainYaml(value);
 }
 
-function plainYaml(value: unknown): string {
+export function plainYaml(value: unknown): string {
   if (typeof value === 'string') return quoted(value);
   if (Array.isArray(value)) return `[${value.map(plainYaml).join(', ')}]`;
   if (!isRecord(value)) return JSON.stringify(value);
-  // A condition has one key.
-  const [name = '', below] = Object.entries(value)[0] ?? [];
-  return name === 'anyOf' ? plainYaml(below) : `{ ${name}: ${plainYaml(below)} }`;
+  if ('anyOf' in value) return plainYaml(value['anyOf']);
+  return `{ ${Object.entries(value)
+    .map(([name, below]) => `${quoted(name)}: ${plainYaml(below)}`)
+    .join(', ')} }`;
 }

@@ -22,6 +22,10 @@ export async function openAdminPorts(server: ServerContext): Promise<readonly Ap
     certificate,
     routes,
     status: () => server.status.current(),
+    hasProblems: () => {
+      const { flow, problems } = server.problems.current();
+      return flow.word !== 'MOVING' || problems.length > 0;
+    },
     configurations: configurationsOf(profile),
     version,
     clock: server.clock,

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { required, type Clock, type Log, type Random } from '../base/index.ts';
 import type { EventPayload } from '../core/events/index.ts';
-import { failingDiskText } from '../core/verdict/index.ts';
+import { frequentRepairsText } from '../core/verdict/index.ts';
 import { isStartedAgain } from '../io/arbitration/index.ts';
 import { openEventFile, PairLogFile } from '../io/events/index.ts';
 import { enabledListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
@@ -25,6 +25,7 @@ import { UserRemoval } from './clients/user-removal.ts';
 import { withCommitTimeout } from './commit-timeout.ts';
 import { ruleFindings } from './doctor/rule-checks.ts';
 import { MetadataUpdates } from './metadata-updates.ts';
+import { ProblemMonitor } from './monitoring/problem-monitor.ts';
 import { AccessBatches } from './operators/access-batches.ts';
 import { DirectoryOperators } from './operators/directory-operators.ts';
 import { EndedSessions } from './operators/ended-sessions.ts';
@@ -118,7 +119,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     },
     onEvent: (event) => {
       late.server?.triggers.onEvent(event);
-      late.server?.statusFeed.onEvent(event);
+      if (event.type !== 'problem') late.server?.statusFeed.onEvent(event);
     },
   });
   closeLater(() => recorder.close());
@@ -158,7 +159,14 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const declaredQueueMonitor = new DeclaredQueueMonitor({
     ...common,
     *queues() {
-      yield* queueReportsOf({ broker, drops, declarations, queueMeter, profile: running.current });
+      yield* queueReportsOf({
+        broker,
+        drops,
+        declarations,
+        queueMeter,
+        resolver: opened.resolver,
+        profile: running.current,
+      });
       yield* monitoredSubscriptions(broker, queueMeter);
     },
     triggers: () => running.current.triggers,
@@ -196,9 +204,12 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   opened.repair.onEvent = ({ what, why }) => {
     const disk =
       what === 'repaired'
-        ? failingDiskText(profile.server, replication.replica.integrity.record.repairs, clock.wall())
+        ? frequentRepairsText(profile.server, replication.replica.integrity.record.repairs, clock.wall())
         : null;
-    common.recorder.emit({ type: 'store', fields: { what, why: disk === null ? why : `${why}. ${disk}` } });
+    common.recorder.emit({
+      type: 'store',
+      fields: { what, why: disk === null ? why : `${why}. ${disk} Replace its disk.` },
+    });
     if (what === 'given up') salvage.lossesChanged();
   };
   const caKey = new CaKey({ ...common, profileFile: deps.source.file });
@@ -301,6 +312,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     clock,
   });
   closeLater(() => statusFeed.close());
+  const problems = new ProblemMonitor({
+    pair: () => statusFeed.overview(),
+    refresh: () => void statusFeed.current(),
+    recorder,
+    clock,
+  });
+  closeLater(() => problems.update(false));
   const profileFile = new ProfileThread(deps.source);
   const settings = openSettings({
     ...common,
@@ -346,6 +364,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         eventReplication.update(pair.peerHello?.incarnation ?? null);
         recorder.update(status);
         salvage.update();
+        problems.update(pair.state !== 'STOPPED');
         queueMonitor.update(pair.takesClients);
         historyReplication.update(pair.state);
         for (const one of [queueMeter, declaredQueueMonitor, dropMonitor, forwarding.monitor])
@@ -366,6 +385,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     operators,
     webSessions,
     statusFeed,
+    problems,
     queueMeter,
     worstQueues,
     clientWaits: new ClientWaits({

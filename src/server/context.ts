@@ -13,6 +13,7 @@ import type { AwayTimes } from './clients/away-times.ts';
 import type { ClientWaits } from './clients/client-waits.ts';
 import type { UserRemoval } from './clients/user-removal.ts';
 import type { OpenDoctor } from './doctor/index.ts';
+import type { ProblemMonitor } from './monitoring/problem-monitor.ts';
 import type { CaKey } from './replacement/ca-key.ts';
 import type { Machines } from './replacement/machines.ts';
 import type { MetadataUpdates } from './metadata-updates.ts';
@@ -84,6 +85,7 @@ export type ServerContext = Pick<
     triggers: AlertCoordinator;
     operators: OperatorAccounts;
     webSessions: WebSessions;
+    problems: Pick<ProblemMonitor, 'current' | 'since'>;
     statusFeed: PairStatusFeed;
     clientWaits: Pick<ClientWaits, 'ofEach' | 'summary'>;
     awayTimes: Pick<AwayTimes, 'isUnknown'>;

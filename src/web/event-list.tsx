@@ -1,7 +1,7 @@
 /** The list of events on the pages Now and History. */
 import type { JSX } from 'preact';
 import { EventRows, StateLabel, VerdictBadge } from './components/index.ts';
-import { eventTimeText } from './format.ts';
+import { eventTimeText, asSentence } from './format.ts';
 import type { ResponseTo } from './responses.ts';
 
 type Event = ResponseTo<'GET /history'>['events'][number];
@@ -12,12 +12,12 @@ export const EventList = ({ events }: Readonly<{ events: readonly Event[] }>): J
       key: `${event.at} ${event.type} ${event.text}`,
       time: eventTimeText(event.at),
       kind: <Kind event={event} />,
-      what: event.text,
+      what: event.word === null ? event.text : asSentence(event.text),
     }))}
   />
 );
 
-function Kind({ event: { type, word, server } }: Readonly<{ event: Event }>): JSX.Element {
+function Kind({ event: { type, label = type, word, server } }: Readonly<{ event: Event }>): JSX.Element {
   if (word !== null) return <VerdictBadge word={word} active={server ?? 'primary'} />;
-  return type === 'interruption' ? <StateLabel shape="wrong">{type}</StateLabel> : <>{type}</>;
+  return type === 'interruption' ? <StateLabel shape="wrong">{label}</StateLabel> : <>{label}</>;
 }

@@ -1,5 +1,5 @@
 /** Formats numbers, sizes and times as text. */
-import { bytesText } from '../base/index.ts';
+import { bytesText, asSentence } from '../base/index.ts';
 
 const number = new Intl.NumberFormat('en-GB');
 export const countText = (value: number): string => number.format(value);
@@ -50,9 +50,7 @@ export function awayText({
   return hasLeftEarlier === true ? 'away since an outage' : `away since ${localDateText(unusedSince)}`;
 }
 
-/** With a capital letter and a full stop. */
-export const asSentence = (text: string): string =>
-  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;
+export { asSentence };
 
 /** Cuts names that clients have chosen. A client ID may have 64 KiB. */
 export const shortText = (text: string): string => (text.length > 100 ? `${text.slice(0, 100)}…` : text);

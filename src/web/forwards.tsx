@@ -23,13 +23,21 @@ export function forwardsIn(pair: PairResponse): readonly ForwardRow[] {
   });
 }
 
-/** Null if there are none. */
-export function ForwardsCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element | null {
-  const rows = forwardsIn(pair);
+/** Null if there are none. `except`: those among the open problems. */
+export function ForwardsCard({
+  pair,
+  except,
+}: Readonly<{ pair: PairResponse; except: readonly string[] }>): JSX.Element | null {
+  const rows = forwardsIn(pair).filter(({ name }) => !except.includes(name));
   if (rows.length === 0) return null;
-  const all = rows.length > NOW_ROWS_MAX ? `all ${countText(rows.length)} forwards` : 'all forwards';
+  const all =
+    rows.length > NOW_ROWS_MAX ? `all ${countText(forwardsIn(pair).length)} forwards` : 'all forwards';
   return (
-    <Card title="Forwards" aside={<a href="#forwards">{all}</a>} isStale={isStale.value}>
+    <Card
+      title={except.length > 0 ? 'Other forwards' : 'Forwards'}
+      aside={<a href="#forwards">{all}</a>}
+      isStale={isStale.value}
+    >
       <ForwardTable rows={rows.slice(0, NOW_ROWS_MAX)} />
     </Card>
   );

@@ -32,14 +32,17 @@ export const queueCountIn = (pair: PairResponse): number =>
 export const pairTime = (pair = latestPair.value): number =>
   pair === null ? 0 : (activeStatusIn(pair)?.pairTime ?? pair.at);
 
-/** Null if there are none. */
-export function NamedQueuesCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element | null {
-  const rows = queuesIn(pair);
+/** Null if there are none. `except`: those among the open problems. */
+export function NamedQueuesCard({
+  pair,
+  except,
+}: Readonly<{ pair: PairResponse; except: readonly string[] }>): JSX.Element | null {
+  const rows = queuesIn(pair).filter(({ name }) => !except.includes(name));
   if (rows.length === 0) return null;
   const all = rows.length > NOW_ROWS_MAX ? `all ${countText(queueCountIn(pair))} queues` : 'all queues';
   return (
     <Card
-      title={rows.length > NOW_ROWS_MAX ? 'Worst queues' : 'Queues'}
+      title={except.length > 0 ? 'Other queues' : rows.length > NOW_ROWS_MAX ? 'Worst queues' : 'Queues'}
       aside={<a href="#queues">{all}</a>}
       isStale={isStale.value}
     >
@@ -135,7 +138,13 @@ function QueueState({ queue }: Readonly<{ queue: QueueRow }>): JSX.Element {
   if (queue.isSuspended === true) return <StateLabel shape="wrong">collects nothing</StateLabel>;
   const isWrong =
     isQueueReportFull(queue) || (stall && !isStallWanted(queue) && queueSeverity(queue, pairTime()) > 0);
-  const cause = stall ? STALL_LABELS[stall.cause] : queue.isPaused === true ? STALL_LABELS.paused : null;
+  const cause = stall
+    ? STALL_LABELS[stall.cause]
+    : queue.isPaused === true
+      ? STALL_LABELS.paused
+      : queue.isParked === true
+        ? 'parked'
+        : null;
   return (
     <StateLabel shape={isWrong ? 'wrong' : cause !== null || messages === 0 ? 'off' : 'on'}>
       {cause === null ? fillText(queue) : fill < 0.5 ? cause : `${cause}, ${fillText(queue)}`}

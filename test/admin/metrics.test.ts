@@ -19,6 +19,7 @@ import { CONNECTED, dropped, ORDERS } from '../support/samples/forward-status.ts
 import { active, alone, healthResult, passive } from '../support/samples/server-status.ts';
 
 const measured = (status: ServerStatus): MetricsSnapshot => ({
+  open: { flow: { word: 'MOVING', means: '' }, problems: [], more: 0 },
   status,
   counts: {
     durableSessions: 30,

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { Command } from 'commander';
 import { afterEach, expect, test, vi } from 'vitest';
 import { filterWarning } from '../../src/base/index.ts';
-import * as remote from '../../src/cli/access/remote-servers.ts';
+import * as servers from '../../src/cli/access/servers.ts';
 import * as format from '../../src/cli/confirm-format.ts';
 import { retainedLines } from '../../src/cli/messages/retained.ts';
 import { queueWarning } from '../../src/cli/messages/watch.ts';
@@ -26,7 +26,7 @@ async function queue(answer: object, ...args: readonly string[]): Promise<string
     vi.spyOn(console, method).mockImplementation((line: string) => void lines.push(line));
   vi.spyOn(requests, 'fetchQueues').mockResolvedValue(page as never);
   vi.spyOn(requests, 'sendCommand').mockResolvedValue(answer as never);
-  vi.spyOn(requests, 'serversOf').mockResolvedValue({} as never);
+  vi.spyOn(servers, 'serversOf').mockResolvedValue({} as never);
   vi.spyOn(format, 'confirmFormat').mockResolvedValue(false);
   const program = new Command().exitOverride();
   addQueueCommand(program);
@@ -106,10 +106,13 @@ test('a standby with release 0.4.0 does not get a command that it would call inv
   const server = (state: object, post: () => unknown) => ({
     get: () => ({ isFormatRaised: true, ...state }),
     post,
+    copy: () => ({ abort: () => undefined }),
   });
-  vi.spyOn(remote, 'remoteServers').mockResolvedValue({
+  vi.spyOn(servers, 'serversOf').mockResolvedValue({
     own: server({ isServing: false }, () => Promise.reject(new Error('not valid'))),
     peer: server({ isServing: true, format: 4 }, () => ({ kind: 'done' })),
   } as never);
-  expect(await requests.sendCommand({} as never, { type: 'resume', name: 'e' })).toEqual({ kind: 'done' });
+  expect(await requests.sendCommand({} as never, { type: 'resume', name: 'e' })).toEqual({
+    kind: 'done',
+  });
 });

@@ -32,7 +32,7 @@ test("the standby's console shows the worst of 500 queues, its search finds the 
   await once(status.stdout, 'readable');
 
   const page = await signedIn(pair, 'secondary');
-  await page.getByRole('link', { name: 'q999', exact: true }).waitFor();
+  await page.getByRole('link', { name: /\bq999$/ }).waitFor();
   await page.getByRole('link', { name: 'all 500 queues' }).click();
   await page.getByText('The first 100 of 500 queues').waitFor();
   expect(await page.getByRole('cell').first().textContent()).toBe('q999');

@@ -15,7 +15,7 @@ const patchOf = (changes: Changes): Patch => ({
 });
 
 test.each<readonly [string, string, Changes, string]>([
-  ['a value', '# a\na:   1   # why\nb: 2\n', { a: '3' }, '# a\na: 3   # why\nb: 2\n'],
+  ['a value', '# a\na:   1   # why\nb: 2\n', { a: '3' }, '# a\na:   3   # why\nb: 2\n'],
   [
     'a new section',
     'a: 1\n# end',

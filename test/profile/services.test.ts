@@ -158,7 +158,7 @@ test('of a command, each word that is none is named, with its line', async () =>
 test('more services than a profile may have are refused at once, however many there are', async () => {
   const names = Array.from({ length: 10_000 }, (_, number) => `  s${number}: { command: [/bin/true] }`);
   expect(await faults(`services:\n${names.join('\n')}\n`)).toEqual([
-    expect.stringMatching(/^8:3 services: found a section with 10000 keys, expected up to 64 names/),
+    expect.stringMatching(/^7:1 services: found 10000 entries, expected at most 64/),
   ]);
 });
 

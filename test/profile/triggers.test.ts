@@ -179,7 +179,7 @@ test('letter case does not matter, and words reach a program as they were typed'
   expect(triggers['a']?.script).toEqual(['/x', '+491701234567', '01701234567', '3.10', 'yes']);
   expect(triggers['b']?.when).toEqual({ waiting: { above: 50_000 }, bytes: { above: 100_000_000 } });
   const event = { type: 'verdict', server: 'primary', at: 1, fields: FIELDS } as const;
-  expect(new AlertPolicy(required(triggers['a'], 'the trigger')).matches(event)).toBe(true);
+  expect(new AlertPolicy('a', required(triggers['a'], 'the trigger')).matches(event)).toBe(true);
 });
 
 const FIELDS = { word: 'ALONE', former: 'PROTECTED', means: '', why: '', todo: '' };
@@ -314,4 +314,28 @@ test('the limit for an age is a time, and that for other numbers a size', async 
     '  a: { on: named-queue, when: { age: { above: 5m }, ready: { above: 1k } }, script: /x }\n',
   );
   expect(triggers['a']?.when).toEqual({ age: { above: 300 }, ready: { above: 1024 } });
+});
+
+test('too many triggers are refused with the limit', async () => {
+  const many = Array.from({ length: 101 }, (_, n) => `  t${n}: { for: 30 s, script: /x }\n`);
+  expect(await faults(many.join(''))).toEqual([expect.stringMatching(/101 entries.*at most 100/)]);
+});
+
+test('no subject hides behind the alert of another, also after a takeover', async () => {
+  const trigger = required(
+    (await load('  a: { on: service, when: { present: failed }, script: /x }\n')).triggers['a'],
+    'the trigger',
+  );
+  const report = (policy: AlertPolicy, at: number, service: string, present = 'failed') => {
+    policy.onEvent({ type: 'service', server: 'primary', at, fields: { service, present, why: '' } });
+    return policy.takeDue(at + 10_000)?.phase;
+  };
+  const policy = new AlertPolicy('a', trigger);
+  expect([report(policy, 0, 'x'), report(policy, 20_000, 'y'), report(policy, 40_000, 'x')]).toEqual([
+    'begun',
+    'begun',
+    undefined,
+  ]);
+  const next = new AlertPolicy('a', trigger, policy.history);
+  expect([report(next, 60_000, 'y', 'runs'), report(next, 80_000, 'z')]).toEqual(['over', 'begun']);
 });

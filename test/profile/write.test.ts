@@ -94,9 +94,10 @@ test.each([
     'mqtt: { inFlightMax: 5 } # few\n',
     'mqtt: { inFlightMax: 5, qosMax: 2 } # few\n',
   ],
-  ['empty braces', 'mqtt: {}\n', 'mqtt: { qosMax: 2 }\n'],
+  ['JSON', '{\n "log": {}\n}\n', '{\n "log": {},\n "mqtt": {\n  "qosMax": 2\n }\n}\n'],
+  ['aligned values', 'mqtt:\n  qosMax:    1\n', 'mqtt:\n  qosMax:    2\n'],
   ['an alias', 'mqtt: { inFlightMax: &a 1, qosMax: *a }\n', 'mqtt: { inFlightMax: &a 1, qosMax: 2 }\n'],
-  ['a key given twice', 'mqtt:\n  qosMax: 0\n  qosMax: 1\n', 'mqtt:\n  qosMax: 0\n  qosMax: 2\n'],
+  ['a key given twice', 'mqtt:\n  qosMax: 0\n  qosMax: 1\n', 'mqtt:\n  qosMax: 2\n  qosMax: 2\n'],
   ['no line end at the end', 'mqtt:\n  qosMax: 1', 'mqtt:\n  qosMax: 2'],
   ['a value as a block', 'mqtt:\n  qosMax: >\n    1\nlog:\n', 'mqtt:\n  qosMax: 2\nlog:\n'],
 ])('%s stays as it is', (_, before, after) => {
@@ -118,9 +119,6 @@ test('below a name that the operator chose', () => {
   const text = 'listeners:\n  more:\n    office:\n      port: 1885\n';
   expect(one(text, 'listeners.more.office.port', '1886')).toBe(text.replace('1885', '1886'));
   expect(one(text, 'listeners.more.office.host', '::1')).toMatch(/port: 1885\n {6}# [^]*\n {6}host: ::1\n$/);
-  expect(() => one(text, 'listeners.more.yard.port', '1886')).toThrow(
-    "line 2 can't be changed automatically",
-  );
 });
 
 test.each([
@@ -171,4 +169,9 @@ test.each([
 test('a file whose encoding would not survive is not written', () => {
   const half = Buffer.concat([Buffer.from(`${MARK}a: 1\n`, 'utf16le'), Buffer.from([0x20])]);
   expect(encodeTextLike(half, 'a: 2\n')).toBe(null);
+});
+
+test('a profile in JSON stays JSON', () => {
+  const text = one(JSON.stringify(parse(MADE), null, 2), 'timing.pingInterval', '1 s');
+  expect(JSON.parse(text)).toEqual({ ...parse(MADE), timing: { pingInterval: '1 s' } });
 });

@@ -44,7 +44,11 @@ class Site {
   /** Writes the shipped profile with these values in place of its own. */
   async edit(name: ServerName, values: Readonly<Record<string, unknown>>): Promise<void> {
     const text = Object.entries(values).reduce(
-      (all, [key, value]) => all.replace(new RegExp(`^( *${key}): .*`, 'm'), `$1: ${JSON.stringify(value)}`),
+      (all, [key, value]) =>
+        all.replace(
+          new RegExp(`^(${all.includes(`\n${key}: `) ? '' : ' *'}${key}): .*`, 'm'),
+          `$1: ${JSON.stringify(value)}`,
+        ),
       this.#shipped[name],
     );
     await writeFile(this.file(name), text);
@@ -151,7 +155,7 @@ for (const { count, tags } of forms(50, 1_000))
 
       await site.edit(passive, {});
       expect(await site.apply(passive)).toContain(
-        '- queues.work  (its messages stay until lockstep queue end)',
+        '- queues.work  (its messages stay until lockstep queue delete)',
       );
       expect((await pair.status(active))?.queues).toMatchObject([{ name: 'work', state: 'leftOver' }]);
       const { hash } = await pair.client(active).get('/profile');

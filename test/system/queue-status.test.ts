@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { closeBrowser, picture, signedIn } from '../support/browser/pages.ts';
+import { closeBrowser, signedIn } from '../support/browser/pages.ts';
 import { forwardsSetting, waitForReport, switchOver, until } from './forwarding/operations.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
 
@@ -47,10 +47,8 @@ test('drops are shown by reason after a switchover, and a full queue is a warnin
   expect((await pair.run('status', passive, ['--short'])).code).toBe(0);
 
   const page = await signedIn(pair, passive);
-  const banner = page.locator('.verdict');
-  await banner.getByText(queue).waitFor();
-  await banner.getByText('Fix that, then check lockstep forward list and lockstep queue list.').waitFor();
-  await picture(page, 'problems');
+  await page.locator('.problems').getByRole('link', { name: 'Queue orders' }).waitFor();
+  await page.locator('.problems').getByText(forward).waitFor();
 
   await until(pair, 'the event of the forward', async () =>
     (await waitForReport(pair, 'rest')).some(({ dropped }) => dropped === 1),

@@ -1,5 +1,5 @@
 /**
- * The queue commands on a machine without a profile.
+ * Commands on a machine without a profile.
  *
  * @module-tag integration
  */
@@ -31,14 +31,14 @@ async function administrator(sets: readonly string[]) {
   for (const [name, text = ''] of Object.entries(files)) await writeFile(join(cwd, name), text);
   const servers = `https://127.0.0.1:${pair.ports[passive].admin}/, 127.0.0.1:${pair.ports[active].admin}`;
   const env = { LOCKSTEP_HOME: cwd, LOCKSTEP_PROFILE: join(cwd, 'none') };
-  const queue = (line: string): Promise<string> =>
+  const lockstep = (line: string): Promise<string> =>
     new Promise((resolve) => {
-      const args = [pair.hosts.primary.main, 'queue', ...line.split(' '), '--servers', servers];
+      const args = [pair.hosts.primary.main, ...line.split(' '), '--servers', servers];
       execFile(process.execPath, args, { cwd, env }, (error, out, err) =>
         resolve(`${error?.code ?? 0}: ${out}${err}`),
       );
     });
-  return { pair, active, passive, queue };
+  return { pair, active, passive, lockstep, queue: (line: string) => lockstep(`queue ${line}`) };
 }
 
 const ANN = '--user ann --password-file password';
@@ -92,4 +92,43 @@ test('with fingerprints, the commands follow a failover from a server that hangs
   pair.server(active).kill('SIGSTOP');
   await pair.waitForState(passive, 'STANDALONE');
   expect(await queue(`delete q --yes ${trust}`)).toMatch(/^0: [^]*deleted q/);
+});
+
+test('the other commands work with the same login', { tags: ['long'] }, async () => {
+  const { active, passive, lockstep } = await administrator(await certificateSettings());
+  const run = (line: string): Promise<string> => lockstep(`${line} ${ANN} --ca-file ca.crt`);
+  const changes = [
+    '--short',
+    'web',
+    'log',
+    'wait protected',
+    'backup',
+    'user add bob --generate',
+    'group add sales bob --yes',
+    'rule add allow bob both #',
+    'operator remove robot',
+    'retained delete a --yes',
+    'clients list',
+    `reload ${passive}`,
+  ];
+  for (const line of changes) expect(await run(line), line).toMatch(/^0: /);
+  const lists = [
+    'user',
+    'group',
+    'rule',
+    'operator',
+    'clients',
+    'forward',
+    'trigger',
+    'service',
+    'repository',
+    'retained',
+  ].map((name) => `${name} list`);
+  for (const line of [...lists, 'status', 'problems', 'report', 'store check', `apply ${active}`])
+    expect(await run(`${line} --json`), line).toMatch(/^0: \{[^]*\}\n$/);
+  expect(await run('rule list --for bob')).toMatch(/^0: allow bob/);
+  expect(await run('doctor --quick')).toContain('READY');
+  expect(await run('stop')).toMatch(/^2: .*primary or secondary/);
+  expect(await run('switchover')).toContain(`0: ${passive} is now active`);
+  expect(await run(`stop ${active}`)).toMatch(new RegExp(`^0: ${active} has stopped .*${passive} is active`));
 });

@@ -44,7 +44,7 @@ test(
     await alone();
     const { output: list } = await pair.run('trigger list --on', passive);
     expect(list).toMatch(
-      /^site: verdict with word AT RISK, ALONE or DOWN\n {2}email to ops@example\.org: nothing/,
+      /^site: verdict with word AT RISK, ALONE or DOWN\n( {2}OPEN .*\n)? {2}email to ops@example\.org: nothing/,
     );
     expect(list).toMatch(/muted until \S+ \S+ by \S+: the share is\s+serviced/);
     for (const line of list.split('\n')) expect(line.length).toBeLessThanOrEqual(80);
@@ -82,7 +82,7 @@ test('a service that fails on the server that stands by is told from there', asy
   ]);
   const { passive } = await pair.startBoth();
   await pair.until('an e-mail from the passive', async () =>
-    mail.mails.some(({ subject }) => subject?.includes(`the ${passive} service scan has failed there`))
+    mail.mails.some(({ subject }) => subject?.includes(`Service scan has failed on the ${passive}`))
       ? true
       : null,
   );

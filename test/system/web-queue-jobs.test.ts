@@ -141,11 +141,10 @@ async function holdSteps(page: Page): Promise<() => void> {
 
 test('the stuck queue is on the front page, its cause is one click away, and one order is found and moved', async () => {
   const page = await signedIn(pair, 'primary');
-  const worst = rowsIn(card(page, 'Worst queues')).first();
-  await worst.filter({ hasText: /ORDERS\.NEW.*not acknowledged.*25,000/ }).waitFor();
+  await page.locator('.problems li', { hasText: /ORDERS\.NEW.*has acknowledged none/ }).waitFor();
   await link(page, 'all 1,000 queues').waitFor();
   await inspect(page, 'now');
-  await link(page, 'Queue ORDERS.NEW').click();
+  await link(page, 'Open queue: Queue ORDERS.NEW').click();
   await page
     .getByLabel('State of the queue')
     .getByText(/"billing" \(user "shop", .*\) holds 600 messages/)

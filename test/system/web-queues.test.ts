@@ -180,6 +180,7 @@ test('an operator creates a queue, pages through its messages without consuming 
   expect(await page.locator('.top button').allTextContents()).toEqual([
     'Pause …',
     'Send a message …',
+    'Add an alert …',
     'Purge …',
   ]);
 });
@@ -324,7 +325,7 @@ test('the role look gets the lists, and a sentence instead of payloads and butto
     await link(page, name).click();
     await page.getByText('The messages are not shown. Your role is look.').first().waitFor();
     await page.getByText('The commands are not shown.').waitFor();
-    expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
+    expect(await page.getByRole('main').getByRole('button').filter({ hasNotText: 'Go to' }).count()).toBe(0);
   }
 });
 

@@ -120,7 +120,7 @@ test('a switchover from the page asks first, with the cost, and is done once the
   await picture(page, 'switchover-phone');
   await question.getByRole('button', { name: `Switch over to the ${passive}` }).click();
   await question.waitFor({ state: 'detached' });
-  await page.getByRole('region', { name: passive }).getByText('Active').waitFor();
+  await page.getByRole('region', { name: passive }).getByText('Active', { exact: true }).waitFor();
   await pair.waitForState(active, 'PASSIVE');
 });
 

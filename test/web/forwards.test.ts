@@ -2,6 +2,7 @@
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import { expect, test } from 'vitest';
+import { openProblems } from '../../src/core/verdict/index.ts';
 import { active, passive } from '../support/samples/server-status.ts';
 import { CONNECTED, dropped, ORDERS } from '../support/samples/forward-status.ts';
 import { inBrowser } from './browser.ts';
@@ -10,13 +11,13 @@ inBrowser();
 const { ForwardsCard } = await import('../../src/web/forwards.tsx');
 const { NamedQueuesCard } = await import('../../src/web/named-queues.tsx');
 
-const { PairVerdictCard } = await import('../../src/web/pages/now.tsx');
+const { NowPage } = await import('../../src/web/pages/now.tsx');
 const { latestPair } = await import('../../src/web/state.ts');
 
 const shown = (primary: object, secondary: object = {}, part = ForwardsCard): string => {
   const sight = { primary: { ...active, ...primary }, secondary: { ...passive, ...secondary } };
   latestPair.value = sight as never;
-  return renderToString(h(part, { pair: sight as never })).replaceAll(/<[^>]*>/g, ' '); // No other field is used.
+  return renderToString(h(part, { pair: sight as never, except: [] })).replaceAll(/<[^>]*>/g, ' '); // No other field is used.
 };
 
 test('a pair without forwards shows none, and others show what is wrong', () => {
@@ -36,7 +37,7 @@ test('a pair without forwards shows none, and others show what is wrong', () => 
   expect(text).toMatch(/office .*not connected since .*b is &lt;silent> .*1\u00a0h 0\u00a0min .*1,200/);
 });
 
-test('the banner and the tables show what was dropped, although the pair is protected', () => {
+test('the problems and the tables show what was dropped, although the pair is protected', () => {
   const drops = dropped({ expired: 2 }, 1.7e12);
   const primary = { ...active, forwards: [{ ...CONNECTED, drops }], queues: [{ ...ORDERS, drops }] };
   for (const part of [ForwardsCard, NamedQueuesCard])
@@ -48,9 +49,9 @@ test('the banner and the tables show what was dropped, although the pair is prot
     verdict: { word: 'PROTECTED', todo: 'Nothing.', since: 0 },
   };
   Object.assign(globalThis, { document: { body: { dataset: {} } } });
-  expect(renderToString(h(PairVerdictCard, { pair: sight as never }))).toMatch(
-    // No other field is used.
-    /Forward cloud: .*Queue orders<\/a>: .*Fix that, then check lockstep forward list and lockstep queue list/,
+  latestPair.value = { ...sight, open: openProblems(sight as never, sight.at) } as never; // No other field is used.
+  expect(renderToString(h(NowPage, {}))).toMatch(
+    /Forward cloud.*2 messages dropped.*Open forward.*Queue orders.*2 messages dropped.*Open queue/,
   );
 });
 

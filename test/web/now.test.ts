@@ -2,14 +2,15 @@
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import { expect, test } from 'vitest';
-import type { Profile } from '../../src/profile/index.ts';
+import { openProblems } from '../../src/core/verdict/index.ts';
+import { profileOptions, type Profile } from '../../src/profile/index.ts';
 import { listenerAddressesOf } from '../../src/server/clients/listener-addresses.ts';
 import { ORDERS } from '../support/samples/forward-status.ts';
 import { active } from '../support/samples/server-status.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
-const { PairVerdictCard, ServersCard } = await import('../../src/web/pages/now.tsx');
+const { NowPage, PairVerdictCard, ServersCard } = await import('../../src/web/pages/now.tsx');
 const { DeviceAddressesCard } = await import('../../src/web/device-addresses.tsx');
 const { latestPair, receivedAt } = await import('../../src/web/state.ts');
 
@@ -21,15 +22,15 @@ function shown(peerState: string, more = {}): string {
 }
 
 test('a server without a status is shown in the state that its heartbeats report', () => {
-  expect(shown('PASSIVE')).toMatch(/secondary +Standby +details +not received yet/);
-  expect(shown('DEAD')).toMatch(/secondary +Not responding +silent +since/);
+  expect(shown('PASSIVE')).toMatch(/secondary +Standby +state +PASSIVE +details +not received yet/);
+  expect(shown('DEAD')).toMatch(/secondary +Not responding +state +DEAD +silent +since/);
 });
 
 test('missed heartbeats and a clean stop are shown as such', () => {
   expect(shown('PASSIVE', { missedHeartbeats: 3 })).toMatch(
     /secondary +Not responding +heartbeats +3 missed/,
   );
-  expect(shown('DEAD', { isStopped: true })).toMatch(/secondary +Stopped +since/);
+  expect(shown('DEAD', { isStopped: true })).toMatch(/secondary +Stopped +state +STOPPED +since/);
 });
 
 test('the banner does not say PROTECTED above a server that is not responding', () => {
@@ -51,13 +52,7 @@ test('devices get the addresses of both servers, or the floating one', () => {
     const statusOf = (other: string) => ({
       listeners: listenerAddressesOf({
         listeners: {
-          mqtt: off,
-          mqtts: off,
-          ws: off,
-          amqp: off,
-          amqps: off,
-          amqpws: off,
-          amqpwss: off,
+          ...Object.fromEntries(Object.keys(profileOptions.listeners).map((name) => [name, off])),
           wss: { enabled: true, host: '::', port: 8084, path: '/mqtt' },
           more: {},
         },
@@ -76,11 +71,19 @@ test('devices get the addresses of both servers, or the floating one', () => {
   expect(urlsWith({ plant: { address: '10.0.0.10/24' } })).toEqual(['wss://10.0.0.10:8084/mqtt']);
 });
 
-test('the banner links to queues with problems, and folds all but the worst three', () => {
-  const queues = [1, 2, 3, 4, 5].map((n) => ({ ...ORDERS, name: `q ${n}`, deadLetters: n }));
+test('the page links to each queue with a problem once, and folds all but the worst six', () => {
+  const queues = [1, 2, 3, 4, 5, 6, 7].map((n) => ({ ...ORDERS, name: `q ${n}`, deadLetters: n }));
   const verdict = { word: 'PROTECTED', means: '', why: '', todo: '', since: 1.7e12 };
   const pair = { at: 1.7e12, verdict, primary: { ...active, queues }, secondary: null };
   receivedAt.value = Date.now();
-  const banner = renderToString(h(PairVerdictCard, { pair: pair as never })); // No other field is used.
-  expect(banner.match(/(?<=#queues\/q%20)\d|<details/g)).toEqual(['5', '4', '3', '<details', '2', '1']);
+  latestPair.value = { ...pair, open: openProblems(pair as never, pair.at) } as never; // No other field is used.
+  expect(renderToString(h(NowPage, {})).match(/(?<=#queues\/q%20)\d|Show \d more/g)).toEqual([
+    '7',
+    '6',
+    '5',
+    '4',
+    '3',
+    '2',
+    'Show 1 more',
+  ]);
 });

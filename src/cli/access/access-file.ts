@@ -7,7 +7,7 @@ import { errorText, pluralText, required, type ServerName } from '../../base/ind
 import { needsGroupRules } from '../../core/access/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { useSideProcess } from '../../io/side-process/index.ts';
-import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
+import { LARGE_FILE_BYTES_MAX, readTextFile, profileOptions } from '../../profile/index.ts';
 import {
   parseAccessFile,
   checkAccessLimits,
@@ -22,11 +22,16 @@ import { requestAccessChange, type AccessChange } from './active-server.ts';
 import { printRuleWarning } from './rule.ts';
 import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
+import { serverCommand, type TargetOptions } from '../target-options.ts';
+import { serversOf } from './servers.ts';
 
 const PROGRESS_INTERVAL_MS = 5_000;
 /** Maximum number of unknown names to list. */
 const UNKNOWN_NAMES_MAX = 10;
+const USUAL_NAMES = {
+  anonymousName: profileOptions.access.anonymousName.default,
+  certificateNames: profileOptions.access.certificateNames.default,
+};
 
 export function addAccessCommand(program: Command): void {
   const access = program.command('access').description('add users and rules from a file');
@@ -46,18 +51,17 @@ async function addAll(
     throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
   });
   const { users, rules, members = [] } = parseAccessFile(file, content);
-  const profile = await profileOf(server, options, 'look');
+  const { own, peer, profile } = await serversOf(server, options);
   const done = { added: new AddedAccess(), there: 0 };
   const total = users.length + members.length + rules.length;
   const id = randomBytes(8).toString('hex');
-  const { own, peer } = clientsOf(profile);
   // Asks the active server first for each change.
   const status = await own.status().catch(() => null);
   const servers = status !== null && isServing(status) ? { own, peer } : { own: peer, peer: own };
   const there = await servers.own.get('/access', {}, { timeoutMs: LIST_MS_MAX });
   checkAccessLimits(file, { users, rules }, there);
   checkMembers(file, { users, rules, members }, there);
-  warnOfUnknownNames(unknownNames(file, { users, rules }, there, profile.access));
+  warnOfUnknownNames(unknownNames(file, { users, rules }, there, profile?.access ?? USUAL_NAMES));
   const raiseFormat =
     (members.length > 0 || rules.some(needsGroupRules)) &&
     (await confirmFormat(servers, 'groupRules', options));

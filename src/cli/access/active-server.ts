@@ -14,15 +14,10 @@ import {
 import { typedTextIssue, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import type { Profile } from '../../profile/index.ts';
-import {
-  clientsOf,
-  profileOf,
-  type ResponseOf,
-  type BodyOf,
-  type ServerClient,
-  type TargetOptions,
-} from '../target-options.ts';
+import type { Servers } from '../running-pair.ts';
+import type { ResponseOf, BodyOf, ServerClient, TargetOptions } from '../target-options.ts';
+import { serversOf } from './servers.ts';
+import { untilTakeover } from './takeover-watch.ts';
 
 export type AccessChange = BodyOf<'POST /access'>;
 
@@ -33,7 +28,7 @@ export async function changeAccess(
   change: AccessChange,
   done: string,
 ): Promise<boolean> {
-  const report = await requestAccessChange(await profileOf(server, options, 'look'), change);
+  const report = await requestAccessChange(await serversOf(server, options), change);
   if (report.kind === 'done') {
     console.log(done);
     if (report.warning !== undefined) console.log(`Warning: ${report.warning}. [LS_ACCESS_LITERAL]`);
@@ -51,12 +46,11 @@ export function printRefusal({ kind, why, code }: ApiRefusal): void {
   process.exitCode = exitCode('refused');
 }
 
-/** Lets several requests use the same connections. */
-export type Servers = ReturnType<typeof clientsOf>;
+export type { Servers };
 
 /** Returns the response of the active server. */
 export function requestAccessChange(
-  servers: Profile | Servers,
+  servers: Servers,
   change: AccessChange,
   batch: ChangeBatch | null = null,
 ): Promise<ResponseOf<'POST /access'>> {
@@ -85,16 +79,16 @@ export const listAccess = async (
   server: ServerName,
   options: TargetOptions,
 ): Promise<ResponseOf<'GET /access'>> =>
-  readFromActive(await profileOf(server, options, 'look'), (client) =>
+  readFromActive(await serversOf(server, options), (client) =>
     client.get('/access', {}, { timeoutMs: LIST_MS_MAX }),
   );
 
 /** Returns the response of the active server. If none is active, that of the server that was asked. */
 export async function readFromActive<T extends Readonly<{ isServing: boolean }>>(
-  servers: Profile | Servers,
+  servers: Servers,
   request: (client: ServerClient) => Promise<T>,
 ): Promise<T> {
-  const { own, peer } = 'own' in servers ? servers : clientsOf(servers);
+  const { own, peer } = servers;
   const mine = await responseOrError(() => request(own));
   if (!(mine instanceof AdminError) && mine.isServing) return mine;
   const other = await responseOrError(() => request(peer));
@@ -105,17 +99,23 @@ export async function readFromActive<T extends Readonly<{ isServing: boolean }>>
 
 /** Sends a command to both servers in turn, because only the active one accepts it. */
 export async function sendToActive<T extends Readonly<{ kind: string; code?: string }>>(
-  servers: Profile | Servers,
+  servers: Servers,
   request: (client: ServerClient) => Promise<T>,
 ): Promise<T> {
-  const { own, peer } = 'own' in servers ? servers : clientsOf(servers);
+  const { own, peer } = servers;
   const errors: AdminError[] = [];
   let standbyRefusal: T | null = null;
   for (const client of [own, peer]) {
-    const report = await responseOrError(() => request(client));
+    const report = await responseOrError(() => untilTakeover(servers, client, request(client)));
     if (report instanceof AdminError) errors.push(report);
     else if (report.kind === 'refused' && report.code === 'LS_ACCESS_ELSEWHERE') standbyRefusal = report;
-    else return report;
+    else {
+      if (errors[0] instanceof InterruptedRequestError && hasCount(report))
+        console.error(
+          `warning: ${own.address} did not answer, so the other server got the command. The count leaves out what the first had done; lockstep log --orders shows that`,
+        );
+      return report;
+    }
   }
   // No server accepted. The error of a server that is responding is more useful than the refusal of the standby.
   const firstError = errors.find(({ code }) => code !== 'LS_ADMIN_SILENT');
@@ -134,6 +134,10 @@ export async function sendToActive<T extends Readonly<{ kind: string; code?: str
   return { ...standbyRefusal, kind: isInterrupted ? 'failed' : 'refused', why };
 }
 
+/** The start of a task has changed nothing yet. */
+const hasCount = (report: object): boolean =>
+  !('task' in report) && ['messages', 'deleted'].some((key) => typeof Reflect.get(report, key) === 'number');
+
 /** Errors after which the other server is asked: this one is not responding, or runs an older release. */
 const UNAVAILABLE_CODES: readonly string[] = ['LS_ADMIN_SILENT', 'LS_ADMIN_OLD', 'LS_ADMIN_NO_TLS'];
 
@@ -145,7 +149,7 @@ export async function readFromBoth<T>(
   options: TargetOptions,
   request: (client: ServerClient) => Promise<T>,
 ): Promise<Readonly<Record<ServerName, T | null>>> {
-  const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
+  const { own, peer } = await serversOf(on, options);
   const other = await nullIfUnavailable(() => request(peer));
   const mine = other === null ? await request(own) : await nullIfUnavailable(() => request(own));
   return on === 'primary' ? { primary: mine, secondary: other } : { primary: other, secondary: mine };

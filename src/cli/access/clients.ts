@@ -3,19 +3,13 @@ import { Option, type Command } from 'commander';
 import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
 import { bytesText, minuteText, pluralText, PROTOCOLS, type ServerName } from '../../base/index.ts';
 import { stallText } from '../../core/verdict/index.ts';
-import type { Profile } from '../../profile/index.ts';
-import { sendToActive, readFromActive, printRefusal } from './active-server.ts';
+import { sendToActive, readFromActive, printRefusal, type Servers } from './active-server.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { parseTimeSpan } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import {
-  serverCommand,
-  profileOf,
-  type ResponseOf,
-  type BodyOf,
-  type TargetOptions,
-} from '../target-options.ts';
+import { serverCommand, type ResponseOf, type BodyOf, type TargetOptions } from '../target-options.ts';
+import { serversOf } from './servers.ts';
 
 type ClientsPage = ResponseOf<'GET /clients'>;
 type Row = ClientsPage['clients'][number];
@@ -55,7 +49,7 @@ const named = (clientId: string, { amqp }: NamedOptions): Readonly<{ clientId: s
 /** `otherLines`: returns lines for the end of the list, about queued messages that belong to no client. */
 export function addClientsCommand(
   program: Command,
-  otherLines: (profile: Profile) => Promise<string[]>,
+  otherLines: (servers: Servers) => Promise<string[]>,
 ): Command {
   const clients = program.command('clients').description('manage clients and their sessions');
   serverCommand(clients, 'list', 'list sessions, 100 at a time, the oldest first')
@@ -104,7 +98,7 @@ export function addClientsCommand(
       if (page.next !== null) console.log(`For more, add --after ${quoteClientId(page.next)}`);
       else if (search === null && unusedFor === 0 && !slowFailover) {
         if (!all) for (const line of await transientLines(server, options)) console.log(line);
-        for (const line of await otherLines(await profileOf(server, options, 'look'))) console.log(line);
+        for (const line of await otherLines(await serversOf(server, options))) console.log(line);
       }
     });
   serverCommand(clients, 'show', 'show a client, its topic filters or links, and why it last disconnected')
@@ -184,7 +178,7 @@ const deletedText = (messages: number): string =>
   `${pluralText(messages, 'queued message was', 'queued messages were')} deleted`;
 
 const fetchClients = async (server: ServerName, options: TargetOptions, query: Query): Promise<ClientsPage> =>
-  readFromActive(await profileOf(server, options, 'look'), (client) =>
+  readFromActive(await serversOf(server, options), (client) =>
     client.get('/clients', query, { timeoutMs: LIST_MS_MAX }),
   );
 
@@ -194,7 +188,7 @@ async function sendCommand(
   options: TargetOptions,
   body: BodyOf<'POST /clients'>,
 ): Promise<Extract<ResponseOf<'POST /clients'>, { kind: 'done' }> | null> {
-  const report = await sendToActive(await profileOf(server, options, 'look'), (client) =>
+  const report = await sendToActive(await serversOf(server, options), (client) =>
     client.post('/clients', body),
   );
   if (report.kind === 'done') return report;

@@ -1,5 +1,5 @@
 /** `lockstep directory test`: tries a login at the directory from both servers. */
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
 import { errorText, SERVERS, grantsText, type ServerName } from '../../base/index.ts';
 import { shortGroupName } from '../../core/access/index.ts';
@@ -8,9 +8,7 @@ import { ruleLine } from './rule.ts';
 import { cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import {
-  clientsOf,
   ownServerCommand,
-  profileOf,
   type BodyOf,
   type ResponseOf,
   type ServerClient,
@@ -18,9 +16,9 @@ import {
 } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { passwordError, promptPassword, readPipedPassword } from '../terminal/password.ts';
+import { serversOf } from './servers.ts';
 
-type Options = TargetOptions &
-  Readonly<{ on: ServerName; passwordStdin: boolean; passwordFile?: string; json: boolean }>;
+type Options = TargetOptions & Readonly<{ on: ServerName; passwordStdin: boolean; json: boolean }>;
 type Result = ResponseOf<'POST /directory-test'> | Readonly<{ kind: 'untried'; code: string; why: string }>;
 
 export function addDirectoryCommand(program: Command): void {
@@ -31,16 +29,17 @@ export function addDirectoryCommand(program: Command): void {
     'try a login from both servers, and show its groups, role and rules, or the step that failed',
   )
     .option('--password-stdin', 'read the password from standard input', false)
-    .addOption(
-      new Option('--password-file <file>', 'read the password from this file').conflicts('passwordStdin'),
-    )
+    .option('--password-file <file>', 'read the password from this file; with --servers, that of --user')
     .option('--json', 'print the results as one JSON object', false)
     .action(testLogin);
 }
 
 async function testLogin(name: string, options: Options): Promise<void> {
-  const { own, peer } = clientsOf(await profileOf(options.on, options, 'look'));
-  const login = { name, password: await passwordOf(name, options) };
+  const [isLocal, withoutFile] = [options.servers === undefined, { ...options, passwordFile: undefined }];
+  if (isLocal && options.passwordStdin && options.passwordFile !== undefined)
+    throw passwordError('use either --password-stdin or --password-file');
+  const { own, peer } = await serversOf(options.on, isLocal ? withoutFile : options);
+  const login = { name, password: await passwordOf(name, isLocal ? options : withoutFile) };
   const tryOn = (server: ServerName): Promise<Result> =>
     resultFrom(server === options.on ? own : peer, login);
   const [primary, secondary] = await Promise.all([tryOn('primary'), tryOn('secondary')]);

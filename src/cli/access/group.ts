@@ -2,16 +2,12 @@
 import type { Command } from 'commander';
 import { pluralText, type ServerName } from '../../base/index.ts';
 import { groupKey } from '../../core/access/index.ts';
+import { jsonText } from '../terminal/json-text.ts';
 import { changeAccess, listAccess } from './active-server.ts';
 import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
-import {
-  clientsOf,
-  ownServerCommand,
-  profileOf,
-  type ResponseOf,
-  type TargetOptions,
-} from '../target-options.ts';
+import { ownServerCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { platform } from '../../io/platform/index.ts';
+import { serversOf } from './servers.ts';
 
 type Options = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
 type Group = { readonly name: string; readonly users: string[]; rules: number };
@@ -21,7 +17,7 @@ export function addGroupCommand(program: Command): void {
   ownServerCommand(command, 'add <group> <users...>', 'add local users to a new or existing group')
     .option(...YES_TO_FORMAT)
     .action(async (group: string, names: readonly string[], options: Options) => {
-      const servers = clientsOf(await profileOf(options.on, options, 'look'));
+      const servers = await serversOf(options.on, options);
       const raiseFormat = await confirmFormat(servers, 'groupRules', options);
       for (const name of names) {
         const change = { type: 'joinGroup', name, group, raiseFormat } as const;
@@ -36,16 +32,17 @@ export function addGroupCommand(program: Command): void {
       }
     },
   );
-  ownServerCommand(command, 'list', 'list the groups that have local users or rules').action(
-    async (options: Options) => {
+  ownServerCommand(command, 'list', 'list the groups that have local users or rules')
+    .option('--json', 'print JSON', false)
+    .action(async (options: Options & Readonly<{ json: boolean }>) => {
       const groups = groupsIn(await listAccess(options.on, options));
+      if (options.json) return console.log(jsonText({ groups }));
       if (groups.length === 0) console.log('there are no groups');
       for (const { name, users, rules } of groups)
         console.log(
           `${platform.quote(name)}  (${pluralText(rules, 'rule')})  ${users.map(platform.quote).join(' ') || 'no local users'}`,
         );
-    },
-  );
+    });
 }
 
 function groupsIn({ users, rules }: ResponseOf<'GET /access'>): Group[] {

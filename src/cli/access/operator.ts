@@ -17,11 +17,12 @@ import {
 import { grantsText, type ServerName, type QueueGrants } from '../../base/index.ts';
 import { generatedPassword, passwordRecord } from '../../io/passwords/index.ts';
 import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
-import { clientsOf } from '../running-pair.ts';
+import { jsonText } from '../terminal/json-text.ts';
 import { sendToActive, readFromActive } from './active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readNewPassword } from '../terminal/password.ts';
-import { ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
+import { ownServerCommand, type TargetOptions } from '../target-options.ts';
+import { serversOf } from './servers.ts';
 
 type Target = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
 type RoleOptions = Target & QueueGrants & Readonly<{ role?: OperatorRole }>;
@@ -82,10 +83,12 @@ export function addOperatorCommand(program: Command): void {
       await changeOperator(target, { type: 'remove', name }, `removed operator ${name}`);
     },
   );
-  ownServerCommand(operator, 'list', 'list the operators with their roles').action(
-    async ({ on, ...options }: Target) => {
-      const profile = await profileOf(on, options, 'look');
-      const { operators, groups = [] } = await readFromActive(profile, (client) => client.get('/operators'));
+  ownServerCommand(operator, 'list', 'list the operators with their roles')
+    .option('--json', 'print JSON', false)
+    .action(async ({ on, json, ...options }: Target & Readonly<{ json: boolean }>) => {
+      const servers = await serversOf(on, options);
+      const { operators, groups = [] } = await readFromActive(servers, (client) => client.get('/operators'));
+      if (json) return console.log(jsonText({ operators, groups }));
       if (operators.length + groups.length === 0) console.log('there are no operators');
       for (const { name, until, ...its } of operators)
         console.log(
@@ -93,8 +96,7 @@ export function addOperatorCommand(program: Command): void {
         );
       for (const { name, ...its } of groups)
         console.log(`${name}  ${permissionsText(its)}  (group in the directory)`);
-    },
-  );
+    });
 }
 
 const collect = (pattern: string, before: readonly string[] = []): string[] => [...before, pattern];
@@ -124,7 +126,7 @@ async function permissionsIn(
 ): Promise<Permissions & Readonly<{ raiseFormat?: boolean }>> {
   const { on, role = 'none', read, manage } = options;
   if ((read ?? manage) === undefined) return { role };
-  const servers = clientsOf(await profileOf(on, options, 'look'));
+  const servers = await serversOf(on, options);
   return {
     role,
     grants: { read, manage },
@@ -141,8 +143,7 @@ async function changeOperator(
   change: OperatorChange,
   done: string,
 ): Promise<boolean> {
-  const profile = await profileOf(on, options, 'look');
-  const report = await sendToActive(profile, async (client) => {
+  const report = await sendToActive(await serversOf(on, options), async (client) => {
     // An older release would only answer that the request is not valid.
     if ('grants' in change && (await client.get('/operators')).previews === undefined)
       throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server'));

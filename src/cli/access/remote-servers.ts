@@ -1,127 +1,134 @@
 /** Reaches a pair from another machine, without a profile: by its addresses, an operator's login, and a CA or fingerprints. */
-import { InvalidArgumentError, Option, type Command } from 'commander';
 import { AdminClient, AdminError } from '../../admin/index.ts';
-import { errorText } from '../../base/index.ts';
+import { errorText, type ServerName } from '../../base/index.ts';
 import { authoritiesIn, readPasswordFile, readTokenFile } from '../../io/credentials/index.ts';
 import { parseHostAndPort, profileOptions } from '../../profile/index.ts';
-import type { Servers } from './active-server.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
+import { currentOperator, type Servers } from '../running-pair.ts';
 import type { ServerClient } from '../target-options.ts';
 import { promptPassword } from '../terminal/password.ts';
+import type { RemoteFlags } from './remote-flags.ts';
+import { identityOf } from './takeover-watch.ts';
 
-export type RemoteFlags = Readonly<
-  Partial<Record<'servers' | 'user' | 'passwordFile' | 'tokenFile' | 'caFile', string>> & {
-    fingerprint?: readonly string[];
-  }
->;
-
-export function withRemoteFlags(command: Command): Command {
-  const options = [
-    new Option('--servers <addresses>', 'admin ports of both servers, for example a:8301,b:8301').argParser(
-      (typed, before?: string) => (before === undefined ? typed : `${before},${typed}`),
-    ),
-    new Option('--user <name>', 'operator to log in as; asks for the password'),
-    new Option('--password-file <file>', 'with --user: file that contains the password'),
-    new Option('--token-file <file>', "file with an operator's token, instead of --user").conflicts([
-      'user',
-      'passwordFile',
-    ]),
-    new Option('--ca-file <file>', "the pair's ca.crt; default: the CAs that this system trusts"),
-    new Option('--fingerprint <sha256>', 'trust this certificate instead; repeatable')
-      .argParser(collectFingerprints)
-      .conflicts('caFile'),
-  ];
-  for (const option of options)
-    command.addOption(option.helpGroup('From another machine, without a profile:'));
-  return command;
-}
-
-/** Takes them as Lockstep, OpenSSL and browsers show them. */
-function collectFingerprints(typed: string, before: readonly string[] = []): string[] {
-  const added = typed.split(',').map((one) => {
-    const digits = one
-      .replace(/^\s*sha-?256( fingerprint)?\s*[=:]/i, '')
-      .replace(/[\s:]/g, '')
-      .toUpperCase();
-    if (/^[\dA-F]{64}$/.test(digits)) return digits.replace(/..(?!$)/g, '$&:');
-    throw new InvalidArgumentError(
-      'Use the 64 hexadecimal digits that `lockstep certificates --fingerprint` shows on a server.',
-    );
-  });
-  return [...before, ...added];
-}
+/** `server`: the name of `own`. */
+export type NamedServers = Servers & Readonly<{ server: ServerName; pairName: string }>;
 
 /** Time for a server to check a password at the directory, whose first servers may not answer. */
 const DIRECTORY_MS_MAX = 8_000;
 
 /** A command asks for the password only once. */
-const reached = new Map<string, Promise<Servers>>();
+const reached = new Map<string, Promise<NamedServers>>();
 
-/** Returns null if the command has none of these flags. `own` is the active server, if there is one. */
-export function remoteServers(flags: RemoteFlags): Promise<Servers> | null {
-  const given = [
-    flags.servers,
-    flags.user,
-    flags.passwordFile,
-    flags.tokenFile,
-    flags.caFile,
-    flags.fingerprint,
-  ];
-  if (given.every((one) => one === undefined)) return null;
-  const key = JSON.stringify(given);
+const valuesOf = ({
+  servers,
+  user,
+  passwordFile,
+  tokenFile,
+  caFile,
+  fingerprint,
+}: RemoteFlags): unknown[] => [servers, user, passwordFile, tokenFile, caFile, fingerprint];
+
+export const isRemote = (flags: RemoteFlags): boolean => valuesOf(flags).some((one) => one !== undefined);
+
+/** `own` is the active server, or else one that responds. Rejects if none does. */
+export function remoteServers(flags: RemoteFlags): Promise<NamedServers> {
+  const key = JSON.stringify(valuesOf(flags));
   const servers = reached.get(key) ?? reach(flags);
   reached.set(key, servers);
   return servers;
 }
 
-async function reach(flags: RemoteFlags): Promise<Servers> {
-  const clients = await clientsFor(flags).catch((error: unknown) => {
-    if (error instanceof CliError) throw error;
-    throw new CliError('LS_CLI_REMOTE', cliErrors.LS_CLI_REMOTE(errorText(error)), exitCode('usage'));
-  });
+/** For commands that only read the status, and also work if no server responds. The order is as typed. */
+export async function monitoredServers(flags: RemoteFlags): Promise<Servers> {
+  const clients = await clientsFor(flags, true).catch(throwUsageError);
+  return clients(flags.user === undefined ? 0 : DIRECTORY_MS_MAX);
+}
+
+function throwUsageError(error: unknown): never {
+  if (error instanceof CliError) throw error;
+  throw new CliError('LS_CLI_REMOTE', cliErrors.LS_CLI_REMOTE(errorText(error)), exitCode('usage'));
+}
+
+async function reach(flags: RemoteFlags): Promise<NamedServers> {
+  const clients = await clientsFor(flags, false).catch(throwUsageError);
   const { own, peer } = clients(flags.user === undefined ? 0 : DIRECTORY_MS_MAX);
   // A server that hangs, or does not know the operators yet, must not hold up each request.
-  let active = await findActive(clients(0));
-  if (active === -1 && flags.user !== undefined) active = await findActive({ own, peer });
-  return active === 1 ? { own: peer, peer: own } : { own, peer };
-}
-
-/** Returns 0 for `own`, 1 for `peer`, and -1 for neither. */
-async function findActive({ own, peer }: Servers): Promise<number> {
-  const answers = await Promise.allSettled(
-    [...new Set([own, peer])].map((client) => client.get('/declared-queues', { only: 'yes' })),
-  );
-  const active = answers.findIndex((one) => one.status === 'fulfilled' && one.value.isServing);
-  for (const one of active === -1 ? answers : [])
-    if (
-      one.status === 'rejected' &&
-      one.reason instanceof AdminError &&
-      one.reason.code !== 'LS_ADMIN_SILENT'
-    )
-      throw one.reason;
-  return active;
-}
-
-async function clientsFor(flags: RemoteFlags): Promise<(loginMs: number) => Servers> {
-  const { servers = '', user, caFile = '', fingerprint: fingerprints = [] } = flags;
-  if (/\bhttp:\/\//i.test(servers)) throw new Error('a login is sent only over TLS, so leave out http://');
-  const [first, second, ...more] = (servers.match(/[^\s,;]+/g) ?? []).map((typed) =>
-    parseHostAndPort(typed.replace(/^https:\/\/|\/$/gi, ''), profileOptions.admin.port.default),
-  );
-  if (first === undefined || more.length > 0) throw new Error('--servers needs one or two addresses');
-  const ca = fingerprints.length > 0 ? [] : await authoritiesIn(caFile);
-  const login = { ca, fingerprints, user, token: await secretOf(flags) };
-  return (loginMs) => {
-    const clientAt = (address: typeof first): ServerClient =>
-      new AdminClient({ ...address, secret: '', loginMs, login: () => Promise.resolve(login) });
-    const own = clientAt(first);
-    return { own, peer: second === undefined ? own : clientAt(second) };
+  let { found, silence } = await identify(clients(0));
+  if (found[0]?.isActive !== true && flags.user !== undefined)
+    ({ found, silence } = await identify({ own, peer }));
+  const [best, other] = found;
+  if (best === undefined) throw new AdminError('LS_ADMIN_SILENT', silence);
+  const { server, pairName = other?.pairName ?? 'pair', isFirst } = best;
+  if ((other?.pairName ?? pairName) !== pairName)
+    throwUsageError(`--servers names two pairs, ${pairName} and ${other?.pairName}`);
+  // A floating address leads to the same server as its own.
+  return {
+    server,
+    pairName,
+    own: isFirst ? own : peer,
+    peer: other?.server === server ? absentServer() : isFirst ? peer : own,
   };
 }
 
-function secretOf({ user, passwordFile, tokenFile }: RemoteFlags): Promise<string> {
-  if (tokenFile !== undefined) return readTokenFile(tokenFile);
+/** Returns the servers that respond, the active one first. */
+async function identify({ own, peer }: Servers) {
+  const answers = await Promise.allSettled(
+    [own, peer].map(async (client) => ({ ...(await identityOf(client)), isFirst: client === own })),
+  );
+  const found = answers
+    .flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
+    .sort((a, b) => Number(b.isActive) - Number(a.isActive));
+  const errors = answers.flatMap((one): unknown[] => (one.status === 'rejected' ? [one.reason] : []));
+  for (const error of found[0]?.isActive === true ? [] : errors)
+    if (error instanceof AdminError && error.code !== 'LS_ADMIN_SILENT') throw error;
+  return { found, silence: errors.map((error) => errorText(error)).join('. ') };
+}
+
+/** A monitor may use a token without TLS, and reads the files again for each request. */
+async function clientsFor(flags: RemoteFlags, isMonitor: boolean): Promise<(loginMs: number) => Servers> {
+  const { servers = '', user, caFile = '', fingerprint: fingerprints = [] } = flags;
+  if (/\bhttp:\/\//i.test(servers) && (!isMonitor || user !== undefined))
+    throw new Error('a login is sent only over TLS, so leave out http://');
+  const [first, second, ...more] = (servers.match(/[^\s,;]+/g) ?? []).map((typed) => ({
+    ...parseHostAndPort(typed.replace(/^https?:\/\/|\/$/gi, ''), profileOptions.admin.port.default),
+    isPlain: /^http:/i.test(typed),
+  }));
+  if (first === undefined || more.length > 0) throw new Error('--servers needs one or two addresses');
+  const readSecret = await secretReader(flags);
+  const readLogin = async (isPlain: boolean) => ({
+    fingerprints,
+    user,
+    token: await readSecret(),
+    ca: isPlain ? null : fingerprints.length > 0 ? [] : await authoritiesIn(caFile),
+  });
+  const login = isMonitor ? null : await readLogin(false);
+  return (loginMs) => {
+    const clientAt = ({ isPlain, ...address }: typeof first): ServerClient =>
+      new AdminClient({
+        ...address,
+        secret: '',
+        by: currentOperator(),
+        loginMs,
+        login: async () => login ?? readLogin(isPlain),
+      });
+    return { own: clientAt(first), peer: second === undefined ? absentServer() : clientAt(second) };
+  };
+}
+
+/** Fails like a server that is not responding, before it connects. */
+const absentServer = (): ServerClient =>
+  new AdminClient({
+    host: 'unknown',
+    port: 0,
+    secret: '',
+    login: () =>
+      Promise.reject(new AdminError('LS_ADMIN_SILENT', '--servers names only one of the two servers')),
+  });
+
+async function secretReader({ user, passwordFile, tokenFile }: RemoteFlags): Promise<() => Promise<string>> {
+  if (tokenFile !== undefined) return () => readTokenFile(tokenFile);
   if (user === undefined) throw new Error('--servers needs --user or --token-file');
-  return passwordFile === undefined ? promptPassword(user) : readPasswordFile(passwordFile);
+  const password = await (passwordFile === undefined ? promptPassword(user) : readPasswordFile(passwordFile));
+  return () => Promise.resolve(password);
 }

@@ -8,16 +8,12 @@ import {
   needsGroupRules,
   ruleArguments,
 } from '../../core/access/index.ts';
+import { jsonText } from '../terminal/json-text.ts';
 import { changeAccess, listAccess, nullIfUnavailable, type AccessChange } from './active-server.ts';
 import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
-import {
-  clientsOf,
-  profileOf,
-  serverCommand,
-  type TargetOptions,
-  type ResponseOf,
-} from '../target-options.ts';
+import { serverCommand, type TargetOptions, type ResponseOf } from '../target-options.ts';
 import { platform } from '../../io/platform/index.ts';
+import { serversOf } from './servers.ts';
 
 type Rule = ResponseOf<'GET /access'>['rules'][number];
 type RuleOptions = TargetOptions & Readonly<{ clientId?: string; group?: true; yes?: boolean }>;
@@ -39,17 +35,23 @@ export function addRuleCommand(program: Command): void {
     'removeRule',
   );
   serverCommand(rule, 'list', 'list the rules in the format of `rule add` and `rule remove`')
-    .option('--user <name>', 'only the rules that apply to this local user, including those of its groups')
+    .option('--json', 'print JSON', false)
+    .option('--for <user>', 'only the rules that apply to this local user, including those of its groups')
     .action(listRules);
 }
 
 async function listRules(
   server: ServerName,
-  { user, ...options }: TargetOptions & Readonly<{ user?: string }>,
+  options: TargetOptions & Readonly<{ for?: string; json: boolean }>,
 ): Promise<void> {
-  const { users, rules, warnings = [] } = await listAccess(server, options);
-  if (rules.length === 0)
-    console.log('there are no rules, so every client that can connect has access to all topics');
+  // Without `--servers`, `--user` is an earlier name of `--for`.
+  const isLocal = options.servers === undefined;
+  const user = options.for ?? (isLocal ? options.user : undefined);
+  const {
+    users,
+    rules,
+    warnings = [],
+  } = await listAccess(server, isLocal ? { ...options, user: undefined } : options);
   const found = users.find(({ name }) => name === user);
   if (user !== undefined && found === undefined)
     console.error(
@@ -57,6 +59,12 @@ async function listRules(
     );
   const groups = new Set(found?.groups?.map(groupKey));
   const applies = (rule: Rule): boolean => user === undefined || appliesTo(rule, user, groups);
+  if (options.json)
+    return console.log(
+      jsonText({ rules: rules.filter(applies), warnings: warnings.filter(({ rule }) => applies(rule)) }),
+    );
+  if (rules.length === 0)
+    console.log('there are no rules, so every client that can connect has access to all topics');
   for (const line of rules.filter(applies).map(ruleLine).sort()) console.log(line);
   for (const one of warnings) if (applies(one.rule)) printRuleWarning(one.rule, one.text);
 }
@@ -101,11 +109,7 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
             ? {
                 type,
                 rule,
-                raiseFormat: await confirmFormat(
-                  clientsOf(await profileOf(server, options, 'look')),
-                  'groupRules',
-                  options,
-                ),
+                raiseFormat: await confirmFormat(await serversOf(server, options), 'groupRules', options),
               }
             : { type, rule };
         const done = type === 'addRule' ? 'added' : 'removed';
@@ -119,7 +123,9 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
 
 /** Warns if a rule's user does not exist, because its name may be misspelt. */
 async function warnOfUnknownUser(server: ServerName, options: TargetOptions, who: string): Promise<void> {
-  const hasDirectory = (await profileOf(server, options, 'look')).ldap.servers.length > 0;
+  const { own, profile } = await serversOf(server, options);
+  const hasDirectory =
+    profile === null ? (await own.status())?.ldap !== undefined : profile.ldap.servers.length > 0;
   if (hasDirectory && who.startsWith(DIRECTORY_PREFIX)) return;
   // The rule was added, even if no server is responding now.
   const found = await nullIfUnavailable(() => listAccess(server, options));

@@ -4,6 +4,7 @@ import { InvalidArgumentError } from 'commander';
 import { pluralText, type ServerName } from '../../base/index.ts';
 import { isRuleOfUser } from '../../core/access/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
+import { jsonText } from '../terminal/json-text.ts';
 import { changeAccess, listAccess } from './active-server.ts';
 import { readNewPassword } from '../terminal/password.ts';
 import { serverCommand, type TargetOptions } from '../target-options.ts';
@@ -49,16 +50,17 @@ export function addUserCommand(program: Command): void {
     .action(async (server: ServerName, name: string, options: TargetOptions) => {
       await changeAccess(server, options, { type: 'removeUser', name }, `removed user ${name}`);
     });
-  serverCommand(user, 'list', 'list the users and how they authenticate').action(
-    async (server: ServerName, options: TargetOptions) => {
+  serverCommand(user, 'list', 'list the users and how they authenticate')
+    .option('--json', 'print JSON', false)
+    .action(async (server: ServerName, options: TargetOptions & Readonly<{ json: boolean }>) => {
       const { users } = await listAccess(server, options);
+      if (options.json) return console.log(jsonText({ users }));
       if (users.length === 0) console.log('there are no users');
       for (const { name, hasPassword, hasScram, groups } of users)
         console.log(
           `${name}  (${hasPassword ? `password${hasScram ? ', SCRAM' : ''}` : 'certificate only'})${groups === undefined ? '' : `  groups: ${groups.map(platform.quote).join(' ')}`}`,
         );
-    },
-  );
+    });
 }
 
 const withPassword = (command: Command): Command =>

@@ -1,8 +1,7 @@
 /** The doctor's check of the clients: asks the active server how long they would wait after a power cut. */
 import { AdminError, LIST_MS_MAX } from '../../admin/index.ts';
 import { warningFinding, type ServerFinding } from '../../core/doctor/index.ts';
-import type { Profile } from '../../profile/index.ts';
-import { readFromActive } from '../access/active-server.ts';
+import { readFromActive, type Servers } from '../access/active-server.ts';
 
 const UNKNOWN = warningFinding(
   'clients',
@@ -10,8 +9,8 @@ const UNKNOWN = warningFinding(
   'Run lockstep doctor on the machine of the active server. If its release is older, upgrade it first.',
 );
 
-export async function clientWaitFindings(profile: Profile): Promise<ServerFinding[]> {
-  const found = await readFromActive(profile, (client) =>
+export async function clientWaitFindings(servers: Servers): Promise<ServerFinding[]> {
+  const found = await readFromActive(servers, (client) =>
     client.get('/client-waits', {}, { timeoutMs: LIST_MS_MAX }),
   ).catch((error: unknown) => {
     if (error instanceof AdminError) return null;

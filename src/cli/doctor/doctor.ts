@@ -11,12 +11,8 @@ import {
   type DoctorReport,
   type ServerFinding,
 } from '../../core/doctor/index.ts';
-import {
-  homeDirectory,
-  storePermissionWarnings,
-  securityWarnings,
-  type Profile,
-} from '../../profile/index.ts';
+import { homeDirectory, storePermissionWarnings, securityWarnings } from '../../profile/index.ts';
+import { serversOf, type ReachedPair } from '../access/servers.ts';
 import { clientWaitFindings } from './doctor-clients.ts';
 import { conflictFindings } from './doctor-pairs.ts';
 import { doctorScreen, doctorVerdict, type DoctorVerdict } from './doctor-screen.ts';
@@ -24,7 +20,6 @@ import { exitCode, type ExitReason } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import {
-  clientsOf,
   ownServerCommand,
   profileFile,
   profileOf,
@@ -48,17 +43,25 @@ export function addDoctorCommand(program: Command): void {
     .option('--quick', 'check only this machine, in less than a second and without writing anything', false)
     .option('--json', 'print everything as one JSON object', false)
     .action(async ({ on, all, quick, json, ...options }: DoctorOptions) => {
-      const warnings = await securityFindings(on, options);
-      const profile = await profileOf(on, options, 'look');
-      const conflicts = await conflictFindings(profile, profileFile(on, options));
-      const unapplied = await editFindings(on, options);
-      const found = await runChecks(profile, quick, () => {
+      const servers = await serversOf(on, options);
+      const { profile } = servers;
+      const warnings = profile === null ? [] : await securityFindings(on, options);
+      const ofFiles =
+        profile === null
+          ? []
+          : [
+              ...(await conflictFindings(profile, profileFile(on, options))),
+              ...(await editFindings(on, options)),
+            ];
+      if (profile === null)
+        console.error("To check a server's files and secrets too, run lockstep doctor on its machine.");
+      const found = await runChecks(servers, quick, () => {
         dropPrivileges(homeDirectory(process.env), null);
         return profileOf(on, options, 'run').then(() => null, errorText);
       });
-      const findings = [...found.findings, ...conflicts, ...unapplied];
+      const findings = [...found.findings, ...ofFiles];
       const isAlone = findings.some(({ check }) => check === 'server');
-      const waits = quick || isAlone ? [] : await clientWaitFindings(profile);
+      const waits = quick || isAlone ? [] : await clientWaitFindings(servers);
       const report = { ...found, findings: [...findings, ...warnings, ...waits] };
       // Weak secrets and slow clients don't change the verdict, so that scripts that check the exit code
       // continue to work.
@@ -99,19 +102,19 @@ async function securityFindings(on: ServerName, options: TargetOptions): Promise
 
 /** Runs the checks in the server on this machine or, if none is running, as far as possible in this process. */
 async function runChecks(
-  profile: Profile,
+  { own, profile }: ReachedPair,
   isQuick: boolean,
   whyRefused: () => Promise<string | null>,
 ): Promise<DoctorReport> {
   try {
-    const found = await clientsOf(profile).own.post('/doctor', { isQuick });
+    const found = await own.post('/doctor', { isQuick });
     return found as DoctorReport; // A later release may have further checks.
   } catch (error) {
     // The port may belong to another program, or to a release without these checks.
     const isUnavailable =
       error instanceof AdminError &&
       ['LS_ADMIN_SILENT', 'LS_ADMIN_NO_TLS', 'LS_ADMIN_OLD'].includes(error.code);
-    if (!isUnavailable || isCopy(profile)) throw error;
+    if (!isUnavailable || profile === null || isCopy(profile)) throw error;
   }
   const { examineWithoutServer } = await import('../../server/index.ts');
   return examineWithoutServer(profile, { isQuick, whyRefused, home: homeDirectory(process.env) });

@@ -8,6 +8,7 @@ import type { Profile } from '../../profile/index.ts';
 import { sendToActive, readFromActive, type AccessChange } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
+import { clientsOf } from '../target-options.ts';
 
 const USER = 'lockstep-drill';
 export const DRILL_TOPICS = 'lockstep/drill';
@@ -18,11 +19,11 @@ export type DrillLogin = Readonly<{
 }>;
 
 export async function drillLogin(profile: Profile): Promise<DrillLogin> {
-  const { users, rules } = await readFromActive(profile, (client) =>
+  const { users, rules } = await readFromActive(clientsOf(profile), (client) =>
     client.get('/access', {}, { timeoutMs: LIST_MS_MAX }),
   );
   const change = async (body: AccessChange): Promise<void> => {
-    const report = await sendToActive(profile, (client) => client.post('/access', body));
+    const report = await sendToActive(clientsOf(profile), (client) => client.post('/access', body));
     if (report.kind !== 'done') throw drillError(`${report.why} [${report.code}]`);
   };
   if (profile.access.anonymous === 'allow' && rules.length === 0)

@@ -2,14 +2,9 @@
 import { Option, type Command } from 'commander';
 import { countWithNoun, type ServerName } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
-import {
-  clientsOf,
-  profileOf,
-  serverCommand,
-  type ResponseOf,
-  type TargetOptions,
-} from '../target-options.ts';
+import { serverCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { notConfirmedError, readAnswer } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { isCopy } from '../copied-profile.ts';
@@ -36,10 +31,10 @@ export function addApplyCommand(program: Command): void {
       new Option('--json', 'like --dry-run, but print JSON').default(false).conflicts(['yes', 'restart']),
     )
     .action(async (server: ServerName, options: ApplyOptions) => {
-      const profile = await profileOf(server, options, 'look');
+      const { own, profile } = await serversOf(server, options);
       const request = async (shown?: Pick<Report, 'hash' | 'servers'>): Promise<Report | null> => {
         const body = { shown, isAlone: options.alone, overwrites: options.overwrite };
-        const found = await clientsOf(profile).own.post('/apply', body, { ifOld: IF_OLD });
+        const found = await own.post('/apply', body, { ifOld: IF_OLD });
         if (found.kind === 'done') return found;
         const isInvalid = found.code === 'LS_PROFILE_REFUSED';
         console.error(`${found.why}${isInvalid ? '' : ` [${found.code}]`}`);
@@ -49,9 +44,9 @@ export function addApplyCommand(program: Command): void {
       const plan = await request();
       if (plan === null) return;
       if (options.json) return console.log(jsonText(plan));
-      if (isCopy(profile))
+      if (profile === null || isCopy(profile))
         console.log(
-          `This applies the profile on the ${server}'s machine, not the copy here. To change a setting from here, use lockstep profiles set.`,
+          `This applies the profile on the ${server}'s machine${profile ? ', not the copy here' : ''}. To change a setting from here, use lockstep profiles set.`,
         );
       printLines([...planLines(plan, profile), ...warningLines(plan.warnings)]);
       if (options.dryRun) return;
@@ -65,20 +60,20 @@ export function addApplyCommand(program: Command): void {
           later ? 'Applied, except for the settings that need a restart.' : 'Applied.',
         ]);
       }
-      if (plan.restart.length > 0) await restartAll(profile, plan.restart, { ...options, restart: restarts });
+      if (plan.restart.length > 0) await restartAll(server, plan.restart, { ...options, restart: restarts });
     });
 }
 
 const printLines = (lines: readonly string[]): void => console.log(lines.join('\n'));
 const warningLines = (warnings: readonly string[]): string[] => warnings.map((text) => `Warning: ${text}`);
 
-function planLines({ file, changes }: Report, { enterprise }: Profile): string[] {
+function planLines({ file, changes }: Report, profile: Profile | null): string[] {
   return [
     changes.length === 0
       ? `Nothing to apply: ${file} has no new settings.`
       : `${countWithNoun(changes.length, 'change')} from ${file}:`,
     ...changes.map(changeLine),
-    ...(enterprise.primaryUrl === ''
+    ...((profile?.enterprise.primaryUrl ?? '') === ''
       ? []
       : [
           'Changes on the enterprise server are loaded at a start: run lockstep restart for each server, the standby first.',
@@ -101,7 +96,8 @@ function changeLine({ key, kind, before, after, needsRestart, on }: Report['chan
     changed: `~ ${key}: ${values}`,
   }[kind];
   const section = kind === 'removed' ? /^(queue|forward)s\./.exec(key)?.[1] : undefined;
-  if (section !== undefined) notes.push(`its messages stay until lockstep ${section} end`);
+  if (section !== undefined)
+    notes.push(`its messages stay until lockstep ${section} ${section === 'queue' ? 'delete' : 'end'}`);
   return `  ${text}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
 }
 
@@ -130,15 +126,13 @@ const namesOf = (servers: readonly ServerName[]): string =>
 
 /** Prints the steps instead if `options.restart` is false, or if this command can't restart the servers. */
 async function restartAll(
-  profile: Profile,
+  on: ServerName,
   servers: readonly ServerName[],
   options: ApplyOptions,
 ): Promise<void> {
   const names = namesOf(servers);
-  const { own, peer } = clientsOf(profile);
-  const statuses = await Promise.all(
-    servers.map((server) => (server === profile.server ? own : peer).status()),
-  );
+  const { own, peer } = await serversOf(on, options);
+  const statuses = await Promise.all(servers.map((server) => (server === on ? own : peer).status()));
   if (!statuses.every((status) => status?.isStartedAgain === true)) {
     console.log(
       `Restart ${names}: run lockstep restart on its machine. If you started a server by hand, run lockstep stop and start it again.`,
@@ -150,7 +144,7 @@ async function restartAll(
   for (const server of servers) {
     const restart = { ...options, why: 'to apply new settings', for: RESTART_MS_MAX, anyway: false };
     // The first restart may have changed the address of that server.
-    process.exitCode = await restartServer(server, await profileOf(profile.server, options, 'look'), restart);
+    process.exitCode = await restartServer(server, await serversOf(on, options), restart);
     if (process.exitCode !== exitCode('done')) return;
   }
 }

@@ -1,8 +1,9 @@
 /** Makes a server reload its certificates. Existing connections are not affected. */
 import type { Command } from 'commander';
 import type { ServerName } from '../../base/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
+import { serverCommand, type TargetOptions } from '../target-options.ts';
 
 export function addReloadCommand(program: Command): void {
   serverCommand(
@@ -12,7 +13,7 @@ export function addReloadCommand(program: Command): void {
   )
     .option('--why <text>', 'reason to log', 'requested by an operator')
     .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
-      const { own } = clientsOf(await profileOf(server, options, 'look'));
+      const { own } = await serversOf(server, options);
       const report = await own.post('/reload', { why: options.why });
       if (report.kind === 'done') {
         console.log(`${server} has reloaded its certificates; new connections use them`);

@@ -8,7 +8,9 @@ import type { Command } from 'commander';
 import { AdminError, adminErrors, isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
-import { validateProfile, homeDirectory, InvalidProfileError, type Profile } from '../../profile/index.ts';
+import { validateProfile, homeDirectory, InvalidProfileError } from '../../profile/index.ts';
+import { isRemote } from '../access/remote-servers.ts';
+import { serversOf, seenFrom, type ReachedPair } from '../access/servers.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -16,7 +18,6 @@ import { dropPrivileges } from '../drop-privileges.ts';
 import { statusOf } from '../remaining-server.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import {
-  clientsOf,
   serverCommand,
   profileOf,
   requestFor,
@@ -47,32 +48,31 @@ export function addRestartCommand(program: Command): void {
     )
     .action(async (server: ServerName, options: RestartOptions) => {
       // The server could not start again if its profile had errors.
-      await savedProfileOf(server, options).catch((error: unknown) => {
-        console.error(`The ${server} was not restarted, and continues with its previous profile.`);
-        throw error;
-      });
-      process.exitCode = await restartServer(server, await profileOf(server, options, 'look'), options);
+      if (!isRemote(options))
+        await savedProfileOf(server, options).catch((error: unknown) => {
+          console.error(`The ${server} was not restarted, and continues with its previous profile.`);
+          throw error;
+        });
+      process.exitCode = await restartServer(server, await serversOf(server, options), options);
     });
 }
 
-/** Returns the exit code. `profile`: that of either server. */
+/** Returns the exit code. `servers`: as either server sees them. */
 export async function restartServer(
   server: ServerName,
-  profile: Profile,
+  servers: ReachedPair,
   options: RestartOptions,
 ): Promise<number> {
-  const forServer = (clients: ReturnType<typeof clientsOf>) =>
-    server === profile.server ? clients : { own: clients.peer, peer: clients.own };
-  const { own, peer } = forServer(clientsOf(profile));
+  const { own, peer, profile } = seenFrom(server, servers);
   // The restart may give the server another address.
-  const next = forServer(savedClientsOf(profile)).own;
+  const next = seenFrom(server, { ...servers, ...(profile && savedClientsOf(profile)) }).own;
   const [before, other] = await Promise.all([own.status(), peer.status()]);
   const cost = before === null ? null : costOfStop(before, other);
   if (cost !== null && !options.anyway)
     throw new CliError('LS_CLI_RESTART', cliErrors.LS_CLI_RESTART(cost), exitCode('refused'));
   // Two machines can have the same name, and each has only the key of its own server.
   const { LOCKSTEP_SERVER: here = server } = process.env;
-  const isHere = before?.host === hostname() && here === server && !isCopy(profile);
+  const isHere = before?.host === hostname() && here === server && profile !== null && !isCopy(profile);
   if (isHere) await refuseImpossibleStart(server, options);
   if (isHere && !options.anyway) await refuseInvalidProfile(before, options);
   if (cost !== null) console.log(cost);

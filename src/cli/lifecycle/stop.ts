@@ -6,16 +6,11 @@ import { QUICK_MS_MAX } from '../../admin/index.ts';
 import { type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
 import { serviceStopMsMax } from '../../profile/index.ts';
+import { isRemote } from '../access/remote-servers.ts';
+import { serversOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import {
-  clientsOf,
-  serverCommand,
-  profileOf,
-  requestFor,
-  type TargetOptions,
-  type ServerClient,
-} from '../target-options.ts';
+import { serverCommand, requestFor, type TargetOptions, type ServerClient } from '../target-options.ts';
 import { describeRemainingServer, statusOf } from '../remaining-server.ts';
 import { serverStart, waitingProcess } from '../late-start/index.ts';
 import { terminate } from './daemon/index.ts';
@@ -29,26 +24,29 @@ export function addStopCommand(program: Command): void {
   serverCommand(program, 'stop', 'stop a server cleanly and show which server is active')
     .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
     .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
-      const waiting = await waitingProcess(serverStart(requestFor(server, options, 'look')));
+      const waiting = isRemote(options)
+        ? null
+        : await waitingProcess(serverStart(requestFor(server, options, 'look')));
       if (waiting !== null) return terminate(server, waiting.pid);
-      const profile = await profileOf(server, options, 'look');
-      const { own, peer } = clientsOf(profile);
+      const servers = await serversOf(server, options);
+      const { own, peer, profile } = servers;
       const status = await own.status();
       const other = await statusOf(peer);
       const cost = status === null ? null : costOfStop(status, other);
       if (cost !== null) console.log(cost);
       const { pid } = await own.post('/stop', { why: options.why }, { timeoutMs: QUICK_MS_MAX });
       // In another container, the same process ID is often in use too.
-      const isLocal = !isCopy(profile) && (status?.host ?? hostname()) === hostname() && isRunning(pid);
+      const isLocal =
+        profile !== null && !isCopy(profile) && (status?.host ?? hostname()) === hostname() && isRunning(pid);
       await waitUntilStopped({
         server,
         pid,
         isLocal,
         own,
-        secondsMax: STOP_SECONDS_MAX + serviceStopMsMax(profile.services) / 1000,
+        secondsMax: STOP_SECONDS_MAX + serviceStopMsMax(profile?.services ?? {}) / 1000,
       });
       console.log(
-        `${server} has stopped (process ${pid}); ${await describeRemainingServer(profile, status)}`,
+        `${server} has stopped (process ${pid}); ${await describeRemainingServer(servers, status)}`,
       );
     });
 }

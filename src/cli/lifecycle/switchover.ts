@@ -2,15 +2,10 @@
 import type { Command } from 'commander';
 import { isServing } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
 import { pairStatus } from '../status/status.ts';
-import {
-  clientsOf,
-  serverCommand,
-  profileOf,
-  parseServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { serverCommand, parseServerName, type TargetOptions } from '../target-options.ts';
 
 type SwitchoverOptions = TargetOptions & Readonly<{ why: string; to?: ServerName; anyway: boolean }>;
 
@@ -20,7 +15,7 @@ export function addSwitchoverCommand(program: Command): void {
     .option('--to <server>', 'server to make active; does nothing if it already is', parseServerName)
     .option('--anyway', 'switch over even if clients could not use the other server', false)
     .action(async (server: ServerName, options: SwitchoverOptions) => {
-      const { own, peer } = clientsOf(await profileOf(server, options, 'look'));
+      const { own, peer } = await serversOf(server, options);
       const isTargetActive = async (): Promise<boolean> => {
         const status = options.to === undefined ? null : (await pairStatus(server, own, peer))[options.to];
         return status !== null && isServing(status);

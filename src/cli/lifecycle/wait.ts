@@ -4,11 +4,12 @@ import { Argument, type Command } from 'commander';
 import { isServing, type ServerStatus } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
 import { verdict } from '../../core/verdict/index.ts';
+import { statusServersOf } from '../access/servers.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import type { PairStatus } from '../status/status-screen.ts';
-import { clientsOf, ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
+import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 
 const POLL_MS = 200;
 
@@ -20,7 +21,7 @@ export function addWaitCommand(program: Command): void {
     .addArgument(new Argument('<what>', 'state to wait for').choices(['protected', 'serving']))
     .option('--for <time>', 'maximum wait, for example 60s or 5m', parseDuration, 60_000)
     .action(async (what: WaitCondition, options: WaitOptions) => {
-      const { own, peer } = clientsOf(await profileOf(options.on, options, 'look'));
+      const { own, peer } = await statusServersOf(options.on, options);
       const deadline = performance.now() + options.for;
       while (true) {
         const pair = await pairStatus(options.on, own, peer);

@@ -10,23 +10,24 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import { printRefusal, sendToActive, type Servers } from '../access/active-server.ts';
-import { remoteServers, type RemoteFlags } from '../access/remote-servers.ts';
-import {
-  clientsOf,
-  profileOf,
-  serverCommand,
-  type BodyOf,
-  type ResponseOf,
-  type TargetOptions,
-} from '../target-options.ts';
+import { serversOf } from '../access/servers.ts';
+import { serverCommand, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { parseMessageNumber } from '../terminal/message-numbers.ts';
+import {
+  conditionsOf,
+  hasConditions,
+  serversForNewConditions,
+  withConditions,
+  type ConditionFlags,
+} from './condition-flags.ts';
 
 type Where = Pick<BodyOf<'POST /browse'>, 'source' | 'name'>;
 type Page = Omit<Extract<ResponseOf<'POST /browse'>, { kind: 'done' }>, 'kind'>;
 
 export type BrowseFlags = TargetOptions &
+  ConditionFlags &
   Readonly<{ from?: number; count: number; format: PayloadFormat; payload?: number; json: boolean }>;
 
 const [COUNT_USUAL, COUNT_MAX] = [20, 10_000] as const;
@@ -34,7 +35,7 @@ const [COUNT_USUAL, COUNT_MAX] = [20, 10_000] as const;
 const PAGE_MAX = 500;
 
 export const withBrowseFlags = (command: Command): Command =>
-  command
+  withConditions(command)
     .alias('peek')
     .option(
       '--from <number>',
@@ -70,8 +71,8 @@ export function addClientsBrowseCommand(clients: Command): void {
   );
 }
 
-export async function browse(on: ServerName, where: Where, flags: BrowseFlags & RemoteFlags): Promise<void> {
-  const servers = (await remoteServers(flags)) ?? clientsOf(await profileOf(on, flags, 'look'));
+export async function browse(on: ServerName, where: Where, flags: BrowseFlags): Promise<void> {
+  const servers = await serversOf(on, flags);
   if (flags.payload !== undefined) return printPayload(servers, where, flags.payload, flags.format);
   const page = await fetchMessages(servers, where, flags);
   if (page === null) return;
@@ -88,9 +89,10 @@ export async function browse(on: ServerName, where: Where, flags: BrowseFlags & 
 export function printBrowsed(
   { number, deadLetter, ...message }: Page['messages'][number],
   format: PayloadFormat,
-  { isSetAside = false, payloadFlag = '--payload' },
+  { isSetAside = false, payloadFlag = '--payload', queue = '' },
 ): void {
   const facts: [string, string][] = [['number', String(number)]];
+  if (queue !== '') facts.unshift(['queue', visibleText(queue)]);
   if (deadLetter !== undefined)
     facts.push([
       isSetAside ? 'set aside' : 'dead letter',
@@ -104,14 +106,20 @@ export function printBrowsed(
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Joins as many pages as `count` needs. Returns null if the server refused, after printing the reason. */
-async function fetchMessages(
-  servers: Servers,
+export async function fetchMessages(
+  given: Servers,
   where: Where,
-  { from = 0, count }: BrowseFlags,
+  { from = 0, count, ...flags }: ConditionFlags & Pick<BrowseFlags, 'from' | 'count'>,
 ): Promise<Page | null> {
+  const servers = hasConditions(flags) ? await serversForNewConditions(given) : given;
   let all: Page = { messages: [], next: from, total: 0 };
   while (all.next !== null && all.messages.length < count) {
-    const body = { ...where, from: all.next, count: Math.min(PAGE_MAX, count - all.messages.length) };
+    const body = {
+      ...where,
+      ...conditionsOf(flags),
+      from: all.next,
+      count: Math.min(PAGE_MAX, count - all.messages.length),
+    };
     const page = await sendToActive(servers, (client) => client.post('/browse', body));
     if (page.kind !== 'done') {
       printRefusal(page);

@@ -10,7 +10,7 @@ import { encodeMessageProperties, REASON } from '../../core/mqtt/index.ts';
 import { printRefusal, sendToActive } from '../access/active-server.ts';
 import { lockstepCodeOf } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { profileOf } from '../target-options.ts';
+import { profileOf, clientsOf } from '../target-options.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { platform } from '../../io/platform/index.ts';
 import {
@@ -182,7 +182,7 @@ async function publishAsOperator(topic: string, payloads: Payloads, flags: PubFl
       expirySeconds,
       properties,
     };
-    const report = await sendToActive(profile, (client) => client.post('/publish', body));
+    const report = await sendToActive(clientsOf(profile), (client) => client.post('/publish', body));
     if (report.kind !== 'done') printRefusal(report);
     else if (!report.isMatched && !isRetained) console.error('No subscriber or queue got the message.');
   }

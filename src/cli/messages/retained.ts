@@ -10,15 +10,10 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import { printRefusal, sendToActive } from '../access/active-server.ts';
+import { serversOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import {
-  ownServerCommand,
-  profileOf,
-  type BodyOf,
-  type ResponseOf,
-  type TargetOptions,
-} from '../target-options.ts';
+import { ownServerCommand, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
@@ -52,7 +47,7 @@ export function addRetainedCommand(program: Command): void {
 
 /** Returns null if the server has refused, after printing the reason. */
 async function fetchLevel(flags: Flags, body: BodyOf<'POST /retained'>): Promise<Level | null> {
-  const level = await sendToActive(await profileOf(flags.on, flags, 'look'), (client) =>
+  const level = await sendToActive(await serversOf(flags.on, flags), (client) =>
     client.post('/retained', body),
   );
   if (level.kind === 'done') return level;
@@ -126,9 +121,9 @@ function subscribersText({ count, first }: Level['subscribers']): string {
 }
 
 async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boolean }>): Promise<void> {
-  const profile = await profileOf(flags.on, flags, 'look');
+  const servers = await serversOf(flags.on, flags);
   const request = (more: Omit<BodyOf<'POST /retained-deletion'>, 'filter'>) =>
-    sendToActive(profile, (client) => client.post('/retained-deletion', { filter, ...more }));
+    sendToActive(servers, (client) => client.post('/retained-deletion', { filter, ...more }));
   if (!flags.yes) {
     const found = await request({ isDryRun: true });
     if (found.kind !== 'done') return printRefusal(found);

@@ -13,13 +13,8 @@ import {
 } from '../../base/index.ts';
 import { unknownQueueText } from '../../core/verdict/index.ts';
 import { nullIfUnavailable, printRefusal, sendToActive } from '../access/active-server.ts';
-import {
-  clientsOf,
-  ownServerCommand,
-  profileOf,
-  type ServerClient,
-  type TargetOptions,
-} from '../target-options.ts';
+import { serversOf } from '../access/servers.ts';
+import { clientsOf, ownServerCommand, type ServerClient, type TargetOptions } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { outputEnd } from '../terminal/output-end.ts';
@@ -47,7 +42,7 @@ export function addWatchCommand(program: Command): void {
     .addOption(payloadFormatOption().implies({ full: true }))
     .option('--json', 'print each message as one line of JSON', false)
     .action(async (filter: string, flags: WatchFlags) => {
-      const watcher = new Watcher(clientsOf(await profileOf(flags.on, flags, 'look')), filter, flags);
+      const watcher = new Watcher(await serversOf(flags.on, flags), filter, flags);
       try {
         await Promise.race([watcher.run(), outputEnd(), waitForInterrupt()]);
       } finally {

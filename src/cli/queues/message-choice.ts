@@ -1,7 +1,15 @@
 /** Defines the arguments and flags that choose messages of a queue. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { countWithNoun } from '../../base/index.ts';
+import type { Servers } from '../access/active-server.ts';
+import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
+import {
+  conditionsOf,
+  serversForNewConditions,
+  withConditions,
+  type ConditionFlags,
+} from '../messages/condition-flags.ts';
 import {
   collectMessageNumbers,
   parseMessageNumber,
@@ -9,13 +17,11 @@ import {
 } from '../terminal/message-numbers.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import type { Progress } from './message-task.ts';
-import type { QueueFlags } from './queue-requests.ts';
+import { ownerOf, type QueueFlags } from './queue-requests.ts';
 
 export type ChoiceFlags = QueueFlags &
+  ConditionFlags &
   Readonly<{
-    id?: string;
-    selector?: string;
-    text?: string;
     from?: number;
     before?: number;
     count?: number;
@@ -23,30 +29,12 @@ export type ChoiceFlags = QueueFlags &
   }>;
 
 export const withChoice = (command: Command, usualCount?: number): Command =>
-  command
+  withConditions(command)
     .argument('[numbers...]', 'only these messages, as browse and find show them', collectMessageNumbers)
-    .option('--id <id>', 'only messages with this JMSMessageID', parseCondition)
-    .option(
-      '--selector <selector>',
-      `only messages that match this JMS selector, such as "region = 'north'"`,
-      parseCondition,
-    )
-    .option(
-      '--text <text>',
-      'only messages with this text in the body; upper and lower case differ',
-      parseCondition,
-    )
     .option('--from <number>', 'start at the message with this number', parseMessageNumber)
     .option('--before <number>', 'only messages with lower numbers', parseMessageNumber)
     .option('--count <number>', 'stop after this many matches', parseCount, usualCount)
-    .option('--dead-letters', 'use the dead letters of the queue instead', false);
-
-/** An empty variable of a script must not choose all messages, and a second flag must not replace the first. */
-function parseCondition(typed: string, before: string | undefined): string {
-  if (typed.trim() === '') throw new InvalidArgumentError('It must not be empty.');
-  if (before !== undefined) throw new InvalidArgumentError('Use this flag only once.');
-  return typed;
-}
+    .option('--dead-letters', 'use its dead letters, as the name DLQ.<name> does', false);
 
 function parseCount(typed: string): number {
   if (/^\s*\d{1,15}\s*$/.test(typed) && Number(typed) >= 1) return Number(typed);
@@ -56,12 +44,20 @@ function parseCount(typed: string): number {
 export const choiceOf = (
   name: string,
   numbers: number[],
-  { id, selector, text, from, before, count, deadLetters }: ChoiceFlags,
+  { from, before, count, deadLetters, ...flags }: ChoiceFlags,
 ) => ({
-  name: deadLetters ? `DLQ.${name}` : name,
+  name: deadLetters ? `DLQ.${ownerOf(name)}` : name,
   numbers: numbers.length === 0 ? undefined : numbers,
-  ...{ id, selector, text, from, before, count },
+  ...conditionsOf(flags),
+  ...{ from, before, count },
 });
+
+export async function serversForChoice(flags: ChoiceFlags): Promise<Servers> {
+  const servers = await serversOf(flags.on, flags);
+  return (flags.anywhere ?? flags.olderThan ?? flags.newerThan) === undefined
+    ? servers
+    : serversForNewConditions(servers);
+}
 
 export const chosenText = (count: number, { deadLetters }: ChoiceFlags): string =>
   countWithNoun(count, deadLetters ? 'dead letter' : 'message');

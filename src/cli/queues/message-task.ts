@@ -1,10 +1,12 @@
 /** Runs a task on the messages of a queue, request by request, with its progress in a terminal. Ctrl-C stops it. */
-import { AdminError } from '../../admin/index.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { AdminError, QUICK_MS_MAX } from '../../admin/index.ts';
 import { countText, countWithNoun } from '../../base/index.ts';
 import { printRefusal, sendToActive, type Servers } from '../access/active-server.ts';
+import { untilTakeover } from '../access/takeover-watch.ts';
 import { cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import type { BodyOf, ResponseOf } from '../target-options.ts';
+import type { BodyOf, ResponseOf, ServerClient } from '../target-options.ts';
 import { stripUnprintable } from '../terminal/quote-client-id.ts';
 import { onSignals, stopSignals } from '../terminal/signals.ts';
 
@@ -20,6 +22,11 @@ type Hooks = Readonly<{
   read?: (offset: number) => Promise<Step['file']>;
 }>;
 
+/** After Ctrl-C, the server has this long to report its count. */
+const STOP_MS = 1_500;
+/** How long a command waits for a new active server, which knows the count. */
+const [TAKEOVER_MS_MAX, POLL_MS] = [20_000, 250] as const;
+
 /**
  * Returns the last progress, with `stopped` unless the task is complete. Returns null if the server refuses to start it,
  * after printing the reason.
@@ -27,7 +34,7 @@ type Hooks = Readonly<{
 export async function runTask(
   servers: Servers,
   start: TaskStart,
-  { onProgress, read }: Hooks = {},
+  hooks: Hooks = {},
 ): Promise<Progress | null> {
   let active = servers.own;
   const first = await sendToActive(servers, (client) => (active = client).post('/queue-messages', start));
@@ -38,30 +45,99 @@ export async function runTask(
   // A change follows a count, which has shown the warning before the question.
   if (first.warning !== undefined && !('all' in start))
     console.error(`warning: ${stripUnprintable(first.warning)}`);
-  const wish = { type: 'continue' as Step['type'] };
+  const cancel = new AbortController();
   const removeHandlers = onSignals(
     stopSignals(),
-    () => (wish.type = 'stop'),
+    () => {
+      cancel.abort();
+      // Repeats, because the request to stop may follow another one.
+      setInterval(() => [servers.own, servers.peer].forEach((client) => client.abort()), STOP_MS).unref();
+    },
     () => process.exit(exitCode('refused')),
   );
-  let last = first;
   try {
-    while (last.task !== null) {
-      const file = await read?.(last.next);
-      const { type } = wish;
-      const response = await active.post('/queue-messages', { type, task: last.task, file }).catch(asFailure);
-      showProgress('');
-      if (response.kind !== 'done') return { ...last, stopped: interruption(response) };
-      last = response;
-      if (type === 'stop')
-        return { ...last, stopped: { code: 'LS_CLI_STOPPED', why: cliErrors.LS_CLI_STOPPED() } };
-      await onProgress?.(last);
-      if (last.task !== null) showProgress(`${progressText(last)}; Ctrl-C stops`);
-    }
-    return last;
+    const last = await runSteps({ servers, active, signal: cancel.signal }, first, hooks);
+    const isChange = 'all' in start || start.type === 'import';
+    return isChange && isInDoubt(last)
+      ? await withFinalCount(servers, { ...last, task: first.task }, cancel.signal)
+      : last;
   } finally {
     removeHandlers();
   }
+}
+
+async function runSteps(
+  { servers, active, signal }: Readonly<{ servers: Servers; active: ServerClient; signal: AbortSignal }>,
+  first: Progress,
+  { onProgress, read }: Hooks,
+): Promise<Progress> {
+  let last = first;
+  while (last.task !== null) {
+    const file = await unlessAborted(signal, read?.(last.next));
+    const type = signal.aborted ? 'stop' : 'continue';
+    const response = await untilTakeover(
+      servers,
+      active,
+      active.post('/queue-messages', { type, task: last.task, file }),
+    ).catch(asFailure);
+    showProgress('');
+    if (response.kind !== 'done') return { ...last, stopped: interruption(response) };
+    last = response;
+    if (type === 'stop')
+      return { ...last, stopped: { code: 'LS_CLI_STOPPED', why: cliErrors.LS_CLI_STOPPED() } };
+    await unlessAborted(signal, onProgress?.(last));
+    if (last.task !== null) showProgress(`${progressText(last)}; Ctrl-C stops`);
+  }
+  return last;
+}
+
+/** A pipe may never be ready. */
+function unlessAborted<T>(signal: AbortSignal, work: T | Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const giveUp = (): void => resolve(undefined);
+    signal.addEventListener('abort', giveUp);
+    void Promise.resolve(work)
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', giveUp));
+    if (signal.aborted) giveUp();
+  });
+}
+
+const isInDoubt = ({ stopped }: Progress): boolean =>
+  ['LS_CLI_INTERRUPTED', 'LS_QUEUE_TASK', 'LS_ACCESS_UNCONFIRMED'].includes(stopped?.code ?? '');
+
+/** Goes in front of a count that may be too low. */
+export const atLeast = (last: Progress): string => (isInDoubt(last) ? 'at least ' : '');
+
+/** Asks the server that is active now what the task had committed. Returns `last` if none knows. */
+async function withFinalCount(
+  { own, peer }: Servers,
+  last: Progress,
+  signal: AbortSignal,
+): Promise<Progress> {
+  const end = performance.now() + TAKEOVER_MS_MAX;
+  const wait = { isOver: false };
+  const ask = async (client: ServerClient) => {
+    for (; !wait.isOver && !signal.aborted && performance.now() < end; await sleep(POLL_MS)) {
+      const response = await client
+        .post('/queue-messages', { type: 'stop', task: last.task ?? '' }, { timeoutMs: QUICK_MS_MAX })
+        .catch(asFailure);
+      if (response.kind === 'done' || response.code === 'LS_QUEUE_TASK') return response;
+    }
+    return null;
+  };
+  showProgress('waiting for an active server, which knows the count; Ctrl-C stops');
+  const found = await Promise.race([own, peer].map(ask));
+  wait.isOver = true;
+  for (const client of [own, peer]) client.abort();
+  showProgress('');
+  if (found?.kind !== 'done') return last;
+  return {
+    ...last,
+    messages: found.messages,
+    next: Math.max(found.next, last.next),
+    stopped: { code: 'LS_CLI_TAKEOVER', why: cliErrors.LS_CLI_TAKEOVER() },
+  };
 }
 
 function asFailure(error: unknown): Readonly<{ kind: 'failed'; code: string; why: string }> {

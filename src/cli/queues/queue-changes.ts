@@ -9,17 +9,19 @@ import {
   mapQueueSettings,
   type QueueSettingKey,
 } from '../../base/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { confirmFormat } from '../confirm-format.ts';
+import { ownServerCommand } from '../target-options.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import {
   confirm,
   confirmDrops,
   fetchQueues,
-  queueCommand,
   rowIn,
   sendCommand,
-  serversOf,
   YES,
+  ownerOf,
+  listedName,
   type QueueFlags,
 } from './queue-requests.ts';
 import { addSettingFlags, collectSettingKeys } from './queue-settings.ts';
@@ -32,9 +34,9 @@ type SettingsFlags = QueueFlags &
 const FROM_ADVICE = "For several, repeat the flag: --from 'plant/#' --from 'hall/#'";
 
 export function addDefineCommands(group: Command): void {
-  const create = queueCommand(group, 'create <name>', 'create a queue, without a restart').alias('add');
+  const create = ownServerCommand(group, 'create <name>', 'create a queue, without a restart').alias('add');
   withSettings(create, true).action((name: string, flags: SettingsFlags) => define('create', name, flags));
-  withSettings(queueCommand(group, 'set <name>', 'change a queue that is not in the profile'), false)
+  withSettings(ownServerCommand(group, 'set <name>', 'change a queue that is not in the profile'), false)
     .option('--no-from', 'collect no topics any more')
     .option(
       '--reset <setting>',
@@ -71,7 +73,7 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
   // Release 0.4.0 has the format for these, but not the command.
   const isTooNew = page.format === undefined && (reset ?? settings.whenExpired) !== undefined;
   const raiseFormat = await confirmFormat(
-    await serversOf(flags),
+    await serversOf(flags.on, flags),
     isTooNew ? 'inheritedSettings' : featureOfSettings(settings),
     flags,
   );
@@ -92,14 +94,14 @@ function printWarnings(warnings: readonly string[] = []): void {
 }
 
 export function addPauseCommands(group: Command): void {
-  queueCommand(
+  ownServerCommand(
     group,
     'pause <name>',
     'stop delivering from a queue; consumers stay connected, and producers go on',
   )
     .option(...YES)
     .action((name: string, flags: QueueFlags) => pause('pause', name, flags));
-  queueCommand(group, 'resume <name>', 'deliver from a paused queue again').action(
+  ownServerCommand(group, 'resume <name>', 'deliver from a paused queue again').action(
     (name: string, flags: QueueFlags) => pause('resume', name, flags),
   );
 }
@@ -110,7 +112,8 @@ async function pause(type: 'pause' | 'resume', name: string, flags: QueueFlags):
   if (type === 'resume' && page.format === undefined)
     return console.log(`${quoteClientId(name)} is not paused`);
   await confirmDrops(flags, { type, name });
-  const raiseFormat = type === 'pause' && (await confirmFormat(await serversOf(flags), 'queuePause', flags));
+  const raiseFormat =
+    type === 'pause' && (await confirmFormat(await serversOf(flags.on, flags), 'queuePause', flags));
   const report = await sendCommand(flags, { type, name, raiseFormat });
   if (report === null) return;
   const note = type === 'pause' ? '; consumers can still process those that they have received' : '';
@@ -119,27 +122,30 @@ async function pause(type: 'pause' | 'resume', name: string, flags: QueueFlags):
 }
 
 export function addDeleteCommands(group: Command): void {
-  queueCommand(group, 'purge <name>', 'delete all messages of a queue, and keep the queue')
+  ownServerCommand(group, 'purge <name>', 'delete all messages of a queue, and keep the queue')
     .option('--dead-letters', 'delete its dead letters instead', false)
     .option(...YES)
     .action(purge);
-  queueCommand(group, 'delete <name>', 'delete a queue that is not in the profile, with its messages')
+  ownServerCommand(group, 'delete <name>', 'delete a queue that is not in the profile, with its messages')
     .option(...YES)
     .action((name: string, flags: QueueFlags) => remove('delete', name, flags));
-  queueCommand(group, 'end <name>', 'same as delete, but ask only if the queue has messages')
+  ownServerCommand(group, 'end <name>', 'same as delete, but ask only if the queue has messages', {
+    hidden: true,
+  })
     .option(...YES)
     .action((name: string, flags: QueueFlags) => remove('end', name, flags));
 }
 
-async function purge(name: string, flags: QueueFlags & Readonly<{ deadLetters: boolean }>): Promise<void> {
-  const { deadLetters } = flags;
+async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: boolean }>): Promise<void> {
   const page = await fetchQueues(flags);
+  const name = flags.deadLetters ? ownerOf(typed) : listedName(page, typed);
+  const deadLetters = flags.deadLetters || name !== typed;
   const row = rowIn(page, name);
   if (row === null) return;
   const noun = deadLetters ? 'dead letter' : 'message';
   const count = countText(deadLetters ? row.deadLetters : row.messages);
   const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${count} now.`;
-  const raiseFormat = await confirmFormat(await serversOf(flags), 'managedQueues', flags, {
+  const raiseFormat = await confirmFormat(await serversOf(flags.on, flags), 'managedQueues', flags, {
     question,
     what: 'deleting them',
   });

@@ -3,15 +3,24 @@ import { createReadStream } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { countWithNoun, errorCode, errorText } from '../../base/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
+import { ownServerCommand } from '../target-options.ts';
 import { outputEnd } from '../terminal/output-end.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { createPrivateFile, renameDurably, platform } from '../../io/platform/index.ts';
 import { jsonForOutput } from '../terminal/json-text.ts';
-import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
-import { reportStop, runTask, type Progress } from './message-task.ts';
-import { queueCommand, serversOf, type QueueFlags } from './queue-requests.ts';
+import {
+  choiceOf,
+  chosenText,
+  reportMissing,
+  withChoice,
+  serversForChoice,
+  type ChoiceFlags,
+} from './message-choice.ts';
+import { reportStop, runTask, atLeast, type Progress } from './message-task.ts';
+import { ownerOf, type QueueFlags } from './queue-requests.ts';
 
 type ExportFlags = ChoiceFlags & Readonly<{ file?: string }>;
 type ImportFlags = QueueFlags & Readonly<{ again: boolean; expiry: boolean; deadLetters: boolean }>;
@@ -22,11 +31,11 @@ const PIECE_BYTES = 256 * 1024;
 
 export function addFileCommands(group: Command): void {
   withChoice(
-    queueCommand(group, 'export <name>', 'write messages as JSON Lines, and leave them in the queue'),
+    ownServerCommand(group, 'export <name>', 'write messages as JSON Lines, and leave them in the queue'),
   )
     .option('--file <file>', 'a new file for them; default: standard output')
     .action(exportMessages);
-  queueCommand(group, 'import <name>', 'add the messages of an export to a queue, or continue to do so')
+  ownServerCommand(group, 'import <name>', 'add the messages of an export to a queue, or continue to do so')
     .argument('<file>', 'JSON Lines, or - for standard input')
     .option('--again', 'also add the messages that an earlier import of this file has added', false)
     .option('--no-expiry', 'remove the expiry of the messages')
@@ -36,7 +45,7 @@ export function addFileCommands(group: Command): void {
 
 async function exportMessages(name: string, numbers: number[], flags: ExportFlags): Promise<void> {
   const { file = '-' } = flags;
-  const servers = await serversOf(flags);
+  const servers = await serversForChoice(flags);
   const run: Export = (write) =>
     runTask(
       servers,
@@ -45,6 +54,8 @@ async function exportMessages(name: string, numbers: number[], flags: ExportFlag
     );
   const last = await (file === '-' ? toStandardOutput(run) : toFile(file, run));
   if (last === null) return;
+  // Output that nobody reads must not keep a cancelled command running.
+  if (last.stopped !== undefined) setTimeout(() => process.exit(), 100).unref();
   const done = `exported ${chosenText(last.messages, flags)} of ${quoteClientId(name)}`;
   if (last.stopped !== undefined)
     reportStop(
@@ -89,7 +100,7 @@ async function toFile(path: string, run: Export): Promise<Progress | null> {
 }
 
 async function importMessages(name: string, path: string, flags: ImportFlags): Promise<void> {
-  const servers = await serversOf(flags);
+  const servers = await serversOf(flags.on, flags);
   const input = path === '-' ? process.stdin : createReadStream(path, { highWaterMark: PIECE_BYTES });
   const pieces: AsyncIterator<Buffer, undefined> = input[Symbol.asyncIterator]();
   const nextPiece = async (): Promise<Buffer | undefined> => {
@@ -112,12 +123,12 @@ async function importMessages(name: string, path: string, flags: ImportFlags): P
     const piece = offset === 0 ? first : await nextPiece();
     return { offset, data: piece?.toString('base64') ?? '', isLast: piece === undefined };
   };
-  const queue = flags.deadLetters ? `DLQ.${name}` : name;
+  const queue = flags.deadLetters ? `DLQ.${ownerOf(name)}` : name;
   const start = { type: 'import', name: queue, again: flags.again, removesExpiry: !flags.expiry } as const;
   const last = await runTask(servers, start, { read }).finally(() => input.destroy());
   if (last === null) return;
   const { messages, skipped = 0, expired = 0, stopped } = last;
-  console.log(`imported ${countWithNoun(messages, 'message')} into ${quoteClientId(queue)}`);
+  console.log(`imported ${atLeast(last)}${countWithNoun(messages, 'message')} into ${quoteClientId(queue)}`);
   if (stopped?.code === 'LS_IMPORT_POSITION') return reportStop(last, '');
   if (skipped > 0)
     console.log(

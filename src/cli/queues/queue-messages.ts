@@ -1,20 +1,23 @@
-/** Adds the commands `find`, `move`, `copy` and `remove`, for single messages of a queue. */
+/** Adds the commands `move`, `copy` and `remove`, for single messages of a queue. */
 import type { Command } from 'commander';
-import { countText, type PayloadFormat } from '../../base/index.ts';
+import { nullIfUnavailable } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
-import { printBrowsed } from '../messages/browse.ts';
-import { jsonText } from '../terminal/json-text.ts';
-import { payloadFormatOption } from '../terminal/message-lines.ts';
+import { hasConditions } from '../messages/condition-flags.ts';
+import { ownServerCommand } from '../target-options.ts';
 import { reportHeldMessages } from '../terminal/message-numbers.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
-import { reportStop, runTask, type Progress } from './message-task.ts';
-import { confirm, fetchQueues, queueCommand, rowIn, serversOf, YES } from './queue-requests.ts';
+import {
+  choiceOf,
+  chosenText,
+  reportMissing,
+  withChoice,
+  serversForChoice,
+  type ChoiceFlags,
+} from './message-choice.ts';
+import { reportStop, runTask, atLeast, type Progress } from './message-task.ts';
+import { confirm, fetchQueues, rowIn, YES, type QueueFlags } from './queue-requests.ts';
 
-type FindFlags = ChoiceFlags & Readonly<{ format: PayloadFormat; json: boolean }>;
 type ChangeFlags = ChoiceFlags & Readonly<{ to?: string; all: boolean }>;
-
-const FOUND_USUAL = 20;
 
 const CHANGES = {
   move: {
@@ -41,56 +44,24 @@ const CHANGES = {
 } as const;
 
 export function addMessageCommands(group: Command): void {
-  withChoice(
-    queueCommand(group, 'find <name>', 'find messages by ID, selector or text, and leave them there'),
-    FOUND_USUAL,
-  )
-    .addOption(payloadFormatOption())
-    .option('--json', 'print JSON, with payloads in base64', false)
-    .action(find);
   for (const type of ['move', 'copy', 'delete'] as const) {
-    const command = queueCommand(group, CHANGES[type].usage, CHANGES[type].help);
+    const command = ownServerCommand(group, CHANGES[type].usage, CHANGES[type].help);
     if (type !== 'delete')
       command.requiredOption('--to <queue>', 'the queue that gets them, or DLQ.<queue> for its dead letters');
     withChoice(command)
       .option('--all', 'all messages', false)
       .option(...YES)
       .action((name: string, numbers: number[], flags: ChangeFlags) => {
-        if (
-          !flags.all &&
-          (numbers[0] ?? flags.id ?? flags.selector ?? flags.text ?? flags.count) === undefined
-        )
+        if (!flags.all && !hasConditions(flags) && (numbers[0] ?? flags.count) === undefined)
           command.error(
-            'error: choose messages by their numbers, or with --id, --selector, --text, --count or --all',
+            'error: choose messages by their numbers, or with --id, --selector, --text, --anywhere, --older-than, --newer-than, --count or --all',
           );
-        return change(type, name, numbers, flags);
+        return changeMessages(type, name, numbers, flags);
       });
   }
 }
 
-async function find(name: string, numbers: number[], flags: FindFlags): Promise<void> {
-  const messages: NonNullable<Progress['found']>[number][] = [];
-  const choice = choiceOf(name, numbers, flags);
-  const payloadFlag = `lockstep queue browse ${quoteClientId(choice.name)} --payload`;
-  const onProgress = ({ found = [] }: Progress): void => {
-    if (flags.json) messages.push(...found);
-    else for (const message of found) printBrowsed(message, flags.format, { payloadFlag });
-  };
-  const last = await runTask(await serversOf(flags), { type: 'find', ...choice }, { onProgress });
-  if (last?.search === undefined) return;
-  const { checked, total, before } = last.search;
-  const hasMore = last.stopped !== undefined || (last.messages === flags.count && last.next < before);
-  if (flags.json)
-    process.stdout.write(`${jsonText({ messages, checked, total, next: hasMore ? last.next : null })}\n`);
-  else
-    console.log(
-      `found ${countText(last.messages)} among ${chosenText(checked, flags)}${hasMore ? `. To search further, add --from ${last.next}` : ''}`,
-    );
-  reportMissing(last, name, flags);
-  reportStop(last, '');
-}
-
-async function change(
+export async function changeMessages(
   type: keyof typeof CHANGES,
   name: string,
   numbers: number[],
@@ -98,7 +69,7 @@ async function change(
 ): Promise<void> {
   const { does, did, what } = CHANGES[type];
   const { to = '' } = flags;
-  const [servers, choice] = [await serversOf(flags), choiceOf(name, numbers, flags)];
+  const [servers, choice] = [await serversForChoice(flags), choiceOf(name, numbers, flags)];
   if (type !== 'delete' && !to.startsWith('DLQ.') && rowIn(await fetchQueues(flags), to) === null) return;
   const counted = await runTask(servers, { type: 'count', ...choice });
   if (counted === null) return;
@@ -117,16 +88,44 @@ async function change(
   const agreed = { ...choice, all: flags.all, before: counted.next, queueId: counted.search?.queueId };
   const last = await runTask(servers, type === 'delete' ? { type, ...agreed } : { type, to, ...agreed });
   if (last === null) return;
-  console.log(`${did} ${text(last.messages)}`);
+  console.log(`${did} ${atLeast(last)}${text(last.messages)}`);
   const gone = counted.messages - last.messages - (last.held ?? 0);
   if (gone > 0 && last.stopped === undefined)
     console.log(`${chosenText(gone, flags)} had left the queue in the meantime`);
   reportMissing(last, name, flags);
-  reportHeldMessages(last);
+  await reportHolders(last, choice.name, flags);
   const rest = [
     ...(type === 'copy' ? [` --from ${last.next}`] : []),
     // A lower count would take too many if the server has done more than it has reported.
     ...(flags.count === undefined ? [] : [` --before ${counted.next}`]),
   ].join('');
   reportStop(last, `For the rest, run the command again${rest === '' ? '' : ` with${rest}`}.`);
+}
+
+/** Names the commands that free held messages. Without the pause, a consumer that reconnects would get them again. */
+export async function reportHolders(
+  report: Pick<Progress, 'held' | 'heldNumbers'>,
+  name: string,
+  flags: QueueFlags,
+): Promise<void> {
+  if (!report.held) return;
+  const page = await nullIfUnavailable(() => fetchQueues(flags, name, { only: 'yes' }));
+  const holders = page?.clients?.consumers.filter(({ unacknowledged }) => unacknowledged > 0) ?? [];
+  const forwards = holders.flatMap(({ forward }) => forward ?? []);
+  const clients = holders.filter(({ forward }) => forward === undefined);
+  const steps = [
+    `lockstep queue pause ${quoteClientId(name)}`,
+    ...forwards.map((forward) => `lockstep forward pause ${forward}`),
+    ...clients.map(
+      ({ clientId, protocol }) =>
+        `lockstep clients disconnect ${quoteClientId(clientId)}${protocol === 'mqtt' ? '' : ' --amqp'}`,
+    ),
+    '(this command again)',
+    ...forwards.map((forward) => `lockstep forward resume ${forward}`),
+    `lockstep queue resume ${quoteClientId(name)}`,
+  ];
+  reportHeldMessages(
+    report,
+    holders.length === 0 ? undefined : ['To get at them, run:', ...new Set(steps)].join('\n  '),
+  );
 }

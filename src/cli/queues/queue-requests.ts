@@ -1,35 +1,20 @@
 /** Sends the requests of `lockstep queue` to the active server. */
-import type { Command } from 'commander';
 import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
 import { unknownQueueText } from '../../core/verdict/index.ts';
-import { printRefusal, readFromActive, sendToActive, type Servers } from '../access/active-server.ts';
+import { printRefusal, readFromActive, sendToActive } from '../access/active-server.ts';
+import { serversOf } from '../access/servers.ts';
+import { identityOf } from '../access/takeover-watch.ts';
 import { exitCode } from '../exit-codes.ts';
-import {
-  clientsOf,
-  ownServerCommand,
-  profileOf,
-  type BodyOf,
-  type ResponseOf,
-  type TargetOptions,
-} from '../target-options.ts';
+import type { BodyOf, ResponseOf, TargetOptions } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { remoteServers, withRemoteFlags, type RemoteFlags } from '../access/remote-servers.ts';
 
-export type QueueFlags = TargetOptions & RemoteFlags & Readonly<{ on: ServerName; yes?: boolean }>;
+export type QueueFlags = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
 export type QueuesPage = ResponseOf<'GET /declared-queues'>;
 export type QueueRow = QueuesPage['queues'][number];
 type Body = BodyOf<'POST /declared-queues'>;
 type Done = Extract<ResponseOf<'POST /declared-queues'>, { kind: 'done' }>;
-
-/** Adds a subcommand of `queue`, with the flags that name the servers. */
-export const queueCommand = (group: Command, usage: string, description: string): Command =>
-  withRemoteFlags(ownServerCommand(group, usage, description));
-
-/** The servers that the flags of `queueCommand` name. */
-export const serversOf = async (flags: QueueFlags): Promise<Servers> =>
-  remoteServers(flags) ?? clientsOf(await profileOf(flags.on, flags, 'look'));
 
 const NO_ACTIVE_TEXT = 'no active server was reached. Run the command again when `lockstep status` shows one';
 
@@ -43,9 +28,16 @@ export const fetchQueues = async (
   name: string | null = null,
   more: Readonly<{ only?: 'yes'; shared?: 'yes' }> = {},
 ): Promise<QueuesPage> =>
-  readFromActive(await serversOf(flags), (client) =>
+  readFromActive(await serversOf(flags.on, flags), (client) =>
     client.get('/declared-queues', { name, ...more }, { timeoutMs: LIST_MS_MAX }),
   );
+
+/** Returns X for `DLQ.X`, and any other name as it is. */
+export const ownerOf = (name: string): string => name.replace(/^DLQ\./, '');
+
+/** Dead letters have a row of their own only if a profile or a command has declared their queue. */
+export const listedName = ({ queues }: QueuesPage, name: string): string =>
+  queues.some((one) => one.name === name) ? name : ownerOf(name);
 
 /** Returns null if there is no such queue, after printing that. */
 export function rowIn({ queues }: QueuesPage, name: string): QueueRow | null {
@@ -59,11 +51,14 @@ export function rowIn({ queues }: QueuesPage, name: string): QueueRow | null {
 /** Returns null if the command failed, after printing the reason. */
 export async function sendCommand(flags: QueueFlags, body: Body): Promise<Done | null> {
   const isInOlderReleases = body.type === 'end' || (body.type === 'return' && body.numbers === undefined);
-  const report = await sendToActive(await serversOf(flags), async (client) => {
+  const report = await sendToActive(await serversOf(flags.on, flags), async (client) => {
     if (isInOlderReleases) return client.post('/declared-queues', body);
     // An older release would only answer that the request is not valid, even as the standby.
     const { isFormatRaised, isServing, format } = await client.get('/declared-queues', { only: 'yes' });
-    if (isFormatRaised === undefined)
+    if (
+      isFormatRaised === undefined ||
+      (namesParked(body) && (await identityOf(client)).pairName === undefined)
+    )
       throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server'));
     if (!isServing && format === undefined)
       return { kind: 'refused', code: 'LS_ACCESS_ELSEWHERE', why: NO_ACTIVE_TEXT } as const;
@@ -74,6 +69,10 @@ export async function sendCommand(flags: QueueFlags, body: Body): Promise<Done |
   return null;
 }
 
+const namesParked = (body: Body): boolean =>
+  (body.type === 'create' || body.type === 'set') &&
+  (body.settings?.parked !== undefined || body.reset?.includes('parked') === true);
+
 /** Asks first if the command would drop messages. A script only gets the warning afterwards. */
 export async function confirmDrops(
   flags: QueueFlags,
@@ -81,7 +80,7 @@ export async function confirmDrops(
 ): Promise<void> {
   if (flags.yes === true || !process.stdin.isTTY) return;
   // An earlier release refuses `dryRun`. The command itself reports any other failure.
-  const report = await sendToActive(await serversOf(flags), (client) =>
+  const report = await sendToActive(await serversOf(flags.on, flags), (client) =>
     client.post('/declared-queues', { ...body, dryRun: true }),
   ).catch(() => null);
   const [warning] = report?.kind === 'done' ? (report.warnings ?? []) : [];

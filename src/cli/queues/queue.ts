@@ -13,23 +13,24 @@ import {
 import { exitCode } from '../exit-codes.ts';
 import { deadLetterLine } from '../../features/forwards/cli/forward-lines.ts';
 import { browse, withBrowseFlags, type BrowseFlags } from '../messages/browse.ts';
-import {
-  collectMessageNumbers,
-  reportHeldMessages,
-  reportMissingNumbers,
-} from '../terminal/message-numbers.ts';
+import { hasConditions } from '../messages/condition-flags.ts';
+import { ownServerCommand } from '../target-options.ts';
+import { collectMessageNumbers, reportMissingNumbers } from '../terminal/message-numbers.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { jsonText } from '../terminal/json-text.ts';
+import { withChoice, type ChoiceFlags } from './message-choice.ts';
 import { addDefineCommands, addDeleteCommands, addPauseCommands } from './queue-changes.ts';
 import { addFileCommands } from './queue-files.ts';
-import { addMessageCommands } from './queue-messages.ts';
+import { addFindCommand } from './queue-find.ts';
+import { addMessageCommands, changeMessages, reportHolders } from './queue-messages.ts';
 import {
   confirm,
   fetchQueues,
-  queueCommand,
   rowIn,
   sendCommand,
   YES,
+  ownerOf,
+  listedName,
   type QueueFlags,
   type QueueRow as Row,
   type QueuesPage,
@@ -45,7 +46,7 @@ export function addQueueCommand(program: Command): void {
   const group = program
     .command('queue')
     .description('create, browse and purge queues, whose messages clients share');
-  queueCommand(group, 'list', 'list the queues with their numbers, and why they are not moving')
+  ownServerCommand(group, 'list', 'list the queues with their numbers, and why they are not moving')
     .argument('[text]', 'only queues with this text in their name, or a pattern such as "ORDERS.*"')
     .option('--filter <text>', 'the same')
     .option('--stalled', 'only queues that are not moving', false)
@@ -55,7 +56,7 @@ export function addQueueCommand(program: Command): void {
     .option('--shared', "add MQTT's durable shared subscriptions", false)
     .option('--json', 'print JSON', false)
     .action((text: string | undefined, flags: ListFlags) => listQueues(text ?? flags.filter ?? '', flags));
-  queueCommand(
+  ownServerCommand(
     group,
     'show <name>',
     'show why a queue is not moving, and its numbers, settings, clients and dead letters',
@@ -64,29 +65,52 @@ export function addQueueCommand(program: Command): void {
     .action(showQueue);
   addDefineCommands(group);
   addPauseCommands(group);
-  withBrowseFlags(queueCommand(group, 'browse <name>', 'show the messages of a queue, and leave them there'))
+  withBrowseFlags(
+    ownServerCommand(group, 'browse <name>', 'show the messages of a queue, and leave them there'),
+  )
     .option('--dead-letters', 'show its dead letters instead', false)
     .action((name: string, flags: QueueFlags & BrowseFlags & Readonly<{ deadLetters: boolean }>) =>
-      browse(flags.on, { source: flags.deadLetters ? 'deadLetters' : 'queue', name }, flags),
+      browse(
+        flags.on,
+        flags.deadLetters ? { source: 'deadLetters', name: ownerOf(name) } : { source: 'queue', name },
+        flags,
+      ),
     );
-  queueCommand(group, 'return <name>', 'send the dead letters of a queue back to it')
-    .argument('[numbers...]', 'only these, as browse --dead-letters shows them', collectMessageNumbers)
-    .action(returnDeadLetters);
-  queueCommand(group, 'discard <name>', 'delete single dead letters of a queue')
+  withChoice(
+    ownServerCommand(
+      group,
+      'return <name>',
+      'send the dead letters of a queue back to it: all, or the chosen ones',
+    ),
+  ).action((name: string, numbers: number[], flags: ChoiceFlags) =>
+    returnDeadLetters(ownerOf(name), numbers, flags),
+  );
+  ownServerCommand(group, 'discard <name>', 'same as remove with --dead-letters', { hidden: true })
     .argument('<numbers...>', 'as browse --dead-letters shows them', collectMessageNumbers)
     .option(...YES)
-    .action(discardDeadLetters);
+    .action((name: string, numbers: number[], flags: QueueFlags) =>
+      discardDeadLetters(ownerOf(name), numbers, flags),
+    );
+  addFindCommand(group);
   addMessageCommands(group);
   addFileCommands(group);
   addDeleteCommands(group);
 }
 
-async function returnDeadLetters(name: string, numbers: number[], flags: QueueFlags): Promise<void> {
+async function returnDeadLetters(name: string, numbers: number[], flags: ChoiceFlags): Promise<void> {
+  if (hasConditions(flags) || (flags.from ?? flags.before ?? flags.count) !== undefined)
+    return changeMessages('move', name, numbers, {
+      ...flags,
+      deadLetters: true,
+      to: name,
+      all: true,
+      yes: true,
+    });
   const report = await sendCommand(flags, { type: 'return', name, ...(numbers.length > 0 && { numbers }) });
   if (report === null) return;
   console.log(`${countWithNoun(report.messages, 'dead letter')} returned to ${quoteClientId(name)}`);
   reportMissingNumbers(report.missing, browseCommand(name));
-  reportHeldMessages(report);
+  await reportHolders(report, `DLQ.${name}`, flags);
   if (!report.isFull) return;
   console.error('The queue is full, so the other dead letters stay. Run this command again later.');
   process.exitCode = exitCode('refused');
@@ -137,6 +161,7 @@ async function listQueues(search: string, flags: ListFlags): Promise<void> {
 
 async function showQueue(name: string, flags: Json): Promise<void> {
   const page = await fetchQueues(flags, name, { only: 'yes', shared: 'yes' });
+  if (listedName(page, name) !== name) return showQueue(ownerOf(name), flags);
   const { details, clients, pairTime: now = Date.now() } = page;
   const row = rowIn(page, name);
   if (flags.json) return console.log(jsonText(row === null ? null : { ...row, details, clients }));

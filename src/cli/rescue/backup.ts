@@ -1,9 +1,8 @@
 /** Writes a consistent copy of the pair's data to one file, without interrupting clients. */
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { AdminError, isServing, damageOf } from '../../admin/index.ts';
+import { AdminError, isServing, damageOf, InterruptedRequestError } from '../../admin/index.ts';
 import { writeWithIncrementalSync } from '../../io/system/index.ts';
-import type { Profile } from '../../profile/index.ts';
 import { BACKUP_START, readMachineFiles, withMachineFiles, type MachineFiles } from '../../rescue/index.ts';
 import {
   bytesText,
@@ -13,17 +12,13 @@ import {
   errorCode,
   type ServerName,
 } from '../../base/index.ts';
+import { serversOf, type ReachedPair } from '../access/servers.ts';
+import { untilTakeover } from '../access/takeover-watch.ts';
 import { collectMachineFiles } from './collect-files.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
-import {
-  clientsOf,
-  ownServerCommand,
-  profileOf,
-  type TargetOptions,
-  type ServerClient,
-} from '../target-options.ts';
+import { ownServerCommand, type TargetOptions, type ServerClient } from '../target-options.ts';
 import { renameDurably, platform, requireFeature } from '../../io/platform/index.ts';
 
 const WITHOUT_PROFILES = 'It has no profiles or certificates. To add them, use --with-profiles.';
@@ -42,17 +37,20 @@ export function addBackupCommand(program: Command): void {
       'add the profiles, certificates and event log, for `lockstep rebuild`; the file then contains secrets',
       false,
     )
-    .action(async (options: BackupOptions) => {
+    .action(async (options: BackupOptions, command: Command) => {
       if (options.withProfiles) requireFeature('serverFiles', 'backup --with-profiles');
-      const profile = await profileOf(options.on, options, 'look');
-      const name = `${profile.pair.name}-${compactTime(Date.now())}${options.withProfiles ? '-with-profiles' : ''}`;
+      const servers = await serversOf(options.on, options);
+      const { profile, pairName } = servers;
+      if (options.withProfiles && profile === null)
+        command.error("error: --with-profiles works only on a server's machine");
+      const name = `${pairName}-${compactTime(Date.now())}${options.withProfiles ? '-with-profiles' : ''}`;
       const file = options.output ?? `${name}.backup`;
       // The file gets its name only when it is complete.
       const temporary = `${file}.new`;
       for (const path of [file, temporary]) await refuseForeign(path, BACKUP_START);
-      const machines = options.withProfiles ? await collectMachineFiles(profile, options) : null;
+      const machines = options.withProfiles && profile ? await collectMachineFiles(profile, options) : null;
       try {
-        const server = await fromWholeStore(profile, async (client) => {
+        const server = await fromWholeStore(servers, async (client) => {
           const bytes = await client.backup();
           // A new file gets the right permissions.
           await platform.remove(temporary, { force: true });
@@ -88,18 +86,19 @@ function secretsText({ machines }: MachineFiles): string {
 
 /** Runs `download` with one server, and with the other if the first breaks off. Returns the one that has finished. */
 async function fromWholeStore(
-  profile: Profile,
+  servers: ReachedPair,
   download: (client: ServerClient) => Promise<void>,
 ): Promise<ServerName> {
   const failures: string[] = [];
-  for (const { server, client } of await backupSources(profile)) {
+  for (const { server, client } of await backupSources(servers)) {
     try {
-      await download(client);
+      await untilTakeover(servers, client, download(client));
       for (const failure of failures) console.error(`${failure}. The backup is from the ${server}.`);
       return server;
     } catch (failure) {
       const damage = damageOf(await client.status().catch(() => null));
-      if (errorCode(failure) !== 'ECONNRESET' && !(failure instanceof AdminError && damage)) throw failure;
+      const isInterrupted = errorCode(failure) === 'ECONNRESET' || failure instanceof InterruptedRequestError;
+      if (!isInterrupted && !(failure instanceof AdminError && damage)) throw failure;
       failures.push(
         damage === undefined
           ? `The backup from the ${server} was interrupted`
@@ -111,12 +110,15 @@ async function fromWholeStore(
 }
 
 /** Prefers the standby, which has no clients. A server that is still catching up does not have everything. */
-async function backupSources(profile: Profile): Promise<{ server: ServerName; client: ServerClient }[]> {
-  const { own, peer } = clientsOf(profile);
+async function backupSources({
+  own,
+  peer,
+  server,
+}: ReachedPair): Promise<{ server: ServerName; client: ServerClient }[]> {
   const [mine, other] = await Promise.all([own.status(), peer.status().catch(() => null)]);
   const both = [
-    { server: profile.server, client: own, status: mine },
-    { server: otherServer(profile.server), client: peer, status: other },
+    { server, client: own, status: mine },
+    { server: otherServer(server), client: peer, status: other },
   ];
   const sources = [
     ...both.filter(({ status }) => status?.state === 'PASSIVE'),

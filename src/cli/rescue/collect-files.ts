@@ -21,6 +21,7 @@ import {
 } from '../../profile/index.ts';
 import type { MachineFiles, SavedFile, SavedMachine } from '../../rescue/index.ts';
 import { expiryFor } from '../../setup/index.ts';
+import { pairOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
@@ -56,7 +57,7 @@ export async function collectMachineFiles(running: Profile, options: TargetOptio
     ),
   );
   const common = [...profiles.flat(), ...(await savedFiles(PAIR_FILES.map((name) => join(directory, name))))];
-  const { events } = await readMergedEvents(running, options);
+  const { events } = await readMergedEvents(pairOf(running), options);
   const content = Buffer.from(events.map(eventLine).join('')).toString('base64');
   const machines: Partial<Record<ServerName, SavedMachine>> = {};
   for (const profile of theirs === null ? [own] : [own, theirs]) {

@@ -5,18 +5,13 @@
 import type { Command } from 'commander';
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { forceLoss, hasForeignRecord, obstacleOf, verdict } from '../../core/verdict/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { forcePrompt, forceScreen, lastInSyncAt } from './force-screen.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
 import { pairStatus } from '../status/status.ts';
-import {
-  clientsOf,
-  serverCommand,
-  profileOf,
-  type TargetOptions,
-  currentOperator,
-} from '../target-options.ts';
+import { serverCommand, type TargetOptions, currentOperator } from '../target-options.ts';
 import { requirePhrase } from '../terminal/confirm.ts';
 
 type ForceOptions = TargetOptions & Readonly<{ why: string; confirm?: string }>;
@@ -30,8 +25,8 @@ export function addForceActiveCommand(program: Command): void {
     .requiredOption('--why <text>', 'reason to keep in the record')
     .option('--confirm <words>', 'confirmation that a person would type, for scripts')
     .action(async (server: ServerName, options: ForceOptions) => {
-      const profile = await profileOf(server, options, 'look');
-      const { own, peer } = clientsOf(profile);
+      const servers = await serversOf(server, options);
+      const { own, peer } = servers;
       const pair = await pairStatus(server, own, peer);
       const other = otherServer(server);
       const mine = pair[server];
@@ -43,7 +38,7 @@ export function addForceActiveCommand(program: Command): void {
         console.log(
           `Warning: this would overwrite the record of another pair, and stop that pair. ${obstacleOf(mine).todo}\n`,
         );
-      const { events } = await readMergedEvents(profile, options);
+      const { events } = await readMergedEvents(servers, options);
       console.log(forceScreen(forceLoss(mine, pair[other]), lastInSyncAt(events, server)));
       const phrase = `${other} is off`;
       await requirePhrase(phrase, forcePrompt(server, phrase), options.confirm);

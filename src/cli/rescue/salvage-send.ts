@@ -9,7 +9,7 @@ import { sendToActive, readFromActive } from '../access/active-server.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { currentOperator, type ResponseOf, type BodyOf } from '../target-options.ts';
+import { currentOperator, clientsOf, type ResponseOf, type BodyOf } from '../target-options.ts';
 
 /** Limits of one request, whose messages share a journal entry. */
 const [MESSAGES_MAX, BYTES_MAX] = [50, 256 * 1024] as const;
@@ -35,7 +35,7 @@ export async function republishSalvaged(
       const { claimId } = message;
       const done =
         progress.get(claimId) ??
-        (await readFromActive(profile, (client) => client.get('/salvage', { claimId })));
+        (await readFromActive(clientsOf(profile), (client) => client.get('/salvage', { claimId })));
       progress.set(claimId, done);
       if (isUnpublished(message, done)) pending.push(asAccepted(message, below === null ? done : {}));
     }
@@ -158,7 +158,7 @@ class SalvageSender {
     const messages = this.#messages;
     this.#messages = [];
     this.#bytes = 0;
-    const report = await sendToActive(this.#profile, (client) =>
+    const report = await sendToActive(clientsOf(this.#profile), (client) =>
       client.post('/salvage', { claimId, messages, endedBy }),
     );
     if (report.kind !== 'done')

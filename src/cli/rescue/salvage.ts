@@ -13,13 +13,14 @@ import {
 } from '../../rescue/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { nullIfUnavailable, printRefusal, sendToActive } from '../access/active-server.ts';
+import { jsonText } from '../terminal/json-text.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { bytesText, dateText, pluralText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { republishSalvaged } from './salvage-send.ts';
 import { listSalvageItems, type SalvageItem } from './tails.ts';
-import { serverCommand, profileOf, type BodyOf, type TargetOptions } from '../target-options.ts';
+import { serverCommand, profileOf, clientsOf, type BodyOf, type TargetOptions } from '../target-options.ts';
 import { refuseCopy } from '../copied-profile.ts';
 
 /** Number of topics or messages that are shown without `--all`. */
@@ -33,7 +34,7 @@ const EVIDENCE_TEXTS: Readonly<Record<SalvageSummary['evidence'], string>> = {
   never: 'never acknowledged',
 };
 
-type StoreOptions = TargetOptions & Readonly<{ store?: string }>;
+type StoreOptions = TargetOptions & Readonly<{ store?: string; json?: boolean }>;
 type ShowOptions = StoreOptions & Readonly<{ topic?: string; all: boolean }>;
 type SendOptions = StoreOptions & Readonly<{ to?: string; yes: boolean }>;
 
@@ -44,29 +45,14 @@ export function addSalvageCommand(program: Command): void {
       '--store <directory>',
       'store directory; default: from the profile',
     );
-  command('list', 'list what was set aside, with the number of messages').action(
-    async (server: ServerName, options: StoreOptions) => {
-      const { root, items } = await salvageItemsOf(server, options);
-      if (items.length === 0)
-        console.log(
-          `nothing is set aside in ${root}. The other server may have set messages aside too: run this command on its machine`,
-        );
-      for (const [n, item] of items.entries()) {
-        let messages = 0;
-        const summary = await salvageMessages(item, root, (batch) => {
-          messages += batch.length;
-          return Promise.resolve();
-        });
-        console.log(
-          `${n + 1}  ${pluralText(messages, 'message')}  ${summaryText(item, summary)}; ID ${item.id}\n   ${item.path}`,
-        );
-      }
-    },
-  );
+  command('list', 'list what was set aside, with the number of messages')
+    .option('--json', 'print JSON', false)
+    .action(listItems);
   command('show', 'show the topics of messages that were set aside, or the messages themselves')
     .argument('<number>', NUMBER)
     .option('--topic <filter>', 'show the messages of these topics, one per line')
     .option('--all', `show more than ${SHOWN_MAX} lines`, false)
+    .option('--json', 'print JSON', false)
     .action(async (server: ServerName, number: string, options: ShowOptions) => {
       const { root, items } = await salvageItemsOf(server, options);
       const item = itemByNumber(items, number);
@@ -75,6 +61,7 @@ export function addSalvageCommand(program: Command): void {
         for (const message of batch) lines.add(message);
         return Promise.resolve();
       });
+      if (options.json) return console.log(jsonText({ ...itemView(item), ...summary, ...lines.view() }));
       const all = lines.lines();
       const shown = options.all ? all : all.slice(0, SHOWN_MAX);
       console.log([summaryText(item, summary), ...shown].join('\n'));
@@ -106,13 +93,43 @@ export function addSalvageCommand(program: Command): void {
     });
 }
 
+const itemView = ({ id, kind, path, bytes, at }: SalvageItem) => ({
+  id,
+  kind,
+  path,
+  bytes,
+  at: at.getTime(),
+});
+
+async function listItems(server: ServerName, options: StoreOptions): Promise<void> {
+  const { root, items } = await salvageItemsOf(server, options);
+  const rows = [];
+  for (const [n, item] of items.entries()) {
+    let messages = 0;
+    const summary = await salvageMessages(item, root, (batch) => {
+      messages += batch.length;
+      return Promise.resolve();
+    });
+    if (options.json) rows.push({ number: n + 1, ...itemView(item), messages, ...summary });
+    else
+      console.log(
+        `${n + 1}  ${pluralText(messages, 'message')}  ${summaryText(item, summary)}; ID ${item.id}\n   ${item.path}`,
+      );
+  }
+  if (options.json) console.log(jsonText({ items: rows }));
+  else if (items.length === 0)
+    console.log(
+      `nothing is set aside in ${root}. The other server may have set messages aside too: run this command on its machine`,
+    );
+}
+
 /** `item`: the messages, if this machine has them. Returns false after it has printed a refusal. */
 async function recordDecision(
   profile: Profile,
   body: BodyOf<'POST /salvage-decision'>,
   item: SalvageItem | undefined,
 ): Promise<boolean> {
-  const post = () => sendToActive(profile, (client) => client.post('/salvage-decision', body));
+  const post = () => sendToActive(clientsOf(profile), (client) => client.post('/salvage-decision', body));
   if (item === undefined) {
     const result = await post();
     if (result.kind !== 'done') printRefusal(result);
@@ -153,6 +170,10 @@ class TopicLines {
     this.#topics.set(address, { messages: messages + 1, bytes: bytes + payload.length });
   }
 
+  view(): object {
+    return { topics: [...this.#topics].map(([topic, counts]) => ({ topic, ...counts })) };
+  }
+
   lines(): string[] {
     return [...this.#topics]
       .sort(([, a], [, b]) => b.messages - a.messages)
@@ -165,7 +186,7 @@ class TopicLines {
 
 class MessageLines {
   readonly #filter: string;
-  readonly #lines: string[] = [];
+  readonly #messages: Readonly<{ after: number | null; qos: number; topic: string; preview: string }>[] = [];
 
   constructor(filter: string) {
     this.#filter = filter;
@@ -175,12 +196,18 @@ class MessageLines {
     if (!matchesTopicFilter(message, this.#filter)) return;
     const { content, after } = message;
     const { address, payload, qos } = toMqtt(content);
-    const when = after === null ? 'time unknown       ' : `after ${dateText(after).slice(5)}`;
-    this.#lines.push(`${when}  QoS ${qos}  ${quoteClientId(address)}  ${payloadText(payload)}`);
+    this.#messages.push({ after, qos, topic: address, preview: payloadText(payload) });
+  }
+
+  view(): object {
+    return { messages: this.#messages };
   }
 
   lines(): string[] {
-    return this.#lines;
+    return this.#messages.map(({ after, qos, topic, preview }) => {
+      const when = after === null ? 'time unknown       ' : `after ${dateText(after).slice(5)}`;
+      return `${when}  QoS ${qos}  ${quoteClientId(topic)}  ${preview}`;
+    });
   }
 }
 

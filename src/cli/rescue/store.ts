@@ -12,13 +12,12 @@ import {
 } from '../../base/index.ts';
 import { lossesText, lostMessages } from '../../core/verdict/index.ts';
 import { printRefusal, readFromActive, sendToActive } from '../access/active-server.ts';
+import { serversOf } from '../access/servers.ts';
 import { confirmFormat } from '../confirm-format.ts';
 import { exitCode } from '../exit-codes.ts';
 import {
-  clientsOf,
   eitherServerCommand,
   parseServerName,
-  profileOf,
   type ServerClient,
   type TargetOptions,
 } from '../target-options.ts';
@@ -64,13 +63,13 @@ export function addStoreCommand(program: Command): void {
     .action(upgrade);
 }
 
-async function serversOf(flags: Flags) {
-  const servers = clientsOf(await profileOf(flags.on, flags, 'look'));
+async function namedServersOf(flags: Flags) {
+  const servers = await serversOf(flags.on, flags);
   return { ...servers, named: (server: ServerName) => (server === flags.on ? servers.own : servers.peer) };
 }
 
 async function check(only: ServerName | undefined, flags: Flags): Promise<void> {
-  const { named } = await serversOf(flags);
+  const { named } = await namedServersOf(flags);
   const all = await Promise.all(
     (only ? [only] : SERVERS).map(
       async (server) => [server, await checkStore(server, named(server))] as const,
@@ -111,7 +110,7 @@ export async function checkStore(server: ServerName, client: ServerClient): Prom
 }
 
 async function giveUp(flags: Flags): Promise<void> {
-  const servers = await serversOf(flags);
+  const servers = await namedServersOf(flags);
   const read = () => readFromActive(servers, (client) => client.get('/store', {}, { ifOld: CALL.ifOld }));
   let report = await read();
   if (report.damaged === null) console.error('Waiting until the whole store is checked.');
@@ -136,7 +135,7 @@ async function giveUp(flags: Flags): Promise<void> {
 }
 
 async function upgrade(flags: Flags): Promise<void> {
-  const servers = await serversOf(flags);
+  const servers = await namedServersOf(flags);
   const raiseFormat = await confirmFormat(servers, LATEST_FEATURE, flags);
   const result = await sendToActive(servers, (client) =>
     client.post('/store-upgrade', { raiseFormat }, { ifOld: CALL.ifOld }),
@@ -148,7 +147,7 @@ async function upgrade(flags: Flags): Promise<void> {
 }
 
 async function confirmLoss(flags: Flags): Promise<void> {
-  const result = await sendToActive(await serversOf(flags), (client) =>
+  const result = await sendToActive(await namedServersOf(flags), (client) =>
     client.post('/store-confirm-loss', {}, { ifOld: CALL.ifOld }),
   );
   if (result.kind !== 'done') return printRefusal(result);
@@ -160,7 +159,7 @@ async function confirmLoss(flags: Flags): Promise<void> {
 }
 
 async function removeOutdated(server: ServerName, flags: Flags): Promise<void> {
-  const { named } = await serversOf(flags);
+  const { named } = await namedServersOf(flags);
   const other = otherServer(server);
   const remove = (isDryRun: boolean) => named(server).post('/store-remove-outdated', { isDryRun }, CALL);
   const allowed = await remove(true);

@@ -3,13 +3,12 @@ import type { Command } from 'commander';
 import { AdminError, LIST_MS_MAX } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { homeDirectory, optionAt } from '../../profile/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { refuseCopy } from '../copied-profile.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import {
-  clientsOf,
-  profileOf,
   requestFor,
   parseServerName,
   withProfiles,
@@ -39,10 +38,12 @@ export function addProfilesSetCommand(profiles: Command): void {
   ).action(async (args: readonly string[], { on, ...rest }: SetOptions) => {
     const changes = args.map((arg) => ({ on, ...parseChange(arg) }));
     const options = { ...rest, set: [] };
-    const profile = await profileOf(on, options, 'look');
-    const { own, peer } = clientsOf(profile);
+    const { own, peer, profile } = await serversOf(on, options);
     const saved = await saveThroughServer(on, own, peer, changes);
-    if (saved === null) refuseCopy(profile, 'profiles set, while neither server is responding');
+    if (saved === null) {
+      if (profile === null) throw new AdminError('LS_ADMIN_SILENT', 'neither server is responding');
+      refuseCopy(profile, 'profiles set, while neither server is responding');
+    }
     const found = saved ?? (await saveLocally(options, changes));
     if (found.kind !== 'done') {
       console.error(`${found.why} [${found.code}]`);

@@ -1,5 +1,6 @@
 /** Checks, compares and prints the two profiles of a pair. Starts and writes nothing. */
 import type { Command } from 'commander';
+import { parse } from 'yaml';
 import { SERVERS, type ServerName } from '../../base/index.ts';
 import {
   fullProfileText,
@@ -20,6 +21,7 @@ import { refuseCopy } from '../copied-profile.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import { isTrial } from '../lifecycle/trial.ts';
+import { jsonText } from '../terminal/json-text.ts';
 import { addProfilesSetCommand } from './profiles-set.ts';
 import {
   clientsOf,
@@ -44,9 +46,11 @@ export function addProfilesCommand(program: Command): void {
   withProfiles(
     profiles
       .command('diff')
-      .description('show the differences between the two profiles, and which values must match'),
-  ).action(async (options: TargetOptions) => {
+      .description('show the differences between the two profiles, and which values must match')
+      .option('--json', 'print JSON', false),
+  ).action(async (options: TargetOptions & Readonly<{ json: boolean }>) => {
     const found = await pairDifferences((server) => profileFile(server, options), homeDirectory(process.env));
+    if (options.json) return console.log(jsonText({ differences: found }));
     for (const { key, relation, sides } of found) {
       const must =
         relation === 'own'
@@ -65,14 +69,15 @@ export function addProfilesCommand(program: Command): void {
       .description('print a profile in full: every key with its value and an explanation')
       .argument('[server]', 'primary or secondary; default: the server on this machine', parseServerName)
       .option('--on <server>', 'the same as the argument', parseServerName)
-      .option('--secrets', 'print the secrets too, so that a server can use the output as its profile'),
+      .option('--secrets', 'print the secrets too, so that a server can use the output as its profile')
+      .option('--json', 'print JSON', false),
   ).action(show);
   addProfilesSetCommand(profiles);
 }
 
 async function show(
   named: ServerName | undefined,
-  options: TargetOptions & Readonly<{ on?: ServerName; secrets?: true }>,
+  options: TargetOptions & Readonly<{ on?: ServerName; secrets?: true; json: boolean }>,
 ): Promise<void> {
   const here = process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary';
   const request = requestFor(named ?? options.on ?? here, { ...options, set: [] }, 'look');
@@ -84,7 +89,7 @@ async function show(
     ...validated.auto.map(({ text }) => text),
   ].join(' ');
   const text = fullProfileText(title, options.secrets === true ? values : withoutSecrets(values));
-  process.stdout.write(text);
+  process.stdout.write(options.json ? `${jsonText(parse(text))}\n` : text);
   if (text !== fullProfileText(title, values))
     console.error('Secrets are hidden. To print them, add --secrets.');
 }

@@ -3,11 +3,12 @@ import type { Command } from 'commander';
 import { eventLine, describeEvent, type PairEvent } from '../../core/events/index.ts';
 import { withLocalHints } from '../../io/system/index.ts';
 import { dateText, type ServerName } from '../../base/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readMergedEvents } from './merged-events.ts';
 import { escapeUnprintableJson } from '../terminal/json-text.ts';
 import { parseSince } from '../terminal/since.ts';
-import { ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
+import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 
 type LogOptions = TargetOptions & Readonly<{ on: ServerName; since: number; orders: boolean; json: boolean }>;
 
@@ -17,7 +18,7 @@ export function addLogCommand(program: Command): void {
     .option('--orders', "show only operators' commands", false)
     .option('--json', 'print one JSON object per line', false)
     .action(async ({ on, since, orders, json, ...options }: LogOptions) => {
-      const { events, missing } = await readMergedEvents(await profileOf(on, options, 'look'), options);
+      const { events, missing } = await readMergedEvents(await serversOf(on, options), options);
       const selected = events.filter(({ at, type }) => at >= since && (!orders || type === 'order'));
       process.stdout.write(
         selected

@@ -3,7 +3,8 @@
  * is on this machine. Each server also has copies of the other's events, and of those of replaced machines.
  */
 import { otherServer, type ServerName } from '../../base/index.ts';
-import { clientsOf, profileOf, type TargetOptions, type ServerClient } from '../target-options.ts';
+import type { ReachedPair } from '../access/servers.ts';
+import { profileOf, type TargetOptions, type ServerClient } from '../target-options.ts';
 import { AdminError } from '../../admin/index.ts';
 import { mergeEvents, parseEvents, type RecordedEvents } from '../../core/events/index.ts';
 import { readEventFile, readPairLog, textOfLines } from '../../io/events/index.ts';
@@ -19,16 +20,15 @@ export type MergedEvents = Required<RecordedEvents> &
 type Bounds = Readonly<{ bytesMax?: number; timeoutMs?: number }>;
 
 export async function readMergedEvents(
-  profile: Profile,
+  { own, peer, server, profile }: ReachedPair,
   options: TargetOptions,
   bounds: Bounds = {},
 ): Promise<MergedEvents> {
-  const { own, peer } = clientsOf(profile);
-  const other = otherServer(profile.server);
+  const other = otherServer(server);
   const found = await Promise.all([
-    eventsOf(profile.server, own, () => Promise.resolve(profile), bounds),
+    eventsOf(server, own, () => Promise.resolve(profile), bounds),
     // Its profile is found if both servers run on this machine, or both profiles are on it.
-    eventsOf(other, peer, () => profileOf(other, { ...options, set: [] }, 'look'), bounds),
+    eventsOf(other, peer, async () => profile && profileOf(other, { ...options, set: [] }, 'look'), bounds),
   ]);
   return {
     events: mergeEvents(...found.map(({ events }) => events)),
@@ -40,7 +40,7 @@ export async function readMergedEvents(
 async function eventsOf(
   server: ServerName,
   client: ServerClient,
-  profile: () => Promise<Profile>,
+  profile: () => Promise<Profile | null>,
   { bytesMax, timeoutMs }: Bounds,
 ): Promise<MergedEvents> {
   try {
@@ -55,9 +55,10 @@ async function eventsOf(
     };
   }
   try {
-    const { path } = (await profile()).store;
+    const path = (await profile())?.store.path;
     // Both profiles may name the same directory, each on its own machine.
     if (
+      path !== undefined &&
       parseEvents((await readEventFile(path, bytesMax)).toString('utf8')).some(
         (event) => event.server === server,
       )

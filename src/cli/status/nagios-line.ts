@@ -2,7 +2,8 @@
  * Formats the status as one line with an exit code for Nagios. Source: the Monitoring Plugins' development
  * guidelines.
  */
-import { adviceFor, pairVerdict, type PairCondition } from '../../core/verdict/index.ts';
+import { countWithNoun } from '../../base/index.ts';
+import { adviceFor, pairVerdict, openProblems, type PairCondition } from '../../core/verdict/index.ts';
 import { stripUnprintable } from '../terminal/quote-client-id.ts';
 import type { PairStatus } from './status-screen.ts';
 
@@ -31,6 +32,32 @@ export function nagiosLine(pair: PairStatus, now = Date.now()): Readonly<{ line:
   return { line: nagiosText(text) + numbers, code };
 }
 
+/** Nagios shows the first line in its lists, and the others as details. It cuts longer output. */
+const [SUBJECTS_MAX, DETAILS_MAX] = [5, 20] as const;
+
+/** Covers all open problems. */
+export function nagiosProblems(pair: PairStatus, now = Date.now()): ReturnType<typeof nagiosLine> {
+  const verdict = pairVerdict(pair);
+  const { flow, problems, more } = openProblems({ ...pair, verdict }, now);
+  const critical = problems.filter(({ severity }) => severity === 'critical').length;
+  const count = problems.length + more;
+  const code = critical > 0 ? 2 : count > 0 ? 1 : 0;
+  const subjects = problems
+    .slice(0, SUBJECTS_MAX)
+    .map(({ subject }) => subject)
+    .join(', ');
+  const found =
+    count === 0
+      ? 'no open problems'
+      : `${countWithNoun(count, 'open problem')}: ${subjects}${count > SUBJECTS_MAX ? ' and more' : ''}`;
+  const first = nagiosText(`${NAMES[code]} - ${verdict.word}, messages ${flow.word}, ${found}`);
+  const details = problems
+    .slice(0, DETAILS_MAX)
+    .map(({ subject, text, todo }) => oneLine(`${subject}: ${text} ${todo}`));
+  return { line: [`${first} | problems=${count} critical=${critical}`, ...details].join('\n'), code };
+}
+
 /** Replaces bars, which separate the performance data, and line ends. */
-export const nagiosText = (text: string): string =>
-  `LOCKSTEP ${stripUnprintable(text).replaceAll('|', '/').replaceAll(/\s+/g, ' ')}`;
+const oneLine = (text: string): string => stripUnprintable(text).replaceAll('|', '/').replaceAll(/\s+/g, ' ');
+
+export const nagiosText = (text: string): string => `LOCKSTEP ${oneLine(text)}`;

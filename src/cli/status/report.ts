@@ -5,13 +5,14 @@
 import type { Command } from 'commander';
 import type { ServerName } from '../../base/index.ts';
 import { historyOf, type PairEvent } from '../../core/events/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { readMergedEvents, type MergedEvents } from './merged-events.ts';
 import { parseSince } from '../terminal/since.ts';
 import { writeOutput } from '../terminal/output-file.ts';
 import { reportPage, type AvailabilityReport } from './report-page.ts';
-import { ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
+import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 
 type ReportOptions = TargetOptions &
   Readonly<{ on: ServerName; since: number; output?: string; json: boolean }>;
@@ -31,10 +32,10 @@ export function addReportCommand(program: Command): void {
     .option('--output <file>', 'write the report to a file')
     .option('--json', 'write JSON instead of Markdown', false)
     .action(async ({ on, since, output, json, ...options }: ReportOptions) => {
-      const profile = await profileOf(on, options, 'look');
-      const merged = await readMergedEvents(profile, options);
+      const servers = await serversOf(on, options);
+      const merged = await readMergedEvents(servers, options);
       const { missing } = merged;
-      const report = reportOf(profile.pair.name, merged, { from: since, to: Date.now() });
+      const report = reportOf(servers.pairName, merged, { from: since, to: Date.now() });
       const text = json ? `${jsonText(report)}\n` : reportPage(report);
       if (output === undefined) process.stdout.write(text);
       else await writeOutput(output, text, REPORT_START);

@@ -20,7 +20,7 @@ import {
 } from '../../core/verdict/index.ts';
 import { withLocalHints } from '../../io/system/index.ts';
 import { lockLocation, installPaths, witnessAddress, type Profile } from '../../profile/index.ts';
-import { remoteClients, type RemoteOptions } from './remote.ts';
+import { statusServersOf, type ReachedPair } from '../access/servers.ts';
 import { exitCode, type ExitReason } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { readRestoreNote } from '../../rescue/index.ts';
@@ -29,7 +29,6 @@ import { NAGIOS_UNKNOWN, nagiosLine, nagiosText } from './nagios-line.ts';
 import { summaryScreen } from './summary-screen.ts';
 import { statusScreen, type PairStatus } from './status-screen.ts';
 import {
-  clientsOf,
   serverCommand,
   profileOf,
   requestFor,
@@ -50,7 +49,7 @@ const NO_RESPONSE_TIMEOUT_MS = 3_000;
 /** A few hundred events of each server. */
 const EVENTS_BYTES = 32 * 1024;
 
-type StatusOptions = Readonly<Record<'json' | 'all' | 'short' | 'watch' | 'nagios', boolean>> & RemoteOptions;
+type StatusOptions = Readonly<Record<'json' | 'all' | 'short' | 'watch' | 'nagios', boolean>>;
 
 export function addStatusCommand(program: Command): void {
   serverCommand(program, 'status', 'show the status of both servers')
@@ -59,39 +58,30 @@ export function addStatusCommand(program: Command): void {
     .option('--short', 'show a summary and what to do now, like lockstep without a command', false)
     .option('--watch', 'repeat the summary every two seconds', false)
     .option('--nagios', 'print one line for Nagios and similar programs, and use their exit codes', false)
-    .option(
-      '--servers <addresses>',
-      'admin ports to ask without a profile, for example 10.0.0.1:8301,10.0.0.2:8301; start with http:// if the pair has no certificates',
-    )
-    .option('--token-file <file>', 'with --servers: file with a token from `lockstep token`')
-    .option('--ca-file <file>', "with --servers: the pair's ca.crt; default: the CAs that this system trusts")
     .action(async (server: ServerName, options: TargetOptions & StatusOptions) => {
-      process.exitCode = options.nagios ? await nagios(server, options) : await showStatus(server, options);
-      // A hanging name lookup must not keep the process running.
-      // A long output must have left first.
-      process.stdout.write('', () => setTimeout(() => process.exit(), 100).unref());
+      exitSoon(
+        options.nagios
+          ? await runNagiosCheck(server, options, nagiosLine)
+          : await showStatus(server, options),
+      );
     });
 }
 
+/** A hanging name lookup must not keep the process running. A long output must have left first. */
+export function exitSoon(code: number): void {
+  process.exitCode = code;
+  process.stdout.write('', () => setTimeout(() => process.exit(), 100).unref());
+}
+
 async function showStatus(server: ServerName, options: TargetOptions & StatusOptions): Promise<number> {
-  const remote = remoteClients(options);
-  if (remote !== null) {
-    const poll = async (): Promise<{ text: string; code: number }> => {
-      const pair = await pairStatus(server, remote.own, remote.peer);
-      return { text: statusScreen(pair), code: statusExitCode(pair) };
-    };
-    return options.watch
-      ? watchScreen(poll)
-      : printStatus(await pairStatus(server, remote.own, remote.peer), options.json);
-  }
-  const profile = await profileOf(server, options, 'look');
-  if (options.watch) return watchScreen(() => short(profile, options));
+  const servers = await statusServersOf(server, options);
+  if (options.watch) return watchScreen(() => short(servers, options));
   if (options.short && !options.all && !options.json) {
-    const { text, code } = await short(profile, options);
+    const { text, code } = await short(servers, options);
     console.log(text);
     return code;
   }
-  const { own, peer } = clientsOf(profile);
+  const { own, peer } = servers;
   return printStatus(await withWaiting(pairStatus(server, own, peer), options), options.json);
 }
 
@@ -105,13 +95,21 @@ function printStatus(pair: PairStatus, isJson: boolean): number {
   return statusExitCode(pair);
 }
 
-async function short(profile: Profile, options: TargetOptions): Promise<{ text: string; code: number }> {
-  const { server, gateway, lock } = profile;
-  const { own, peer } = clientsOf(profile);
+async function short(servers: ReachedPair, options: TargetOptions): Promise<{ text: string; code: number }> {
+  const { server, own, peer, pairName, profile } = servers;
   const [pair, { events, missing }] = await Promise.all([
     withWaiting(quickPairStatus(server, own, peer), options),
-    readMergedEvents(profile, options, { bytesMax: EVENTS_BYTES, timeoutMs: TIMEOUT_MS }),
+    readMergedEvents(servers, options, { bytesMax: EVENTS_BYTES, timeoutMs: TIMEOUT_MS }),
   ]);
+  const facts = { pair, pairName, events: missing.length === 2 ? null : events, now: Date.now() };
+  if (profile === null) {
+    const site = (pair.primary ?? pair.secondary)?.lock;
+    return {
+      text: summaryScreen({ ...facts, site, hosts: { primary: '', secondary: '', share: '' } }),
+      code: statusExitCode(pair),
+    };
+  }
+  const { gateway, lock } = profile;
   const { length } = listInstances();
   if (isUnset(options) && pair.silences === undefined && pair.primary === null && pair.secondary === null) {
     const witness = length === 0 ? await (await import('../witness/summary.ts')).witnessSummary() : null;
@@ -121,8 +119,7 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
   }
   const isHere = process.env['LOCKSTEP_SERVER'] === server;
   const text = summaryScreen({
-    pair,
-    pairName: profile.pair.name,
+    ...facts,
     hosts: {
       primary: '',
       secondary: '',
@@ -131,8 +128,6 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
       [otherServer(server)]: profile.peer.host,
     },
     site: lockLocation(lock),
-    events: missing.length === 2 ? null : events,
-    now: Date.now(),
     restored:
       pair.primary === null || pair.secondary === null ? await restoredHere(profile, options) : undefined,
   });
@@ -163,11 +158,19 @@ Do now: run lockstep pairs to see the names of the other pairs.`;
 const isUnset = ({ profile }: TargetOptions): boolean =>
   process.env['LOCKSTEP_SERVER'] === undefined && profile === 'haprofile1';
 
+export async function readPairStatus(server: ServerName, options: TargetOptions): Promise<PairStatus> {
+  const { own, peer } = await statusServersOf(server, options);
+  return withWaiting(quickPairStatus(server, own, peer), options);
+}
+
 /** Reports errors of the check itself in the same form, as UNKNOWN. */
-async function nagios(server: ServerName, options: TargetOptions & StatusOptions): Promise<number> {
+export async function runNagiosCheck(
+  server: ServerName,
+  options: TargetOptions,
+  check: typeof nagiosLine,
+): Promise<number> {
   try {
-    const { own, peer } = remoteClients(options) ?? clientsOf(await profileOf(server, options, 'look'));
-    const { line, code } = nagiosLine(await withWaiting(quickPairStatus(server, own, peer), options));
+    const { line, code } = check(await readPairStatus(server, options));
     console.log(line);
     return code;
   } catch (error) {
@@ -249,10 +252,7 @@ const withSilence = (pair: PairStatus, server: ServerName, cause: Obstacle | nul
     : { ...pair, silences: { ...pair.silences, [server]: cause } };
 
 /** Adds the reasons of servers on this machine that are waiting to start. */
-async function withWaiting(
-  status: Promise<PairStatus>,
-  options: TargetOptions & RemoteOptions,
-): Promise<PairStatus> {
+async function withWaiting(status: Promise<PairStatus>, options: TargetOptions): Promise<PairStatus> {
   let pair = await status;
   for (const server of SERVERS.filter((name) => pair[name] === null && options.servers === undefined)) {
     const waiting = await waitingProcess(serverStart(requestFor(server, options, 'look')));

@@ -5,7 +5,14 @@
 import type { ServerStatus } from '../../admin/index.ts';
 import { countWithNoun, otherServer, pluralText, timeOfDay, type ServerName } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
-import { adviceFor, obstacleOf, pairVerdict, restoreAdvice, syncText } from '../../core/verdict/index.ts';
+import {
+  adviceFor,
+  obstacleOf,
+  pairVerdict,
+  restoreAdvice,
+  syncText,
+  openProblems,
+} from '../../core/verdict/index.ts';
 import { describeEvent, withoutRepeatedVerdicts, type PairEvent } from '../../core/events/index.ts';
 import type { PairStatus } from './status-screen.ts';
 import { queuesText } from '../queues/queue.ts';
@@ -53,15 +60,20 @@ export function summaryScreen({
     now,
     forced: forcedIn(events ?? [], now),
   });
+  const { flow, problems } = openProblems({ ...pair, verdict: found }, now);
   return [
     `${word}   ${pairName}   ${dayText(now)} ${timeOfDay(now)}`,
     ...wrapLines(means),
     ...(isProtected || isHidden ? [] : wrapLines(`Why: ${why}.`)),
+    ...(flow.word === 'STUCK' ? wrapLines(`${flow.word}: ${flow.means}`) : []),
     '',
     ...factLines({ pair, hosts, site, now }),
     ...unresponsiveLines([pair.primary, pair.secondary]),
     ...(events === null ? [] : recentEventLines(events, now)),
     ...advice.problems.flatMap((text) => wrapLines(text)),
+    ...(problems.some(({ command }) => command !== '')
+      ? ['lockstep problems shows the next step for each problem.']
+      : []),
     ...wrapLines(`Do now: ${advice.todo}`),
     ...((word === 'DOWN' && !isFirstStart(pair)) || word === 'NO ANSWER'
       ? ['If that does not help, see docs/EMERGENCY.md.']

@@ -4,8 +4,10 @@ import { countWithNoun } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 
 /** As in the admin API. */
-const NUMBERS_MAX = 500;
+export const NUMBERS_MAX = 500;
 const HELD_SHOWN_MAX = 20;
+const HELD_ADVICE =
+  'Pause the queue or forward, and disconnect that consumer (lockstep clients disconnect). If it is an MQTT client that is away, end its session. Then run the command again, and resume';
 
 export function parseMessageNumber(typed: string): number {
   if (!/^\s*\d{1,15}\s*$/.test(typed))
@@ -39,14 +41,15 @@ export function reportMissingNumbers(missing: readonly number[] | undefined, bro
 }
 
 /** Reports the messages that a command has left where they were. */
-export function reportHeldMessages({
-  held = 0,
-  heldNumbers = [],
-}: Readonly<{ held?: number | undefined; heldNumbers?: readonly number[] | undefined }>): void {
+export function reportHeldMessages(
+  {
+    held = 0,
+    heldNumbers = [],
+  }: Readonly<{ held?: number | undefined; heldNumbers?: readonly number[] | undefined }>,
+  advice = HELD_ADVICE,
+): void {
   if (held === 0) return;
   const numbers = `${heldNumbers.slice(0, HELD_SHOWN_MAX).join(', ')}${held > HELD_SHOWN_MAX ? ', …' : ''}`;
-  console.error(
-    `left ${countWithNoun(held, 'message')} that a consumer holds: ${numbers}. Pause the queue and disconnect that consumer (lockstep clients disconnect), or pause that forward. Then run the command again`,
-  );
+  console.error(`left ${countWithNoun(held, 'message')} that a consumer holds: ${numbers}. ${advice}`);
   process.exitCode = exitCode('refused');
 }

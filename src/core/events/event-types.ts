@@ -2,7 +2,14 @@
  * Defines the event types: everything that a server records about its pair, with the names of the fields. The event
  * log, `lockstep log`, the triggers of a profile with their checks, and the manual all use this table.
  */
-import { bytesText, durationText, pluralText, STALL_CAUSES } from '../../base/index.ts';
+import {
+  bytesText,
+  durationText,
+  pluralText,
+  STALL_CAUSES,
+  PROBLEM_AREAS,
+  PROBLEM_SEVERITIES,
+} from '../../base/index.ts';
 
 export type EventField = Readonly<{
   kind: 'text' | 'number';
@@ -179,6 +186,24 @@ export const eventTypes = {
       ),
     },
     ({ word, former, why }) => `${word}, previously ${former}${because(why)}`,
+  ),
+  problem: lasting(
+    'An [open problem](problems.md) has started, has another severity, or is over. Only triggers get this event; the log has its causes.',
+    {
+      subject: text('What it is about.', 'Queue orders'),
+      area: choice(`${PROBLEM_AREAS.join(', ')}.`, 'queue', PROBLEM_AREAS),
+      name: text(
+        'The name of the queue, forward, service, address or repository; otherwise empty.',
+        'orders',
+      ),
+      severity: choice('warning or critical.', 'warning', PROBLEM_SEVERITIES),
+      why: text('The problem; empty once it is over.', '200 messages: no consumer is connected.'),
+      todo: text('The next step.', 'Start the consuming program.'),
+    },
+    ({ subject, why, todo }) =>
+      why === ''
+        ? `reports that a problem is over: ${subject}`
+        : `reports a problem. ${subject}: ${why} ${todo}`,
   ),
   state: lasting(
     'The state of this server has changed.',

@@ -21,7 +21,7 @@ export function describeEvent(event: EventPayload): string {
   return describe(event.fields).replaceAll(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]+/gu, ' ');
 }
 
-/** Returns the subject of a lasting event. A later event with the same subject replaces it. */
+/** Returns what an event is about. Each subject has its own alerts, and a later event replaces a lasting one. */
 export function subjectOf({ type, fields }: EventPayload): string {
   switch (type) {
     case 'need':
@@ -38,6 +38,16 @@ export function subjectOf({ type, fields }: EventPayload): string {
       return `named queue ${fields.queue}`;
     case 'forward':
       return `forward ${fields.forward}`;
+    case 'problem':
+      return fields.subject;
+    case 'certificate':
+      return `certificate ${fields.name} (${fields.file})`;
+    case 'doctor':
+      return `doctor ${fields.about}`;
+    case 'aside':
+      return `aside ${fields.repository}`;
+    case 'dropped':
+      return `dropped ${fields.queue}`.trimEnd();
     default:
       return type;
   }
@@ -48,6 +58,7 @@ export function subjectOf({ type, fields }: EventPayload): string {
  * because clients come and go.
  */
 export const endsCondition = ({ type, fields }: EventPayload): boolean =>
+  (type === 'problem' && fields.why === '') ||
   (type === 'salvage' && fields.present === 'decided') ||
   (type === 'queue' && fields.present === 'read again') ||
   (type === 'named-queue' &&

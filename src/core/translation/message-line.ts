@@ -109,8 +109,13 @@ const mqttBodyJson = (payload: Buffer): JsonObject => ({
   body: isUtf8(payload) ? payload.toString() : { data: payload.toString('base64') },
 });
 
-/** `address`: for a line that has none. `now`: pair time. */
-export type ImportTerms = Readonly<{ address: string; now: number }> &
+/** `address`: for a line that has none. `now`: pair time. `id`: for a handwritten message that has none. `packetBytesMax`: that of MQTT, whose properties can be very many. */
+export type ImportTerms = Readonly<{
+  address: string;
+  now: number;
+  id?: () => string;
+  packetBytesMax?: number;
+}> &
   Pick<IncomingTerms, 'naming' | 'clock'>;
 
 /** Throws `LineError`. */
@@ -118,7 +123,7 @@ export function importLine(
   line: string,
   terms: ImportTerms,
 ): Readonly<{ content: MessageContent; letter: ExportTerms['letter'] }> {
-  const json = objectIn(line);
+  const json = completed(objectIn(line, SEPARATORS_MAX + (terms.packetBytesMax ?? 0)), terms);
   const { deadLetter } = json;
   const letter = isObject(deadLetter)
     ? {
@@ -127,6 +132,26 @@ export function importLine(
       }
     : null;
   return { content: contentFrom(json, terms), letter };
+}
+
+const isExported = (json: JsonObject): boolean => 'number' in json && 'protocol' in json;
+
+/** Gives a handwritten message what a JMS library would add. An exported one stays exactly as it was. */
+function completed(json: JsonObject, { id }: ImportTerms): JsonObject {
+  const [{ body, protocol }, headers] = [json, json['headers'] ?? {}];
+  if (
+    id === undefined ||
+    isExported(json) ||
+    protocol === 'mqtt' ||
+    !isObject(headers) ||
+    !SECTION_KEYS.some((key) => key in json)
+  )
+    return json;
+  return {
+    ...(isObject(body) && 'map' in body && { annotations: { 'x-opt-jms-msg-type': { byte: 2 } } }),
+    ...json,
+    headers: { ...headers, messageId: headers['messageId'] ?? id() },
+  };
 }
 
 function contentFrom(json: JsonObject, terms: ImportTerms): MessageContent {
@@ -138,7 +163,8 @@ function contentFrom(json: JsonObject, terms: ImportTerms): MessageContent {
   if (protocol !== 'amqp' && protocol !== 'mqtt') return expected('protocol', '"amqp" or "mqtt"');
   refuseUnknownKeys(json, KEYS[protocol]);
   const encoded = optional('encoded', bytesFrom);
-  if (SECTION_KEYS.some((key) => key in json) === (encoded !== null))
+  // An export has neither for a message that is only a header.
+  if (SECTION_KEYS.some((key) => key in json) ? encoded !== null : encoded === null && !isExported(json))
     throw new LineError('it must have either a body with its headers and properties, or the key "encoded"');
   const named = {
     isText: optional('isText', flagFrom) ?? false,
@@ -188,15 +214,17 @@ function contentFrom(json: JsonObject, terms: ImportTerms): MessageContent {
   };
 }
 
-function objectIn(line: string): JsonObject {
+function objectIn(line: string, separatorsMax: number): JsonObject {
   if (line.startsWith('[') || line === '{')
     throw new LineError(
       `each message must be one JSON object on one line. Convert the file with jq -c '${line === '{' ? '.' : '.[]'}'`,
     );
-  if (line.length > SEPARATORS_MAX)
+  if (line.length > separatorsMax)
     for (let count = 0, separator = /[,[{]/g; separator.test(line); count += 1)
-      if (count === SEPARATORS_MAX)
-        throw new LineError('it has too many values. Put a body of this size into base64');
+      if (count === separatorsMax)
+        throw new LineError(
+          `it has too many values; the limit is ${separatorsMax}. Put a body of this size into base64`,
+        );
   let json: unknown;
   try {
     json = JSON.parse(line);

@@ -1,5 +1,6 @@
 /** Warns of certificates for clients that expire soon or have expired. */
 import { dateText, type ServerName } from '../../base/index.ts';
+import type { FoundProblem } from './problem.ts';
 
 const WARNING_MS = 30 * 86_400_000;
 
@@ -8,14 +9,22 @@ export const RENEW_CERTIFICATE =
 
 export type CertificateReport = Readonly<{ file: string; until: number }>;
 
-export const certificateProblems = (
-  both: readonly (Readonly<{ server: ServerName; certificate?: CertificateReport | undefined }> | null)[],
+export function certificateProblem(
+  server: ServerName,
+  certificate: CertificateReport | undefined,
   now: number,
-): string[] =>
-  both.flatMap((status) => {
-    if (status?.certificate === undefined || status.certificate.until - now > WARNING_MS) return [];
-    const { file, until } = status.certificate;
-    return [
-      `The certificate ${file} of the ${status.server} ${until < now ? 'expired' : 'expires'} on ${dateText(until)}.`,
-    ];
-  });
+): FoundProblem[] {
+  if (certificate === undefined || certificate.until - now > WARNING_MS) return [];
+  const { file, until } = certificate;
+  const text = `The certificate ${file} of the ${server} ${until < now ? 'expired' : 'expires'} on ${dateText(until)}.`;
+  return [
+    {
+      subject: 'Certificate',
+      area: 'certificate',
+      severity: until < now ? 'critical' : 'warning',
+      text,
+      todo: RENEW_CERTIFICATE,
+      isUrgent: true,
+    },
+  ];
+}

@@ -2,7 +2,7 @@
  * Derives from the states of both servers whether the pair is in service, whether messages are safe, and what
  * to do. Screens, alerts, events and health checks use it.
  */
-export { adviceFor, wrongSecretAdvice } from './advice.ts';
+export { adviceFor, pairTodo, lostContactTexts, wrongSecretAdvice } from './advice.ts';
 export { forceLoss, type ForceLoss } from './force-loss.ts';
 export {
   collectsNothing,
@@ -21,6 +21,7 @@ export {
   dropReasonsText,
   FULL_FROM,
   isQueueReportFull,
+  lacksConsumer,
   notCollectedText,
   queueNotes,
   queueOriginText,
@@ -36,7 +37,7 @@ export {
   type QueueFlow,
   type QueueReport,
 } from './queue-report.ts';
-export { isQueueFound, QUEUE_SORTS, sortQueues, type QueueSort } from './queue-order.ts';
+export { familyPlaces, isQueueFound, QUEUE_SORTS, sortQueues, type QueueSort } from './queue-order.ts';
 export {
   rateText,
   STALL_LABELS,
@@ -52,9 +53,12 @@ export { syncText, throttlingText } from './replication-text.ts';
 export { dependsOn, riskText, verdict, type Risk, type ServerVerdict } from './verdict.ts';
 export { RENEW_CERTIFICATE } from './certificate-report.ts';
 export {
-  failingDiskText,
+  frequentRepairsText,
   lossesText,
   lostMessages,
   type DamageLoss,
   type IntegrityReport,
 } from './store-report.ts';
+export { DEAD_LETTER_ADVICE } from './message-problems.ts';
+export type { Problem } from './problem.ts';
+export { FLOW_WORDS, openProblems, PAIR_SUBJECT, type OpenProblems } from './problems.ts';

@@ -15,6 +15,7 @@ export type ProfileReport = Readonly<{
 /** `todo`: follows "Do now". */
 export type ProfileProblem = Readonly<{
   kind: 'error' | 'edited' | 'different' | 'restart';
+  subject: string;
   text: string;
   todo: string;
 }>;
@@ -36,12 +37,14 @@ export function profileProblems(
     if (error !== undefined)
       problems.push({
         kind: 'error',
+        subject: `Profile of the ${server}`,
         text: `The ${server} would not start with its profile: ${error}.`,
         todo: `correct the profile of the ${server}, then run lockstep apply there`,
       });
     else if (edited.length > 0)
       problems.push({
         kind: 'edited',
+        subject: `Profile of the ${server}`,
         text: `The profile of the ${server} was edited and not applied: ${keysText(edited)}.`,
         todo: `run lockstep apply on the ${server}`,
       });
@@ -55,12 +58,14 @@ export function profileProblems(
   if (different.length > 0)
     problems.push({
       kind: 'different',
+      subject: 'Profiles',
       text: `The two servers run with different settings: ${keysText(different)}.`,
       todo: 'run lockstep apply on either server',
     });
   if (waiting.length > 0)
     problems.push({
       kind: 'restart',
+      subject: 'New settings',
       text: `The ${waiting.map(({ server }) => server).join(' and the ')} must be restarted for ${keysText(restartKeys)}.`,
       todo: 'run lockstep apply --restart',
     });

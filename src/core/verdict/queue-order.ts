@@ -33,3 +33,16 @@ export function isQueueFound(name: string, search: string): boolean {
   const wanted = search.trim().toLowerCase();
   return matchesPattern(name.toLowerCase(), wanted.includes('*') ? wanted : `*${wanted}*`);
 }
+
+/** Returns how many queues match a pattern, and those of them and of their dead letters that have messages. */
+export function familyPlaces(
+  all: readonly QueueReport[],
+  pattern: string,
+): Readonly<{ queues: number; places: readonly Readonly<{ queue: string; name: string }>[] }> {
+  const family = all.filter(({ name }) => matchesPattern(name, pattern));
+  const places = family.flatMap(({ name: queue, messages, deadLetters }) => [
+    ...(messages > 0 ? [{ queue, name: queue }] : []),
+    ...(deadLetters > 0 ? [{ queue, name: `DLQ.${queue}` }] : []),
+  ]);
+  return { queues: family.length, places: [...new Map(places.map((place) => [place.name, place])).values()] };
+}

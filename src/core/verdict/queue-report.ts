@@ -10,7 +10,7 @@ export function unknownQueueText(name: string, quoted: string): string {
   const remedy = name.startsWith('$queue/')
     ? 'name it without $queue/, which only its topic has'
     : name.startsWith('DLQ.')
-      ? 'for dead letters, name the queue that they came from. `queue browse` and `queue purge` have --dead-letters'
+      ? 'for dead letters, name the queue that they came from'
       : '`lockstep queue list` shows all queues that clients share';
   return `there is no queue ${quoted}; ${remedy}`;
 }
@@ -83,6 +83,8 @@ export type QueueReport = QueueFacts & {
     /** A durable subscription that collects nothing, because the rules did not allow its topic. */
     isSuspended?: boolean | undefined;
     isPaused?: boolean | undefined;
+    /** Its messages are meant to stay, so it needs no consumer. */
+    isParked?: boolean | undefined;
     messages: number;
     bytes: number;
     fill: number;
@@ -104,7 +106,7 @@ export const queueOriginText = ({ origin = 'profile' }: Pick<QueueReport, 'origi
 export const isQueueReportFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
 
 /** Nobody may be watching a subscription, and when it is full it drops messages or stops a whole topic. */
-const isFillingUp = ({ origin, fill }: QueueReport): boolean =>
+export const isFillingUp = ({ origin, fill }: QueueReport): boolean =>
   origin === 'subscription' && fill >= 0.5 && fill < FULL_FROM;
 
 /** The queues that a status leaves out, and how many of them need attention if the server is active. */
@@ -133,9 +135,10 @@ export function queueSeverity(queue: QueueReport, now: number): 0 | 1 | 2 {
 /** A queue may wait for a consumer until it has this many messages, or one of this age. */
 const [WAITING_MAX, WAITING_MS_MAX] = [10_000, 300_000] as const;
 
-const lacksConsumer = ({ cause }: QueueStall): boolean => cause === 'noConsumer' || cause === 'selector';
+export const lacksConsumer = ({ cause }: QueueStall): boolean =>
+  cause === 'noConsumer' || cause === 'selector';
 
-function isStuck(
+export function isStuck(
   { stall, messages, oldestAt, waitingSince = oldestAt, origin }: QueueReport,
   now: number,
 ): boolean {
@@ -196,6 +199,7 @@ export function queueRemarks(queue: QueueReport): string[] {
 
 const stateNotes = (queue: QueueReport): string[] => [
   ...(isFillingUp(queue) ? [`${Math.floor(queue.fill * 100)} % full`] : []),
+  ...(queue.isParked === true ? ['parked: its messages are meant to stay'] : []),
   ...queueNotes(queue, true),
   ...(queue.isSuspended === true ? [SUSPENDED_TEXT] : []),
   ...(queue.state === 'leftOver' ? [leftOverText(queue)] : []),
@@ -210,7 +214,7 @@ export const dropAccountText = ({ origin, drops }: DropAccount): string =>
 const leftOverText = ({ name, mayBeInOtherProfile = false }: QueueReport): string =>
   mayBeInOtherProfile
     ? "not in this server's profile, but the servers have different queues; run lockstep apply on either server"
-    : `no longer in any profile; to remove it: lockstep queue end ${shellQuote(name)}`;
+    : `no longer in any profile; to remove it: lockstep queue delete ${shellQuote(name)}`;
 
 export const notCollectedText = (why = ''): string =>
   `not declared yet, so no messages are collected${why === '' ? '' : `: ${why}`}`;

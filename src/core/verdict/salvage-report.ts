@@ -1,5 +1,6 @@
 /** Defines what a server reports about missing messages that were or may have been acknowledged, and the words for it. */
 import { countText, countWithNoun, type ServerName } from '../../base/index.ts';
+import type { FoundProblem } from './problem.ts';
 import { lossesText, type IntegrityReport } from './store-report.ts';
 
 export type SalvageReport = Readonly<{
@@ -13,8 +14,7 @@ export type SalvageReport = Readonly<{
   isExact: boolean;
 }>;
 
-/** `todo`: follows "Do now". */
-export type SalvageProblem = Readonly<{ text: string; todo: string }>;
+const MISSING = { area: 'store', severity: 'critical', isUrgent: true } as const;
 
 export function salvageProblems(
   statuses: readonly (Readonly<{
@@ -22,11 +22,13 @@ export function salvageProblems(
     salvage?: readonly SalvageReport[] | undefined;
     integrity?: Pick<IntegrityReport, 'lost'> | undefined;
   }> | null)[],
-): SalvageProblem[] {
+): FoundProblem[] {
   const reports = new Map(statuses.flatMap((one) => one?.salvage ?? []).map((one) => [one.id, one]));
   const setAside = [...reports.values()].map((report) => {
     const { id, server } = report;
     return {
+      ...MISSING,
+      subject: `Missing messages ${id}`,
       text: `The pair is missing ${messagesText(report)}. The ${server} has a copy.`,
       todo: `run lockstep salvage send ${server} ${id} on the machine of the ${server} to publish the missing messages, or lockstep salvage dismiss ${server} ${id} to do without them`,
     };
@@ -40,6 +42,8 @@ export function salvageProblems(
   return [
     ...setAside,
     {
+      ...MISSING,
+      subject: 'Lost messages',
       text: `The pair has lost ${lossesText(lost)}.`,
       todo: 'have the lost messages sent again if you can, and run lockstep store confirm-loss',
     },

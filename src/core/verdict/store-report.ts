@@ -27,9 +27,13 @@ export function lossesText(losses: readonly DamageLoss[]): string {
 }
 
 /** Returns null unless the store keeps getting damaged. */
-export function failingDiskText(server: ServerName, repairs: readonly number[], now: number): string | null {
+export function frequentRepairsText(
+  server: ServerName,
+  repairs: readonly number[],
+  now: number,
+): string | null {
   const { length } = repairs.filter((at) => now - at < FAILING_DISK.days * 86_400_000);
   return length < FAILING_DISK.repairs
     ? null
-    : `The store of the ${server} was repaired ${length} times in ${FAILING_DISK.days} days. Replace its disk.`;
+    : `The store of the ${server} was repaired ${length} times in ${FAILING_DISK.days} days.`;
 }

@@ -19,6 +19,7 @@ export {
 } from './options.ts';
 export { ownerOf, sizeOf } from './messages/batch.ts';
 export { MessageChange, type ChangeAction } from './messages/message-change.ts';
+export { MessageMatcher, type MessageConditions } from './messages/message-conditions.ts';
 export { type ImportObstacle } from './messages/message-import.ts';
 export { MessageSearch, queueIdOf, STEP_MS, type MessageChoice } from './messages/message-search.ts';
 export { type MessageTally } from './messages/message-tally.ts';

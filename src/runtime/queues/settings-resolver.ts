@@ -10,6 +10,7 @@ import {
   QUEUE_SETTING_KEYS,
   QUEUE_SETTINGS,
   includesFeature,
+  LATEST_FEATURE,
   type QueueSettingKey,
   type QueueSettingValues,
 } from '../../base/index.ts';
@@ -94,6 +95,14 @@ export class SettingsResolver {
     return { values, sources };
   }
 
+  /** The same as `explain` for this one setting, but fast enough for each status. */
+  isParked(queue: ClientQueue): boolean {
+    const isMentioned =
+      queue.terms?.ownSettings?.includes('"parked"') === true ||
+      Object.values(this.#deps.patterns()).some(({ parked }) => parked);
+    return isMentioned && this.#wanted(queue).values.parked;
+  }
+
   /** Returns the settings that come before all patterns of `queueSettings`. */
   ownOf(queue: ClientQueue): SomeSettings {
     return this.#ownLayer(queue)?.values ?? {};
@@ -103,7 +112,7 @@ export class SettingsResolver {
     const isInUse = this.#deps.isFormatInUse();
     // Until then, a queue of the profile has no terms at all.
     const earlier = queue.origin === 'profile' ? 'declaredQueues' : 'managedQueues';
-    const newest = isInUse ? 'inheritedSettings' : earlier;
+    const newest = isInUse ? LATEST_FEATURE : earlier;
     const layers = [
       this.#ownLayer(queue),
       ...(isInUse ? this.#patternLayers(queue) : []),

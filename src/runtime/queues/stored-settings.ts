@@ -34,7 +34,7 @@ export function withSettings(
   };
 }
 
-/** The reverse of `withSettings`. `unused`: supplies the values that a queue without backoff does not store. */
+/** The reverse of `withSettings`. `unused`: supplies `parked`, and the values that a queue without backoff does not store. */
 export const settingsOf = (
   { settings: { bounds, failuresMax }, terms = {} }: Omit<DeclaredQueue, 'name'>,
   unused = QUEUE_DEFAULTS,
@@ -49,6 +49,7 @@ export const settingsOf = (
   redeliveryMultiplier: terms.redelivery?.multiplier ?? unused.redeliveryMultiplier,
   redeliveryDelayMax: terms.redelivery?.delayMaxMs ?? unused.redeliveryDelayMax,
   keepOrder: terms.keepsOrder === true,
+  parked: unused.parked,
 });
 
 export function hasSameSettings(a: DeclaredQueue, b: DeclaredQueue): boolean {

@@ -8,24 +8,30 @@ import {
   type ApiRefusal,
   type QueueUse,
 } from '../../admin/index.ts';
+import { turnsOf, type SlicedWork } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   fromDeadLetter,
   isDeadLetterQueue,
   isInternalAddress,
+  readMessage,
   type MessageQueue,
   type QueuedMessage,
 } from '../../core/broker/index.ts';
 import { toMqtt } from '../../core/translation/index.ts';
 import { backlogOf, deadLetterOwnerOf, forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import { MessageMatcher, ownerOf, type MessageConditions } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { forwardApiErrors, queueApiErrors } from '../errors.ts';
 import { doneResult, endpoint, refusedResult, type AuditEntry } from './admin-endpoint.ts';
+import { conditionsIn, conditionsShape, termsText, hasConditions } from './message-conditions.ts';
 import { LISTED_BYTES_MAX, messageSchema, messageViewOf } from './message-view.ts';
 
 const [COUNT_USUAL, COUNT_MAX] = [20, 500] as const;
 /** A page ends with the message with which it has read this many bytes. */
 const PAGE_BYTES = 1024 * 1024;
+/** A page also ends after this time. */
+const SEARCH_MS = 5_000;
 /** Maximum number of bytes in one answer with a part of a payload. */
 const PART_BYTES = 2 * 1024 * 1024;
 
@@ -60,39 +66,75 @@ export const browseEndpoint = endpoint({
   meaning: `Returns a page of queued messages, oldest first, with the first ${LISTED_BYTES_MAX} bytes of each payload. The messages stay queued.`,
   requestSchema: z.strictObject({
     ...whereShape,
+    ...conditionsShape,
     from: z.int().min(0).optional().describe('The lowest message number; default: the oldest message.'),
     count: z
       .int()
       .min(1)
       .max(COUNT_MAX)
       .optional()
-      .describe(`Up to ${COUNT_MAX}; default: ${COUNT_USUAL}. A page of large messages has fewer.`),
+      .describe(
+        `Up to ${COUNT_MAX}; default: ${COUNT_USUAL}. A page of large messages has fewer. With conditions, a page may be empty although more follow.`,
+      ),
   }),
-  expectedBody: `source and name, and optionally from and count (up to ${COUNT_MAX})`,
+  expectedBody: `source and name, and optionally conditions, from and count (up to ${COUNT_MAX})`,
   bodyBytesMax: () => CLIENT_BYTES_MAX,
   responseSchema: resultSchema({
     messages: listOf(browsedMessageSchema),
     next: z.number().nullable().describe('`from` for the next page; null if there are no more messages.'),
-    total: z.number().describe('Number of messages on all pages.'),
+    total: z.number().describe('Number of messages in the queue, regardless of the conditions.'),
   }),
   needsActive: () => true,
-  event: (body) => auditEntry(body, body.from === undefined ? '' : ` from ${body.from}`),
-  handle: (server, { from = 0, count = COUNT_USUAL, ...where }) => {
-    const found = find(server, where);
-    if ('kind' in found) return found;
-    const messages: BrowsedMessage[] = [];
-    const total = found.queue?.length ?? 0;
-    let [read, bytes] = [0, 0];
-    for (const queued of found.queue?.since(from) ?? []) {
-      if (read === count || bytes >= PAGE_BYTES) return doneResult({ messages, next: queued.number, total });
-      if (isVisible(queued))
-        messages.push(browsedViewOf(queued, found.hasDeadLetters, server.broker.headers.toWall));
-      read += 1;
-      bytes += queued.message.bytes + queued.message.address.length;
-    }
-    return doneResult({ messages, next: null, total });
+  event: ({ source, name, from, count: _, ...conditions }) =>
+    auditEntry({ source, name }, (from === undefined ? '' : ` from ${from}`) + termsText(conditions)),
+  handle: (server, body) => {
+    const conditions = conditionsIn(body);
+    if ('kind' in conditions) return conditions;
+    return turnsOf(server.clock).run(readPage(server, body, conditions));
   },
 });
+
+function* readPage(
+  server: ServerContext,
+  {
+    from = 0,
+    count = COUNT_USUAL,
+    ...where
+  }: Where & Readonly<{ from?: number | undefined; count?: number | undefined }>,
+  conditions: MessageConditions,
+): SlicedWork<
+  ApiRefusal | Readonly<{ kind: 'done'; messages: BrowsedMessage[]; next: number | null; total: number }>
+> {
+  const {
+    broker: { headers },
+    clock,
+  } = server;
+  const messages: BrowsedMessage[] = [];
+  let matcher: MessageMatcher | undefined;
+  const isSearch = hasConditions(conditions);
+  const end = clock.now() + SEARCH_MS;
+  for (let [next, bytes] = [from, 0]; ;) {
+    // The queue may have ended since the last turn.
+    const found = find(server, where);
+    if ('kind' in found) return found;
+    const queued = found.queue?.from(next) ?? null;
+    if (queued === null || messages.length === count || bytes >= PAGE_BYTES || clock.now() >= end)
+      return doneResult({ messages, next: queued?.number ?? null, total: found.queue?.length ?? 0 });
+    if (readMessage(queued) === null) {
+      next = queued.number + 1;
+      continue;
+    }
+    matcher ??= new MessageMatcher(headers, conditions, found.hasDeadLetters);
+    const steps = matcher.stepsFor(queued);
+    if (isVisible(queued) && matcher.matches(queued)) {
+      messages.push(browsedViewOf(queued, found.hasDeadLetters, headers.toWall));
+      bytes += queued.message.bytes + queued.message.address.length;
+    }
+    next = queued.number + 1;
+    // Without conditions, the size of a page limits the work.
+    if (isSearch || !isVisible(queued)) yield steps;
+  }
+}
 
 export const payloadEndpoint = endpoint({
   role: 'decide',
@@ -159,6 +201,12 @@ function find({ broker, connections, profile }: ServerContext, { source, name }:
   }
   const isForward = source === 'forward' || source === 'forwardDeadLetters';
   const owner = broker.queues.get(isForward ? forwardQueueName(name) : name);
+  if (
+    source === 'queue' &&
+    owner === null &&
+    broker.queues.get(ownerOf(name))?.settings.readers === 'clients'
+  )
+    return { queue: null, hasDeadLetters: true };
   if (owner?.settings.readers !== (isForward ? 'server' : 'clients'))
     return isForward
       ? refusedResult(

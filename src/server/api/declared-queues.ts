@@ -9,7 +9,7 @@ import {
   type DeclaredQueueView,
 } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { isQueueFound, QUEUE_SORTS, sortQueues } from '../../core/verdict/index.ts';
+import { isQueueFound, QUEUE_SORTS, sortQueues, lacksConsumer } from '../../core/verdict/index.ts';
 import type { ServerContext } from '../context.ts';
 import { groupNamed, sharedSubscriptionReport } from '../queues/shared-subscriptions.ts';
 import { deadLetterSchema, DEAD_LETTERS_SHOWN_MAX, listDeadLetters } from './dead-letters.ts';
@@ -47,6 +47,7 @@ export const declaredQueueSchema = z.object({
       'A durable subscription that keeps its messages but collects none, because the rules did not allow its topic.',
     ),
   isPaused: z.boolean().optional().describe('An operator has paused delivery.'),
+  isParked: z.boolean().optional().describe('Its messages are meant to stay, so it needs no consumer.'),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,
@@ -149,7 +150,8 @@ export function* queueReportsOf(server: QueueListDeps, names = sharedQueueNames(
   for (const name of names) {
     if (server.broker.queues.get(name) === null && !Object.hasOwn(server.profile.queues, name)) continue;
     const flow = server.queueMeter?.flowOf(server.broker.groups.queue(name));
-    const row = Object.assign(rowOf(server, name), factsOf(name), flow ?? {});
+    const row: Row = Object.assign(rowOf(server, name), factsOf(name), flow ?? {});
+    if (row.isParked === true && row.stall && lacksConsumer(row.stall)) Object.assign(row, { stall: null });
     const isInDoubt = row.state === 'leftOver' && server.settings?.differs('queues') === true;
     yield isInDoubt ? { ...row, mayBeInOtherProfile: true } : row;
   }
@@ -235,8 +237,9 @@ const isShared = (
     origin === 'operator' ||
     (origin === 'automatic' && queues.get(sourceQueueOf(name)) === null));
 
-function rowOf({ broker, profile }: QueueReportDeps, name: string): Omit<Row, 'fill'> {
-  const { queue, terms, origin = 'profile' } = broker.queues.get(name) ?? {};
+function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Omit<Row, 'fill'> {
+  const found = broker.queues.get(name);
+  const { queue, terms, origin = 'profile' } = found ?? {};
   const isInProfile = Object.hasOwn(profile.queues, name);
   return {
     name,
@@ -244,6 +247,7 @@ function rowOf({ broker, profile }: QueueReportDeps, name: string): Omit<Row, 'f
     origin: isInProfile || origin === 'temporary' ? 'profile' : origin,
     ...(terms?.isSuspended === true ? { isSuspended: true } : {}),
     ...(terms?.isPaused === true ? { isPaused: true } : {}),
+    ...(found !== null && resolver?.isParked(found) === true ? { isParked: true } : {}),
     messages: queue?.length ?? 0,
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.oldestAt ?? null,

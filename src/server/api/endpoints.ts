@@ -34,7 +34,14 @@ import { metricsEndpoint } from './metrics-endpoint.ts';
 import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';
 import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './profile.ts';
 import { longestQueuesEndpoint } from './longest-queues.ts';
-import { pairEndpoint, watchEndpoint, webLinkEndpoint, webSessionEndpoint, whoamiEndpoint } from './pair.ts';
+import {
+  pairEndpoint,
+  watchEndpoint,
+  webLinkEndpoint,
+  webSessionEndpoint,
+  whoamiEndpoint,
+  problemsEndpoint,
+} from './pair.ts';
 import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
 import { publishEndpoint } from './publish.ts';
 import { retainedDeletionEndpoint, retainedEndpoint } from './retained.ts';
@@ -71,6 +78,7 @@ import {
 export const endpoints = {
   'GET /status': statusEndpoint,
   'GET /pair': pairEndpoint,
+  'GET /problems': problemsEndpoint,
   'GET /watch': watchEndpoint,
   'GET /metrics': metricsEndpoint,
   'GET /events': eventsEndpoint,

@@ -31,7 +31,10 @@ export async function latestEvents(
 ): Promise<Buffer> {
   // The active server reports the verdict for both.
   const isOwn = ({ type }: PairEvent): boolean => type !== 'verdict' || serves(pair.state);
-  const conditions = recorder.conditions.filter(isOwn).map(eventLine).join('');
+  const conditions = recorder.conditions
+    .filter((event) => isOwn(event) && event.type !== 'problem')
+    .map(eventLine)
+    .join('');
   return Buffer.concat([Buffer.from(conditions), await readEventFile(profile.store.path, bytes)]);
 }
 

@@ -5,9 +5,10 @@ import {
   historyOf,
   totalDuration,
   timelineOf,
-  describeEvent,
   withoutRepeatedVerdicts,
   PAIR_CONDITIONS,
+  EVENT_LABELS,
+  eventSentence,
   type PairEvent,
   type RecordedEvents,
   type TimeRange,
@@ -47,6 +48,7 @@ const responseSchema = z.object({
       server: serverNameSchema.nullable().describe('The server that reported it.'),
       word: word.nullable().describe('The verdict, if the event is one.'),
       text: z.string(),
+      label: z.string().optional().describe('The type in plain words. Absent in older releases.'),
     }),
   ).describe('Newest first.'),
   missing: z.string().nullable().describe('Why the events of the other server are missing.'),
@@ -94,12 +96,13 @@ export function summariseHistory(
     ...interruptions.map((gap) => ({
       at: gap.from,
       type: 'interruption',
+      label: 'Interruption',
       server: null,
       word: null,
       text: `No server was active for ${secondsText(gap.to - gap.from)}.`,
     })),
-  ].filter(({ type, word: verdict, text }) =>
-    `${type} ${verdict ?? ''} ${text}`.toLowerCase().includes(search.toLowerCase()),
+  ].filter(({ type, label = '', word: verdict, text }) =>
+    `${type} ${label} ${verdict ?? ''} ${text}`.toLowerCase().includes(search.toLowerCase()),
   );
   return {
     from,
@@ -119,9 +122,15 @@ export function summariseHistory(
 function rowOf(event: PairEvent): Row {
   const { at, type, server } = event;
   if (event.type !== 'verdict')
-    return { at, type, server, word: null, text: `${server}: ${describeEvent(event)}` };
+    return { at, type, server, word: null, label: EVENT_LABELS[type], text: eventSentence(event) };
   const { word: found, why } = event.fields;
-  return { at, type, server, word: found as Row['word'], text: why }; // The table of events lists the same words.
+  return {
+    at,
+    type,
+    server,
+    word: found as Row['word'],
+    text: why.replace(/(?<=\. )[ps](?=\w+ary:)/, (first) => first.toUpperCase()),
+  }; // The table of events lists the same words.
 }
 type Row = z.infer<typeof responseSchema>['events'][number];
 

@@ -38,8 +38,8 @@ export async function recordTally(
 export function recordInterrupted(
   server: Pick<ServerContext, 'queueMessages' | 'recorder' | 'eventReplication'>,
 ): void {
-  server.queueMessages.onInterrupted = ({ by, text, ...entry }) => {
-    recordCommand(server, entry, by, { kind: 'interrupted', why: text });
+  server.queueMessages.onInterrupted = ({ by, text, order, why }) => {
+    recordCommand(server, { order, why }, by, { kind: 'interrupted', why: text });
     return server.eventReplication.flush();
   };
 }

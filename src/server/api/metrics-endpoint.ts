@@ -21,6 +21,7 @@ export const metricsEndpoint = endpoint({
         amqpSubscriptions: server.broker.queues.countOf('subscription'),
         temporaryQueues: server.broker.queues.countOf('temporary'),
       },
+      open: server.problems.current(),
       takeovers: server.takeovers.counts,
       process: await readProcessMetrics(),
       now: server.clock.wall(),

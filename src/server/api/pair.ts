@@ -1,4 +1,4 @@
-/** Returns the status of both servers, for the web console and for monitors. */
+/** Returns the status of both servers and the open problems, for the web console and for monitors. */
 import * as z from 'zod';
 import {
   AdminError,
@@ -7,13 +7,35 @@ import {
   serverNameSchema,
   timestamp,
   permissionsShape,
+  listOf,
 } from '../../admin/index.ts';
+import { PROBLEM_AREAS, PROBLEM_SEVERITIES } from '../../base/index.ts';
+import { FLOW_WORDS, openProblems } from '../../core/verdict/index.ts';
 import { otherPageOf, ownPageOf } from '../web-addresses.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { statusEndpoint } from './status.ts';
 import { seesPreviews, withoutSearchTexts } from './visibility.ts';
 
 const status = statusEndpoint.responseSchema.nullable().describe('Null: that server is not responding.');
+
+const problemsShape = {
+  flow: z.object({ word: z.enum(FLOW_WORDS), means: z.string() }),
+  problems: listOf(
+    z.object({
+      subject: z.string().describe('Unique in the list.'),
+      area: z.enum(PROBLEM_AREAS),
+      name: z.string().describe('Of the queue, forward, service, address or repository; otherwise empty.'),
+      server: serverNameSchema.nullable().describe('Null unless it concerns only this server.'),
+      severity: z.enum(PROBLEM_SEVERITIES),
+      since: timestamp,
+      text: z.string(),
+      todo: z.string(),
+      command: z.string().describe('Shows more, or takes the next step. May be empty.'),
+      holdsMessages: z.boolean(),
+    }),
+  ).describe('The worst first, with up to 100 queues.'),
+  more: z.number().describe('Number of further queues with a problem.'),
+};
 
 export const pairEndpoint = endpoint({
   role: 'look',
@@ -33,8 +55,25 @@ export const pairEndpoint = endpoint({
     primary: status,
     secondary: status,
     otherPage: z.string().nullable().describe("Address of the other server's web console."),
+    open: z
+      .object({ ...problemsShape, todo: z.string().describe('The next step if the pair is not protected.') })
+      .optional()
+      .describe('The open problems. Absent in older releases.'),
   }),
   handle: ({ statusFeed }) => statusFeed.complete(),
+});
+
+export const problemsEndpoint = endpoint({
+  role: 'look',
+  meaning: 'Returns whether the pair is protected, whether messages are moving, and the open problems.',
+  responseSchema: z.object({
+    verdict: pairEndpoint.responseSchema.shape.verdict,
+    ...problemsShape,
+  }),
+  handle: async ({ statusFeed }) => {
+    const pair = await statusFeed.current();
+    return { verdict: pair.verdict, ...openProblems(pair, pair.at) };
+  },
 });
 
 export const watchEndpoint = endpoint({

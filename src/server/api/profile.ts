@@ -113,7 +113,9 @@ export const profileChangeEndpoint = endpoint({
   role: 'decide',
   meaning: 'Changes settings in the profiles of both servers. Those that need no restart apply at once.',
   requestSchema: z.object({
-    changes: listOf(change),
+    changes: listOf(change).describe(
+      'The key `triggers.<new name>` adds an alert for a queue. Its value is JSON with the texts `queue`, `field` (messages or age), `above`, and as the recipient `like` (a trigger) and `way`.',
+    ),
     hashes: z
       .object({ primary: hash.optional(), secondary: hash.optional() })
       .describe('Hashes of the files as they were read. If a file has changed since, nothing is saved.'),

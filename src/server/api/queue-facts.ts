@@ -9,7 +9,7 @@ import type { ServerContext } from '../context.ts';
 import { fillOf } from '../queues/queue-flow.ts';
 
 export type QueueReportDeps = Pick<ServerContext, 'broker' | 'profile' | 'drops' | 'declarations'> &
-  Partial<Pick<ServerContext, 'settingsSweep'>>;
+  Partial<Pick<ServerContext, 'settingsSweep' | 'resolver'>>;
 
 const dropTotal = z.object({
   full: z.number().describe('The queue had reached its limit.'),

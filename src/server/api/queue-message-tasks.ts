@@ -25,6 +25,8 @@ export type MessageTask = Readonly<{
 
 /** Maximum number of matches in one response. */
 const FOUND_MAX = 100;
+/** A message of the largest size grows in the broker, for example by the name of the queue that it is moved to. */
+const ADDED_BYTES_MAX = 1024;
 const MIB = 1024 * 1024;
 
 const progressOf = ({
@@ -104,14 +106,16 @@ export function changeTask(
 export function importTask(
   server: ServerContext,
   body: Extract<TaskRequest, { type: 'import' }>,
+  tally?: MessageTally,
 ): MessageTask {
   const { name: queue, again = false, removesExpiry = false } = body;
   const { amqp, mqtt } = server.profile;
   const task = server.queueMessages.import({
-    ...{ queue, again, removesExpiry },
+    ...{ queue, again, removesExpiry, tally },
     naming: { topicNames: amqp.topicNames, plainAddress: amqp.plainAddress, topicPrefix: '' },
-    // Enough for base64, and for the escapes in a smaller message.
-    lineBytesMax: 1.5 * Math.max(amqp.messageSizeMax, mqtt.packetSizeMax) + 4 * MIB,
+    // Enough for base64, and for the escapes in a smaller message or in MQTT properties.
+    lineBytesMax: Math.max(1.5 * amqp.messageSizeMax, 6 * mqtt.packetSizeMax) + 4 * MIB,
+    packetBytesMax: mqtt.packetSizeMax,
     digest: (text) => createHash('sha256').update(text).digest('base64url'),
     checkProtocol: (content) => checkProtocol(server, content),
   });
@@ -150,7 +154,8 @@ function checkProtocol(
     header === undefined
       ? ['mqtt.packetSizeMax', profile.mqtt.packetSizeMax, payload.length + properties.length]
       : ['amqp.messageSizeMax', profile.amqp.messageSizeMax, payload.length];
-  if (bytes > max) throw new LineError(`its message has ${bytes} bytes, and ${key} is ${bytesText(max)}`);
+  if (bytes > max + ADDED_BYTES_MAX)
+    throw new LineError(`its message has ${bytes} bytes, and ${key} is ${bytesText(max)}`);
 }
 
 /** `place`: the first message or line that was left out. */

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { listOf, resultSchema } from '../../admin/index.ts';
 import { browsedMessageSchema } from './browse.ts';
+import { conditionsShape } from './message-conditions.ts';
 import { heldShape, messageNumbersSchema } from './queue-command-schema.ts';
 
 /** Maximum length of `data`: 768 KiB in base64. */
@@ -14,9 +15,7 @@ const choice = {
   numbers: messageNumbersSchema
     .optional()
     .describe('Up to 500 messages, by their numbers in `POST /browse`.'),
-  id: z.string().trim().min(1).max(1_000).optional().describe('The JMSMessageID, with or without `ID:`.'),
-  selector: z.string().trim().min(1).optional().describe('A JMS message selector.'),
-  text: z.string().min(1).max(1_000).optional().describe('A part of the body. Upper and lower case differ.'),
+  ...conditionsShape,
   from: z.int().min(0).optional().describe('The lowest message number.'),
   before: z
     .int()
@@ -29,10 +28,7 @@ const choice = {
     .describe('That of a search. Refuses if the queue was purged or created again since.'),
   count: z.int().min(1).optional().describe('Only the oldest matches, up to this many.'),
 };
-const all = z
-  .boolean()
-  .optional()
-  .describe('Must be true without `numbers`, `id`, `selector`, `text` and `count`.');
+const all = z.boolean().optional().describe('Must be true without `numbers`, `count` and any condition.');
 
 export const taskRequestSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.enum(['find', 'count', 'export']), ...choice }),

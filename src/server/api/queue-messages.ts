@@ -6,7 +6,6 @@ import {
   type Principal,
   type QueueUse,
 } from '../../admin/index.ts';
-import { visibleText } from '../../base/index.ts';
 import { checkSelector } from '../../core/selector/index.ts';
 import { ownerOf, queueIdOf, type MessageTally } from '../../runtime/queues/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
@@ -23,6 +22,7 @@ import {
 } from './admin-endpoint.ts';
 import { sharedQueue } from './declared-queues.ts';
 import { recordTally } from './message-audit.ts';
+import { conditionsIn, hasConditions, quotedTerm, termsText } from './message-conditions.ts';
 import { changeTask, exportTask, importTask, searchTask, type MessageTask } from './queue-message-tasks.ts';
 import {
   DATA_LENGTH_MAX,
@@ -42,16 +42,12 @@ type Started = MessageTask &
     onEnded: () => Promise<void>;
   }>;
 
-/** The audit trail cuts longer conditions. */
-const TERM_LENGTH_MAX = 1_000;
-const CONDITIONS = ['numbers', 'id', 'selector', 'text', 'count'] as const;
-
 export const queueMessagesEndpoint = endpoint({
   role: 'decide',
   // `proceed` checks the grants of a task again for each step.
   uses: (body) => ('task' in body ? [] : usesOf(body)),
   meaning:
-    'Starts a task on the messages that meet all given conditions: `find`, `count`, `export`, `move`, `copy` or `delete`. Or starts an `import`. Then send `continue` until `task` is null, or `stop`. A task works only during these requests, and ends with a takeover.',
+    'Starts a task on the messages that meet all given conditions: `find`, `count`, `export`, `move`, `copy` or `delete`. Or starts an `import`. Then send `continue` until `task` is null, or `stop`. A task works only during these requests, and ends with a takeover. `stop` then gets its final count from the new active server.',
   requestSchema: taskRequestSchema,
   expectedBody: 'type and name with conditions that are not empty, or type and task',
   bodyBytesMax: () => DATA_LENGTH_MAX + BODY_BYTES_MAX,
@@ -96,19 +92,23 @@ function start(server: ServerContext, body: Start, operator: string): TaskResult
       why: text + (stopped === undefined ? '' : ` (${stopped.code})`),
     });
   };
-  const id = tasksOf(server).add(operator, {
-    isActive: server.queueMessages.whileActive(),
-    onEnded,
-    onIdle: () => {
-      if (tally?.messages)
-        recordCommand(server, entry, operator, {
-          kind: 'unfinished',
-          why: tally.text(task.progress().messages),
-        });
+  const id = tasksOf(server).add(
+    operator,
+    {
+      isActive: server.queueMessages.whileActive(),
+      onEnded,
+      onIdle: () => {
+        if (tally?.messages)
+          recordCommand(server, entry, operator, {
+            kind: 'unfinished',
+            why: tally.text(task.progress().messages),
+          });
+      },
+      uses: usesOf(body),
+      ...task,
     },
-    uses: usesOf(body),
-    ...task,
-  });
+    tally?.id,
+  );
   const selector = 'selector' in body ? checkSelector(body.selector ?? '', 'queue') : null;
   const mistake = selector !== null && 'mistake' in selector ? selector.mistake : null;
   return doneResult({
@@ -135,19 +135,24 @@ async function proceed(
     if (!isActive && progress.stopped === undefined) return null;
     return doneResult({ task: hasEnded ? null : id, ...progress, ...part });
   });
-  return result ?? failedResult('LS_QUEUE_TASK', messageTaskErrors.LS_QUEUE_TASK());
+  if (result !== null) return result;
+  const stopped = { code: 'LS_QUEUE_TASK', why: messageTaskErrors.LS_QUEUE_TASK() } as const;
+  const note = type === 'stop' ? server.queueMessages.interrupted(id) : null;
+  return note?.by === operator.name
+    ? doneResult({ task: null, messages: note.messages, next: note.next, stopped })
+    : failedResult(stopped.code, stopped.why);
 }
 
 function taskOf(server: ServerContext, body: Start, tally?: MessageTally): MessageTask | ApiRefusal {
   for (const name of 'to' in body ? [body.name, body.to] : [body.name])
     if ((sharedQueue(server, name) ?? sharedQueue(server, ownerOf(name))) === null)
       return refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(ownerOf(name)));
-  if (body.type === 'import') return importTask(server, body);
+  if (body.type === 'import') return importTask(server, body, tally);
   if (body.queueId !== undefined && body.queueId !== queueIdOf(server.broker, body.name))
     return refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('replaced'));
-  const selector = body.selector === undefined ? undefined : checkSelector(body.selector, 'queue');
-  if (selector !== undefined && 'why' in selector) return refusedResult(selector.code, selector.why);
-  const choice = { ...body, queue: body.name, selector };
+  const conditions = conditionsIn(body);
+  if ('kind' in conditions) return conditions;
+  const choice = { ...body, selector: conditions.selector, queue: body.name };
   switch (body.type) {
     case 'find':
     case 'count':
@@ -155,7 +160,7 @@ function taskOf(server: ServerContext, body: Start, tally?: MessageTally): Messa
     case 'export':
       return exportTask(server, choice);
     default:
-      if (body.all !== true && CONDITIONS.every((key) => body[key] === undefined))
+      if (body.all !== true && (body.numbers ?? body.count) === undefined && !hasConditions(body))
         return refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('none'));
       return body.type === 'move' && body.to === body.name
         ? refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('same'))
@@ -164,14 +169,8 @@ function taskOf(server: ServerContext, body: Start, tally?: MessageTally): Messa
 }
 
 function auditEntry({ type, name, ...rest }: Start): AuditEntry {
-  const quoted = (value: unknown): string => visibleText(JSON.stringify(value).slice(0, TERM_LENGTH_MAX));
-  const terms = Object.entries<unknown>(rest).flatMap(([key, value]) =>
-    value === undefined || value === false || key === 'queueId'
-      ? []
-      : [value === true ? key : `${key} ${quoted(value)}`],
-  );
   return {
     order: type === 'find' || type === 'count' || type === 'export' ? 'browse' : 'queue',
-    why: [`${type} messages ${type === 'import' ? 'into' : 'of'} ${quoted(name)}`, ...terms].join(', '),
+    why: `${type} messages ${type === 'import' ? 'into' : 'of'} ${quotedTerm(name)}${termsText(rest)}`,
   };
 }

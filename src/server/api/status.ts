@@ -188,6 +188,10 @@ export const statusEndpoint = endpoint({
       .describe(
         'The drops of all temporary queues, the messages that have ended with their durable subscription, and those that were too much work for the selectors of subscriptions that are not durable.',
       ),
+    problemsSince: z
+      .record(z.string(), z.number())
+      .optional()
+      .describe('When each problem of `GET /problems` started, by its subject.'),
     integrity: integritySchema.optional().describe('Absent in older releases.'),
     salvage: listOf(salvageReportSchema)
       .optional()
@@ -267,6 +271,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
     ...(server.directory.status === null ? {} : { ldap: server.directory.status }),
+    problemsSince: server.problems.since,
     integrity: integrityReportOf(server),
     ...(salvage.length === 0 ? {} : { salvage }),
     ...(report === null ? {} : { profile: report }),

@@ -3,15 +3,16 @@
  * Checks the lengths of the queues every ten seconds, a few in each turn, instead of counting every message. Only a few
  * clients are reported, and both servers remember which, so that a failover does not report them again.
  */
-import { minuteText, turnsOf, type Cancel, type Clock, type SlicedWork } from '../../base/index.ts';
+import { minuteText, type Clock, type SlicedWork } from '../../base/index.ts';
 import type { Broker, Session } from '../../core/broker/index.ts';
-import { parseEvent, type EventFields, type PairEvent } from '../../core/events/index.ts';
+import type { EventFields, PairEvent } from '../../core/events/index.ts';
+import { triggerThresholds } from '../../features/alerts/core/index.ts';
 import type { Triggers } from '../../features/alerts/options.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import { Monitor, POLL_MS, saveReports, savedReports } from '../../runtime/monitor/index.ts';
 import { addToTopN } from '../top-n.ts';
 import type { EventRecorder } from './event-recorder.ts';
 
-const POLL_MS = 10_000;
 /**
  * Minimum interval for each session. With more than 100,000 sessions, the checks are therefore less frequent and
  * never use more than a thousandth of a core.
@@ -32,7 +33,6 @@ const CLIENT_MAX = 100;
 /** Number of queues in `longest`. */
 const LONGEST_MAX = 10;
 const METADATA_KEY = 'queues';
-const RETENTION_MS = 7 * 86_400_000;
 
 type Size = Readonly<{ waiting: number; bytes: number }>;
 type QueueView = Size & Readonly<{ client: string; session: Session | null }>;
@@ -67,7 +67,7 @@ export type ClientQueueMonitorDeps = Readonly<{
   clock: Clock;
 }>;
 
-export class ClientQueueMonitor {
+export class ClientQueueMonitor extends Monitor {
   readonly #deps: ClientQueueMonitorDeps;
   #levels: Levels;
   readonly #reported = new Map<string, Reported>();
@@ -75,10 +75,9 @@ export class ClientQueueMonitor {
   #previousLengths: ReadonlyMap<string, number> = new Map();
   #dropped = { before: 0, at: -Infinity };
   #longest: readonly Session[] | null = null;
-  /** Null if this server is not active. */
-  #timer: Cancel | null = null;
 
   constructor(deps: ClientQueueMonitorDeps) {
+    super(deps.clock);
     this.#deps = deps;
     this.#levels = levelsOf(deps.settings());
   }
@@ -88,29 +87,24 @@ export class ClientQueueMonitor {
     return this.#longest;
   }
 
-  /** Must be called after every step of the pair. */
-  update(isServing: boolean): void {
-    if (isServing === (this.#timer !== null)) return;
-    this.#timer?.();
-    this.#timer = null;
+  protected reset(): void {
     this.#longest = null;
-    const { broker, metadata, recorder, clock } = this.#deps;
+    const { broker, metadata, recorder } = this.#deps;
     // Only the active server knows the state of its clients.
     recorder.inherit('queue', []);
-    if (!isServing) return;
+    if (!this.isRunning) return;
     this.#reported.clear();
     this.#previousLengths = new Map();
-    for (const reported of parseReported(metadata.read(METADATA_KEY)))
+    for (const reported of savedReports<Reported>(metadata, METADATA_KEY, 'queue'))
       this.#reported.set(fieldsOf(reported).client, reported);
     recorder.inherit(
       'queue',
       [...this.#reported.values()].filter(({ rank }) => rank > 0).map(({ event }) => event),
     );
     this.#dropped = { before: broker.droppedMessages, at: -Infinity };
-    this.#timer = turnsOf(clock).repeat(POLL_MS, () => this.#poll());
   }
 
-  *#poll(): SlicedWork<number> {
+  protected *poll(): SlicedWork<number> {
     this.#updateLevels();
     const least = { waiting: Math.min(...this.#levels.waiting), bytes: Math.min(...this.#levels.bytes) };
     const found = new Map<string, QueueView>();
@@ -181,12 +175,7 @@ export class ClientQueueMonitor {
     }
     this.#previousLengths = new Map(others.map(({ client, waiting }) => [client, waiting]));
     if (news.length > 0)
-      this.#deps.metadata.write(
-        METADATA_KEY,
-        JSON.stringify([...this.#reported.values()]),
-        RETENTION_MS,
-        () => undefined,
-      );
+      saveReports(this.#deps.metadata, METADATA_KEY, JSON.stringify([...this.#reported.values()]));
   }
 
   #emit({ client, waiting, bytes, session }: QueueView, present: string, clients: number): PairEvent {
@@ -227,16 +216,9 @@ export class ClientQueueMonitor {
 }
 
 const levelsOf = ({ triggers, limits }: Settings): Levels => ({
-  waiting: [Math.min(WAITING_USUAL, limits.messages / 2), ...triggerThresholds(triggers, 'waiting')],
-  bytes: [limits.bytes / 2, ...triggerThresholds(triggers, 'bytes')],
+  waiting: [Math.min(WAITING_USUAL, limits.messages / 2), ...triggerThresholds(triggers, 'queue', 'waiting')],
+  bytes: [limits.bytes / 2, ...triggerThresholds(triggers, 'queue', 'bytes')],
 });
-
-/** Returns the limits in the triggers. Each is a level, because a trigger needs an event when its limit is passed. */
-const triggerThresholds = (triggers: Triggers, field: keyof Size): number[] =>
-  Object.values(triggers).flatMap(({ on, when }) => {
-    const condition = on === 'queue' ? when[field] : undefined;
-    return condition !== undefined && 'above' in condition ? [condition.above] : [];
-  });
 
 /** Returns a short name without control characters, which could affect a terminal. */
 const nameOf = (clientId: string): string =>
@@ -250,19 +232,3 @@ function isFull({ queue: { length, bytes }, bounds }: Session): boolean {
 }
 
 const fieldsOf = ({ event }: Reported): EventFields<'queue'> => event.fields as EventFields<'queue'>;
-
-/**
- * Returns the clients that were reported, from the metadata that both servers have. Empty if another release wrote it
- * in a different form.
- */
-function parseReported(text: string | null): readonly Reported[] {
-  try {
-    const stored = JSON.parse(text ?? '[]') as readonly Reported[]; // Written by `#evaluate`, perhaps of another release.
-    return stored.flatMap((reported) => {
-      const event = parseEvent(reported.event);
-      return event?.type === 'queue' ? [{ ...reported, event }] : [];
-    });
-  } catch {
-    return [];
-  }
-}

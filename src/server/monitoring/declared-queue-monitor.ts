@@ -3,7 +3,7 @@
  * trigger, and those that have recovered.
  * Both servers remember what was reported, so that a failover does not report it again.
  */
-import { turnsOf, type Cancel, type Clock, type SlicedWork } from '../../base/index.ts';
+import type { Clock, SlicedWork } from '../../base/index.ts';
 import {
   eventLine,
   parseEvents,
@@ -15,11 +15,10 @@ import { FULL_FROM, type QueueReport } from '../../core/verdict/index.ts';
 import { meetsConditions, watchesQueues } from '../../features/alerts/core/index.ts';
 import type { Trigger, Triggers } from '../../features/alerts/options.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import { Monitor, POLL_MS, saveReports } from '../../runtime/monitor/index.ts';
 import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
 
-const POLL_MS = 10_000;
 const METADATA_KEY = 'named queues';
-const RETENTION_MS = 30 * 86_400_000;
 /** A level is reached when the queue is filled to `from`, and lasts until it is below `until`. */
 const LEVELS = [
   { present: 'full', from: FULL_FROM, until: 0.75 },
@@ -30,7 +29,7 @@ export const WATCHED_MAX = 200;
 /** Queues that keep crossing the limit of a trigger must not push other events out of the log. */
 const [LOGGED_MAX, LOGGED_MS] = [60, 3_600_000] as const;
 /** A server that has become active needs this long to see again why a queue is not moving. */
-const SETTLING_MS = 25_000;
+export const SETTLING_MS = 25_000;
 
 /** A trigger with conditions on a queue's numbers, and how many queues are reported for it. */
 type Watch = { readonly name: string; readonly trigger: Trigger; count: number };
@@ -47,31 +46,28 @@ export type DeclaredQueueMonitorDeps = Readonly<{
   clock: Clock;
 }>;
 
-export class DeclaredQueueMonitor {
+export class DeclaredQueueMonitor extends Monitor {
   readonly #deps: DeclaredQueueMonitorDeps;
   #reported = new Map<string, Reported>();
   #activeSince = 0;
   #logged = { since: -Infinity, count: 0 };
-  /** Null if this server is not active. */
-  #timer: Cancel | null = null;
 
   constructor(deps: DeclaredQueueMonitorDeps) {
+    super(deps.clock);
     this.#deps = deps;
   }
 
-  /** Must be called after every step of the pair. */
-  update(isServing: boolean): void {
-    if (isServing === (this.#timer !== null)) return;
+  protected reset(): void {
     const { metadata, recorder, clock } = this.#deps;
-    this.#timer?.();
     this.#activeSince = clock.now();
-    this.#timer = isServing ? turnsOf(clock).repeat(POLL_MS, () => this.#poll()) : null;
-    const reported = isServing ? parseEvents(metadata.read(METADATA_KEY) ?? '').filter(isQueueEvent) : [];
+    const reported = this.isRunning
+      ? parseEvents(metadata.read(METADATA_KEY) ?? '').filter(isQueueEvent)
+      : [];
     this.#reported = new Map(reported.map((event) => [event.fields.queue, event]));
     recorder.inherit('named-queue', reported);
   }
 
-  *#poll(): SlicedWork<number> {
+  protected *poll(): SlicedWork<number> {
     const { queues, metadata, recorder } = this.#deps;
     const watches = yield* this.#watches();
     const removed = new Set(this.#reported.keys());
@@ -94,7 +90,7 @@ export class DeclaredQueueMonitor {
       text += eventLine(event);
       yield;
     }
-    metadata.write(METADATA_KEY, text, RETENTION_MS, () => undefined);
+    saveReports(metadata, METADATA_KEY, text);
     return POLL_MS;
   }
 

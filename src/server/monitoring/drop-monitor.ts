@@ -2,14 +2,7 @@
  * Monitors queues, forwards and their dead letters, and reports the messages that they drop. Both servers remember how
  * many were reported, so the next active server reports the rest.
  */
-import {
-  countWithNoun,
-  turnsOf,
-  type Cancel,
-  type Clock,
-  type Log,
-  type SlicedWork,
-} from '../../base/index.ts';
+import { countWithNoun, turnsOf, type Clock, type Log, type SlicedWork } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   DROP_REASONS,
@@ -23,11 +16,11 @@ import {
 import { dropReasonsText } from '../../core/verdict/index.ts';
 import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import { Monitor, POLL_MS } from '../../runtime/monitor/index.ts';
 import { DROP_ACCOUNTS, type DropTotals } from '../../runtime/queues/index.ts';
 import { dropErrors } from '../errors.ts';
 import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
 
-const POLL_MS = 10_000;
 /** Minimum interval between the reports for one queue, and for one forward. */
 const [QUEUE_MS, FORWARD_MS] = [600_000, 3_600_000] as const;
 
@@ -55,14 +48,13 @@ export type DropMonitorDeps = Readonly<{
 
 type Account = { total: Drops; reported: Drops; reportedAt: number; sinceActive: number };
 
-export class DropMonitor {
+export class DropMonitor extends Monitor {
   readonly #deps: DropMonitorDeps;
   readonly #accounts = new Map<string, Account>();
   #dropped = 0;
-  /** Null if this server is not active. */
-  #timer: Cancel | null = null;
 
   constructor(deps: DropMonitorDeps) {
+    super(deps.clock);
     this.#deps = deps;
   }
 
@@ -72,13 +64,9 @@ export class DropMonitor {
     return this.#dropped;
   }
 
-  /** Must be called after every step of the pair. */
-  update(isServing: boolean): void {
-    if (isServing === (this.#timer !== null)) return;
-    this.#timer?.();
-    this.#timer = isServing ? turnsOf(this.#deps.clock).repeat(POLL_MS, () => this.#poll()) : null;
+  protected reset(): void {
     this.#accounts.clear();
-    if (isServing) turnsOf(this.#deps.clock).start(this.#updateAccounts());
+    if (this.isRunning) turnsOf(this.#deps.clock).start(this.#updateAccounts());
   }
 
   /** Call this before the totals of a deleted queue are forgotten. Reports what it and its dead letters have dropped since the last report. */
@@ -97,13 +85,13 @@ export class DropMonitor {
 
   *#updateAccounts(): SlicedWork<void> {
     for (const queue of this.#names()) {
-      if (this.#timer === null) return;
+      if (!this.isRunning) return;
       if (this.#needsAccount(queue)) this.#accountOf(queue);
       yield;
     }
   }
 
-  *#poll(): SlicedWork<number> {
+  protected *poll(): SlicedWork<number> {
     const deleted = new Set(this.#accounts.keys());
     for (const queue of this.#names()) {
       deleted.delete(queue);

@@ -23,8 +23,8 @@ export class RunningTasks<Task extends Readonly<{ onIdle: () => void; onEnded: (
   }
 
   /** Returns its ID. */
-  add(operator: string, task: Task): string {
-    const [id, [oldest = '']] = [randomUUID(), this.#byId.keys()];
+  add(operator: string, task: Task, id: string = randomUUID()): string {
+    const [oldest = ''] = this.#byId.keys();
     if (this.#byId.size >= TASKS_MAX) void this.end(oldest);
     this.#keep(id, { task, operator, last: Promise.resolve(), cancel: () => undefined });
     return id;

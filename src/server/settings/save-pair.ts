@@ -10,6 +10,7 @@ import {
   pairMismatches,
   optionAt,
   profileErrors,
+  isTriggerKey,
   type ProfileChange,
   type ProfileDraft,
   type ProfileIssue,
@@ -117,7 +118,7 @@ async function activateAll(drafts: readonly ServerDraft[]): Promise<string[]> {
 
 /** Returns what a change means for one server's profile. */
 function changeOn(server: ServerName, { on, key, value }: PairChange): ProfileChange[] {
-  if (on === server || optionAt(key)?.relation === 'same') return [{ key, value }];
+  if (on === server || isTriggerKey(key) || optionAt(key)?.relation === 'same') return [{ key, value }];
   const there = counterpartOf(key);
   return there === null ? [] : [{ key: there, value }];
 }

@@ -20,9 +20,12 @@ import {
 import type { EventFields, PairEvent } from '../../core/events/index.ts';
 import {
   pairVerdict,
+  openProblems,
+  pairTodo,
   type PairVerdict,
   type QueueReport,
   type ReportedStatus,
+  type OpenProblems,
 } from '../../core/verdict/index.ts';
 import { withTimeout } from '../../ports/index.ts';
 import { REUSE_MS_PER_QUEUE } from '../monitoring/worst-queues.ts';
@@ -50,6 +53,8 @@ export type PairOverview = Readonly<{
   secondary: ServerStatus | null;
   /** Address of the other server's web console; null if it has none. */
   otherPage: string | null;
+  /** `todo`: that of the verdict, with regard to these problems. */
+  open?: OpenProblems & Readonly<{ todo: string }>;
 }>;
 
 /** Returns the JSON of an event as a viewer may see it. */
@@ -107,12 +112,12 @@ export class PairStatusFeed {
     const { own, clock } = this.#deps;
     // A machine that is off would never answer.
     if (own().peer.state !== 'DEAD') await withTimeout(clock, ms, this.#fetchOther(QUICK_MS_MAX));
-    return this.#overview();
+    return this.overview();
   }
 
   /** The same with all queues. */
   async complete(): Promise<PairOverview> {
-    return withAllQueues(await this.current(), this.#deps.allQueues);
+    return withAllQueues(withProblems(await this.current()), this.#deps.allQueues);
   }
 
   /** Returns the state as JSON lines: each second, and after each step of the pair. Null if too many pages are open. */
@@ -149,6 +154,9 @@ export class PairStatusFeed {
 
   /** Must be called after each step of the pair. */
   onTransition(own: ReportedStatus): void {
+    // The health of a standby depends on the active server's queues.
+    if (own.state === 'PASSIVE' && own.peer.state === 'ACTIVE' && this.#other?.state !== 'ACTIVE')
+      void this.#fetchOther(QUICK_MS_MAX);
     if (this.#viewers.size > 0) this.#broadcastOverview();
     // A page that is opened after a failover then gets the previous verdict until the new one has settled.
     else this.#debounce(pairVerdict({ primary: null, secondary: null, [own.server]: own }));
@@ -184,7 +192,7 @@ export class PairStatusFeed {
   }
 
   #broadcastOverview(): void {
-    const pair = this.#overview();
+    const pair = withProblems(this.overview());
     const short = shortLine({ pair });
     if ((pair.primary?.moreQueues ?? pair.secondary?.moreQueues) === undefined) return this.#send(short);
     let long: Promise<readonly Buffer[]> | undefined;
@@ -215,7 +223,8 @@ export class PairStatusFeed {
     }
   }
 
-  #overview(): PairOverview {
+  /** Returns the state with the other server's last answer. */
+  overview(): PairOverview {
     const { server, name, otherPage, own, clock } = this.#deps;
     const status = own();
     // Heartbeats show first that the other server has a new state, or is not responding. Otherwise, a server could
@@ -259,6 +268,14 @@ export class PairStatusFeed {
     return { word: word as PairVerdict['word'], means, why, todo, since: event.at }; // Written by the recorder.
   }
 }
+
+const withProblems = (pair: PairOverview): PairOverview => ({
+  ...pair,
+  open: {
+    ...openProblems(pair, pair.at),
+    todo: pair.verdict.word === 'PROTECTED' ? '' : pairTodo({ ...pair, now: pair.at }),
+  },
+});
 
 function shortLine(value: unknown): () => Buffer[] {
   const pieces = [Buffer.from(`${JSON.stringify(value)}\n`)];

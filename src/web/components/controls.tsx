@@ -6,6 +6,14 @@ import { ApiError, NoResponseError } from '../api.ts';
 
 type Some = ComponentChildren;
 
+/** A label starts with its verb, which shows whether the button destroys something. */
+const dangerClass = (label: Some): string | undefined => {
+  const [first]: unknown[] = [label].flat();
+  return typeof first === 'string' && /^(Delete|Purge|Remove|End(?! the search)) /.test(first)
+    ? 'danger'
+    : undefined;
+};
+
 /** `why`: the reason why it can't be used now. The button stays, and shows the reason. */
 export function Button({
   why = null,
@@ -15,7 +23,7 @@ export function Button({
   const id = useId();
   if (why === null)
     return (
-      <button type="button" onClick={press}>
+      <button type="button" class={dangerClass(children)} onClick={press}>
         {children}
       </button>
     );
@@ -131,7 +139,12 @@ export function Dialog({
         <button type="button" class="cancel" autofocus={!isForm} onClick={canStop ? stop : finish}>
           {canStop ? 'Stop' : stage.value === 'asks' ? 'Cancel' : 'Close'}
         </button>
-        <button type="button" class="first" disabled={!isReady} onClick={() => void go()}>
+        <button
+          type="button"
+          class={`first ${dangerClass(act) ?? ''}`}
+          disabled={!isReady}
+          onClick={() => void go()}
+        >
           {act}
         </button>
       </div>

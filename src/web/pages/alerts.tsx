@@ -1,6 +1,8 @@
 /** The Alerts page: who is told about problems, and the doctor's checks of both machines. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { otherServer } from '../../base/index.ts';
+import { ItemLink } from '../item-link.tsx';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
 import {
@@ -12,6 +14,7 @@ import {
   PageTitle,
   type TableColumn,
 } from '../components/index.ts';
+import { activeServer } from '../state.ts';
 import { usePolling } from '../use-polling.ts';
 import { localDateText } from '../format.ts';
 import { withInstanceHint } from '../instance-hint.ts';
@@ -37,7 +40,10 @@ const queueConditionText = (when: string): string =>
       /^named-queue with queue (.+?), (?=(?:messages|age|consumers|deadLetters|cause) )/,
       'a queue $1 has ',
     )
-    .replace(/^named-queue with (?!queue )/, 'a queue has ');
+    .replace(/^named-queue with (?!queue )/, 'a queue has ')
+    .replace(/^named-queue with /, '')
+    .replace(/^order\b/, 'a command')
+    .replace(/^problem(?=,|$)/, 'there is an open problem');
 
 const QUEUE_EXAMPLE = `triggers:
   depth:
@@ -52,13 +58,29 @@ const ALERTS: readonly TableColumn<Alert & Readonly<{ refresh: () => void }>>[] 
     name: 'sent if',
     cell: ({ when, ways }) => `${queueConditionText(when)}, to ${ways.map(({ to }) => to).join(', ')}`,
   },
+  { name: 'now', cell: (alert) => <Firing alert={alert} /> },
   { name: 'last', cell: (alert) => <Latest alert={alert} /> },
   { name: 'orders', kind: 'act', cell: (alert) => <Mute alert={alert} refresh={alert.refresh} /> },
 ];
 
 function Alerts(): JSX.Element {
   const { data, isStale: areAlertsStale, refresh } = usePolling('', () => get('/triggers', { on: 'active' }));
-  const rows = (data?.triggers ?? []).map((alert) => ({ ...alert, refresh }));
+  // The standby itself reports its services and needs.
+  const standby = otherServer(activeServer.value ?? 'primary');
+  const theirs = usePolling(standby, () => get('/triggers', { on: standby }));
+  const rows = (data?.triggers ?? []).map((alert) => {
+    const { open = [], openCount = 0 } =
+      (theirs.isStale || theirs.data?.isServing ? null : theirs.data)?.triggers.find(
+        ({ name }) => name === alert.name,
+      ) ?? {};
+    const there = open.map((one) => ({ ...one, subject: `${one.subject} on the ${standby}` }));
+    return {
+      ...alert,
+      refresh,
+      open: alert.open && [...alert.open, ...there],
+      openCount: (alert.openCount ?? 0) + openCount,
+    };
+  });
   return (
     <Card title="Triggers" isStale={areAlertsStale}>
       {data === null ? <p class="soft">Not known yet.</p> : null}
@@ -69,7 +91,8 @@ function Alerts(): JSX.Element {
           <summary>How to get alerts about queues</summary>
           <div class="stack">
             <p>
-              Add a trigger to the profile of either server, and run{' '}
+              For a recipient that a trigger already has, choose "Add an alert" on the page of a{' '}
+              <a href="#queues">queue</a>. Otherwise add a trigger to the profile of either server, and run{' '}
               <code>{withInstanceHint('lockstep apply')}</code> there:
             </p>
             <pre class="payload">{QUEUE_EXAMPLE}</pre>
@@ -85,6 +108,24 @@ function Alerts(): JSX.Element {
   );
 }
 
+function Firing({ alert: { open, openCount = 0 } }: Readonly<{ alert: Alert }>): JSX.Element {
+  if (!open?.length)
+    return <StateLabel shape="off">{open === undefined ? 'not known' : 'not firing'}</StateLabel>;
+  return (
+    <>
+      {open.map(({ subject, since, queue }) => (
+        <p key={subject}>
+          <StateLabel shape="wrong">
+            <b>open</b> since {localDateText(since)}:{' '}
+            {queue === undefined ? subject : <ItemLink page="queues" name={queue} />}
+          </StateLabel>
+        </p>
+      ))}
+      {openCount > open.length ? <p>and {openCount - open.length} more</p> : null}
+    </>
+  );
+}
+
 function Latest({ alert: { muted, ways } }: Readonly<{ alert: Alert }>): JSX.Element {
   if (muted !== null)
     return (
@@ -96,11 +137,7 @@ function Latest({ alert: { muted, ways } }: Readonly<{ alert: Alert }>): JSX.Ele
   if (failed?.latest != null)
     return <StateLabel shape="wrong">{`not sent to ${failed.to}: ${failed.latest.why}`}</StateLabel>;
   const sentAt = Math.max(0, ...ways.map(({ latest }) => latest?.sentAt ?? 0));
-  return sentAt === 0 ? (
-    <StateLabel shape="off">none sent yet</StateLabel>
-  ) : (
-    <StateLabel shape="done">sent at {localDateText(sentAt)}</StateLabel>
-  );
+  return <>{sentAt === 0 ? 'none sent yet' : `sent at ${localDateText(sentAt)}`}</>;
 }
 
 const HOUR_MS = 3_600_000;

@@ -1,9 +1,10 @@
 /** The Now page: the state of the pair, both servers, and what to do now. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { otherServer, SERVERS, shellQuote, type ServerName } from '../../base/index.ts';
-import { adviceFor, syncText } from '../../core/verdict/index.ts';
+import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
+import { syncText, PAIR_SUBJECT, lostContactTexts } from '../../core/verdict/index.ts';
 import { LastDayCard } from '../last-day.tsx';
+import { FlowBanner, ProblemsCard } from '../problems.tsx';
 import { TrafficCard } from '../traffic.tsx';
 import { activeIn, isActive, isVerdictInDoubt, stateIn } from '../active.ts';
 import { post } from '../api.ts';
@@ -11,8 +12,7 @@ import { ClientWaitsCard } from '../client-waits.tsx';
 import { DeviceAddressesCard } from '../device-addresses.tsx';
 import { ForwardsCard } from '../forwards.tsx';
 import { LongestQueuesCard } from '../longest-queues.tsx';
-import { itemAddress } from '../item-link.tsx';
-import { NamedQueuesCard, queuesIn } from '../named-queues.tsx';
+import { NamedQueuesCard } from '../named-queues.tsx';
 import { Button, Dialog, FactList, Card, TwoColumns, VerdictBanner } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
 import { receivedAt, isStale, now, latestPair, type PairResponse, type ServerOverview } from '../state.ts';
@@ -35,17 +35,32 @@ const CHECKING = {
   means: 'The servers have just lost contact. The new state follows in a moment.',
 } as const;
 
+const NO_FLOW = { word: 'UNKNOWN', means: 'Messages may still be moving.' } as const;
+const NOT_LISTED = {
+  flow: { word: 'UNKNOWN', means: 'The server that answers has an older release.' },
+  problems: [],
+  more: 0,
+} as const;
+
 export function NowPage(): JSX.Element {
   const pair = latestPair.value;
   if (pair === null) return <p>Waiting for the first answer …</p>;
+  const { flow, problems, more } = pair.open ?? NOT_LISTED;
+  const listed = (area: string): string[] =>
+    problems.filter((one) => one.area === area).map(({ name }) => name);
   return (
     <>
-      <PairVerdictCard pair={pair} />
+      <div class="answers">
+        <PairVerdictCard pair={pair} />
+        <FlowBanner flow={isStale.value && now.value - receivedAt.value > LOST_MS ? NO_FLOW : flow} />
+      </div>
+      {/* The verdict has its own next step. */}
+      <ProblemsCard problems={problems.filter(({ subject }) => subject !== PAIR_SUBJECT)} more={more} />
       <ServersCard pair={pair} />
-      <NamedQueuesCard pair={pair} />
+      <NamedQueuesCard pair={pair} except={listed('queue')} />
       <TrafficCard />
       {(pair[activeIn(pair)]?.clients ?? 0) === 0 ? <DeviceAddressesCard /> : <ClientWaitsCard isBrief />}
-      <ForwardsCard pair={pair} />
+      <ForwardsCard pair={pair} except={listed('forward')} />
       <TwoColumns>
         <LastDayCard />
         <LongestQueuesCard />
@@ -78,57 +93,30 @@ export function PairVerdictCard({ pair }: Readonly<{ pair: PairResponse }>): JSX
       </VerdictBanner>
     );
   const isWell = verdict.word === 'PROTECTED';
-  const { problems, todo } = adviceFor({ ...pair, now: pair.at });
+  const lost = SERVERS.flatMap((server) => lostContactTexts(pair[server], verdict.word)).join(' ');
+  const todo =
+    isVerdictInDoubt(pair) || lost !== ''
+      ? 'Wait a few seconds.'
+      : isWell
+        ? null
+        : withInstanceHint(asSentence(pair.open?.todo ?? verdict.todo));
   return (
     <VerdictBanner
       verdict={isVerdictInDoubt(pair) ? CHECKING : verdict}
       active={active}
       age={isStale.value ? `${shortSpanText(age)} ago` : undefined}
     >
-      <FactList
-        rows={[
-          ['Result', isWell ? null : takeoverText(pair[active], verdict.since)],
-          ['Why', isWell ? null : asSentence(verdict.why)],
-          [
-            'Problems',
-            problems.length === 0 ? null : <Problems key="problems" pair={pair} problems={problems} />,
-          ],
-          ['Do now', isVerdictInDoubt(pair) ? 'Wait a few seconds.' : withInstanceHint(asSentence(todo))],
-        ]}
-      />
-      {isVerdictInDoubt(pair) ? null : <span class="soft">since {localDateText(verdict.since)}</span>}
+      {todo === null ? undefined : (
+        <FactList
+          rows={[
+            ['Result', isWell ? null : takeoverText(pair[active], verdict.since)],
+            ['Why', lost || (isWell ? null : asSentence(verdict.why))],
+            ['Do now', todo],
+            ['Since', isWell ? null : localDateText(verdict.since)],
+          ]}
+        />
+      )}
     </VerdictBanner>
-  );
-}
-
-/** More queues would push the servers off the screen. */
-const QUEUE_PROBLEMS_MAX = 3;
-
-/** Links each problem of a queue to its page. */
-function Problems({
-  pair,
-  problems,
-}: Readonly<{ pair: PairResponse; problems: readonly string[] }>): JSX.Element {
-  const queues = queuesIn(pair).map(({ name }) => ({ name, start: `Queue ${shellQuote(name)}` }));
-  const queueOf = (text: string) => queues.find(({ start }) => text.startsWith(`${start}: `));
-  const folded = problems.filter(queueOf).slice(QUEUE_PROBLEMS_MAX);
-  const line = (text: string): JSX.Element => {
-    const queue = queueOf(text);
-    return (
-      <p key={queue?.start ?? text}>
-        {queue && <a href={itemAddress('queues', queue.name)}>{queue.start}</a>}
-        {withInstanceHint(text.slice(queue?.start.length))}
-      </p>
-    );
-  };
-  const more = (
-    <details key="more">
-      <summary>Further queues</summary>
-      {folded.map(line)}
-    </details>
-  );
-  return (
-    <>{problems.map((text) => (text === folded[0] ? more : folded.includes(text) ? null : line(text)))}</>
   );
 }
 
@@ -225,7 +213,16 @@ function ServerPanel({ name, pair }: Readonly<{ name: ServerName; pair: PairResp
         <span class="soft">{status?.host}</span>
       </h2>
       <p class="does">{state === null ? absent : (STATE_LABELS[state] ?? state)}</p>
-      <FactList rows={status === null ? silentRows(other) : rowsOf(status)} />
+      <FactList
+        rows={[
+          [
+            'state',
+            state ??
+              (other?.peer.isStopped === true ? 'STOPPED' : other?.peer.state === 'DEAD' ? 'DEAD' : null),
+          ],
+          ...(status === null ? silentRows(other) : rowsOf(status)),
+        ]}
+      />
     </section>
   );
 }

@@ -13,6 +13,7 @@ import { whyForbidden, currentUser } from '../session.ts';
 import { activeServer, latestPair, route, type PairResponse } from '../state.ts';
 import { usePolling } from '../use-polling.ts';
 import { FailoverNote } from './messages/index.ts';
+import { FamilySearchButton } from './queues/family-search.tsx';
 import { CreateButton } from './queues/queue-form.tsx';
 import { QueuePage } from './queues/queue.tsx';
 
@@ -97,6 +98,7 @@ function List({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
               set={(value) => (stalled.value = value)}
             />
             <Select name="Order" value={query.sort} choices={SORTS} set={(value) => (sort.value = value)} />
+            {role === null || currentUser.value?.grants ? <FamilySearchButton /> : null}
           </>
         )}
         {role === null ? (

@@ -7,6 +7,7 @@ import { createServer as createTcpServer, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { AdminClient, openAdmin, type OperatorChange } from '../../../src/admin/index.ts';
 import { sendToActive, readFromActive } from '../../../src/cli/access/active-server.ts';
+import { clientsOf } from '../../../src/cli/target-options.ts';
 import type { Profile } from '../../../src/profile/index.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { adminOptions, SECRET, type Acts } from '../../support/admin-options.ts';
@@ -48,8 +49,10 @@ const profileOf = (own: number, peer: number): Profile =>
 test('the server that stands by may have an earlier release', async () => {
   const [old, serving] = [await earlier(), await present(true)];
   for (const profile of [profileOf(old, serving), profileOf(serving, old)]) {
-    expect(await sendToActive(profile, (client) => client.changeOperators(remove))).toEqual({ kind: 'done' });
-    expect(await readFromActive(profile, (client) => client.get('/operators'))).toMatchObject({
+    expect(await sendToActive(clientsOf(profile), (client) => client.changeOperators(remove))).toEqual({
+      kind: 'done',
+    });
+    expect(await readFromActive(clientsOf(profile), (client) => client.get('/operators'))).toMatchObject({
       isServing: true,
     });
   }
@@ -58,10 +61,10 @@ test('the server that stands by may have an earlier release', async () => {
 test('where the one that serves has an earlier release, that is said, and the other shows what it knows', async () => {
   const [old, waiting] = [await earlier(), await present(false)];
   for (const profile of [profileOf(old, waiting), profileOf(waiting, old)]) {
-    await expect(sendToActive(profile, (client) => client.changeOperators(remove))).rejects.toThrow(
-      /Upgrade that server/,
-    );
-    expect(await readFromActive(profile, (client) => client.get('/operators'))).toMatchObject({
+    await expect(
+      sendToActive(clientsOf(profile), (client) => client.changeOperators(remove)),
+    ).rejects.toThrow(/Upgrade that server/);
+    expect(await readFromActive(clientsOf(profile), (client) => client.get('/operators'))).toMatchObject({
       isServing: false,
     });
   }
@@ -70,13 +73,13 @@ test('where the one that serves has an earlier release, that is said, and the ot
 test('where the other one does not answer, the refusal names it; where neither does, that is said', async () => {
   const [gone, waiting] = [await freePort(), await present(false)];
   for (const profile of [profileOf(gone, waiting), profileOf(waiting, gone)])
-    expect(await sendToActive(profile, (client) => client.changeOperators(remove))).toMatchObject({
+    expect(await sendToActive(clientsOf(profile), (client) => client.changeOperators(remove))).toMatchObject({
       kind: 'refused',
       code: 'LS_ACCESS_ELSEWHERE',
       why: expect.stringMatching(`^no active server was reached. 127.0.0.1:${gone} is not responding`),
     });
   await expect(
-    sendToActive(profileOf(gone, gone), (client) => client.changeOperators(remove)),
+    sendToActive(clientsOf(profileOf(gone, gone)), (client) => client.changeOperators(remove)),
   ).rejects.toMatchObject({ code: 'LS_ADMIN_SILENT' });
 });
 
@@ -87,7 +90,7 @@ test('a command whose server fails before it answers is interrupted, not refused
   const failing = (server.address() as AddressInfo).port; // It listens on a port.
   const [gone, waiting] = [await freePort(), await present(false)];
   const send = (own: number, peer: number) =>
-    sendToActive(profileOf(own, peer), (client) => client.changeOperators(remove));
+    sendToActive(clientsOf(profileOf(own, peer)), (client) => client.changeOperators(remove));
   for (const report of [await send(failing, waiting), await send(waiting, failing)])
     expect(report).toMatchObject({
       kind: 'failed',

@@ -68,10 +68,11 @@ test('a pair that is well, with a service that has failed and a repository that 
     primary: { ...active, services: [failed] },
     secondary: { ...passive, repositories: [stopped] },
   }).split('\n');
-  expect(lines.slice(-4)).toEqual([
+  expect(lines.slice(-5)).toEqual([
     'Last 24 hours: no events.',
     'Service scan failed on the primary: exit code 3.',
     'Repository plans on the secondary has stopped: the disk is full.',
+    'lockstep problems shows the next step for each problem.',
     'Do now: fix that, then check lockstep service list and lockstep repository list.',
   ]);
 });
@@ -90,11 +91,12 @@ test('forwards have a line, and another one if something is wrong', () => {
     primary: { ...active, forwards: [CONNECTED, away] },
     secondary: { ...passive, forwards: [blocked] },
   }).split('\n');
-  expect(lines.slice(-5)).toEqual([
+  expect(lines.slice(-6)).toEqual([
     '  1 of 2 forwards running',
     'Last 24 hours: no events.',
     'Forward office: not connected since 02:10: b is not responding; 7 queued.',
     'The secondary could not take over forward cloud: a refuses connections.',
+    'lockstep problems shows the next step for each problem.',
     'Do now: fix that, then check lockstep forward list.',
   ]);
 });

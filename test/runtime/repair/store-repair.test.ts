@@ -1,7 +1,7 @@
 /** Damage in the stores of a simulated pair, with and without a good copy. Source: PROTOCOL.md §2 Repair. */
 import { describe, expect, test } from 'vitest';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
-import { failingDiskText, pairVerdict } from '../../../src/core/verdict/index.ts';
+import { frequentRepairsText, pairVerdict } from '../../../src/core/verdict/index.ts';
 import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
 import type { SimMachine } from '../../../src/verify/simulator/pair/sim-machine.ts';
 import { AmqpPair, type AmqpPairOptions } from '../../support/memory/amqp-pair.ts';
@@ -244,7 +244,7 @@ test('the third repair asks for a new disk', async () => {
     rot(pair.secondary, '<10>');
     await repaired(pair);
     const { repairs } = pair.secondary.server.replication.replica.integrity.record;
-    texts.push(failingDiskText('secondary', repairs, repairs.at(-1)));
+    texts.push(frequentRepairsText('secondary', repairs, repairs.at(-1)));
   }
-  expect(texts).toEqual([null, null, expect.stringContaining('Replace its disk')]);
+  expect(texts).toEqual([null, null, expect.stringContaining('repaired 3 times')]);
 });

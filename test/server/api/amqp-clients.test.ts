@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import * as activeServer from '../../../src/cli/access/active-server.ts';
 import { addClientsCommand } from '../../../src/cli/access/clients.ts';
-import * as targetOptions from '../../../src/cli/target-options.ts';
+import * as servers from '../../../src/cli/access/servers.ts';
 import type { BodyOf, ResponseOf } from '../../../src/cli/target-options.ts';
 import * as status from '../../../src/server/api/status.ts';
 import { ClientWaits, type ClientWaitsDeps } from '../../../src/server/clients/client-waits.ts';
@@ -196,7 +196,7 @@ test('`lockstep clients` shows an AMQP client with its links and subscriptions',
   await pair.fill('topic://t', '1');
   const lines: string[] = [];
   vi.spyOn(console, 'log').mockImplementation((line: string) => void lines.push(line));
-  vi.spyOn(targetOptions, 'profileOf').mockResolvedValue(profile as never);
+  vi.spyOn(servers, 'serversOf').mockResolvedValue({} as never);
   const client = { get: (_: string, query: Record<string, string>) => list(pair, query) };
   vi.spyOn(activeServer, 'readFromActive').mockImplementation((_, read) => read(client as never));
   const program = new Command().exitOverride();

@@ -238,7 +238,7 @@ test.each(['end', 'delete'] as const)(
         expect(await command({ type: one, name })).toMatchObject(refused('LS_QUEUE_UNKNOWN'));
     for (const [name, remedy] of [
       ['$queue/old', 'without $queue/'],
-      ['DLQ.old', '--dead-letters'],
+      ['DLQ.old', 'for dead letters'],
     ] as const)
       expect(await command({ type, name })).toMatchObject({ why: expect.stringContaining(remedy) });
     expect(await command({ type, name: 'old' })).toEqual({ kind: 'done', messages: 2, isFull: false });

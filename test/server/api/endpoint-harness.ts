@@ -36,6 +36,10 @@ export class EndpointHarness {
           ),
         endTally: async () => undefined,
       },
+      problems: {
+        since: {},
+        current: () => ({ flow: { word: 'MOVING', means: '' }, problems: [], more: 0 }),
+      },
       declarations: { whyNot: null },
       drops: { of: () => dropped({}, null), forget: () => undefined, countPurged: () => undefined },
       changes: { serialised: (_: string, change: () => Promise<unknown>) => change() },

@@ -31,12 +31,20 @@ test('it counts, and lists what matters, the newest first', () => {
   expect(found.events).toEqual([
     {
       at: HOUR + 120,
+      label: 'Command',
       type: 'order',
       server: 'primary',
       word: null,
-      text: expect.stringMatching(/^primary: .*day shift/) as string,
+      text: 'ann sent the command "switchover" to the primary: day shift. Done.',
     },
-    { at: HOUR, type: 'interruption', server: null, word: null, text: 'No server was active for 0.1 s.' },
+    {
+      at: HOUR,
+      label: 'Interruption',
+      type: 'interruption',
+      server: null,
+      word: null,
+      text: 'No server was active for 0.1 s.',
+    },
   ]);
   expect(
     summariseHistory({ events }, { from: 0, to: 2 * HOUR }, { ...all, hasDetails: true }).events,

@@ -51,7 +51,7 @@ function countedTurns() {
   return { clock, work, count, counted };
 }
 
-test('health checks use nothing of the server but the state of the pair', async () => {
+test('health checks of the pair use nothing of the server but the state of the pair', async () => {
   const { host, port, tls, certificate, log } = adminOptions({});
   const profile = {
     admin: { host, port, tls },
@@ -70,7 +70,7 @@ test('health checks use nothing of the server but the state of the pair', async 
   const [admin] = await openAdminPorts(server as unknown as ServerContext);
   onTestFinished(() => admin?.close());
   used.clear();
-  for (const path of Object.keys(HEALTH_ENDPOINTS))
+  for (const path of Object.keys(HEALTH_ENDPOINTS).filter((one) => one !== '/health/problems'))
     expect(await (await fetch(`http://${host}:${admin?.port}${path}`)).text()).toBe('yes\n');
   expect([...used]).toEqual(['status']);
 });

@@ -26,7 +26,7 @@ const TABLE: Row[] = [
   ...each(
     'GET',
     LOOK,
-    `/status /pair /watch /metrics /events /history /trends
+    `/status /pair /problems /watch /metrics /events /history /trends
     /clients /client-waits /queues /access /services /forwards /triggers
     /repositories /store /salvage /operators /profile /certificate`,
   ),

@@ -96,6 +96,11 @@ test('a search takes many turns and requests, and is one audit entry', async () 
     [{ selector: "kind = 'valve'" }, [250]],
     [{ text: 'valve' }, []],
     [{ text: '4711' }, [251]],
+    [{ anywhere: 'VALVE' }, [250]],
+    [{ anywhere: 'Pump' }, [250]],
+    [{ anywhere: 'id:X' }, [250]],
+    [{ anywhere: '"B"' }, [251]],
+    [{ anywhere: 'queue' }, []],
     [{ text: '"b"' }, [251]],
     [{ text: '24', from: 25, count: 2 }, [124, 224]],
   ] as const)
@@ -196,10 +201,14 @@ test.each(['crash', 'switchover'] as const)(
       });
     await pair.takeOver(how);
     await pair.commit();
-    await pair.until(() => recorded.length > 0, 5_000);
-    expect(recorded).toMatchObject([
-      { by: 'ann', outcome: expect.stringMatching(`^interrupted: ${pair.lengthOf('b')} messages.*: "ID:`) },
-    ]);
+    await pair.until(() => recorded.length > 1, 5_000);
+    for (const outcome of [
+      `^interrupted: ${pair.lengthOf('b')} messages.*: "ID:`,
+      `^interrupted: ${pair.lengthOf('c')} messages$`,
+    ])
+      expect(recorded).toContainEqual(
+        expect.objectContaining({ by: 'ann', outcome: expect.stringMatching(outcome) }),
+      );
     expect([...textsIn('b'), ...textsIn('a')]).toEqual(all);
     const skipped = textsIn('c').length;
     expect(Math.max(skipped, textsIn('b').length)).toBeLessThan(200);
@@ -330,4 +339,40 @@ test('messages that were counted are not confused with those of a new queue of t
   await pair.commit({ type: 'endQueue', name: 'a' }, queue('a'), ...sends('a', ['new']));
   expect(await remove()).toMatchObject({ code: 'LS_QUEUE_CHOICE' });
   expect(textsIn('a')).toEqual(['new']);
+});
+
+test('a search and a browse choose by age, which a dead letter counts from when it became one', async () => {
+  const { pair, run, api, wait } = await operator();
+  const pass = async (): Promise<number> => {
+    const end = pair.clock.now() + 2_000;
+    await pair.until(() => pair.clock.now() >= end, 60_000);
+    return Math.round(pair.clock.wall() - 1_000);
+  };
+  await pair.fill('a', textMessage('old'));
+  const between = await pass();
+  await pair.fill('a', textMessage('new'));
+  expect((await run({ type: 'find', name: 'a', arrivedBefore: between })).found).toEqual([0]);
+  expect(
+    await wait(api().request('POST /browse', { source: 'queue', name: 'a', arrivedAfter: between })),
+  ).toMatchObject({ messages: [{ number: 1 }], total: 2 });
+  await run({ type: 'move', name: 'a', to: 'DLQ.a', arrivedBefore: between });
+  expect((await run({ type: 'find', name: 'DLQ.a', arrivedAfter: between })).found).toEqual([0]);
+});
+
+test('an import into dead letters continues, and starts again after their purge', async () => {
+  const { pair, run } = await operator();
+  const add = () => run({ type: 'import', name: 'DLQ.a' }, fileOf(['x', 'y']));
+  expect([await add(), await add()]).toMatchObject([{ messages: 2 }, { messages: 0, skipped: 2 }]);
+  await pair.commit({
+    type: 'purgeQueue',
+    queue: required(pair.server.broker.queues.get('DLQ.a'), 'the dead letters').opId,
+  });
+  expect(await add()).toMatchObject({ messages: 2 });
+});
+
+test('each handwritten message gets its own ID', async () => {
+  const { run } = await operator();
+  await run({ type: 'import', name: 'a' }, fileOf(['x', 'x']));
+  const { text } = await run({ type: 'export', name: 'a' });
+  expect(new Set(text.match(/"messageId":"[^"]+"/g)).size).toBe(2);
 });

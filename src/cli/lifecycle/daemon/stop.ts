@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorCode, errorText, type ServerName } from '../../../base/index.ts';
+import { pairOf } from '../../access/servers.ts';
 import { CliError, cliErrors, exitCodeOf, lockstepCodeOf } from '../../errors.ts';
 import { exitCode } from '../../exit-codes.ts';
 import { describeRemainingServer } from '../../remaining-server.ts';
@@ -45,7 +46,7 @@ export async function stopServer(
     console.log(
       profile === null
         ? 'Run lockstep on the other machine to see whether its server is active'
-        : await describeRemainingServer(profile, null),
+        : await describeRemainingServer(pairOf(profile), null),
     );
   }
   await removeStalePid(files);

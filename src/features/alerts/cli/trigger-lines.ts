@@ -31,6 +31,10 @@ function linesOf(rows: readonly Row[]): string[] {
   const { name, when, ways, muted } = row;
   return [
     ...block(`${name}: ${when}`, ''),
+    ...rows.flatMap(({ open = [], openCount = 0 }) => [
+      ...open.flatMap(({ subject, since }) => block(`OPEN since ${dateText(since)}: ${subject}`)),
+      ...(openCount > open.length ? block(`and ${openCount - open.length} more`) : []),
+    ]),
     ...ways.flatMap(({ way, to }) => {
       const reports = rows.flatMap((one) => one.ways.filter((its) => its.way === way));
       return block(`${way} to ${to}: ${resultText(reports)}`);

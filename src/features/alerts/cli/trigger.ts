@@ -1,18 +1,13 @@
 /** The command `trigger`: lists triggers with their latest alerts, sends tests, and mutes them. */
 import type { Command } from 'commander';
+import { serversOf } from '../../../cli/access/servers.ts';
 import { MUTE_MS_MAX } from '../core/index.ts';
 import { sendToActive, readFromBoth, printRefusal } from '../../../cli/access/active-server.ts';
 import { dateText, type ServerName } from '../../../base/index.ts';
 import { parseTimeSpan } from '../../../cli/terminal/duration.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
-import {
-  clientsOf,
-  ownServerCommand,
-  profileOf,
-  type TargetOptions,
-  type BodyOf,
-} from '../../../cli/target-options.ts';
+import { ownServerCommand, type TargetOptions, type BodyOf } from '../../../cli/target-options.ts';
 import { triggerLines } from './trigger-lines.ts';
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;
@@ -32,7 +27,7 @@ export function addTriggerCommand(program: Command): void {
     'test <name>',
     'send a test from this server to all recipients of a trigger',
   ).action(async (name: string, { on, ...options }: On) => {
-    const { own } = clientsOf(await profileOf(on, options, 'look'));
+    const { own } = await serversOf(on, options);
     const report = await own.post('/trigger-test', { name });
     if (report.kind !== 'done') {
       console.error(`lockstep: ${report.why} [${report.code}]`);
@@ -79,7 +74,7 @@ function muteSpan(text: string): number | null {
 type TriggerCommand = BodyOf<'POST /triggers'>;
 
 async function sendCommand({ on, ...options }: CommandOptions, request: TriggerCommand): Promise<void> {
-  const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+  const report = await sendToActive(await serversOf(on, options), (client) =>
     client.post('/triggers', request),
   );
   if (report.kind !== 'done') printRefusal(report);

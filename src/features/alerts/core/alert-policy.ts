@@ -1,212 +1,299 @@
 /**
- * The alert policy of a trigger. It decides when to send an alert: once an event has lasted long enough, not too
- * often, and again when it is over. It has no clock, so the caller passes the time (wall clock in milliseconds).
- * Source: docs/operate/alerts.md.
+ * The alert policy of a trigger. It decides when to send an alert: once an event has lasted long enough, not too often,
+ * and again when it is over. Each subject has its own alerts, so that none hides another. If too many are due, one alert
+ * names them. The caller passes the time (wall clock in milliseconds). Source: docs/operate/alerts.md.
  */
-import { eventTypes, endsCondition, subjectOf, type PairEvent } from '../../../core/events/index.ts';
-import { meetsConditions } from './conditions.ts';
+import {
+  eventTypes,
+  endsCondition,
+  subjectOf,
+  subjectText,
+  type PairEvent,
+} from '../../../core/events/index.ts';
+import {
+  alertHistory,
+  EMPTY_ALERT_HISTORY,
+  subjectsIn,
+  type AlertHistory,
+  type Unsent,
+} from './alert-history.ts';
+import { meetsConditions, watchesQueues } from './conditions.ts';
 import type { Trigger } from './trigger-options.ts';
-
-/** What survives a failover. */
-export type AlertHistory = Readonly<{
-  /** Time of the last notice; null if there was none. */
-  toldAt: number | null;
-  /** Severity of that notice; see `severityOf`. */
-  gravity: number;
-  /** Number of matching events since then, and the last one. */
-  unsaid: number;
-  last: PairEvent | null;
-  /** The beginning was reported, but not the end. */
-  isOpen: boolean;
-  /** Subjects of the last notice. Empty if an older release has not stored them, so it could be any. */
-  about: readonly string[];
-  /** The trigger is muted, or nothing was due since. */
-  isHushed: boolean;
-  /** Only for queues: see `QueueAlertPolicy`. Older releases ignore it. */
-  queues?: Readonly<{
-    /** The subjects and times of the notices within `atMostEvery`. */
-    recent: readonly (readonly [subject: string, at: number])[];
-    /** The events that have ended subjects of `about`. */
-    endings: readonly PairEvent[];
-    /** When a notice last stood for several queues. */
-    summarisedAt: number | null;
-  }>;
-}>;
-
-export const EMPTY_ALERT_HISTORY: AlertHistory = {
-  toldAt: null,
-  gravity: 0,
-  unsaid: 0,
-  last: null,
-  isOpen: false,
-  about: [],
-  isHushed: false,
-};
-
-/** Maximum number of subjects to store for a notice. */
-const SUBJECTS_MAX = 20;
 
 /** Something to report. `past`: it has started and is already over. `test`: nothing has happened. */
 export type AlertNotice = Readonly<{
   phase: 'begun' | 'over' | 'past' | 'test';
+  /** Of events about this subject; with `others`, of subjects. */
   count: number;
   event: PairEvent;
+  /** The first of the other subjects that it stands for. */
+  others?: readonly string[];
 }>;
 
 /** A shorter interruption does not count as the end. */
-export const RESOLVE_MS = 10_000;
+const RESOLVE_MS = 10_000;
+/** After this many alerts within `atMostEvery`, further subjects share one in each `SUMMARY_MS`. */
+const [ALERTS_MAX, SUMMARY_MS] = [5, 300_000] as const;
+/** Maximum number of subjects that wait for their "over", that one alert names, and whose unsent events are stored. */
+const [OPEN_MAX, NAMED_MAX, STORED_MAX] = [200, 50, 20] as const;
 
-type ActiveCondition = Readonly<{ event: PairEvent; since: number; isCounted: boolean }>;
+type Condition = Readonly<{ event: PairEvent; since: number }>;
 
 export class AlertPolicy {
+  readonly #name: string;
   #trigger: Trigger;
-  #history: AlertHistory;
-  /** The events that match now, by subject. */
-  readonly #active = new Map<string, ActiveCondition>();
-  /** The event that ended the condition; null if it has not ended or this is not known. */
-  #resolvedBy: PairEvent | null = null;
-  /** The event that ended the subject that the last notice named, which is the first of `about`. */
-  #namedEnd: PairEvent | null = null;
+  /** The conditions that match now. This and the following are by subject. */
+  readonly #matching = new Map<string, Condition>();
+  /** Those that become unsent when they have lasted long enough. */
+  readonly #fresh = new Set<string>();
+  readonly #unsent: Map<string, Unsent>;
+  readonly #recent: Map<string, Readonly<{ at: number; severity: number }>>;
+  /** Reported as begun, each with the event that has ended it. */
+  readonly #open: Map<string, PairEvent | null>;
+  #summarisedAt: number | null;
+  #isMuted: boolean;
   /** Muting has ended, but it is not known yet which events still apply. */
   #isJustUnmuted: boolean;
+  /** No alert is due before this time. */
+  #dueAt = 0;
+  /** Null after a change. */
+  #history: AlertHistory | null = null;
 
-  constructor(trigger: Trigger, history: AlertHistory = EMPTY_ALERT_HISTORY) {
+  constructor(name: string, trigger: Trigger, history: AlertHistory = EMPTY_ALERT_HISTORY) {
+    const { about, recent, endings, summarisedAt, unsent = [] } = subjectsIn(history, trigger.on);
+    this.#name = name;
     this.#trigger = trigger;
-    this.#history = history;
-    this.#isJustUnmuted = history.isHushed;
+    this.#unsent = new Map(unsent.map((one) => [subjectOf(one.event), one]));
+    this.#recent = new Map(recent.map(([subject, at, severity = 0]) => [subject, { at, severity }]));
+    this.#open = new Map(about.map((subject) => [subject, null]));
+    for (const event of endings) this.#open.set(subjectOf(event), event);
+    this.#summarisedAt = summarisedAt;
+    this.#isMuted = this.#isJustUnmuted = history.isHushed;
   }
 
+  /** The same object until something changes. */
   get history(): AlertHistory {
-    return this.#history;
+    return (this.#history ??= alertHistory(
+      {
+        recent: Array.from(this.#recent, ([subject, { at, severity }]) => [subject, at, severity]),
+        endings: this.#endings,
+        summarisedAt: this.#summarisedAt,
+        unsent: this.#isPolled ? [] : [...this.#unsent.values()].slice(-STORED_MAX),
+      },
+      [...this.#open.keys()],
+      this.#isMuted,
+    ));
   }
 
+  /** Returns the conditions that match and have lasted long enough. */
+  firing(now: number): Condition[] {
+    return [...this.#matching.values()].filter(({ since }) => now >= since + this.#trigger.for);
+  }
+
+  /** Events that only another trigger has asked for don't match. */
   matches({ type, fields }: PairEvent): boolean {
-    return type === this.#trigger.on && meetsConditions(this.#trigger, fields);
+    if (type !== this.#trigger.on || !meetsConditions(this.#trigger, fields)) return false;
+    if (type === 'problem') return fields.why !== '';
+    if (type !== 'named-queue') return true;
+    // The numbers of an inherited event may be old, so the monitor must have named the trigger.
+    if (watchesQueues(this.#trigger)) return fields.triggers.split(', ').includes(this.#name);
+    return fields.present !== 'well' || fields.deadLetters > 0;
   }
 
   onEvent(event: PairEvent): void {
     if (event.type !== this.#trigger.on) return;
     const isMatch = this.matches(event) && !endsCondition(event);
-    const subject = subjectOf(event);
     if (!eventTypes[event.type].isLasting) {
-      if (isMatch && (!this.#history.isHushed || eventTypes[event.type].isEnduring)) this.#count(event);
-    } else if (isMatch) {
-      const since = this.#active.get(subject)?.since ?? event.at;
-      this.#active.set(subject, { event, since, isCounted: false });
-      this.#resolvedBy = null;
-    } else {
-      const wasActive = this.#active.delete(subject);
-      const { about } = this.#history;
-      if (subject === about[0] && wasActive) this.#namedEnd = event;
-      // After a failover, this server does not know everything that was reported. A service that is healthy
-      // says nothing about another one.
-      const isIts = wasActive || about.length === 0 || about.includes(subject);
-      if (this.#active.size === 0 && isIts) this.#resolvedBy ??= event;
+      if (isMatch && (!this.#isMuted || eventTypes[event.type].isEnduring)) this.#count(event);
+      return;
     }
+    const subject = subjectOf(event);
+    const previous = this.#matching.get(subject);
+    const ending = this.#open.get(subject);
+    if (ending !== undefined && isMatch === (ending !== null)) {
+      this.#open.set(subject, isMatch ? null : event);
+      this.#history = null;
+    }
+    if (!isMatch) return this.#unmatch(subject);
+    const since = previous?.since ?? event.at;
+    this.#matching.set(subject, { event, since });
+    const isKnown =
+      previous === undefined ? ending !== undefined : this.#levelOf(previous.event) === this.#levelOf(event);
+    if (this.#isPolled && isKnown && !this.#unsent.has(subject)) return;
+    this.#fresh.add(subject);
+    const lastedAt = since + this.#trigger.for;
+    if (lastedAt <= event.at) this.#countFresh(event);
+    else this.#dueAt = Math.min(this.#dueAt, lastedAt);
   }
 
-  /**
-   * Passes the events that apply now to a server that has just started to report. Those that were already
-   * reported are not new.
-   */
+  /** Passes the events that apply now to a server that has just started to report. Those that were already reported are not new. */
   resume(events: readonly PairEvent[]): void {
-    for (const event of events) {
+    for (const event of events.filter(({ type }) => type === this.#trigger.on)) {
       const subject = subjectOf(event);
-      if (this.#active.get(subject)?.event === event) continue;
+      if (this.#matching.get(subject)?.event === event) continue;
+      const unsent = this.#unsent.get(subject);
       this.onEvent(event);
-      const condition = this.#active.get(subject);
-      if (condition?.event === event && this.#history.isOpen && !this.#isJustUnmuted)
-        this.#active.set(subject, { ...condition, isCounted: true });
+      if (this.#isJustUnmuted) {
+        if (this.#matching.has(subject) && !this.#unsent.has(subject)) this.#fresh.add(subject);
+      } else if (
+        unsent !== undefined ||
+        this.#open.has(subject) ||
+        event.at + this.#trigger.for < (this.#summarisedAt ?? -Infinity)
+      ) {
+        this.#fresh.delete(subject);
+        if (unsent === undefined) this.#unsent.delete(subject);
+        else this.#unsent.set(subject, unsent);
+      }
     }
     this.#isJustUnmuted = false;
+    this.#dueAt = 0;
+    // No event will end these, and they would suppress the next alert about their subject.
+    for (const [subject, ending] of this.#isPolled ? this.#open : [])
+      if (ending === null && !this.#matching.has(subject)) this.#close(subject);
   }
 
   /**
-   * Continues with new settings for the same event.
-   * Conditions that were reported are not reported again, and those that no longer
-   * match are forgotten. `events`: those that apply now; the ones that did not match before count as new.
+   * Continues with new settings for the same event. Conditions that were reported are not reported again, and those that
+   * no longer match are forgotten. `events`: those that apply now; the ones that did not match before count as new.
    */
   change(trigger: Trigger, events: readonly PairEvent[]): void {
-    const unmatched = events.filter((event) => !this.matches(event));
-    const wasActive = this.#active.size > 0;
+    const candidates = events.filter((event) => this.#isPolled || !this.matches(event));
     this.#trigger = trigger;
-    for (const [subject, { event }] of this.#active) if (!this.matches(event)) this.#active.delete(subject);
-    const { last } = this.#history;
-    if (last !== null && !this.matches(last)) this.#history = { ...this.#history, unsaid: 0, last: null };
-    if (wasActive && this.#active.size === 0) this.#history = { ...this.#history, isOpen: false, about: [] };
-    for (const event of unmatched) if (this.matches(event)) this.onEvent(event);
+    for (const event of candidates) if (this.matches(event)) this.onEvent(event);
+    for (const [subject, { event }] of this.#unsent) if (!this.matches(event)) this.#unsent.delete(subject);
+    for (const [subject, { event }] of this.#matching) {
+      if (this.matches(event)) continue;
+      this.#unmatch(subject);
+      this.#close(subject);
+    }
+    this.#history = null;
+    this.#dueAt = 0;
   }
 
-  /**
-   * Mutes the trigger. Events that start and end meanwhile are forgotten. Those that still apply afterwards
-   * count as new.
-   */
+  /** Lasts until the next `takeDue`. Events that start and end meanwhile are forgotten, and those that still apply count as new. */
   mute(): void {
-    for (const [subject, condition] of this.#active)
-      if (condition.isCounted) this.#active.set(subject, { ...condition, isCounted: false });
-    const { isHushed, last } = this.#history;
-    const isForgotten = last !== null && !eventTypes[last.type].isEnduring;
-    if (isHushed && !isForgotten) return;
-    this.#history = { ...this.#history, isHushed: true, ...(isForgotten ? { unsaid: 0, last: null } : {}) };
+    if (!this.#isMuted) this.#history = null;
+    this.#isMuted = true;
   }
 
   /** Returns what to report now, and counts it as reported. */
   takeDue(now: number): AlertNotice | null {
-    if (this.#history.isHushed) this.#history = { ...this.#history, isHushed: false, toldAt: null };
-    for (const [subject, condition] of this.#active)
-      if (!condition.isCounted && now >= condition.since + this.#trigger.for) {
-        this.#active.set(subject, { ...condition, isCounted: true });
-        this.#count(condition.event);
-      }
-    const { unsaid: count, last, isOpen } = this.#history;
-    const isResolved = this.#active.size === 0 && eventTypes[this.#trigger.on].isLasting;
-    if (last !== null && now >= this.#nextAllowedAt(last)) {
-      this.#history = {
-        toldAt: now,
-        gravity: severityOf(last),
-        unsaid: 0,
-        last: null,
-        isOpen: !isResolved && this.#isLasting,
-        about: isResolved
-          ? []
-          : [...new Set([subjectOf(last), ...this.#active.keys()])].slice(0, SUBJECTS_MAX),
-        isHushed: false,
-      };
-      this.#namedEnd = null;
-      return { phase: isResolved ? 'past' : 'begun', count, event: last };
+    if (this.#isMuted) this.#unmute();
+    for (const event of this.#endings) {
+      if (now < event.at + this.#resolveMs) continue;
+      const count = this.#unsent.get(subjectOf(event))?.count ?? 0;
+      this.#close(subjectOf(event));
+      if (this.#trigger.whenOver) return { phase: 'over', count, event };
     }
-    if (!isOpen || this.#resolvedBy === null || now < this.#resolvedBy.at + this.#resolveMs) return null;
-    this.#history = { ...this.#history, unsaid: 0, last: null, isOpen: false, about: [] };
-    return this.#trigger.whenOver
-      ? { phase: 'over', count, event: this.#namedEnd ?? this.#resolvedBy }
-      : null;
+    return now < this.#dueAt ? null : this.#takeAlert(now);
   }
 
   /** Returns when to call `takeDue` again; null if only after the next event. */
   nextDueAt(): number | null {
-    const { last, isOpen } = this.#history;
-    const times = [
-      ...[...this.#active.values()]
-        .filter(({ isCounted }) => !isCounted)
-        .map(({ since }) => since + this.#trigger.for),
-      ...(last === null ? [] : [this.#nextAllowedAt(last)]),
-      ...(isOpen && this.#resolvedBy !== null ? [this.#resolvedBy.at + this.#resolveMs] : []),
-    ];
-    return times.length === 0 ? null : Math.min(...times);
+    const next = Math.min(this.#dueAt, ...this.#endings.map(({ at }) => at + this.#resolveMs));
+    return next === Infinity ? null : next;
+  }
+
+  #takeAlert(now: number): AlertNotice | null {
+    const due = this.#due(now);
+    if (due.length === 0) return null;
+    const weightOf = ({ event }: Unsent): number =>
+      !this.#matching.has(subjectOf(event))
+        ? -1
+        : event.type === 'named-queue'
+          ? event.fields.messages
+          : severityOf(event);
+    const first = due.reduce((a, b) => (weightOf(b) > weightOf(a) ? b : a));
+    const isSummary = this.#recent.size + due.length > ALERTS_MAX && this.#trigger.atMostEvery > 0;
+    const others = isSummary ? due.filter((one) => one !== first).map(({ event }) => event) : [];
+    const { event, count } = first;
+    const subject = subjectOf(event);
+    const isOpen = this.#matching.has(subject);
+    for (const one of others) this.#unsent.delete(subjectOf(one));
+    this.#close(subject);
+    if (isOpen) this.#open.set(subject, null);
+    for (const old of [...this.#open.keys()].slice(0, -OPEN_MAX)) this.#open.delete(old);
+    this.#recent.delete(subject);
+    this.#recent.set(subject, { at: now, severity: severityOf(event) });
+    const phase = isOpen || !eventTypes[event.type].isLasting ? 'begun' : 'past';
+    if (others.length === 0) return { phase, count, event };
+    this.#summarisedAt = now;
+    return { phase, count: due.length, event, others: others.slice(0, NAMED_MAX).map(subjectText) };
+  }
+
+  /** Returns the unsent events that may be reported now, and finds out when to look again. */
+  #due(now: number): Unsent[] {
+    for (const [subject, { at }] of this.#recent)
+      if (now - at >= this.#trigger.atMostEvery) this.#recent.delete(subject);
+    this.#dueAt = Infinity;
+    for (const [subject, { event, since }] of this.#matching) {
+      if (!this.#fresh.has(subject)) continue;
+      if (now >= since + this.#trigger.for) this.#countFresh(event);
+      else this.#dueAt = Math.min(this.#dueAt, since + this.#trigger.for);
+    }
+    return [...this.#unsent.values()].filter(({ event }) => this.#schedule(event) <= now);
+  }
+
+  /** Returns when this event may be reported. What is worse than all before it is reported immediately. */
+  #schedule(event: PairEvent): number {
+    const { atMostEvery } = this.#trigger;
+    const [own, latest] = [this.#recent.get(subjectOf(event)), [...this.#recent.values()].slice(-ALERTS_MAX)];
+    const isWorse = ({ severity }: Readonly<{ severity: number }>): boolean => severityOf(event) > severity;
+    const dueAt = Math.max(
+      own === undefined || isWorse(own) ? 0 : own.at + atMostEvery,
+      latest.length < ALERTS_MAX || latest.every(isWorse)
+        ? 0
+        : Math.min((latest[0]?.at ?? 0) + atMostEvery, (latest.at(-1)?.at ?? 0) + SUMMARY_MS),
+    );
+    this.#dueAt = Math.min(this.#dueAt, dueAt);
+    return dueAt;
+  }
+
+  #countFresh(event: PairEvent): void {
+    this.#fresh.delete(subjectOf(event));
+    if (!this.#isMuted) this.#count(event);
   }
 
   #count(event: PairEvent): void {
-    this.#history = { ...this.#history, unsaid: this.#history.unsaid + 1, last: event };
+    const before = this.#isPolled ? 0 : (this.#unsent.get(subjectOf(event))?.count ?? 0);
+    this.#unsent.set(subjectOf(event), { event, count: before + 1 });
+    if (!this.#isPolled) this.#history = null;
+    this.#schedule(event);
   }
 
-  /** A deterioration is reported immediately, whatever `atMostEvery` is. */
-  #nextAllowedAt(last: PairEvent): number {
-    const { toldAt, gravity } = this.#history;
-    return toldAt === null || severityOf(last) > gravity ? 0 : toldAt + this.#trigger.atMostEvery;
+  #unmatch(subject: string): void {
+    this.#matching.delete(subject);
+    this.#fresh.delete(subject);
   }
 
-  get #isLasting(): boolean {
-    return eventTypes[this.#trigger.on].isLasting;
+  #close(subject: string): void {
+    this.#open.delete(subject);
+    this.#unsent.delete(subject);
+    this.#history = null;
+  }
+
+  #unmute(): void {
+    if (!eventTypes[this.#trigger.on].isEnduring) this.#unsent.clear();
+    for (const subject of this.#matching.keys()) this.#fresh.add(subject);
+    this.#recent.clear();
+    this.#isMuted = false;
+    this.#history = null;
+    this.#dueAt = 0;
+  }
+
+  /** A polled condition is news only at another level. */
+  #levelOf(event: PairEvent): string {
+    if (event.type !== 'named-queue') return String(severityOf(event));
+    return watchesQueues(this.#trigger) ? '' : `${event.fields.present} ${event.fields.deadLetters > 0}`;
+  }
+
+  /** True if there can be very many subjects, which the next active server finds again. */
+  get #isPolled(): boolean {
+    return this.#trigger.on === 'named-queue' || this.#trigger.on === 'problem';
+  }
+
+  get #endings(): PairEvent[] {
+    return [...this.#open.values()].filter((event) => event !== null);
   }
 
   get #resolveMs(): number {
@@ -214,8 +301,12 @@ export class AlertPolicy {
   }
 }
 
-const SEVERITY: readonly string[] = ['PROTECTED', 'CATCHING UP', 'AT RISK', 'ALONE', 'DOWN'];
+const VERDICTS: readonly string[] = ['PROTECTED', 'CATCHING UP', 'AT RISK', 'ALONE', 'DOWN'];
 
-/** Only the pair's verdict has different severities. */
-const severityOf = (event: PairEvent): number =>
-  event.type === 'verdict' ? SEVERITY.indexOf(event.fields.word) : 0;
+/** Among problems, one of the pair itself never waits behind those of queues. */
+const severityOf = ({ type, fields }: PairEvent): number =>
+  type === 'verdict'
+    ? VERDICTS.indexOf(fields.word)
+    : type === 'problem'
+      ? 2 * Number(fields.area === 'pair') + Number(fields.severity === 'critical')
+      : 0;

@@ -1,6 +1,6 @@
 /** Decides whether the fields of an event meet the conditions of a trigger. */
 import { matchesPattern, type Condition } from '../../../base/index.ts';
-import type { Trigger } from './trigger-options.ts';
+import type { Trigger, Triggers } from './trigger-options.ts';
 
 export const meetsConditions = ({ when }: Pick<Trigger, 'when'>, fields: object): boolean =>
   Object.entries(when).every(([name, condition]) => {
@@ -24,3 +24,16 @@ export function meetsCondition(condition: Condition, value: unknown): boolean {
     ? condition.anyOf.some((one) => one.toLowerCase() === text)
     : matchesPattern(text, condition.matches.toLowerCase());
 }
+
+/** Returns the limits that triggers have for a field. A monitor must emit an event when one of them is passed. */
+export const triggerThresholds = (
+  triggers: Triggers,
+  type: Trigger['on'],
+  field: string,
+  side: 'above' | 'below' = 'above',
+): number[] =>
+  Object.values(triggers).flatMap(({ on, when }) => {
+    const condition: Readonly<Record<string, unknown>> | undefined = on === type ? when[field] : undefined;
+    const level = condition?.[side];
+    return typeof level === 'number' ? [level] : [];
+  });

@@ -1,8 +1,8 @@
 /**
  * Alerts: decides which event is reported to whom, when, and with which text. No side effects; the runtime sends them.
  */
-export { meetsConditions, watchesQueues } from './conditions.ts';
-export { alertPolicyFor } from './queue-alert-policy.ts';
+export { meetsConditions, triggerThresholds, watchesQueues } from './conditions.ts';
+export { AlertPolicy } from './alert-policy.ts';
 export { escapeEventMarkup, escapeMarkup } from './escape-markup.ts';
 export { triggerConditionText, recipientOf } from './summary.ts';
 export { MUTE_MS_MAX, MUTES_KEY, parseMutes, mutesText, type Mute, type Mutes } from './mutes.ts';

@@ -4,7 +4,8 @@
  */
 import { required } from '../../../base/index.ts';
 import { parseEvent, type PairEvent } from '../../../core/events/index.ts';
-import { EMPTY_ALERT_HISTORY, type AlertHistory, type AlertNotice } from './alert-policy.ts';
+import { EMPTY_ALERT_HISTORY, type AlertHistory } from './alert-history.ts';
+import type { AlertNotice } from './alert-policy.ts';
 import type { Trigger } from './trigger-options.ts';
 
 const ALERT_METHODS = ['email', 'script', 'webhook', 'message'] as const;

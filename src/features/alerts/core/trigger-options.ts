@@ -77,7 +77,7 @@ const triggerOption = {
   }),
   atMostEvery: milliseconds(
     600_000,
-    'Minimum time between two alerts of this trigger. Repeats during this time are counted and reported in one alert. If the status of the pair gets worse, the alert is sent immediately.',
+    'Minimum time between two alerts of this trigger about the same subject, such as one queue. Repeats during this time are counted and reported in one alert. If the status of the pair gets worse, the alert is sent immediately.',
     { min: 0, max: 7 * DAY_MS },
   ),
   whenOver: flag(
@@ -86,7 +86,7 @@ const triggerOption = {
   ),
   email: {
     to: list('an address', 'Recipients of the e-mail. Empty: no e-mail.', { countMax: 50 }),
-    subject: text('{{pair}}: {{headline}}', `Subject of the e-mail. ${FILLED}`),
+    subject: text('{{pair}}: {{headline}}', `Subject of the e-mail, cut to 80 characters. ${FILLED}`),
     text: text('{{summary}}\n\n{{details}}\n', `Text of the e-mail. ${FILLED}`),
   },
   script: list(

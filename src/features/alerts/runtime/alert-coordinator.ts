@@ -4,7 +4,7 @@
  * share a record then, so an alert may be sent twice. Source: docs/operate/alerts.md.
  */
 import type { Cancel, Clock } from '../../../base/index.ts';
-import { eventTypes, type EventPayload, type PairEvent } from '../../../core/events/index.ts';
+import { eventTypes, subjectText, type EventPayload, type PairEvent } from '../../../core/events/index.ts';
 import { withTimeout } from '../../../ports/index.ts';
 import {
   triggerConditionText,
@@ -15,6 +15,7 @@ import {
   parseTriggerRecord,
   triggerRecordText,
   alertMethodsOf,
+  escapeMarkup,
   type AlertResult,
   type Mute,
   type Mutes,
@@ -76,8 +77,12 @@ export type TriggerStatus = Readonly<{
     latest: AlertResult | null;
   }>[];
   muted: Mute | null;
+  /** The first of the subjects for which it is firing, and their number. */
+  open: readonly Readonly<{ subject: string; since: number; queue?: string }>[];
+  openCount: number;
 }>;
 
+const LISTED_MAX = 10;
 const HOUR_MS = 3_600_000;
 const LEADERLESS_MS = 10_000;
 /**
@@ -230,6 +235,7 @@ export class AlertCoordinator {
     const { triggers } = this.#settings;
     return Object.entries(triggers).map(([name, trigger]) => {
       const { owed, arrivals } = this.#queues.get(name)?.record ?? this.#storedRecord(name);
+      const firing = this.#queues.get(name)?.firing ?? [];
       return {
         name,
         when: triggerConditionText(trigger),
@@ -240,6 +246,12 @@ export class AlertCoordinator {
           latest: arrivals[way] ?? null,
         })),
         muted: this.#muteOf(name),
+        open: firing.slice(0, LISTED_MAX).map(({ event, since }) => ({
+          subject: subjectText(event),
+          since,
+          ...(event.type === 'named-queue' && { queue: event.fields.queue }),
+        })),
+        openCount: firing.length,
       };
     });
   }
@@ -317,10 +329,18 @@ export class AlertCoordinator {
 
   #send(name: string, trigger: Trigger, alert: PendingAlert): Promise<SendResult> {
     const { pair, instance, notifier, publish, publishViaPeer } = this.#deps;
-    const fields = addInstanceHints(instance, alertFieldsOf(alert, { pair, trigger: name }));
+    const labels = { pair, trigger: name, watched: Object.keys(trigger.when) };
+    const fields = addInstanceHints(instance, alertFieldsOf(alert, labels));
     const chat = addInstanceHints(
       instance,
-      alertFieldsOf({ ...alert, event: escapeEventMarkup(alert.event) }, { pair, trigger: name }),
+      alertFieldsOf(
+        {
+          ...alert,
+          event: escapeEventMarkup(alert.event),
+          ...(alert.others && { others: alert.others.map(escapeMarkup) }),
+        },
+        labels,
+      ),
     );
     const message = buildAlertMessage(trigger, alert, { fields, chat });
     if (message.way === 'message' && this.#role !== 'serving')

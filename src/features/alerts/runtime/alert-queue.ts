@@ -6,7 +6,7 @@
 import type { Cancel, Clock } from '../../../base/index.ts';
 import { subjectOf, type PairEvent } from '../../../core/events/index.ts';
 import {
-  alertPolicyFor,
+  AlertPolicy,
   EMPTY_TRIGGER_RECORD,
   PENDING_ALERTS_MAX,
   alertBackoffMs,
@@ -48,7 +48,7 @@ type Retry = Readonly<{ alert: PendingAlert; attempts: number; cancel: Cancel }>
 export class AlertQueue {
   readonly #deps: AlertQueueDeps;
   #trigger: Trigger;
-  #policy: ReturnType<typeof alertPolicyFor>;
+  #policy: AlertPolicy;
   #pending: readonly PendingAlert[];
   #results: AlertResults;
   /** Messages whose record can no longer be lost. Only these are sent. */
@@ -67,7 +67,7 @@ export class AlertQueue {
     const { memory, owed, arrivals } = record ?? EMPTY_TRIGGER_RECORD;
     // The other server's clock may have been ahead, which must not prolong the silence.
     const toldAt = memory.toldAt === null ? null : Math.min(memory.toldAt, now);
-    this.#policy = alertPolicyFor(deps.name, deps.trigger, { ...memory, toldAt });
+    this.#policy = new AlertPolicy(deps.name, deps.trigger, { ...memory, toldAt });
     const methods = alertMethodsOf(deps.trigger);
     this.#results = arrivals;
     this.#pending = owed.filter(({ way }) => methods.includes(way));
@@ -93,17 +93,19 @@ export class AlertQueue {
     this.#enqueueDue();
   }
 
+  get firing(): ReturnType<AlertPolicy['firing']> {
+    return this.#policy.firing(this.#deps.clock.wall());
+  }
+
   matches(event: PairEvent): boolean {
     return this.#policy.matches(event);
   }
 
   onEvent(event: PairEvent): void {
     if (event.type !== this.#trigger.on) return;
-    const { queues } = this.#policy.history;
+    const before = this.#policy.history;
     this.#policy.onEvent(event);
-    // The next active server must know which queues have recovered, to send their "over".
-    if (this.#policy.history.queues !== queues) this.#save();
-    this.#enqueueDue();
+    this.#enqueueDue(before);
   }
 
   /**
@@ -115,7 +117,7 @@ export class AlertQueue {
     if (trigger.on === this.#trigger.on) this.#policy.change(trigger, activeEvents);
     else {
       const { isHushed } = this.#policy.history;
-      this.#policy = alertPolicyFor(this.#deps.name, trigger, { ...EMPTY_TRIGGER_RECORD.memory, isHushed });
+      this.#policy = new AlertPolicy(this.#deps.name, trigger, { ...EMPTY_TRIGGER_RECORD.memory, isHushed });
       this.#policy.resume(activeEvents);
     }
     this.#trigger = trigger;
@@ -167,11 +169,11 @@ export class AlertQueue {
     }
   }
 
-  #enqueueDue(): void {
+  /** `before`: the history that is stored. */
+  #enqueueDue(before = this.#policy.history): void {
     this.#cancelCheck();
     const { clock, name } = this.#deps;
     const now = clock.wall();
-    const before = this.#policy.history;
     const until = this.#deps.mutedUntil();
     if (until !== null) {
       this.#policy.mute();
@@ -183,8 +185,8 @@ export class AlertQueue {
     for (let notice = this.#policy.takeDue(now); notice !== null; notice = this.#policy.takeDue(now)) {
       const { phase } = notice;
       const event = phase === 'begun' ? this.#withCurrentReason(notice.event) : notice.event;
-      // Several queues can have an event in the same millisecond.
-      const which = event.type === 'named-queue' ? `-${digestOf(event.fields.queue)}` : '';
+      // Several subjects can have an event in the same millisecond.
+      const which = subjectOf(event) === event.type ? '' : `-${digestOf(subjectOf(event))}`;
       const id = `${event.server}-${event.at}${which}-${name}-${phase}`;
       const alerts = alertMethodsOf(this.#trigger).map((way) => ({ ...notice, event, id, way, owedAt: now }));
       this.#pending = [...this.#pending, ...alerts].slice(-PENDING_ALERTS_MAX);

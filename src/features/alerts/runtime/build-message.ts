@@ -24,7 +24,7 @@ export function buildAlertMessage(
         way,
         id,
         to: left === undefined ? email.to : email.to.filter((address) => left.includes(address)),
-        subject: singleLine(renderTemplate(email.subject, fields)),
+        subject: subjectLine(singleLine(renderTemplate(email.subject, fields))),
         text: renderTemplate(email.text, fields),
       };
     case 'script':
@@ -51,6 +51,14 @@ export function buildAlertMessage(
       return unreachable(way);
   }
 }
+
+const SUBJECT_LENGTH_MAX = 80;
+
+/** Cuts a long text at the end of a word, if one is near. */
+const subjectLine = (text: string): string =>
+  text.length <= SUBJECT_LENGTH_MAX
+    ? text
+    : `${text.slice(0, SUBJECT_LENGTH_MAX - 3).replace(/[,;:]? \S{0,15}$|\p{Cs}$/u, '')}...`;
 
 /** Adds the name of a further pair to the commands that the fields suggest. */
 export const addInstanceHints = (instance: string | undefined, fields: TemplateFields): TemplateFields =>

@@ -2,7 +2,7 @@
  * The command `forward`: manages forwards, which send messages to other systems. Pauses and messages that were set
  * aside survive a takeover.
  */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { countText, countWithNoun, dateText, type ServerName } from '../../../base/index.ts';
 import {
   sendToActive,
@@ -10,12 +10,18 @@ import {
   readFromActive,
   printRefusal,
 } from '../../../cli/access/active-server.ts';
+import { serversOf } from '../../../cli/access/servers.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
-import { browse, withBrowseFlags, type BrowseFlags } from '../../../cli/messages/browse.ts';
+import { browse, withBrowseFlags, fetchMessages, type BrowseFlags } from '../../../cli/messages/browse.ts';
 import { CliError, cliErrors } from '../../../cli/errors.ts';
 import {
+  hasConditions,
+  parseAge,
+  withConditions,
+  type ConditionFlags,
+} from '../../../cli/messages/condition-flags.ts';
+import {
   ownServerCommand,
-  profileOf,
   savedProfileOf,
   type ResponseOf,
   type BodyOf,
@@ -28,6 +34,7 @@ import {
   collectMessageNumbers,
   reportHeldMessages,
   reportMissingNumbers,
+  NUMBERS_MAX,
 } from '../../../cli/terminal/message-numbers.ts';
 import { parseSince } from '../../../cli/terminal/since.ts';
 import { deadLetterLine, forwardLines, type ForwardRow } from './forward-lines.ts';
@@ -77,7 +84,7 @@ export function addForwardCommand(program: Command): void {
     ownServerCommand(group, `${type} <name>`, meaning)
       .option('--why <text>', 'reason to record', 'requested by an operator')
       .action(async (name: string, { on, why, ...options }: On & Readonly<{ why: string }>) => {
-        const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+        const report = await sendToActive(await serversOf(on, options), (client) =>
           client.post('/forwards', { type, name, why }),
         );
         if (report.kind === 'done') console.log(`${name} ${done}`);
@@ -115,21 +122,31 @@ function addQueueCommands(group: Command): void {
     'skip <name>',
     'set the oldest queued messages aside, so that newer ones are sent first',
   )
-    .option(
-      '--before <time>',
-      'messages that arrived before this time, for example 2h or 2026-12-18',
-      parseSince,
+    .addOption(
+      new Option('--older-than <time>', 'messages that are older, for example 2h')
+        .argParser(parseAge)
+        .conflicts('before'),
     )
+    .option('--before <time>', 'messages that arrived before this time, for example 2026-12-18', parseSince)
     .option('--count <number>', 'this many', Number)
     .option(...YES)
     .action(
       async (
         name: string,
-        { on, yes, before, count, ...options }: Confirmable & Readonly<{ before?: number; count?: number }>,
+        {
+          on,
+          yes,
+          olderThan,
+          before = olderThan,
+          count,
+          ...options
+        }: Confirmable & Readonly<{ olderThan?: number; before?: number; count?: number }>,
         command: Command,
       ) => {
         if ((before === undefined) === (count === undefined) || !(count === undefined || count >= 1))
-          return command.error('error: add either --before with a time or --count with a number');
+          return command.error(
+            'error: add either --older-than or --before with a time or --count with a number',
+          );
         const { waiting } = await rowOf(name, on, options);
         const many = Math.min(count ?? 0, waiting);
         const which =
@@ -145,7 +162,13 @@ function addQueueCommands(group: Command): void {
         await sendQueueCommand(on, options, { type: 'skip', name, oldest }, waiting);
       },
     );
-  ownServerCommand(group, 'aside <name>', 'list messages that the other system has refused, with the reasons')
+  withConditions(
+    ownServerCommand(
+      group,
+      'aside <name>',
+      'list messages that the other system has refused, with the reasons',
+    ),
+  )
     .argument(
       '[numbers...]',
       'for --again and --remove: only these, as browse --aside shows them',
@@ -155,45 +178,7 @@ function addQueueCommands(group: Command): void {
     .option('--remove', 'remove them', false)
     .option('--json', 'print JSON', false)
     .option(...YES)
-    .action(
-      async (
-        name: string,
-        numbers: number[],
-        {
-          on,
-          again,
-          remove,
-          json,
-          yes,
-          ...options
-        }: Json & Confirmable & Readonly<{ again: boolean; remove: boolean }>,
-        command: Command,
-      ) => {
-        if (numbers.length > 0 && again === remove)
-          command.error('error: with numbers, add either --again or --remove');
-        const { aside: all } = await rowOf(name, on, options);
-        const [count, which] = numbers.length > 0 ? [new Set(numbers).size, { numbers }] : [all, {}];
-        if (again) return sendQueueCommand(on, options, { type: 'retry', name, ...which }, count);
-        if (count === 0 && !json) return console.log('nothing is set aside');
-        if (remove) {
-          await requireConfirmation(
-            `This removes ${messagesText(count)} set aside for ${name}.`,
-            'removing them',
-            {
-              flag: '--yes',
-              isConfirmed: yes,
-            },
-          );
-          return sendQueueCommand(on, options, { type: 'remove', name, ...which }, count);
-        }
-        const { aside = [] } = await readFromActive(await profileOf(on, options, 'look'), (client) =>
-          client.get('/forwards', { aside: name }),
-        );
-        if (json) return console.log(jsonText(aside));
-        for (const message of aside) console.log(deadLetterLine(message));
-        if (count > aside.length) console.log(`These are the oldest of ${countText(count)}.`);
-      },
-    );
+    .action(manageSetAside);
   ownServerCommand(group, 'end <name>', 'remove all messages of a forward that is no longer in the profile')
     .option(...YES)
     .action(async (name: string, { on, yes, ...options }: Confirmable) => {
@@ -212,9 +197,62 @@ function addQueueCommands(group: Command): void {
     });
 }
 
+type AsideFlags = Json & Confirmable & ConditionFlags & Readonly<{ again: boolean; remove: boolean }>;
+
+async function manageSetAside(
+  name: string,
+  typed: number[],
+  flags: AsideFlags,
+  command: Command,
+): Promise<void> {
+  const { on, again, remove, json, yes } = flags;
+  if ((typed.length > 0 || hasConditions(flags)) && again === remove)
+    command.error(
+      'error: with numbers or conditions, add either --again or --remove. To see the messages, use browse --aside',
+    );
+  const { aside: all } = await rowOf(name, on, flags);
+  const numbers = hasConditions(flags) ? await matchingNumbers(name, typed, flags) : typed;
+  if (numbers === null) return;
+  const [count, which] = numbers.length > 0 ? [new Set(numbers).size, { numbers }] : [all, {}];
+  if (again) return sendQueueCommand(on, flags, { type: 'retry', name, ...which }, count);
+  if (count === 0 && !json) return console.log('nothing is set aside');
+  if (remove) {
+    await requireConfirmation(`This removes ${messagesText(count)} set aside for ${name}.`, 'removing them', {
+      flag: '--yes',
+      isConfirmed: yes,
+    });
+    return sendQueueCommand(on, flags, { type: 'remove', name, ...which }, count);
+  }
+  const { aside = [] } = await readFromActive(await serversOf(on, flags), (client) =>
+    client.get('/forwards', { aside: name }),
+  );
+  if (json) return console.log(jsonText(aside));
+  for (const message of aside) console.log(deadLetterLine(message));
+  if (count > aside.length) console.log(`These are the oldest of ${countText(count)}.`);
+}
+
+/** Returns null if there are none, after printing why. */
+async function matchingNumbers(
+  name: string,
+  typed: readonly number[],
+  flags: AsideFlags,
+): Promise<number[] | null> {
+  const page = await fetchMessages(
+    await serversOf(flags.on, flags),
+    { source: 'forwardDeadLetters', name },
+    { ...flags, count: Infinity },
+  );
+  if (page === null) return null;
+  const numbers = page.messages
+    .map(({ number }) => number)
+    .filter((number) => typed.length === 0 || typed.includes(number));
+  if (numbers.length === 0) console.log(`none of ${messagesText(page.total)} matches`);
+  return numbers.length === 0 ? null : numbers;
+}
+
 /** Returns the forward as the active server sees it. Rejects if there is none of this name. */
 async function rowOf(name: string, on: ServerName, options: TargetOptions): Promise<ForwardRow> {
-  const { forwards } = await readFromActive(await profileOf(on, options, 'look'), (client) =>
+  const { forwards } = await readFromActive(await serversOf(on, options), (client) =>
     client.get('/forwards'),
   );
   const row = forwards.find((one) => one.name === name);
@@ -231,7 +269,17 @@ async function sendQueueCommand(
   request: BodyOf<'POST /forward-queue'>,
   count: number,
 ): Promise<void> {
-  const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+  if ('numbers' in request && request.numbers !== undefined && request.numbers.length > NUMBERS_MAX) {
+    for (let at = 0; at < request.numbers.length && !process.exitCode; at += NUMBERS_MAX)
+      await sendQueueCommand(
+        on,
+        options,
+        { ...request, numbers: request.numbers.slice(at, at + NUMBERS_MAX) },
+        NUMBERS_MAX,
+      );
+    return;
+  }
+  const report = await sendToActive(await serversOf(on, options), (client) =>
     client.post('/forward-queue', request, { timeoutMs: MOVE_MS + count * MOVE_MS_EACH }),
   );
   if (report.kind !== 'done') return printRefusal(report);

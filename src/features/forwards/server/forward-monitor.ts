@@ -2,14 +2,11 @@
  * Monitors forwards, and reports those that can't send, run out of space or drop messages, and those that have
  * recovered. Both servers remember what was reported, so that a failover does not report it again.
  */
-import { minuteText, type Cancel, type Clock } from '../../../base/index.ts';
+import { minuteText, type Clock, type SlicedWork } from '../../../base/index.ts';
 import { totalOf, type Drops } from '../../../core/broker/index.ts';
-import {
-  parseEvent,
-  FORWARD_HOURS_MAX,
-  type EventFields,
-  type PairEvent,
-} from '../../../core/events/index.ts';
+import { FORWARD_HOURS_MAX, type EventFields, type PairEvent } from '../../../core/events/index.ts';
+import { Monitor, POLL_MS, saveReports, savedReports } from '../../../runtime/monitor/index.ts';
+import { triggerThresholds } from '../../alerts/core/index.ts';
 import type { Triggers } from '../../alerts/options.ts';
 import { collectsNothing, dropReasonsText, notCollectedText } from '../../../core/verdict/index.ts';
 import { withOtherProfile, type ForwardAdmin, type ForwardStatus } from '../runtime/index.ts';
@@ -17,7 +14,6 @@ import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { DropMonitor } from '../../../server/monitoring/drop-monitor.ts';
 
-const POLL_MS = 10_000;
 /** Shorter interruptions are not reported. */
 const OUTAGE_MS_MIN = 60_000;
 const HOUR_MS = 3_600_000;
@@ -28,7 +24,6 @@ const LEFT_OVER_MS = 24 * HOUR_MS;
 /** Each of these is reported once. */
 const HOURS = [24, 8, 2];
 const METADATA_KEY = 'forwards';
-const RETENTION_MS = 30 * 86_400_000;
 
 type Fields = EventFields<'forward'>;
 
@@ -58,32 +53,26 @@ export type ForwardMonitorDeps = Readonly<{
   clock: Clock;
 }>;
 
-export class ForwardMonitor {
+export class ForwardMonitor extends Monitor {
   readonly #deps: ForwardMonitorDeps;
   #levels: Levels;
   readonly #reported = new Map<string, Reported>();
   readonly #observation = new Map<string, Observation>();
-  /** Null if this server is not active. */
-  #timer: Cancel | null = null;
 
   constructor(deps: ForwardMonitorDeps) {
+    super(deps.clock);
     this.#deps = deps;
     this.#levels = levelsOf(deps.triggers());
   }
 
-  /** Must be called after every step of the pair. */
-  update(isServing: boolean): void {
-    if (isServing === (this.#timer !== null)) return;
-    this.#timer?.();
-    this.#timer = null;
+  protected reset(): void {
     this.#reported.clear();
     this.#observation.clear();
     const { metadata, recorder } = this.#deps;
-    if (isServing) {
+    if (this.isRunning) {
       this.#updateLevels();
-      for (const reported of parseReported(metadata.read(METADATA_KEY)))
+      for (const reported of savedReports<Reported>(metadata, METADATA_KEY, 'forward'))
         this.#reported.set(reported.event.fields.forward, reported);
-      this.#schedulePoll();
     }
     // Only the active server knows the state of the forwards.
     recorder.inherit(
@@ -92,14 +81,7 @@ export class ForwardMonitor {
     );
   }
 
-  #schedulePoll(): void {
-    this.#timer = this.#deps.clock.after(POLL_MS, () => {
-      this.#poll();
-      this.#schedulePoll();
-    });
-  }
-
-  #poll(): void {
+  protected *poll(): SlicedWork<number> {
     const { forwards, metadata, profilesDiffer = () => false } = this.#deps;
     const reranked = this.#updateLevels();
     const statuses = forwards.list().map((status) => withOtherProfile(status, profilesDiffer));
@@ -112,12 +94,9 @@ export class ForwardMonitor {
       this.#reported.delete(name);
     }
     if (reranked + news + ended.length > 0)
-      metadata.write(
-        METADATA_KEY,
-        JSON.stringify([...this.#reported.values()]),
-        RETENTION_MS,
-        () => undefined,
-      );
+      saveReports(metadata, METADATA_KEY, JSON.stringify([...this.#reported.values()]));
+    yield statuses.length;
+    return POLL_MS;
   }
 
   /**
@@ -255,29 +234,7 @@ function whyOf(
 }
 
 const levelsOf = (triggers: Triggers): Levels => ({
-  hours: [...HOURS, ...triggerThresholds(triggers, 'hours', 'below')],
-  waiting: triggerThresholds(triggers, 'waiting', 'above'),
-  aside: triggerThresholds(triggers, 'aside', 'above'),
+  hours: [...HOURS, ...triggerThresholds(triggers, 'forward', 'hours', 'below')],
+  waiting: triggerThresholds(triggers, 'forward', 'waiting', 'above'),
+  aside: triggerThresholds(triggers, 'forward', 'aside', 'above'),
 });
-
-/** Returns the limits in the triggers. Each is a level, because a trigger needs an event when its limit is passed. */
-const triggerThresholds = (triggers: Triggers, field: keyof Fields, side: 'above' | 'below'): number[] =>
-  Object.values(triggers).flatMap(({ on, when }) => {
-    const condition: Readonly<Record<string, unknown>> | undefined =
-      on === 'forward' ? when[field] : undefined;
-    const level = condition?.[side];
-    return typeof level === 'number' ? [level] : [];
-  });
-
-/** Empty if another release wrote the metadata in a different form. */
-function parseReported(text: string | null): readonly Reported[] {
-  try {
-    const stored = JSON.parse(text ?? '[]') as readonly Reported[]; // Written by `#poll`, perhaps of another release.
-    return stored.flatMap(({ event: written, rank }) => {
-      const event = parseEvent(written);
-      return event?.type === 'forward' ? [{ event, rank }] : [];
-    });
-  } catch {
-    return [];
-  }
-}

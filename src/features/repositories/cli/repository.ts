@@ -6,13 +6,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
 import { LIST_MS_MAX } from '../../../admin/index.ts';
 import { bytesText, errorText, minuteText, SERVERS, type ServerName } from '../../../base/index.ts';
+import { serversOf } from '../../../cli/access/servers.ts';
+import { jsonText } from '../../../cli/terminal/json-text.ts';
 import { quoteClientId, stripUnprintable } from '../../../cli/terminal/quote-client-id.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { cliErrors } from '../../../cli/errors.ts';
 import {
-  clientsOf,
   serverCommand,
-  profileOf,
   type ResponseOf,
   type BodyOf,
   type ServerClient,
@@ -35,12 +35,20 @@ export function addRepositoryCommand(program: Command): void {
     .command('repository')
     .description('manage directories that both servers keep in sync');
 
-  serverCommand(group, 'list', 'list the repositories on both servers, with their differences').action(
-    async (server: ServerName, options: TargetOptions) => {
+  serverCommand(group, 'list', 'list the repositories on both servers, with their differences')
+    .option('--json', 'print JSON', false)
+    .action(async (server: ServerName, options: TargetOptions & Readonly<{ json: boolean }>) => {
       const found = await listings(await clientsFor(server, options));
+      if (options.json)
+        return console.log(
+          jsonText(
+            Object.fromEntries(
+              SERVERS.map((name) => [name, found.find((one) => one.server === name) ?? null]),
+            ),
+          ),
+        );
       for (const line of listLines(found)) console.log(line);
-    },
-  );
+    });
 
   serverCommand(group, 'sync', 'copy changes now, and wait until both servers are in sync')
     .argument('<name>', 'name of the repository')
@@ -74,13 +82,19 @@ export function addRepositoryCommand(program: Command): void {
   serverCommand(group, 'aside', 'list files that were replaced or removed, and where they are')
     .argument('<name>', 'name of the repository')
     .option('--take <path>', 'restore the newest file with this path on both servers')
+    .option('--json', 'print JSON', false)
     .action(
-      async (server: ServerName, name: string, options: TargetOptions & Readonly<{ take?: string }>) => {
+      async (
+        server: ServerName,
+        name: string,
+        options: TargetOptions & Readonly<{ json: boolean; take?: string }>,
+      ) => {
         const clients = await clientsFor(server, options);
         const files = (await Promise.all(clients.map((client) => asideOf(client, name))))
           .flat()
           .sort((a, b) => b.at - a.at);
         if (options.take !== undefined) return restoreFile(clients, name, options.take, files);
+        if (options.json) return console.log(jsonText({ files }));
         if (files.length === 0) console.log('nothing is set aside');
         for (const { at, server: where, path, size, former } of files)
           console.log(
@@ -110,7 +124,7 @@ export function addRepositoryCommand(program: Command): void {
 type Clients = readonly [own: ServerClient, peer: ServerClient];
 
 async function clientsFor(server: ServerName, options: TargetOptions): Promise<Clients> {
-  const { own, peer } = clientsOf(await profileOf(server, options, 'look'));
+  const { own, peer } = await serversOf(server, options);
   return [own, peer];
 }
 

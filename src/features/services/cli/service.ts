@@ -7,14 +7,13 @@ import {
   printRefusal,
   nullIfUnavailable,
 } from '../../../cli/access/active-server.ts';
+import { serversOf } from '../../../cli/access/servers.ts';
 import { parseDuration } from '../../../cli/terminal/duration.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { isHeld, WAIT_TEXT, waitUntilHeld } from './service-holds.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
 import {
-  clientsOf,
   ownServerCommand,
-  profileOf,
   parseServerName,
   type TargetOptions,
   currentOperator,
@@ -42,7 +41,7 @@ export function addServiceCommand(program: Command): void {
       .option('--why <text>', 'reason to record', 'requested by an operator')
       .action(async (name: string, { on, why, ...options }: On & Readonly<{ why: string }>) => {
         const request = { type, name, by: currentOperator(), why };
-        const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+        const report = await sendToActive(await serversOf(on, options), (client) =>
           client.post('/services', request),
         );
         if (report.kind === 'done') return console.log(`${done} ${name}`);
@@ -55,7 +54,7 @@ export function addServiceCommand(program: Command): void {
   )
     .option('--wait <time>', WAIT_TEXT, parseDuration, 0)
     .action(async (name: string, { on, wait, ...options }: On & Readonly<{ wait: number }>) => {
-      const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
+      const { own, peer } = await serversOf(on, options);
       const row = await waitUntilHeld(name, wait, own, peer);
       if (isHeld(row)) return console.log(`${on} has ${name}, with token ${row.token}`);
       console.log(
@@ -68,7 +67,7 @@ export function addServiceCommand(program: Command): void {
   ownServerCommand(group, 'move <name>', 'move a service with `run: one` to another server')
     .option('--to <server>', 'server of this pair that gets the service', parseServerName)
     .action(async (name: string, { on, to, ...options }: On & Readonly<{ to?: ServerName }>) => {
-      const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
+      const { own, peer } = await serversOf(on, options);
       const request = { type: 'move', name, by: currentOperator(), why: 'moved' } as const;
       const from = { [on]: own, [otherServer(on)]: peer };
       for (const server of [on, otherServer(on)].filter((one) => one !== to)) {

@@ -9,6 +9,7 @@ import type { Admission } from '../../connections/index.ts';
 import type { ReplicatedMetadata } from '../../metadata/index.ts';
 import { batchLimit, BatchTarget, entering, ownerOf, sizeOf, type Obstacle, type TaskHost } from './batch.ts';
 import { FileLines } from './file-lines.ts';
+import type { MessageTally } from './message-tally.ts';
 
 export type ImportOptions = Readonly<{
   /** The name of a declared queue, or of its dead letters. */
@@ -16,8 +17,10 @@ export type ImportOptions = Readonly<{
   /** True: it skips nothing. */
   again: boolean;
   removesExpiry: boolean;
+  tally?: MessageTally | undefined;
   naming: Naming;
   lineBytesMax: number;
+  packetBytesMax?: number;
   digest: (text: string) => string;
   /** Throws `LineError` if no client could send the message. */
   checkProtocol: (content: MessageContent) => void;
@@ -68,11 +71,18 @@ export class MessageImport {
 
   /** Commits the lines that end in this piece of the file, up to the first obstacle. Wait for it before the next call. */
   async write(piece: Buffer, isLast: boolean): Promise<void> {
+    const [{ context, commit }, { queue }] = [this.#host, this.#options];
+    // The note needs the op ID of the dead letters, so their queue must exist first.
+    if (
+      context.broker.queues.get(queue) === null &&
+      !(await commit(() => new BatchTarget(context.broker, queue).ops))
+    )
+      this.#stop('interrupted');
     const lines = this.#lines.read(piece, isLast);
     for (let hasMore = true; hasMore && this.stopped === null;) {
       const batch: Parsed[] = [];
       try {
-        hasMore = await turnsOf(this.#host.context.clock).run(this.#collect(lines, batch));
+        hasMore = await turnsOf(context.clock).run(this.#collect(lines, batch));
       } catch (error) {
         if (!(error instanceof LineError)) throw error;
         this.#stop('badLine', this.#lines.number, error.message);
@@ -115,7 +125,7 @@ export class MessageImport {
   /** A queue that was purged or created again has another op ID, so an import starts again there. */
   #readNote(firstLine: string): void {
     const { queue, again, digest } = this.#options;
-    const opId = this.#host.context.broker.queues.get(ownerOf(queue))?.opId;
+    const opId = this.#host.context.broker.queues.get(queue)?.opId;
     const name = `imports/${digest(JSON.stringify([queue, opId?.seq, opId?.index, firstLine]))}`;
     const text = this.#host.metadata.read(name);
     this.#note = { name, text };
@@ -124,12 +134,19 @@ export class MessageImport {
 
   #contentOf(line: string): MessageContent {
     const { context, admission } = this.#host;
-    const { queue, naming, removesExpiry, checkProtocol } = this.#options;
+    const { queue, naming, removesExpiry, checkProtocol, packetBytesMax = 0 } = this.#options;
     const owner = context.broker.queues.get(ownerOf(queue));
     const topic = owner?.origin === 'subscription' ? owner.settings.filters[0] : undefined;
     const address = topic ?? queueAddress(ownerOf(queue));
     const now = context.pairClock.now();
-    const { content, letter } = importLine(line, { address, now, clock: context.pairClock, naming });
+    const { content, letter } = importLine(line, {
+      address,
+      now,
+      clock: context.pairClock,
+      naming,
+      packetBytesMax,
+      id: () => `ID:${context.random.id()}`,
+    });
     if (/[+#]/.test(content.address))
       throw new LineError('it needs an address, because the topic of the subscription has a wildcard');
     checkProtocol(content);
@@ -162,7 +179,11 @@ export class MessageImport {
       if (taken.length === 0) return [];
       const position = JSON.stringify(taken.at(-1)?.position);
       this.#note = { name, text: position };
-      return [...target.ops, metadata.operation(name, position, NOTE_MS)];
+      return [
+        ...target.ops,
+        metadata.operation(name, position, NOTE_MS),
+        ...(this.#options.tally?.add(taken.length, []) ?? []),
+      ];
     };
     if (!(await commit(decide))) return this.#stop('interrupted', batch[0]?.line);
     const now = context.pairClock.now();

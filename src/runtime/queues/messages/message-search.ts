@@ -1,45 +1,30 @@
 /** Searches a queue for the messages that an operator has chosen, oldest first. It keeps only its position. */
-import { STEP_BYTES, turnsOf, type Clock, type SlicedWork } from '../../../base/index.ts';
+import { turnsOf, type Clock, type SlicedWork } from '../../../base/index.ts';
 import {
-  cachedFieldsOf,
-  isSelected,
   opIdText,
-  queuedBytes,
-  stepsToSelect,
   readMessage,
+  isDeadLetterQueue,
   type Broker,
   type MessageQueue,
   type QueuedMessage,
 } from '../../../core/broker/index.ts';
-import type { Selector } from '../../../core/selector/index.ts';
-import { bodyIncludes } from '../../../core/translation/index.ts';
+import { MessageMatcher, type MessageConditions } from './message-conditions.ts';
 
 /** A message must meet all conditions. */
-export type MessageChoice = Readonly<{
-  /** The name of a declared queue, which may be that of dead letters. */
-  queue: string;
-  numbers?: readonly number[] | undefined;
-  /** Its JMSMessageID, with or without the prefix that JMS adds. */
-  id?: string | undefined;
-  selector?: Selector | undefined;
-  /** A part of its body. */
-  text?: string | undefined;
-  /** Its number is at least `from`, and below `before`. */
-  from?: number | undefined;
-  before?: number | undefined;
-  /** The search ends with this many matches. */
-  count?: number | undefined;
-}>;
+export type MessageChoice = MessageConditions &
+  Readonly<{
+    /** The name of a declared queue, which may be that of dead letters. */
+    queue: string;
+    numbers?: readonly number[] | undefined;
+    /** Its number is at least `from`, and below `before`. */
+    from?: number | undefined;
+    before?: number | undefined;
+    /** The search ends with this many matches. */
+    count?: number | undefined;
+  }>;
 
 /** How long a task works before it reports its progress. */
 export const STEP_MS = 250;
-/** This many steps of a selector count as one. */
-const SELECTOR_STEPS = 200;
-const ID_PREFIXES = [
-  '',
-  'ID:',
-  ...['NO_PREFIX', 'STRING', 'UUID', 'ULONG', 'BINARY'].map((type) => `ID:AMQP_${type}:`),
-];
 
 type Deps = Readonly<{ broker: Pick<Broker, 'queues' | 'headers'>; clock: Clock }>;
 
@@ -68,17 +53,15 @@ export class MessageSearch {
   readonly #queue: MessageQueue | undefined;
   /** Those that are left, with the next one last. */
   readonly #numbers: number[] | undefined;
-  readonly #ids: readonly unknown[] | null;
-  readonly #text: Buffer | null;
+  readonly #matcher: MessageMatcher;
 
   constructor(deps: Deps, choice: MessageChoice) {
-    const { queue, numbers, id, text, from = 0, before = Infinity } = choice;
+    const { queue, numbers, from = 0, before = Infinity } = choice;
     this.#deps = deps;
     this.#choice = choice;
     this.#queue = deps.broker.queues.get(queue)?.queue;
     this.#numbers = numbers && [...new Set(numbers)].filter((number) => number >= from).sort((a, b) => b - a);
-    this.#ids = id === undefined ? null : ID_PREFIXES.map((prefix) => prefix + id);
-    this.#text = text === undefined ? null : Buffer.from(text);
+    this.#matcher = new MessageMatcher(deps.broker.headers, choice, isDeadLetterQueue(queue));
     this.name = queue;
     this.queueId = queueIdOf(deps.broker, queue);
     this.next = from;
@@ -109,8 +92,8 @@ export class MessageSearch {
         continue;
       }
       try {
-        const steps = this.#stepsFor(queued);
-        if (this.#isMatch(queued)) {
+        const steps = this.#matcher.stepsFor(queued);
+        if (this.#matcher.matches(queued)) {
           wantsMore = take(queued);
           this.isDone = (this.matches += 1) >= (this.#choice.count ?? Infinity);
         }
@@ -126,27 +109,9 @@ export class MessageSearch {
     }
   }
 
-  #stepsFor(queued: QueuedMessage): number {
-    const [{ broker }, { selector }] = [this.#deps, this.#choice];
-    const selectorSteps =
-      selector === undefined ? 0 : stepsToSelect(selector, queued.message, broker.headers);
-    return 1 + queuedBytes(queued) / STEP_BYTES + selectorSteps / SELECTOR_STEPS;
-  }
-
   #read(number: number | undefined): QueuedMessage | null {
     if (number === undefined && this.#numbers !== undefined) return null;
     const queued = number === undefined ? this.queue?.from(this.next) : this.queue?.get(number);
     return queued && queued.number < this.before ? queued : null;
-  }
-
-  /** Without conditions, it reads no body. */
-  #isMatch(queued: QueuedMessage): boolean {
-    const [{ broker }, { selector }] = [this.#deps, this.#choice];
-    return (
-      (this.#ids === null ||
-        this.#ids.includes(cachedFieldsOf(queued.message, broker.headers)('JMSMessageID'))) &&
-      (selector === undefined || isSelected(selector, queued.message, broker.headers)) &&
-      (this.#text === null || bodyIncludes(queued.message, this.#text))
-    );
   }
 }

@@ -22,10 +22,12 @@ const NOTE_MS = 90 * 86_400_000;
 
 /** The fields of the command's event. */
 export type TalliedCommand = Readonly<{ order: string; why: string; by: string }>;
-export type TallyNote = TalliedCommand & Readonly<{ text: string }>;
+/** `next`: the number after that of the last message. */
+export type TallyNote = TalliedCommand & Readonly<{ text: string; messages: number; next: number }>;
 type Deps = Readonly<{ broker: Pick<Broker, 'headers'>; metadata: Pick<ReplicatedMetadata, 'operation'> }>;
 
 export class MessageTally {
+  readonly id: string;
   readonly note: string;
   readonly command: TalliedCommand;
   /** Includes those whose change is not committed yet. */
@@ -34,21 +36,22 @@ export class MessageTally {
   readonly #ids: string[] = [];
   #readBytes = 0;
 
-  constructor(deps: Deps, note: string, command: TalliedCommand) {
+  constructor(deps: Deps, id: string, command: TalliedCommand) {
     this.#deps = deps;
-    this.note = note;
+    this.id = id;
+    this.note = TALLY_NOTES + id;
     this.command = command;
   }
 
   /** Returns what to propose together with the change. It reads only the first few of `messages`. */
-  add(count: number, messages: Iterable<QueuedMessage | null>): Op[] {
+  add(count: number, messages: Iterable<QueuedMessage | null>, next = 0): Op[] {
     if (count === 0) return [];
     this.messages += count;
     for (const queued of messages) {
       if (this.#ids.length >= IDS_MAX || this.#readBytes >= READ_BYTES_MAX) break;
       if (queued !== null) this.#ids.push(this.#idOf(queued));
     }
-    const note: TallyNote = { ...this.command, text: this.text() };
+    const note: TallyNote = { ...this.command, text: this.text(), messages: this.messages, next };
     return [this.#deps.metadata.operation(this.note, JSON.stringify(note), NOTE_MS)];
   }
 
@@ -60,6 +63,7 @@ export class MessageTally {
     return this.add(
       numbers.length,
       numbers.slice(0, IDS_MAX - this.#ids.length).map((number) => queue.get(number)),
+      (numbers.at(-1) ?? 0) + 1,
     );
   }
 

@@ -21,6 +21,8 @@ export class QueueMessages implements BrokerPlugin {
   onInterrupted: ((note: TallyNote) => Promise<void>) | null = null;
   /** The notes of the commands since this server became active. */
   readonly #tallies = new Set<string>();
+  /** The notes that this server has found when it became active, by their IDs. */
+  readonly #interrupted = new Map<string, string>();
   readonly #context: ConnectionContext;
   readonly #deps: Deps;
   /** Gives up waiting for each commit. A new set each time this server becomes active; null while it is not. */
@@ -34,6 +36,7 @@ export class QueueMessages implements BrokerPlugin {
   begin(): void {
     this.#pending = new Set();
     this.#tallies.clear();
+    this.#interrupted.clear();
   }
 
   claimed(): void {
@@ -54,7 +57,7 @@ export class QueueMessages implements BrokerPlugin {
 
   startTally(command: TalliedCommand): MessageTally {
     const { broker, random } = this.#context;
-    const tally = new MessageTally({ broker, ...this.#deps }, TALLY_NOTES + random.id(), command);
+    const tally = new MessageTally({ broker, ...this.#deps }, random.id(), command);
     this.#tallies.add(tally.note);
     return tally;
   }
@@ -63,6 +66,13 @@ export class QueueMessages implements BrokerPlugin {
   async endTally({ note, messages }: MessageTally): Promise<void> {
     if (messages > 0 && this.#tallies.has(note)) await this.#removeNote(note);
     this.#tallies.delete(note);
+  }
+
+  /** Returns what a command of the previous active server had committed. Null if nothing, or if it had ended. */
+  interrupted(id: string): TallyNote | null {
+    if (this.#pending === null || this.#tallies.has(TALLY_NOTES + id)) return null;
+    const text = this.#interrupted.get(id) ?? this.#deps.metadata.read(TALLY_NOTES + id);
+    return text === null ? null : (JSON.parse(text) as TallyNote); // Written by `MessageTally`.
   }
 
   search(choice: MessageChoice): MessageSearch {
@@ -85,9 +95,10 @@ export class QueueMessages implements BrokerPlugin {
   async #reportInterrupted(report: (note: TallyNote) => Promise<void>): Promise<void> {
     const [{ metadata }, isActive] = [this.#deps, this.whileActive()];
     for (const id of await metadata.namesBelow(TALLY_NOTES)) {
-      const text = metadata.read(TALLY_NOTES + id);
-      if (text === null || !isActive() || this.#tallies.has(TALLY_NOTES + id)) continue;
-      await report(JSON.parse(text) as TallyNote); // Written by `MessageTally`.
+      const note = this.interrupted(id);
+      if (note === null || !isActive()) continue;
+      this.#interrupted.set(id, JSON.stringify(note));
+      await report(note);
       await this.#removeNote(TALLY_NOTES + id);
     }
   }

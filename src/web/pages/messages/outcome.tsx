@@ -55,6 +55,6 @@ export function movedText(
   const kept =
     held === 0
       ? ''
-      : ` Consumers hold ${countWithNoun(held, 'message, which stays', 'messages, which stay')} here (${numbers}). To get at those, stop the consumers.`;
+      : ` Consumers hold ${countWithNoun(held, 'message, which stays', 'messages, which stay')} here (${numbers}). To get at those, pause the queue, disconnect these consumers, repeat this, and resume the queue.`;
   return `${countWithNoun(messages, 'message was', 'messages were')} ${how}.${rest}${kept}`;
 }

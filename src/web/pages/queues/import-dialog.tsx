@@ -73,7 +73,7 @@ export function ImportDialog({
   );
 }
 
-const pieceOf = (file: Blob, offset: number) =>
+export const pieceOf = (file: Blob, offset: number) =>
   file
     .slice(offset, offset + PIECE_BYTES)
     .arrayBuffer()

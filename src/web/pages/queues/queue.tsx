@@ -1,7 +1,7 @@
 /** One queue or durable subscription: how it is moving, its clients, messages, dead letters and settings, and its commands. */
 import type { JSX } from 'preact';
 import { get, post } from '../../api.ts';
-import { Card, PageTitle } from '../../components/index.ts';
+import { Card, PageTitle, Button } from '../../components/index.ts';
 import { nameText } from '../../item-link.tsx';
 import { queuesIn, type QueueRow } from '../../named-queues.tsx';
 import { whyForbidden } from '../../session.ts';
@@ -15,11 +15,12 @@ import {
   useOutcome,
   whyNotGranted,
 } from '../messages/index.ts';
+import { AlertButton } from './alert-button.tsx';
 import { ClientCards, type QueueAnswer } from './client-cards.tsx';
 import { HistoryCard } from './history-card.tsx';
 import { DeleteButton, PauseButton, PurgeButton } from './queue-commands.tsx';
 import { ChangeButton } from './queue-form.tsx';
-import { QueueNumbers } from './queue-numbers.tsx';
+import { QueueNumbers, QueueNote } from './queue-numbers.tsx';
 import { SendButton } from './send-button.tsx';
 import { SettingsCards } from './settings-cards.tsx';
 import { useMessageTools } from './use-message-tools.tsx';
@@ -42,6 +43,11 @@ export function QueuePage({ pair, name }: Readonly<{ pair: PairResponse; name: s
     </>
   );
 }
+
+const scrollToCard = (title: string): void =>
+  [...document.querySelectorAll('h2')]
+    .find(({ textContent }) => textContent.startsWith(title))
+    ?.scrollIntoView();
 
 function ExistingQueue({
   pair,
@@ -85,8 +91,14 @@ function ExistingQueue({
           <>
             <PauseButton queue={queue} changed={refresh} />
             {origin === 'subscription' ? null : (
-              <SendButton name={name} outcome={outcome} changed={changed} />
+              <SendButton
+                name={name}
+                isJms={answer?.isFormatRaised === true}
+                outcome={outcome}
+                changed={changed}
+              />
             )}
+            <AlertButton queue={name} outcome={outcome} />
             {(origin !== 'operator' && origin !== 'automatic') || details === null ? null : (
               <ChangeButton queue={queue} details={details} outcome={outcome} changed={refresh} />
             )}
@@ -98,6 +110,17 @@ function ExistingQueue({
         )}
       </PageTitle>
       {outcome.line}
+      <QueueNote queue={queue}>
+        {queue.deadLetters === 0 ? null : (
+          <Button press={() => scrollToCard('Dead letters')}>Go to the dead letters</Button>
+        )}
+        {queue.stall && queue.readers > 0 ? (
+          <Button press={() => scrollToCard('Consumers')}>Go to the consumers</Button>
+        ) : null}
+      </QueueNote>
+      {isMqttShared ? null : (
+        <MessagesCard title="Messages" browsing={messages} tools={tools} count={queue.messages} />
+      )}
       <QueueNumbers queue={queue} />
       {answer !== null && answer.pairTime === undefined ? (
         <p>
@@ -110,7 +133,6 @@ function ExistingQueue({
       <ClientCards answer={answer} isStale={isStale} changed={refresh} />
       {isMqttShared ? null : (
         <>
-          <MessagesCard title="Messages" browsing={messages} tools={tools} count={queue.messages} />
           <DeadLettersCard
             title="Dead letters"
             browsing={letters}

@@ -1,17 +1,29 @@
 /** A hook that finds messages in a queue: its form, its progress and the matches. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { useRef } from 'preact/hooks';
+import { useRef, useEffect } from 'preact/hooks';
 import { countWithNoun } from '../../../base/index.ts';
 import { Button, Select } from '../../components/index.ts';
 import { asSentence, countText } from '../../format.ts';
 import { nameText } from '../../item-link.tsx';
+import { activeServer, latestPair } from '../../state.ts';
 import type { BrowsedMessage } from '../messages/index.ts';
+import { FamilySearchButton, wantedSearch } from './family-search.tsx';
 import { TaskProgress, useTask, type MessageChoice } from './use-task.tsx';
 
 const SHOWN_MAX = 50;
-const CONDITIONS = { text: 'text in the body', id: 'JMSMessageID', selector: 'selector' } as const;
-const EXAMPLES = { text: 'A-4711', id: 'ID:7f3a:1:1:1-42', selector: "region = 'north'" } as const;
+const CONDITIONS = {
+  anywhere: 'text anywhere',
+  text: 'text in the body',
+  id: 'JMSMessageID',
+  selector: 'selector',
+} as const;
+const EXAMPLES = {
+  anywhere: 'A-4711',
+  text: 'A-4711',
+  id: 'ID:7f3a:1:1:1-42',
+  selector: "region = 'north'",
+} as const;
 
 type Result = Readonly<{
   choice: MessageChoice;
@@ -35,10 +47,13 @@ type Search = Readonly<{
 }>;
 
 export function useSearch(name: string): Search {
-  const by = useSignal<keyof typeof CONDITIONS>('text');
+  // During an upgrade, the active server may only search bodies.
+  const isOld = /^0\.[1-5]\./.test(latestPair.peek()?.[activeServer.peek() ?? 'primary']?.version ?? '');
+  const by = useSignal<keyof typeof CONDITIONS>(isOld ? 'text' : 'anywhere');
   const typed = useSignal('');
   const result = useSignal<Result | null>(null);
   const round = useRef(0);
+  const input = useRef<HTMLInputElement>(null);
   const task = useTask();
 
   const search = async (before: Result): Promise<void> => {
@@ -80,12 +95,23 @@ export function useSearch(name: string): Search {
     else start({ name, [by.value]: typed.value.trim() });
   };
 
+  useEffect(() => {
+    const choice = wantedSearch.value;
+    if (choice?.name !== name) return;
+    wantedSearch.value = null;
+    by.value = (['text', 'id', 'selector'] as const).find((key) => key in choice) ?? 'anywhere';
+    typed.value = choice[by.value] ?? '';
+    start(choice);
+    input.current?.focus();
+  }, [wantedSearch.value]);
+
   const ended = task.progress === null ? result.value : null;
   const form = (
     <>
       <form class="bar find" onSubmit={submit}>
         <Select name="Find by" value={by.value} choices={CONDITIONS} set={(value) => (by.value = value)} />
         <input
+          ref={input}
           type="search"
           aria-label="What to find"
           placeholder={`for example ${EXAMPLES[by.value]}`}
@@ -106,6 +132,11 @@ export function useSearch(name: string): Search {
       <p class="outcome" role="status">
         {ended === null ? '' : resultText(ended)}
       </p>
+      {ended?.matches === 0 && ended.next === null ? (
+        <div class="bar">
+          <FamilySearchButton choice={ended.choice} />
+        </div>
+      ) : null}
     </>
   );
   return {
@@ -124,14 +155,23 @@ const matchesOf = ({ choice, found, matches, next }: Result): MessageChoice =>
     ? { ...choice, numbers: found.map(({ number }) => number) }
     : choice;
 
-function resultText({ choice: { text, id, selector }, found, matches, checked, next, note }: Result): string {
+function resultText({
+  choice: { name, anywhere, text, id, selector },
+  found,
+  matches,
+  checked,
+  next,
+  note,
+}: Result): string {
   if (next === 0) return note;
   return [
-    `Found ${matches === 0 ? 'none' : countText(matches)} with "${nameText(text ?? id ?? selector ?? '')}" among ${next === null ? '' : 'the first '}${countWithNoun(checked, 'message')}.`,
+    `Found ${matches === 0 ? 'none' : countText(matches)} with "${nameText(anywhere ?? text ?? id ?? selector ?? '')}" among ${next === null ? '' : 'the first '}${countWithNoun(checked, 'message')}.`,
     found.length < matches &&
       (found.length === 0
         ? 'There is no further match.'
         : `This page starts with match ${countText(matches - found.length + 1)}.`),
+    matches === 0 &&
+      `Not searched: ${text === undefined ? '' : 'headers and properties, other upper and lower case, '}${name.startsWith('DLQ.') ? 'the queued messages' : 'the dead letters'} and other queues.`,
     note,
   ]
     .filter(Boolean)

@@ -52,8 +52,17 @@ async function runTask(start: Start, isWanted: () => boolean, { onProgress, read
   let last: Progress | null = null;
   for (let request: Request = start; ;) {
     const response: Progress | string = await send(request);
-    if (typeof response === 'string')
-      return { last, problem: asSentence(response), isInDoubt: last !== null };
+    if (typeof response === 'string' || response.stopped?.code === 'LS_QUEUE_TASK') {
+      const problem = asSentence(typeof response === 'string' ? response : (response.stopped?.why ?? ''));
+      const final = last?.task && ('all' in start || read) ? await finalCount(last.task, isWanted) : null;
+      return last && final
+        ? {
+            last: { ...last, messages: final.messages, next: Math.max(final.next, last.next) },
+            problem: 'The active server has changed, or the connection broke.',
+            isInDoubt: false,
+          }
+        : { last, problem, isInDoubt: last !== null };
+    }
     last = response;
     onProgress?.(response);
     const { task, next, stopped } = response;
@@ -61,9 +70,9 @@ async function runTask(start: Start, isWanted: () => boolean, { onProgress, read
       return {
         last,
         problem: stopped ? asSentence(stopped.why) : null,
-        isInDoubt: stopped?.code === 'LS_QUEUE_TASK',
+        isInDoubt: false,
       };
-    const file = isWanted() ? await read?.(next) : 'You have stopped it.';
+    const file = isWanted() ? await read?.(next) : STOPPED;
     if (typeof file === 'string') {
       void send({ type: 'stop', task });
       return { last, problem: file, isInDoubt: false };
@@ -72,6 +81,18 @@ async function runTask(start: Start, isWanted: () => boolean, { onProgress, read
   }
 }
 
+/** Asks the server that is active now what the task had committed. */
+async function finalCount(task: string, isWanted: () => boolean): Promise<Progress | null> {
+  for (const end = Date.now() + TAKEOVER_MS_MAX; isWanted() && Date.now() < end;) {
+    const response = await send({ type: 'stop', task });
+    if (response !== NO_ANSWER) return typeof response === 'string' ? null : response;
+    await new Promise((resolve) => void setTimeout(resolve, RETRY_MS));
+  }
+  return null;
+}
+
+const [TAKEOVER_MS_MAX, RETRY_MS] = [20_000, 500] as const;
+export const STOPPED = 'You have stopped it.';
 export const NO_ANSWER = 'The active server has changed or is not responding. Try again in a moment.';
 
 /** Returns the reason if the request has failed. A frozen server never answers, so a takeover ends the wait. */

@@ -1,0 +1,15 @@
+/** What an open problem can be about, and how serious it can be, as the API, events and metrics name them. */
+
+export const PROBLEM_AREAS = [
+  'pair',
+  'store',
+  'queue',
+  'forward',
+  'service',
+  'address',
+  'repository',
+  'directory',
+  'certificate',
+  'profile',
+] as const;
+export const PROBLEM_SEVERITIES = ['warning', 'critical'] as const;

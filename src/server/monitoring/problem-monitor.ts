@@ -1,0 +1,101 @@
+/**
+ * Follows the list of open problems: it notes when each started, and passes its start and end to the triggers. It runs
+ * on both servers, so the start times survive a takeover.
+ */
+import { isServing, type ServerStatus } from '../../admin/index.ts';
+import type { Clock, SlicedWork } from '../../base/index.ts';
+import { openProblems, type OpenProblems, type Problem } from '../../core/verdict/index.ts';
+import { Monitor, POLL_MS } from '../../runtime/monitor/index.ts';
+import { SETTLING_MS } from './declared-queue-monitor.ts';
+import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
+
+/** Anyone can ask for the health, so a list is used for this long. */
+const REUSE_MS = 1_000;
+/** With more problems, those of queues that the status has left out count as over. */
+const FOLLOWED_MAX = 500;
+
+type Pair = Readonly<Record<'primary' | 'secondary', ServerStatus | null>> &
+  Pick<Parameters<typeof openProblems>[0], 'verdict'>;
+
+export type ProblemMonitorDeps = Readonly<{
+  /** With the last status that the other server has sent. */
+  pair: () => Pair;
+  /** Asks the other server for a new one. */
+  refresh: () => void;
+  recorder: Pick<EventRecorder, 'announce'>;
+  clock: Clock;
+}>;
+
+export class ProblemMonitor extends Monitor {
+  readonly #deps: ProblemMonitorDeps;
+  readonly #open = new Map<string, Problem>();
+  #last: Readonly<{ list: OpenProblems; at: number }> | null = null;
+
+  constructor(deps: ProblemMonitorDeps) {
+    super(deps.clock);
+    this.#deps = deps;
+  }
+
+  /** The start times, by subject. */
+  get since(): Readonly<Record<string, number>> {
+    return Object.fromEntries(Array.from(this.#open, ([subject, { since }]) => [subject, since]));
+  }
+
+  current(): OpenProblems {
+    const { pair, clock } = this.#deps;
+    if (this.#last === null || clock.now() - this.#last.at >= REUSE_MS)
+      this.#last = { list: openProblems(pair(), clock.wall()), at: clock.now() };
+    return this.#last.list;
+  }
+
+  protected reset(): void {
+    this.#open.clear();
+  }
+
+  protected *poll(): SlicedWork<number> {
+    const [pair, now] = [this.#deps.pair(), this.#deps.clock.wall()];
+    const ended = new Map(this.#open);
+    this.#deps.refresh();
+    for (const problem of openProblems(pair, now).problems) {
+      const isNews = ended.get(problem.subject)?.severity !== problem.severity;
+      ended.delete(problem.subject);
+      this.#open.set(problem.subject, problem);
+      if (isNews) this.#announce(problem);
+      yield isNews ? EVENT_STEPS : 1;
+    }
+    for (const problem of ended.values()) {
+      if (this.#open.size <= FOLLOWED_MAX && !wouldShow(pair, problem, now)) continue;
+      this.#open.delete(problem.subject);
+      this.#announce({ ...problem, text: '', todo: '', command: '' });
+      yield EVENT_STEPS;
+    }
+    return POLL_MS;
+  }
+
+  #announce({ subject, area, name, severity, text: why, todo, command }: Problem): void {
+    this.#deps.recorder.announce({
+      type: 'problem',
+      fields: {
+        subject,
+        area,
+        name,
+        severity,
+        why,
+        todo: command === '' ? todo : `${todo} Command: ${command}`,
+      },
+    });
+  }
+}
+
+/** Returns false if a problem may be missing from the list although it is not over. */
+function wouldShow(pair: Pair, { area, name, server }: Problem, now: number): boolean {
+  if (server !== null) return pair[server] !== null;
+  if (area !== 'queue' && area !== 'forward') return true;
+  const active = [pair.primary, pair.secondary].find((one) => one !== null && isServing(one));
+  if (!active || Math.abs(now - (active.activeSince ?? now)) < SETTLING_MS) return false;
+  return (
+    area === 'forward' ||
+    !active.moreQueues?.problems ||
+    active.queues?.some((one) => one.name === name) === true
+  );
+}

@@ -1,0 +1,111 @@
+/**
+ * Walks the command tree, and holds the rules that all commands share.
+ *
+ * @module-tag slow
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import { expect, test } from 'vitest';
+import { createProgram } from '../../src/cli/commands.ts';
+import { withDefaultServer } from '../../src/cli/default-server.ts';
+import { EXAMPLES } from '../../src/cli/help/examples.ts';
+
+type Leaf = Readonly<{ name: string; command: Command; flags: readonly (string | undefined)[] }>;
+
+const leavesOf = (command: Command, words: readonly string[] = []): Leaf[] =>
+  command.commands.length === 0
+    ? [{ name: words.join(' '), command, flags: command.options.map(({ long }) => long) }]
+    : command.commands.flatMap((below) => leavesOf(below, [...words, below.name()]));
+
+function helpOf(command: Command): string {
+  let text = '';
+  command.configureOutput({ writeOut: (more) => (text += more) }).outputHelp();
+  return text;
+}
+
+const SYNONYMS = ['queue end', 'queue discard', 'tails'];
+const program = await createProgram();
+const all = leavesOf(program);
+const shown = all.filter(({ name }) => !SYNONYMS.includes(name));
+const lacking = (leaves: readonly Leaf[], ...wanted: string[]): string[] =>
+  leaves.filter(({ flags }) => !wanted.every((flag) => flags.includes(flag))).map(({ name }) => name);
+
+/** These need the files or processes of a machine, or are MQTT clients. */
+const LOCAL =
+  /^(pub|sub|token|pairs?|init|options|certificates|server?|clear|restore|rebuild|drill|replace|tails|simulate|explore|forward sql|profiles (check|diff|show)|(registry|witness|import|container|salvage) .*)$/;
+
+test('each command that only uses the API has the login flags', () => {
+  const remote = all.filter(({ name }) => !LOCAL.test(name));
+  expect(remote.length).toBeGreaterThan(80);
+  expect(
+    lacking(remote, '--servers', '--user', '--password-file', '--token-file', '--ca-file', '--fingerprint'),
+  ).toEqual([]);
+});
+
+test('each command that lists or shows has --json', () => {
+  const listing = shown.filter(
+    ({ name, command }) =>
+      /^(list|show) /.test(command.description()) || /\b(list|show|browse|find|options)$/.test(name),
+  );
+  expect(listing.length).toBeGreaterThan(25);
+  expect(lacking(listing, '--json')).toEqual([]);
+});
+
+test('each command that chooses queued messages has the same flags', () => {
+  const choosing = shown.filter(
+    ({ name, command }) =>
+      name.endsWith(' browse') || command.registeredArguments.some((one) => one.name() === 'numbers'),
+  );
+  expect(choosing.length).toBeGreaterThan(9);
+  expect(
+    lacking(choosing, '--id', '--selector', '--text', '--anywhere', '--older-than', '--newer-than'),
+  ).toEqual([]);
+  expect(
+    lacking(
+      choosing.filter(({ name }) => name.startsWith('queue')),
+      '--from',
+      '--count',
+      '--dead-letters',
+    ),
+  ).toEqual([]);
+});
+
+test.each(shown)(
+  'the help of $name has its own flags first, and a valid example',
+  async ({ name, command }) => {
+    const help = helpOf(command);
+    const [first = ''] = help.split('\n\n').filter((part) => /^ {2}-/m.test(part));
+    expect(first).toMatch(/^Options:/);
+    expect(first).not.toMatch(/^ {2}--(pair|profile|kind|set|on|token-file) /m);
+    const [, line = ''] = /\nExample:\n {2}lockstep (.*)/.exec(help) ?? [];
+    const words = (line.match(/"[^"]*"|\S+/g) ?? []).map((word) => word.replaceAll('"', ''));
+    const fresh = await createProgram(words[0]);
+    const ran: string[] = [];
+    for (const leaf of leavesOf(fresh)) leaf.command.action(() => void ran.push(leaf.name));
+    if (
+      command.options.some(({ long }) => long === '--on') &&
+      !words.some((word, n) => /^(primary|secondary)$/.test(word) && words[n - 1] !== '--to')
+    )
+      words.push('--on', 'primary');
+    await fresh.parseAsync(withDefaultServer(await createProgram(words[0]), words, undefined), {
+      from: 'user',
+    });
+    expect(ran).toEqual([name]);
+  },
+);
+
+test('synonyms exist, but neither the help nor the guides name them', () => {
+  expect(all.map(({ name }) => name)).toEqual(
+    expect.arrayContaining([...SYNONYMS, ...Object.keys(EXAMPLES)]),
+  );
+  const queue = program.commands.filter((one) => one.name() === 'queue');
+  expect(queue.map(helpOf).join()).not.toMatch(/^ {2}(end|discard) |\|(add|peek)/m);
+  const pages = readdirSync('docs', { recursive: true, encoding: 'utf8' }).filter((file) =>
+    file.endsWith('.md'),
+  );
+  expect(
+    [...pages, '../README.md'].filter((file) =>
+      /(`|lockstep )queue (end|discard|add|peek)\b/.test(readFileSync(`docs/${file}`, 'utf8')),
+    ),
+  ).toEqual([]);
+});
