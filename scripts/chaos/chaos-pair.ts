@@ -6,7 +6,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ServerName } from '../../src/base/index.ts';
+import { byJmsProtocol, JMS_PROTOCOLS, type ServerName } from '../../src/base/index.ts';
 import { IDLE_TIMEOUT_MS } from '../../src/verify/simulator/jms/failover-connection.ts';
 import { freePorts } from '../../test/support/free-ports.ts';
 import { Backchannel } from '../../test/support/machines/network.ts';
@@ -34,7 +34,7 @@ export type PairSetup = Readonly<{ timeouts?: 'default' | 'short' | undefined; h
 export class ChaosPair {
   readonly pair: PairUnderTest;
   readonly backchannel: Backchannel;
-  readonly amqpPorts: Record<ServerName, number> = { primary: 0, secondary: 0 };
+  readonly jmsPorts = byJmsProtocol(() => ({ primary: 0, secondary: 0 }));
   readonly watch: StatePoller;
   readonly ends: { at: number; server: ServerName; pid: number; how: number | string }[] = [];
   /** Processes that stopped without a reason. */
@@ -71,7 +71,6 @@ export class ChaosPair {
     const port = hasWitness ? await freePorts(1) : null;
     const pair = await PairUnderTest.create([
       'journal.segmentSize=1 MiB',
-      'listeners.amqp.enabled=true',
       `amqp.idleTimeout=${IDLE_TIMEOUT_MS}`,
       `queues={ ${ARCHIVE}: { from: 'orders/#', failuresMax: 0 } }`,
       ...(timeouts === undefined ? [] : shippedTimeouts(timeouts)),
@@ -87,11 +86,12 @@ export class ChaosPair {
     if (port !== null) stage.#witness = new WitnessUnderTest(pair, port, gateway);
     await stage.#witness?.startEmpty();
     for (const name of BOTH) {
-      stage.amqpPorts[name] = await freePorts(1);
-      pair.serverSettings[name].push(
-        `listeners.amqp.host=${pair.hosts[name].host}`,
-        `listeners.amqp.port=${stage.amqpPorts[name]}`,
-      );
+      for (const protocol of JMS_PROTOCOLS) {
+        stage.jmsPorts[protocol][name] = await freePorts(1);
+        pair.serverSettings[name].push(
+          `listeners.${protocol}={ enabled: true, host: ${pair.hosts[name].host}, port: ${stage.jmsPorts[protocol][name]} }`,
+        );
+      }
       if (needs.disks) await stage.#mount(name);
       if (needs.clock !== null) await stage.#loadClock(name, needs.clock);
     }

@@ -1,6 +1,6 @@
 /**
- * Runs the simulator's JMS programs and their checkers on real AMQP connections. They use queues, transactions, a
- * durable subscription and a temporary queue, and now and then fail a message or leave.
+ * Runs the simulator's JMS programs and their checkers on real AMQP and OpenWire connections, beside a STOMP script. They
+ * use queues, transactions, a durable subscription and a temporary queue, and now and then fail a message or leave.
  */
 import { connect } from 'node:net';
 import type { ServerName } from '../../src/base/index.ts';
@@ -14,11 +14,14 @@ import { jmsStoredOnce } from '../../src/verify/simulator/checkers/jms-stored-on
 import { jmsTransactions } from '../../src/verify/simulator/checkers/jms-transactions.ts';
 import type { JmsDeps } from '../../src/verify/simulator/jms/failover-connection.ts';
 import { JmsLog, type JmsQueued } from '../../src/verify/simulator/jms/jms-log.ts';
+import type { OpenWireConnection } from '../../src/verify/simulator/jms/openwire-connection.ts';
+import { openWirePrograms } from '../../src/verify/simulator/jms/openwire-programs.ts';
 import { jmsPrograms, type JmsProgram } from '../../src/verify/simulator/jms/programs.ts';
 import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
 import type { ChaosPair } from './chaos-pair.ts';
+import { StompScript } from './stomp-script.ts';
 
-export type JmsCounts = Readonly<Record<'accepted' | 'commits', number>>;
+export type JmsCounts = Readonly<Record<'accepted' | 'commits' | 'receipts', number>>;
 
 /** With shorter pauses, the consumers would fall behind. */
 const PAUSE_MS_MAX = 400;
@@ -30,7 +33,8 @@ export class JmsLoad {
   readonly #stage: ChaosPair;
   readonly #log: JmsLog;
   readonly #checkers: readonly Checker[];
-  readonly #programs: readonly JmsProgram[];
+  readonly #programs: readonly (JmsProgram | JmsProgram<OpenWireConnection>)[];
+  readonly #stomp: StompScript;
   #isFinishing = false;
 
   constructor(stage: ChaosPair, seed: number) {
@@ -56,13 +60,15 @@ export class JmsLoad {
       mayBeServed: () => true,
       isFinishing: () => this.#isFinishing,
     };
-    this.#programs = jmsPrograms((clientId) => ({ ...deps, clientId }), PAUSE_MS_MAX);
+    const depsOf = (clientId: string) => ({ ...deps, clientId });
+    this.#programs = [...jmsPrograms(depsOf, PAUSE_MS_MAX), ...openWirePrograms(depsOf)];
+    this.#stomp = new StompScript(deps.ports, deps.isFinishing, (what) => this.violations.push(what));
     for (const { connection } of this.#programs) connection.start();
   }
 
   get counts(): JmsCounts {
     const { 'messages accepted': accepted = 0, commits = 0 } = this.#log.counts();
-    return { accepted, commits };
+    return { accepted, commits, receipts: this.#stomp.receipts };
   }
 
   /** Waits for one more commit, and then until the programs have consumed everything. */
@@ -71,7 +77,9 @@ export class JmsLoad {
       this.#stage.pair.until(what, async () => isSo() || null, DRAIN_MS);
     const { commits } = this.counts;
     await until('another commit with AMQP', () => this.counts.commits > commits);
+    await until('a receipt with STOMP', () => this.#stomp.receipts > 0);
     this.#isFinishing = true;
+    await until('each STOMP message that has a receipt', () => this.#stomp.isDrained);
     await until('the outcomes of all AMQP messages', () =>
       this.#programs.every(({ connection, isIdle }) => connection.isOpen && isIdle()),
     );
@@ -85,6 +93,7 @@ export class JmsLoad {
 
   end(): void {
     for (const { connection } of this.#programs) connection.stop();
+    this.#stomp.stop();
   }
 
   /** Compares what the programs have sent and seen with the last state of a server. */
@@ -105,9 +114,13 @@ export class JmsLoad {
   }
 }
 
-const portOf = ({ pair, amqpPorts }: ChaosPair, name: ServerName): JmsDeps['ports'][ServerName] => ({
-  connect({ data, closed }) {
-    const socket = connect({ host: pair.hosts[name].host, port: amqpPorts[name], noDelay: true });
+const portOf = ({ pair, jmsPorts }: ChaosPair, name: ServerName): JmsDeps['ports'][ServerName] => ({
+  connect({ data, closed }, protocol) {
+    const socket = connect({
+      host: pair.hosts[name].host,
+      port: jmsPorts[protocol === undefined || protocol === 'mqtt' ? 'amqp' : protocol][name],
+      noDelay: true,
+    });
     socket
       .on('error', () => undefined)
       .on('data', data)

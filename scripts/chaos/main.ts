@@ -96,7 +96,7 @@ function told({ ms, queue, jms, strikes, broken, kept, plan }: RoundResult, repe
     queue === null
       ? 'no verdict'
       : `${queue.acknowledged} acknowledged, ${queue.lost} lost, ${queue.duplicates} duplicates`;
-  const head = `${(ms / 1000).toFixed(1)} s, gaps ${gaps} ms, ${counts}; AMQP: ${jms.accepted} accepted, ${jms.commits} commits`;
+  const head = `${(ms / 1000).toFixed(1)} s, gaps ${gaps} ms, ${counts}; JMS: ${jms.accepted} accepted, ${jms.commits} commits; STOMP: ${jms.receipts} receipts`;
   if (broken.length === 0) return head;
   return [
     head,

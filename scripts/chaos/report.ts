@@ -62,7 +62,7 @@ export function markdownReport(run: Run): string {
     `${all.rounds} rounds (seed ${run.seed}, ${minutes.toFixed(1)} minutes): ${all.acknowledged} MQTT messages acknowledged, **${all.lost} lost**, ` +
       `${all.unexpected} unexpected, **${all.doubleService} cases of double service**, ${all.order} out of order, ${all.duplicates} duplicates; ` +
       `${all.unknown} never acknowledged (${all.still} clients stopped sending on their own); ` +
-      `${all.amqpAccepted} AMQP messages accepted, ${all.commits} commits; **${all.broken} rounds broke a promise**.`,
+      `${all.amqpAccepted} JMS messages accepted, ${all.commits} commits; **${all.broken} rounds broke a promise**.`,
     ...run.missing.map((what) => `\nLeft out: ${what}.`),
     '',
     'A round has one to three faults and counts for each of them; a gap is the longest time without an acknowledgement from one fault to the',

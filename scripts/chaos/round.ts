@@ -44,6 +44,8 @@ export type RoundResult = Readonly<{
 const START_MS = 120_000;
 const RECOVERY_MS = 120_000;
 const QUIET_MS = 60_000;
+/** A server writes some entries a little after its last client has left. */
+const LAST_ENTRY_MS = 1_500;
 /** If a disk can be filled, messages are larger. */
 const RATE = { perSecond: 150, bytes: 64 };
 const HEAVY = { perSecond: 200, bytes: 4_096 };
@@ -138,12 +140,15 @@ async function strike(stage: ChaosPair, step: Step): Promise<Omit<InjectedFault,
   return { step, at, servers };
 }
 
-/** Resolves when the standby has stored everything that the active server has. */
+/** Resolves when the standby has stored everything that the active server has, and that has stopped writing. */
 async function quiet({ pair }: ChaosPair): Promise<void> {
+  let last = { seq: -1, at: 0 };
   const look = async (): Promise<true | null> => {
     const [one, other] = await Promise.all(BOTH.map((name) => pair.status(name)));
     const [mine, theirs] = [one?.stamp, other?.stamp];
-    return mine !== undefined && mine.seq === theirs?.seq && mine.epoch === theirs.epoch ? true : null;
+    if (mine === undefined || mine.seq !== theirs?.seq || mine.epoch !== theirs.epoch) return null;
+    if (mine.seq !== last.seq) last = { seq: mine.seq, at: performance.now() };
+    return performance.now() - last.at >= LAST_ENTRY_MS || null;
   };
   await pair.until('two equal stamps', look, QUIET_MS);
 }

@@ -72,6 +72,7 @@ export class Soak {
         `- ${minutes} minutes on Node ${process.versions.node}, with ${this.#failovers} failovers by kill -9`,
         `- MQTT: ${queue.acknowledged} acknowledged, ${queue.lost} lost, ${queue.duplicates} duplicates, ${queue.unknown} never acknowledged`,
         `- JMS programs: ${jms.accepted} accepted, ${jms.commits} commits`,
+        `- STOMP: ${jms.receipts} receipts`,
         `- ${visitors.clients} clients came and went, and received their ${visitors.messages} messages`,
       );
       if (minutes >= LEVEL_MINUTES_MIN) broken.push(...growthFaults(samples));

@@ -54,7 +54,7 @@ export class Visitors {
 
   #withAmqp(active: ServerName): Promise<void> {
     return withAmqpLoad(
-      this.#stage.amqpPorts[active],
+      this.#stage.jmsPorts.amqp[active],
       AMQP_SHAPE,
       (n) => `visitors-${n}`,
       async (load, waitUntil) => {
