@@ -41,6 +41,7 @@ export class Consumer extends JmsConsumer {
   #prefetch: number;
   /** Without a prefetch, the client asks for each message. `isOver`: it waits only if one is there. */
   #pull: { isOver: boolean; cancel?: Cancel } | null = null;
+  #pullTimeoutMs = -1;
 
   constructor(
     host: OpenWireHost,
@@ -79,6 +80,7 @@ export class Consumer extends JmsConsumer {
     const { context } = this.client;
     this.#endPull();
     this.#pull = { isOver: timeoutMs < 0 };
+    this.#pullTimeoutMs = timeoutMs;
     if (timeoutMs > 0)
       this.#pull.cancel = context.clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => {
         this.#pull = { isOver: true };
@@ -227,6 +229,8 @@ export class Consumer extends JmsConsumer {
       client.context.traffic.repeats += 1;
       client.warn('LS_OPENWIRE_REPEAT', jmsErrors.LS_OPENWIRE_REPEAT(this.#info.destination.name));
       member?.reject(unacked, ALREADY_RECEIVED);
+      // Its program is still waiting, and the client does not ask again.
+      if (this.#pull === null) this.pull(this.#pullTimeoutMs);
     } else if (session.lacksSpace || session.sendRefusal?.isPermanent === false)
       this.fail(unacked, NOT_PROCESSED, 'own');
     else if (session.sendRefusal !== null)

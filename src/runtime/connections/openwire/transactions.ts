@@ -24,7 +24,7 @@ export class OpenWireTransactions extends Transactions<number> {
   readonly #host: OpenWireHost;
   /** Replayed ones that may have lost their acknowledgements with the old connection. The client replays only sends. */
   readonly #incomplete = new WeakSet<ClientTransaction>();
-  /** Those whose client has its messages in another order than the server. Only a new connection ends that. */
+  /** Those whose client has other messages than the server, or another order. Only a new connection ends that. */
   readonly #disordered = new WeakSet<ClientTransaction>();
 
   constructor(host: OpenWireHost) {
@@ -69,21 +69,18 @@ export class OpenWireTransactions extends Transactions<number> {
     const transaction = this.close(id.value);
     if (transaction === null)
       return answer(info, step === TRANSACTION.commit ? rolledBack(UNKNOWN_TRANSACTION) : null);
-    const finish = (refused: Refusal | null): void => {
-      answer(info, refused);
-      if (this.#disordered.has(transaction)) this.#host.reconnect();
-    };
-    if (step === TRANSACTION.rollback) {
+    if (step === TRANSACTION.rollback || this.#disordered.has(transaction)) {
       transaction.rollback();
-      return finish(null);
+      // After an answer, the client would keep its copies for a retry, even on a new connection.
+      return this.#disordered.has(transaction) ? this.#host.reconnect() : answer(info);
     }
     if (this.#incomplete.has(transaction)) transaction.fail(INTERRUPTED);
     transaction.commit((failure) => {
-      if (failure === null) return finish(null);
+      if (failure === null) return answer(info);
       transaction.session.refuse(() => {
         // The client may now give up on the messages that it has received.
         if (failure.reason !== 'timeout') transaction.session.onSendRefused(failure);
-        finish(rolledBack(failure));
+        answer(info, rolledBack(failure));
       });
     });
   }

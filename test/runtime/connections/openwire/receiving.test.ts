@@ -79,10 +79,7 @@ test('a range from before a failover never takes a message that now lies within 
   const again = await rest(pair, client.id);
   const transaction = again.begin();
   again.write(again.ack(had, transaction));
-  expect([await again.request(transaction.commit), again.isEnded]).toEqual([
-    expect.stringContaining('RolledBack'),
-    true,
-  ]);
+  expect([await again.request(transaction.commit), again.isEnded]).toEqual(['no answer', true]);
   const third = await rest(pair, client.id);
   await third.request(third.ack(had));
   expect((await rest(pair, client.id)).texts).toEqual(['b*', 'c*', 'd*']);
@@ -111,6 +108,17 @@ test('a pull that has timed out takes no later message', async () => {
   expect(client.texts).toEqual(['a']);
   await client.request({ kind: 'ConsumerControl', consumerId: client.consumerId, prefetch: 3 });
   expect(client.texts).toEqual(['a', 'b', 'c']);
+});
+
+test('a pull goes on if the client rejects its message as a repeat', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('q', 'a', 'b', 'c');
+  const client = await OpenWireClient.connect(pair);
+  await client.consume('q', { prefetch: 0 });
+  await client.request({ kind: 'MessagePull', consumerId: client.consumerId, timeout: 0 });
+  const cause = { className: null, message: 'Suppressing duplicate delivery on connection' };
+  await client.request(client.ack(client.messages, { ackType: ACK.poison, cause }));
+  expect(client.texts).toEqual(['a', 'b']);
 });
 
 test('an exclusive consumer gets everything, also the message groups of an AMQP consumer, and is named if it hangs', async () => {
