@@ -71,6 +71,8 @@ export type ServerStatus = ReportedStatus &
     problemsSince?: Readonly<Record<string, number>>;
     /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
     amqpWaits?: string;
+    /** Some of the clients that are not read, because too many of their messages wait. */
+    blockedClients?: readonly Readonly<{ clientId: string; why: string }>[];
     /** The certificate for clients that expires first. Absent without TLS, and in older releases. */
     certificate?: Readonly<{ file: string; until: number }>;
     /** Absent without a directory. */

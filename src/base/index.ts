@@ -92,6 +92,8 @@ export {
   otherProtocolIn,
   PROTOCOL_NAMES,
   protocolOfKind,
+  protocolsOf,
+  topicStyleOf,
   protocolOpenedBy,
   PROTOCOLS,
   type JmsProtocol,

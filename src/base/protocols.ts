@@ -17,6 +17,8 @@ export type ProtocolFacts = Readonly<{
   isOpening: (start: string) => boolean;
   /** What a client sends before it closes its connection. */
   lastFrame: string;
+  /** Its clients write topics with dots, whatever `amqp.topicNames` is. */
+  hasDottedTopics?: boolean;
   /** Its page of the manual. */
   page: string;
   /** Returns what a program needs in order to reach both servers. */
@@ -61,6 +63,7 @@ const TABLE = {
     webSocket: { subProtocols: [] },
     isOpening: (start) => start.startsWith('\x01Act', 4),
     lastFrame: 'ShutdownInfo',
+    hasDottedTopics: true,
     page: 'docs/clients/openwire.md',
     failoverUrl: (urls) => `failover:(${urls.join(',')})`,
   },
@@ -76,6 +79,7 @@ const TABLE = {
     webSocket: { subProtocols: ['v12.stomp', 'v11.stomp', 'v10.stomp', 'stomp'], isText: true },
     isOpening: (start) => /^(?:CONNECT|STOMP)[\r\n]/.test(start),
     lastFrame: 'DISCONNECT',
+    hasDottedTopics: true,
     page: 'docs/clients/stomp.md',
     failoverUrl: (urls) => urls.join(' and '),
   },
@@ -110,6 +114,20 @@ export const LISTENER_KINDS = Object.fromEntries(
 
 export const protocolOfKind = (kind: string): ProtocolName | undefined =>
   PROTOCOL_NAMES.find((name) => Object.hasOwn(PROTOCOLS[name].listeners, kind));
+
+/** Returns the protocol of each standard listener that a profile turns on. */
+export const protocolsOf = ({
+  listeners,
+}: Readonly<{ listeners: Readonly<Record<string, Readonly<{ enabled?: unknown }>>> }>): ProtocolName[] =>
+  Object.entries(listeners).flatMap(([kind, { enabled }]) =>
+    enabled === true ? (protocolOfKind(kind) ?? []) : [],
+  );
+
+/** Returns the style in which people may write a topic by mistake. `topicNames`: that of the section `amqp`. */
+export const topicStyleOf = (protocols: readonly ProtocolName[], topicNames: string): string =>
+  topicNames === 'mqtt' && protocols.some((name) => PROTOCOLS[name].hasDottedTopics === true)
+    ? 'activemq'
+    : topicNames;
 
 /** Returns the protocol of a client by its first bytes. */
 export function protocolOpenedBy(bytes: Buffer): ProtocolName | undefined {

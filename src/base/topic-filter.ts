@@ -35,7 +35,7 @@ export function filterWarning(filter: string, topicNames = 'mqtt'): string | nul
   if (collectsTemporaryTopics(filter))
     return 'a filter outside $temp, because the temporary topics there are private';
   if (topicNames !== 'mqtt' && filter.includes('.') && !filter.replace(/\/[+#]/g, '').includes('/'))
-    return `MQTT's form, with / between levels and the wildcards + and #, because amqp.topicNames=${topicNames} applies only to AMQP clients`;
+    return "MQTT's form, with / between levels and the wildcards + and #, because only clients write topics with dots";
   if (/\*|(?:^|[/.])>$/.test(filter))
     return 'the wildcards of MQTT: + for one level, and # for all further levels. Other characters match only themselves';
   if (placeholderIn(filter) !== null)

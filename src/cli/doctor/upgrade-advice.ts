@@ -1,13 +1,10 @@
 /** Recommends what new pairs have, and an upgrade does not turn on. */
-import { protocolOfKind } from '../../base/index.ts';
+import { protocolsOf, topicStyleOf } from '../../base/index.ts';
 import { usesFormat } from '../../core/verdict/index.ts';
 import { isSetIn, validateProfile, type Profile } from '../../profile/index.ts';
 import { clientsOf, requestFor, type TargetOptions } from '../target-options.ts';
 
-const hasJms = ({ listeners }: Profile): boolean =>
-  Object.entries(listeners).some(
-    ([kind, { enabled }]) => enabled === true && protocolOfKind(kind) !== 'mqtt',
-  );
+const hasJms = (profile: Profile): boolean => protocolsOf(profile).some((protocol) => protocol !== 'mqtt');
 
 const SETTINGS = [
   {
@@ -22,6 +19,13 @@ const SETTINGS = [
       profile.durableSubscriptions.whenFull === 'mqtt' &&
       profile.mqtt.queueWhenFull !== 'refuse',
     text: 'A full durable subscription drops its oldest messages. To refuse new ones instead, set durableSubscriptions.whenFull to refuse once both servers have this release. To keep dropping, set it to dropOldest.',
+  },
+  {
+    key: 'amqp.topicNames',
+    wouldHelp: (profile: Profile) =>
+      protocolsOf(profile).includes('amqp') &&
+      topicStyleOf(protocolsOf(profile), profile.amqp.topicNames) !== profile.amqp.topicNames,
+    text: 'The topic prices.tin of OpenWire and STOMP clients is prices/tin for AMQP clients. To use the same names, set amqp.topicNames to activemq. To keep them, set it to mqtt.',
   },
   {
     key: 'admin.previews',

@@ -79,10 +79,18 @@ export async function confirmDrops(
   body: Extract<Body, { type: 'create' | 'set' | 'pause' | 'resume' }>,
 ): Promise<void> {
   if (flags.yes === true || !process.stdin.isTTY) return;
+  const warning = await warningFor(flags, body);
+  if (warning !== undefined) await confirm(flags, `Warning: ${warning}.`, 'the change');
+}
+
+/** Changes nothing. */
+export async function warningFor(
+  flags: QueueFlags,
+  body: Extract<Body, { type: 'create' | 'set' | 'pause' | 'resume' | 'return' }>,
+): Promise<string | undefined> {
   // An earlier release refuses `dryRun`. The command itself reports any other failure.
   const report = await sendToActive(await serversOf(flags.on, flags), (client) =>
     client.post('/declared-queues', { ...body, dryRun: true }),
   ).catch(() => null);
-  const [warning] = report?.kind === 'done' ? (report.warnings ?? []) : [];
-  if (warning !== undefined) await confirm(flags, `Warning: ${warning}.`, 'the change');
+  return report?.kind === 'done' ? report.warnings?.[0] : undefined;
 }

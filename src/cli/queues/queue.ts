@@ -31,6 +31,7 @@ import {
   YES,
   ownerOf,
   listedName,
+  warningFor,
   type QueueFlags,
   type QueueRow as Row,
   type QueuesPage,
@@ -82,9 +83,11 @@ export function addQueueCommand(program: Command): void {
       'return <name>',
       'send the dead letters of a queue back to it: all, or the chosen ones',
     ),
-  ).action((name: string, numbers: number[], flags: ChoiceFlags) =>
-    returnDeadLetters(ownerOf(name), numbers, flags),
-  );
+  )
+    .option(...YES)
+    .action((name: string, numbers: number[], flags: ChoiceFlags) =>
+      returnDeadLetters(ownerOf(name), numbers, flags),
+    );
   ownServerCommand(group, 'discard <name>', 'same as remove with --dead-letters', { hidden: true })
     .argument('<numbers...>', 'as browse --dead-letters shows them', collectMessageNumbers)
     .option(...YES)
@@ -106,7 +109,12 @@ async function returnDeadLetters(name: string, numbers: number[], flags: ChoiceF
       all: true,
       yes: true,
     });
-  const report = await sendCommand(flags, { type: 'return', name, ...(numbers.length > 0 && { numbers }) });
+  const body = { type: 'return' as const, name, ...(numbers.length > 0 && { numbers }) };
+  const warning = await warningFor(flags, body);
+  if (warning !== undefined && process.stdin.isTTY)
+    await confirm(flags, `Warning: ${warning}.`, 'the return');
+  else if (warning !== undefined) console.error(`warning: ${warning}`);
+  const report = await sendCommand(flags, body);
   if (report === null) return;
   console.log(`${countWithNoun(report.messages, 'dead letter')} returned to ${quoteClientId(name)}`);
   reportMissingNumbers(report.missing, browseCommand(name));

@@ -21,6 +21,7 @@ type Listed<T> = readonly Readonly<T>[] | undefined;
 export type ProblemStatus = Readonly<{
   server: ServerName;
   state: string;
+  version?: string;
   peer?: Readonly<{ state: string; missedHeartbeats?: number | undefined; isStopped?: boolean | undefined }>;
   problemsSince?: Readonly<Record<string, number>> | undefined;
   pairTime?: number | undefined;
@@ -28,6 +29,8 @@ export type ProblemStatus = Readonly<{
   replication?: ReplicationReport | undefined;
   certificate?: CertificateReport | undefined;
   amqpWaits?: string | undefined;
+  blockedClients?: Listed<{ clientId: string; why: string }>;
+  listeners?: Listed<{ name: string }>;
   ldap?: Readonly<{ state: string; why: string }> | undefined;
   clients?: number | undefined;
   lastTakeover?: Readonly<{ at: number; clientsBefore: number | null }> | undefined;
@@ -142,6 +145,10 @@ export function findProblems({ primary, secondary }: Statuses, now: number): Fou
     ...forwards.flatMap((forward) => forwardProblem(forward, pairTime)),
     ...queueProblems(queues, pairTime),
     ...dropProblems(dropAccounts, pairTime),
+    ...clientProblems(
+      active,
+      both.find((one) => one !== active),
+    ),
     ...profileProblems(both).map(({ subject, text, todo }) => ({
       area: 'profile' as const,
       subject,
@@ -149,6 +156,30 @@ export function findProblems({ primary, secondary }: Statuses, now: number): Fou
       todo,
     })),
   ];
+}
+
+function* clientProblems(active?: ProblemStatus, standby?: ProblemStatus): Generator<FoundProblem> {
+  const [blocked, ...others] = active?.blockedClients ?? [];
+  if (blocked !== undefined)
+    yield {
+      subject: 'Blocked clients',
+      area: 'queue',
+      text: `the server reads nothing more from ${JSON.stringify(blocked.clientId)}${others.length > 0 ? ' and others' : ''}: ${blocked.why}`,
+      todo: 'make space for their messages',
+      command: 'lockstep queue list',
+    };
+  // The comparison of profiles skips keys that the other server's release doesn't know.
+  if (active?.profile !== undefined || standby?.profile !== undefined || standby?.listeners === undefined)
+    return;
+  const names = new Set(standby.listeners.map(({ name }) => name));
+  const missing = active?.listeners?.find(({ name }) => !names.has(name));
+  if (missing !== undefined && standby.version !== active?.version)
+    yield {
+      subject: 'Listeners',
+      area: 'profile',
+      text: `the ${standby.server} has no listener ${missing.name}, so its clients can't fail over`,
+      todo: `upgrade the ${standby.server}, and turn on that listener`,
+    };
 }
 
 function* machineProblems(

@@ -7,6 +7,7 @@ import {
   required,
   turnsOf,
   LATEST_FEATURE,
+  topicStyleOf,
   type Turns,
   type Clock,
   type Log,
@@ -405,7 +406,16 @@ export class ServerCore {
             context,
           ));
         },
-        (context) => createNameReview(context, jms.isEnabled ? settings.amqp.topicNames : null),
+        (context) =>
+          createNameReview(
+            context,
+            jms.isEnabled
+              ? topicStyleOf(
+                  ports.listeners.map(({ protocol }) => protocol),
+                  settings.amqp.topicNames,
+                )
+              : null,
+          ),
         (context) => (late.intake = new ForwardIntake(context, this.metadata)),
         (context) => new BacklogIndexer(context),
         (context) => new DispatchTimer(context),

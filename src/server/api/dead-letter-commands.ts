@@ -1,12 +1,16 @@
 /** Returns dead letters to their queue or forward, or deletes them. A consumer may still process one that is deleted. */
 import type { ApiRefusal } from '../../admin/index.ts';
-import { deadLetterQueueOf } from '../../core/broker/index.ts';
+import { countWithNoun } from '../../base/index.ts';
+import { deadLetterQueueOf, ALREADY_RECEIVED, fromDeadLetter } from '../../core/broker/index.ts';
 import type { MessageTally } from '../../runtime/queues/index.ts';
 import { commit, unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult } from './admin-endpoint.ts';
 
 type Result = Readonly<{ kind: 'done'; messages: number; isFull: boolean; missing?: number[] }> | ApiRefusal;
+
+/** `repeatWarnings` reads about this much, and counts at least a KiB for each dead letter. */
+const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Runs the commands for one declared queue one after the other. */
 export const inTurn = <T>({ changes }: ServerContext, queue: string, command: () => Promise<T>): Promise<T> =>
@@ -34,6 +38,26 @@ export async function returnDeadLetters(
     ...heldReport,
     ...(numbers && { missing: search.missing }),
   });
+}
+
+/** Warns if the first of the dead letters that would return include some that were probably processed. */
+export function repeatWarnings(
+  { broker }: ServerContext,
+  queue: string,
+  numbers?: readonly number[],
+): string[] {
+  const letters = broker.queues.get(deadLetterQueueOf(queue))?.queue;
+  let [repeats, bytes] = [0, 0];
+  for (const one of numbers ?? letters?.since(0) ?? []) {
+    const { message } = (typeof one === 'number' ? letters?.get(one) : one) ?? {};
+    if (message && fromDeadLetter(message.content).letter?.why === ALREADY_RECEIVED) repeats += 1;
+    bytes += Math.max(1024, message?.bytes ?? 0);
+    if (bytes > READ_BYTES_MAX) break;
+  }
+  const count = `${bytes > READ_BYTES_MAX ? 'at least ' : ''}${countWithNoun(repeats, 'dead letter has', 'dead letters have')}`;
+  return repeats === 0
+    ? []
+    : [`${count} the reason "${ALREADY_RECEIVED}", so a program may process the same message twice`];
 }
 
 export async function discardDeadLetters(

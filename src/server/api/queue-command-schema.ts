@@ -37,7 +37,7 @@ const TYPED = {
 const dryRun = z
   .boolean()
   .optional()
-  .describe('True: changes nothing, and warns only of messages that would be dropped.');
+  .describe('True: changes nothing, and warns only of messages that would be dropped or repeated.');
 
 export const queueCommandSchema = z.discriminatedUnion('type', [
   z.strictObject({
@@ -69,7 +69,12 @@ export const queueCommandSchema = z.discriminatedUnion('type', [
     raiseFormat,
   }),
   z.strictObject({ type: z.enum(['delete', 'end']), name: z.string() }),
-  z.strictObject({ type: z.literal('return'), name: z.string(), numbers: messageNumbersSchema.optional() }),
+  z.strictObject({
+    type: z.literal('return'),
+    name: z.string(),
+    numbers: messageNumbersSchema.optional(),
+    dryRun,
+  }),
   z.strictObject({ type: z.literal('discard'), name: z.string(), numbers: messageNumbersSchema }),
 ]);
 export type QueueCommand = z.infer<typeof queueCommandSchema>;

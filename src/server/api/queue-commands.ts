@@ -3,7 +3,7 @@
  * deletes their dead letters.
  */
 import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
-import { featureOfSettings, required } from '../../base/index.ts';
+import { featureOfSettings, required, protocolsOf, topicStyleOf } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isSameQueue,
@@ -30,7 +30,13 @@ import {
   refuseUnlessActive,
   type AuditEntry,
 } from './admin-endpoint.ts';
-import { countPurged, discardDeadLetters, inTurn, returnDeadLetters } from './dead-letter-commands.ts';
+import {
+  countPurged,
+  discardDeadLetters,
+  inTurn,
+  returnDeadLetters,
+  repeatWarnings,
+} from './dead-letter-commands.ts';
 import { managedQueueCount, sharedQueue } from './declared-queues.ts';
 import { tallyQueues, withTally } from './message-audit.ts';
 import {
@@ -65,6 +71,12 @@ export const queueCommandEndpoint = endpoint({
         body.type === 'create' ? '' : body.name,
         async () => (await refuseUnlessActive(server)) ?? command(),
       );
+    if (body.type === 'return' && body.dryRun === true)
+      return doneResult({
+        messages: 0,
+        isFull: false,
+        warnings: repeatWarnings(server, body.name, body.numbers),
+      });
     return isRemoval(body)
       ? withTally(server, auditEntry(body), principal.name, (tally) => run(() => remove(server, body, tally)))
       : run(() => configure(server, body));
@@ -170,7 +182,12 @@ function planOf(
     name,
     settings,
     { ...kept, from: previous?.settings.filters ?? [] },
-    { topicNames: server.amqp.isEnabled ? server.profile.amqp.topicNames : 'mqtt', exists: found !== null },
+    {
+      topicNames: server.amqp.isEnabled
+        ? topicStyleOf(protocolsOf(server.profile), server.profile.amqp.topicNames)
+        : 'mqtt',
+      exists: found !== null,
+    },
   );
   if ('errors' in parsed)
     return refusedResult('LS_QUEUE_SETTINGS', queueApiErrors.LS_QUEUE_SETTINGS(parsed.errors));

@@ -202,6 +202,9 @@ export const statusEndpoint = endpoint({
       .object({ state: z.enum(['up', 'degraded', 'down']), why: z.string() })
       .optional()
       .describe('Whether this server can use all, some or none of `ldap.servers`.'),
+    blockedClients: listOf(z.object({ clientId: z.string(), why: z.string() }))
+      .optional()
+      .describe('Up to ten clients that are not read, because too many of their messages wait.'),
     amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z
       .object({
@@ -269,6 +272,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(queues.length === 0 ? {} : { queues }),
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
+    ...(server.amqp.blockedClients.length === 0 ? {} : { blockedClients: server.amqp.blockedClients }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
     ...(server.directory.status === null ? {} : { ldap: server.directory.status }),
     problemsSince: server.problems.since,

@@ -97,7 +97,7 @@ test.each([
   ]),
   ['* both topic://board/#', 'without a prefix'],
   ["* both '$queue/a'", 'quotes'],
-  ['* both hr.pay', 'amqp.topicNames=activemq'],
+  ['* both hr.pay', 'only clients write topics with dots'],
   ['* both $queue/a,$queue/b', 'a rule for each'],
   ['* both up/${user}', '%u'],
   ['* publish $queue/temp/#', 'deny both'],

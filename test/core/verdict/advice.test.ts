@@ -132,3 +132,15 @@ test.each<readonly [Partial<NonNullable<ServerStatus['profile']>>, RegExp, strin
   });
   expect(exitReasonOf({ primary, secondary: passive })).toBe('done');
 });
+
+test('a blocked client is a problem, and so is a listener that the release of the standby lacks', () => {
+  const listeners = [{ name: 'openwire', port: 61616, own: null, other: null, floating: [] }];
+  const blockedClients = [{ clientId: 'shop', why: 'the queue orders is full' }];
+  expect(
+    adviceOf({ ...active, listeners, blockedClients }, { ...passive, version: 'older', listeners: [] })
+      .problems,
+  ).toEqual([
+    expect.stringContaining('nothing more from "shop": the queue orders is full'),
+    expect.stringContaining('secondary has no listener openwire'),
+  ]);
+});

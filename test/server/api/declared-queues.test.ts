@@ -1,5 +1,6 @@
 /** How operators see the queues that clients share, and create, change, purge and delete them. Source: docs/QUEUES.md. */
 import { expect, test } from 'vitest';
+import { ALREADY_RECEIVED } from '../../../src/core/broker/index.ts';
 import { formatsOf } from '../../../src/core/pair/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
 import {
@@ -260,6 +261,16 @@ test('dead letters return to their queue as far as it has room, and the others s
   fail('q', 3);
   expect(await command(asked)).toMatchObject({ messages: 1 });
   expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([['1', '2', '3'], ['4']]);
+});
+
+test('a dry run of return warns of dead letters that their consumer had received', async () => {
+  const { command, send, fail, commit, waitingIn } = await queueOperator({ queues: { q: TERMS } });
+  send('q', ['1', '2']);
+  fail('q', 0);
+  commit({ type: 'fail', name: 'q', numbers: [1], why: ALREADY_RECEIVED, isFinal: true, at: 5 });
+  const asked = { type: 'return', name: 'q', dryRun: true } as const;
+  expect(await command(asked)).toMatchObject({ warnings: [expect.stringMatching(/^1 dead letter has/)] });
+  expect([await command({ ...asked, numbers: [0] }), waitingIn('q')]).toMatchObject([{ warnings: [] }, []]);
 });
 
 test('a message that is published to the dead letters is counted, shown and returned with them', async () => {

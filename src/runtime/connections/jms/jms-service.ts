@@ -15,6 +15,8 @@ import type { JmsContext } from './context.ts';
 import { jmsErrors } from './errors.ts';
 import { LiteralWarnings } from './literal-warnings.ts';
 
+const BLOCKED_LISTED_MAX = 10;
+
 /** A protocol on this layer. */
 export type WireProtocol = Pick<Protocol, 'createHandler' | 'delivered' | 'drain' | 'undrained' | 'end'>;
 
@@ -81,6 +83,16 @@ export class JmsService implements Protocol {
   /** Why clients are not served yet; null if they are, without such listeners, and on the standby. */
   get whyNot(): string | null {
     return this.#gate.whyNot;
+  }
+
+  /** The first of the clients that are not read, because too many of their messages wait. */
+  get blockedClients(): Readonly<{ clientId: string; why: string }>[] {
+    const blocked = [];
+    for (const client of this.#context.sendQueues.size === 0 ? [] : this.clients()) {
+      const why = client.whyNotRead();
+      if (why !== null && blocked.push({ clientId: client.containerId, why }) === BLOCKED_LISTED_MAX) break;
+    }
+    return blocked;
   }
 
   get size(): number {

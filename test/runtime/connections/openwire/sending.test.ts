@@ -49,6 +49,7 @@ test('beyond the memory budget the server stops reading, says why, and loses not
   expect(await client.request(client.ack(client.messages))).toBe('no answer');
   expect(pair.codes).toContain('primary: LS_JMS_BLOCKED');
   expect(stallOf(pair, 'small')?.why).toMatch(/are not read.*is full/);
+  expect(pair.server.amqp.blockedClients[0]?.why).toContain('is full');
   await addSmallQueue(pair, 100);
   await pair.run(2_000);
   expect([pair.lengthOf('small'), client.isEnded]).toEqual([39, false]);
