@@ -89,7 +89,12 @@ export class Addressing {
     const lacking = this.#isActiveMq ? whyUnsupported(written) : null;
     if (lacking !== null) return lacking;
     const destination = parseAddress(written, hint, use, this.naming);
-    if ('why' in destination) return new Refusal(destination.code, 'invalid', destination.why);
+    if ('why' in destination)
+      return new Refusal(
+        destination.code,
+        'invalid',
+        this.#isActiveMq ? `in ${quoted(written)}, ${destination.why}` : destination.why,
+      );
     const { topicSizeMax: bytesMax, topicLevelsMax: levelsMax } = this.#context.options;
     const excess =
       destination.kind === 'topic' ? excessOf(destination.address, { bytesMax, levelsMax }) : null;

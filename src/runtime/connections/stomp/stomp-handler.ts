@@ -140,7 +140,7 @@ export class StompHandler extends CommandHandler<StompFrame> {
           version,
           session: client.containerId,
           server: `Lockstep/${deps.version}`,
-          'heart-beat': version === '1.0' ? null : `${offered},${idleTimeout}`,
+          'heart-beat': version === '1.0' ? frame.get('heart-beat') && '0,0' : `${offered},${idleTimeout}`,
           'response-id': frame.get('request-id'),
         };
         connection.write(encodeStompFrame(version, 'CONNECTED', Object.entries(headers)));

@@ -15,7 +15,8 @@ export function onlyCommittedApplied(): Checker {
     onTransition: (server) => {
       const { appliedSeq } = server.replication.replica;
       // A claim applies the whole journal before it reports the commit. The journal counts as committed from then on.
-      if (appliedSeq <= committed || server.pair.step.endsWith('opening')) return null;
+      // A server that meets damage while it applies an entry also reports that commit only after its transition.
+      if (appliedSeq <= committed || /(?:opening|stalled)$/.test(server.pair.step)) return null;
       return `the ${server.me} has applied entry ${appliedSeq}, but only ${committed} are committed`;
     },
   };
