@@ -2,10 +2,10 @@
 
 export const HEADER_LABELS = {
   correlationId: 'JMSCorrelationID',
-  replyTo: 'JMSReplyTo (a queue)',
+  replyTo: 'Reply queue',
   subject: 'JMSType',
   groupId: 'JMSXGroupID',
-  priority: 'JMSPriority (0 to 9)',
+  priority: 'JMSPriority',
   expiry: 'Expiry, in seconds',
 } as const;
 
