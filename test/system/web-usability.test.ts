@@ -145,7 +145,7 @@ test.skipIf(previous === null)(
       Clients: 'There are no clients.',
       Services: 'The profile names no services',
       Alerts: 'The profile names no triggers',
-      History: 'secondary: has started',
+      History: 'The secondary has started',
       Settings: "The settings of the secondary can't be shown.",
       Access: 'There are no users.',
     })) {

@@ -341,3 +341,13 @@ test('a recipient who was told to come later gets the mail then, and the others 
   await clock.run(10 * MINUTE);
   expect(sent().map(({ to }) => to)).toEqual([['a@example.org', 'b@example.org'], ['b@example.org']]);
 });
+
+test('a long subject is cut to 80 characters, at the end of a word', async () => {
+  const { primary, subjects } = pairOfDesks({
+    ...unprotected,
+    email: { ...unprotected.email, subject: '{{word}} '.repeat(20) },
+  });
+  primary.desk.updateRole('serving');
+  await primary.becomes('ALONE', 60 * MINUTE);
+  expect(subjects()).toEqual([`${'ALONE '.repeat(11)}ALONE...`]);
+});
