@@ -50,7 +50,7 @@ export class DuplicateReporter {
     const what =
       id && sends.length === 1
         ? `a duplicate to ${quoted(first.content.address)}, with the ${id.kind === 'explicit' ? '_AMQ_DUPL_ID' : 'message-id'} ${quoted(id.text)}`
-        : `${pluralText(count, 'duplicate')} in a transaction`;
+        : `${pluralText(count, 'duplicate')} in a transaction or a batch`;
     this.#warnings.warn(
       'LS_AMQP_DUPLICATE',
       `The client ${quoted(container)} sent ${what}. Duplicates are accepted and not stored again. A new message needs a new ID`,
