@@ -12,6 +12,7 @@ import { basic, openRequest, outcomeOf, signIn } from '../support/processes/oper
 import { authority, certificateSettings } from '../support/processes/pair-certificate.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
 import { groupDn, passwordOf, Slapd, userDn } from '../support/servers/slapd.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
 
 afterAll(closeBrowser);
 
@@ -57,8 +58,13 @@ test('an account is an operator on both servers until it leaves its group', asyn
 
   await slapd.set(groupDn('orders'), 'member', userDn('bob'));
   await Promise.all(closed);
-  const outcomes = await Promise.all(ways.map(([port, header]) => outcomeOf(port, '/status', header)));
-  expect(outcomes).toEqual(['LS_ADMIN_TOKEN', 'LS_ADMIN_NO_ROLE', 'LS_ADMIN_TOKEN', 'LS_ADMIN_NO_ROLE']);
+  // The first server that sees the change ends the streams of both. The other one may not have checked yet.
+  await expect
+    .poll(() => Promise.all(ways.map(([port, header]) => outcomeOf(port, '/status', header))), {
+      timeout: scaledTimeout(30_000),
+      interval: 500,
+    })
+    .toEqual(['LS_ADMIN_TOKEN', 'LS_ADMIN_NO_ROLE', 'LS_ADMIN_TOKEN', 'LS_ADMIN_NO_ROLE']);
   expect(pair.transcript()).not.toContain(login[1]);
 });
 
