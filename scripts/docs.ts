@@ -39,7 +39,7 @@ export function generatedFiles(root: string): Map<string, string> {
     const text = contentOf(join(root, path));
     if (text !== null) made.set(join(root, path), withParts(text, parts));
   };
-  fill('docs/operate/alerts.md', { events: eventsPage });
+  fill('docs/reference/alerts.md', { events: eventsPage });
   fill('docs/operate/apply.md', { live: liveList, editable: editableList });
   fill('docs/internals/states.md', { states: statesDiagram });
   return made;

@@ -60,7 +60,7 @@ export const QUEUE_SETTINGS = {
     'declaredQueues',
     count(
       20,
-      'Number of its own failures after which a message becomes a dead letter. docs/QUEUES.md says what counts as one. 0: never.',
+      'Number of its own failures after which a message becomes a dead letter. docs/reference/queues.md says what counts as one. 0: never.',
       { min: 0, max: 65_535 },
     ),
   ),

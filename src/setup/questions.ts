@@ -214,7 +214,7 @@ export const questions: readonly InitQuestion[] = [
   },
   {
     flag: 'timeouts',
-    text: 'Timeouts: default or short. The short ones replace a dead machine in about 1.3 s with a witness, instead of 3.5 s (with a share: 2 s instead of 5.5 s). But then a pause of 0.8 s, for example for a snapshot of a virtual machine, can cause a failover. You can change this later.',
+    text: 'Timeouts: default or short. The short ones detect a dead machine after 1 s instead of 3 s. But then a pause of 0.8 s, for example for a snapshot of a virtual machine, can cause a failover. You can change this later.',
     defaultAnswer: () => 'default',
     isAlwaysAsked: true,
     isExtra: true,

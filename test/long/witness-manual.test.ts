@@ -13,11 +13,12 @@ import { ManualPage } from '../support/manual-page.ts';
 
 const WITNESS = '10.77.0.9';
 const PAGE = new ManualPage('setup/witness.md');
+const MAINTENANCE = new ManualPage('operate/witness.md');
 
 /** Types the commands of a step, and returns their output. `doctor` may report findings of the kind `think`. */
 async function follow(machine: DebianMachine, heading: string, number: number): Promise<string> {
   let output = '';
-  for (const command of PAGE.code(heading, number))
+  for (const command of (heading === 'Set up' ? PAGE : MAINTENANCE).code(heading, number))
     output += await machine.runOrThrow(
       `cd /root; ${command}${command.endsWith('doctor') ? ' || [ $? = 12 ]' : ''}`,
     );
@@ -168,7 +169,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await follow(both.primary, 'Replace the witness', 2);
     await carry(both.primary, 'root/for-witness.yaml', witness);
     await follow(witness, 'Replace the witness', 3);
-    const [line = ''] = /lock: \{.*/.exec(PAGE.step('Move the witness', 2)) ?? [];
+    const [line = ''] = /lock: \{.*/.exec(MAINTENANCE.step('Move the witness', 2)) ?? [];
     const edit = `sed -i -E '/^(lock|gateway):/,/^$/d' $each && echo '${line}' >>$each`;
     await both.each((machine) =>
       machine.runOrThrow(`for each in /etc/lockstep/*/peer.yaml; do ${edit}; done`),

@@ -1,6 +1,6 @@
 /**
  * The cable between one server and its clients is pulled, but not the one between the two servers. Source:
- * PROTOCOL.md §2 Yield; docs/operate/daily.md (automatic switchover).
+ * PROTOCOL.md §2 Yield; docs/operate/recovery.md (automatic switchover).
  *
  * @module-tag integration
  */

@@ -1,5 +1,5 @@
 /**
- * What JMS programs get from a real pair after a takeover, a full subscription and a move. Source: docs/QUEUES.md.
+ * What JMS programs get from a real pair after a takeover, a full subscription and a move. Source: docs/reference/queues.md.
  *
  * @module-tag integration
  */

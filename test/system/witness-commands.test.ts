@@ -1,6 +1,6 @@
 /**
  * `lockstep witness` and its commands, with the file that `lockstep init` writes. Source:
- * docs/setup/witness.md.
+ * docs/operate/witness.md.
  *
  * @module-tag integration
  */

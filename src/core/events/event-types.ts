@@ -188,7 +188,7 @@ export const eventTypes = {
     ({ word, former, why }) => `${word}, previously ${former}${because(why)}`,
   ),
   problem: lasting(
-    'An [open problem](problems.md) has started, has another severity, or is over. Only triggers get this event; the log has its causes.',
+    'An [open problem](../operate/problems.md) has started, has another severity, or is over. Only triggers get this event; the log has its causes.',
     {
       subject: text('What it is about.', 'Queue orders'),
       area: choice(`${PROBLEM_AREAS.join(', ')}.`, 'queue', PROBLEM_AREAS),

@@ -46,7 +46,7 @@ export type QueueOptions = Readonly<
 
 export const queuePatternsOption = named(
   QUEUE_SETTINGS,
-  "Settings for all kinds of queues, by a pattern for their names in which * stands for any text. A queue's own settings come first, then the longest matching pattern that has the key. Its first use changes the format of the stores (docs/operate/queues.md).",
+  "Settings for all kinds of queues, by a pattern for their names in which * stands for any text. A queue's own settings come first, then the longest matching pattern that has the key. Its first use changes the format of the stores (docs/reference/queues.md).",
   { relation: 'same', countMax: 100, names: 'pattern' },
 );
 

@@ -1,4 +1,4 @@
-/** Records which messages a command has moved or removed. Source: docs/clients/access.md. */
+/** Records which messages a command has moved or removed. Source: docs/reference/access.md. */
 import type { ApiRefusal } from '../../admin/index.ts';
 import type { MessageTally } from '../../runtime/queues/index.ts';
 import { withCommitTimeout } from '../commit-timeout.ts';

@@ -109,7 +109,7 @@ export async function importAccess(
 
 /**
  * Names the users to whom an `allow` rule with `%u` does not apply; null if there are none. Source:
- * docs/clients/access.md.
+ * docs/reference/access.md.
  */
 function withoutPatterns(names: readonly string[], rules: readonly Rule[]): string | null {
   const patterns = rules.filter(({ effect, filter }) => effect === 'allow' && filter.includes('%u'));

@@ -1,4 +1,4 @@
-/** The rule of "Order of delivery" in docs/QUEUES.md, slow and obvious. */
+/** The rule of "Order of delivery" in docs/reference/queues.md, slow and obvious. */
 
 export type ModelConsumer = {
   /** It selects the messages with this priority or a higher one. 0: it has no selector. */

@@ -1,4 +1,4 @@
-/** One advice for `lockstep`, the web console and `--nagios`. Source: docs/operate/status.md. */
+/** One advice for `lockstep`, the web console and `--nagios`. Source: docs/reference/status.md. */
 import { expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/admin/index.ts';
 import { nagiosLine } from '../../../src/cli/status/nagios-line.ts';

@@ -1,4 +1,4 @@
-/** Backoff, last attempts and pauses. Source: docs/QUEUES.md, "Redelivery". */
+/** Backoff, last attempts and pauses. Source: docs/reference/queues.md. */
 import { describe, expect, test } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import type { Groups } from '../../../src/core/broker/groups/groups.ts';

@@ -51,7 +51,7 @@ export type MessageContent = Readonly<{
   properties: Uint8Array;
   /** Pair time (ms) from which the message is no longer delivered; null: never. */
   expiresAt: number | null;
-  /** Pair time (ms) at which it was published. Kept only for messages that are forwarded. */
+  /** Pair time (ms) at which it was published. Set only for messages that go to a queue or a forward. */
   arrivedAt?: number | undefined;
   /** Absent in an MQTT message. If present, only `core/translation` can read the payload. Copy it with the payload. */
   header?: MessageHeader | undefined;

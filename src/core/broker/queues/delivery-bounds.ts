@@ -1,7 +1,7 @@
 /**
  * The delivery bounds of a queue: for each priority, a number from which no message was given to a consumer. After a
  * takeover, only messages below them are marked as redelivered. The active server commits them well ahead, so that
- * steady delivery does not wait, and never delivers beyond them. Source: docs/QUEUES.md.
+ * steady delivery does not wait, and never delivers beyond them. Source: docs/reference/queues.md.
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';

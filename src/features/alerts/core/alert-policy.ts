@@ -1,7 +1,7 @@
 /**
  * The alert policy of a trigger. It decides when to send an alert: once an event has lasted long enough, not too often,
  * and again when it is over. Each subject has its own alerts, so that none hides another. If too many are due, one alert
- * names them. The caller passes the time (wall clock in milliseconds). Source: docs/operate/alerts.md.
+ * names them. The caller passes the time (wall clock in milliseconds). Source: docs/reference/alerts.md.
  */
 import {
   eventTypes,

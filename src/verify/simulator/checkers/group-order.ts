@@ -1,4 +1,4 @@
-/** Checks that no worker sees a message before all earlier ones of its group were seen. Source: docs/QUEUES.md. */
+/** Checks that no worker sees a message before all earlier ones of its group were seen. Source: docs/reference/queues.md. */
 import type { JmsMessage } from '../jms/jms-log.ts';
 import type { Checker, CheckerView } from './checker.ts';
 

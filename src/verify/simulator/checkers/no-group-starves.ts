@@ -1,6 +1,6 @@
 /**
  * Checks that a worker gets the messages of all its groups in the order of their arrival. Groups can move when another
- * worker attaches, so only messages that were sent since then count. Source: docs/QUEUES.md.
+ * worker attaches, so only messages that were sent since then count. Source: docs/reference/queues.md.
  */
 import type { Checker, CheckerView } from './checker.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Checks at each commit that an order is in exactly one queue, until a worker acknowledges it or the operator deletes it.
- * So a move or return is all or nothing, and pushes nothing out of a full queue. Source: docs/QUEUES.md.
+ * So a move or return is all or nothing, and pushes nothing out of a full queue. Source: docs/reference/queues.md.
  */
 import type { Checker, CheckerView } from './checker.ts';
 

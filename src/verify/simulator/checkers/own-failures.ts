@@ -1,7 +1,7 @@
 /**
  * Checks that each dead letter has failed `failuresMax` times. A failure is one that a worker has reported, or a lost or
  * silent connection on which the order may have been the oldest unsettled message. Each connection explains only one.
- * Source: docs/QUEUES.md.
+ * Source: docs/reference/queues.md.
  */
 import { DEAD_ORDERS, type Order, type WorkerConnection } from '../orders/order-log.ts';
 import type { Checker, CheckerView } from './checker.ts';

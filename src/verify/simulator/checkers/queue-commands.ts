@@ -1,7 +1,7 @@
 /**
  * Checks the queue that an operator creates, changes, purges and deletes. What a command has confirmed stays so. A
  * purge removes the messages before it and counts them, and no message published after it is lost. Source:
- * docs/QUEUES.md; PROTOCOL.md §2 Formats.
+ * docs/reference/queues.md; PROTOCOL.md §2 Formats.
  */
 import { SERVERS } from '../../../base/index.ts';
 import {

@@ -1,7 +1,7 @@
 /**
  * Checks that a declared queue or a forward keeps all messages: each acknowledged one is still queued, was
  * confirmed by a reader or the destination, is a dead letter, or is covered by the queue's count of dropped
- * messages. Only a limit of the queue or a full disk may drop a message. Source: docs/QUEUES.md;
+ * messages. Only a limit of the queue or a full disk may drop a message. Source: docs/reference/queues.md;
  * docs/features/forwards.md.
  */
 import { deadLetterQueueOf, DROP_REASONS, totalOf, type DropReason } from '../../../core/broker/index.ts';

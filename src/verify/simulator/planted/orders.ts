@@ -1,4 +1,4 @@
-/** Bugs in counting failures, in redelivery, and in an operator's commands. Source: docs/QUEUES.md. */
+/** Bugs in counting failures, in redelivery, and in an operator's commands. Source: docs/reference/queues.md. */
 import { queueAddress, type Op, type UnackedDelivery } from '../../../core/broker/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import { textOfStored } from '../jms/message-bytes.ts';

@@ -1,4 +1,4 @@
-/** Only a message's own failures count against it. Source: docs/QUEUES.md, "Redelivery". */
+/** Only a message's own failures count against it. Source: docs/reference/queues.md. */
 import { expect, test } from 'vitest';
 import { amqpTarget, RELEASED } from '../../../../src/core/amqp/index.ts';
 import type { Op, QueueTerms } from '../../../../src/core/broker/index.ts';
