@@ -341,7 +341,8 @@ export const PLANTED = {
     faults: ['switchover', 'shipperStuck'],
   },
   sentOnTakenForResend: {
-    description: 'a message that a program sends on twice is dropped as a duplicate (docs/reference/queues.md)',
+    description:
+      'a message that a program sends on twice is dropped as a duplicate (docs/reference/queues.md)',
     plant: orders.sentOnTakenForResend,
     orders: {},
   },
@@ -357,7 +358,8 @@ export const PLANTED = {
     orders: { workers: ['listener'], failuresMax: 5, hasBackoff: true },
   },
   moveInTwoSteps: {
-    description: 'a move adds its messages with one entry, and removes them with the next (docs/reference/queues.md)',
+    description:
+      'a move adds its messages with one entry, and removes them with the next (docs/reference/queues.md)',
     plant: orders.moveInTwoSteps,
     orders: { failuresMax: 1 },
     faults: ['databaseDown', 'deadLettersReturned'],
