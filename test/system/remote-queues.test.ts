@@ -82,13 +82,14 @@ test(
 );
 
 test('with fingerprints, the commands follow a failover from a server that hangs', async () => {
-  const { pair, active, passive, queue } = await administrator([]);
+  const { pair, active, passive, queue, lockstep } = await administrator([]);
   const found = await Promise.all([active, passive].map((name) => pair.client(name).get('/certificate')));
   const trust = `${ANN} --fingerprint ${found[0]?.fingerprint} --fingerprint ${found[1]?.fingerprint.replaceAll(':', '').toLowerCase()}`;
   expect(await queue(`create q --yes ${ANN} --fingerprint ${'0'.repeat(64)}`)).toMatch(
     /^5: .*LS_ADMIN_FINGERPRINT/,
   );
   expect(await queue(`create q --yes ${trust}`)).toMatch(/^0: [^]*created q/);
+  expect(await lockstep(`pub --operator $queue/q pump ${trust}`)).toBe('0: ');
   pair.server(active).kill('SIGSTOP');
   await pair.waitForState(passive, 'STANDALONE');
   expect(await queue(`delete q --yes ${trust}`)).toMatch(/^0: [^]*deleted q/);

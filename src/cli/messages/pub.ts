@@ -8,9 +8,10 @@ import { pluralText } from '../../base/index.ts';
 import type { FailoverClient, OutgoingMessage } from '../../client/index.ts';
 import { encodeMessageProperties, REASON } from '../../core/mqtt/index.ts';
 import { printRefusal, sendToActive } from '../access/active-server.ts';
+import { addRemoteFlags } from '../access/remote-flags.ts';
+import { serversOf } from '../access/servers.ts';
 import { lockstepCodeOf } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { profileOf, clientsOf } from '../target-options.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { platform } from '../../io/platform/index.ts';
 import {
@@ -63,20 +64,14 @@ export function addPubCommand(program: Command): void {
     )
     .option('-i, --client-id <id>', 'client ID; default: a random one', mqttText)
     .addOption(
-      new Option('--operator', 'send one message through the admin API, which needs no MQTT login')
+      new Option(
+        '--operator',
+        'send one message through the admin API, which needs no MQTT login; --servers and --user then name admin ports and an operator',
+      )
         .default(false)
-        .conflicts([
-          'servers',
-          'user',
-          'passwordFile',
-          'caFile',
-          'certFile',
-          'keyFile',
-          'clientId',
-          'count',
-          'every',
-        ]),
+        .conflicts(['certFile', 'keyFile', 'clientId', 'count', 'every']),
     );
+  addRemoteFlags(command);
   addPropertyOptions(command)
     .allowExcessArguments()
     .showHelpAfterError('(put -m before a message that starts with a dash)')
@@ -90,6 +85,8 @@ export function addPubCommand(program: Command): void {
           'there is already a topic and a message. Put a message with spaces in quotes',
         );
       if (flags.operator) return publishAsOperator(topic, payloads, flags);
+      if ((flags.tokenFile ?? flags.fingerprint) !== undefined)
+        throw usageError('--token-file or --fingerprint', 'it needs --operator');
       const client = await startClient('pub', flags, { receiveMax: 1 });
       try {
         const properties = encodeMessageProperties(propertiesOf(flags));
@@ -172,7 +169,7 @@ async function publishAsOperator(topic: string, payloads: Payloads, flags: PubFl
   } = flags;
   const correlationData = correlation === undefined ? undefined : Buffer.from(correlation).toString('base64');
   const properties = { isText: flags.text, contentType, responseTopic, correlationData, user };
-  const profile = await profileOf(flags.on, flags, 'look');
+  const servers = await serversOf(flags.on, flags);
   for await (const bytes of payloads) {
     const body = {
       topic,
@@ -182,7 +179,7 @@ async function publishAsOperator(topic: string, payloads: Payloads, flags: PubFl
       expirySeconds,
       properties,
     };
-    const report = await sendToActive(clientsOf(profile), (client) => client.post('/publish', body));
+    const report = await sendToActive(servers, (client) => client.post('/publish', body));
     if (report.kind !== 'done') printRefusal(report);
     else if (!report.isMatched && !isRetained) console.error('No subscriber or queue got the message.');
   }
