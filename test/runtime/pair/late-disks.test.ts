@@ -61,7 +61,7 @@ describe('a disk that pauses (Stall)', () => {
     await pair.run(30_000);
     expect(namedIn(pair)).toEqual(SERVERS);
     pair.secondary.thaw();
-    await pair.waitForStates('WAITING/STANDALONE');
+    await pair.waitForStates('WAITING/ACTIVE_SYNC');
     expect(verdictOf(pair).todo).toContain('Check that disk');
     await traffic.expectNothingLost();
   });
