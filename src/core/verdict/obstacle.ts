@@ -207,7 +207,7 @@ export function syncObstacleOf(
     const unmet = firstAmong(server === own.server ? unmetNeedsOf(own) : unmetNeedsOfPeer(own, peer), needs);
     if (unmet !== undefined)
       return {
-        why: `${progress}, and can't finish because of ${server}: ${unmet.why}`,
+        why: `${progress}, and can't finish because of the ${server}: ${unmet.why}`,
         todo: verdictSentence(unmet.remedy),
       };
   }
