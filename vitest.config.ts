@@ -1,10 +1,20 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { dirname, join } from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 // With this variable, every Node process parses all certificates when it starts, which triples its start time. Tests
-// start thousands of processes. npm has a setting of its own, `cafile`.
+// start thousands of processes. Only npm may need those certificates, and its own setting replaces the built-in ones.
+const { NODE_EXTRA_CA_CERTS: extraCertificates = '' } = process.env;
 delete process.env['NODE_EXTRA_CA_CERTS'];
+if (existsSync(extraCertificates) && ['integration', 'long'].includes(process.env['TEST_SUITE'] ?? '')) {
+  const file = join(import.meta.dirname, 'node_modules/.cache/lockstep/npm-ca.pem');
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, [...rootCertificates, readFileSync(extraCertificates, 'utf8')].join('\n'));
+  process.env['npm_config_cafile'] ??= file;
+}
 
 /** See scripts/test/suites.ts. */
 const tags = [
