@@ -73,6 +73,8 @@ export type ServerStatus = ReportedStatus &
     amqpWaits?: string;
     /** Some of the clients that are not read, because too many of their messages wait. */
     blockedClients?: readonly Readonly<{ clientId: string; why: string }>[];
+    /** The triggers with an alert that this server could not send yet. */
+    unsentAlerts?: readonly Readonly<{ trigger: string; why: string }>[];
     /** The certificate for clients that expires first. Absent without TLS, and in older releases. */
     certificate?: Readonly<{ file: string; until: number }>;
     /** Absent without a directory. */

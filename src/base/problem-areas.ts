@@ -11,5 +11,6 @@ export const PROBLEM_AREAS = [
   'directory',
   'certificate',
   'profile',
+  'alert',
 ] as const;
 export const PROBLEM_SEVERITIES = ['warning', 'critical'] as const;

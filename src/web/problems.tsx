@@ -50,6 +50,7 @@ export function FlowBanner({ flow: { word, means } }: Pick<OpenProblems, 'flow'>
 
 /** The page that has the next step. Salvage works only on a server's machine. */
 const PAGES: Readonly<Record<Problem['area'], readonly [PageName, label: string] | null>> = {
+  alert: ['alerts', 'Open alerts'],
   pair: ['alerts', 'Open doctor'],
   store: null,
   queue: ['queues', 'Open queue'],

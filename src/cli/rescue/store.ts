@@ -119,7 +119,7 @@ async function giveUp(flags: Flags): Promise<void> {
   const isAsked = isServing && whyNotGiveUp === null;
   if (isAsked)
     await requireConfirmation(
-      `${damaged.length === 0 ? 'This loses no message' : `This permanently removes ${lossesText(damaged)}, even if the other server still has a copy`}. The other server then copies the active server's store.`,
+      `${damaged.length === 0 ? 'This loses no message' : `This permanently removes ${lossesText(damaged)}, even if the other server still has a copy. To save that copy first, see "A damaged store" in docs/EMERGENCY.md`}. The other server then copies the active server's store.`,
       'giving up the damaged data',
       { flag: '--yes', isConfirmed: flags.yes },
     );

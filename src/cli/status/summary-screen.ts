@@ -13,7 +13,12 @@ import {
   syncText,
   openProblems,
 } from '../../core/verdict/index.ts';
-import { describeEvent, withoutRepeatedVerdicts, type PairEvent } from '../../core/events/index.ts';
+import {
+  describeEvent,
+  withoutMessageIds,
+  withoutRepeatedVerdicts,
+  type PairEvent,
+} from '../../core/events/index.ts';
 import type { PairStatus } from './status-screen.ts';
 import { queuesText } from '../queues/queue.ts';
 import { WIDTH, wrapLines } from '../terminal/wrap.ts';
@@ -208,7 +213,7 @@ function recentEventLines(events: readonly PairEvent[], now: number): string[] {
   if (recent.length === 0) return ['Last 24 hours: no events.'];
   const shown = recent.slice(-EVENTS_MAX).flatMap((event) => {
     const who = event.type !== 'verdict' ? `the ${event.server} ` : '';
-    const [first = '', ...rest] = wrapLines(`${who}${describeEvent(event)}`, WIDTH - 9);
+    const [first = '', ...rest] = wrapLines(`${who}${withoutMessageIds(describeEvent(event))}`, WIDTH - 9);
     return [`  ${timeOfDay(event.at)}  ${first}`, ...rest.map((line) => `         ${line}`)];
   });
   const more =

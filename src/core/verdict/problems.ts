@@ -30,6 +30,7 @@ export type ProblemStatus = Readonly<{
   certificate?: CertificateReport | undefined;
   amqpWaits?: string | undefined;
   blockedClients?: Listed<{ clientId: string; why: string }>;
+  unsentAlerts?: Listed<{ trigger: string; why: string }>;
   listeners?: Listed<{ name: string }>;
   ldap?: Readonly<{ state: string; why: string }> | undefined;
   clients?: number | undefined;
@@ -236,7 +237,17 @@ function* programProblems({
   addresses = [],
   repositories = [],
   forwards = [],
+  unsentAlerts = [],
 }: ProblemStatus): Generator<FoundProblem> {
+  for (const { trigger, why } of unsentAlerts)
+    yield {
+      subject: `Trigger ${trigger}`,
+      area: 'alert',
+      text: `its alert can't be sent: ${why}`,
+      todo: 'check its recipient, and the settings for it on that server',
+      detail: `The ${server} can't send an alert of trigger ${trigger}: ${why}.`,
+      command: 'lockstep trigger list',
+    };
   for (const { name, state, why, since } of services) {
     if (state !== 'failed' && state !== 'stuck') continue;
     const [what, todo] =

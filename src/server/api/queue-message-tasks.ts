@@ -37,7 +37,7 @@ const progressOf = ({
   before,
   queueId,
   missing,
-  queue,
+  damagedFrom,
 }: MessageSearch): TaskProgress => ({
   messages: matches,
   next,
@@ -47,7 +47,7 @@ const progressOf = ({
     before,
     queueId,
     missing,
-    ...(queue && queue.damagedFrom < before && { damagedFrom: queue.damagedFrom }),
+    ...(damagedFrom !== undefined && { damagedFrom }),
   },
 });
 

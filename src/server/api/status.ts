@@ -205,6 +205,9 @@ export const statusEndpoint = endpoint({
     blockedClients: listOf(z.object({ clientId: z.string(), why: z.string() }))
       .optional()
       .describe('Up to ten clients that are not read, because too many of their messages wait.'),
+    unsentAlerts: listOf(z.object({ trigger: z.string(), why: z.string() }))
+      .optional()
+      .describe('The triggers with an alert that this server could not send yet.'),
     amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z
       .object({
@@ -249,6 +252,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const salvage = server.salvage.pending();
   const report = server.settings.report();
   const certificate = firstToExpire(server.certificates);
+  const unsentAlerts = server.triggers.unsent();
   const current = status.current();
   const cost = costOfStop(current, null);
   return {
@@ -275,6 +279,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(server.amqp.blockedClients.length === 0 ? {} : { blockedClients: server.amqp.blockedClients }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
     ...(server.directory.status === null ? {} : { ldap: server.directory.status }),
+    ...(unsentAlerts.length === 0 ? {} : { unsentAlerts }),
     problemsSince: server.problems.since,
     integrity: integrityReportOf(server),
     ...(salvage.length === 0 ? {} : { salvage }),

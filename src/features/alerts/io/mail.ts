@@ -20,7 +20,7 @@ export async function sendMailAlert(
   { host, port, tls, user, passwordFile, from, caFile }: MailOptions,
   { id, to, subject, text }: Extract<AlertMessage, { way: 'email' }>,
 ): Promise<SendResult> {
-  const password = passwordFile === '' ? '' : (await passwordIn(passwordFile)).trim();
+  const password = passwordFile === '' ? '' : (await passwordIn(passwordFile).catch(nameTheKey)).trim();
   const domain = from.slice(from.indexOf('@') + 1);
   const machine = hostname();
   const { createTransport } = await import('nodemailer');
@@ -72,6 +72,10 @@ const OF_THE_MESSAGE: readonly unknown[] = ['EENVELOPE', 'EMESSAGE'];
 
 /** The server requires a login, or a better one, whatever the message contains. Source: RFC 4954 §6. */
 const OF_THE_LOGIN: readonly number[] = [530, 534, 535, 538];
+
+function nameTheKey(cause: unknown): never {
+  throw new Error(`can't read mail.passwordFile: ${errorText(cause)}`, { cause });
+}
 
 function isPermanent(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false;

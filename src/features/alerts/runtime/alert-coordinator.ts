@@ -227,6 +227,14 @@ export class AlertCoordinator {
     for (const queue of this.#queues.values()) queue.onMutesChanged();
   }
 
+  /** Returns the triggers with an alert that this server has failed to send, and will retry. */
+  unsent(): Readonly<{ trigger: string; why: string }>[] {
+    return [...this.#queues].flatMap(([trigger, { record }]) => {
+      const failure = record.owed.map(({ way }) => record.arrivals[way]).find((one) => one?.is === 'waits');
+      return failure === undefined ? [] : [{ trigger, why: failure.why }];
+    });
+  }
+
   /**
    * Returns all triggers of the profile. Messages that only the other server has sent are included if both
    * servers keep a record of them.

@@ -74,6 +74,14 @@ export class MessageSearch {
     return this.#deps.broker.queues.get(this.name)?.queue === this.#queue ? this.#queue : undefined;
   }
 
+  /** The number of the first damaged message, if the search may have left out one that was chosen. */
+  get damagedFrom(): number | undefined {
+    const first = this.queue?.damagedFrom ?? Infinity;
+    const isMet =
+      this.#numbers === undefined ? first < this.before : this.missing.some((one) => one >= first);
+    return isMet ? first : undefined;
+  }
+
   /** Passes the next matches to `take`, until that returns false or `STEP_MS` have passed. */
   scan(take: (queued: QueuedMessage) => boolean): Promise<void> {
     return turnsOf(this.#deps.clock).run(this.#scan(take));

@@ -337,8 +337,10 @@ test('a recipient who was told to come later gets the mail then, and the others 
   primary.desk.updateRole('serving');
   answers({ kind: 'failed', why: '450', left: ['b@example.org'] });
   await primary.becomes('ALONE', 2_000);
+  expect(primary.desk.unsent()).toMatchObject([{ why: '450' }]);
   answers({ kind: 'sent' });
   await clock.run(10 * MINUTE);
+  expect(primary.desk.unsent()).toEqual([]);
   expect(sent().map(({ to }) => to)).toEqual([['a@example.org', 'b@example.org'], ['b@example.org']]);
 });
 
