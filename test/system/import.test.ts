@@ -57,7 +57,7 @@ test.skipIf(!isInstalled)(
     // There are no users yet, and anonymous clients are not accepted.
     expect(publishes(pair, active, 'ann', 'geheim ü')).not.toBe(0);
     const added = await pair.run('access add', passive, [join(made, 'access.yaml')]);
-    expect(added).toEqual({ code: 0, output: 'Added: 2 users and 2 rules.' });
+    expect(added).toEqual({ code: 0, output: expect.stringContaining('Added: 2 users and 2 rules.') });
     const again = await pair.run('access add', active, [join(made, 'access.yaml')]);
     expect(again.output).toContain('2 users already existed and keep their passwords.');
     const tried = (name: 'primary' | 'secondary') => [

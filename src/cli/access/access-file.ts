@@ -97,7 +97,7 @@ async function addAll(
         console.error(`${summary()} ${total - count + 1} were not added; run the command again.`),
       );
       if (!(isComplete = await isAdded)) break;
-      if (performance.now() - reportedAt < PROGRESS_INTERVAL_MS) continue;
+      if (count === total || performance.now() - reportedAt < PROGRESS_INTERVAL_MS) continue;
       reportedAt = performance.now();
       console.error(`${count} of ${total} done`);
     }

@@ -35,12 +35,16 @@ export function nagiosLine(pair: PairStatus, now = Date.now()): Readonly<{ line:
 /** Nagios shows the first line in its lists, and the others as details. It cuts longer output. */
 const [SUBJECTS_MAX, DETAILS_MAX] = [5, 20] as const;
 
+export const ASK_BOTH = 'Check that --servers names both servers, and that both can be reached.';
+
 /** Covers all open problems. */
 export function nagiosProblems(pair: PairStatus, now = Date.now()): ReturnType<typeof nagiosLine> {
   const verdict = pairVerdict(pair);
   const { flow, problems, more } = openProblems({ ...pair, verdict }, now);
   const critical = problems.filter(({ severity }) => severity === 'critical').length;
   const count = problems.length + more;
+  if (count === 0 && flow.word === 'UNKNOWN')
+    return { line: nagiosText(`UNKNOWN - ${verdict.word}. ${flow.means} ${ASK_BOTH}`), code: NAGIOS_UNKNOWN };
   const code = critical > 0 ? 2 : count > 0 ? 1 : 0;
   const subjects = problems
     .slice(0, SUBJECTS_MAX)

@@ -6,7 +6,7 @@ import { exitCode } from '../exit-codes.ts';
 import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { WIDTH, wrapLines } from '../terminal/wrap.ts';
-import { nagiosProblems } from './nagios-line.ts';
+import { ASK_BOTH, nagiosProblems } from './nagios-line.ts';
 import { exitSoon, readPairStatus, runNagiosCheck } from './status.ts';
 
 type Options = TargetOptions & Readonly<{ on: ServerName; json: boolean; nagios?: true }>;
@@ -30,13 +30,16 @@ async function list(options: Options): Promise<number> {
   const verdict = pairVerdict(pair);
   const open = openProblems({ ...pair, verdict }, Date.now());
   const { flow, problems } = open;
+  const isUnknown = flow.word === 'UNKNOWN' && problems.length === 0;
   const lines = [
     ...wrapLines(`Pair: ${verdict.word}. ${verdict.means}`),
     ...wrapLines(`Messages: ${flow.word}. ${flow.means}`),
-    ...(problems.length === 0 ? ['No open problems.'] : problems.flatMap(problemLines)),
+    ...(problems.length === 0
+      ? [isUnknown ? ASK_BOTH : 'No open problems.']
+      : problems.flatMap(problemLines)),
   ];
   console.log(options.json ? jsonText(open) : lines.join('\n'));
-  if (verdict.word === 'NO ANSWER') return exitCode('silent');
+  if (verdict.word === 'NO ANSWER' || isUnknown) return exitCode('silent');
   return exitCode(
     problems.length === 0 ? 'done' : problems[0]?.severity === 'critical' ? 'unfit' : 'thoughtful',
   );

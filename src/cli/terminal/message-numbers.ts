@@ -17,6 +17,8 @@ export function parseMessageNumber(typed: string): number {
 
 /** Adds one argument, such as `7`, `7,9` or `7-12`, to the numbers of the arguments before it. */
 export function collectMessageNumbers(typed: string, before: readonly number[] = []): number[] {
+  if (/\d,0\d\d\b/.test(typed))
+    throw new InvalidArgumentError('A comma separates two numbers. Write 2003 for 2,003.');
   const numbers = [...before];
   for (const part of typed
     .trim()

@@ -220,8 +220,9 @@ function atRisk({ lock }: ReportedStatus, { risks }: ServerVerdict): PairVerdict
 /** `without`: the servers that are missing the witness, if nothing else is missing. */
 function failureMeans([without, second]: readonly ServerName[]): string {
   if (without === undefined) return 'If a server fails or is restarted now, service may stop.';
-  const failing = second === undefined ? `the ${otherServer(without)}` : 'either server';
-  return `If ${failing} fails now, service stops until that server or the witness is back.`;
+  return second === undefined
+    ? `If the ${otherServer(without)} fails now, service stops until that server or the witness is back.`
+    : 'If either server fails now, service stops until the witness is back.';
 }
 
 /** For a passive `own`, if the other server is active but not responding to requests. */

@@ -36,7 +36,7 @@ export const accessErrors = {
   LS_ACCESS_PUBLISH: (who: string, topic: string) =>
     `(${who}) published to ${quoted(topic)}, but no rule allows it. The message was dropped. See \`lockstep rule list\``,
   LS_ACCESS_SUBSCRIBE: (who: string, filter: string) =>
-    `(${who}) tried to subscribe to ${quoted(filter)}, but no rule allows it. See \`lockstep rule list\``,
+    `(${who}) tried to subscribe to ${quoted(filter)}, but no rule allows it, or one denies a part of it. See \`lockstep rule list\``,
   LS_ACCESS_PRIVATE: (who: string) =>
     `(${who}) tried to subscribe to a temporary destination, which only its creator can read. Use an ordinary queue or topic`,
   LS_ACCESS_UNSUBSCRIBED: (who: string, filter: string) =>

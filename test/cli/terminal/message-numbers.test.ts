@@ -19,3 +19,7 @@ test.each(['', 'all', '1.5', '9-7', '1e3', '7-'])(
 test('a huge range is refused at once', () => {
   expect(() => collectMessageNumbers('0-999999999999')).toThrow('at most 500');
 });
+
+test('2,003 is not taken for the messages 2 and 3', () => {
+  expect(() => collectMessageNumbers('2,003')).toThrow('A comma separates');
+});

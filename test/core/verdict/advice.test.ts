@@ -1,7 +1,7 @@
 /** One advice for `lockstep`, the web console and `--nagios`. Source: docs/reference/status.md. */
 import { expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/admin/index.ts';
-import { nagiosLine } from '../../../src/cli/status/nagios-line.ts';
+import { nagiosLine, nagiosProblems } from '../../../src/cli/status/nagios-line.ts';
 import { exitReasonOf } from '../../../src/cli/status/status.ts';
 import {
   adviceFor,
@@ -64,6 +64,11 @@ test.each<readonly [string, Partial<ServerStatus>, number, RegExp | null]>([
   expect(nagios.line).toContain(`${code === 0 ? 'OK' : 'WARNING'} - PROTECTED`);
   expect(nagios.line).toContain(problems.join(''));
   expect(exitReasonOf(pair)).toBe('done');
+});
+
+test('the check of all problems is not OK if only the standby has answered', () => {
+  expect(nagiosProblems({ primary: active, secondary: passive }, now).code).toBe(0);
+  expect(nagiosProblems({ primary: null, secondary: passive }, now).code).toBe(3);
 });
 
 test('a missing server is urgent if clients have not come back', () => {
