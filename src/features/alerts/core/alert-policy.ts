@@ -239,9 +239,13 @@ export class AlertPolicy {
     const { atMostEvery } = this.#trigger;
     const [own, latest] = [this.#recent.get(subjectOf(event)), [...this.#recent.values()].slice(-ALERTS_MAX)];
     const isWorse = ({ severity }: Readonly<{ severity: number }>): boolean => severityOf(event) > severity;
+    const isFirstCritical =
+      event.type === 'problem' &&
+      event.fields.severity === 'critical' &&
+      latest.every(({ severity }) => severity !== severityOf(event));
     const dueAt = Math.max(
       own === undefined || isWorse(own) ? 0 : own.at + atMostEvery,
-      latest.length < ALERTS_MAX || latest.every(isWorse)
+      latest.length < ALERTS_MAX || latest.every(isWorse) || isFirstCritical
         ? 0
         : Math.min((latest[0]?.at ?? 0) + atMostEvery, (latest.at(-1)?.at ?? 0) + SUMMARY_MS),
     );

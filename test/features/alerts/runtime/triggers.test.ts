@@ -353,3 +353,14 @@ test('a long subject is cut to 80 characters, at the end of a word', async () =>
   await primary.becomes('ALONE', 60 * MINUTE);
   expect(subjects()).toEqual([`${'ALONE '.repeat(11)}ALONE...`]);
 });
+
+test('a critical problem does not wait behind five warnings', async () => {
+  const email = { ...unprotected.email, subject: '{{subject}}' };
+  const { primary, subjects } = pairOfDesks({ ...unprotected, on: 'problem', when: {}, for: 0, email });
+  primary.desk.updateRole('serving');
+  const raise = (subject: string, area: 'pair' | 'store', severity: 'warning' | 'critical') =>
+    primary.sees({ type: 'problem', fields: { subject, area, severity, name: '', why: 'x', todo: '' } });
+  for (const subject of 'abcdef') await raise(subject, 'pair', 'warning');
+  for (const subject of 'gh') await raise(subject, 'store', 'critical');
+  expect(subjects().join('')).toBe('abcdeg');
+});
