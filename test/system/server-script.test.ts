@@ -159,7 +159,7 @@ test('the lines for repositories work as soon as their # is removed', integratio
 });
 
 async function startBoth(profile: string, kind: string): Promise<void> {
-  const urls = kind === 'peer' ? /mqtt:\S+ amqp:\S+$/ : /mqtt:\S+$/;
+  const urls = kind === 'peer' ? /mqtt:\S+ amqp:\S+ tcp:\S+ stomp:\S+$/ : /mqtt:\S+$/;
   const clone = await FreshClone.create(profile, kind);
   const target = `--profile ${profile} --kind ${kind}`;
   const primary = clone.start(`scripts/server.sh primary ${target}`);
