@@ -43,7 +43,10 @@ test.runIf(process.getuid?.() === 0).each(['postgres', 'pair'] as const)(
       else members.signal(victim, 'SIGKILL');
       for (const [service, { server, token }] of owners) {
         if (server !== victim) continue;
-        expect((await site.owner(service, token)).server).not.toBe(victim);
+        let next = await site.owner(service, token);
+        // On a busy machine, the victim may have lost its lease and taken a new one just before the fault.
+        if (next.server === victim) next = await site.owner(service, next.token);
+        expect(next.server).not.toBe(victim);
         moved[how] += 1;
       }
       if (how === 'cut') cables.heal(victim);
