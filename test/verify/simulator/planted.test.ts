@@ -62,7 +62,12 @@ for (const name of PLANT_NAMES) {
   const isShort = SHORT.includes(name);
   const safetyMs = 'lasting' in PLANTED[name] ? 1_000 : isShort ? 10_000 : 30_000;
   test(`${name}: ${PLANTED[name].description}`, { tags: isShort ? [] : ['long'] }, async () => {
-    const { caught, unclean } = await searchForBug(name, { from: 1, seeds: SEEDS, safetyMs });
+    const { caught, unclean } = await searchForBug(name, {
+      from: 1,
+      seeds: SEEDS,
+      safetyMs,
+      onlyPromise: BREAKS[name],
+    });
     expect(unclean).toEqual([]);
     expect(caught).toMatchObject({ promise: BREAKS[name] ?? expect.any(String) });
   });

@@ -14,11 +14,17 @@ export type BugSearch = Readonly<{
   unclean: readonly number[];
 }>;
 
-export type BugSearchOptions = Readonly<{ from: number; seeds: number; safetyMs: number }>;
+export type BugSearchOptions = Readonly<{ from: number; seeds: number; safetyMs: number }> &
+  Pick<SimulateOptions, 'onlyPromise'>;
 
 /** Runs the seed with the bug, in its scenario. */
-function plantedRun(name: PlantName, seed: number, safetyMs: number): Promise<RunResult> {
-  return simulate(seed, { ...optionsFor(name), safetyMs, plant: PLANTED[name].plant() });
+function plantedRun(
+  name: PlantName,
+  seed: number,
+  safetyMs: number,
+  onlyPromise?: string,
+): Promise<RunResult> {
+  return simulate(seed, { ...optionsFor(name), safetyMs, onlyPromise, plant: PLANTED[name].plant() });
 }
 
 /** Runs the same seed without the bug, as a control. */
@@ -34,11 +40,11 @@ function optionsFor(name: PlantName): Partial<SimulateOptions> {
 
 export async function searchForBug(
   name: PlantName,
-  { from, seeds, safetyMs }: BugSearchOptions,
+  { from, seeds, safetyMs, onlyPromise }: BugSearchOptions,
 ): Promise<BugSearch> {
   const unclean: number[] = [];
   for (let seed = from; seed < from + seeds; seed += 1) {
-    const { broken } = await plantedRun(name, seed, safetyMs);
+    const { broken } = await plantedRun(name, seed, safetyMs, onlyPromise);
     if (broken === null) continue;
     const control = await controlRun(name, seed, safetyMs);
     if (control.broken === null)

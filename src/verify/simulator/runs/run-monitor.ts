@@ -14,10 +14,12 @@ export class RunMonitor {
   pauseEndsAt = 0;
   readonly #clock: () => SimClock;
   readonly #isVerbose: boolean;
+  readonly #onlyPromise: string | undefined;
 
-  constructor(clock: () => SimClock, isVerbose: boolean) {
+  constructor(clock: () => SimClock, isVerbose: boolean, onlyPromise?: string) {
     this.#clock = clock;
     this.#isVerbose = isVerbose;
+    this.#onlyPromise = onlyPromise;
     this.trace = new Trace(() => clock().now());
   }
 
@@ -69,7 +71,7 @@ export class RunMonitor {
   }
 
   reportViolation(promise: string, what: string): void {
-    if (this.broken !== null) return;
+    if (this.broken !== null || promise !== (this.#onlyPromise ?? promise)) return;
     this.broken = { promise, what, atMs: this.#clock().now() };
     this.trace.addToStory(`BROKEN: ${promise}: ${what}`);
   }

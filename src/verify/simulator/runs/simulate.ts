@@ -37,6 +37,8 @@ export type SimulateOptions = RunChoices &
     scenario: FaultScenario;
     /** Average time between two faults; null to let the seed decide. */
     faultEveryMs: number | null;
+    /** To test one checker: only this guarantee ends the run, even if a planted bug breaks another one first. */
+    onlyPromise?: string | undefined;
   }>;
 
 export type RunResult = Readonly<{
@@ -110,7 +112,7 @@ class Simulation {
     this.#random = new SimRandom(seed);
     this.#plan = drawRunPlan(seed, this.#random, options);
     const { settings, lock, older, releases, queueRandom, forwards, jms, orders, lasting } = this.#plan;
-    this.#monitor = new RunMonitor(() => this.#pair.clock, options.isVerbose);
+    this.#monitor = new RunMonitor(() => this.#pair.clock, options.isVerbose, options.onlyPromise);
     this.#pair = new SimPair({
       seed: this.#random.below(2 ** 32),
       ...settings,
