@@ -121,6 +121,9 @@ export class DoctorPart {
     this.#sets = [
       'store.path=/data/store',
       'lock.file=/share/doctor/lock.lck',
+      // As `lockstep init` sets them. Otherwise doctor asks for a decision.
+      'store.whenSlow=leave',
+      'admin.previews=hide',
       ...(deps.share === 'smb' ? ['lock.freeAfter=12000'] : []),
     ];
   }
