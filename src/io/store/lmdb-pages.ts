@@ -26,6 +26,8 @@ const NODE = { valueBytes: 0, flags: 4, keyBytes: 6, headerBytes: 8 } as const;
 const [MAGIC, VERSION] = [0xbeefc0de, 2];
 /** Flags of a meta page. */
 const [UNSYNCED, ENCRYPTED] = [0x1000, 0x2000];
+/** The lowest flags of a meta page say how the free list is sorted. Only that for integer keys is set. */
+const [FREE_TREE_FLAGS, INTEGER_KEYS] = [0x7f, 0x08];
 /** The only flag of a leaf's entry: it has a reference of this length in place of its value. */
 const [IS_OVERFLOW, REFERENCE_BYTES] = [1, 24];
 const DEPTH_MAX = 32;
@@ -172,7 +174,7 @@ export class LmdbPages {
     for (const [number, meta] of metas.entries())
       checkPage(
         meta.readUInt32LE(META.pageBytes) === pageBytes &&
-          (meta.readUInt16LE(META.flags) & ENCRYPTED) === 0 &&
+          (meta.readUInt16LE(META.flags) & (ENCRYPTED | FREE_TREE_FLAGS)) === INTEGER_KEYS &&
           Number.isSafeInteger(transactionOf(meta)) &&
           u64(meta, META.lastPage) * pageBytes <= this.#fileBytes + UNWRITTEN_BYTES_MAX,
         number % 2,

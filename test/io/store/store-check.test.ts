@@ -83,41 +83,56 @@ test('a changed appliedSeq is damage, but not one that an earlier release has wr
   await again.close();
 });
 
+/** Returns a state's size, and a function that changes one of its bits and returns true if that is found. Otherwise the state must work. */
+async function bitFlipper() {
+  const sizes = Array.from({ length: 400 }, (_, n) => (n % 100 === 0 ? 3_000 : 4));
+  const { state, file, directory } = await stateWith(sizes);
+  for (const some of [100, 0, 0]) await state.checkpoint(valuesOf(sizes).slice(0, some), APPLIED);
+  await state.close();
+  const sound = await readFile(file);
+  const isFound = async (): Promise<boolean> => {
+    const opened = await openLmdbState(directory);
+    try {
+      if ((await damageOf(opened)).length > 0) return true;
+      await opened.checkpoint(valuesOf(sizes).slice(0, 50), APPLIED);
+      expect(valuesOf(sizes).filter(({ key, value }) => opened.get(key)?.equals(value) !== true)).toEqual([]);
+      return false;
+    } finally {
+      await opened.close();
+    }
+  };
+  const flip = async (at: number, bit: number): Promise<boolean> => {
+    const bytes = Buffer.from(sound);
+    bytes[at] ^= 1 << bit;
+    await writeFile(file, bytes);
+    return isFound().catch((error: unknown) => error instanceof DamageError || Promise.reject(error));
+  };
+  return { pages: sound.length / 4096, flip };
+}
+
 for (const { count, tags } of forms(60, 10_000))
   test(
     `each of ${count} changed bits is found, or changes nothing that is read or written later`,
     { tags },
     async () => {
-      const sizes = Array.from({ length: 400 }, (_, n) => (n % 100 === 0 ? 3_000 : 4));
-      const { state, file, directory } = await stateWith(sizes);
-      for (const some of [100, 0, 0]) await state.checkpoint(valuesOf(sizes).slice(0, some), APPLIED);
-      await state.close();
-      const [sound, random] = [await readFile(file), new SimRandom(count)];
-      const isFound = async (): Promise<boolean> => {
-        const opened = await openLmdbState(directory);
-        try {
-          if ((await damageOf(opened)).length > 0) return true;
-          await opened.checkpoint(valuesOf(sizes).slice(0, 50), APPLIED);
-          expect(valuesOf(sizes).filter(({ key, value }) => opened.get(key)?.equals(value) !== true)).toEqual(
-            [],
-          );
-          return false;
-        } finally {
-          await opened.close();
-        }
-      };
+      const [{ pages, flip }, random] = [await bitFlipper(), new SimRandom(count)];
       let found = 0;
       for (let n = 0; n < count; n += 1) {
-        const bytes = Buffer.from(sound);
         // Headers are at the start of a page, and entries at its end.
-        bytes[
-          4096 * random.below(sound.length / 4096) +
-            random.oneOf([random.below(170), 4095 - random.below(150)])
-        ] ^= 1 << random.below(8);
-        await writeFile(file, bytes);
-        if (await isFound().catch((error: unknown) => error instanceof DamageError || Promise.reject(error)))
-          found += 1;
+        const at = 4096 * random.below(pages) + random.oneOf([random.below(170), 4095 - random.below(150)]);
+        if (await flip(at, random.below(8))) found += 1;
       }
       expect(found).toBeGreaterThan(count / 10);
     },
   );
+
+// The short form changes the flags of the free list, on which LMDB would abort the process.
+for (const { count, tags } of forms(1, 168))
+  test(`the same holds for each bit in ${count} bytes of each meta page`, { tags }, async () => {
+    const { flip } = await bitFlipper();
+    let found = 0;
+    for (const start of [0, 2048, 4096])
+      for (let bit = 0; bit < 8 * count; bit += 1)
+        if (await flip(start + ((52 + (bit >> 3)) % 168), bit % 8)) found += 1;
+    expect(found).toBeGreaterThanOrEqual(7);
+  });
