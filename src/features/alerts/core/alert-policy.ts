@@ -32,6 +32,8 @@ export type AlertNotice = Readonly<{
 
 /** A shorter interruption does not count as the end. */
 const RESOLVE_MS = 10_000;
+/** A reported problem that a new active server has not found again within this time is over. */
+const REDISCOVERY_MS = 180_000;
 /** After this many alerts within `atMostEvery`, further subjects share one in each `SUMMARY_MS`. */
 const [ALERTS_MAX, SUMMARY_MS] = [5, 300_000] as const;
 /** Maximum number of subjects that wait for their "over", that one alert names, and whose unsent events are stored. */
@@ -127,7 +129,7 @@ export class AlertPolicy {
   }
 
   /** Passes the events that apply now to a server that has just started to report. Those that were already reported are not new. */
-  resume(events: readonly PairEvent[]): void {
+  resume(events: readonly PairEvent[], { at, server }: Pick<PairEvent, 'at' | 'server'>): void {
     for (const event of events.filter(({ type }) => type === this.#trigger.on)) {
       const subject = subjectOf(event);
       if (this.#matching.get(subject)?.event === event) continue;
@@ -148,8 +150,13 @@ export class AlertPolicy {
     this.#isJustUnmuted = false;
     this.#dueAt = 0;
     // No event will end these, and they would suppress the next alert about their subject.
-    for (const [subject, ending] of this.#isPolled ? this.#open : [])
-      if (ending === null && !this.#matching.has(subject)) this.#close(subject);
+    for (const [subject, ending] of this.#isPolled ? this.#open : []) {
+      if (ending !== null || this.#matching.has(subject)) continue;
+      this.#close(subject);
+      if (this.#trigger.on !== 'problem') continue;
+      const fields = { subject, area: '', name: '', severity: '', why: '', todo: '' };
+      this.#open.set(subject, { at: at + REDISCOVERY_MS, server, type: 'problem', fields });
+    }
   }
 
   /**

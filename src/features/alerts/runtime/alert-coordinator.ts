@@ -37,6 +37,7 @@ export type AlertSettings = Readonly<{ triggers: Triggers; mail: MailOptions }>;
 
 export type AlertCoordinatorDeps = Readonly<{
   pair: string;
+  server: PairEvent['server'];
   /** The name of a further pair, which is added to the commands that an alert suggests. */
   instance?: string | undefined;
   /** The settings at the start. */
@@ -227,10 +228,16 @@ export class AlertCoordinator {
     for (const queue of this.#queues.values()) queue.onMutesChanged();
   }
 
-  /** Returns the triggers with an alert that this server has failed to send, and will retry. */
+  /** Returns the triggers with an alert that this server has failed to send. One that it has given up counts for an hour. */
   unsent(): Readonly<{ trigger: string; why: string }>[] {
-    return [...this.#queues].flatMap(([trigger, { record }]) => {
-      const failure = record.owed.map(({ way }) => record.arrivals[way]).find((one) => one?.is === 'waits');
+    const since = this.#deps.clock.wall() - HOUR_MS;
+    return Object.entries(this.#settings.triggers).flatMap(([trigger, settings]) => {
+      const { owed, arrivals } = this.#queues.get(trigger)?.record ?? EMPTY_TRIGGER_RECORD;
+      const failure =
+        owed.map(({ way }) => arrivals[way]).find((one) => one?.is === 'waits') ??
+        alertMethodsOf(settings)
+          .map((way) => arrivals[way])
+          .find((one) => one?.is === 'lost' && one.at > since);
       return failure === undefined ? [] : [{ trigger, why: failure.why }];
     });
   }
@@ -322,9 +329,10 @@ export class AlertCoordinator {
   }
 
   #queueDeps(name: string, trigger: Trigger) {
-    const { clock, emit } = this.#deps;
+    const { clock, emit, server } = this.#deps;
     return {
       name,
+      server,
       trigger,
       clock,
       send: (alert: PendingAlert, current: Trigger) => this.#send(name, current, alert),

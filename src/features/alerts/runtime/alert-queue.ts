@@ -26,6 +26,7 @@ const REMOVED = 'it was removed from the profile';
 
 export type AlertQueueDeps = Readonly<{
   name: string;
+  server: PairEvent['server'];
   trigger: Trigger;
   clock: Clock;
   /** Never rejects. */
@@ -89,7 +90,7 @@ export class AlertQueue {
   /** Takes conditions into account that apply now and may have started before this trigger did. */
   resume(activeEvents: readonly PairEvent[]): void {
     if (this.#isStopped) return;
-    this.#policy.resume(activeEvents);
+    this.#policy.resume(activeEvents, { at: this.#deps.clock.wall(), server: this.#deps.server });
     this.#enqueueDue();
   }
 
@@ -118,7 +119,7 @@ export class AlertQueue {
     else {
       const { isHushed } = this.#policy.history;
       this.#policy = new AlertPolicy(this.#deps.name, trigger, { ...EMPTY_TRIGGER_RECORD.memory, isHushed });
-      this.#policy.resume(activeEvents);
+      this.#policy.resume(activeEvents, { at: this.#deps.clock.wall(), server: this.#deps.server });
     }
     this.#trigger = trigger;
     this.#giveUpExcept(alertMethodsOf(trigger));

@@ -59,6 +59,7 @@ export function openTriggers(deps: TriggersDeps): AlertCoordinator {
   let notifier = new SystemNotifier(profile.mail);
   const coordinator = new AlertCoordinator({
     pair: profile.pair.name,
+    server: profile.server,
     instance: ownInstance(),
     triggers: profile.triggers,
     mail: profile.mail,

@@ -50,6 +50,7 @@ export function pairOfDesks(trigger: Trigger = unprotected, perHourMax = 30) {
     const present = new Map<string, PairEvent>();
     const made = new AlertCoordinator({
       pair: 'plant-a',
+      server,
       triggers: { unprotected: trigger },
       mail: { ...MAIL, perHourMax },
       clock,

@@ -364,3 +364,35 @@ test('a critical problem does not wait behind five warnings', async () => {
   for (const subject of 'gh') await raise(subject, 'store', 'critical');
   expect(subjects().join('')).toBe('abcdeg');
 });
+
+test('after a takeover, a problem that is not found again is over, and one that is found late is not repeated', async () => {
+  const email = { ...unprotected.email, subject: '{{headline}}' };
+  const { clock, primary, secondary, subjects } = pairOfDesks({
+    ...unprotected,
+    on: 'problem',
+    when: {},
+    email,
+  });
+  const problem = (subject: string): EventPayload => ({
+    type: 'problem',
+    fields: { subject, area: 'queue', severity: 'warning', name: '', why: 'x', todo: '' },
+  });
+  primary.desk.updateRole('serving');
+  for (const subject of 'ab') await primary.sees(problem(subject), 20 * MINUTE);
+  expect(subjects()).toEqual(['a: x', 'b: x']);
+  primary.desk.close();
+  secondary.desk.updateRole('serving');
+  await clock.run(MINUTE);
+  await secondary.sees(problem('b'), 20 * MINUTE);
+  expect(subjects()).toEqual(['over: a']);
+});
+
+test('an alert that is refused for good counts as unsent for an hour', async () => {
+  const { clock, primary, answers } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  answers({ kind: 'refused', why: '550' });
+  await primary.becomes('ALONE', 59 * MINUTE);
+  expect(primary.desk.unsent()).toEqual([{ trigger: 'unprotected', why: '550' }]);
+  await clock.run(2 * MINUTE);
+  expect(primary.desk.unsent()).toEqual([]);
+});
