@@ -43,8 +43,12 @@ export async function authorise(
   return body;
 }
 
-export function requireUses(principal: Principal, uses: readonly QueueUse[]): void {
-  const missing = uses.find((use) => !mayUse(principal, use));
+/** Null: no grant is enough, only the role `decide`. */
+export function requireUses(principal: Principal, uses: readonly QueueUse[] | null): void {
+  const { name, role } = principal;
+  if (uses === null && !hasRole(role, 'decide'))
+    throw new AdminError('LS_ADMIN_ROLE', adminErrors.LS_ADMIN_ROLE(name, role, 'decide'));
+  const missing = uses?.find((use) => !mayUse(principal, use));
   if (missing !== undefined)
-    throw new AdminError('LS_ADMIN_GRANT', adminErrors.LS_ADMIN_GRANT(principal.name, ...missing));
+    throw new AdminError('LS_ADMIN_GRANT', adminErrors.LS_ADMIN_GRANT(name, ...missing));
 }

@@ -122,9 +122,14 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
       batch = null,
       ifOld,
       needsTls = false,
-    }: CallOptions = {},
+      query,
+    }: CallOptions & Readonly<{ query?: ApiQuery<O[`POST ${P}`]> }> = {},
   ): Promise<ApiResponseBody<O[`POST ${P}`]['responseSchema']>> {
-    const found = await this.#request({ method: 'POST', path, timeoutMs, batch, needsTls }, body, ifOld);
+    const found = await this.#request(
+      { method: 'POST', path: path + queryText(query), timeoutMs, batch, needsTls },
+      body,
+      ifOld,
+    );
     return found as ApiResponseBody<O[`POST ${P}`]['responseSchema']>; // As above.
   }
 

@@ -19,12 +19,23 @@ export function withCommitTimeout<T>(clock: Clock, work: Promise<T>): Promise<T 
   });
 }
 
+type CommitDeps = Readonly<{ replication: Pick<Replication, 'pipeline'>; clock: Clock }>;
+
 /** Proposes an operation, and returns its outcome. */
-export const commit = (
-  { replication, clock }: Readonly<{ replication: Pick<Replication, 'pipeline'>; clock: Clock }>,
-  op: Op,
-): Promise<OpOutcome | 'unconfirmed'> =>
+export const commit = ({ replication, clock }: CommitDeps, op: Op): Promise<OpOutcome | 'unconfirmed'> =>
   withCommitTimeout(clock, new Promise<OpOutcome>((resolve) => replication.pipeline.propose(op, resolve)));
+
+/** Proposes operations in one entry, which meet exactly the state that `decide` has seen. */
+export const commitExclusive = (
+  { replication, clock }: CommitDeps,
+  decide: () => readonly Op[],
+): Promise<'committed' | 'unconfirmed'> =>
+  withCommitTimeout(
+    clock,
+    new Promise<'committed'>((resolve) =>
+      replication.pipeline.proposeExclusive(decide, () => resolve('committed')),
+    ),
+  );
 
 export const unconfirmedResult = (): ApiRefusal => ({
   kind: 'failed',

@@ -54,17 +54,25 @@ test('each command that lists or shows has --json', () => {
 test('each command that chooses queued messages has the same flags', () => {
   const choosing = shown.filter(
     ({ name, command }) =>
-      name.endsWith(' browse') || command.registeredArguments.some((one) => one.name() === 'numbers'),
+      / (browse|skip)$/.test(name) || command.registeredArguments.some((one) => one.name() === 'numbers'),
   );
   expect(choosing.length).toBeGreaterThan(9);
   expect(
-    lacking(choosing, '--id', '--selector', '--text', '--anywhere', '--older-than', '--newer-than'),
+    lacking(
+      choosing,
+      '--id',
+      '--selector',
+      '--text',
+      '--anywhere',
+      '--older-than',
+      '--newer-than',
+      '--from',
+      '--count',
+    ),
   ).toEqual([]);
   expect(
     lacking(
       choosing.filter(({ name }) => name.startsWith('queue')),
-      '--from',
-      '--count',
       '--dead-letters',
     ),
   ).toEqual([]);

@@ -9,6 +9,8 @@ import type { ServerName } from '../../src/base/index.ts';
 import { ServerUnderTest, type PairUnderTest } from '../support/processes/pair.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
 
+/** Nothing listens there. */
+const FORWARD = 'forwards={ far: { from: $queue/q, to: "mqtt://127.0.0.1:1" } }';
 const LINE = '{"protocol":"mqtt","body":"a pump"}\n';
 
 const depthOn = async (pair: PairUnderTest, server: ServerName): Promise<number> =>
@@ -17,7 +19,7 @@ const depthOn = async (pair: PairUnderTest, server: ServerName): Promise<number>
 const startImport = (pair: PairUnderTest, active: ServerName, lines: number) =>
   start(pair, active, 'queue import q - --again', lines);
 
-/** Waits until the command has added messages to the queue. Its input stays open. */
+/** Waits until the command has changed the number of messages in the queue. Its input stays open. */
 async function start(pair: PairUnderTest, active: ServerName, words: string, lines = 0) {
   const before = await depthOn(pair, active);
   const child = spawn(process.execPath, pair.arguments(`${words} --on`, active), {
@@ -26,8 +28,11 @@ async function start(pair: PairUnderTest, active: ServerName, words: string, lin
   const command = new ServerUnderTest(active, child);
   onTestFinished(() => command.kill('SIGKILL'));
   child.stdin.on('error', () => undefined).write(LINE.repeat(lines));
-  await expect.poll(() => depthOn(pair, active), { timeout: 20_000 }).toBeGreaterThan(before);
-  return { command, result: async () => `${await command.ended} ${command.lines.join('\n')}` };
+  await expect.poll(() => depthOn(pair, active), { timeout: 20_000 }).not.toBe(before);
+  return {
+    command,
+    result: async () => `${await command.ended} ${command.lines.join('\n').replaceAll(',', '')}`,
+  };
 }
 
 test('an import ends at Ctrl-C, and reports the true count after its server has frozen', async () => {
@@ -40,7 +45,7 @@ test('an import ends at Ctrl-C, and reports the true count after its server has 
   pair.server(active).kill('SIGSTOP');
   const output = await busy.result();
   expect(output).toContain('LS_CLI_TAKEOVER');
-  expect(output.replaceAll(',', '')).toContain(`imported ${(await depthOn(pair, passive)) - 1} messages`);
+  expect(output).toContain(`imported ${(await depthOn(pair, passive)) - 1} messages`);
 
   const unanswered = await startImport(pair, passive, 400_000);
   pair.server(passive).kill('SIGSTOP');
@@ -49,26 +54,41 @@ test('an import ends at Ctrl-C, and reports the true count after its server has 
 });
 
 test(
-  'a return of many dead letters reports the true count after a takeover',
+  'the commands of a forward and a return report true counts at Ctrl-C and after a takeover',
   { tags: ['long'] },
   async () => {
-    const { pair, active, passive } = await protectedPair(['queues={ q: {} }']);
-    const input = LINE.repeat(90_000);
-    const filling = spawnSync(process.execPath, pair.arguments('queue import DLQ.q - --on', active), {
+    const all = 300_000;
+    const { pair, active, passive } = await protectedPair([`queues={ q: { messagesMax: ${all} } }`, FORWARD]);
+    const filling = spawnSync(process.execPath, pair.arguments('queue import q - --on', active), {
       env: pair.environment,
-      input,
+      input: LINE.repeat(all),
       encoding: 'utf8',
     });
-    expect(filling.stdout + filling.stderr).toContain('imported 90,000');
-    const first = await start(pair, active, 'queue return q');
+    expect(filling.stdout + filling.stderr).toContain('imported 300,000');
+
+    const skip = await start(pair, active, `forward skip far --count ${all} --yes`);
     pair.server(active).kill('SIGKILL');
-    const output = (await first.result()).replaceAll(',', '');
-    const returned = await depthOn(pair, passive);
-    expect(output).toContain('LS_CLI_TAKEOVER');
-    expect(output).toContain(`${returned} dead letters returned to q`);
-    const rest = await start(pair, passive, 'queue return q');
-    expect((await rest.result()).replaceAll(',', '')).toBe(
-      `0 ${90_000 - returned} dead letters returned to q`,
+    const output = await skip.result();
+    const left = await depthOn(pair, passive);
+    for (const part of [
+      `${all - left} messages were set aside`,
+      'LS_CLI_TAKEOVER',
+      `again with --count ${left}.`,
+    ])
+      expect(output).toContain(part);
+    const rest = await start(pair, passive, 'forward skip far --text pump --yes');
+    expect(await rest.result()).toMatch(
+      new RegExp(`^0 .*sets ${left} of them.*\n${left} messages were set aside$`),
     );
+
+    for (const words of ['forward aside far --again', 'queue return q']) {
+      const before = await depthOn(pair, passive);
+      const { command, result } = await start(pair, passive, words);
+      command.kill('SIGINT');
+      const stopped = await result();
+      expect(stopped).toContain('LS_CLI_STOPPED');
+      expect(stopped).toMatch(new RegExp(`^(5 )?${(await depthOn(pair, passive)) - before} `, 'm'));
+    }
+    expect(await depthOn(pair, passive)).toBeLessThan(all);
   },
 );

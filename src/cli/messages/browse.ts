@@ -106,7 +106,7 @@ export function printBrowsed(
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Joins as many pages as `count` needs. Returns null if the server refused, after printing the reason. */
-export async function fetchMessages(
+async function fetchMessages(
   given: Servers,
   where: Where,
   { from = 0, count, ...flags }: ConditionFlags & Pick<BrowseFlags, 'from' | 'count'>,

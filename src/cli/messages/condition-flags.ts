@@ -34,7 +34,7 @@ function parseCondition(typed: string, before: unknown): string {
   return typed;
 }
 
-export const parseAge = (typed: string, before: unknown): number =>
+const parseAge = (typed: string, before: unknown): number =>
   Math.max(0, Math.round(Date.now() - parseTimeSpan(parseCondition(typed, before))));
 
 export const conditionsOf = ({ id, selector, text, anywhere, olderThan, newerThan }: ConditionFlags) => ({

@@ -13,11 +13,13 @@ import { printRefusal, sendToActive } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
+import { reportStop } from '../queues/message-task.ts';
 import { ownServerCommand, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
+import { onSignals, stopSignals } from '../terminal/signals.ts';
 
 type Flags = TargetOptions & Readonly<{ on: ServerName; json: boolean }>;
 type Level = Extract<ResponseOf<'POST /retained'>, { kind: 'done' }>;
@@ -135,18 +137,33 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
     );
   }
   let deleted = 0;
-  for (let part = await request({}); ; part = await request({ after: part.next })) {
-    if (part.kind !== 'done') {
-      printRefusal(part);
-      if (deleted > 0)
-        console.error(
-          `The deletion was interrupted after at least ${countWithNoun(deleted, 'message')}. Run it again to delete the rest.`,
-        );
-      return;
+  const cancel = new AbortController();
+  // The request that is under way takes a few seconds at most, and its count is needed.
+  const removeHandlers = onSignals(
+    stopSignals(),
+    () => cancel.abort(),
+    () => process.exit(exitCode('refused')),
+  );
+  try {
+    for (let part = await request({}); ; part = await request({ after: part.next })) {
+      if (part.kind !== 'done') {
+        printRefusal(part);
+        if (deleted > 0)
+          console.error(
+            `The deletion was interrupted after at least ${countWithNoun(deleted, 'message')}. Run it again to delete the rest.`,
+          );
+        return;
+      }
+      deleted += part.deleted;
+      if (part.next === null) return printDeleted(filter, deleted, flags.json);
+      if (cancel.signal.aborted) {
+        if (deleted > 0) printDeleted(filter, deleted, flags.json);
+        return reportStop({ stopped: { code: 'LS_CLI_STOPPED', why: cliErrors.LS_CLI_STOPPED() } });
+      }
+      console.error(`${countText(deleted)} deleted so far …`);
     }
-    deleted += part.deleted;
-    if (part.next === null) return printDeleted(filter, deleted, flags.json);
-    console.error(`${countText(deleted)} deleted so far …`);
+  } finally {
+    removeHandlers();
   }
 }
 

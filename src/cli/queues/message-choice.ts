@@ -28,16 +28,21 @@ export type ChoiceFlags = QueueFlags &
     deadLetters: boolean;
   }>;
 
-export const withChoice = (command: Command, usualCount?: number): Command =>
+/** The flags that the commands of queues and of forwards share. */
+export const withCommonChoice = (command: Command, usualCount?: number): Command =>
   withConditions(command)
-    .argument('[numbers...]', 'only these messages, as browse and find show them', collectMessageNumbers)
+    .argument('[numbers...]', 'only these messages, as browse shows them', collectMessageNumbers)
     .option('--from <number>', 'start at the message with this number', parseMessageNumber)
+    .option('--count <number>', 'stop after this many matches', parseCount, usualCount);
+
+export const withChoice = (command: Command, usualCount?: number): Command =>
+  withCommonChoice(command, usualCount)
     .option('--before <number>', 'only messages with lower numbers', parseMessageNumber)
-    .option('--count <number>', 'stop after this many matches', parseCount, usualCount)
     .option('--dead-letters', 'use its dead letters, as the name DLQ.<name> does', false);
 
 function parseCount(typed: string): number {
-  if (/^\s*\d{1,15}\s*$/.test(typed) && Number(typed) >= 1) return Number(typed);
+  if (/^\s*\d+(e\d+)?\s*$/i.test(typed) && Number.isSafeInteger(Number(typed)) && Number(typed) >= 1)
+    return Number(typed);
   throw new InvalidArgumentError('Use a whole number from 1 on.');
 }
 

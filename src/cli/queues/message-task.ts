@@ -1,6 +1,6 @@
 /** Runs a task on the messages of a queue, request by request, with its progress in a terminal. Ctrl-C stops it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { AdminError, QUICK_MS_MAX } from '../../admin/index.ts';
+import { AdminError, QUICK_MS_MAX, type ApiRefusal } from '../../admin/index.ts';
 import { countText, countWithNoun } from '../../base/index.ts';
 import { printRefusal, sendToActive, type Servers } from '../access/active-server.ts';
 import { untilTakeover } from '../access/takeover-watch.ts';
@@ -38,13 +38,67 @@ export async function runTask(
 ): Promise<Progress | null> {
   let active = servers.own;
   const first = await sendToActive(servers, (client) => (active = client).post('/queue-messages', start));
-  if (first.kind !== 'done') {
-    printRefusal(first);
-    return null;
-  }
+  if (first.kind !== 'done') return refused(first);
   // A change follows a count, which has shown the warning before the question.
   if (first.warning !== undefined && !('all' in start))
     console.error(`warning: ${stripUnprintable(first.warning)}`);
+  return finishTask({ servers, active, isChange: 'all' in start || start.type === 'import' }, first, hooks);
+}
+
+/** The query that makes a task of a command. An earlier release ignores it, and responds when the command is done. */
+export const AS_TASK = { task: 'yes' } as const;
+
+type CommandReport = Readonly<{ kind: 'done'; messages: number; task?: string | undefined }>;
+type Stoppable = Pick<Progress, 'stopped'>;
+
+/**
+ * Runs a command that `request` sends with `AS_TASK`. Returns null if it has failed, after printing the reason.
+ * `isAtomic`: it removes all its messages or none.
+ */
+export async function runCommand<Report extends CommandReport>(
+  servers: Servers,
+  request: (client: ServerClient) => Promise<Report | ApiRefusal>,
+  { isAtomic = false, mayRepeat = true } = {},
+): Promise<(Report & Stoppable) | null> {
+  let active = servers.own;
+  const first = await sendToActive(servers, (client) => request((active = client)));
+  if (first.kind !== 'done') return refused(first);
+  const { task } = first;
+  if (task === undefined) return first;
+  const last = await finishTask(
+    { servers, active, isChange: true },
+    { kind: 'done', task, messages: 0, next: 0 },
+  );
+  const { messages, stopped } = last;
+  if (stopped === undefined) {
+    const result = last.result as Report | ApiRefusal; // The response of the route that `request` has called.
+    return result.kind === 'done' ? result : refused(result);
+  }
+  // A command that has changed something is not repeated, because it could take further messages.
+  if (messages === 0 && stopped.code === 'LS_CLI_TAKEOVER' && mayRepeat)
+    return runCommand({ own: active === servers.own ? servers.peer : servers.own, peer: active }, request, {
+      isAtomic,
+      mayRepeat: false,
+    });
+  if (!isAtomic) return { ...first, messages, stopped };
+  if (messages > 0) return { ...first, messages };
+  reportStop(
+    last,
+    isInDoubt(last) ? 'It has removed either all messages or none.' : 'No message was removed.',
+  );
+  return null;
+}
+
+function refused(refusal: ApiRefusal): null {
+  printRefusal(refusal);
+  return null;
+}
+
+async function finishTask(
+  { servers, active, isChange }: Readonly<{ servers: Servers; active: ServerClient; isChange: boolean }>,
+  first: Progress,
+  hooks: Hooks = {},
+): Promise<Progress> {
   const cancel = new AbortController();
   const removeHandlers = onSignals(
     stopSignals(),
@@ -57,7 +111,6 @@ export async function runTask(
   );
   try {
     const last = await runSteps({ servers, active, signal: cancel.signal }, first, hooks);
-    const isChange = 'all' in start || start.type === 'import';
     return isChange && isInDoubt(last)
       ? await withFinalCount(servers, { ...last, task: first.task }, cancel.signal)
       : last;
@@ -103,11 +156,11 @@ function unlessAborted<T>(signal: AbortSignal, work: T | Promise<T>): Promise<T 
   });
 }
 
-const isInDoubt = ({ stopped }: Progress): boolean =>
+const isInDoubt = ({ stopped }: Stoppable): boolean =>
   ['LS_CLI_INTERRUPTED', 'LS_QUEUE_TASK', 'LS_ACCESS_UNCONFIRMED'].includes(stopped?.code ?? '');
 
 /** Goes in front of a count that may be too low. */
-export const atLeast = (last: Progress): string => (isInDoubt(last) ? 'at least ' : '');
+export const atLeast = (last: Stoppable): string => (isInDoubt(last) ? 'at least ' : '');
 
 /** Asks the server that is active now what the task had committed. Returns `last` if none knows. */
 async function withFinalCount(
@@ -160,7 +213,7 @@ function showProgress(text: string): void {
 }
 
 /** Prints why a task is not complete, and sets the exit code. `rest`: how to do the rest. */
-export function reportStop({ stopped }: Progress, rest: string): void {
+export function reportStop({ stopped }: Stoppable, rest = 'For the rest, run the command again.'): void {
   if (stopped === undefined) return;
   console.error(
     `stopped: ${stripUnprintable(stopped.why)} [${stopped.code}]${rest === '' ? '' : `\n${rest}`}`,

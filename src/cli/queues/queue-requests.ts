@@ -2,13 +2,14 @@
 import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
 import { unknownQueueText } from '../../core/verdict/index.ts';
-import { printRefusal, readFromActive, sendToActive } from '../access/active-server.ts';
+import { readFromActive, sendToActive } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
 import { identityOf } from '../access/takeover-watch.ts';
 import { exitCode } from '../exit-codes.ts';
-import type { BodyOf, ResponseOf, TargetOptions } from '../target-options.ts';
+import type { BodyOf, ResponseOf, ServerClient, TargetOptions } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
+import { AS_TASK, runCommand, type Progress } from './message-task.ts';
 
 export type QueueFlags = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
 export type QueuesPage = ResponseOf<'GET /declared-queues'>;
@@ -49,10 +50,13 @@ export function rowIn({ queues }: QueuesPage, name: string): QueueRow | null {
 }
 
 /** Returns null if the command failed, after printing the reason. */
-export async function sendCommand(flags: QueueFlags, body: Body): Promise<Done | null> {
+export async function sendCommand(
+  flags: QueueFlags,
+  body: Body,
+): Promise<(Done & Pick<Progress, 'stopped'>) | null> {
   const isInOlderReleases = body.type === 'end' || (body.type === 'return' && body.numbers === undefined);
-  const report = await sendToActive(await serversOf(flags.on, flags), async (client) => {
-    if (isInOlderReleases) return client.post('/declared-queues', body);
+  const request = async (client: ServerClient): Promise<ResponseOf<'POST /declared-queues'>> => {
+    if (isInOlderReleases) return client.post('/declared-queues', body, { query: AS_TASK });
     // An older release would only answer that the request is not valid, even as the standby.
     const { isFormatRaised, isServing, format } = await client.get('/declared-queues', { only: 'yes' });
     if (
@@ -61,12 +65,12 @@ export async function sendCommand(flags: QueueFlags, body: Body): Promise<Done |
     )
       throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server'));
     if (!isServing && format === undefined)
-      return { kind: 'refused', code: 'LS_ACCESS_ELSEWHERE', why: NO_ACTIVE_TEXT } as const;
-    return client.post('/declared-queues', body);
+      return { kind: 'refused', code: 'LS_ACCESS_ELSEWHERE', why: NO_ACTIVE_TEXT };
+    return client.post('/declared-queues', body, { query: AS_TASK });
+  };
+  return runCommand<Done>(await serversOf(flags.on, flags), request, {
+    isAtomic: body.type !== 'return' && body.type !== 'discard',
   });
-  if (report.kind === 'done') return report;
-  printRefusal(report);
-  return null;
 }
 
 const namesParked = (body: Body): boolean =>

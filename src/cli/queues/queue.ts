@@ -10,7 +10,6 @@ import {
   sortQueues,
   type QueueSort,
 } from '../../core/verdict/index.ts';
-import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
 import { deadLetterLine } from '../../features/forwards/cli/forward-lines.ts';
 import { browse, withBrowseFlags, type BrowseFlags } from '../messages/browse.ts';
@@ -20,7 +19,7 @@ import { collectMessageNumbers, reportMissingNumbers } from '../terminal/message
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { withChoice, type ChoiceFlags } from './message-choice.ts';
-import { atLeast, reportStop, runTask } from './message-task.ts';
+import { atLeast, reportStop } from './message-task.ts';
 import { addDefineCommands, addDeleteCommands, addPauseCommands } from './queue-changes.ts';
 import { addFileCommands } from './queue-files.ts';
 import { addFindCommand } from './queue-find.ts';
@@ -116,10 +115,12 @@ async function returnDeadLetters(name: string, numbers: number[], flags: ChoiceF
   if (warning !== undefined && process.stdin.isTTY)
     await confirm(flags, `Warning: ${warning}.`, 'the return');
   else if (warning !== undefined) console.error(`warning: ${warning}`);
-  if (numbers.length === 0 && (await isLongReturn(name, flags))) return returnAsTask(name, flags);
   const report = await sendCommand(flags, body);
   if (report === null) return;
-  console.log(returnedText(report.messages, name));
+  console.log(
+    `${atLeast(report)}${countWithNoun(report.messages, 'dead letter')} returned to ${quoteClientId(name)}`,
+  );
+  reportStop(report);
   reportMissingNumbers(report.missing, browseCommand(name));
   await reportHolders(report, `DLQ.${name}`, flags);
   if (!report.isFull) return;
@@ -127,38 +128,16 @@ async function returnDeadLetters(name: string, numbers: number[], flags: ChoiceF
   process.exitCode = exitCode('refused');
 }
 
-/** More dead letters return as a task, which shows its progress, stops at Ctrl-C and keeps its count through a takeover. */
-const ONE_REQUEST_MAX = 1_000;
-
-/** The return itself reports any failure. */
-async function isLongReturn(name: string, flags: QueueFlags): Promise<boolean> {
-  const page = await fetchQueues(flags, name, { only: 'yes' }).catch(() => null);
-  // The releases that don't report their format have no tasks.
-  return (
-    page?.format !== undefined &&
-    page.queues.some((one) => one.name === name && one.deadLetters > ONE_REQUEST_MAX)
-  );
-}
-
-async function returnAsTask(to: string, flags: QueueFlags): Promise<void> {
-  const name = `DLQ.${to}`;
-  const last = await runTask(await serversOf(flags.on, flags), { type: 'move', name, to, all: true });
-  if (last === null) return;
-  console.log(atLeast(last) + returnedText(last.messages, to));
-  await reportHolders(last, name, flags);
-  reportStop(last, 'For the rest, run the command again.');
-}
-
-const returnedText = (count: number, name: string): string =>
-  `${countWithNoun(count, 'dead letter')} returned to ${quoteClientId(name)}`;
-
 async function discardDeadLetters(name: string, numbers: number[], flags: QueueFlags): Promise<void> {
   if (rowIn(await fetchQueues(flags), name) === null) return;
   const count = countWithNoun(new Set(numbers).size, 'dead letter');
   await confirm(flags, `This deletes ${count} of the queue ${quoteClientId(name)}.`, 'the deletion');
   const report = await sendCommand(flags, { type: 'discard', name, numbers });
   if (report === null) return;
-  console.log(`deleted ${countWithNoun(report.messages, 'dead letter')} of ${quoteClientId(name)}`);
+  console.log(
+    `deleted ${atLeast(report)}${countWithNoun(report.messages, 'dead letter')} of ${quoteClientId(name)}`,
+  );
+  if (report.stopped !== undefined) return reportStop(report);
   reportMissingNumbers(report.missing, browseCommand(name));
   if (report.messages === 0)
     console.error(

@@ -4,7 +4,7 @@ import { countWithNoun } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 
 /** As in the admin API. */
-export const NUMBERS_MAX = 500;
+const NUMBERS_MAX = 500;
 const HELD_SHOWN_MAX = 20;
 const HELD_ADVICE =
   'Pause the queue or forward, and disconnect that consumer (lockstep clients disconnect). If it is an MQTT client that is away, end its session. Then run the command again, and resume';
@@ -27,7 +27,9 @@ export function collectMessageNumbers(typed: string, before: readonly number[] =
     const [, first = '', last = first] = /^(\d{1,15})(?:-(\d{1,15}))?$/.exec(part) ?? [];
     const count = Number(last) - Number(first) + 1;
     if (first === '' || count < 1)
-      throw new InvalidArgumentError('Use the numbers that browse shows, for example 7 9 or 7-12.');
+      throw new InvalidArgumentError(
+        'Use the numbers that browse shows, for example 7 9 or 7-12. To choose by a text, use --anywhere.',
+      );
     if (numbers.length + count > NUMBERS_MAX)
       throw new InvalidArgumentError(`Name at most ${NUMBERS_MAX} messages in one command.`);
     numbers.push(...Array.from({ length: count }, (_, n) => Number(first) + n));

@@ -17,8 +17,8 @@ export {
   type QueueOptions,
   type QueuePatterns,
 } from './options.ts';
-export { ownerOf, sizeOf } from './messages/batch.ts';
-export { MessageChange, type ChangeAction } from './messages/message-change.ts';
+export { batchLimit, ownerOf, sizeOf } from './messages/batch.ts';
+export { HELD_NUMBERS_MAX, type ChangeAction } from './messages/message-change.ts';
 export { MessageMatcher, type MessageConditions } from './messages/message-conditions.ts';
 export { type ImportObstacle } from './messages/message-import.ts';
 export { MessageSearch, queueIdOf, STEP_MS, type MessageChoice } from './messages/message-search.ts';

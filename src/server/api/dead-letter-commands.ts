@@ -2,10 +2,11 @@
 import type { ApiRefusal } from '../../admin/index.ts';
 import { countWithNoun } from '../../base/index.ts';
 import { deadLetterQueueOf, ALREADY_RECEIVED, fromDeadLetter } from '../../core/broker/index.ts';
-import type { MessageTally } from '../../runtime/queues/index.ts';
-import { commit, unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
+import type { MessageChoice } from '../../runtime/queues/index.ts';
+import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult } from './admin-endpoint.ts';
+import type { CommandRun } from './message-command.ts';
 
 type Result = Readonly<{ kind: 'done'; messages: number; isFull: boolean; missing?: number[] }> | ApiRefusal;
 
@@ -16,27 +17,27 @@ const READ_BYTES_MAX = 4 * 1024 * 1024;
 export const inTurn = <T>({ changes }: ServerContext, queue: string, command: () => Promise<T>): Promise<T> =>
   changes.serialised(`queue ${queue}`, command);
 
-/** `queue`: the name of the declared queue that they came from. Without `numbers`, all of them return. */
-export async function returnDeadLetters(
+/** `queue`: the name of the declared queue that they came from. */
+export async function changeDeadLetters(
   server: ServerContext,
-  queue: string,
-  numbers: readonly number[] | undefined,
-  tally: MessageTally,
+  type: 'return' | 'discard',
+  { queue, ...choice }: MessageChoice,
+  { tally, signal }: CommandRun,
 ): Promise<Result> {
-  const move = server.queueMessages.change(
-    { type: 'move', to: queue },
-    { queue: deadLetterQueueOf(queue), numbers },
+  const change = server.queueMessages.change(
+    type === 'return' ? { type: 'move', to: queue } : { type: 'delete', includesHeld: true },
+    { ...choice, queue: deadLetterQueueOf(queue) },
     tally,
   );
-  while (!move.isDone)
-    if ((await withCommitTimeout(server.clock, move.step())) === 'unconfirmed') return unconfirmedResult();
-  const { messages, obstacle, search, heldReport } = move;
+  while (!change.isDone && !signal.aborted)
+    if ((await withCommitTimeout(server.clock, change.step())) === 'unconfirmed') return unconfirmedResult();
+  const { messages, obstacle, search, heldReport } = change;
   if (obstacle === 'interrupted') return unconfirmedResult();
   return doneResult({
     messages,
     isFull: obstacle !== null,
     ...heldReport,
-    ...(numbers && { missing: search.missing }),
+    ...(choice.numbers && { missing: search.missing }),
   });
 }
 
@@ -58,40 +59,4 @@ export function repeatWarnings(
   return repeats === 0
     ? []
     : [`${count} the reason "${ALREADY_RECEIVED}", so a program may process the same message twice`];
-}
-
-export async function discardDeadLetters(
-  server: ServerContext,
-  queue: string,
-  numbers: readonly number[],
-  tally: MessageTally,
-): Promise<Result> {
-  const letters = server.broker.queues.get(deadLetterQueueOf(queue));
-  const { found, missing } = choose(server, queue, numbers);
-  if (letters !== null && found.length > 0) {
-    for (const op of tally.addNumbers(letters.queue, found)) server.replication.pipeline.propose(op, null);
-    const outcome = await commit(server, { type: 'settleShared', group: letters.opId, numbers: found });
-    if (outcome === 'unconfirmed') return unconfirmedResult();
-    await countPurged(server, letters.name, found.length);
-  }
-  return doneResult({ messages: found.length, isFull: false, missing });
-}
-
-/** Resolves when both servers have the new total, so that a failover after the command does not lose it. */
-export async function countPurged(server: ServerContext, queue: string, messages: number): Promise<void> {
-  server.drops.countPurged(queue, messages);
-  await commit(server, { type: 'barrier' });
-}
-
-/** Sorts the numbers, and finds those of them that are dead letters. */
-function choose(
-  { broker }: ServerContext,
-  queue: string,
-  numbers: readonly number[],
-): Record<'found' | 'missing', number[]> {
-  const letters = broker.queues.get(deadLetterQueueOf(queue))?.queue;
-  const chosen: Record<'found' | 'missing', number[]> = { found: [], missing: [] };
-  for (const number of [...new Set(numbers)].sort((a, b) => a - b))
-    chosen[letters?.get(number) ? 'found' : 'missing'].push(number);
-  return chosen;
 }

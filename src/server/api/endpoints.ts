@@ -26,9 +26,9 @@ import { eventsEndpoint } from './events.ts';
 import { forceActiveEndpoint } from './force-active.ts';
 import {
   forwardCommandEndpoint,
-  forwardQueueEndpoint,
   forwardsEndpoint,
 } from '../../features/forwards/server/forward-endpoints.ts';
+import { forwardQueueEndpoint } from '../../features/forwards/server/forward-queue-endpoint.ts';
 import { historyEndpoint } from './history.ts';
 import { metricsEndpoint } from './metrics-endpoint.ts';
 import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';

@@ -24,9 +24,14 @@ export const heldShape = {
   heldNumbers: listOf(z.number()).optional().describe('The first 100 of them.'),
 };
 
+export const taskIdSchema = z
+  .string()
+  .optional()
+  .describe('With `task=yes`: the ID of the task. Nothing is changed yet.');
+
 export const missingNumbersSchema = listOf(z.number())
   .optional()
-  .describe('Those of `numbers` that were not among the dead letters.');
+  .describe('Those of `numbers` that were not found.');
 
 const TYPED = {
   number: z.union([z.number(), z.string()]),
@@ -86,6 +91,7 @@ export const queueResultSchema = resultSchema({
       'Number of messages that were returned or deleted. For `create`, `set`, `pause` and `resume`: that the queue has.',
     ),
   isFull: z.boolean().describe('True if some dead letters were not returned, because the queue is full.'),
+  task: taskIdSchema,
   missing: missingNumbersSchema,
   ...heldShape,
   warnings: listOf(z.string())

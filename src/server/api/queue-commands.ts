@@ -20,7 +20,7 @@ import {
   pauseWarning,
   type MessageTally,
 } from '../../runtime/queues/index.ts';
-import { commit, unconfirmedResult } from '../commit-timeout.ts';
+import { commit, commitExclusive, unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { queueApiErrors } from '../errors.ts';
 import {
@@ -30,15 +30,9 @@ import {
   refuseUnlessActive,
   type AuditEntry,
 } from './admin-endpoint.ts';
-import {
-  countPurged,
-  discardDeadLetters,
-  inTurn,
-  returnDeadLetters,
-  repeatWarnings,
-} from './dead-letter-commands.ts';
+import { changeDeadLetters, inTurn, repeatWarnings } from './dead-letter-commands.ts';
 import { managedQueueCount, sharedQueue } from './declared-queues.ts';
-import { tallyQueues, withTally } from './message-audit.ts';
+import { runMessageCommand, TASK_QUERY, type CommandRun } from './message-command.ts';
 import {
   numbersText,
   queueCommandSchema,
@@ -58,14 +52,15 @@ export const queueCommandEndpoint = endpoint({
   uses,
   meaning:
     'Creates a queue (`create`), changes it (`set`), stops and continues its delivery (`pause`, `resume`), deletes its messages (`purge`), or deletes it with its dead letters (`delete` or `end`). Sends dead letters back to their queue (`return`), or deletes some (`discard`). `set` and `delete` refuse a queue of the profile. A grant allows only `purge`, `return` and `discard`.',
+  query: TASK_QUERY,
   requestSchema: queueCommandSchema,
   expectedBody: 'a command for queues',
   responseSchema: queueResultSchema,
   needsActive: () => true,
   event: (body) => (isRemoval(body) || body.dryRun === true ? null : auditEntry(body)),
-  handle: (server, body, { principal }) => {
+  handle: (server, body, context) => {
     // New queues wait for each other, because their number is limited. The server may stop being active meanwhile.
-    const run = (command: () => Promise<QueueResult>): Promise<QueueResult> =>
+    const inOrder = (command: () => Promise<QueueResult>): Promise<QueueResult> =>
       inTurn(
         server,
         body.type === 'create' ? '' : body.name,
@@ -78,8 +73,12 @@ export const queueCommandEndpoint = endpoint({
         warnings: repeatWarnings(server, body.name, body.numbers),
       });
     return isRemoval(body)
-      ? withTally(server, auditEntry(body), principal.name, (tally) => run(() => remove(server, body, tally)))
-      : run(() => configure(server, body));
+      ? runMessageCommand(server, context, {
+          entry: auditEntry(body),
+          uses: uses(body),
+          run: (run) => inOrder(() => remove(server, body, run)),
+        })
+      : inOrder(() => configure(server, body));
   },
 });
 
@@ -121,7 +120,10 @@ async function configure(server: ServerContext, body: Definition | Pause): Promi
   }
 }
 
-async function remove(server: ServerContext, body: Removal, tally: MessageTally): Promise<QueueResult> {
+async function remove(server: ServerContext, body: Removal, run: CommandRun): Promise<QueueResult> {
+  const { tally, signal } = run;
+  // It may have waited for another command.
+  if (signal.aborted) return doneResult({ messages: 0, isFull: false });
   const found = sharedQueue(server, body.name);
   switch (body.type) {
     case 'purge':
@@ -131,9 +133,10 @@ async function remove(server: ServerContext, body: Removal, tally: MessageTally)
       if (isInProfile(server, body.name)) return inProfile(body.name, 'delete');
       return found === null ? unknown(body.name) : deleteQueue(server, found, tally);
     case 'return':
-      return found === null ? unknown(body.name) : returnDeadLetters(server, body.name, body.numbers, tally);
     case 'discard':
-      return found === null ? unknown(body.name) : discardDeadLetters(server, body.name, body.numbers, tally);
+      return found === null
+        ? unknown(body.name)
+        : changeDeadLetters(server, body.type, { queue: body.name, numbers: body.numbers }, run);
   }
 }
 
@@ -252,13 +255,18 @@ async function purge(server: ServerContext, body: Purge, tally: MessageTally): P
   const refusal = await requireFormat(server, 'managedQueues', body);
   if (refusal !== null) return refusal;
   const name = body.deadLetters === true ? deadLetterQueueOf(body.name) : body.name;
-  const found = server.broker.queues.get(name);
   forgetDuplicateIds(server, name);
-  tallyQueues(server, tally, [name]);
-  const outcome = found === null ? null : await commit(server, { type: 'purgeQueue', queue: found.opId });
+  const outcome = await commitExclusive(server, () => {
+    const found = server.broker.queues.get(name);
+    return found === null ? [] : [...tally.addQueues([name]), { type: 'purgeQueue', queue: found.opId }];
+  });
   if (outcome === 'unconfirmed') return unconfirmedResult();
-  const messages = outcome?.type === 'purged' ? outcome.messages : 0;
-  if (messages > 0) await countPurged(server, name, messages);
+  const { messages } = tally;
+  if (messages > 0) {
+    server.drops.countPurged(name, messages);
+    // Both servers have the new total before the operator has the result.
+    await commit(server, { type: 'barrier' });
+  }
   return doneResult({ messages, isFull: false });
 }
 
@@ -267,14 +275,16 @@ async function deleteQueue(
   { name }: DeclaredQueueView,
   tally: MessageTally,
 ): Promise<QueueResult> {
-  const { replication, drops, dropMonitor } = server;
+  const { drops, dropMonitor } = server;
   // A profile may name the dead-letter queue too.
   const letters = [deadLetterQueueOf(name)].filter((one) => !isInProfile(server, one));
-  tallyQueues(server, tally, [name, ...letters]);
   dropMonitor.flush(name);
   forgetDuplicateIds(server, name);
-  for (const one of letters) replication.pipeline.propose({ type: 'endQueue', name: one }, null);
-  if ((await commit(server, { type: 'endQueue', name })) === 'unconfirmed') return unconfirmedResult();
+  const outcome = await commitExclusive(server, () => [
+    ...tally.addQueues([name, ...letters]),
+    ...[...letters, name].map((one) => ({ type: 'endQueue', name: one }) as const),
+  ]);
+  if (outcome === 'unconfirmed') return unconfirmedResult();
   for (const one of [name, ...letters]) drops.forget(one);
   return doneResult({ messages: tally.messages, isFull: false });
 }

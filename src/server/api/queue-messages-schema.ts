@@ -10,8 +10,7 @@ export const DATA_LENGTH_MAX = 1024 * 1024;
 
 const name = z.string().describe('A queue or durable subscription, or `DLQ.<name>` for its dead letters.');
 
-const choice = {
-  name,
+export const choiceShape = {
   numbers: messageNumbersSchema
     .optional()
     .describe('Up to 500 messages, by their numbers in `POST /browse`.'),
@@ -22,11 +21,15 @@ const choice = {
     .min(0)
     .optional()
     .describe('Only lower numbers. Pass on that of a search, to leave out later messages.'),
+  count: z.int().min(1).optional().describe('Only the oldest matches, up to this many.'),
+};
+const choice = {
+  name,
+  ...choiceShape,
   queueId: z
     .string()
     .optional()
     .describe('That of a search. Refuses if the queue was purged or created again since.'),
-  count: z.int().min(1).optional().describe('Only the oldest matches, up to this many.'),
 };
 const all = z.boolean().optional().describe('Must be true without `numbers`, `count` and any condition.');
 
@@ -81,6 +84,10 @@ const progressShape = {
   ...heldShape,
   skipped: z.number().optional().describe('Number of messages that an earlier import has added.'),
   expired: z.number().optional().describe('Number of imported messages that had already expired.'),
+  result: z
+    .unknown()
+    .optional()
+    .describe('At the end of a task that another route has started: the response of that route.'),
   stopped: z
     .object({ code: z.string(), why: z.string(), line: z.number().optional() })
     .optional()

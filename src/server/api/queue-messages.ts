@@ -11,7 +11,6 @@ import { ownerOf, queueIdOf, type MessageTally } from '../../runtime/queues/inde
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { messageTaskErrors, queueApiErrors } from '../errors.ts';
-import { RunningTasks } from '../operators/running-tasks.ts';
 import {
   doneResult,
   endpoint,
@@ -31,16 +30,10 @@ import {
   type TaskRequest,
   type TaskResult,
 } from './queue-messages-schema.ts';
+import { addTask, tasksOf } from './task-registry.ts';
 
 type Step = Extract<TaskRequest, { task: string }>;
 type Start = Exclude<TaskRequest, Step>;
-type Started = MessageTask &
-  Readonly<{
-    isActive: () => boolean;
-    uses: readonly QueueUse[];
-    onIdle: () => void;
-    onEnded: () => Promise<void>;
-  }>;
 
 export const queueMessagesEndpoint = endpoint({
   role: 'decide',
@@ -62,17 +55,8 @@ function usesOf(body: Start): QueueUse[] {
   return 'to' in body ? [own, ['manage', body.to]] : [own];
 }
 
-const TASKS = new WeakMap<ServerContext['queueMessages'], RunningTasks<Started>>();
-
-function tasksOf({ queueMessages, clock }: ServerContext): RunningTasks<Started> {
-  const tasks = TASKS.get(queueMessages) ?? new RunningTasks(clock);
-  TASKS.set(queueMessages, tasks);
-  queueMessages.onEnded = () => tasks.close();
-  return tasks;
-}
-
-/** Changes nothing yet, so the request can be repeated, and both servers have the audit entry before any change. */
-function start(server: ServerContext, body: Start, operator: string): TaskResult {
+/** Changes no message yet, so the request can be repeated, and both servers have the audit entry before any change. */
+async function start(server: ServerContext, body: Start, operator: string): Promise<TaskResult> {
   const entry = auditEntry(body);
   const tally =
     entry.order === 'queue' ? server.queueMessages.startTally({ ...entry, by: operator }) : undefined;
@@ -92,10 +76,10 @@ function start(server: ServerContext, body: Start, operator: string): TaskResult
       why: text + (stopped === undefined ? '' : ` (${stopped.code})`),
     });
   };
-  const id = tasksOf(server).add(
+  const id = await addTask(
+    server,
     operator,
     {
-      isActive: server.queueMessages.whileActive(),
       onEnded,
       onIdle: () => {
         if (tally?.messages)
@@ -107,7 +91,7 @@ function start(server: ServerContext, body: Start, operator: string): TaskResult
       uses: usesOf(body),
       ...task,
     },
-    tally?.id,
+    tally,
   );
   const selector = 'selector' in body ? checkSelector(body.selector ?? '', 'queue') : null;
   const mistake = selector !== null && 'mistake' in selector ? selector.mistake : null;
@@ -128,8 +112,9 @@ async function proceed(
     requireUses(operator, task.uses);
     const part = type === 'stop' ? {} : await withCommitTimeout(server.clock, task.step(file));
     const hasEnded = type === 'stop' || part === 'unconfirmed' || task.isDone();
-    const [progress, isActive] = [task.progress(), task.isActive()];
+    const isActive = task.isActive();
     if (hasEnded) await tasks.end(id);
+    const progress = task.progress();
     if (part === 'unconfirmed') return unconfirmedResult();
     // A standby may replace its store, and a search would then seem complete.
     if (!isActive && progress.stopped === undefined) return null;
@@ -137,7 +122,7 @@ async function proceed(
   });
   if (result !== null) return result;
   const stopped = { code: 'LS_QUEUE_TASK', why: messageTaskErrors.LS_QUEUE_TASK() } as const;
-  const note = type === 'stop' ? server.queueMessages.interrupted(id) : null;
+  const note = type === 'stop' ? server.queueMessages.finalTally(id) : null;
   return note?.by === operator.name
     ? doneResult({ task: null, messages: note.messages, next: note.next, stopped })
     : failedResult(stopped.code, stopped.why);

@@ -331,6 +331,23 @@ test('single messages that a forward has set aside are queued again or removed',
   expect(api.events.at(-1)?.fields).toMatchObject({ why: 'remove cloud, dead letters 0 2' });
 });
 
+test('those that a forward has set aside are counted and chosen by conditions, or all are taken', async () => {
+  const { api, addForward, commit, fail, waitingIn } = await queueOperator();
+  addForward();
+  commit(...['a', 'b1', 'c', 'b2', 'b3'].map((text) => publish('plant/1', text)));
+  fail('forward/cloud', 0, 1, 2, 3, 4);
+  const command = (type: 'retry' | 'remove', more = {}) =>
+    api.request('POST /forward-queue', { type, name: 'cloud', ...more });
+  expect(await command('remove', { text: 'b', count: 2, dryRun: true })).toMatchObject({
+    messages: 2,
+    next: 4,
+  });
+  expect(await command('remove', { selector: 'a =' })).toMatchObject({ kind: 'refused' });
+  expect(await command('retry', { text: 'b', before: 4 })).toMatchObject({ messages: 2 });
+  expect(await command('remove')).toMatchObject({ messages: 3 });
+  expect([waitingIn('forward/cloud'), waitingIn('DLQ.forward/cloud')]).toEqual([['b1', 'b2'], []]);
+});
+
 test('queues that clients have created are listed, except temporary ones, and an operator can keep or delete them', async () => {
   const { commit, command, list } = await queueOperator();
   const owner = { container: 'shop', user: null };

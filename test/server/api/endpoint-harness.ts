@@ -35,6 +35,7 @@ export class EndpointHarness {
             command,
           ),
         endTally: async () => undefined,
+        whileActive: () => () => true,
       },
       problems: {
         since: {},

@@ -1,6 +1,7 @@
 /** Operators find, move, copy, delete, export and import messages in a simulated pair. Source: docs/operate/queue-messages.md. */
 import { expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
+import type { BodyOf } from '../../../src/cli/target-options.ts';
 import { DEAD_LETTER_SETTINGS, type Op } from '../../../src/core/broker/index.ts';
 import { toMqtt } from '../../../src/core/translation/index.ts';
 import { recordInterrupted } from '../../../src/server/api/message-audit.ts';
@@ -108,7 +109,7 @@ test('a search takes many turns and requests, and is one audit entry', async () 
 });
 
 test('a task changes nothing without a choice, after `stop`, or for another operator', async () => {
-  const { run, api, textsIn } = await operator(...sends('a', ['x']));
+  const { run, api, wait, textsIn } = await operator(...sends('a', ['x']));
   for (const [start, code] of [
     [{ type: 'delete', name: 'a' }, 'LS_QUEUE_CHOICE'],
     [{ type: 'move', name: 'a', to: 'a', all: true }, 'LS_QUEUE_CHOICE'],
@@ -118,10 +119,10 @@ test('a task changes nothing without a choice, after `stop`, or for another oper
     expect(await run(start)).toMatchObject({ code });
   const doubtful = { type: 'count', name: 'a', selector: 'n = 1 OR JMSRedelivered = TRUE' } as const;
   expect(await api().request('POST /queue-messages', doubtful)).toHaveProperty('warning');
-  const started = await api().request('POST /queue-messages', { type: 'delete', name: 'a', all: true });
+  const started = await wait(api().request('POST /queue-messages', { type: 'delete', name: 'a', all: true }));
   const task = required(started.kind === 'done' ? started.task : null, 'a task');
   const send = (type: 'continue' | 'stop', name: string) =>
-    api().request('POST /queue-messages', { type, task }, { principal: { name, role: 'decide' } });
+    wait(api().request('POST /queue-messages', { type, task }, { principal: { name, role: 'decide' } }));
   expect([
     await send('continue', 'bob'),
     await send('stop', 'ann'),
@@ -222,7 +223,7 @@ test.each(['crash', 'switchover'] as const)(
 
 test('a command whose operator has gone is recorded with what it has done', async () => {
   const { pair, api, wait, audit } = await operator(...sends('a', numbered(1_000)));
-  const started = await api().request('POST /queue-messages', { type: 'delete', name: 'a', all: true });
+  const started = await wait(api().request('POST /queue-messages', { type: 'delete', name: 'a', all: true }));
   const task = required(started.kind === 'done' ? started.task : null, 'a task');
   await wait(api().request('POST /queue-messages', { type: 'continue', task }));
   await pair.run(5_000);
@@ -375,4 +376,62 @@ test('each handwritten message gets its own ID', async () => {
   await run({ type: 'import', name: 'a' }, fileOf(['x', 'x']));
   const { text } = await run({ type: 'export', name: 'a' });
   expect(new Set(text.match(/"messageId":"[^"]+"/g)).size).toBe(2);
+});
+
+/** Starts a command for the queue `a` as a task. The queue has 200 dead letters. */
+async function commandTask(body: BodyOf<'POST /declared-queues'>) {
+  const all = await operator(...sends('a', numbered(200)));
+  const { api, wait, run, pair } = all;
+  await run({ type: 'move', name: 'a', to: 'DLQ.a', all: true });
+  const { task } = (await wait(
+    api().request('POST /declared-queues', body, { query: new URLSearchParams('task=yes') }),
+  )) as { task: string };
+  const step = (type: 'continue' | 'stop', more = {}) =>
+    api().request('POST /queue-messages', { type, task }, more);
+  return { ...all, step, done: () => 200 - Number(pair.lengthOf('DLQ.a') ?? 0) };
+}
+
+test.each([
+  ['return', 'nothing'],
+  ['return', 'some'],
+  ['return', 'all'],
+  ['purge', 'nothing'],
+  ['purge', 'all'],
+  ['delete', 'all'],
+] as const)('the next active server knows the count of a %s that has done %s', async (type, part) => {
+  const { pair, step, wait, done } = await commandTask({
+    type,
+    name: 'a',
+    ...(type === 'purge' && { deadLetters: true, raiseFormat: true }),
+  });
+  if (part !== 'nothing') void step('continue');
+  await pair.until(() => done() >= { nothing: 0, some: 10, all: 200 }[part], 5_000);
+  if (part === 'all') await wait(step('continue'));
+  await pair.takeOver('crash');
+  await pair.commit();
+  expect([done() > 0, done() < 200]).toEqual([part !== 'nothing', part !== 'all']);
+  expect(await wait(step('stop'))).toMatchObject({ kind: 'done', messages: done() });
+});
+
+test('a return ends at `stop` with its count, and only its operator can continue it', async () => {
+  const { pair, step, wait, done, audit } = await commandTask({ type: 'return', name: 'a' });
+  expect(await wait(step('continue', { principal: { name: 'bob', role: 'decide' } }))).toMatchObject({
+    kind: 'failed',
+  });
+  expect(done()).toBe(0);
+  await wait(step('continue'));
+  const last = await wait(step('stop'));
+  await pair.clock.runUntil(() => false, 5_000);
+  expect(done()).toBeLessThan(200);
+  expect(last).toMatchObject({ messages: done(), task: null });
+  expect(audit.at(-1)).toMatch(`return a; stopped: ${done()} messages`);
+});
+
+test('a task that needs the role ends when its operator has lost the role', async () => {
+  const { step, wait, done } = await commandTask({ type: 'delete', name: 'a' });
+  const principal = { name: 'ann', role: 'look', grants: { manage: ['*'] } };
+  expect(await wait(step('continue', { principal }).catch((error: unknown) => error))).toMatchObject({
+    code: 'LS_ADMIN_ROLE',
+  });
+  expect(done()).toBe(0);
 });

@@ -43,6 +43,8 @@ export class ManualProposals implements Proposals {
   /** The committed operations, in order. */
   readonly bodies: Buffer[] = [];
   #pending: { op: Op; done: ((outcome: OpOutcome) => void) | null }[] = [];
+  /** Proposals that wait for an exclusive one. */
+  #held: (() => void)[] | null = null;
   applied: () => void = () => undefined;
   /** Commits automatically, by default at the end of the turn. */
   isImmediate = false;
@@ -58,6 +60,7 @@ export class ManualProposals implements Proposals {
   }
 
   propose(op: Op, done: ((outcome: OpOutcome) => void) | null): void {
+    if (this.#held !== null) return void this.#held.push(() => this.propose(op, done));
     this.#pending.push({ op, done });
     if (this.isImmediate && this.#pending.length === 1) this.later(() => this.commitOnce());
   }
@@ -76,11 +79,15 @@ export class ManualProposals implements Proposals {
 
   /** Holds nothing back, but waits for a moment at which nothing is pending. */
   proposeExclusive(decide: () => readonly Op[], done: () => void): void {
+    if (this.#held !== null) return void this.#held.push(() => this.proposeExclusive(decide, done));
+    const held: (() => void)[] = [];
     this.propose({ type: 'barrier' }, () => {
-      if (this.#pending.length > 0) return this.proposeExclusive(decide, done);
+      this.#held = null;
       for (const op of decide()) this.propose(op, null);
       this.propose({ type: 'barrier' }, done);
+      for (const propose of held) propose();
     });
+    this.#held = held;
   }
 
   flushPending(): void {
@@ -140,6 +147,7 @@ export class ManualProposals implements Proposals {
 
   /** The server is no longer active, and nobody gets an answer. */
   forget(): void {
+    this.#held = null;
     this.#pending = [];
   }
 }

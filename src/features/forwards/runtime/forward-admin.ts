@@ -1,13 +1,5 @@
 /** The administration of forwards: lists them for operators, and runs their commands. */
-import {
-  DEAD_LETTER_SETTINGS,
-  deadLetterQueueOf,
-  sourceQueueOf,
-  type MessageQueue,
-  type Op,
-  type QueuedMessage,
-  type DeclaredQueueView,
-} from '../../../core/broker/index.ts';
+import { deadLetterQueueOf, type Op } from '../../../core/broker/index.ts';
 import {
   destinationKindOf,
   fetchQueueOf,
@@ -17,31 +9,14 @@ import {
 } from '../core/index.ts';
 import type { Forward } from '../options.ts';
 import type { ForwardTarget, ConnectionTestResult } from '../ports.ts';
-import {
-  MessageChange,
-  MessageSearch,
-  type DropTotals,
-  type MessageTally,
-} from '../../../runtime/queues/index.ts';
-import type {
-  ForwardStatus,
-  ForwardState,
-  MoveResult,
-  StandbyForwardsReport,
-  RefusalReason,
-} from './forward-status.ts';
+import type { DropTotals, MessageTally } from '../../../runtime/queues/index.ts';
+import type { ForwardStatus, ForwardState, StandbyForwardsReport, RefusalReason } from './forward-status.ts';
 import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardManager } from './forward-manager.ts';
 import { testAmqpConnection } from './amqp/test-connection.ts';
 import { testMqttConnection } from './mqtt/test-connection.ts';
 import { backlogOf, deadLetterOwnerOf, queueReadBy } from './shown-queues.ts';
-
-/** Number of messages that one operation moves. */
-const BATCH_MAX = 1_000;
-/** Upper limit of the bytes that are added to a dead letter, without the name of its queue. */
-const DEAD_LETTER_BYTES = 128;
-
-const NOTHING_MOVED: MoveResult = { messages: 0, isFull: false };
+import { skipMessages, type SkipChoice, type SkipControl, type SkipResult } from './skip-messages.ts';
 
 const NOT_ACTIVE = 'this server is not active';
 
@@ -102,97 +77,42 @@ export class ForwardAdmin {
     return null;
   }
 
-  /** Sets the oldest messages aside: those that arrived before `before`, or `count`. */
-  async skip(
-    name: string,
-    what: Readonly<{ before: number } | { count: number }>,
-    tally?: MessageTally,
-  ): Promise<MoveResult> {
-    const { deps, running, skipping, sources } = this.#forwards;
-    const forwarder = running.get(name);
+  /** Sets queued messages aside. */
+  async skip(name: string, choice: SkipChoice, control: SkipControl = {}): Promise<SkipResult> {
+    const { deps, context, running, skipping, sources } = this.#forwards;
     const { broker } = deps;
     const backlog = backlogOf(broker, deps.forwards(), name);
-    if (forwarder === undefined || backlog === null) return NOTHING_MOVED;
-    const deadLetters = broker.queues.get(deadLetterQueueOf(backlog.name));
+    if (!running.has(name) || backlog === null) return { messages: 0, isFull: false };
+    const reserve = (number: number): boolean =>
+      backlog.settings.readers === 'server' ||
+      sources.get(name)?.holds(number) === true ||
+      broker.groupDispatch.withdraw(backlog.name, number);
     // A link must not send what is about to leave the queue.
     skipping.add(name);
-    forwarder.pause();
-    const why = 'an operator skipped it';
-    const fail = { type: 'fail', name: backlog.name, why, isFinal: true, at: this.#now() } as const;
-    const { bounds } = deadLetters?.settings ?? DEAD_LETTER_SETTINGS;
-    const space = {
-      messages: bounds.messages - (deadLetters?.queue.length ?? 0),
-      bytes: bounds.bytes - (deadLetters?.queue.bytes ?? 0),
-    };
-    const hasSpace = (): boolean => space.messages >= 0 && space.bytes >= 0;
-    const messages = await this.#inBatches(
-      backlog.queue,
-      ({ number, message }, done) => {
-        if ('count' in what ? done >= what.count : (message.arrivedAt ?? Infinity) >= what.before)
-          return false;
-        space.messages -= 1;
-        space.bytes -= message.bytes + DEAD_LETTER_BYTES + Buffer.byteLength(fail.name);
-        if (!hasSpace() || backlog.settings.readers === 'server') return hasSpace();
-        // Other consumers keep the messages that they have.
-        return (
-          sources.get(name)?.holds(number) === true ||
-          broker.groupDispatch.withdraw(backlog.name, number) ||
-          'pass'
-        );
-      },
-      (numbers) => ({ ...fail, numbers }),
-      tally,
-    );
-    skipping.delete(name);
-    if (this.#forwards.isServing) sources.update();
-    running.get(name)?.resume();
-    return { messages, isFull: !hasSpace() };
-  }
-
-  /** Requeues the messages that were set aside. */
-  async requeueDeadLetters(name: string, tally?: MessageTally): Promise<MoveResult> {
-    const { context } = this.#forwards;
-    const deadLetters = this.#deadLetters(name);
-    if (deadLetters === null) return NOTHING_MOVED;
-    const commit = (decide: () => readonly Op[]): Promise<boolean> =>
-      new Promise((resolve) => context.proposeExclusive(decide, () => resolve(true)));
-    const move = new MessageChange(
-      // Like the other commands here, it never resolves if this server stops being active.
-      { context, commit, isActive: () => true },
-      { type: 'move', to: sourceQueueOf(deadLetters.name) },
-      new MessageSearch(context, { queue: deadLetters.name }),
-      tally,
-    );
-    while (!move.isDone) await move.step();
-    return { messages: move.messages, isFull: move.obstacle !== null, ...move.heldReport };
-  }
-
-  /** Removes the messages that were set aside. Returns how many. */
-  async removeDeadLetters(name: string, tally?: MessageTally): Promise<number> {
-    const deadLetters = this.#deadLetters(name);
-    if (deadLetters === null) return 0;
-    const { queue, opId: group } = deadLetters;
-    return this.#inBatches(
-      queue,
-      () => true,
-      (numbers) => ({ type: 'settleShared', group, numbers }),
-      tally,
-    );
+    running.get(name)?.pause();
+    try {
+      return await skipMessages({ context, name: backlog.name, reserve }, choice, control);
+    } finally {
+      skipping.delete(name);
+      if (this.#forwards.isServing) sources.update();
+      running.get(name)?.resume();
+    }
   }
 
   /** Removes the queue of a forward that no profile names, and the messages that were set aside. */
   async end(name: string, tally?: MessageTally): Promise<RefusalReason> {
-    const { deps, isServing, running } = this.#forwards;
+    const { deps, context, isServing, running } = this.#forwards;
     if (Object.hasOwn(deps.forwards(), name))
       return `forward ${name} is in the profile. Remove it there, and run \`lockstep apply\` first`;
     if (!isServing) return NOT_ACTIVE;
     if (running.has(name)) return `forward ${name} is still stopping. Try again in a few seconds`;
     if (deps.broker.queues.get(forwardQueueName(name)) === null) return `there is no forward ${name}`;
     const queues = [deadLetterQueueOf(forwardQueueName(name)), forwardQueueName(name)];
-    for (const { queue } of queues.flatMap((one) => deps.broker.queues.get(one) ?? []))
-      for (const op of tally?.add(queue.length, queue.since(0)) ?? []) void this.#commit(op);
-    // Both are proposed in this turn, so that they come before the queues of a new forward with this name.
-    await Promise.all(queues.map((queue) => this.#commit({ type: 'endQueue', name: queue })));
+    const ends = queues.map((queue): Op => ({ type: 'endQueue', name: queue }));
+    // They are proposed in this turn, so that they come before the queues of a new forward with this name.
+    await new Promise<void>((resolve) =>
+      context.proposeExclusive(() => [...(tally?.addQueues(queues) ?? []), ...ends], resolve),
+    );
     for (const queue of queues) this.#drops.forget(queue);
     this.#forwards.metadataOf(name).delete();
     return null;
@@ -316,44 +236,6 @@ export class ForwardAdmin {
     const { running, sources } = this.#forwards;
     const { forward, health } = running.get(name) ?? {};
     return onlyFetches(forward) && health?.isConnected === true ? health.refusal : sources.failureOf(name);
-  }
-
-  /** Null if there is none, or if this server is not active. */
-  #deadLetters(name: string): DeclaredQueueView | null {
-    const { deps, isServing } = this.#forwards;
-    const owner = deadLetterOwnerOf(deps.broker, deps.forwards(), name);
-    return isServing ? deps.broker.queues.get(deadLetterQueueOf(owner)) : null;
-  }
-
-  /**
-   * Takes the oldest messages out of a queue, some at a time, because there may be millions. `shouldTake` gets the
-   * number of those before; with `pass`, the message stays and the next one is checked. Returns how many there were.
-   */
-  async #inBatches(
-    queue: MessageQueue,
-    shouldTake: (queued: QueuedMessage, before: number) => boolean | 'pass',
-    opFor: (numbers: readonly number[]) => Op,
-    tally?: MessageTally,
-  ): Promise<number> {
-    let [done, from] = [0, 0];
-    for (;;) {
-      const numbers: number[] = [];
-      let checked = 0;
-      for (const queued of queue.since(from)) {
-        const answer = checked < BATCH_MAX && shouldTake(queued, done + numbers.length);
-        if (answer === false) break;
-        if (answer === true) numbers.push(queued.number);
-        [checked, from] = [checked + 1, queued.number + 1];
-      }
-      if (checked === 0) return done;
-      for (const op of tally?.addNumbers(queue, numbers) ?? []) void this.#commit(op);
-      await this.#commit(opFor(numbers));
-      done += numbers.length;
-    }
-  }
-
-  #commit(op: Op): Promise<unknown> {
-    return new Promise((resolve) => this.#forwards.context.propose(op, resolve));
   }
 
   #whyNotRunning(name: string): string {

@@ -56,9 +56,6 @@ export type StandbyForwardsReport = Readonly<{
 /** Null: done. Otherwise the reason why it was refused. */
 export type RefusalReason = string | null;
 
-/** How many messages were moved. `isFull`: the others stay where they are, because there is no space for them. */
-export type MoveResult = Readonly<{ messages: number; isFull: boolean }>;
-
 /** A forward is not left over for certain while the servers have different `forwards`, so nobody is told to remove it. */
 export const withOtherProfile = (status: ForwardStatus, profilesDiffer: () => boolean): ForwardStatus =>
   status.state === 'leftOver' && profilesDiffer()

@@ -2,9 +2,6 @@
 import * as z from 'zod';
 import { AdminError, adminErrors, listOf, resultSchema, timestamp } from '../../../admin/index.ts';
 import { turnsOf } from '../../../base/index.ts';
-import { deadLetterQueueOf } from '../../../core/broker/index.ts';
-import type { MessageTally } from '../../../runtime/queues/index.ts';
-import { withTally } from '../../../server/api/message-audit.ts';
 import { seesPreviews } from '../../../server/api/visibility.ts';
 import { addressOrigin } from '../core/index.ts';
 import { serves } from '../../../core/pair/index.ts';
@@ -18,13 +15,6 @@ import {
   DEAD_LETTERS_SHOWN_MAX,
   listDeadLetters,
 } from '../../../server/api/dead-letters.ts';
-import { discardDeadLetters, inTurn, returnDeadLetters } from '../../../server/api/dead-letter-commands.ts';
-import {
-  heldShape,
-  messageNumbersSchema,
-  missingNumbersSchema,
-  numbersText,
-} from '../../../server/api/queue-command-schema.ts';
 import { doneResult, endpoint, refusedResult } from '../../../server/api/admin-endpoint.ts';
 import {
   fillSchema,
@@ -181,107 +171,8 @@ export const forwardCommandEndpoint = endpoint({
   },
 });
 
-const queueCommandSchema = z.discriminatedUnion('type', [
-  z.strictObject({
-    type: z.literal('skip'),
-    name: z.string(),
-    oldest: z
-      .union([z.strictObject({ before: timestamp }), z.strictObject({ count: z.int().min(1) })])
-      .describe('The oldest messages to set aside: those that arrived before a time, or a given number.'),
-  }),
-  z.strictObject({
-    type: z.enum(['retry', 'remove']),
-    name: z.string(),
-    numbers: messageNumbersSchema.optional(),
-  }),
-  z.strictObject({ type: z.literal('end'), name: z.string() }),
-]);
-type QueueCommand = z.infer<typeof queueCommandSchema>;
-
-export const forwardQueueEndpoint = endpoint({
-  role: 'decide',
-  meaning:
-    'Sets queued messages of a forward aside (`skip`), sends those that were set aside again (`retry`) or removes them (`remove`), or removes the queue of a forward that is no longer in any profile, with the messages that were set aside (`end`).',
-  requestSchema: queueCommandSchema,
-  expectedBody: 'a command for the messages of a forward',
-  responseSchema: resultSchema({
-    messages: z.number().describe('Number of messages affected.'),
-    aside: z.number().optional().describe('For `end`: how many of them had been set aside.'),
-    isFull: z
-      .boolean()
-      .optional()
-      .describe('True if the other messages stay where they were, because there is no space for them.'),
-    missing: missingNumbersSchema,
-    ...heldShape,
-  }),
-  needsActive: () => true,
-  handle: (server, body, { principal }) => {
-    const why = `${body.type} ${body.name}${detailText(body)}`;
-    return withTally(server, { order: 'forward', why }, principal.name, (tally) =>
-      changeQueue(server, body, tally),
-    );
-  },
-});
-
-function detailText(body: QueueCommand): string {
-  if (body.type !== 'skip') return 'numbers' in body ? numbersText(body.numbers) : '';
-  return 'count' in body.oldest
-    ? `, count ${body.oldest.count}`
-    : `, before ${new Date(body.oldest.before).toJSON()}`;
-}
-
-async function changeQueue(server: ServerContext, body: QueueCommand, tally: MessageTally) {
-  const { forwards, clock } = server;
-  const { name } = body;
-  const status = forwards.list().find((one) => one.name === name);
-  if (status === undefined) return refusedBy(noSuchForward(name));
-  if (body.type === 'end') {
-    server.dropMonitor.flush(forwardQueueName(name));
-    const refusal = await withCommitTimeout(clock, forwards.end(name, tally));
-    if (refusal === 'unconfirmed') return unconfirmedResult();
-    const { waiting, aside } = status;
-    return refusal === null ? doneResult({ messages: waiting + aside, aside }) : refusedBy(refusal);
-  }
-  const queue = ownerOf(server, name);
-  if (body.type !== 'skip' && body.numbers !== undefined) {
-    const [command, numbers] = [body.type === 'retry' ? returnDeadLetters : discardDeadLetters, body.numbers];
-    return inTurn(server, queue, () => command(server, queue, numbers, tally));
-  }
-  const moved = await whileMoving(
-    server,
-    name,
-    body.type === 'skip'
-      ? forwards.skip(name, body.oldest, tally)
-      : body.type === 'retry'
-        ? forwards.requeueDeadLetters(name, tally)
-        : forwards.removeDeadLetters(name, tally).then((messages) => ({ messages, isFull: false })),
-  );
-  if (moved === 'unconfirmed') return unconfirmedResult();
-  if (body.type === 'remove') server.drops.countPurged(deadLetterQueueOf(queue), moved.messages);
-  return doneResult(moved);
-}
-
-/** Waits as long as the dead letters of the forward change, because millions of messages take many commits. */
-async function whileMoving<T>(
-  server: ServerContext,
-  name: string,
-  work: Promise<T>,
-): Promise<T | 'unconfirmed'> {
-  const { broker, pair, clock } = server;
-  const progress = (): string => {
-    const letters = broker.queues.get(deadLetterQueueOf(ownerOf(server, name)))?.queue;
-    return `${letters?.next ?? 0} ${letters?.length ?? 0}`;
-  };
-  for (;;) {
-    const before = progress();
-    const result = await withCommitTimeout(clock, work);
-    if (result !== 'unconfirmed' || !pair.takesClients || progress() === before) return result;
-  }
-}
-
-const ownerOf = ({ broker, profile }: ServerContext, name: string): string =>
+export const ownerOf = ({ broker, profile }: ServerContext, name: string): string =>
   deadLetterOwnerOf(broker, profile.forwards, name);
 
-const noSuchForward = (name: string): string => `there is no forward ${name}`;
-
-const refusedBy = (why: string) => refusedResult('LS_FORWARD_ORDER', forwardApiErrors.LS_FORWARD_ORDER(why));
+export const refusedBy = (why: string) =>
+  refusedResult('LS_FORWARD_ORDER', forwardApiErrors.LS_FORWARD_ORDER(why));

@@ -38,7 +38,7 @@ export type TaskHost = Readonly<{
   /** As `proposeExclusive`. Resolves with false if the server stops being active first. */
   commit: (decide: () => readonly Op[]) => Promise<boolean>;
   /** Counts deleted messages. */
-  drops?: Pick<DropTotals, 'countPurged'>;
+  drops: Pick<DropTotals, 'countPurged'>;
 }>;
 
 const BATCH_BYTES = 1024 * 1024;

@@ -4,15 +4,17 @@ import { batchLimit, BatchTarget, entering, leaving, sizeOf, type Obstacle, type
 import type { MessageSearch } from './message-search.ts';
 import type { MessageTally } from './message-tally.ts';
 
-/** `to`: the name of a declared queue, or of its dead letters. */
-export type ChangeAction = Readonly<{ type: 'move' | 'copy'; to: string } | { type: 'delete' }>;
+/** `to`: the name of a declared queue, or of its dead letters. `includesHeld`: also those that a consumer holds. */
+export type ChangeAction = Readonly<
+  { type: 'move' | 'copy'; to: string } | { type: 'delete'; includesHeld?: true }
+>;
 
 /** `content`: null if it is deleted. */
 type Chosen = Readonly<{ number: number; content: MessageContent | null }>;
 
 /** The cost of a message that is far from the previous one, whose page may have to be read again. */
 const PAGE_STEPS = 32;
-const HELD_NUMBERS_MAX = 100;
+export const HELD_NUMBERS_MAX = 100;
 
 export class MessageChange {
   readonly search: MessageSearch;
@@ -62,7 +64,7 @@ export class MessageChange {
     this.next = next;
     this.messages += taken.length;
     if (this.#action.type !== 'delete' || taken.length === 0 || !host.isActive()) return;
-    host.drops?.countPurged(search.name, taken.length);
+    host.drops.countPurged(search.name, taken.length);
     // Both servers have the new total before the operator has the result.
     if (this.isDone) await host.commit(() => []);
   }
@@ -99,7 +101,7 @@ export class MessageChange {
         stoppedAt = number;
         break;
       }
-      if (isCopy || broker.groupDispatch.withdraw(name, number)) {
+      if (isCopy || 'includesHeld' in action || broker.groupDispatch.withdraw(name, number)) {
         if (content !== null) target?.add(content);
         taken.push(number);
       } else if ((this.held += 1) <= HELD_NUMBERS_MAX) this.heldNumbers.push(number);

@@ -22,9 +22,13 @@ const NOTE_MS = 90 * 86_400_000;
 
 /** The fields of the command's event. */
 export type TalliedCommand = Readonly<{ order: string; why: string; by: string }>;
-/** `next`: the number after that of the last message. */
-export type TallyNote = TalliedCommand & Readonly<{ text: string; messages: number; next: number }>;
-type Deps = Readonly<{ broker: Pick<Broker, 'headers'>; metadata: Pick<ReplicatedMetadata, 'operation'> }>;
+/** `next`: the number after that of the last message. `isRecorded`: the command has ended, and has its event. */
+export type TallyNote = TalliedCommand &
+  Readonly<{ text: string; messages: number; next: number; isRecorded?: true }>;
+type Deps = Readonly<{
+  broker: Pick<Broker, 'headers' | 'queues'>;
+  metadata: Pick<ReplicatedMetadata, 'operation'>;
+}>;
 
 export class MessageTally {
   readonly id: string;
@@ -51,11 +55,24 @@ export class MessageTally {
       if (this.#ids.length >= IDS_MAX || this.#readBytes >= READ_BYTES_MAX) break;
       if (queued !== null) this.#ids.push(this.#idOf(queued));
     }
+    return this.noteOps(next);
+  }
+
+  /** Returns the operations that store the tally so far. */
+  noteOps(next = 0): Op[] {
     const note: TallyNote = { ...this.command, text: this.text(), messages: this.messages, next };
     return [this.#deps.metadata.operation(this.note, JSON.stringify(note), NOTE_MS)];
   }
 
-  /** The same for some messages of a queue. */
+  /** As `add`, for all messages of these queues. */
+  addQueues(names: readonly string[]): Op[] {
+    return names.flatMap((name) => {
+      const queue = this.#deps.broker.queues.get(name)?.queue;
+      return queue === undefined ? [] : this.add(queue.length, queue.since(0));
+    });
+  }
+
+  /** As `add`, for some messages of a queue. */
   addNumbers(
     queue: Readonly<{ get(number: number): QueuedMessage | null }>,
     numbers: readonly number[],

@@ -10,8 +10,10 @@ import { MessageTally, TALLY_NOTES, type TalliedCommand, type TallyNote } from '
 
 /** How long a batch waits while clients are slowed down, and how often it checks. */
 const [WAIT_MS_MAX, CHECK_MS] = [1_000, 5] as const;
+/** The count of an ended command stays this long, for a caller that did not get the response. */
+const ENDED_NOTE_MS = 10 * 60_000;
 
-type Deps = Required<Pick<ImportHost, 'drops' | 'admission'>> &
+type Deps = Pick<ImportHost, 'drops' | 'admission'> &
   Readonly<{ metadata: Pick<ReplicatedMetadata, 'read' | 'operation' | 'namesBelow'> }>;
 
 export class QueueMessages implements BrokerPlugin {
@@ -21,8 +23,6 @@ export class QueueMessages implements BrokerPlugin {
   onInterrupted: ((note: TallyNote) => Promise<void>) | null = null;
   /** The notes of the commands since this server became active. */
   readonly #tallies = new Set<string>();
-  /** The notes that this server has found when it became active, by their IDs. */
-  readonly #interrupted = new Map<string, string>();
   readonly #context: ConnectionContext;
   readonly #deps: Deps;
   /** Gives up waiting for each commit. A new set each time this server becomes active; null while it is not. */
@@ -36,7 +36,6 @@ export class QueueMessages implements BrokerPlugin {
   begin(): void {
     this.#pending = new Set();
     this.#tallies.clear();
-    this.#interrupted.clear();
   }
 
   claimed(): void {
@@ -62,17 +61,26 @@ export class QueueMessages implements BrokerPlugin {
     return tally;
   }
 
+  async storeTally(tally: MessageTally): Promise<void> {
+    await this.#commit(() => tally.noteOps(), this.whileActive());
+  }
+
   /** Call this when both servers have the command's event. */
-  async endTally({ note, messages }: MessageTally): Promise<void> {
-    if (messages > 0 && this.#tallies.has(note)) await this.#removeNote(note);
+  async endTally({ id, note, messages }: MessageTally): Promise<void> {
+    if (this.#tallies.has(note) && (messages > 0 || this.committed(id) !== null))
+      await this.#markRecorded(id);
     this.#tallies.delete(note);
   }
 
-  /** Returns what a command of the previous active server had committed. Null if nothing, or if it had ended. */
-  interrupted(id: string): TallyNote | null {
-    if (this.#pending === null || this.#tallies.has(TALLY_NOTES + id)) return null;
-    const text = this.#interrupted.get(id) ?? this.#deps.metadata.read(TALLY_NOTES + id);
+  /** Returns what a command has committed so far; null if that is not known. */
+  committed(id: string): TallyNote | null {
+    const text = this.#deps.metadata.read(TALLY_NOTES + id);
     return text === null ? null : (JSON.parse(text) as TallyNote); // Written by `MessageTally`.
+  }
+
+  /** The same, but only if the command has ended, on either server. */
+  finalTally(id: string): TallyNote | null {
+    return this.#pending === null || this.#tallies.has(TALLY_NOTES + id) ? null : this.committed(id);
   }
 
   search(choice: MessageChoice): MessageSearch {
@@ -95,16 +103,20 @@ export class QueueMessages implements BrokerPlugin {
   async #reportInterrupted(report: (note: TallyNote) => Promise<void>): Promise<void> {
     const [{ metadata }, isActive] = [this.#deps, this.whileActive()];
     for (const id of await metadata.namesBelow(TALLY_NOTES)) {
-      const note = this.interrupted(id);
-      if (note === null || !isActive()) continue;
-      this.#interrupted.set(id, JSON.stringify(note));
+      const note = this.finalTally(id);
+      if (note === null || note.isRecorded === true || !isActive()) continue;
       await report(note);
-      await this.#removeNote(TALLY_NOTES + id);
+      await this.#markRecorded(id);
     }
   }
 
-  #removeNote(note: string): Promise<boolean> {
-    return this.#commit(() => [this.#deps.metadata.operation(note, '', null)], this.whileActive());
+  #markRecorded(id: string): Promise<boolean> {
+    return this.#commit(() => {
+      const note = this.committed(id);
+      if (note === null) return [];
+      const ended: TallyNote = { ...note, why: '', text: '', isRecorded: true };
+      return [this.#deps.metadata.operation(TALLY_NOTES + id, JSON.stringify(ended), ENDED_NOTE_MS)];
+    }, this.whileActive());
   }
 
   #host(): ImportHost {

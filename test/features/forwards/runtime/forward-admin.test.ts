@@ -39,27 +39,91 @@ test('the oldest messages are skipped, and sent again later', async () => {
   const before = pair.serving.connections.now();
   publishAll(pair, numbered(1_000, 1_500));
   await clock.run(1_000);
-  expect(await now(clock, pair.admin.skip('far', { before }))).toEqual({ messages: 1_500, isFull: false });
+  expect(await now(clock, pair.admin.skip('far', { until: before }))).toEqual({
+    messages: 1_500,
+    isFull: false,
+  });
   expect(await now(clock, pair.admin.skip('far', { count: 500 }))).toMatchObject({ messages: 500 });
   remote.isReachable = true;
   await clock.run(2 * MINUTE_MS);
   expect(remote.published).toEqual(numbered(500, 2_000));
-  expect(await now(clock, pair.admin.requeueDeadLetters('far'))).toMatchObject({ messages: 2_000 });
+  expect(await now(clock, pair.returnDeadLetters())).toBe(2_000);
   await clock.run(MINUTE_MS);
   expect([remote.published.slice(500), pair.aside()]).toEqual([numbered(2_000), []]);
 });
 
-test('refused messages that are sent again and refused again are set aside once more, or removed', async () => {
+test.each(['1', '2'] as const)(
+  'messages in the middle are skipped while others are in flight, and the rest arrives in order with QoS %s',
+  async (qos) => {
+    const { clock, remote, pair } = await forwardHarness({
+      mqtt: { qos },
+      inFlightMax: 20,
+      isInFlightMaxSet: true,
+    });
+    await clock.run(1_000);
+    remote.ackDelayMs = 2_000;
+    const all = numbered(100);
+    publishAll(pair, all);
+    await clock.run(100);
+    expect(await now(clock, pair.admin.skip('far', { text: '7', from: 10, count: 3 }))).toMatchObject({
+      messages: 3,
+    });
+    expect(await now(clock, pair.admin.skip('far', { numbers: [99, 27] }))).toMatchObject({
+      messages: 1,
+      missing: [27],
+    });
+    const skipped = [17, 27, 37, 99].map((n) => all[n]);
+    await pair.failOver();
+    await clock.run(2 * MINUTE_MS);
+    expect([pair.aside(), pair.waiting()]).toEqual([skipped, 0]);
+    const arrived = qos === '2' ? remote.published : [...new Set(remote.published)];
+    expect(arrived).toEqual(all.filter((one) => !skipped.includes(one)));
+  },
+);
+
+test(
+  'after a long skip in the middle, two messages with the same packet ID both arrive once',
+  { tags: ['slow'] },
+  async () => {
+    const { clock, remote, pair } = await forwardHarness(
+      { mqtt: { qos: '2' } },
+      (far) => (far.isReachable = false),
+    );
+    publishAll(pair, numbered(65_560));
+    await clock.run(1_000);
+    await now(clock, pair.admin.skip('far', { from: 10, before: 65_540 }));
+    [remote.isReachable, remote.ackDelayMs] = [true, 100];
+    await clock.run(2 * MINUTE_MS);
+    expect(remote.published).toEqual([...numbered(10), ...numbered(20, 65_540)]);
+  },
+);
+
+test('a skip that is stopped counts what it has set aside, and the forward goes on', async () => {
+  const { clock, remote, pair } = await forwardHarness({}, (far) => (far.isReachable = false));
+  publishAll(pair, numbered(3_000));
+  await clock.run(1_000);
+  const { messages } = await now(
+    clock,
+    pair.admin.skip('far', { count: 3_000 }, { mayContinue: () => pair.waiting() === 3_000 }),
+  );
+  remote.isReachable = true;
+  await clock.run(2 * MINUTE_MS);
+  expect(messages).toBeLessThan(3_000);
+  expect([pair.aside(), remote.published]).toEqual([
+    numbered(messages),
+    numbered(3_000 - messages, messages),
+  ]);
+});
+
+test('refused messages that are sent again and refused again are set aside once more', async () => {
   const { clock, remote, pair } = await forwardHarness();
   remote.onPublish = ({ topic }) => (topic === 'plant/bad' ? REASON.notAuthorized : REASON.success);
   publishAll(pair, ['plant/bad=x', ...numbered(2)]);
   await clock.run(1_000);
-  expect(await now(clock, pair.admin.requeueDeadLetters('far'))).toMatchObject({ messages: 1 });
+  expect(await now(clock, pair.returnDeadLetters())).toBe(1);
   publishAll(pair, numbered(2, 2));
   await clock.run(1_000);
   expect(pair.aside()).toEqual(['plant/bad=x']);
-  expect(await now(clock, pair.admin.removeDeadLetters('far'))).toBe(1);
-  expect([pair.aside(), pair.waiting()]).toEqual([[], 0]);
 });
 
 test('a forward that is not in the profile any more keeps its messages until an operator ends it', async () => {

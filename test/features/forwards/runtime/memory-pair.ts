@@ -8,6 +8,7 @@ import {
   NO_PROPERTIES,
   plainSubscription,
   type MessageContent,
+  type Op,
 } from '../../../../src/core/broker/index.ts';
 import type { Forward } from '../../../../src/features/forwards/options.ts';
 import type { Forwarding } from '../../../../src/features/forwards/ports.ts';
@@ -19,7 +20,13 @@ import {
   forwardQueues,
 } from '../../../../src/features/forwards/runtime/index.ts';
 import { ReplicatedMetadata } from '../../../../src/runtime/metadata/index.ts';
-import { QueueDeclarer, DropTotals, ForwardIntake } from '../../../../src/runtime/queues/index.ts';
+import {
+  QueueDeclarer,
+  DropTotals,
+  ForwardIntake,
+  MessageSearch,
+} from '../../../../src/runtime/queues/index.ts';
+import { MessageChange } from '../../../../src/runtime/queues/messages/message-change.ts';
 import { defaultAmqp } from '../../../../src/verify/simulator/pair/sim-pair.ts';
 import type { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { open as openSession } from '../../../support/memory/broker-harness.ts';
@@ -92,6 +99,20 @@ export class MemoryPair {
 
   get admin(): ForwardAdmin {
     return new ForwardAdmin(this.forwards, this.drops, () => null);
+  }
+
+  /** Returns the dead letters of this queue to it, as an operator's command does. Resolves with their number. */
+  async returnDeadLetters(queue = 'forward/far'): Promise<number> {
+    const { context } = this.forwards;
+    const commit = (decide: () => readonly Op[]): Promise<boolean> =>
+      new Promise((resolve) => context.proposeExclusive(decide, () => resolve(true)));
+    const move = new MessageChange(
+      { context, commit, drops: this.drops, isActive: () => true },
+      { type: 'move', to: queue },
+      new MessageSearch(context, { queue: `DLQ.${queue}` }),
+    );
+    while (!move.isDone) await move.step();
+    return move.messages;
   }
 
   /** What an operator sees and does at the standby. */

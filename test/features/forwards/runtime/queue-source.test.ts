@@ -216,7 +216,7 @@ test.each([
   await run(MINUTE_MS);
   expect([far.rows, queued(), status()?.aside]).toEqual([['good'], [], bad.length]);
   expect(reasons()).toEqual(bad.map(() => 'forward far: no number'));
-  await Promise.all([pair.admin.requeueDeadLetters('far'), run(100)]);
+  await Promise.all([pair.returnDeadLetters('ORDERS'), run(100)]);
   expect([queued().length, reasons()]).toEqual([bad.length, []]);
 });
 
@@ -235,6 +235,15 @@ test('skip leaves the messages of other consumers', async () => {
   consume(1);
   await Promise.all([pair.admin.skip('far', { count: 5 }), run(100)]);
   expect([queued(), queued('DLQ.ORDERS'), pair.waiting()]).toEqual([['4'], [...orders(4), '5'], 0]);
+});
+
+test('a skip in the middle names the messages of other consumers, and the database gets the rest once', async () => {
+  const { far, pair, run, consume, recover } = await inDoubt();
+  consume(1);
+  const [result] = await Promise.all([pair.admin.skip('far', { numbers: [2, 4] }), run(100)]);
+  expect(result).toMatchObject({ messages: 1, heldNumbers: [4] });
+  await recover();
+  expect(far.rows).toEqual(['0', '1', '3', '5']);
 });
 
 test('a paused queue stops the forward, which says so', async () => {

@@ -133,18 +133,17 @@ test.each([
   [3, 'failed'],
 ])('a long skip that moves messages in %i of 10 commit timeouts is %s', async (moving, kind) => {
   const clock = new SimClock();
-  const queue = { next: 0, length: 0 };
-  const skip = async () => {
+  const skip: ForwardAdmin['skip'] = async (_name, _choice, control) => {
     for (let n = 0; n < 10; n += 1) {
       await new Promise<void>((resolve) => clock.after(COMMIT_MS_MAX - 1, resolve));
-      if (n < moving) queue.next += 1;
+      if (n < moving) control?.mayContinue?.();
     }
     return { messages: 10, isFull: false };
   };
   const forwards = { list: () => [sight], skip };
   const given = new EndpointHarness({
     forwards,
-    broker: { queues: { get: () => ({ queue }) } },
+    broker: { queues: { get: () => null } },
     clock,
     profile: { forwards: RUNNING },
   });
@@ -153,26 +152,22 @@ test.each([
   expect(await answer).toMatchObject({ kind });
 });
 
-test('the messages of a forward are skipped, sent again, removed or ended with their queue', async () => {
+test('the messages of a forward are skipped, or ended with their queue', async () => {
   const said: unknown[] = [];
   const given = server({
     skip: async (_, what) => (said.push(what), { messages: 5, isFull: true }),
-    requeueDeadLetters: async () => ({ messages: 1, isFull: false }),
-    removeDeadLetters: async () => 2,
-    end: async () => null,
+    end: async (_, tally) => (tally?.add(13, []), null),
   });
   const orders = [
     { type: 'skip', name: 'cloud', oldest: { count: 5 } },
     { type: 'skip', name: 'cloud', oldest: { before: 9 } },
-    { type: 'retry', name: 'cloud' },
-    { type: 'remove', name: 'cloud' },
     { type: 'end', name: 'cloud' },
   ] as const;
   const counts = [];
   for (const order of orders) counts.push(await given.request('POST /forward-queue', order));
-  expect(counts.map((one) => 'messages' in one && one.messages)).toEqual([5, 5, 1, 2, 13]);
-  expect([counts[0], counts[4]]).toMatchObject([{ isFull: true }, { aside: 1 }]);
-  expect(said).toEqual([{ count: 5 }, { before: 9 }]);
+  expect(counts.map((one) => 'messages' in one && one.messages)).toEqual([5, 5, 13]);
+  expect([counts[0], counts[2]]).toMatchObject([{ isFull: true }, { aside: 1 }]);
+  expect(said).toEqual([{ count: 5 }, { until: 9 }]);
   expect(await given.request('POST /forward-queue', { type: 'end', name: 'other' })).toMatchObject({
     why: 'there is no forward other',
   });

@@ -1,0 +1,177 @@
+/** Defines the endpoint that sets the messages of a forward aside, sends them again, or removes them. */
+import * as z from 'zod';
+import { resultSchema, timestamp } from '../../../admin/index.ts';
+import { deadLetterQueueOf } from '../../../core/broker/index.ts';
+import type { MessageChoice } from '../../../runtime/queues/index.ts';
+import {
+  doneResult,
+  endpoint,
+  refuseUnlessActive,
+  type AuditEntry,
+} from '../../../server/api/admin-endpoint.ts';
+import { changeDeadLetters, inTurn } from '../../../server/api/dead-letter-commands.ts';
+import { runMessageCommand, TASK_QUERY, type CommandRun } from '../../../server/api/message-command.ts';
+import { conditionsIn, hasConditions, termsText } from '../../../server/api/message-conditions.ts';
+import {
+  heldShape,
+  missingNumbersSchema,
+  numbersText,
+  taskIdSchema,
+} from '../../../server/api/queue-command-schema.ts';
+import { choiceShape } from '../../../server/api/queue-messages-schema.ts';
+import { unconfirmedResult, withCommitTimeout } from '../../../server/commit-timeout.ts';
+import type { ServerContext } from '../../../server/context.ts';
+import { backlogOf, forwardQueueName, type SkipChoice } from '../runtime/index.ts';
+import { ownerOf, refusedBy } from './forward-endpoints.ts';
+
+const chosen = {
+  name: z.string(),
+  ...choiceShape,
+  dryRun: z.boolean().optional().describe('True: only counts the messages that match.'),
+};
+
+const commandSchema = z.discriminatedUnion('type', [
+  z
+    .strictObject({
+      type: z.literal('skip'),
+      ...chosen,
+      oldest: z
+        .union([z.strictObject({ before: timestamp }), z.strictObject({ count: z.int().min(1) })])
+        .optional()
+        .describe(
+          'Instead of the other conditions: the messages that arrived before a time, or a given number of the oldest.',
+        ),
+    })
+    .refine((body) =>
+      body.oldest === undefined
+        ? hasConditions(body) || (body.numbers ?? body.count) !== undefined
+        : Object.keys(body).every((key) => ['type', 'name', 'oldest'].includes(key)),
+    ),
+  z.strictObject({ type: z.enum(['retry', 'remove']), ...chosen }),
+  z.strictObject({ type: z.literal('end'), name: z.string() }),
+]);
+type Command = z.infer<typeof commandSchema>;
+
+const responseSchema = resultSchema({
+  messages: z.number().describe('Number of messages affected.'),
+  aside: z.number().optional().describe('For `end`: how many of them had been set aside.'),
+  isFull: z
+    .boolean()
+    .optional()
+    .describe('True if the other messages stay where they were, because there is no space for them.'),
+  next: z.number().optional().describe('For `dryRun`: pass it as `before`, to leave out later messages.'),
+  task: taskIdSchema,
+  missing: missingNumbersSchema,
+  ...heldShape,
+});
+type Result = z.infer<typeof responseSchema>;
+
+export const forwardQueueEndpoint = endpoint({
+  role: 'decide',
+  meaning:
+    'Sets queued messages of a forward aside (`skip`), sends those that were set aside again (`retry`) or removes them (`remove`), or removes the queue of a forward that is no longer in any profile, with the messages that were set aside (`end`).',
+  query: TASK_QUERY,
+  requestSchema: commandSchema,
+  expectedBody: 'a command for the messages of a forward',
+  responseSchema,
+  needsActive: () => true,
+  handle: (server, body, context) =>
+    runMessageCommand(server, context, {
+      entry: auditEntry(body),
+      uses: null,
+      run: (run) => changeQueue(server, body, run),
+    }),
+});
+
+function auditEntry(body: Command): AuditEntry {
+  const command = `${body.type} ${body.name}`;
+  if (body.type === 'end') return { order: 'forward', why: command };
+  const { type, name, dryRun, ...terms } = body;
+  if (dryRun === true)
+    return { order: 'browse', why: `count messages of forward ${name}${termsText(terms)}` };
+  if (type !== 'skip')
+    return {
+      order: 'forward',
+      why: command + numbersText(terms.numbers) + termsText({ ...terms, numbers: undefined }),
+    };
+  const { oldest } = body;
+  const which =
+    oldest && 'before' in oldest
+      ? `, before ${new Date(oldest.before).toJSON()}`
+      : termsText(oldest ?? terms);
+  return { order: 'forward', why: command + which };
+}
+
+async function changeQueue(server: ServerContext, body: Command, run: CommandRun): Promise<Result> {
+  const { forwards, clock, broker, profile } = server;
+  const { name } = body;
+  const status = forwards.list().find((one) => one.name === name);
+  if (status === undefined) return refusedBy(`there is no forward ${name}`);
+  if (body.type === 'end') {
+    server.dropMonitor.flush(forwardQueueName(name));
+    const refusal = await withCommitTimeout(clock, forwards.end(name, run.tally));
+    if (refusal === 'unconfirmed') return unconfirmedResult();
+    return refusal === null
+      ? doneResult({ messages: run.tally.messages, aside: status.aside })
+      : refusedBy(refusal);
+  }
+  const conditions = conditionsIn(body);
+  if ('kind' in conditions) return conditions;
+  const choice = { ...body, selector: conditions.selector };
+  const queue = ownerOf(server, name);
+  if (body.dryRun === true) {
+    const source =
+      body.type === 'skip' ? backlogOf(broker, profile.forwards, name)?.name : deadLetterQueueOf(queue);
+    return count(server, { ...choice, queue: source ?? '' }, run);
+  }
+  return inTurn(server, queue, async () => {
+    const refusal = await refuseUnlessActive(server);
+    if (refusal !== null) return refusal;
+    if (body.type !== 'skip')
+      return changeDeadLetters(
+        server,
+        body.type === 'retry' ? 'return' : 'discard',
+        { ...choice, queue },
+        run,
+      );
+    const { oldest } = body;
+    if (oldest === undefined) return skip(server, name, choice, run);
+    // The messages of other consumers don't count among the oldest.
+    const result = await skip(server, name, 'count' in oldest ? oldest : { until: oldest.before }, run);
+    return result.kind === 'done' ? doneResult({ messages: result.messages, isFull: result.isFull }) : result;
+  });
+}
+
+async function count(
+  { queueMessages }: ServerContext,
+  choice: MessageChoice,
+  { signal }: CommandRun,
+): Promise<Result> {
+  const search = queueMessages.search(choice);
+  while (!search.isDone && !signal.aborted) await search.scan(() => true);
+  return doneResult({ messages: search.matches, next: search.next, missing: search.missing });
+}
+
+/** Waits as long as batches are committed, because millions of messages take many. */
+async function skip(
+  { forwards, queueMessages, clock }: ServerContext,
+  name: string,
+  choice: SkipChoice,
+  { tally, signal }: CommandRun,
+): Promise<Result> {
+  const isActive = queueMessages.whileActive();
+  const progress = { batches: 0, hasTimedOut: false };
+  const mayContinue = (): boolean => {
+    progress.batches += 1;
+    return isActive() && !signal.aborted && !progress.hasTimedOut;
+  };
+  const work = forwards.skip(name, choice, { tally, mayContinue });
+  while (!progress.hasTimedOut) {
+    const { batches } = progress;
+    const result = await withCommitTimeout(clock, work);
+    if (!isActive()) break;
+    if (result !== 'unconfirmed') return doneResult(result);
+    progress.hasTimedOut = progress.batches === batches;
+  }
+  return unconfirmedResult();
+}
