@@ -1,5 +1,5 @@
 /** Adds the commands `skip`, `aside` and `end`, for the messages of a forward. */
-import { Option, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { countText, countWithNoun, dateText } from '../../../base/index.ts';
 import { readFromActive } from '../../../cli/access/active-server.ts';
 import { serversOf } from '../../../cli/access/servers.ts';
@@ -25,7 +25,7 @@ import { deadLetterLine, type ForwardRow } from './forward-lines.ts';
 type Request = BodyOf<'POST /forward-queue'>;
 type Report = Extract<ResponseOf<'POST /forward-queue'>, { kind: 'done' }>;
 type ChoiceFlags = QueueFlags & ConditionFlags & Readonly<{ from?: number; count?: number }>;
-type SkipFlags = ChoiceFlags & Readonly<{ before?: number }>;
+type SkipFlags = ChoiceFlags & Readonly<{ before?: number; all: boolean }>;
 type AsideFlags = ChoiceFlags & Readonly<{ again: boolean; remove: boolean; json: boolean }>;
 
 /** An earlier release responds only when all messages are moved. Its timeout: a fixed part, and a part for each message. */
@@ -38,9 +38,10 @@ export function addQueueCommands(group: Command): void {
   )
     .addOption(
       new Option('--before <time>', 'only messages that arrived before this time, for example 2026-12-18')
-        .argParser((typed) => parseSince(typed))
+        .argParser(parseBefore)
         .conflicts('olderThan'),
     )
+    .option('--all', 'all messages', false)
     .option(...YES)
     .action(skip);
   withCommonChoice(
@@ -60,17 +61,27 @@ export function addQueueCommands(group: Command): void {
     .action(end);
 }
 
+/** For queues, this flag takes the number of a message. As a future year, that would choose all messages. */
+function parseBefore(typed: string): number {
+  const isYear = Number(typed) >= 2000 && Number(typed) <= new Date().getFullYear();
+  if (/^\s*\d+\s*$/.test(typed) && !isYear)
+    throw new InvalidArgumentError(
+      'Here it takes a time, such as 2026-12-18 or 2h. To choose by numbers, name them: 7-12.',
+    );
+  return parseSince(typed);
+}
+
 async function skip(
   name: string,
   numbers: number[],
-  { before, ...given }: SkipFlags,
+  { before, all, ...given }: SkipFlags,
   command: Command,
 ): Promise<void> {
-  const flags = { ...given, ...(before !== undefined && { olderThan: before }) };
+  const flags = { ...(all && { from: 0 }), ...given, ...(before !== undefined && { olderThan: before }) };
   const { olderThan, count, ...others } = flags;
-  if (!hasConditions(flags) && (numbers[0] ?? count) === undefined)
+  if (!all && !hasConditions(flags) && (numbers[0] ?? count) === undefined)
     command.error(
-      'error: choose messages by their numbers, or with --id, --selector, --text, --anywhere, --older-than, --newer-than, --before or --count',
+      'error: choose messages by their numbers, or with --id, --selector, --text, --anywhere, --older-than, --newer-than, --before, --count or --all',
     );
   const servers = await serversOf(flags.on, flags);
   const { waiting } = await rowOf(servers, name);
@@ -168,7 +179,7 @@ async function changeChosen(
     return reportMissingNumbers(counted.missing, browseCommand(request));
   }
   await ask(counted.messages);
-  await change(servers, { ...request, before: counted.next });
+  await change(servers, { ...request, before: counted.next }, counted.messages);
 }
 
 /** `count`: the number of messages that the command may have to move. */
@@ -180,7 +191,7 @@ const send = (servers: Servers, request: Request, count = 0) =>
     { isAtomic: request.type === 'end' },
   );
 
-async function change(servers: Servers, request: Request, count?: number): Promise<void> {
+async function change(servers: Servers, request: Request, count: number): Promise<void> {
   const report = await send(servers, request, count);
   if (report === null) return;
   const { messages, aside = 0, isFull = false } = report;
@@ -192,7 +203,9 @@ async function change(servers: Servers, request: Request, count?: number): Promi
   reportHeldMessages(report);
   reportStop(
     report,
-    atLeast(report) === '' ? restAdvice(request, messages) : '`lockstep forward list` shows what is left.',
+    atLeast(report) === ''
+      ? restAdvice(request, messages, count)
+      : '`lockstep forward list` shows what is left.',
   );
   if (!isFull) return;
   console.error(
@@ -204,12 +217,11 @@ async function change(servers: Servers, request: Request, count?: number): Promi
 }
 
 /** With the same count, the command would take too many. */
-function restAdvice(request: Request, done: number): string | undefined {
+function restAdvice(request: Request, done: number, chosen: number): string | undefined {
   const choice = ('oldest' in request && request.oldest) || request;
   if (!('count' in choice) || choice.count === undefined) return undefined;
-  return done >= choice.count
-    ? ''
-    : `For the rest, run the command again with --count ${choice.count - done}.`;
+  const rest = Math.min(choice.count, chosen) - done;
+  return rest <= 0 ? '' : `For the rest, run the command again with --count ${rest}.`;
 }
 
 /** Returns the forward as the active server sees it. Rejects if there is none of this name. */

@@ -82,7 +82,7 @@ export class ForwardAdmin {
     const { deps, context, running, skipping, sources } = this.#forwards;
     const { broker } = deps;
     const backlog = backlogOf(broker, deps.forwards(), name);
-    if (!running.has(name) || backlog === null) return { messages: 0, isFull: false };
+    if (!this.#forwards.isServing || backlog === null) return { messages: 0, isFull: false };
     const reserve = (number: number): boolean =>
       backlog.settings.readers === 'server' ||
       sources.get(name)?.holds(number) === true ||

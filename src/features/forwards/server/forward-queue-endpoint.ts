@@ -44,7 +44,7 @@ const commandSchema = z.discriminatedUnion('type', [
     })
     .refine((body) =>
       body.oldest === undefined
-        ? hasConditions(body) || (body.numbers ?? body.count) !== undefined
+        ? hasConditions(body) || (body.numbers ?? body.count ?? body.from) !== undefined
         : Object.keys(body).every((key) => ['type', 'name', 'oldest'].includes(key)),
     ),
   z.strictObject({ type: z.enum(['retry', 'remove']), ...chosen }),

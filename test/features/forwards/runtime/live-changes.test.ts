@@ -208,6 +208,17 @@ test('a changed forward sends none of the messages that an operator is skipping'
   expect(b.published).toEqual(numbered(1, 11_999));
 });
 
+test('the messages of a removed forward can be skipped before it is added again', async () => {
+  const { clock, pair, a, apply, until } = await site({ far: to('mqtt://a') });
+  await apply({});
+  publishAll(pair, numbered(3));
+  await clock.run(1_000);
+  expect(await until(pair.admin.skip('far', { count: 2 }))).toMatchObject({ messages: 2 });
+  await apply({ far: to('mqtt://a') });
+  await clock.run(1_000);
+  expect(a.published).toEqual(numbered(1, 2));
+});
+
 test('a removed forward stops, and its queue collects until the forward is added again or ended', async () => {
   const { clock, pair, a, apply, until } = await site({ far: to('mqtt://a') });
   await apply({});
