@@ -109,10 +109,11 @@ test('whatever is edited on the server that stands by is set aside and put back 
   expect(await contents(directoryOf(pair, active))).toEqual(files);
 });
 
-const KILLS = 200;
+/** The environment may shorten the run. */
+const KILLS = Number(process.env['BUILD_KILLS'] ?? 200);
 
 test(
-  'a server that is killed at 200 random moments of a build leaves one whole build to the other, and keeps the rest aside',
+  `a server that is killed at ${KILLS} random moments of a build leaves one whole build to the other, and keeps the rest aside`,
   { timeout: COPYING_TEST_MS },
   async () => {
     const seed = Math.floor(Math.random() * 2 ** 31);

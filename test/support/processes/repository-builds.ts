@@ -86,7 +86,9 @@ export async function killedInBuilds({
       isDead = true;
     });
     // If the whole machine fails, the build fails too. If only its server fails, the build continues.
+    const buildStart = performance.now();
     const { names, pauseMs } = await built(() => isDead && round % 2 === 0);
+    const isOverdue = performance.now() - buildStart >= 10 * settleMs;
     const latest = { ...former, ...Object.fromEntries(names.map((name) => [name, `${build}`])) };
     await killed;
     await pair.server(dead).ended;
@@ -101,8 +103,8 @@ export async function killedInBuilds({
     });
     const found = await contents(directoryOf(pair, active));
     const isLatest = isDeepStrictEqual(found, latest);
-    // A pause of this length counts as the end of a build.
-    const isOneBuild = pauseMs < settleMs / 2;
+    // A pause of this length counts as the end of a build, and a very long build is copied in parts.
+    const isOneBuild = pauseMs < settleMs / 2 && !isOverdue;
     if (isOneBuild && !isLatest && !isDeepStrictEqual(found, former))
       expect(found, `round ${round}: neither the former build nor the latest`).toEqual(former);
     outcomes[!isOneBuild ? 'notCounted' : isLatest ? 'latest' : 'former'] += 1;

@@ -14,6 +14,7 @@ export class ChangeDebouncer {
   readonly #debounceMs: number;
   #since = new Map<string, Readonly<{ print: string; at: number }>>();
   #first: number | null = null;
+  #previousStart = 0;
   /** Time until the last of the given changes is complete, if nothing else changes. */
   remainingMs = 0;
   /** True if a file has kept changing for too long. The other changes are returned without it. */
@@ -24,10 +25,14 @@ export class ChangeDebouncer {
   }
 
   /**
-   * Returns the changes to publish now, or none while others are still in progress. `now`: from a monotonic
-   * clock.
+   * Returns the changes to publish now, or none while others are still in progress. The scan has lasted from `start` to `now`, on a
+   * monotonic clock. It may have seen a file at any time in between.
    */
-  *stableChanges(changes: readonly Difference[], now: number): SlicedWork<readonly Difference[]> {
+  *stableChanges(
+    changes: readonly Difference[],
+    now: number,
+    start = now,
+  ): SlicedWork<readonly Difference[]> {
     const since = new Map<string, Readonly<{ print: string; at: number }>>();
     const stable: Difference[] = [];
     this.remainingMs = 0;
@@ -39,17 +44,24 @@ export class ChangeDebouncer {
       const one = known?.print === print ? known : { print, at: now };
       since.set(path, one);
       this.remainingMs = Math.max(this.remainingMs, one.at + this.#debounceMs - now);
-      if (now - one.at >= this.#debounceMs) stable.push(change);
+      if (start - one.at >= this.#debounceMs) stable.push(change);
+      // A new change may be as old as the previous scan.
+      if (
+        one !== known &&
+        this.#previousStart - (this.#first ?? Infinity) >= MAX_WAIT_FACTOR * this.#debounceMs
+      )
+        this.isOverdue = true;
     }
     this.#since = since;
-    if (changes.length === 0) this.#first = null;
+    this.#previousStart = start;
+    if (changes.length === 0) this.reset();
     else this.#first ??= now;
-    this.isOverdue = this.#first !== null && now - this.#first >= MAX_WAIT_FACTOR * this.#debounceMs;
     return stable.length === changes.length || this.isOverdue ? stable : [];
   }
 
   /** Call this when the returned changes have been published. */
   reset(): void {
+    this.isOverdue = false;
     this.#first = null;
   }
 }

@@ -59,9 +59,12 @@ export async function ownFiles(
 ): Promise<OwnFiles | 'unsettled' | null> {
   const { inventory, task, clock } = deps;
   if (!(await hasOwnFiles(deps))) return null;
+  const scanStart = clock.now();
   const changes = (await inventory.differences(list)).filter(concernsManifest);
   enforceRepositoryLimits(inventory.files);
-  const finished = new Set(await turnsOf(clock).run(debouncer.stableChanges(changes, clock.now())));
+  const finished = new Set(
+    await turnsOf(clock).run(debouncer.stableChanges(changes, clock.now(), scanStart)),
+  );
   if (finished.size < changes.length && !debouncer.isOverdue) return 'unsettled';
   debouncer.reset();
   const changing = changes.filter((change) => !finished.has(change));

@@ -77,13 +77,14 @@ export class RepositoryPublisher {
       (isComplete ? EMPTY_MANIFEST : await installer.list(current.hash));
     if (!isComplete) await this.#complete(current, list);
 
+    const scanStart = clock.now();
     const changes = await inventory.differences(list);
     // Checks the mark again, because a disk that was unmounted in the meantime has no files either.
     await directory.marker();
     task.throwIfEnded();
     const sync = fullSync.isOpen ? 'full' : settings.sync;
     if (sync === 'full') enforceRepositoryLimits(inventory.files);
-    const finished = await turnsOf(clock).run(this.#debouncer.stableChanges(changes, clock.now()));
+    const finished = await turnsOf(clock).run(this.#debouncer.stableChanges(changes, clock.now(), scanStart));
     const read = await inventory.read(finished, task.throwIfEnded);
     const next = await turnsOf(clock).run(nextManifest(sync, list, read));
     const unfinished = finished.length < changes.length ? this.#debouncer.remainingMs + SLACK_MS : null;

@@ -166,8 +166,20 @@ test('what is saved together is taken together, once it rests; something that ne
   expect(at(120, { a: '1', b: '1' })).toEqual([]);
   expect(at(190, { a: '1', b: '1' })).toEqual(['a', 'b']);
   settling.reset();
-  for (let now = 200; now < 1_200; now += 50) expect(at(now, { a: '1', log: String(now) })).toEqual([]);
-  expect(at(1_200, { a: '1', log: 'x' })).toEqual(['a']);
+  for (let now = 200; now <= 1_200; now += 50) expect(at(now, { a: '1', log: String(now) })).toEqual([]);
+  expect(at(1_250, { a: '1', log: 'x' })).toEqual(['a']);
+});
+
+test('slow or late scans do not split what was saved together', () => {
+  const settling = new ChangeDebouncer(100);
+  const scan = (start: number, end: number, files: Record<string, string>) =>
+    runToCompletion(settling.stableChanges(changesOf(listOf(), files), end, start)).map(({ path }) => path);
+  expect(scan(0, 1, { a: '1' })).toEqual([]);
+  // `b` is written at 20, after this scan has read the directory.
+  expect(scan(10, 500, { a: '1' })).toEqual([]);
+  expect(scan(5_000, 5_001, { a: '1', b: '1' })).toEqual([]);
+  expect(scan(5_010, 5_011, { a: '1', b: '1' })).toEqual([]);
+  expect(scan(5_101, 5_102, { a: '1', b: '1' })).toEqual(['a', 'b']);
 });
 
 test('a removal counts only once it rests: an editor removes a file before it saves it anew', () => {
