@@ -79,10 +79,10 @@ export class ForwardAdmin {
 
   /** Sets queued messages aside. */
   async skip(name: string, choice: SkipChoice, control: SkipControl = {}): Promise<SkipResult> {
-    const { deps, context, running, skipping, sources } = this.#forwards;
+    const { deps, context, isServing, running, skipping, sources } = this.#forwards;
     const { broker } = deps;
     const backlog = backlogOf(broker, deps.forwards(), name);
-    if (!this.#forwards.isServing || backlog === null) return { messages: 0, isFull: false };
+    if (!isServing || backlog === null) return { messages: 0, isFull: false };
     const reserve = (number: number): boolean =>
       backlog.settings.readers === 'server' ||
       sources.get(name)?.holds(number) === true ||
