@@ -13,7 +13,6 @@ import { printRefusal, sendToActive } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { reportStop } from '../queues/message-task.ts';
 import { ownServerCommand, type BodyOf, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
@@ -158,7 +157,7 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
       if (part.next === null) return printDeleted(filter, deleted, flags.json);
       if (cancel.signal.aborted) {
         if (deleted > 0) printDeleted(filter, deleted, flags.json);
-        return reportStop({ stopped: { code: 'LS_CLI_STOPPED', why: cliErrors.LS_CLI_STOPPED() } });
+        throw new CliError('LS_CLI_STOPPED', cliErrors.LS_CLI_STOPPED(), exitCode('refused'));
       }
       console.error(`${countText(deleted)} deleted so far …`);
     }

@@ -14,7 +14,8 @@ const PAGE = {
   pages: 20,
   headerBytes: 24,
 } as const;
-const KIND = { branch: 1, leaf: 2, overflow: 4, meta: 8, bits: 0x6f } as const;
+/** `bits` includes two flags that LMDB never writes. A page that has one can't be changed any more. */
+const KIND = { branch: 1, leaf: 2, overflow: 4, meta: 8, bits: 0xc06f } as const;
 /** Offsets in a meta page, which describes the file after one transaction. */
 const META = {
   ...{ magic: 24, version: 28, pageBytes: 48, flags: 52, freeTree: 48, mainTree: 96 },

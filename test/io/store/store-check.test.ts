@@ -136,3 +136,10 @@ for (const { count, tags } of forms(1, 168))
         if (await flip(start + ((52 + (bit >> 3)) % 168), bit % 8)) found += 1;
     expect(found).toBeGreaterThanOrEqual(7);
   });
+
+test('the flags that would keep LMDB from writing a page are found', async () => {
+  const { pages, flip } = await bitFlipper();
+  let found = 0;
+  for (let page = 2; page < pages; page += 1) if (await flip(4096 * page + 19, 6 + (page % 2))) found += 1;
+  expect(found).toBeGreaterThan(3);
+});
