@@ -59,7 +59,7 @@ class LmdbFile {
   readonly #fd: number;
   readonly #fileBytes: number;
   readonly #pages: LmdbPages;
-  /** 1 for each page that is in use. */
+  /** 1 for each page that was found, in use or free. */
   readonly #used: Uint8Array;
   readonly #free: Run[][] = [];
   readonly #overflows: Overflow[] = [];
@@ -74,8 +74,8 @@ class LmdbFile {
   check(): Unsynced {
     const pages = this.#pages;
     for (const tree of pages.trees) this.#checkTree(tree);
-    // LMDB would overwrite a page that is both free and in use.
-    for (const run of this.#free.flat()) this.#checkUnused(run);
+    // LMDB would overwrite a page that is both free and in use, or that is free twice.
+    for (const run of this.#free.flat()) this.#use(run);
     // In the order of the file, so that the system reads ahead.
     for (const overflow of this.#overflows.sort((a, b) => a.first - b.first))
       pages.checkOverflow(this.#read(pages.offsetOf(overflow.first), PAGE_HEADER_BYTES), overflow);
@@ -111,13 +111,9 @@ class LmdbFile {
     this.#free.push(pages.freeRuns(list, isLong ? value.first : number));
   }
 
-  #use(run: Run): void {
-    this.#checkUnused(run);
-    this.#used.fill(1, run.first, run.first + run.count);
-  }
-
-  #checkUnused({ first, count }: Run): void {
+  #use({ first, count }: Run): void {
     checkPage(!this.#used.subarray(first, first + count).includes(1), first);
+    this.#used.fill(1, first, first + count);
   }
 
   #read(at: number, length: number): Buffer {
