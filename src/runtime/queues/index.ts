@@ -17,7 +17,7 @@ export {
   type QueueOptions,
   type QueuePatterns,
 } from './options.ts';
-export { batchLimit, ownerOf, sizeOf } from './messages/batch.ts';
+export { batchLimit, ownerOf, sizeOf, stepsToRead } from './messages/batch.ts';
 export { HELD_NUMBERS_MAX, type ChangeAction } from './messages/message-change.ts';
 export { MessageMatcher, type MessageConditions } from './messages/message-conditions.ts';
 export { type ImportObstacle } from './messages/message-import.ts';

@@ -5,6 +5,7 @@ import {
   batchLimit,
   HELD_NUMBERS_MAX,
   MessageSearch,
+  stepsToRead,
   type MessageChoice,
   type MessageTally,
 } from '../../../runtime/queues/index.ts';
@@ -45,13 +46,15 @@ export async function skipMessages(
 
   const decide = (batch: readonly number[]): Op[] => {
     const [{ queue }, fits] = [search, spaceFor(context, name)];
-    const numbers = batch.filter((number) => {
+    const numbers: number[] = [];
+    for (const number of batch) {
       const queued = queue?.get(number);
-      if (!queued || (result.isFull ||= !fits(queuedBytes(queued)))) return false;
-      if (reserve(number)) return true;
-      held.push(number);
-      return false;
-    });
+      if (!queued) continue;
+      result.isFull = !fits(queuedBytes(queued));
+      if (result.isFull) break;
+      if (reserve(number)) numbers.push(number);
+      else held.push(number);
+    }
     if (queue === undefined || numbers.length === 0) return [];
     result.messages += numbers.length;
     const at = context.pairClock.now();
@@ -67,10 +70,14 @@ export async function skipMessages(
     const scan = { isPastEnd: false };
     await search.scan(({ number, message }) => {
       scan.isPastEnd = until !== undefined && (message.arrivedAt ?? Infinity) >= until;
-      return !scan.isPastEnd && result.messages + batch.push(number) < count && hasRoom(1, message.bytes);
+      if (scan.isPastEnd) return false;
+      const steps = stepsToRead(number, batch.at(-1));
+      batch.push(number);
+      return hasRoom(steps, message.bytes) && result.messages + batch.length < count;
     });
     if (!mayContinue()) break;
-    await new Promise<void>((resolve) => context.proposeExclusive(() => decide(batch), resolve));
+    if (batch.length > 0)
+      await new Promise<void>((resolve) => context.proposeExclusive(() => decide(batch), resolve));
     if (scan.isPastEnd) break;
   }
   return {

@@ -42,6 +42,11 @@ export type TaskHost = Readonly<{
 }>;
 
 const BATCH_BYTES = 1024 * 1024;
+/** The cost of a message that is far from the previous one, whose page may have to be read again. */
+const PAGE_STEPS = 32;
+
+export const stepsToRead = (number: number, previous = number - 1): number =>
+  Math.min(number - previous, PAGE_STEPS);
 
 export const sizeOf = ({ payload, properties }: MessageContent): number => payload.length + properties.length;
 

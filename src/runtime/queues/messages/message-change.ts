@@ -1,6 +1,15 @@
 /** Moves, copies or deletes the messages that a search finds, one batch at a time. */
 import type { MessageContent, Op } from '../../../core/broker/index.ts';
-import { batchLimit, BatchTarget, entering, leaving, sizeOf, type Obstacle, type TaskHost } from './batch.ts';
+import {
+  batchLimit,
+  BatchTarget,
+  entering,
+  leaving,
+  sizeOf,
+  stepsToRead,
+  type Obstacle,
+  type TaskHost,
+} from './batch.ts';
 import type { MessageSearch } from './message-search.ts';
 import type { MessageTally } from './message-tally.ts';
 
@@ -12,8 +21,6 @@ export type ChangeAction = Readonly<
 /** `content`: null if it is deleted. */
 type Chosen = Readonly<{ number: number; content: MessageContent | null }>;
 
-/** The cost of a message that is far from the previous one, whose page may have to be read again. */
-const PAGE_STEPS = 32;
 export const HELD_NUMBERS_MAX = 100;
 
 export class MessageChange {
@@ -79,7 +86,7 @@ export class MessageChange {
         action.type === 'delete'
           ? null
           : entering(context, action.to, leaving(search.name, queued.message.content));
-      const steps = Math.min(number - (batch.at(-1)?.number ?? number - 1), PAGE_STEPS);
+      const steps = stepsToRead(number, batch.at(-1)?.number);
       batch.push({ number, content });
       return count(steps, content === null ? 0 : sizeOf(content) + content.address.length);
     });
