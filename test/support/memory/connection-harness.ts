@@ -77,7 +77,7 @@ export class ManualProposals implements Proposals {
     this.propose(op, done);
   }
 
-  /** Holds nothing back, but waits for a moment at which nothing is pending. */
+  /** Later proposals wait for it, as in a real server. */
   proposeExclusive(decide: () => readonly Op[], done: () => void): void {
     if (this.#held !== null) return void this.#held.push(() => this.proposeExclusive(decide, done));
     const held: (() => void)[] = [];

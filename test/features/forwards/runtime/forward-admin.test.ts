@@ -123,7 +123,7 @@ test('refused messages that are sent again and refused again are set aside once 
   expect(await now(clock, pair.returnDeadLetters())).toBe(1);
   publishAll(pair, numbered(2, 2));
   await clock.run(1_000);
-  expect(pair.aside()).toEqual(['plant/bad=x']);
+  expect([pair.aside(), pair.waiting()]).toEqual([['plant/bad=x'], 0]);
 });
 
 test('a forward that is not in the profile any more keeps its messages until an operator ends it', async () => {
