@@ -47,8 +47,7 @@ describe.runIf(isRoot)('a bad line', () => {
     const { pair, line } = await slowPair({ mbits: 20, mtu });
     const backlog = await Backlog.start(pair);
     await line.set({ packetMax: { primary, secondary } });
-    // The first parts of a message are smaller than a jumbo frame, so a short one can arrive after a reconnect.
-    const firstMs = await backlog.add(1, 100_000);
+    const firstMs = await backlog.add(1, 20_000);
     const since = performance.now();
     backlog.large.start(2, 20_000);
     await expect.poll(() => backlog.large.acked.size).toBeGreaterThan(30);

@@ -11,6 +11,8 @@ const KIB = 1024;
 /** The window after an idle time. It nearly doubles with each round trip, until the line is full. */
 const WINDOW_BYTES_MIN = 32 * KIB;
 const PARTS_PER_WINDOW = 4;
+/** More than a jumbo frame. Smaller parts would pass a line that drops those, until the window has grown again. */
+const PART_BYTES_MIN = 9 * KIB;
 /** If a fast line suddenly becomes slow, the follower must still receive a part within `ackTimeout`. */
 const PART_BYTES_MAX = 256 * KIB;
 
@@ -131,7 +133,7 @@ export class SendWindow {
   }
 
   get #partBytes(): number {
-    return Math.min(PART_BYTES_MAX, Math.floor(this.size / PARTS_PER_WINDOW));
+    return Math.min(PART_BYTES_MAX, Math.max(PART_BYTES_MIN, Math.floor(this.size / PARTS_PER_WINDOW)));
   }
 
   #sendParts(): void {

@@ -88,6 +88,20 @@ describe.each([
   });
 });
 
+test('P1: the parts of a message do not get through a line that drops jumbo frames', async () => {
+  const { pair, client } = await start();
+  pair.network.dropAbove(8_950);
+  await ackMs(pair, client, 20);
+  expect(await ackMs(pair, client, 200)).toBeLessThan(100);
+});
+
+test('the standby stays on a line that carries 16 KiB in ackTimeout', async () => {
+  const { pair, client } = await start();
+  pair.network.limit((16 * 1024 * 1_000) / defaultTiming.ackTimeout);
+  await ackMs(pair, client, 40);
+  expect(count(pair, 'switched to')).toBe(0);
+});
+
 test('P1: outages add up if a new connection carries a little before it stalls', async () => {
   const { pair, client } = await start();
   pair.network.limit(100 * KB);
