@@ -9,6 +9,8 @@ export type SubjectHistory = Readonly<{
   recent: readonly (readonly [subject: string, at: number, severity?: number])[];
   /** The events that have ended subjects of `about`. */
   endings: readonly PairEvent[];
+  /** The problems of `about` that were reported as critical. */
+  critical?: readonly string[];
   /** When a notice last stood for several subjects. */
   summarisedAt: number | null;
   unsent?: readonly Unsent[];
@@ -69,6 +71,7 @@ export function subjectsIn(
       severity,
     ]),
     endings: queues?.endings.filter((event) => about.includes(subjectOf(event))) ?? [],
+    critical: queues?.critical?.filter((subject) => about.includes(subject)) ?? [],
     summarisedAt: queues?.summarisedAt ?? null,
     unsent: isCurrent ? (queues?.unsent ?? []) : last === null ? [] : [{ event: last, count }],
   };

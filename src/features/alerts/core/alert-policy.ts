@@ -52,6 +52,8 @@ export class AlertPolicy {
   readonly #recent: Map<string, Readonly<{ at: number; severity: number }>>;
   /** Reported as begun, each with the event that has ended it. */
   readonly #open: Map<string, PairEvent | null>;
+  /** Those of them that were reported as critical problems. */
+  readonly #critical: Set<string>;
   #summarisedAt: number | null;
   #isMuted: boolean;
   /** Muting has ended, but it is not known yet which events still apply. */
@@ -62,13 +64,14 @@ export class AlertPolicy {
   #history: AlertHistory | null = null;
 
   constructor(name: string, trigger: Trigger, history: AlertHistory = EMPTY_ALERT_HISTORY) {
-    const { about, recent, endings, summarisedAt, unsent = [] } = subjectsIn(history, trigger.on);
+    const { about, recent, endings, critical, summarisedAt, unsent = [] } = subjectsIn(history, trigger.on);
     this.#name = name;
     this.#trigger = trigger;
     this.#unsent = new Map(unsent.map((one) => [subjectOf(one.event), one]));
     this.#recent = new Map(recent.map(([subject, at, severity = 0]) => [subject, { at, severity }]));
     this.#open = new Map(about.map((subject) => [subject, null]));
     for (const event of endings) this.#open.set(subjectOf(event), event);
+    this.#critical = new Set(critical);
     this.#summarisedAt = summarisedAt;
     this.#isMuted = this.#isJustUnmuted = history.isHushed;
   }
@@ -79,6 +82,7 @@ export class AlertPolicy {
       {
         recent: Array.from(this.#recent, ([subject, { at, severity }]) => [subject, at, severity]),
         endings: this.#endings,
+        critical: [...this.#critical],
         summarisedAt: this.#summarisedAt,
         unsent: this.#isPolled ? [] : [...this.#unsent.values()].slice(-STORED_MAX),
       },
@@ -120,7 +124,9 @@ export class AlertPolicy {
     const since = previous?.since ?? event.at;
     this.#matching.set(subject, { event, since });
     const isKnown =
-      previous === undefined ? ending !== undefined : this.#levelOf(previous.event) === this.#levelOf(event);
+      previous === undefined
+        ? this.#isReported(event)
+        : this.#levelOf(previous.event) === this.#levelOf(event);
     if (this.#isPolled && isKnown && !this.#unsent.has(subject)) return;
     this.#fresh.add(subject);
     const lastedAt = since + this.#trigger.for;
@@ -139,7 +145,7 @@ export class AlertPolicy {
         if (this.#matching.has(subject) && !this.#unsent.has(subject)) this.#fresh.add(subject);
       } else if (
         unsent !== undefined ||
-        this.#open.has(subject) ||
+        this.#isReported(event) ||
         event.at + this.#trigger.for < (this.#summarisedAt ?? -Infinity)
       ) {
         this.#fresh.delete(subject);
@@ -219,7 +225,11 @@ export class AlertPolicy {
     for (const one of others) this.#unsent.delete(subjectOf(one));
     this.#close(subject);
     if (isOpen) this.#open.set(subject, null);
-    for (const old of [...this.#open.keys()].slice(0, -OPEN_MAX)) this.#open.delete(old);
+    if (isOpen && isCritical(event)) this.#critical.add(subject);
+    for (const old of [...this.#open.keys()].slice(0, -OPEN_MAX)) {
+      this.#open.delete(old);
+      this.#critical.delete(old);
+    }
     this.#recent.delete(subject);
     this.#recent.set(subject, { at: now, severity: severityOf(event) });
     const phase = isOpen || !eventTypes[event.type].isLasting ? 'begun' : 'past';
@@ -247,9 +257,7 @@ export class AlertPolicy {
     const [own, latest] = [this.#recent.get(subjectOf(event)), [...this.#recent.values()].slice(-ALERTS_MAX)];
     const isWorse = ({ severity }: Readonly<{ severity: number }>): boolean => severityOf(event) > severity;
     const isFirstCritical =
-      event.type === 'problem' &&
-      event.fields.severity === 'critical' &&
-      latest.every(({ severity }) => severity !== severityOf(event));
+      isCritical(event) && latest.every(({ severity }) => severity !== severityOf(event));
     const dueAt = Math.max(
       own === undefined || isWorse(own) ? 0 : own.at + atMostEvery,
       latest.length < ALERTS_MAX || latest.every(isWorse) || isFirstCritical
@@ -258,6 +266,11 @@ export class AlertPolicy {
     );
     this.#dueAt = Math.min(this.#dueAt, dueAt);
     return dueAt;
+  }
+
+  /** An open alert about a warning does not cover a problem that is now critical. */
+  #isReported(event: PairEvent): boolean {
+    return (isCritical(event) ? this.#critical : this.#open).has(subjectOf(event));
   }
 
   #countFresh(event: PairEvent): void {
@@ -279,6 +292,7 @@ export class AlertPolicy {
 
   #close(subject: string): void {
     this.#open.delete(subject);
+    this.#critical.delete(subject);
     this.#unsent.delete(subject);
     this.#history = null;
   }
@@ -311,6 +325,9 @@ export class AlertPolicy {
     return Math.max(RESOLVE_MS, this.#trigger.for);
   }
 }
+
+const isCritical = ({ type, fields }: PairEvent): boolean =>
+  type === 'problem' && fields.severity === 'critical';
 
 const VERDICTS: readonly string[] = ['PROTECTED', 'CATCHING UP', 'AT RISK', 'ALONE', 'DOWN'];
 

@@ -387,6 +387,25 @@ test('after a takeover, a problem that is not found again is over, and one that 
   expect(subjects()).toEqual(['over: a']);
 });
 
+test('a problem that has become critical during a takeover gets a new alert, unlike one that was critical before', async () => {
+  const email = { ...unprotected.email, subject: '{{headline}}' };
+  const { primary, secondary, subjects } = pairOfDesks({ ...unprotected, on: 'problem', when: {}, email });
+  const problem = (subject: string, severity: string): EventPayload => ({
+    type: 'problem',
+    fields: { subject, area: 'queue', severity, name: '', why: severity, todo: '' },
+  });
+  primary.desk.updateRole('serving');
+  for (const subject of 'abc')
+    await primary.sees(problem(subject, subject === 'c' ? 'critical' : 'warning'), 120 * MINUTE);
+  expect(subjects()).toEqual(['a: warning', 'b: warning', 'c: critical']);
+  primary.desk.close();
+  await secondary.sees(problem('a', 'critical'), 1);
+  secondary.desk.updateRole('serving');
+  await secondary.sees(problem('c', 'critical'), MINUTE);
+  await secondary.sees(problem('b', 'critical'), 20 * MINUTE);
+  expect(subjects()).toEqual(['a: critical', 'b: critical']);
+});
+
 test('an alert that is refused for good counts as unsent for an hour', async () => {
   const { clock, primary, answers } = pairOfDesks();
   primary.desk.updateRole('serving');
