@@ -7,7 +7,7 @@ import * as servers from '../../src/cli/access/servers.ts';
 import * as format from '../../src/cli/confirm-format.ts';
 import { retainedLines } from '../../src/cli/messages/retained.ts';
 import { queueWarning } from '../../src/cli/messages/watch.ts';
-import * as tasks from '../../src/cli/queues/message-task.ts';
+import * as tasks from '../../src/cli/messages/message-task.ts';
 import { addQueueCommand } from '../../src/cli/queues/queue.ts';
 import * as requests from '../../src/cli/queues/queue-requests.ts';
 import { requireConfirmation } from '../../src/cli/terminal/confirm.ts';

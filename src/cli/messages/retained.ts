@@ -18,10 +18,11 @@ import { requireConfirmation } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { onSignals, stopSignals } from '../terminal/signals.ts';
+import { AS_TASK, atLeast, reportStop, runCommand } from './message-task.ts';
 
 type Flags = TargetOptions & Readonly<{ on: ServerName; json: boolean }>;
 type Level = Extract<ResponseOf<'POST /retained'>, { kind: 'done' }>;
+type Deletion = Readonly<{ kind: 'done'; messages: number; next: string | null }>;
 type Row = Level['subtopics'][number];
 
 /** Longer topics don't widen the column. */
@@ -123,10 +124,10 @@ function subscribersText({ count, first }: Level['subscribers']): string {
 
 async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boolean }>): Promise<void> {
   const servers = await serversOf(flags.on, flags);
-  const request = (more: Omit<BodyOf<'POST /retained-deletion'>, 'filter'>) =>
-    sendToActive(servers, (client) => client.post('/retained-deletion', { filter, ...more }));
   if (!flags.yes) {
-    const found = await request({ isDryRun: true });
+    const found = await sendToActive(servers, (client) =>
+      client.post('/retained-deletion', { filter, isDryRun: true }),
+    );
     if (found.kind !== 'done') return printRefusal(found);
     if (found.deleted === 0 && found.next === null) return printDeleted(filter, 0, flags.json);
     await requireConfirmation(
@@ -135,40 +136,30 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
       { flag: '--yes', isConfirmed: false },
     );
   }
-  let deleted = 0;
-  const cancel = new AbortController();
-  // The request that is under way takes a few seconds at most, and its count is needed.
-  const removeHandlers = onSignals(
-    stopSignals(),
-    () => cancel.abort(),
-    () => process.exit(exitCode('refused')),
-  );
-  try {
-    for (let part = await request({}); ; part = await request({ after: part.next })) {
-      if (part.kind !== 'done') {
-        printRefusal(part);
-        if (deleted > 0)
-          console.error(
-            `The deletion was interrupted after at least ${countWithNoun(deleted, 'message')}. Run it again to delete the rest.`,
-          );
-        return;
-      }
-      deleted += part.deleted;
-      if (part.next === null) return printDeleted(filter, deleted, flags.json);
-      if (cancel.signal.aborted) {
-        if (deleted > 0) printDeleted(filter, deleted, flags.json);
-        throw new CliError('LS_CLI_STOPPED', cliErrors.LS_CLI_STOPPED(), exitCode('refused'));
-      }
-      console.error(`${countText(deleted)} deleted so far …`);
+  // An earlier release runs no task, and responds every few seconds with the place to continue.
+  for (let deleted = 0, after: string | undefined; ;) {
+    const part = await runCommand<Deletion>(servers, async (client) => {
+      const response = await client.post('/retained-deletion', { filter, after }, { query: AS_TASK });
+      return response.kind === 'done' ? { ...response, messages: response.deleted } : response;
+    });
+    if (part === null) return;
+    deleted += part.messages;
+    if (part.stopped !== undefined) {
+      console.log(flags.json ? jsonText({ deleted }) : deletedText(deleted, atLeast(part)));
+      return reportStop(part);
     }
-  } finally {
-    removeHandlers();
+    if (part.next === null) return printDeleted(filter, deleted, flags.json);
+    after = part.next;
+    console.error(`${countText(deleted)} deleted so far …`);
   }
 }
+
+const deletedText = (count: number, prefix = ''): string =>
+  `deleted ${prefix}${countWithNoun(count, 'retained message')}`;
 
 function printDeleted(filter: string, deleted: number, isJson: boolean): void {
   const hint = /[+#]/.test(filter) ? '' : `. For the topics below it, use ${quoteClientId(`${filter}/#`)}`;
   if (isJson) console.log(jsonText({ deleted }));
   else if (deleted === 0) console.log(`no retained message matches ${quoteClientId(filter)}${hint}`);
-  else console.log(`deleted ${countWithNoun(deleted, 'retained message')}`);
+  else console.log(deletedText(deleted));
 }

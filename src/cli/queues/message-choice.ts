@@ -10,13 +10,13 @@ import {
   withConditions,
   type ConditionFlags,
 } from '../messages/condition-flags.ts';
+import type { Progress } from '../messages/message-task.ts';
 import {
   collectMessageNumbers,
   parseMessageNumber,
   reportMissingNumbers,
 } from '../terminal/message-numbers.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import type { Progress } from './message-task.ts';
 import { ownerOf, type QueueFlags } from './queue-requests.ts';
 
 export type ChoiceFlags = QueueFlags &
@@ -28,15 +28,26 @@ export type ChoiceFlags = QueueFlags &
     deadLetters: boolean;
   }>;
 
+/** `roundsCount`: scripts may pass a fraction to this command, which rounds it down. */
+type CountOptions = Readonly<{ usualCount?: number | undefined; roundsCount?: boolean }>;
+
 /** The flags that the commands of queues and of forwards share. */
-export const withCommonChoice = (command: Command, usualCount?: number): Command =>
+export const withCommonChoice = (
+  command: Command,
+  { usualCount, roundsCount = false }: CountOptions = {},
+): Command =>
   withConditions(command)
     .argument('[numbers...]', 'only these messages, as browse shows them', collectMessageNumbers)
     .option('--from <number>', 'start at the message with this number', parseMessageNumber)
-    .option('--count <number>', 'stop after this many matches', parseCount, usualCount);
+    .option(
+      '--count <number>',
+      'stop after this many matches',
+      (typed) => parseCount(roundsCount ? String(Math.floor(Number(typed))) : typed),
+      usualCount,
+    );
 
 export const withChoice = (command: Command, usualCount?: number): Command =>
-  withCommonChoice(command, usualCount)
+  withCommonChoice(command, { usualCount })
     .option('--before <number>', 'only messages with lower numbers', parseMessageNumber)
     .option('--dead-letters', 'use its dead letters, as the name DLQ.<name> does', false);
 

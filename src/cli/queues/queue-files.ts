@@ -6,6 +6,7 @@ import { countWithNoun, errorCode, errorText } from '../../base/index.ts';
 import { serversOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
+import { reportStop, runTask, atLeast, type Progress } from '../messages/message-task.ts';
 import { ownServerCommand } from '../target-options.ts';
 import { outputEnd } from '../terminal/output-end.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
@@ -19,7 +20,6 @@ import {
   serversForChoice,
   type ChoiceFlags,
 } from './message-choice.ts';
-import { reportStop, runTask, atLeast, type Progress } from './message-task.ts';
 import { ownerOf, type QueueFlags } from './queue-requests.ts';
 
 type ExportFlags = ChoiceFlags & Readonly<{ file?: string }>;

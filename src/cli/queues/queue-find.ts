@@ -4,6 +4,7 @@ import { countText, countWithNoun, type PayloadFormat } from '../../base/index.t
 import { familyPlaces } from '../../core/verdict/index.ts';
 import type { Servers } from '../access/active-server.ts';
 import { printBrowsed } from '../messages/browse.ts';
+import { reportStop, runTask, type Progress } from '../messages/message-task.ts';
 import { ownServerCommand } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { payloadFormatOption } from '../terminal/message-lines.ts';
@@ -16,7 +17,6 @@ import {
   withChoice,
   type ChoiceFlags,
 } from './message-choice.ts';
-import { reportStop, runTask, type Progress } from './message-task.ts';
 import { fetchQueues, ownerOf, rowIn, type QueuesPage } from './queue-requests.ts';
 
 type FindFlags = ChoiceFlags & Readonly<{ count: number; format: PayloadFormat; json: boolean }>;

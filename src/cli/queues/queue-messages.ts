@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { nullIfUnavailable } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { hasConditions } from '../messages/condition-flags.ts';
+import { reportStop, runTask, atLeast, type Progress } from '../messages/message-task.ts';
 import { ownServerCommand } from '../target-options.ts';
 import { reportHeldMessages } from '../terminal/message-numbers.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
@@ -14,7 +15,6 @@ import {
   serversForChoice,
   type ChoiceFlags,
 } from './message-choice.ts';
-import { reportStop, runTask, atLeast, type Progress } from './message-task.ts';
 import { confirm, fetchQueues, rowIn, YES, type QueueFlags } from './queue-requests.ts';
 
 type ChangeFlags = ChoiceFlags & Readonly<{ to?: string; all: boolean }>;
@@ -65,10 +65,10 @@ export async function changeMessages(
   type: keyof typeof CHANGES,
   name: string,
   numbers: number[],
-  flags: ChangeFlags,
+  flags: ChangeFlags & Readonly<{ did?: string }>,
 ): Promise<void> {
-  const { does, did, what } = CHANGES[type];
-  const { to = '' } = flags;
+  const { does, what } = CHANGES[type];
+  const { to = '', did = CHANGES[type].did } = flags;
   const [servers, choice] = [await serversForChoice(flags), choiceOf(name, numbers, flags)];
   if (type !== 'delete' && !to.startsWith('DLQ.') && rowIn(await fetchQueues(flags), to) === null) return;
   const counted = await runTask(servers, { type: 'count', ...choice });

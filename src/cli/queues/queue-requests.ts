@@ -6,10 +6,10 @@ import { readFromActive, sendToActive } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
 import { identityOf } from '../access/takeover-watch.ts';
 import { exitCode } from '../exit-codes.ts';
+import { AS_TASK, runCommand, type Progress } from '../messages/message-task.ts';
 import type { BodyOf, ResponseOf, ServerClient, TargetOptions } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { AS_TASK, runCommand, type Progress } from './message-task.ts';
 
 export type QueueFlags = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
 export type QueuesPage = ResponseOf<'GET /declared-queues'>;

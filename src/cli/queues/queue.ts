@@ -14,12 +14,12 @@ import { exitCode } from '../exit-codes.ts';
 import { deadLetterLine } from '../../features/forwards/cli/forward-lines.ts';
 import { browse, withBrowseFlags, type BrowseFlags } from '../messages/browse.ts';
 import { hasConditions } from '../messages/condition-flags.ts';
+import { atLeast, reportStop } from '../messages/message-task.ts';
 import { ownServerCommand } from '../target-options.ts';
 import { collectMessageNumbers, reportMissingNumbers } from '../terminal/message-numbers.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { withChoice, type ChoiceFlags } from './message-choice.ts';
-import { atLeast, reportStop } from './message-task.ts';
 import { addDefineCommands, addDeleteCommands, addPauseCommands } from './queue-changes.ts';
 import { addFileCommands } from './queue-files.ts';
 import { addFindCommand } from './queue-find.ts';
@@ -107,6 +107,7 @@ async function returnDeadLetters(name: string, numbers: number[], flags: ChoiceF
       ...flags,
       deadLetters: true,
       to: name,
+      did: 'returned',
       all: true,
       yes: true,
     });

@@ -13,7 +13,7 @@ export const TASK_QUERY = {
 };
 
 /** Once `signal` is aborted, the command starts no further batch. */
-export type CommandRun = Readonly<{ tally: MessageTally; signal: AbortSignal }>;
+export type CommandRun = Readonly<{ tally: MessageTally; signal: AbortSignal; isTask: boolean }>;
 type Result = Readonly<{ kind: 'done'; messages: number }> | ApiRefusal;
 type Command<R> = Readonly<{
   entry: AuditEntry;
@@ -31,14 +31,15 @@ export async function runMessageCommand<R extends Result>(
   const tally = queueMessages.startTally({ ...entry, by: principal.name });
   const cancel = new AbortController();
   const { signal } = cancel;
+  const control = { tally, signal, isTask: query.get('task') === 'yes' };
   let work: Promise<R> | undefined;
   let result: R | undefined;
   const execute = async (): Promise<R> => {
-    const outcome = await run({ tally, signal });
-    await recordTally(server, tally, auditOutcome(outcome, { tally, signal }));
+    const outcome = await run(control);
+    await recordTally(server, tally, auditOutcome(outcome, control));
     return (result = outcome);
   };
-  if (query.get('task') !== 'yes') return execute();
+  if (!control.isTask) return execute();
   const stop = (): void => {
     if (result === undefined) cancel.abort();
   };

@@ -3,7 +3,9 @@ import * as z from 'zod';
 import { timestamp, type ApiRefusal } from '../../admin/index.ts';
 import { visibleText } from '../../base/index.ts';
 import { checkSelector } from '../../core/selector/index.ts';
-import type { MessageConditions } from '../../runtime/queues/index.ts';
+import { queueIdOf, type MessageConditions } from '../../runtime/queues/index.ts';
+import type { ServerContext } from '../context.ts';
+import { messageTaskErrors } from '../errors.ts';
 import { refusedResult } from './admin-endpoint.ts';
 
 /** The audit trail cuts longer conditions. */
@@ -50,3 +52,13 @@ export const termsText = (terms: object): string =>
           : `, ${key} ${quotedTerm(key.startsWith('arrived') ? new Date(Number(value)) : value)}`,
     )
     .join('');
+
+/** `queueId`: that of an earlier search. In a new queue, its numbers would choose other messages. */
+export const refuseIfReplaced = (
+  { broker }: ServerContext,
+  name: string,
+  queueId?: string,
+): ApiRefusal | null =>
+  queueId === undefined || queueId === queueIdOf(broker, name)
+    ? null
+    : refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('replaced'));

@@ -22,15 +22,12 @@ export const choiceShape = {
     .optional()
     .describe('Only lower numbers. Pass on that of a search, to leave out later messages.'),
   count: z.int().min(1).optional().describe('Only the oldest matches, up to this many.'),
-};
-const choice = {
-  name,
-  ...choiceShape,
   queueId: z
     .string()
     .optional()
     .describe('That of a search. Refuses if the queue was purged or created again since.'),
 };
+const choice = { name, ...choiceShape };
 const all = z.boolean().optional().describe('Must be true without `numbers`, `count` and any condition.');
 
 export const taskRequestSchema = z.discriminatedUnion('type', [

@@ -7,7 +7,7 @@ import {
   type QueueUse,
 } from '../../admin/index.ts';
 import { checkSelector } from '../../core/selector/index.ts';
-import { ownerOf, queueIdOf, type MessageTally } from '../../runtime/queues/index.ts';
+import { ownerOf, type MessageTally } from '../../runtime/queues/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { messageTaskErrors, queueApiErrors } from '../errors.ts';
@@ -21,7 +21,13 @@ import {
 } from './admin-endpoint.ts';
 import { sharedQueue } from './declared-queues.ts';
 import { recordTally } from './message-audit.ts';
-import { conditionsIn, hasConditions, quotedTerm, termsText } from './message-conditions.ts';
+import {
+  conditionsIn,
+  hasConditions,
+  quotedTerm,
+  termsText,
+  refuseIfReplaced,
+} from './message-conditions.ts';
 import { changeTask, exportTask, importTask, searchTask, type MessageTask } from './queue-message-tasks.ts';
 import {
   DATA_LENGTH_MAX,
@@ -133,8 +139,8 @@ function taskOf(server: ServerContext, body: Start, tally?: MessageTally): Messa
     if ((sharedQueue(server, name) ?? sharedQueue(server, ownerOf(name))) === null)
       return refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(ownerOf(name)));
   if (body.type === 'import') return importTask(server, body, tally);
-  if (body.queueId !== undefined && body.queueId !== queueIdOf(server.broker, body.name))
-    return refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('replaced'));
+  const replaced = refuseIfReplaced(server, body.name, body.queueId);
+  if (replaced !== null) return replaced;
   const conditions = conditionsIn(body);
   if ('kind' in conditions) return conditions;
   const choice = { ...body, selector: conditions.selector, queue: body.name };

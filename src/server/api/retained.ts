@@ -1,13 +1,15 @@
 /** Browses the retained messages as a tree of topics, and deletes those that match a filter. */
 import * as z from 'zod';
-import { CLIENT_BYTES_MAX, listOf, resultSchema } from '../../admin/index.ts';
+import { CLIENT_BYTES_MAX, listOf, resultSchema, type RequestContext } from '../../admin/index.ts';
 import { countText, countWithNoun, turnsOf, type SlicedWork } from '../../base/index.ts';
 import { topicMatches, type Broker } from '../../core/broker/index.ts';
 import { branchRefusal, filterRefusal, topicErrors } from '../../runtime/topics/index.ts';
-import { withCommitTimeout } from '../commit-timeout.ts';
+import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult, endpoint, failedResult, recordCommand } from './admin-endpoint.ts';
+import { runMessageCommand, TASK_QUERY, type CommandRun } from './message-command.ts';
 import { messageSchema, messageViewOf, quotedTopic } from './message-view.ts';
+import { taskIdSchema } from './queue-command-schema.ts';
 
 const TOPICS_MAX = 100;
 /** Payload bytes of the topic's own message, and of each subtopic's. */
@@ -15,7 +17,7 @@ const [SHOWN_BYTES_MAX, PREVIEW_BYTES] = [1024 ** 2, 320] as const;
 const SUBSCRIBERS_MAX = 20;
 /** Number of topics that a deletion checks for one commit, and that a dry run checks in all. */
 const [SLICE_TOPICS, DRY_RUN_TOPICS] = [500, 10_000] as const;
-/** After this time a deletion answers, so that no proxy gives up on it. */
+/** After this time a deletion that is not a task answers, so that no proxy gives up on it. */
 const DELETION_MS = 5_000;
 
 const subscribersSchema = z.object({
@@ -110,12 +112,14 @@ function subscribersOf(broker: Broker, topic: string): z.infer<typeof subscriber
 const deletionSchema = resultSchema({
   deleted: z.number().describe('Number of messages that this request has deleted, or would delete.'),
   next: z.string().nullable().describe('`after` for the next request; null if all topics were checked.'),
+  task: taskIdSchema,
 });
 type Deletion = z.infer<typeof deletionSchema>;
 
 export const retainedDeletionEndpoint = endpoint({
   role: 'decide',
-  meaning: `Deletes the retained messages that match a filter, for up to ${DELETION_MS / 1000} s. Subscribers get an empty message for each.`,
+  meaning: `Deletes the retained messages that match a filter, for up to ${DELETION_MS / 1000} s, or all of them as a task. Subscribers get an empty message for each.`,
+  query: TASK_QUERY,
   requestSchema: z.strictObject({
     filter: z.string().describe('A topic, or a filter such as plant/7/#.'),
     after: z.string().optional().describe('Continues after this topic.'),
@@ -128,18 +132,13 @@ export const retainedDeletionEndpoint = endpoint({
   bodyBytesMax: () => CLIENT_BYTES_MAX,
   responseSchema: deletionSchema,
   needsActive: () => true,
-  handle: async (server, { filter, after = null, isDryRun = false }, { principal }) => {
-    const result: Deletion =
-      filterRefusal(filter) ??
-      (await (isDryRun
-        ? turnsOf(server.clock).run(dryRun(server, filter, after))
-        : deleteMatching(server, filter, after)));
-    const entry = isDryRun
-      ? { order: 'browse', why: `retained messages that match ${quotedTopic(filter)}` }
-      : { order: 'retained', why: `delete ${quotedTopic(filter)}` };
+  handle: async (server, { filter, after = null, isDryRun = false }, context) => {
+    if (!isDryRun) return runDeletion(server, context, { filter, after });
+    const result = filterRefusal(filter) ?? (await turnsOf(server.clock).run(dryRun(server, filter, after)));
+    const entry = { order: 'browse', why: `retained messages that match ${quotedTopic(filter)}` };
     const outcome =
       result.kind === 'done' ? { kind: 'done', why: countWithNoun(result.deleted, 'message') } : result;
-    recordCommand(server, entry, principal.name, outcome);
+    recordCommand(server, entry, context.principal.name, outcome);
     return result;
   },
 });
@@ -174,25 +173,46 @@ function* dryRun({ broker }: ServerContext, filter: string, after: string | null
   return doneResult(progress);
 }
 
+type Choice = Readonly<{ filter: string; after: string | null }>;
+
+async function runDeletion(
+  server: ServerContext,
+  context: RequestContext,
+  choice: Choice,
+): Promise<Deletion> {
+  const result = await runMessageCommand(server, context, {
+    entry: { order: 'retained', why: `delete ${quotedTopic(choice.filter)}` },
+    uses: null,
+    run: async (run) => filterRefusal(choice.filter) ?? deleteMatching(server, choice, run),
+  });
+  if (result.kind !== 'done') return result;
+  return doneResult({
+    deleted: result.messages,
+    ...('task' in result ? { next: null, task: result.task } : { next: result.next }),
+  });
+}
+
 async function deleteMatching(
   { broker, publisher, clock }: ServerContext,
-  filter: string,
-  after: string | null,
-): Promise<Deletion> {
-  const progress = { deleted: 0, next: after };
-  const find = (): readonly string[] => {
-    const { addresses, next } = findSlice(broker, filter, progress.next, SLICE_TOPICS);
-    progress.next = next;
-    return addresses;
-  };
-  const end = clock.now() + DELETION_MS;
+  { filter, after }: Choice,
+  { tally, signal, isTask }: CommandRun,
+) {
+  const end = isTask ? Infinity : clock.now() + DELETION_MS;
+  let [deleted, next] = [0, after];
   do {
-    const slice = await withCommitTimeout(clock, publisher.deleteRetained(find));
-    if (typeof slice === 'string' || slice.kind === 'refused') {
-      const what = `the deletion stopped after at least ${countWithNoun(progress.deleted, 'message')}`;
+    const slice = findSlice(broker, filter, next, SLICE_TOPICS);
+    const taken = await withCommitTimeout(
+      clock,
+      publisher.deleteRetained(slice.addresses, (count) => tally.add(count, [])),
+    );
+    if (typeof taken !== 'number') {
+      if (isTask)
+        return typeof taken === 'string' ? unconfirmedResult() : failedResult(taken.code, taken.why);
+      const what = `the deletion stopped after at least ${countWithNoun(deleted, 'message')}`;
       return failedResult('LS_TOPIC_UNCONFIRMED', topicErrors.LS_TOPIC_UNCONFIRMED(what));
     }
-    progress.deleted += slice.deleted;
-  } while (progress.next !== null && clock.now() < end);
-  return doneResult(progress);
+    deleted = tally.messages;
+    next = taken < slice.addresses.length ? (slice.addresses[taken - 1] ?? null) : slice.next;
+  } while (next !== null && clock.now() < end && !signal.aborted);
+  return doneResult({ messages: deleted, deleted, next });
 }

@@ -348,6 +348,28 @@ test('those that a forward has set aside are counted and chosen by conditions, o
   expect([waitingIn('forward/cloud'), waitingIn('DLQ.forward/cloud')]).toEqual([['b1', 'b2'], []]);
 });
 
+test('a command for a forward refuses if its dead letters were replaced since the count', async () => {
+  const { api, addForward, commit, fail, waitingIn } = await queueOperator();
+  const setAside = (text: string): void => {
+    addForward();
+    commit(publish('plant/1', text));
+    fail('forward/cloud', 0);
+  };
+  const remove = (more: object) =>
+    api.request('POST /forward-queue', { type: 'remove', name: 'cloud', ...more });
+  const count = async () => {
+    const counted = await remove({ dryRun: true });
+    return counted.kind === 'done' ? { before: counted.next, queueId: counted.queueId } : {};
+  };
+  setAside('counted');
+  const agreed = await count();
+  commit({ type: 'endQueue', name: 'forward/cloud' }, { type: 'endQueue', name: 'DLQ.forward/cloud' });
+  setAside('later');
+  expect(await remove(agreed)).toMatchObject({ code: 'LS_QUEUE_CHOICE' });
+  expect(waitingIn('DLQ.forward/cloud')).toEqual(['later']);
+  expect(await remove(await count())).toMatchObject({ messages: 1 });
+});
+
 test('queues that clients have created are listed, except temporary ones, and an operator can keep or delete them', async () => {
   const { commit, command, list } = await queueOperator();
   const owner = { container: 'shop', user: null };

@@ -119,7 +119,8 @@ describe('retained messages', () => {
       deleted: 1_201,
       next: null,
     });
-    expect(server.proposals.bodies.length - entries).toBe(3);
+    // Each slice follows a barrier.
+    expect(server.proposals.bodies.length - entries).toBe(2 * 3);
     expect(runToCompletion(broker.retainedMatching('#', 9))).toEqual(['planter']);
     expect(broker.stats().retainedBytes).toBe('planter'.length * 2);
     expect(v5.receivedBy(client)).toEqual(['plant/7/state=']);
@@ -139,6 +140,16 @@ describe('retained messages', () => {
     expect(await ask('POST /retained-deletion', { filter: 'a' })).toMatchObject({ deleted: 1 });
     expect(await ask('POST /retained-deletion', { filter: 'a' })).toMatchObject({ deleted: 0 });
     expect(runToCompletion(broker.retainedMatching('#', 9))).toEqual(['a/1/y']);
+  });
+
+  test('with many subscribers, the slices are smaller, and two deletions at once count each message once', async () => {
+    const { server, ask, commit, retain } = await activeServer();
+    retain(...numbered(300, (n) => `t/${n}`));
+    for (const id of numbered(200, String)) commit(open(id), subscribe(id, '#'));
+    const entries = server.proposals.bodies.length;
+    const both = await Promise.all(['#', 't/+'].map((filter) => ask('POST /retained-deletion', { filter })));
+    expect(both.reduce((sum, one) => sum + (one.kind === 'done' ? one.deleted : NaN), 0)).toBe(300);
+    expect(server.proposals.bodies.length - entries).toBeGreaterThan(10);
   });
 
   test('a slow deletion answers with the place to continue, and an interrupted one with its count', async () => {

@@ -12,7 +12,7 @@ import {
   type ConditionFlags,
 } from '../../../cli/messages/condition-flags.ts';
 import { withCommonChoice } from '../../../cli/queues/message-choice.ts';
-import { AS_TASK, atLeast, reportStop, runCommand } from '../../../cli/queues/message-task.ts';
+import { AS_TASK, atLeast, reportStop, runCommand } from '../../../cli/messages/message-task.ts';
 import { confirm, YES, type QueueFlags } from '../../../cli/queues/queue-requests.ts';
 import type { Servers } from '../../../cli/running-pair.ts';
 import { ownServerCommand, type BodyOf, type ResponseOf } from '../../../cli/target-options.ts';
@@ -35,6 +35,7 @@ const DONE = { skip: 'set aside', retry: 'queued again', remove: 'removed', end:
 export function addQueueCommands(group: Command): void {
   withCommonChoice(
     ownServerCommand(group, 'skip <name>', 'set queued messages aside, so that the others are sent first'),
+    { roundsCount: true },
   )
     .addOption(
       new Option('--before <time>', 'only messages that arrived before this time, for example 2026-12-18')
@@ -179,7 +180,7 @@ async function changeChosen(
     return reportMissingNumbers(counted.missing, browseCommand(request));
   }
   await ask(counted.messages);
-  await change(servers, { ...request, before: counted.next }, counted.messages);
+  await change(servers, { ...request, before: counted.next, queueId: counted.queueId }, counted.messages);
 }
 
 /** `count`: the number of messages that the command may have to move. */

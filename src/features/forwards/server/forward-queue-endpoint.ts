@@ -11,7 +11,12 @@ import {
 } from '../../../server/api/admin-endpoint.ts';
 import { changeDeadLetters, inTurn } from '../../../server/api/dead-letter-commands.ts';
 import { runMessageCommand, TASK_QUERY, type CommandRun } from '../../../server/api/message-command.ts';
-import { conditionsIn, hasConditions, termsText } from '../../../server/api/message-conditions.ts';
+import {
+  conditionsIn,
+  hasConditions,
+  termsText,
+  refuseIfReplaced,
+} from '../../../server/api/message-conditions.ts';
 import {
   heldShape,
   missingNumbersSchema,
@@ -60,6 +65,7 @@ const responseSchema = resultSchema({
     .optional()
     .describe('True if the other messages stay where they were, because there is no space for them.'),
   next: z.number().optional().describe('For `dryRun`: pass it as `before`, to leave out later messages.'),
+  queueId: z.string().optional().describe('For `dryRun`: pass it on too.'),
   task: taskIdSchema,
   missing: missingNumbersSchema,
   ...heldShape,
@@ -119,13 +125,11 @@ async function changeQueue(server: ServerContext, body: Command, run: CommandRun
   if ('kind' in conditions) return conditions;
   const choice = { ...body, selector: conditions.selector };
   const queue = ownerOf(server, name);
-  if (body.dryRun === true) {
-    const source =
-      body.type === 'skip' ? backlogOf(broker, profile.forwards, name)?.name : deadLetterQueueOf(queue);
-    return count(server, { ...choice, queue: source ?? '' }, run);
-  }
+  const source =
+    body.type === 'skip' ? (backlogOf(broker, profile.forwards, name)?.name ?? '') : deadLetterQueueOf(queue);
+  if (body.dryRun === true) return count(server, { ...choice, queue: source }, run);
   return inTurn(server, queue, async () => {
-    const refusal = await refuseUnlessActive(server);
+    const refusal = (await refuseUnlessActive(server)) ?? refuseIfReplaced(server, source, body.queueId);
     if (refusal !== null) return refusal;
     if (body.type !== 'skip')
       return changeDeadLetters(
@@ -149,7 +153,8 @@ async function count(
 ): Promise<Result> {
   const search = queueMessages.search(choice);
   while (!search.isDone && !signal.aborted) await search.scan(() => true);
-  return doneResult({ messages: search.matches, next: search.next, missing: search.missing });
+  const { matches: messages, next, queueId, missing } = search;
+  return doneResult({ messages, next, queueId, missing });
 }
 
 /** Waits as long as batches are committed, because millions of messages take many. */

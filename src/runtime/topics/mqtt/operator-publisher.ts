@@ -2,8 +2,14 @@
  * Publishes the messages of operators, with the limits and refusals that apply to an MQTT 5 client. Every message goes
  * through the journal, even with QoS 0, so a result means that both servers have it. Source: PROTOCOL.md §2 Ack.
  */
-import { bytesText } from '../../../base/index.ts';
-import { NO_PROPERTIES, type MessageContent, type OpOutcome, type Qos } from '../../../core/broker/index.ts';
+import { bytesText, STEP_BYTES, turnsOf } from '../../../base/index.ts';
+import {
+  NO_PROPERTIES,
+  type MessageContent,
+  type OpOutcome,
+  type Qos,
+  type Op,
+} from '../../../core/broker/index.ts';
 import {
   encodeMessageProperties,
   isUtf8,
@@ -26,6 +32,18 @@ export type OperatorMessage = Readonly<{
 
 /** How long a message waits while the server accepts nothing from clients, and how often it checks. */
 const [WAIT_MS_MAX, CHECK_MS] = [10_000, 5] as const;
+
+type PublishOp = Extract<Op, { type: 'publish' }>;
+
+const DELETION = {
+  type: 'publish',
+  from: null,
+  payload: new Uint8Array(),
+  qos: 0,
+  isRetained: true,
+  properties: NO_PROPERTIES,
+  expiresAt: null,
+} as const;
 
 const notPublished = (why: string): TopicRefusal =>
   refusal('LS_TOPIC_PUBLISH', topicErrors.LS_TOPIC_PUBLISH(why));
@@ -74,40 +92,56 @@ export class OperatorPublisher implements BrokerPlugin {
     if (why !== null) return notPublished(why);
     const admitted = this.#admission.admit(content, '', now, true);
     if ('reason' in admitted) return notPublished(admitted.why);
-    const outcomes = await this.#commit([admitted]);
-    if (outcomes === 'unconfirmed') return outcomes;
-    const [outcome] = outcomes;
-    return outcome?.type === 'published'
+    const outcome = await this.#commit<OpOutcome>((done) =>
+      this.#context.propose({ type: 'publish', from: null, ...admitted }, done),
+    );
+    if (outcome === 'unconfirmed') return outcome;
+    return outcome.type === 'published'
       ? { kind: 'done', isMatched: outcome.isMatched }
       : notPublished(this.#admission.whyRefused(admitted).why);
   }
 
   /**
    * Deletes retained messages as a client does: with an empty retained message for each. They have QoS 0, so they
-   * don't fill the sessions of clients, and no full queue refuses them. `find` is called when the server accepts messages.
+   * don't fill the sessions of clients, and no full queue refuses them. It takes the first of `addresses`, as many as fit
+   * into one entry, and returns their number. `note` returns the operations that store the count with that entry.
    */
   async deleteRetained(
-    find: () => readonly string[],
-  ): Promise<Readonly<{ kind: 'done'; deleted: number }> | TopicRefusal | 'inactive' | 'unconfirmed'> {
+    addresses: readonly string[],
+    note: (deleted: number) => readonly Op[],
+  ): Promise<number | TopicRefusal | 'inactive' | 'unconfirmed'> {
     const obstacle = await this.#whenAccepting();
     if (obstacle !== null) return obstacle;
-    const empty = {
-      payload: new Uint8Array(),
-      qos: 0,
-      isRetained: true,
-      properties: NO_PROPERTIES,
-      expiresAt: null,
-    } as const;
-    const { broker, pairClock } = this.#context;
-    // No limit applies, because a topic may be older than its limit.
-    const outcomes = await this.#commit(
-      find().map((address) => ({
+    const [context, batch] = [this.#context, this.#deletions(addresses)];
+    const decide = (): Op[] => {
+      const ops = batch.filter(
+        ({ address }) => context.broker.retainedTree.topic(address).item !== undefined,
+      );
+      return [...ops, ...note(ops.length)];
+    };
+    return this.#commit<number>((done) => {
+      // The wait for a commit lets the server do other work.
+      if (batch.length === 0) context.propose({ type: 'barrier' }, () => done(0));
+      else context.proposeExclusive(decide, () => done(batch.length), batch[0]);
+    });
+  }
+
+  /** No limit of clients applies, because a topic may be older than its limit. */
+  #deletions(addresses: readonly string[]): PublishOp[] {
+    const { broker, pairClock, clock } = this.#context;
+    const ops: PublishOp[] = [];
+    let steps = turnsOf(clock).pieceSteps;
+    for (const address of addresses) {
+      const op = {
         address,
         arrivedAt: broker.isRoutedToQueue(address) ? pairClock.now() : undefined,
-        ...empty,
-      })),
-    );
-    return outcomes === 'unconfirmed' ? outcomes : { kind: 'done', deleted: outcomes.length };
+        ...DELETION,
+      };
+      steps -= broker.costOf(op) + (broker.overflow.dropsFor(op, 0) ?? 0) + address.length / STEP_BYTES;
+      if (steps < 0 && ops.length > 0) break;
+      ops.push(op);
+    }
+    return ops;
   }
 
   /** Returns null as soon as the server accepts messages. */
@@ -121,19 +155,14 @@ export class OperatorPublisher implements BrokerPlugin {
     return this.#isActive ? null : 'inactive';
   }
 
-  /** Waits for a commit even without messages, so that a caller's loop lets the server do other work. */
-  #commit(contents: readonly MessageContent[]): Promise<readonly OpOutcome[] | 'unconfirmed'> {
-    const context = this.#context;
+  #commit<T>(propose: (done: (result: T) => void) => void): Promise<T | 'unconfirmed'> {
     return new Promise((resolve) => {
       const giveUp = (): void => resolve('unconfirmed');
       if (!this.#isActive) return giveUp();
       this.#pending.add(giveUp);
-      const outcomes: OpOutcome[] = [];
-      for (const content of contents)
-        context.propose({ type: 'publish', from: null, ...content }, (outcome) => outcomes.push(outcome));
-      context.propose({ type: 'barrier' }, () => {
+      propose((result) => {
         this.#pending.delete(giveUp);
-        resolve(outcomes);
+        resolve(result);
       });
     });
   }

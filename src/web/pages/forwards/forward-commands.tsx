@@ -8,7 +8,7 @@ import { CommandButton, Select, TextField } from '../../components/index.ts';
 import { shortSpanText } from '../../format.ts';
 import type { ForwardRow } from '../../forwards.tsx';
 import type { PairResponse } from '../../state.ts';
-import { movedText, type Outcome } from '../messages/index.ts';
+import { movedText, runCommand, type Outcome } from '../messages/index.ts';
 
 type Props = Readonly<{ forward: ForwardRow }>;
 
@@ -81,7 +81,7 @@ export function SkipButton({
   const skip = () => {
     const now = activeStatusIn(pair)?.pairTime ?? pair.at;
     const oldest = isCount ? { count: amount ?? 0 } : { before: Math.max(0, now - (amount ?? now)) };
-    return outcome.of(post('/forward-queue', { type: 'skip', name, oldest }), (moved) => {
+    return outcome.of(runCommand('/forward-queue', { type: 'skip', name, oldest }), (moved) => {
       changed();
       return movedText(moved, 'set aside');
     });

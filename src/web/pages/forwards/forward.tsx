@@ -1,7 +1,7 @@
 /** One forward: its state, its backlog, the messages that it has set aside, and its commands. */
 import type { JSX } from 'preact';
 import { countWithNoun } from '../../../base/index.ts';
-import { get, post } from '../../api.ts';
+import { get } from '../../api.ts';
 import {
   Card,
   CommandButton,
@@ -25,6 +25,7 @@ import {
   movedText,
   useBrowsing,
   useOutcome,
+  runCommand,
 } from '../messages/index.ts';
 import { ConnectionTestCard } from './connection-test.tsx';
 import { EndButton, PauseButton, SkipButton } from './forward-commands.tsx';
@@ -135,8 +136,8 @@ function ForwardMessages({
         browsing={letters}
         outcome={lettersOutcome}
         count={aside}
-        requeue={(which) => post('/forward-queue', { type: 'retry', name, ...which })}
-        discard={(numbers) => post('/forward-queue', { type: 'remove', name, numbers })}
+        requeue={(which) => runCommand('/forward-queue', { type: 'retry', name, ...which })}
+        discard={(numbers) => runCommand('/forward-queue', { type: 'remove', name, numbers })}
         changed={backlog.refresh}
       >
         <CommandButton
@@ -145,7 +146,7 @@ function ForwardMessages({
           act={`Delete ${all}`}
           name={name}
           run={() =>
-            lettersOutcome.of(post('/forward-queue', { type: 'remove', name }), (deleted) => {
+            lettersOutcome.of(runCommand('/forward-queue', { type: 'remove', name }), (deleted) => {
               letters.refresh();
               return movedText(deleted, 'deleted');
             })

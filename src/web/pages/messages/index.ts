@@ -6,3 +6,5 @@ export { MessagesCard, type MessageTools } from './messages-card.tsx';
 export { movedText, useOutcome, type Outcome } from './outcome.tsx';
 export { useBrowsing, type BrowsedMessage, type Browsing } from './use-browsing.ts';
 export { whyNotGranted } from './grants.ts';
+export { NO_ANSWER, runCommand, STOPPED, type MessageChoice, type Progress } from './run-task.ts';
+export { TaskProgress, useTask } from './use-task.tsx';

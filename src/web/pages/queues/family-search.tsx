@@ -6,7 +6,7 @@ import { familyPlaces } from '../../../core/verdict/index.ts';
 import { get } from '../../api.ts';
 import { Button, Dialog, TextField } from '../../components/index.ts';
 import { itemAddress, nameText } from '../../item-link.tsx';
-import { STOPPED, TaskProgress, useTask, type MessageChoice } from './use-task.tsx';
+import { STOPPED, TaskProgress, useTask, type MessageChoice } from '../messages/index.ts';
 
 /** The page of that queue takes this, and shows the matches. */
 export const wantedSearch = signal<MessageChoice | null>(null);

@@ -5,8 +5,7 @@ import { countWithNoun } from '../../../base/index.ts';
 import { Checkbox, Dialog } from '../../components/index.ts';
 import { base64Of } from '../../format.ts';
 import { nameText } from '../../item-link.tsx';
-import { movedText } from '../messages/index.ts';
-import { TaskProgress, useTask } from './use-task.tsx';
+import { movedText, TaskProgress, useTask } from '../messages/index.ts';
 
 const PIECE_BYTES = 256 * 1024;
 

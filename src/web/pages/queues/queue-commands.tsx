@@ -6,7 +6,7 @@ import { post } from '../../api.ts';
 import { CommandButton } from '../../components/index.ts';
 import { nameText } from '../../item-link.tsx';
 import type { QueueRow } from '../../named-queues.tsx';
-import { movedText, type Outcome } from '../messages/index.ts';
+import { movedText, runCommand, type Outcome } from '../messages/index.ts';
 import { FormatButton } from './format-button.tsx';
 
 export function PauseButton({
@@ -57,10 +57,13 @@ export function PurgeButton({
       act={`Delete ${what}`}
       name={nameText(name)}
       run={(raiseFormat) =>
-        outcome.of(post('/declared-queues', { type: 'purge', name, deadLetters, raiseFormat }), (deleted) => {
-          changed();
-          return movedText(deleted, 'deleted');
-        })
+        outcome.of(
+          runCommand('/declared-queues', { type: 'purge', name, deadLetters, raiseFormat }),
+          (deleted) => {
+            changed();
+            return movedText(deleted, 'deleted');
+          },
+        )
       }
     >
       <p>

@@ -1,6 +1,6 @@
 /** One queue or durable subscription: how it is moving, its clients, messages, dead letters and settings, and its commands. */
 import type { JSX } from 'preact';
-import { get, post } from '../../api.ts';
+import { get } from '../../api.ts';
 import { Card, PageTitle, Button } from '../../components/index.ts';
 import { nameText } from '../../item-link.tsx';
 import { queuesIn, type QueueRow } from '../../named-queues.tsx';
@@ -14,6 +14,7 @@ import {
   useBrowsing,
   useOutcome,
   whyNotGranted,
+  runCommand,
 } from '../messages/index.ts';
 import { AlertButton } from './alert-button.tsx';
 import { ClientCards, type QueueAnswer } from './client-cards.tsx';
@@ -139,8 +140,8 @@ function ExistingQueue({
             tools={letterTools}
             outcome={lettersOutcome}
             count={queue.deadLetters}
-            requeue={(which) => post('/declared-queues', { type: 'return', name, ...which })}
-            discard={(numbers) => post('/declared-queues', { type: 'discard', name, numbers })}
+            requeue={(which) => runCommand('/declared-queues', { type: 'return', name, ...which })}
+            discard={(numbers) => runCommand('/declared-queues', { type: 'discard', name, numbers })}
             changed={changed}
           >
             <PurgeButton deadLetters queue={queue} outcome={lettersOutcome} changed={changed} />

@@ -5,10 +5,9 @@ import { post } from '../../api.ts';
 import { CommandButton, TextArea, TextField } from '../../components/index.ts';
 import { nameText } from '../../item-link.tsx';
 import { latestPair } from '../../state.ts';
-import type { Outcome } from '../messages/index.ts';
+import { useTask, type Outcome } from '../messages/index.ts';
 import { pieceOf } from './import-dialog.tsx';
 import { HEADER_LABELS, lineOf, mistakeIn, type TestMessage } from './test-message.ts';
-import { useTask } from './use-task.tsx';
 
 /** `isJms`: the stores can hold messages with JMS headers. */
 export function SendButton({

@@ -7,8 +7,14 @@ import { get } from '../../api.ts';
 import { Button, Dialog, TextField } from '../../components/index.ts';
 import { nameText } from '../../item-link.tsx';
 import { SLOW_POLL_MS, usePolling } from '../../use-polling.ts';
-import { movedText } from '../messages/index.ts';
-import { NO_ANSWER, TaskProgress, useTask, type MessageChoice, type Progress } from './use-task.tsx';
+import {
+  movedText,
+  NO_ANSWER,
+  TaskProgress,
+  useTask,
+  type MessageChoice,
+  type Progress,
+} from '../messages/index.ts';
 
 export const TASKS = {
   move: {
@@ -75,7 +81,7 @@ export function TaskDialog({
   const what = counted === null ? `${noun}s` : countWithNoun(counted.messages, noun);
 
   const run = async (): Promise<string | null> => {
-    const agreed = { ...left.value, before: counted?.next ?? 0 };
+    const agreed = { ...left.value, before: counted?.next ?? 0, queueId: counted?.search?.queueId };
     // The browser may keep blobs on disk.
     const parts: Blob[] = [];
     const { last, problem, isInDoubt } = await task.run(

@@ -4,11 +4,16 @@ import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { Button } from '../../components/index.ts';
 import { currentUser } from '../../session.ts';
-import { useOutcome, whyNotGranted, type Browsing, type MessageTools } from '../messages/index.ts';
+import {
+  useOutcome,
+  whyNotGranted,
+  type Browsing,
+  type MessageTools,
+  type MessageChoice,
+} from '../messages/index.ts';
 import { ImportDialog } from './import-dialog.tsx';
 import { TaskDialog, TASKS, type TaskType } from './task-dialog.tsx';
 import { useSearch } from './use-search.tsx';
-import type { MessageChoice } from './use-task.tsx';
 
 /** `count`: the current number of messages. `changed`: called after a command that may have changed the queue. */
 export function useMessageTools(browsing: Browsing, count: number, changed: () => void): MessageTools {

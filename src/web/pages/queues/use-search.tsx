@@ -7,9 +7,8 @@ import { Button, Select } from '../../components/index.ts';
 import { asSentence, countText } from '../../format.ts';
 import { nameText } from '../../item-link.tsx';
 import { activeServer, latestPair } from '../../state.ts';
-import type { BrowsedMessage } from '../messages/index.ts';
+import { TaskProgress, useTask, type BrowsedMessage, type MessageChoice } from '../messages/index.ts';
 import { FamilySearchButton, wantedSearch } from './family-search.tsx';
-import { TaskProgress, useTask, type MessageChoice } from './use-task.tsx';
 
 const SHOWN_MAX = 50;
 const CONDITIONS = {

@@ -15,6 +15,7 @@ import {
 } from '../../components/index.ts';
 import { asSentence, countText } from '../../format.ts';
 import { ItemLink, nameText } from '../../item-link.tsx';
+import { runCommand } from '../messages/index.ts';
 import { topicLink, type Level, type RetainedLevel } from './retained-level.ts';
 
 export function RetainedTopicCard({ tree }: Readonly<{ tree: RetainedLevel }>): JSX.Element {
@@ -135,13 +136,17 @@ function DeleteDialog({
   }, []);
   const run = async (): Promise<string | null> => {
     let deleted = 0;
+    const show = (count: number, end: string): void =>
+      report(`Deleted ${countWithNoun(count, 'retained message')}${end}`);
+    const onProgress = ({ messages = 0 }): void => show(deleted + messages, ' so far …');
+    // An earlier release responds every few seconds with the place to continue.
     for (let more: Readonly<{ after?: string }> = {}; ;) {
-      const part = await post('/retained-deletion', { filter, ...more });
-      if (part.kind !== 'done') return asSentence(part.why);
-      deleted += part.deleted;
-      report(
-        `Deleted ${countWithNoun(deleted, 'retained message')}${part.next === null ? '.' : ' so far …'}`,
-      );
+      const part = await runCommand('/retained-deletion', { filter, ...more }, { onProgress });
+      if (part.kind !== 'done') {
+        if (deleted === 0) report('');
+        return asSentence(part.why);
+      }
+      show((deleted += part.deleted), part.next === null ? '.' : ' so far …');
       if (part.next === null) return null;
       more = { after: part.next };
     }

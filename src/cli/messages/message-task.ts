@@ -1,4 +1,4 @@
-/** Runs a task on the messages of a queue, request by request, with its progress in a terminal. Ctrl-C stops it. */
+/** Runs a task on messages, request by request, with its progress in a terminal. Ctrl-C stops it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AdminError, QUICK_MS_MAX, type ApiRefusal } from '../../admin/index.ts';
 import { countText, countWithNoun } from '../../base/index.ts';
