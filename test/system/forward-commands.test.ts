@@ -21,7 +21,7 @@ test('skip and aside choose messages as the commands for queues do', async () =>
     ['skip far --before 2500', 2, 'takes a time'],
     ['skip far --older-than 1h', 0, '\n0 messages were set aside'],
     ['skip far --id none', 5, 'no message matches'],
-    ['skip far --anywhere VALVE --newer-than 1h --count 3', 0, '3 messages were set aside'],
+    ['skip far --anywhere VALVE --newer-than 1h --count 3.5', 0, '3 messages were set aside'],
     ['skip far 0 1', 5, 'not found: 1;'],
     ['skip far --from 8 --all', 0, '2 messages were set aside'],
     ['aside far --text pump --again', 0, '2 messages were queued again'],

@@ -164,7 +164,7 @@ test('find says where it has not looked, and commands take the name of dead lett
   expect(await lockstep('queue show DLQ.ORDERS.PAID')).toMatch(/^0 ORDERS.PAID /);
   expect(await lockstep('queue browse DLQ.INVOICES --older-than 1h')).toBe('0 0 messages');
   expect(await lockstep('queue return DLQ.ORDERS.PAID --anywhere a-2 --newer-than 1h')).toMatch(
-    /^0 [^]*moved 1 dead letter/,
+    /^0 [^]*returned 1 dead letter/,
   );
   expect(await lockstep('queue purge DLQ.ORDERS.PAID --yes')).toMatch(/^0 [^]*purged 2 dead letters/);
 });

@@ -145,7 +145,8 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
     if (part === null) return;
     deleted += part.messages;
     if (part.stopped !== undefined) {
-      console.log(flags.json ? jsonText({ deleted }) : deletedText(deleted, atLeast(part)));
+      const prefix = atLeast(part);
+      console.log(flags.json ? jsonText({ deleted, isExact: prefix === '' }) : deletedText(deleted, prefix));
       return reportStop(part);
     }
     if (part.next === null) return printDeleted(filter, deleted, flags.json);
@@ -158,7 +159,8 @@ const deletedText = (count: number, prefix = ''): string =>
   `deleted ${prefix}${countWithNoun(count, 'retained message')}`;
 
 function printDeleted(filter: string, deleted: number, isJson: boolean): void {
-  const hint = /[+#]/.test(filter) ? '' : `. For the topics below it, use ${quoteClientId(`${filter}/#`)}`;
+  const branch = filter.replace(/\/\*$/, '');
+  const hint = /[+#]/.test(filter) ? '' : `. For the topics below it, use ${quoteClientId(`${branch}/#`)}`;
   if (isJson) console.log(jsonText({ deleted }));
   else if (deleted === 0) console.log(`no retained message matches ${quoteClientId(filter)}${hint}`);
   else console.log(deletedText(deleted));

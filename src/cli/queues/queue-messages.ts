@@ -65,10 +65,10 @@ export async function changeMessages(
   type: keyof typeof CHANGES,
   name: string,
   numbers: number[],
-  flags: ChangeFlags & Readonly<{ did?: string }>,
+  flags: ChangeFlags,
+  { does, did, what }: Readonly<Record<'does' | 'did' | 'what', string>> = CHANGES[type],
 ): Promise<void> {
-  const { does, what } = CHANGES[type];
-  const { to = '', did = CHANGES[type].did } = flags;
+  const { to = '' } = flags;
   const [servers, choice] = [await serversForChoice(flags), choiceOf(name, numbers, flags)];
   if (type !== 'delete' && !to.startsWith('DLQ.') && rowIn(await fetchQueues(flags), to) === null) return;
   const counted = await runTask(servers, { type: 'count', ...choice });

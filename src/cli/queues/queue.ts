@@ -103,14 +103,13 @@ export function addQueueCommand(program: Command): void {
 
 async function returnDeadLetters(name: string, numbers: number[], flags: ChoiceFlags): Promise<void> {
   if (hasConditions(flags) || (flags.from ?? flags.before ?? flags.count) !== undefined)
-    return changeMessages('move', name, numbers, {
-      ...flags,
-      deadLetters: true,
-      to: name,
-      did: 'returned',
-      all: true,
-      yes: true,
-    });
+    return changeMessages(
+      'move',
+      name,
+      numbers,
+      { ...flags, deadLetters: true, to: name, all: true, yes: true },
+      { does: 'returns', did: 'returned', what: 'the return' },
+    );
   const body = { type: 'return' as const, name, ...(numbers.length > 0 && { numbers }) };
   const warning = await warningFor(flags, body);
   if (warning !== undefined && process.stdin.isTTY)

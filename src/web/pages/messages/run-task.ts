@@ -79,7 +79,10 @@ export async function runCommand<P extends CommandPath>(
   if (task === undefined) return first;
   const { last, problem, isInDoubt } = await runTask({ type: 'continue', task }, () => true, hooks);
   if (problem === null) return last?.result as typeof first; // The response of that route.
-  const why = `It stopped after ${isInDoubt ? 'at least ' : ''}${countWithNoun(last?.messages ?? 0, 'message')}. ${problem}`;
+  const messages = last?.messages ?? 0;
+  // A purge deletes all messages or none.
+  if ('type' in body && body.type === 'purge' && messages > 0) return { ...first, messages };
+  const why = `It stopped after ${isInDoubt ? 'at least ' : ''}${countWithNoun(messages, 'message')}. ${problem}`;
   return { kind: 'failed', code: 'LS_QUEUE_TASK', why };
 }
 
