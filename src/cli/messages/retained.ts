@@ -142,7 +142,13 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
       const response = await client.post('/retained-deletion', { filter, after }, { query: AS_TASK });
       return response.kind === 'done' ? { ...response, messages: response.deleted } : response;
     });
-    if (part === null) return;
+    if (part === null) {
+      if (deleted > 0)
+        console.error(
+          `The deletion was interrupted after at least ${countWithNoun(deleted, 'message')}. Run it again to delete the rest.`,
+        );
+      return;
+    }
     deleted += part.messages;
     if (part.stopped !== undefined) {
       const prefix = atLeast(part);
