@@ -58,7 +58,7 @@ esac
 num() { case $1 in a) echo 1 ;; b) echo 2 ;; *) echo "$1" ;; esac; }
 port() { echo $((BASE + $(num "$1") - 1)); }
 endpoints() { local o=; for n in $NODES; do o=$o,127.0.0.1:$(port "$n"); done; echo "${o#,}"; }
-alive() { [ -n "${1:-}" ] && kill -0 "$1" 2>/dev/null && ! grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
+alive() { [ -n "${1:-}" ] && kill -0 "$1" 2>/dev/null && grep -q '^State:.[^ZX]' "/proc/$1/status" 2>/dev/null; }
 pidof_node() { local p; p=$(cat "$D/$1/pid" 2>/dev/null) || return 1; alive "$p" && echo "$p"; }
 
 start_activemq() { # node
