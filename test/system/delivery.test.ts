@@ -8,11 +8,11 @@ import rhea, { type Connection, type EventContext, type Message, type Receiver }
 import { expect, onTestFinished, test } from 'vitest';
 import { forms } from '../support/forms.ts';
 import { freshPair } from '../support/processes/traffic.ts';
-import { addAmqpListeners } from './stores/amqp-contents.ts';
+import { addListeners } from './stores/amqp-contents.ts';
 
 async function start(...settings: string[]) {
   const pair = await freshPair(settings);
-  const ports = await addAmqpListeners(pair);
+  const ports = await addListeners(pair, 'amqp');
   const { active, passive } = await pair.startBoth();
   const connect = (server = active): Connection => {
     const connection = rhea

@@ -13,6 +13,7 @@ import {
   RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
   releasedProgram,
 } from '../support/processes/releases.ts';
 import { freshPair, Traffic } from '../support/processes/traffic.ts';
@@ -71,6 +72,7 @@ for (const [release, commit, tag] of [
   ['0.3.0', RELEASE_0_3, 'long'],
   ['0.4.0', RELEASE_0_4, 'integration'],
   ['0.5.0', RELEASE_0_5, 'long'],
+  ['0.6.0', RELEASE_0_6, 'long'],
 ] as const)
   test(
     `the standby takes over from a dead machine with release ${release} under its relief file`,

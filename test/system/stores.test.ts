@@ -14,6 +14,7 @@ import {
   FOURTH,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
   journalOf,
   RELEASE_0_2,
   RELEASE_0_3,
@@ -21,7 +22,7 @@ import {
   SIXTH,
   THIRD,
 } from '../support/processes/releases.ts';
-import { addAmqpListeners, AMQP_GETS, readAmqp } from './stores/amqp-contents.ts';
+import { addListeners, AMQP_GETS, readAmqp } from './stores/amqp-contents.ts';
 import { FAMILY_RULE, PAUSED, USER_GROUP } from './stores/backoff-contents.ts';
 import {
   ABSENT,
@@ -39,10 +40,11 @@ import {
   USER,
 } from './stores/contents.ts';
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
+import { GRANTS, readStomp, STOMP_GETS } from './stores/stomp-contents.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 /** These are no releases. Later stores have the same formats, and more in them. */
-const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH, FIFTH];
+const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH, FIFTH, SIXTH];
 const STORES = [
   FIRST,
   SECOND,
@@ -54,6 +56,7 @@ const STORES = [
   FIFTH,
   RELEASE_0_5,
   SIXTH,
+  RELEASE_0_6,
 ];
 
 describe.each(STORES)('the stores of %s', (release) => {
@@ -62,7 +65,8 @@ describe.each(STORES)('the stores of %s', (release) => {
     { tags: BETWEEN_RELEASES.includes(release) ? ['long'] : [] },
     async () => {
       const pair = await pairOfStores(release);
-      const amqp = journalOf(release) >= 4 && release !== FOURTH ? await addAmqpListeners(pair) : null;
+      const amqp = journalOf(release) >= 4 && release !== FOURTH ? await addListeners(pair, 'amqp') : null;
+      const stomp = release === RELEASE_0_6 ? await addListeners(pair, 'stomp') : null;
       const { active } = await pair.startBoth();
       for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
         const client = newClient(pair, active, clientId);
@@ -117,6 +121,11 @@ describe.each(STORES)('the stores of %s', (release) => {
         await labeller.endAsync();
       }
       if (amqp !== null) expect(await readAmqp(amqp[active])).toEqual(AMQP_GETS);
+      if (stomp !== null) {
+        expect(await readStomp(stomp[active])).toEqual(STOMP_GETS);
+        const { output } = await pair.run('operator list --on', active);
+        for (const word of Object.values(GRANTS)) expect(output).toContain(word);
+      }
     },
   );
 });
@@ -143,7 +152,7 @@ test(
   { tags: ['integration'] },
   async () => {
     const office = await freshPair([`queues={ ${QUEUE_FORWARD.name}: {} }`]);
-    const [{ mqtt }, amqp] = [office.ports.primary, await addAmqpListeners(office)];
+    const [{ mqtt }, amqp] = [office.ports.primary, await addListeners(office, 'amqp')];
     await office.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
     const there = new RemoteSubscriber(mqtt, FORWARD.topic);
     await there.ready;

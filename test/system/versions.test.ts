@@ -15,6 +15,7 @@ import {
   RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
   releasedProgram,
 } from '../support/processes/releases.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
@@ -28,6 +29,7 @@ const previous = await releasedProgram(RELEASE_0_2);
 const third = await releasedProgram(RELEASE_0_3);
 const fourth = await releasedProgram(RELEASE_0_4);
 const fifth = await releasedProgram(RELEASE_0_5);
+const sixth = await releasedProgram(RELEASE_0_6);
 
 const SERVERS = ['primary', 'secondary'] as const;
 
@@ -51,6 +53,8 @@ describe.skipIf(released === null)('beside an older release', () => {
     ['0.4.0', 'secondary', fourth ?? '', []],
     ['0.5.0', 'primary', fifth ?? '', []],
     ['0.5.0', 'secondary', fifth ?? '', ['long']],
+    ['0.6.0', 'primary', sixth ?? '', ['long']],
+    ['0.6.0', 'secondary', sixth ?? '', []],
   ] as const)
     test(
       `with release ${release} as the ${name} the pair protects in both roles, and nothing is lost`,
@@ -170,7 +174,7 @@ describe.skipIf(released === null)('beside an older release', () => {
 
     await rm(store, { recursive: true });
     const from = primary.lines.length;
-    const remedy = /upgrade the secondary to release 0\.6\.0.*LS_PAIR_RELEASES/;
+    const remedy = /upgrade the secondary to release 0\.7\.0.*LS_PAIR_RELEASES/;
     const empty = pair.start('secondary');
     await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
     expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);

@@ -33,6 +33,8 @@ export const FIFTH = 'format-5';
 export const RELEASE_0_5 = '85f27d5';
 /** Names the stores of format 6, which have delivery bounds. */
 export const SIXTH = 'format-6';
+/** Release 0.6.0. Journal and store have number 6: delivery bounds, grants, and selectors that convert text. */
+export const RELEASE_0_6 = '8152dfd';
 
 /** Returns the journal format that the commit knows. */
 export const journalOf = (commit: string): number =>
@@ -42,7 +44,7 @@ export const journalOf = (commit: string): number =>
     [THIRD, RELEASE_0_3],
     [FOURTH, RELEASE_0_4],
     [FIFTH, RELEASE_0_5],
-    [SIXTH],
+    [SIXTH, RELEASE_0_6],
   ].findIndex((commits) => commits.includes(commit)) + 1;
 
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;

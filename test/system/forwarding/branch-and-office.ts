@@ -1,7 +1,7 @@
 /** A branch that forwards its queue ORDERS to a head office. Both are real pairs, and the line between them can be cut. */
 import { expect } from 'vitest';
 import type { ServerName } from '../../../src/base/index.ts';
-import { addAmqpListeners } from '../stores/amqp-contents.ts';
+import { addListeners } from '../stores/amqp-contents.ts';
 import type { PairUnderTest } from '../../support/processes/pair.ts';
 import { freshPair } from '../../support/processes/traffic.ts';
 import { LossyRelay } from './lossy-relay.ts';
@@ -32,7 +32,7 @@ export async function startOrderPair(
   queue: object = {},
 ): Promise<OrderPair> {
   const pair = await freshPair([`queues=${JSON.stringify({ ORDERS: { from: ['orders/#'], ...queue } })}`]);
-  const ports = Object.values(await addAmqpListeners(pair));
+  const ports = Object.values(await addListeners(pair, 'amqp'));
   for (const name of SERVERS) {
     const main = programs[name];
     if (main !== undefined) pair.hosts[name] = { ...pair.hosts[name], main };

@@ -17,12 +17,18 @@ const price = (body: string, metal: string): Message => ({ body, application_pro
 /** What `readAmqp` returns. */
 export const AMQP_GETS = { queue: ['urgent', 'usual', 'new'], subscription: ['old copper', 'new copper'] };
 
-/** Gives both servers an AMQP listener, and returns its ports. */
-export async function addAmqpListeners(pair: PairUnderTest): Promise<Record<ServerName, number>> {
+/** Gives both servers a listener, and returns its ports. */
+export async function addListeners(
+  pair: PairUnderTest,
+  listener: 'amqp' | 'stomp',
+): Promise<Record<ServerName, number>> {
   const first = await freePorts(2);
   const ports = { primary: first, secondary: first + 1 };
   for (const name of SERVERS)
-    pair.serverSettings[name].push('listeners.amqp.enabled=true', `listeners.amqp.port=${ports[name]}`);
+    pair.serverSettings[name].push(
+      `listeners.${listener}.enabled=true`,
+      `listeners.${listener}.port=${ports[name]}`,
+    );
   return ports;
 }
 

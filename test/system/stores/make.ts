@@ -7,9 +7,10 @@ import { join } from 'node:path';
 import { freePort } from '../../support/free-ports.ts';
 import { PairUnderTest } from '../../support/processes/pair.ts';
 import { hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
-import { addAmqpListeners, fillAmqp } from './amqp-contents.ts';
+import { addListeners, fillAmqp } from './amqp-contents.ts';
 import { fillBackoff } from './backoff-contents.ts';
 import { fill, FORWARD, QUEUE, QUEUE_FORWARD, SETTINGS } from './contents.ts';
+import { fillGrants, fillStomp } from './stomp-contents.ts';
 
 const [commit = ''] = process.argv.slice(2);
 const main = commit.startsWith('format-')
@@ -25,11 +26,14 @@ const pair = await PairUnderTest.create([
 ]);
 try {
   for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };
-  const amqp = journal >= 4 ? await addAmqpListeners(pair) : null;
+  const amqp = journal >= 4 ? await addListeners(pair, 'amqp') : null;
+  const stomp = journal >= 6 ? await addListeners(pair, 'stomp') : null;
   const { active, passive } = await pair.startBoth();
   await fill(pair, active, journal);
   if (amqp !== null) await fillAmqp(amqp[active]);
   if (journal >= 5) await fillBackoff(pair, active);
+  if (stomp !== null) await fillStomp(stomp[active]);
+  if (journal >= 6) await fillGrants(pair, active);
   pair.server(active).kill('SIGKILL');
   await pair.server(active).ended;
   await pair.waitForState(passive, 'STANDALONE');

@@ -76,7 +76,7 @@ for (const { count, tags } of forms(1, 10))
   );
 
 for (const { count, tags } of forms(1, 10))
-  test.each([4, 5])(
+  test.each([4, 5, 6])(
     `beside a server of 0.%i.0, JMS programs and operators' queues work without an upgrade, in ${count} seeds (Formats)`,
     { tags },
     async (journal) => {

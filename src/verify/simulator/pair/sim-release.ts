@@ -123,6 +123,13 @@ const FIFTH: ReleaseFeatures = {
   beat: [...FOURTH.beat, 'reads', 'sync'],
 };
 
+const SIXTH: ReleaseFeatures = {
+  ...FIFTH,
+  formats: { backchannel: 2, journal: 6, store: 6 },
+  operations: [...FIFTH.operations, 'boundDeliveries'],
+  beat: [...FIFTH.beat, 'writeMs'],
+};
+
 /**
  * Creates the first release. `without`: further things that it does not know, if a test plants something new.
  */
@@ -139,6 +146,9 @@ export const fourthRelease = (): SimRelease => earlierRelease(FOURTH, []);
 
 /** Creates release 0.5.0, which also knows backoff and paused queues, and sends large bodies in parts. */
 export const fifthRelease = (): SimRelease => earlierRelease(FIFTH, []);
+
+/** Creates release 0.6.0, which also knows delivery bounds, and reports how long its writes take. */
+export const sixthRelease = (): SimRelease => earlierRelease(SIXTH, []);
 
 function earlierRelease(features: ReleaseFeatures, without: readonly string[]): SimRelease {
   const { formats, isCorruptedByKeys } = features;

@@ -12,6 +12,7 @@ import {
   thirdRelease,
   fourthRelease,
   fifthRelease,
+  sixthRelease,
   CURRENT_RELEASE,
   type SimRelease,
 } from '../pair/sim-release.ts';
@@ -166,13 +167,14 @@ const RELEASES = {
   3: thirdRelease,
   4: fourthRelease,
   5: fifthRelease,
+  6: sixthRelease,
 } as const;
 
 /** Chosen with its own random numbers, so that a run has the same faults with and without an older server. */
 function drawOlder(seed: number, given: ServerName | null): OlderServer | null {
   const random = new SimRandom(seed + 0x5eed);
   const server = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
-  return server === null ? null : { server, journal: random.oneOf([1, 2, 3, 4, 5]) };
+  return server === null ? null : { server, journal: random.oneOf([1, 2, 3, 4, 5, 6]) };
 }
 
 export const knowsQueuesAndWitness = (older: OlderServer | null): boolean =>
