@@ -1,16 +1,18 @@
-/** Decides what `auto` means when `lockstep pair` or scripts/server.sh founds a trial. See profile/auto-values.ts. */
+/** Decides what `auto` means when a trial is founded. See profile/auto-values.ts. */
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PROTOCOLS } from '../base/index.ts';
-import { platform } from '../io/platform/index.ts';
+import { mkdirRecursive, platform } from '../io/platform/index.ts';
 import {
   AUTO_KEYS,
-  decisionText,
+  firstStartFile,
+  firstStartText,
+  markerText,
   profileIn,
   readDecisions,
   validateProfile,
   valueAt,
+  type AutoKey,
   type ProfileRequest,
 } from '../profile/index.ts';
 
@@ -34,15 +36,15 @@ export async function decideAutoValues(
   if (stored.flat().length > 0) {
     // Once both profiles have said auto, any other value in them is the operator's choice.
     for (const one of await readDecisions(trial))
-      if (one.overrides && isAuto(one.key).every(Boolean)) await writeFile(one.file, decisionText(one));
+      if (one.overrides && isAuto(one.key).every(Boolean)) await writeFile(one.file, markerText(one));
     return [];
   }
 
-  await mkdir(trial, { recursive: true });
   const lines: string[] = [];
+  const decided: AutoKey[] = [];
   const turnedOn = new Set<string | undefined>();
   for (const one of AUTO_KEYS) {
-    const { key, value, listener, file } = one;
+    const { key, value, listener } = one;
     const isWanted =
       (one.isImplied === true || isAuto(key).some(Boolean)) &&
       !turnedOn.has(one.unless) &&
@@ -56,12 +58,21 @@ export async function decideAutoValues(
         `A later start does not add one. To get it, set ${key} to true in both profiles.`,
       );
     const isOn = isWanted && why === null;
-    if (isOn) await writeFile(join(trial, file), decisionText(one));
-    else await platform.remove(join(trial, file), { force: true });
+    if (isOn) decided.push(one);
     if (isAuto(key).every((is, n) => (is ? isOn : valueAt(profiles[n], key.split('.')) === value)))
       turnedOn.add(key);
   }
+  await record(trial, decided);
   return lines;
+}
+
+/** The other server may read or write the file in the same moment. */
+async function record(trial: string, decided: readonly AutoKey[]): Promise<void> {
+  const file = firstStartFile(trial);
+  const draft = `${file}.${process.pid}`;
+  await mkdirRecursive(trial, mkdir);
+  await writeFile(draft, firstStartText(decided));
+  await platform.rename(draft, file);
 }
 
 async function whyNotFree(

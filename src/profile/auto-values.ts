@@ -1,7 +1,7 @@
 /**
  * The value `auto`. An upgrade must open no port and raise no format, so a shipped profile can't simply turn on something
- * new. It says `auto`, and the first start of a trial decides and leaves a file beside the stores. Without that file,
- * `auto` is the option's default.
+ * new. It says `auto`, and the first start of a trial decides and lists what it got in one file beside the stores.
+ * For a key that is not listed, `auto` is the option's default.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,9 +9,8 @@ import { JMS_PROTOCOLS, type JmsProtocol } from '../base/index.ts';
 
 export type AutoKey = Readonly<{
   key: string;
-  /** The value while the file exists. */
+  /** The value in a new trial. */
   value: boolean | number | string;
-  file: string;
   /** The trial gets the value only if this listener's ports are free. */
   listener?: JmsProtocol;
   /** The key counts as `auto` if it is left out. A line for it would collide with a section that users add. */
@@ -26,55 +25,77 @@ export const AUTO_KEYS: readonly AutoKey[] = [
   ...JMS_PROTOCOLS.map((listener) => ({
     key: `listeners.${listener}.enabled`,
     value: true,
-    file: `${listener}-enabled`,
     listener,
     ...(listener !== 'amqp' && { needs: 'listeners.amqp.enabled' }),
   })),
   {
     key: 'queueSettings.*.redeliveryDelay',
     value: 1_000,
-    file: 'backoff-enabled',
     isImplied: true,
     unless: 'listeners.amqp.enabled',
   },
-  { key: 'store.whenSlow', value: 'leave', file: 'leaves-slow-disk' },
-  { key: 'durableSubscriptions.whenFull', value: 'refuse', file: 'subscriptions-refuse' },
-  { key: 'admin.previews', value: 'hide', file: 'previews-hidden' },
+  { key: 'store.whenSlow', value: 'leave' },
+  { key: 'durableSubscriptions.whenFull', value: 'refuse' },
+  { key: 'admin.previews', value: 'hide' },
 ];
 
-/** `file`: its path. `overrides`: it is from a release whose profiles had `false` in place of `auto`. */
-export type AutoDecision = AutoKey & Readonly<{ overrides: boolean }>;
+/** Trials of releases before 0.7.0 have one file for each key. These stay, so that such a trial can go back. */
+const OLD_MARKERS: Readonly<Partial<Record<string, string>>> = {
+  'listeners.amqp.enabled': 'amqp-enabled',
+  'listeners.openwire.enabled': 'openwire-enabled',
+  'listeners.stomp.enabled': 'stomp-enabled',
+  'queueSettings.*.redeliveryDelay': 'backoff-enabled',
+  'store.whenSlow': 'leaves-slow-disk',
+  'durableSubscriptions.whenFull': 'subscriptions-refuse',
+  'admin.previews': 'previews-hidden',
+};
 
-/** What a key became, in a sentence. `isAuto`: the profile has that word. */
-export type AutoValue = Readonly<{ key: string; isAuto: boolean; text: string }>;
+/** `file`: where it is recorded. `overrides`: it is from a release whose profiles had `false` in place of `auto`. */
+export type AutoDecision = AutoKey & Readonly<{ file: string; overrides: boolean }>;
 
-export const decisionText = ({ key, value }: AutoKey): string =>
-  `auto means ${value} for ${key} while this file exists.\n`;
+/** What a key became, in a sentence. `isUsual`: every new trial has it like this, so a start does not mention it. */
+export type AutoValue = Readonly<{ key: string; isUsual: boolean; text: string }>;
 
 /** `trial`: the directory above its stores. */
+export const firstStartFile = (trial: string): string => join(trial, 'first-start.yaml');
+
+const lineOf = ({ key, value }: AutoKey): string => `${key}: ${value}`;
+
+export const firstStartText = (keys: readonly AutoKey[]): string =>
+  ['# What auto means in this trial. For other keys, it means their default.', ...keys.map(lineOf), ''].join('\n');
+
+/** The text of an old marker that does not override the profile. */
+export const markerText = ({ key, value }: AutoKey): string =>
+  `auto means ${value} for ${key} while this file exists.\n`;
+
 export async function readDecisions(trial: string | undefined): Promise<AutoDecision[]> {
   if (trial === undefined) return [];
-  const found = AUTO_KEYS.map(async (one) => {
-    const file = join(trial, one.file);
-    const text = await readFile(file, 'utf8').catch(() => null);
-    return text === null
-      ? []
-      : [{ ...one, file, overrides: one.isImplied !== true && !text.startsWith('auto ') }];
-  });
-  return (await Promise.all(found)).flat();
+  const file = firstStartFile(trial);
+  const text = await readFile(file, 'utf8').catch(() => null);
+  if (text === null) return (await Promise.all(AUTO_KEYS.map((one) => readMarker(trial, one)))).flat();
+  const lines = text.split('\n').map((line) => line.trim());
+  return AUTO_KEYS.filter((one) => lines.includes(lineOf(one))).map((one) => ({ ...one, file, overrides: false }));
 }
 
-export const decidedValue = ({ key, value, file, overrides }: AutoDecision, isAuto: boolean): AutoValue => ({
-  key,
-  isAuto,
-  text:
-    overrides && !isAuto
-      ? `${key} is ${value} despite the profile, because an earlier release left ${file}. Write auto in both profiles, or delete that file.`
-      : `${key}: ${isAuto ? 'auto' : 'the default'} is ${value}, as this trial's first start recorded in ${file}.`,
-});
+async function readMarker(trial: string, one: AutoKey): Promise<AutoDecision[]> {
+  const name = OLD_MARKERS[one.key];
+  if (name === undefined) return [];
+  const file = join(trial, name);
+  const text = await readFile(file, 'utf8').catch(() => null);
+  return text === null ? [] : [{ ...one, file, overrides: one.isImplied !== true && !text.startsWith('auto ') }];
+}
 
-export const undecidedValue = (key: string, value: unknown): AutoValue => ({
+/** `isAuto`: the profile has that word. */
+export function decidedValue({ key, value, file, overrides }: AutoDecision, isAuto: boolean): AutoValue {
+  const isUsual = isAuto || !overrides;
+  const text = isUsual
+    ? `${key}: ${isAuto ? 'auto' : 'the default'} is ${value}, as this trial's first start recorded in ${file}.`
+    : `${key} is ${value} despite the profile, because an earlier release left ${file}. Write auto in both profiles, or delete that file.`;
+  return { key, isUsual, text };
+}
+
+export const undecidedValue = ({ key, value }: AutoKey, fallback: unknown): AutoValue => ({
   key,
-  isAuto: true,
-  text: `${key}: auto is ${String(value)}. Only the first start of a shipped trial can turn it on.`,
+  isUsual: false,
+  text: `${key}: auto is ${String(fallback)} here, and ${value} in a new trial. To choose, write the value in both profiles.`,
 });

@@ -66,9 +66,10 @@ export function readSource(
     raw: RawValue,
     positionOf: (at: number) => string,
   ): void => {
-    if (raw.value === 'auto' && AUTO_KEYS.some((one) => one.key === key && one.isImplied !== true)) {
+    const autoKey = AUTO_KEYS.find((one) => one.key === key && one.isImplied !== true);
+    if (raw.value === 'auto' && autoKey !== undefined) {
       const decision = decisions.find((one) => one.key === key);
-      auto.set(key, decision ? decidedValue(decision, true) : undecidedValue(key, option.default));
+      auto.set(key, decision ? decidedValue(decision, true) : undecidedValue(autoKey, option.default));
       return put(values, path, decision?.value ?? option.default);
     }
     const coerced = coerceValue(option, raw);

@@ -1,5 +1,5 @@
 /** Only a demo pair that is newly founded gets an AMQP listener. */
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { expect, test, vi, onTestFinished } from 'vitest';
 import { SERVERS } from '../../src/base/index.ts';
@@ -38,6 +38,9 @@ async function demo(profile = 'haprofile1') {
       ].join(' ');
     },
     profiles,
+    /** Returns the keys that a start mentions. */
+    unusual: async () =>
+      (await validateProfile((await requests())[0])).auto.filter(({ isUsual }) => !isUsual).map(({ key }) => key),
     start: async (taken?: number, enabled?: string) =>
       (await decideAutoValues(await requests(enabled), async (_, port) => port === taken))[0] ?? null,
     ports: async () =>
@@ -60,6 +63,29 @@ test('a new pair gets each further protocol whose ports are free, unless it has 
     [false, true],
   ]);
   expect([await pair.start(undefined, 'false'), await enabled()]).toEqual([null, [false, false]]);
+});
+
+test('a new trial has one file, and a start mentions only what differs from a new trial', async () => {
+  const pair = await demo();
+  await pair.start();
+  expect([await readdir(join(pair.home, 'haprofile1')), await pair.unusual()]).toEqual([['first-start.yaml'], []]);
+  await pair.start(61613);
+  expect(await pair.unusual()).toEqual(['listeners.stomp.enabled']);
+});
+
+test('a trial with one file for each key keeps its values and its files', async () => {
+  const pair = await demo();
+  await pair.found();
+  const markers = ['amqp-enabled', 'leaves-slow-disk', 'openwire-enabled', 'previews-hidden', 'stomp-enabled'];
+  for (const name of markers) await writeFile(join(pair.home, 'haprofile1', name), 'auto means so');
+  await pair.start();
+  expect(await pair.unusual()).toEqual(['durableSubscriptions.whenFull']);
+  expect((await pair.profiles())[0]).toMatchObject({
+    listeners: { amqp: { enabled: true }, openwire: { enabled: true }, stomp: { enabled: true } },
+    store: { whenSlow: 'leave' },
+    admin: { previews: 'hide' },
+  });
+  expect((await readdir(join(pair.home, 'haprofile1'))).sort()).toEqual([...markers, 'primary'].sort());
 });
 
 test('a new pair gets the listener, keeps it, and prints the URL', async () => {
@@ -86,7 +112,7 @@ test('a new pair gets none if a port is taken', async () => {
     [],
   ]);
   expect((await pair.profiles())[0]?.queueSettings).toEqual({ '*': { redeliveryDelay: 1_000 } });
-  expect(await pair.read()).toMatch(/auto is false.*redeliveryDelay: the default is 1000.*backoff-enabled/);
+  expect(await pair.read()).toMatch(/auto is false.*redeliveryDelay: the default is 1000.*first-start/);
 });
 
 test("an existing pair and a user's own profile get none", async () => {
@@ -102,11 +128,11 @@ test("an existing pair and a user's own profile get none", async () => {
 test('a value in the profile or from --set counts, whatever the first start has decided', async () => {
   const pair = await demo();
   await pair.start();
-  expect(await pair.read()).toMatch(/^true listeners.amqp.enabled: auto is true, .*amqp-enabled\.$/);
+  expect(await pair.read()).toMatch(/^true listeners.amqp.enabled: auto is true, .*first-start\.yaml\.$/);
   expect(await pair.read('false')).toBe('false');
   expect(await pair.read('auto', ['listeners.amqp.enabled=false'])).toBe('false');
   expect(await pair.start(5672, 'false')).toBe(null);
-  expect(await pair.read()).toMatch(/^false .*backoff-enabled/);
+  expect(await pair.read()).toMatch(/^false .*first-start/);
 });
 
 test('a trial of an earlier release keeps its listener, and says so while its profile does not', async () => {

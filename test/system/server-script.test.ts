@@ -54,7 +54,7 @@ test('the two commands carry an MQTT and an AMQP message through a kill -9', asy
   await primary.line(new RegExp(`Web console: http://127.0.0.1:${clone.port('primary', 'web')} `));
   expect(secondary.lines.join('\n')).not.toContain('Clients connect');
 
-  await secondary.line(/listeners\.amqp\.enabled: auto is true/);
+  for (const { lines } of [primary, secondary]) expect(lines.slice(0, 5).join('\n')).toContain('switched to WAITING');
   expect(await clone.lockstep('profiles show')).toMatch(/auto[\s#]+is[\s#]+true/);
 
   const session = { clientId: 'away', clean: false, reconnectPeriod: 0 };
@@ -81,6 +81,12 @@ test('the two commands carry an MQTT and an AMQP message through a kill -9', asy
   // The primary is down, so only its last start tells where the secondary is.
   await appendFile(clone.profile('primary'), 'queues: [ {\n');
   expect(await clone.script('primary status')).toMatch(/^10 /);
+});
+
+test('serve founds a trial with all protocols in a fresh home', { tags: ['slow'] }, async () => {
+  const clone = await FreshClone.create();
+  const primary = clone.start('dist/cli/main.js serve primary --new-pair');
+  expect(await primary.line(/Clients connect/)).toMatch(/mqtt:\S+ amqp:\S+ tcp:\S+ stomp:\S+$/);
 });
 
 test(

@@ -21,6 +21,7 @@ import { platform } from '../../io/platform/index.ts';
 import { rememberResources, serverStart, waitToStart } from '../late-start/index.ts';
 import { loadProgram } from './load-program.ts';
 import { refuseForeignStore } from './data-owner.ts';
+import { prepareFreshTrial } from './trial.ts';
 
 const OPEN_FILES_MIN = 64;
 
@@ -33,6 +34,7 @@ export function addServeCommand(program: Command): void {
     .action(async (server: ServerName, options: ServeOptions) => {
       await requireOpenFiles();
       if (options.checkProgram) return loadProgram();
+      await prepareFreshTrial(server, options);
       const start = serverStart(requestFor(server, options, 'run'));
       // An enterprise server may change the addresses, and its configuration is kept in the store.
       await waitToStart(
@@ -49,7 +51,7 @@ export function addServeCommand(program: Command): void {
       const profile = profileIn(checked, request.home);
       const startupLines = [
         ...openingLines(profile, request.file),
-        ...checked.auto.map(({ text }): LogLine => ({ level: 'info', text })),
+        ...checked.auto.filter(({ isUsual }) => !isUsual).map(({ text }): LogLine => ({ level: 'info', text })),
         ...caveatLines(),
         ...configured,
         ...warningsIn(checked.issues),

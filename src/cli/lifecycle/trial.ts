@@ -1,8 +1,9 @@
 /** Gives a pair on one machine what `lockstep pair` gives it, if its servers are started one by one. */
+import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
-import { homeDirectory, isLoopbackHost, snapshotOf, valueAt, type Profile } from '../../profile/index.ts';
+import { isLoopbackHost, snapshotOf, valueAt, type Profile } from '../../profile/index.ts';
 import { listeningAt } from '../../setup/index.ts';
 import { decideAutoValues } from '../decide-auto.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -21,23 +22,36 @@ export function isTrial(profile: Profile): boolean {
 }
 
 /** Leaves errors in the profile to the start itself. */
+async function trialProfile(server: ServerName, options: TargetOptions): Promise<Profile | null> {
+  const profile = await savedProfileOf(server, options).catch(() => null);
+  return profile !== null && isTrial(profile) ? profile : null;
+}
+
 export async function prepareTrial(server: ServerName, options: TargetOptions): Promise<void> {
-  const own = await savedProfileOf(server, options).catch(() => null);
-  if (own === null || !isTrial(own)) return;
-  await refuseForeignStore(requestFor(server, options, 'look'));
+  const own = await trialProfile(server, options);
+  if (own !== null) await prepare(own, options);
+}
+
+/** For `lockstep serve`. A script that creates the lock's directory itself expects no ports besides its own. */
+export async function prepareFreshTrial(server: ServerName, options: TargetOptions): Promise<void> {
+  const own = await trialProfile(server, options);
+  if (own !== null && !existsSync(dirname(own.lock.file)) && !existsSync(own.store.path)) await prepare(own, options);
+}
+
+async function prepare({ server, lock }: Profile, options: TargetOptions): Promise<void> {
+  const own = requestFor(server, options, 'look');
+  await refuseForeignStore(own);
   const other = await savedProfileOf(otherServer(server), { ...options, set: [] }).catch(() => null);
-  const home = homeDirectory(process.env);
   const isListening = (host: string, port: number): Promise<boolean> => listeningAt(host)(port);
   try {
-    await mkdirRecursive(dirname(own.lock.file), mkdir);
     // If the stores were moved, it is unknown whether the other one is new.
-    if (other === null || options.set.some((set) => set.startsWith('store.'))) return;
-    const requests = [
-      requestFor(server, options, 'look'),
-      requestFor(other.server, { ...options, set: [] }, 'look'),
-    ];
-    for (const line of await decideAutoValues(requests, isListening)) console.log(line);
+    if (other !== null && !options.set.some((set) => set.startsWith('store.'))) {
+      const requests = [own, requestFor(other.server, { ...options, set: [] }, 'look')];
+      for (const line of await decideAutoValues(requests, isListening)) console.log(line);
+    }
+    // This comes last, because the other server's `serve` takes the directory as a sign that all is decided.
+    await mkdirRecursive(dirname(lock.file), mkdir);
   } catch (error) {
-    throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(home, errorText(error)), exitCode('fault'));
+    throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(own.home, errorText(error)), exitCode('fault'));
   }
 }
