@@ -121,7 +121,8 @@ const SERVERLESS_COMMANDS = [
 ];
 
 /** `args`: as typed. `own`: the role of this machine. */
-export function isForMember(args: readonly string[], own: string | undefined): boolean {
+export function isForMember(typed: readonly string[], own: string | undefined): boolean {
+  const args = typed.includes('--') ? typed.slice(0, typed.indexOf('--')) : typed;
   if (hasServersFlag(args)) return false;
   const on = args.findIndex((arg) => /^--on(=|$)/.test(arg));
   const onValue = on === -1 ? null : args[on]?.slice('--on='.length) || args[on + 1];

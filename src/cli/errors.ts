@@ -89,6 +89,17 @@ export const cliErrors = {
     `the ${name} is already running as process ${pid}, and is waiting to start: ${why}`,
   LS_CLI_SLOW_START: (server: string, pid: number | null, seconds: number, file: string) =>
     `${server}, process ${pid ?? 'unknown'}, has not responded for ${seconds} s; see ${file}`,
+  LS_CLI_TEMPORARY: (what: string, lines: readonly string[]) =>
+    `the temporary pair was removed, because ${what}. Its last lines were:\n${lines.join('\n')}\nCheck each --set, and the space in the temporary directory. --verbose shows all lines`,
+  LS_CLI_NO_PORTS: (first: number, last: number, why: string) =>
+    `no temporary pair was started, because it needs a block of free ports between ${first} and ${last}: ${why}. Stop other temporary pairs, and check that the loopback interface is up`,
+  LS_CLI_COMMAND: (program: string, why: string) =>
+    `can't run ${JSON.stringify(program)}: ${why}. Give the program and each argument as a word of its own, or use sh -c`,
+  LS_CLI_NOT_TEMPORARY: (profile: string) =>
+    `nothing was killed, because ${profile} is not the directory of a running temporary pair. Use the "profile" that lockstep pair --temporary has printed, with --profile`,
+  LS_CLI_KILL: (what: string, seconds: number) => `${what} after ${seconds} s. \`lockstep status\` shows why`,
+  LS_CLI_LEFT_BEHIND: (directory: string, why: string) =>
+    `the temporary pair has ended, but ${directory} could not be removed: ${why}. Remove it yourself`,
   LS_CLI_NOT_RUNNING: (server: string) => `${server} is not running`,
   LS_CLI_SIGNAL: (pid: number, why: string) => `process ${pid} ${why}`,
   LS_CLI_PROFILE_IGNORED: (first: string) =>

@@ -120,7 +120,10 @@ export function parseServerName(arg: string): ServerName {
   throw new InvalidArgumentError(cliErrors.LS_CLI_SERVER(arg));
 }
 
-const collect = (value: string, before: readonly string[]): readonly string[] => [...before, value];
+export const collect = (value: string, before: readonly string[] = []): readonly string[] => [
+  ...before,
+  value,
+];
 
 /** Returns `profiles/<name>/<server>/<kind>.yaml`. A name with a slash is a path. */
 export function profileFile(

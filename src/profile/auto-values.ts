@@ -62,7 +62,9 @@ export const firstStartFile = (trial: string): string => join(trial, 'first-star
 const lineOf = ({ key, value }: AutoKey): string => `${key}: ${value}`;
 
 export const firstStartText = (keys: readonly AutoKey[]): string =>
-  ['# What auto means in this trial. For other keys, it means their default.', ...keys.map(lineOf), ''].join('\n');
+  ['# What auto means in this trial. For other keys, it means their default.', ...keys.map(lineOf), ''].join(
+    '\n',
+  );
 
 /** The text of an old marker that does not override the profile. */
 export const markerText = ({ key, value }: AutoKey): string =>
@@ -74,7 +76,11 @@ export async function readDecisions(trial: string | undefined): Promise<AutoDeci
   const text = await readFile(file, 'utf8').catch(() => null);
   if (text === null) return (await Promise.all(AUTO_KEYS.map((one) => readMarker(trial, one)))).flat();
   const lines = text.split('\n').map((line) => line.trim());
-  return AUTO_KEYS.filter((one) => lines.includes(lineOf(one))).map((one) => ({ ...one, file, overrides: false }));
+  return AUTO_KEYS.filter((one) => lines.includes(lineOf(one))).map((one) => ({
+    ...one,
+    file,
+    overrides: false,
+  }));
 }
 
 async function readMarker(trial: string, one: AutoKey): Promise<AutoDecision[]> {
@@ -82,7 +88,9 @@ async function readMarker(trial: string, one: AutoKey): Promise<AutoDecision[]> 
   if (name === undefined) return [];
   const file = join(trial, name);
   const text = await readFile(file, 'utf8').catch(() => null);
-  return text === null ? [] : [{ ...one, file, overrides: one.isImplied !== true && !text.startsWith('auto ') }];
+  return text === null
+    ? []
+    : [{ ...one, file, overrides: one.isImplied !== true && !text.startsWith('auto ') }];
 }
 
 /** `isAuto`: the profile has that word. */

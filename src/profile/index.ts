@@ -67,5 +67,12 @@ export { nextRunning, profileOfSnapshot, snapshotOf, withKeys, type ProfileSnaps
 export { writeLeaves, type LeavesByKey } from './write-leaves.ts';
 export { RunningProfile } from './running-profile.ts';
 export { generationFileOf } from './generation.ts';
-export { AUTO_KEYS, firstStartFile, firstStartText, markerText, readDecisions, type AutoKey } from './auto-values.ts';
+export {
+  AUTO_KEYS,
+  firstStartFile,
+  firstStartText,
+  markerText,
+  readDecisions,
+  type AutoKey,
+} from './auto-values.ts';
 export { isTriggerKey } from './queue-alert.ts';

@@ -40,7 +40,9 @@ async function demo(profile = 'haprofile1') {
     profiles,
     /** Returns the keys that a start mentions. */
     unusual: async () =>
-      (await validateProfile((await requests())[0])).auto.filter(({ isUsual }) => !isUsual).map(({ key }) => key),
+      (await validateProfile((await requests())[0])).auto
+        .filter(({ isUsual }) => !isUsual)
+        .map(({ key }) => key),
     start: async (taken?: number, enabled?: string) =>
       (await decideAutoValues(await requests(enabled), async (_, port) => port === taken))[0] ?? null,
     ports: async () =>
@@ -68,7 +70,10 @@ test('a new pair gets each further protocol whose ports are free, unless it has 
 test('a new trial has one file, and a start mentions only what differs from a new trial', async () => {
   const pair = await demo();
   await pair.start();
-  expect([await readdir(join(pair.home, 'haprofile1')), await pair.unusual()]).toEqual([['first-start.yaml'], []]);
+  expect([await readdir(join(pair.home, 'haprofile1')), await pair.unusual()]).toEqual([
+    ['first-start.yaml'],
+    [],
+  ]);
   await pair.start(61613);
   expect(await pair.unusual()).toEqual(['listeners.stomp.enabled']);
 });
@@ -76,7 +81,13 @@ test('a new trial has one file, and a start mentions only what differs from a ne
 test('a trial with one file for each key keeps its values and its files', async () => {
   const pair = await demo();
   await pair.found();
-  const markers = ['amqp-enabled', 'leaves-slow-disk', 'openwire-enabled', 'previews-hidden', 'stomp-enabled'];
+  const markers = [
+    'amqp-enabled',
+    'leaves-slow-disk',
+    'openwire-enabled',
+    'previews-hidden',
+    'stomp-enabled',
+  ];
   for (const name of markers) await writeFile(join(pair.home, 'haprofile1', name), 'auto means so');
   await pair.start();
   expect(await pair.unusual()).toEqual(['durableSubscriptions.whenFull']);

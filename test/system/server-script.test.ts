@@ -54,7 +54,8 @@ test('the two commands carry an MQTT and an AMQP message through a kill -9', asy
   await primary.line(new RegExp(`Web console: http://127.0.0.1:${clone.port('primary', 'web')} `));
   expect(secondary.lines.join('\n')).not.toContain('Clients connect');
 
-  for (const { lines } of [primary, secondary]) expect(lines.slice(0, 5).join('\n')).toContain('switched to WAITING');
+  for (const { lines } of [primary, secondary])
+    expect(lines.slice(0, 5).join('\n')).toContain('switched to WAITING');
   expect(await clone.lockstep('profiles show')).toMatch(/auto[\s#]+is[\s#]+true/);
 
   const session = { clientId: 'away', clean: false, reconnectPeriod: 0 };

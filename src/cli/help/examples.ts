@@ -8,6 +8,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   apply: '--dry-run',
   switchover: '--to secondary --why "kernel update"',
   doctor: '--all',
+  pair: '--temporary -- npm test',
   'queue list': '"ORDERS.*" --stalled',
   'queue show': 'orders',
   'queue create': 'orders --size-max 2GiB',

@@ -14,6 +14,7 @@ const STOP_MS_MAX = 20_000;
 
 type ServerExit = Readonly<{
   code: number;
+  signal: NodeJS.Signals | null;
   /** `has stopped`, `was killed by SIGKILL`. */
   description: string;
 }>;
@@ -27,15 +28,37 @@ export type ChildServer = Readonly<{
   kill(): void;
 }>;
 
-export function startChildServer(server: ServerName, args: readonly string[]): ChildServer {
-  let child = spawnServer(server, args);
+type ChildOptions = Readonly<{
+  environment?: NodeJS.ProcessEnv;
+  /** Gets each line with its prefix. */
+  print: (line: string) => void;
+  /** Further ends after which the server starts again. */
+  restartsAfter?: (exit: ServerExit) => boolean;
+  onStart?: (child: ChildProcess) => void;
+}>;
+
+export function startChildServer(
+  server: ServerName,
+  args: readonly string[],
+  options: ChildOptions,
+): ChildServer {
+  const print = (line: string): void => options.print(`${server.padEnd(9)} | ${line}`);
+  const start = (): ChildProcess => {
+    const started = spawnServer(server, args, options.environment);
+    for (const input of [started.stdout, started.stderr])
+      if (input !== null) createInterface({ input }).on('line', print);
+    options.onStart?.(started);
+    return started;
+  };
+  let child = start();
   const shutdown = { isStopping: false };
   const exited = (async () => {
     for (;;) {
       const exit = await waitForExit(child);
-      if (shutdown.isStopping || exit.code !== exitCode('again')) return exit;
-      child = spawnServer(server, args);
-      console.log(`${server.padEnd(9)} | Starting again, as process ${child.pid ?? '?'}`);
+      const restarts = exit.code === exitCode('again') || options.restartsAfter?.(exit) === true;
+      if (shutdown.isStopping || !restarts) return exit;
+      child = start();
+      print(`Starting again, as process ${child.pid ?? '?'}`);
     }
   })();
   const isRunning = (): boolean =>
@@ -61,36 +84,35 @@ export function startChildServer(server: ServerName, args: readonly string[]): C
   };
 }
 
-function spawnServer(server: ServerName, args: readonly string[]): ChildProcess {
+function spawnServer(
+  server: ServerName,
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv = {},
+): ChildProcess {
   const program = required(process.argv[1], 'the path of this program');
-  const child = spawn(process.execPath, [...process.execArgv, program, 'serve', server, ...args], {
+  return spawn(process.execPath, [...process.execArgv, program, 'serve', server, ...args], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     detached: true,
-    env: { ...process.env, LOCKSTEP_RESTARTS: 'yes' },
+    env: { ...process.env, ...environment, LOCKSTEP_RESTARTS: 'yes' },
   });
-  prefixOutput(child, server);
-  return child;
 }
 
 const waitForExit = (child: ChildProcess): Promise<ServerExit> =>
   new Promise((settle) => {
     child.once('error', (error) =>
-      settle({ code: exitCode('fault'), description: `could not be started: ${error.message}` }),
+      settle({
+        code: exitCode('fault'),
+        signal: null,
+        description: `could not be started: ${error.message}`,
+      }),
     );
-    child.once('close', (code, signal) => settle(describeExit(code, signal)));
+    child.once('close', (code, signal) => settle({ signal, ...describeExit(code, signal) }));
   });
 
-function describeExit(code: number | null, signal: NodeJS.Signals | null): ServerExit {
+function describeExit(code: number | null, signal: NodeJS.Signals | null): Omit<ServerExit, 'signal'> {
   // Its keeper kills a frozen server in this way, so that it is started again.
   if (signal === 'SIGALRM') return { code: exitCode('again'), description: 'was frozen' };
   if (signal !== null) return { code: exitCode('fault'), description: `was killed by ${signal}` };
   if (code === 0) return { code: 0, description: 'has stopped' };
   return { code: code ?? exitCode('fault'), description: `ended with exit code ${code ?? '?'}` };
-}
-
-function prefixOutput(child: ChildProcess, server: ServerName): void {
-  for (const stream of [child.stdout, child.stderr]) {
-    if (stream === null) continue;
-    createInterface({ input: stream }).on('line', (line) => console.log(`${server.padEnd(9)} | ${line}`));
-  }
 }

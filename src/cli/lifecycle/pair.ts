@@ -1,11 +1,12 @@
 /**
  * Runs both servers of a profile as two processes in one terminal, for `lockstep pair` and `npm start`. Ctrl-C
- * stops both cleanly, the standby first. If a server ends, this is reported and the other continues.
+ * stops both cleanly, the standby first. If a server ends, this is reported and the other continues. temporary/ has the pair
+ * for tests.
  */
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { SERVERS } from '../../base/index.ts';
 import { isServing } from '../../admin/index.ts';
 import { installPaths, type Profile } from '../../profile/index.ts';
@@ -17,22 +18,66 @@ import { refuseForeignStore } from './data-owner.ts';
 import { pairHints } from './pair-hints.ts';
 import { startChildServer, type ChildServer } from './child-server.ts';
 import { STOP_SIGNALS, onSignals } from '../terminal/signals.ts';
-import { clientsOf, requestFor, savedProfileOf } from '../target-options.ts';
+import { clientsOf, collect, requestFor, savedProfileOf } from '../target-options.ts';
 import { mkdirRecursive } from '../../io/platform/index.ts';
 
 const POLL_MS = 250;
 
 type PairServer = Readonly<{ profile: Profile; process: ChildServer }>;
 
+type PairOptions = Readonly<{
+  profile: string;
+  kind: string;
+  temporary?: true;
+  set?: readonly string[];
+  verbose?: true;
+  killActive?: true;
+}>;
+
 export function addPairCommand(program: Command): void {
-  program
+  const command = program
     .command('pair')
-    .description('run both servers of a profile in this terminal')
+    .description('run both servers of a profile in this terminal, or a temporary pair for a test')
+    .usage('[options] [-- command...]')
+    .argument(
+      '[command...]',
+      'with --temporary: run this with the URLs in its environment, and exit with its code',
+    )
     .option('--profile <name>', 'directory in profiles/, or a path that contains a slash', 'haprofile1')
     .option('--kind <kind>', 'kind of servers: peer or enterprise', 'peer')
-    .action(async (options: { profile: string; kind: string }) => {
+    .addOption(
+      new Option(
+        '--temporary',
+        'use a fresh directory and free ports, print the URLs as JSON, and remove the pair afterwards',
+      ).conflicts(['profile', 'kind', 'killActive']),
+    )
+    .option('--set <key=value>', 'with --temporary: set an option on both servers; repeatable', collect)
+    .option('--verbose', "with --temporary: print the servers' consoles to standard error")
+    .option(
+      '--kill-active',
+      'kill the active server of a temporary pair, which then comes back as the standby',
+    );
+  command.action(async (words: readonly string[], options: PairOptions) => {
+    if (options.temporary === true) {
+      // Otherwise, a script with an empty variable would wait for ever.
+      if (words[0] === '' || (words.length === 0 && process.argv.at(-1) === '--'))
+        command.error('error: give a command after --');
+      const { runTemporaryPair } = await import('./temporary/index.ts');
+      process.exitCode = await runTemporaryPair({
+        sets: options.set ?? [],
+        command: words,
+        isVerbose: options.verbose === true,
+      });
+    } else if (words.length > 0 || options.set !== undefined || options.verbose === true) {
+      command.error('error: --set, --verbose and a command to run need --temporary');
+    } else if (options.killActive === true) {
+      const { killActive } = await import('./temporary/index.ts');
+      const isNamed = command.getOptionValueSource('profile') === 'cli';
+      await killActive(isNamed ? options.profile : (process.env['LOCKSTEP_PROFILE'] ?? options.profile));
+    } else {
       process.exitCode = await runPair(options.profile, options.kind);
-    });
+    }
+  });
 }
 
 async function runPair(name: string, kind: string): Promise<number> {
@@ -45,11 +90,11 @@ async function runPair(name: string, kind: string): Promise<number> {
   for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
   const pair = profiles.map((profile) => ({
     profile,
-    process: startChildServer(profile.server, [
-      '--profile',
-      name,
-      ...(kind === 'peer' ? [] : ['--kind', kind]),
-    ]),
+    process: startChildServer(
+      profile.server,
+      ['--profile', name, ...(kind === 'peer' ? [] : ['--kind', kind])],
+      { print: (line) => console.log(line) },
+    ),
   }));
   const shutdown = { isStopping: false };
   const removeHandlers = onSignals(

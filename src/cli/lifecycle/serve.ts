@@ -51,7 +51,9 @@ export function addServeCommand(program: Command): void {
       const profile = profileIn(checked, request.home);
       const startupLines = [
         ...openingLines(profile, request.file),
-        ...checked.auto.filter(({ isUsual }) => !isUsual).map(({ text }): LogLine => ({ level: 'info', text })),
+        ...checked.auto
+          .filter(({ isUsual }) => !isUsual)
+          .map(({ text }): LogLine => ({ level: 'info', text })),
         ...caveatLines(),
         ...configured,
         ...warningsIn(checked.issues),

@@ -35,7 +35,8 @@ export async function prepareTrial(server: ServerName, options: TargetOptions): 
 /** For `lockstep serve`. A script that creates the lock's directory itself expects no ports besides its own. */
 export async function prepareFreshTrial(server: ServerName, options: TargetOptions): Promise<void> {
   const own = await trialProfile(server, options);
-  if (own !== null && !existsSync(dirname(own.lock.file)) && !existsSync(own.store.path)) await prepare(own, options);
+  if (own !== null && !existsSync(dirname(own.lock.file)) && !existsSync(own.store.path))
+    await prepare(own, options);
 }
 
 async function prepare({ server, lock }: Profile, options: TargetOptions): Promise<void> {

@@ -10,11 +10,11 @@ export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Returns a function that removes the handlers. */
 export function onSignals(
   signals: readonly NodeJS.Signals[],
-  onFirst: (signal: string) => void,
+  onFirst: (signal: NodeJS.Signals) => void,
   onRepeat: () => void,
 ): () => void {
   let at: number | null = null;
-  const onSignal = (signal: string): void => {
+  const onSignal = (signal: NodeJS.Signals): void => {
     const now = performance.now();
     if (at === null) {
       at = now;

@@ -28,6 +28,8 @@ export const linux: Platform = {
     existsSync('/proc/self')
       ? (orNull(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8'))?.replaceAll('\0', ' ') ?? '')
       : posix.commandOf(pid),
+  parentOf: (pid) =>
+    Number(orNull(() => /^PPid:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1])) || null,
   hasOpen: (pid, file) =>
     (orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []).some(
       (fd) => orNull(() => readlinkSync(`/proc/${pid}/fd/${fd}`) === realpathSync(file)) === true,

@@ -98,6 +98,12 @@ export type Platform = Readonly<{
   /** Each argument ends with a space. Empty if the process has ended; null if it runs, but nothing more is known. */
   commandOf: (pid: number) => string | null;
   /** Null if the system does not report it. */
+  parentOf: (pid: number) => number | null;
+  /** A child that is `detached` leads a group, which its own children join. It keeps the console of this process. */
+  hasProcessGroups: boolean;
+  /** Signals a process, or the group that it leads. Without signals, it ends the process. Ignores one that has ended. */
+  signal: (pid: number, scope: 'process' | 'group', signal: NodeJS.Signals) => void;
+  /** Null if the system does not report it. */
   hasOpen: (pid: number, file: string) => boolean | null;
   /** Memory of this process that is mapped from files; 0 if the system does not report it. */
   mappedBytes: () => number;

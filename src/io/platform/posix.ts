@@ -82,6 +82,11 @@ export const posix = {
     orNull(() =>
       execFileSync('ps', ['-p', String(pid), '-o', 'args='], { encoding: 'utf8' }).replace('\n', ' '),
     ) ?? '',
+  parentOf: (pid) =>
+    Number(orNull(() => execFileSync('ps', ['-p', String(pid), '-o', 'ppid='], { encoding: 'utf8' }))) ||
+    null,
+  hasProcessGroups: true,
+  signal: (pid, scope, signal) => void orNull(() => process.kill(scope === 'group' ? -pid : pid, signal)),
 } satisfies Partial<Platform>;
 
 /**

@@ -66,6 +66,15 @@ export const windows: Platform = {
       return errorCode(error) === 'EPERM' ? null : '';
     }
   },
+  parentOf: () => null,
+  hasProcessGroups: false,
+  signal: (pid) => {
+    try {
+      process.kill(pid, 'SIGKILL');
+    } catch {
+      // It has ended.
+    }
+  },
   hasOpen: () => null,
   mappedBytes: () => 0,
 };

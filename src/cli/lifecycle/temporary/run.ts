@@ -1,0 +1,102 @@
+/** Runs a temporary pair from its start to its removal. */
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { errorText, required } from '../../../base/index.ts';
+import { platform } from '../../../io/platform/index.ts';
+import type { Profile } from '../../../profile/index.ts';
+import { CliError, cliErrors, lockstepCodeOf } from '../../errors.ts';
+import { exitCode } from '../../exit-codes.ts';
+import { onSignals, STOP_SIGNALS } from '../../terminal/signals.ts';
+import { watchCaller } from './caller.ts';
+import { startCleaner, type Cleaner } from './cleaner.ts';
+import { reservePorts } from './ports.ts';
+import { DIRECTORY_PREFIX, writeProfiles } from './profiles.ts';
+import { startServers, type TemporaryServers } from './servers.ts';
+import { urlsOf, variablesOf } from './urls.ts';
+import { exitCodeAfter, startUserCommand } from './user-command.ts';
+import { activeOfProtected, WAIT_SECONDS_MAX, waitForPair } from './wait-for-pair.ts';
+
+/** Time for the user's command to end by itself once the caller is gone. */
+const GRACE_MS = 5_000;
+
+/** `command`: the words behind `--`. Without any, the pair runs until it is asked to stop. */
+type TemporaryRequest = Readonly<{ sets: readonly string[]; command: readonly string[]; isVerbose: boolean }>;
+
+/** `asked`: fulfils with the signal to pass on. `forced`: the user's command gets no more time. */
+type StopRequests = Readonly<{ asked: Promise<NodeJS.Signals>; forced: Promise<void> }>;
+
+type RunningPair = Readonly<{
+  directory: string;
+  profiles: readonly Profile[];
+  servers: TemporaryServers;
+  cleaner: Cleaner;
+}>;
+
+/** Returns the exit code. */
+export async function runTemporaryPair({ sets, command, isVerbose }: TemporaryRequest): Promise<number> {
+  platform.requireLocks();
+  const stop = stopRequests();
+  const ports = await reservePorts();
+  const directory = await mkdtemp(join(resolve(tmpdir()), DIRECTORY_PREFIX)).catch(throwUnwritable);
+  const cleaner = startCleaner(directory);
+  let servers: TemporaryServers | null = null;
+  try {
+    const profiles = await writeProfiles(directory, ports, sets).catch(throwUnwritable);
+    servers = startServers(directory, cleaner, isVerbose);
+    return await usePair({ directory, profiles, servers, cleaner }, command, stop);
+  } finally {
+    await servers?.kill();
+    await cleaner.cleanUp();
+  }
+}
+
+async function usePair(
+  { directory, profiles, servers, cleaner }: RunningPair,
+  command: readonly string[],
+  stop: StopRequests,
+): Promise<number> {
+  const unlessFailed = <T>(...ends: Promise<T>[]): Promise<T> =>
+    Promise.race([...ends, servers.failed.then((error) => Promise.reject(error))]);
+  const starting = new AbortController();
+  const protectedPair = waitForPair(required(profiles[0], 'a profile'), activeOfProtected, starting.signal);
+  const active = await unlessFailed<Awaited<typeof protectedPair> | NodeJS.Signals>(
+    protectedPair,
+    stop.asked,
+  ).finally(() => starting.abort());
+  if (typeof active === 'string') return exitCodeAfter(active);
+  if (active === null) throw servers.errorOf(`it is not protected after ${WAIT_SECONDS_MAX} s`);
+
+  const urls = urlsOf(active.server === 'primary' ? profiles : profiles.toReversed());
+  process.stdout.write(`${JSON.stringify({ ...urls, profile: directory, pid: process.pid })}\n`);
+  if (command.length === 0) return unlessFailed(stop.asked.then(() => exitCode('done')));
+
+  const variables = { ...variablesOf(urls), LOCKSTEP_PROFILE: directory, LOCKSTEP_HOME: directory };
+  const running = startUserCommand(command, variables, cleaner);
+  void stop.asked.then(running.signal);
+  void stop.forced.then(() => running.signal('SIGKILL'));
+  return unlessFailed(running.exited);
+}
+
+/** Signals, and the end of the caller. */
+function stopRequests(): StopRequests {
+  let force = (): void => undefined;
+  const forced = new Promise<void>((settle) => (force = settle));
+  const asked = new Promise<NodeJS.Signals>((ask) => {
+    const onCallerEnd = (): void => {
+      ask('SIGTERM');
+      setTimeout(force, GRACE_MS).unref();
+    };
+    onSignals(STOP_SIGNALS, ask, force);
+    watchCaller(onCallerEnd);
+    // A caller that ended before this process could watch it has left nothing to read the URLs.
+    process.stdout.once('error', onCallerEnd);
+  });
+  return { asked, forced };
+}
+
+function throwUnwritable(error: unknown): never {
+  if (lockstepCodeOf(error) !== null) throw error;
+  const why = `${errorText(error)}. Free some space there, or name another directory in TMPDIR`;
+  throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(`to ${tmpdir()}`, why), exitCode('fault'));
+}
