@@ -7,6 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { CROSS_COMPILER } from './architecture.ts';
+import { whyNoArmNode } from './arm-node.ts';
 import { makeDeb } from './deb.ts';
 import { makeImage } from './image/image.ts';
 import { makeRpm } from './rpm.ts';
@@ -26,7 +27,7 @@ if (only !== undefined && !Object.hasOwn(TOOLS, only))
   throw new Error(`expected x64, arm64 or windows, not ${only}`);
 const wanted = (['x64', 'arm64', 'windows'] as const)
   .filter((name) => (only ?? name) === name)
-  .filter(hasTools);
+  .filter(canBuild);
 if (wanted.length === 0) process.exit(1);
 
 const to = join(projectDirectory, 'run/packages');
@@ -46,13 +47,12 @@ try {
 }
 
 /** Also says what is missing. */
-function hasTools(target: keyof typeof TOOLS): boolean {
-  const missing = Object.entries<string>(TOOLS[target]).filter(
-    ([program]) => spawnSync(program, ['--version']).status !== 0,
-  );
-  for (const [program, name] of missing)
-    console.warn(
-      `No package for ${target} is built, because there is no ${program} here; on Debian: apt-get install ${name}`,
-    );
-  return missing.length === 0;
+function canBuild(target: keyof typeof TOOLS): boolean {
+  const reasons = Object.entries<string>(TOOLS[target])
+    .filter(([program]) => spawnSync(program, ['--version']).status !== 0)
+    .map(([program, name]) => `there is no ${program} here; on Debian: apt-get install ${name}`);
+  const noNode = target === 'arm64' ? whyNoArmNode() : null;
+  if (noNode !== null) reasons.push(noNode);
+  for (const why of reasons) console.warn(`No package for ${target} is built, because ${why}`);
+  return reasons.length === 0;
 }

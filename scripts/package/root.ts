@@ -58,7 +58,7 @@ export const scriptOf = (step: Step, version: string): string =>
 
 export const SUMMARY = 'message broker for two servers and a share or a witness';
 export const DESCRIPTION =
-  'A broker for MQTT, AMQP 1.0 and JMS on two servers. The standby keeps a copy of all acknowledged messages and takes over after a failure.';
+  'A broker for MQTT, AMQP 1.0, OpenWire and STOMP on two servers. The standby keeps a copy of all acknowledged messages and takes over after a failure.';
 /** The oldest C library for the add-ons: that of Debian 12, Ubuntu 22.04 and RHEL 9. */
 export const GLIBC = '2.34';
 

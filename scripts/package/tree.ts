@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { UNBUNDLED } from '../build/libraries.ts';
 import { CROSS_COMPILER, type ArchitectureName } from './architecture.ts';
-import { ARM_VERSIONS, armNode } from './arm-node.ts';
+import { ARM_VERSIONS, unpackArmNode } from './arm-node.ts';
 import { copyLibraries, nodeInside } from './node.ts';
 import { run } from './run.ts';
 import { localNodeComponents, nodeComponents, writeSbom } from './sbom.ts';
@@ -46,6 +46,8 @@ export function stageTree(
   node = nodeInside(),
 ): void {
   const isArm = architecture === 'arm64';
+  const armNode = `${tree}-node`;
+  if (isArm) unpackArmNode(armNode);
   installProgram(npmPackage, tree, 'linux', architecture);
   // The included Node.js runs npm, so that add-ons are built for it and with its headers.
   const environment = {
@@ -54,11 +56,11 @@ export function stageTree(
   };
   // bufferutil comes built for x64 only.
   if (isArm) rmSync(join(tree, 'node_modules/bufferutil/prebuilds'), { recursive: true });
-  const wanted = isArm ? ['bufferutil', `--nodedir=${armNode()}`] : [`--nodedir=${node}`];
+  const wanted = isArm ? ['bufferutil', `--nodedir=${armNode}`] : [`--nodedir=${node}`];
   run('npm', ['rebuild', 'fs-ext', ...wanted], { directory: tree, environment });
   removeIdleFiles(tree, `linux-${architecture}`);
 
-  if (isArm) putArmNode(join(tree, 'bin'));
+  if (isArm) moveArmNode(armNode, join(tree, 'bin'));
   else putNode(node, join(tree, 'bin'));
   writeSbom(tree, isArm ? nodeComponents(ARM_VERSIONS) : localNodeComponents(node));
   copyFileSync(join(import.meta.dirname, 'system/lockstep.sh'), join(tree, 'bin/lockstep'));
@@ -122,7 +124,8 @@ function putNode(node: string, to: string): void {
 }
 
 /** Its libraries are part of the program, or of the system. */
-function putArmNode(to: string): void {
-  copyFileSync(join(armNode(), 'bin/node'), join(to, 'node'));
-  cpSync(join(armNode(), 'LICENSE'), join(to, 'licenses/nodejs/LICENSE'));
+function moveArmNode(node: string, to: string): void {
+  copyFileSync(join(node, 'bin/node'), join(to, 'node'));
+  cpSync(join(node, 'LICENSE'), join(to, 'licenses/nodejs/LICENSE'));
+  rmSync(node, { recursive: true });
 }

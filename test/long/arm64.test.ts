@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { idOf } from '../../scripts/build/sbom.ts';
 import { CROSS_COMPILER } from '../../scripts/package/architecture.ts';
+import { whyNoArmNode } from '../../scripts/package/arm-node.ts';
 import { makeDeb } from '../../scripts/package/deb.ts';
 import { GLIBC } from '../../scripts/package/root.ts';
 import { makeRpm } from '../../scripts/package/rpm.ts';
@@ -29,8 +30,10 @@ if (!mayEmulate)
   console.warn(
     'no qemu-user-static, g++-aarch64-linux-gnu, micromamba or rpm: the arm64 packages are not tested',
   );
+const noNode = whyNoArmNode();
+if (noNode !== null) console.warn(`The arm64 build is not tested, because ${noNode}`);
 
-describe.runIf(mayEmulate)('on 64-bit Arm', () => {
+describe.runIf(mayEmulate && noNode === null)('on 64-bit Arm', () => {
   const at = { work: '', deb: '', rpm: '', program: '' };
   /** The arguments with which the emulator runs the Node.js of the .deb, with Debian's libraries for arm64. */
   const node = (...words: string[]): string[] => [
