@@ -79,14 +79,48 @@ function eventsPage(): string {
   return ['| event, field | | example |', '|---|---|---|', ...rows].join('\n');
 }
 
-/** Returns a Mermaid diagram with numbered arrows, and a table of their conditions. */
+/** The usual cause of each transition, in a few words. */
+const ARROW_WORDS: Readonly<Partial<Record<string, string>>> = {
+  'STOPPED --> WAITING': 'start',
+  'WAITING --> ACTIVE_SYNC': 'gets the lock',
+  'WAITING --> ACTIVE': 'gets the lock, in sync',
+  'WAITING --> PASSIVE_SYNC': 'other is active',
+  'WAITING --> STANDALONE': 'gets the lock alone',
+  'ACTIVE_SYNC --> WAITING': 'steps down',
+  'ACTIVE_SYNC --> ACTIVE': 'other caught up',
+  'ACTIVE_SYNC --> STANDALONE': 'other lost',
+  'ACTIVE --> WAITING': 'steps down',
+  'ACTIVE --> STANDALONE': 'standby lost',
+  'ACTIVE --> ACTIVE': 'standby reconnects',
+  'PASSIVE_SYNC --> PASSIVE': 'caught up',
+  'PASSIVE_SYNC --> WAITING': 'sync broken',
+  'STANDALONE --> WAITING': 'steps down',
+  'STANDALONE --> ACTIVE_SYNC': 'other is back',
+  'PASSIVE --> WAITING': "can't follow",
+  'PASSIVE --> STANDALONE': 'failover',
+  'PASSIVE --> ACTIVE_SYNC': 'switchover, other behind',
+  'PASSIVE --> ACTIVE': 'switchover',
+};
+
+function wordsOf(arrow: string): string {
+  const words = ARROW_WORDS[arrow];
+  if (words === undefined)
+    throw new Error(`${arrow} has no words; add some to ARROW_WORDS in scripts/docs.ts`);
+  return words;
+}
+
+/** Returns a Mermaid diagram, and a table with all conditions of each arrow. */
 function statesDiagram(): string {
   const rows = transitionTable().filter(({ to }) => to !== 'STOPPED');
   // A set also visits what is added meanwhile, so the states are in the order in which a server can reach them.
   const states = new Set(['STOPPED']);
   const arrows = new Map<string, string[]>();
+  const rowsFrom = (state: string) => [
+    ...rows.filter(({ from }) => from === state),
+    ...rows.filter(({ from, to }) => from === 'each' && state !== 'STOPPED' && state !== to),
+  ];
   for (const state of states)
-    for (const { when, to } of rows.filter(({ from }) => from === state)) {
+    for (const { when, to } of rowsFrom(state)) {
       states.add(to);
       const arrow = `${state} --> ${to}`;
       arrows.set(arrow, [...(arrows.get(arrow) ?? []), when]);
@@ -94,13 +128,13 @@ function statesDiagram(): string {
   return [
     '```mermaid',
     'stateDiagram-v2',
-    ...[...arrows.keys()].map((arrow, n) => `    ${arrow.replace('STOPPED', '[*]')}: ${n + 1}`),
+    ...[...arrows.keys()].map((arrow) => `    ${arrow.replace('STOPPED', '[*]')}: ${wordsOf(arrow)}`),
     '```',
     '',
-    '| arrow | from | to | when (each line is enough) |',
-    '|--:|---|---|---|',
+    '| from | to | arrow | when (each line is enough) |',
+    '|---|---|---|---|',
     ...[...arrows].map(
-      ([arrow, whens], n) => `| ${n + 1} | ${arrow.replace('-->', '|')} | ${whens.join('<br>')} |`,
+      ([arrow, whens]) => `| ${arrow.replace('-->', '|')} | ${wordsOf(arrow)} | ${whens.join('<br>')} |`,
     ),
   ].join('\n');
 }

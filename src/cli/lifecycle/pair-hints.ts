@@ -26,7 +26,10 @@ export function pairHints(active: Profile, { name, pid, page, profiles }: PairFa
     const urls = profiles.map(
       (profile) => `${LISTENER_KINDS[protocol].scheme}://${hostAndPortText(profile.listeners[protocol])}`,
     );
-    return [`  ${title.padEnd(14)} ${failoverUrl(urls)}`, `                 ${manual} has a program to try.`];
+    return [
+      `  ${title.padEnd(14)} ${failoverUrl(urls)}`,
+      `                 ${manual} explains it, and links to a program to try.`,
+    ];
   };
   return [
     '',
