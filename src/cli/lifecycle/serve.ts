@@ -34,13 +34,13 @@ export function addServeCommand(program: Command): void {
     .action(async (server: ServerName, options: ServeOptions) => {
       await requireOpenFiles();
       if (options.checkProgram) return loadProgram();
-      await prepareFreshTrial(server, options);
       const start = serverStart(requestFor(server, options, 'run'));
       // An enterprise server may change the addresses, and its configuration is kept in the store.
       await waitToStart(
         { ...start, resources: async () => ({ ...(await start.resources()), hosts: [] }) },
         reportStart,
       );
+      await prepareFreshTrial(server, options);
       const request = requestFor(server, options, 'run');
       await refuseForeignStore(requestFor(server, options, 'look'));
       const configured = await loadEnterpriseConfiguration(request);

@@ -32,10 +32,10 @@ export async function prepareTrial(server: ServerName, options: TargetOptions): 
   if (own !== null) await prepare(own, options);
 }
 
-/** For `lockstep serve`. A script that creates the lock's directory itself expects no ports besides its own. */
+/** For `lockstep serve`, where the start would otherwise be refused. A script that has prepared the home gets no further ports. */
 export async function prepareFreshTrial(server: ServerName, options: TargetOptions): Promise<void> {
   const own = await trialProfile(server, options);
-  if (own !== null && !existsSync(dirname(own.lock.file)) && !existsSync(own.store.path))
+  if (own?.lock.kind === 'share' && !existsSync(dirname(own.lock.file)) && !existsSync(own.store.path))
     await prepare(own, options);
 }
 
