@@ -8,6 +8,7 @@ import type {
   Epoch,
   Hold,
   JournalEnd,
+  KnownBlock,
   RecordDraft,
   ShareReading,
   Stamp,
@@ -51,7 +52,7 @@ export type WriteRequest = Readonly<{
    * Force.
    */
   above: Version;
-  /** Force only: damaged blocks are moved aside first. */
+  /** The write replaces a damaged record: by Force, or by Refill at a witness. Damaged blocks are moved aside first. */
   repairs: boolean;
 }>;
 
@@ -69,15 +70,16 @@ export type ArbiterEvents = Readonly<{
 export interface Arbiter {
   /**
    * Reads both blocks and the mark afresh, without taking the lock. `follows`: this server is the passive of
-   * this epoch, so its relief file is created if it is missing (rule Relief).
+   * this epoch, so its relief file is created if it is missing (rule Relief). `known`: this server's block
+   * is first renewed with this, if it needs that (rule Renew).
    */
-  read(follows?: Epoch): Promise<ReadOutcome>;
+  read(follows?: Epoch, known?: KnownBlock): Promise<ReadOutcome>;
   /**
    * Takes the lock, then reads. If another process has it, retries until `timeoutMs` have passed. Safe to repeat: if
    * the lock is already held, returns the same hold with a new reading. `relief`: if the lock file is refused, takes
-   * the relief file of this epoch instead, if there is one.
+   * the relief file of this epoch instead, if there is one. `known`: as in `read`.
    */
-  lock(timeoutMs: number, relief?: Epoch): Promise<LockOutcome>;
+  lock(timeoutMs: number, relief?: Epoch, known?: KnownBlock): Promise<LockOutcome>;
   /** Executes rule Write. The record is durable on the share if the result is `written`. */
   write(request: WriteRequest): Promise<WriteOutcome>;
   /** Releases the lock. Has no effect if it isn't held. `lockLost` is not called. */

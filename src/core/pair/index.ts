@@ -69,9 +69,11 @@ export {
   combineCopies,
   COPY_BYTES,
   decodeBlock,
+  decodeCopy,
   decodeMark,
   decodeNote,
   emptyContent,
+  encodeBlock,
   encodeCopy,
   encodeMark,
   encodeNote,
@@ -110,6 +112,7 @@ export {
 } from './step.ts';
 export { rowText, transitionTable, type TransitionRow } from './transition-table.ts';
 export { highestMark, namesBoth, reliefWait, spentReliefs } from './relief.ts';
+export { knownBlockOf, renewalOf, type KnownBlock } from './renew.ts';
 export { stopNoteOf, stopNoteAuthor, reachesEnd, withStopNote, type StopNote } from './stop.ts';
 export {
   claimId,

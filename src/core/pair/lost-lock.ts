@@ -18,6 +18,10 @@ const retriesAfter = (delay: 'activeInterval' | 'passiveInterval') =>
 export const retriesLock = retriesAfter('activeInterval');
 export const retriesLockSlowly = retriesAfter('passiveInterval');
 export const takesLock = does((context) => ({ effects: [takeLockEffect(context, false)] }));
+/** The lock protects nothing without the record, so it does not count as held. */
+export const discountsLock = does(() => ({ update: { hold: null } }));
+/** A damaged record shows no later claim, so it counts like one that can't be reached (REASONS.md N14). */
+export const findsDamage = ({ event }: GuardArgs<'lockTaken'>): boolean => event.reading.kind === 'damaged';
 const warnsOfLock = does((context, fact) => ({
   update: contextUpdate(context, fact),
   effects: [
@@ -39,6 +43,7 @@ export const keepsLock = {
       guard: ({ context, event }: GuardArgs<'lockTaken'>) => isOwnRecord(context, event),
       actions: [listens, cancelRaised(LOCK_RETRY)],
     },
+    { guard: findsDamage, actions: [discountsLock, retriesLock] },
     { target: '#WAITING', description: FENCED, actions: down('the record has moved on') },
   ],
 } as const;

@@ -98,6 +98,8 @@ export type ShareReading = Readonly<
        */
       isSettled: boolean;
       mark: Mark | null;
+      /** The disk can't read the lock file, so `mark` may be too low (REASONS.md R4). */
+      isMarkUnreadable?: true;
       /** What the holder left when it stopped, for a server that the record does not name (rule Stop). */
       left?: JournalEnd;
       /** The highest announced number, if it is above the record's version: a write has begun (rule Relief). */

@@ -174,6 +174,16 @@ export function whyNoSubstitute(
   if (!findsVersion(peer.share, replaces) || isNewer(peer.report.stamp, peer.store.stamp))
     return 'the record is missing or old here, and the other server does not confirm this';
   // The peer may have acknowledged alone before it had saved the record that allowed it (REASONS.md N6).
+  return whyPeerFirst(store, record, peer);
+}
+
+/** Returns the reason why this store may not claim although the mark can't be read; null if it may (REASONS.md R4). */
+export const whyNotWithoutMark = (store: StoreView, record: ArbitrationRecord, peer: Hello | null): string | null =>
+  peer === null ? MARK_UNREADABLE : whyPeerFirst(store, record, peer);
+
+export const MARK_UNREADABLE = "the disk of the share can't read the mark in the lock file";
+
+function whyPeerFirst(store: StoreView, record: ArbitrationRecord, peer: Hello): string | null {
   const mayPeer = mayClaim(peer.server, withRecordSeen(peer.store, record), record, null) === null;
   return mayPeer && isNewer(peer.store.stamp, store.stamp) ? 'the other server has the newer store' : null;
 }

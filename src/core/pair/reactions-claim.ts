@@ -10,7 +10,7 @@ import type { FactOf, PairEffect } from './facts.ts';
 import { seenEpoch } from './fence.ts';
 import { forceClaim } from './force.ts';
 import { isJoinable, type PairContext } from './context.ts';
-import { claimBasis, withRecordSeen, whyNoSubstitute } from './none.ts';
+import { claimBasis, withRecordSeen, whyNoSubstitute, whyNotWithoutMark } from './none.ts';
 import { highestEpoch } from './reactions-peer.ts';
 import type { Reaction } from './machine-setup.ts';
 import { version, type ArbitrationRecord } from './model.ts';
@@ -55,11 +55,14 @@ export function claimDecision(context: PairContext, fact: FactOf<'lockTaken'>): 
     const [mark, left] = isR ? [reading.mark, reading.left ?? null] : [null, null];
     const refusal = mayClaim(me, isR ? store : withRecordSeen(store, record), record, mark, left);
     if (refusal !== null) return { kind: 'mayNot', why: refusal };
-    const doubt = isR
-      ? null
-      : whyNoSubstitute(store, { record, replaces: base.replaces }, context.met?.theirs ?? null);
+    const peer = context.met?.theirs ?? null;
+    const doubt = !isR
+      ? whyNoSubstitute(store, { record, replaces: base.replaces }, peer)
+      : reading.isMarkUnreadable === true
+        ? whyNotWithoutMark(store, record, peer)
+        : null;
     if (doubt !== null) return { kind: 'mayNot', why: doubt };
-    keepsPeer = isR && isJoinable(context) && mayKeep(me, record, reading.mark, context.met?.theirs ?? null);
+    keepsPeer = isR && isJoinable(context) && mayKeep(me, record, reading.mark, peer);
   }
   const keepsLockId = base.kind === 'record' && base.keepsLockId;
   // The mark and the relief files of a previous pair must stay below the epoch of the new one.

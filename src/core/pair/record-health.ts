@@ -8,7 +8,7 @@ import type { PairContext } from './context.ts';
 import { checkPassed, type CheckResult } from './health.ts';
 import { lockLabels, withLockLabels, type LockLocation } from './lock-labels.ts';
 import { serves, type ShareReading, type StateName, type StoreView } from './model.ts';
-import { claimBasis, isForeignRecord, isOfAnotherPair, newestOf } from './none.ts';
+import { claimBasis, isForeignRecord, isOfAnotherPair, MARK_UNREADABLE, newestOf } from './none.ts';
 import { isOwnRecord } from './reactions-rewrite.ts';
 
 /** What a server is and knows at one moment. */
@@ -49,6 +49,7 @@ export function recordHealth(
     now.store.recordSeen?.version === reading.record.version && reading.record.version > (seen?.version ?? 0);
   const conflict = isSaved ? null : conflictWithRecordSeen(seen, reading.record);
   if (conflict !== null) return failed('old', conflict, lossRemedy(now, site));
+  if (reading.isMarkUnreadable === true) return failed('damaged', MARK_UNREADABLE, markRemedy(now, site));
   const refusal = before.state === now.state ? whyNotAlone(reading, before, now) : null;
   return refusal === null ? checkPassed('answers') : failed('not usable', refusal, resetRemedy(site));
 }
@@ -95,6 +96,11 @@ function damageRemedy(
   if (context.met === null) return `the record can be replaced once both servers are connected. ${IF_ALONE}`;
   return resetRemedy(site, blocks.map((block) => `${site?.path ?? 'lock.lck'}.${block}`).join(' and '));
 }
+
+const markRemedy = ({ context }: Standing, site: LockLocation | undefined): string =>
+  context.met === null
+    ? `the mark is written again once both servers are connected. ${IF_ALONE}`
+    : resetRemedy(site, site?.path ?? 'the lock file');
 
 const resetRemedy = (site: LockLocation | undefined, files = ALL_FILES): string =>
   `while both servers are connected, ${site?.kind === 'witness' ? "run lockstep witness remove and lockstep witness add for this pair on the witness's machine" : `delete ${files}`}. Then run lockstep again`;

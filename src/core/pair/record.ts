@@ -71,6 +71,9 @@ export function encodeCopy(content: BlockContent): Buffer {
   return encodeChecksummed(HEAD, text, COPY_BYTES);
 }
 
+export const encodeBlock = (content: BlockContent): Buffer =>
+  Buffer.concat([encodeCopy(content), encodeCopy(content)]);
+
 const fits = (text: string): boolean => headBytes(HEAD) + Buffer.byteLength(text) + 1 <= COPY_BYTES;
 
 /** Returns the text under a checksum, padded to `size` bytes. */
@@ -163,13 +166,13 @@ export function readShare(primary: BlockReading, secondary: BlockReading, mark: 
 export const announcedIn = (block: BlockReading): Version =>
   block.kind === 'good' ? block.announced : noVersion;
 
-export function damagedBlocks(blocks: Readonly<Record<ServerName, BlockReading>>): ServerName[] {
-  return SERVERS.filter((name) => {
-    const block = blocks[name];
-    if (block.kind !== 'good') return block.kind === 'damaged';
-    return block.record !== null && !isNumberOf(name, block.record.version);
-  });
+export function isBlockDamaged(server: ServerName, block: BlockReading): boolean {
+  if (block.kind !== 'good') return block.kind === 'damaged';
+  return block.record !== null && !isNumberOf(server, block.record.version);
 }
+
+export const damagedBlocks = (blocks: Readonly<Record<ServerName, BlockReading>>): ServerName[] =>
+  SERVERS.filter((name) => isBlockDamaged(name, blocks[name]));
 
 /**
  * Encodes the mark for the lock file. It is always one line of `MARK_BYTES`, so a shorter mark completely

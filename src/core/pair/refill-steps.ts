@@ -2,14 +2,14 @@
  * The steps of a refill, within ACTIVE, by which a server writes its record again at a witness: ask the passive →
  * write → read it back. Clients notice nothing, because both stores stay required. Source: PROTOCOL.md §2 Refill.
  */
-import { keepsLock, retriesLock, retriesLockSlowly, takesLock } from './lost-lock.ts';
+import { discountsLock, keepsLock, retriesLock, retriesLockSlowly, takesLock } from './lost-lock.ts';
 import { refillOf, whyNoRefill } from './refill.ts';
 import type { GuardArgs } from './serving.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
 
 const guard = ({ context, event }: GuardArgs<'lockTaken'>): boolean => refillOf(context, event) !== null;
 
-/** Begins a refill. The lock protects nothing without the record, so it does not count as held. */
+/** Begins a refill, during which the lock does not count as held. */
 export const refills = {
   guard,
   target: '#ACTIVE.refilling',
@@ -20,7 +20,7 @@ export const refills = {
 
 /** Handles the lock in the other steps of ACTIVE, where a refill has to wait. */
 export const refillsLater = [
-  { guard, actions: [does(() => ({ update: { hold: null } })), retriesLock] },
+  { guard, actions: [discountsLock, retriesLock] },
   ...keepsLock.lockTaken,
 ] as const;
 
@@ -69,7 +69,7 @@ export const refilling = createStateConfig({
             does((_, fact) => {
               const { record } = as(fact, 'recordWritten');
               const text =
-                "the witness had lost the pair's record, or had an old one; the record has been written again";
+                "the witness had lost the pair's record, or had a damaged or old one; the record has been written again";
               return {
                 update: { confirmed: record },
                 effects: [

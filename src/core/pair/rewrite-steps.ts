@@ -1,12 +1,12 @@
 /** The steps by which an active server rewrites the record of its own claim. Source: PROTOCOL.md §2 Shrink, Grow. */
-import { takesLock } from './lost-lock.ts';
+import { discountsLock, findsDamage, takesLock } from './lost-lock.ts';
 import { confirmRecord, isOwnRecord, rewriteRecord, saveRecord } from './reactions-rewrite.ts';
 import { down, FENCED, type GuardArgs } from './serving.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
 
 /**
  * The steps by which a server rewrites the record of its own claim, for Shrink and Grow: lock → write → save.
- * They are repeated after a pause as long as the share does not respond. `saved`: the transition that
+ * They are repeated after a pause as long as the share does not respond or is damaged. `saved`: the transition that
  * follows.
  */
 export const rewriting = (
@@ -22,6 +22,7 @@ export const rewriting = (
           target: 'writing',
           actions: does((context, fact) => rewriteRecord(context, as(fact, 'lockTaken'), purpose)),
         },
+        { guard: findsDamage, target: 'pausing', actions: discountsLock },
         { target: '#WAITING', description: FENCED, actions: down('the record has moved on') },
       ],
       lockRefused: 'pausing',
@@ -34,7 +35,7 @@ export const rewriting = (
         target: 'saving',
         actions: does((_, fact) => confirmRecord(as(fact, 'recordWritten').record)),
       },
-      recordUnresolved: { target: 'pausing', actions: does(() => ({ update: { hold: null } })) },
+      recordUnresolved: { target: 'pausing', actions: discountsLock },
     },
   }),
   pausing: createStateConfig({ after: { activeInterval: 'locking' } }),

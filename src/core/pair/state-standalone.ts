@@ -4,7 +4,7 @@ import { takeLockEffect, reacquireLockEffects } from './reactions-claim.ts';
 import { stepDown } from './reactions-lifecycle.ts';
 import { knowsHigherEpoch } from './reactions-peer.ts';
 import { isOwnRecord } from './reactions-rewrite.ts';
-import { keepsLock } from './lost-lock.ts';
+import { findsDamage, keepsLock } from './lost-lock.ts';
 import { down, FENCED, fenced, listens } from './serving.ts';
 import { createStateConfig, does } from './machine-setup.ts';
 
@@ -53,6 +53,12 @@ export const STANDALONE = createStateConfig({
       on: {
         lockTaken: [
           { guard: ({ context, event }) => isOwnRecord(context, event), target: 'holding', actions: listens },
+          {
+            guard: findsDamage,
+            target: '#WAITING',
+            description: LOCK_GONE,
+            actions: down('the record is damaged'),
+          },
           { target: '#WAITING', description: FENCED, actions: down('the record has moved on') },
         ],
       },

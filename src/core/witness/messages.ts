@@ -50,7 +50,7 @@ export type StoredHold = Readonly<{ server: ServerName; run: string; forMs: numb
 
 /** Everything that a witness keeps on disk for one pair. It is always stored as a whole. */
 export type StoredPairState = Readonly<{
-  /** `damaged`: the witness found no good copy. Only Force replaces that. */
+  /** `damaged`: the witness found no good copy. Only Refill and Force replace that. */
   record: ArbitrationRecord | 'damaged' | null;
   /** The note of rule Stop. It goes with the record under which it was left. */
   left: JournalEnd | null;

@@ -24,6 +24,8 @@ export const arbitrationErrors = {
     `the share at ${path} has not responded for ${Math.round(ms)} ms. Check the file server and the network to it`,
   LS_LOCK_REPLACED: (path: string) =>
     `${path} was deleted or replaced while it was in use. Never delete the lock file while a server is running`,
+  LS_LOCK_BLOCK_RENEWED: (path: string) =>
+    `${path} was damaged, deleted or out of date, and this server has written it again. If this happens again, check the disk of the file server.`,
   LS_LOCK_OLD_MACHINE: (generation: number) =>
     `this machine no longer writes to the share, because another one has replaced it (generation ${generation}). Stop this server and keep it off. If no other machine runs as this server, for example after a rebuild from an older backup, write ${generation} to the .generation file of its profile and restart it (docs/operate/replace.md)`,
   LS_LOCK_STORE_HELD: (directory: string, pid: string) =>

@@ -14,6 +14,7 @@ import {
   type Epoch,
   type Hold,
   type JournalEnd,
+  type KnownBlock,
   type Stamp,
 } from '../../core/pair/index.ts';
 import type {
@@ -104,8 +105,8 @@ export class KeeperArbiter implements Arbiter {
     this.#timeoutMs = settings.timing.keeperTimeout;
   }
 
-  async read(follows?: Epoch): Promise<ReadOutcome> {
-    const response = await this.#request({ type: 'read', follows });
+  async read(follows?: Epoch, known?: KnownBlock): Promise<ReadOutcome> {
+    const response = await this.#request({ type: 'read', follows, known });
     if (response.kind === 'silent') return { kind: 'unreachable', why: response.why };
     assert(
       response.kind === 'read' || response.kind === 'unreachable',
@@ -115,8 +116,8 @@ export class KeeperArbiter implements Arbiter {
   }
 
   /** Settles within the sum of `patienceMs` and `keeperTimeout`. */
-  async lock(patienceMs: number, relief?: Epoch): Promise<LockOutcome> {
-    const response = await this.#request({ type: 'lock', patienceMs, relief }, patienceMs);
+  async lock(patienceMs: number, relief?: Epoch, known?: KnownBlock): Promise<LockOutcome> {
+    const response = await this.#request({ type: 'lock', patienceMs, relief, known }, patienceMs);
     if (response.kind === 'silent') return { kind: 'unreachable', why: response.why };
     assert(
       response.kind === 'held' || response.kind === 'refused' || response.kind === 'unreachable',

@@ -4,7 +4,7 @@
  * Source: PROTOCOL.md §2 Keeper.
  */
 import type { ServerName } from '../../base/index.ts';
-import type { Epoch, Hold, JournalEnd, Stamp } from '../../core/pair/index.ts';
+import type { Epoch, Hold, JournalEnd, KnownBlock, Stamp } from '../../core/pair/index.ts';
 import type { HoldTimes } from '../../core/witness/index.ts';
 import type { LockOutcome, ReadOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import { witnessText, type WitnessAccess } from '../witness-client/index.ts';
@@ -34,8 +34,8 @@ export type KeeperSettings = Readonly<{
 }>;
 
 export type KeeperCall = Readonly<
-  | { type: 'read'; follows?: Epoch | undefined }
-  | { type: 'lock'; patienceMs: number; relief?: Epoch | undefined }
+  | { type: 'read'; follows?: Epoch | undefined; known?: KnownBlock | undefined }
+  | { type: 'lock'; patienceMs: number; relief?: Epoch | undefined; known?: KnownBlock | undefined }
   | { type: 'write'; request: WriteRequest }
   | { type: 'release' }
   /** `end`: the end of the journal, which the server leaves in a note on the share (rule Stop). */

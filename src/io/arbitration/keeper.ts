@@ -13,6 +13,7 @@ import {
   type Hold,
   hold as holdNumber,
   isNewer,
+  type KnownBlock,
   noStamp,
   slowAccessesAfter,
   type SlowAccesses,
@@ -171,9 +172,9 @@ export class LockKeeper {
   async #perform(call: KeeperCall): Promise<KeeperResponse> {
     switch (call.type) {
       case 'read':
-        return this.#read(call.follows);
+        return this.#read(call.follows, call.known);
       case 'lock':
-        return this.#lock(call.patienceMs, call.relief);
+        return this.#lock(call.patienceMs, call.relief, call.known);
       case 'write':
         return this.#write(call.request);
       case 'close':
@@ -196,12 +197,12 @@ export class LockKeeper {
     if (response.kind === 'unresolved') this.#lose(response.why);
   }
 
-  async #read(follows?: Epoch): Promise<ReadOutcome> {
+  async #read(follows?: Epoch, known?: KnownBlock): Promise<ReadOutcome> {
     try {
       await this.#store.take(this.#storeMs);
       // A pause of the share that a probe would survive must not cost the lock.
       const ms = this.#hold === null ? this.#shareMs : this.#settings.keeperTimeout;
-      const { unwritable, ...found } = await this.#withTimeout(this.#backend.checkHealth(follows), ms);
+      const { unwritable, ...found } = await this.#withTimeout(this.#backend.checkHealth(follows, known), ms);
       const speed = this.#slowProbes?.isTooSlow === true ? { isSlow: true } : {};
       return { kind: 'read', ...found, ...speed, ...(unwritable === null ? {} : { unwritable }) };
     } catch (error) {
@@ -209,10 +210,12 @@ export class LockKeeper {
     }
   }
 
-  async #lock(waitMs: number, relief?: Epoch): Promise<LockOutcome> {
+  async #lock(waitMs: number, relief?: Epoch, known?: KnownBlock): Promise<LockOutcome> {
     const startedAt = performance.now();
     try {
       await this.#store.take(this.#storeMs);
+      if (known !== undefined && this.#backend.renew !== undefined)
+        await this.#withTimeout(this.#backend.renew(known));
       const hold = this.#hold;
       if (hold !== null)
         return { kind: 'held', hold, reading: await this.#withTimeout(this.#backend.reading()) };

@@ -4,7 +4,7 @@
  * Source: PROTOCOL.md §2 Write, Keeper.
  */
 import type { ServerName } from '../../base/index.ts';
-import type { Epoch, Hold, JournalEnd, ShareReading, Stamp } from '../../core/pair/index.ts';
+import type { Epoch, Hold, JournalEnd, KnownBlock, ShareReading, Stamp } from '../../core/pair/index.ts';
 import type { LockOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import type { ArbitrationErrorCode } from './errors.ts';
 
@@ -42,10 +42,12 @@ export interface LockBackend {
   /** Does what must precede an attempt to take the lock. Safe to repeat. */
   prepare(): Promise<void>;
   /**
-   * Checks the health of the share or the witness, and reads it. `follows`, and `relief` below: as in the port
+   * Checks the health of the share or the witness, and reads it. `follows`, `known`, and `relief` below: as in the port
    * `Arbiter`.
    */
-  checkHealth(follows?: Epoch): Promise<BackendCheck>;
+  checkHealth(follows?: Epoch, known?: KnownBlock): Promise<BackendCheck>;
+  /** Rule Renew, which a witness does not need. Returns true if it has written the block. */
+  renew?(known: KnownBlock): Promise<boolean>;
   reading(): Promise<ShareReading>;
   /** Tries once. On success, the returned reading was taken under the lock. */
   tryLock(relief?: Epoch): Promise<LockAttempt>;

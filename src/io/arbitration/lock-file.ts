@@ -3,7 +3,7 @@ import { stat, type FileHandle } from 'node:fs/promises';
 import { errorCode } from '../../base/index.ts';
 import { decodeMark, encodeMark, MARK_BYTES, type Mark } from '../../core/pair/index.ts';
 import { closeSoon, platform } from '../platform/index.ts';
-import { readStart, writeAllAt } from './share-directory.ts';
+import { readUpTo, writeAllAt } from './share-directory.ts';
 
 /** The lock belongs to this descriptor and ends when it is closed. */
 export class LockFile {
@@ -39,7 +39,7 @@ export class LockFile {
 
   /** Reads through the locked descriptor, because SMB refuses any other one while the lock is held. */
   async readMark(): Promise<Mark | null> {
-    return decodeMark(await readStart(this.#file, MARK_BYTES));
+    return decodeMark(await readUpTo(this.#file, MARK_BYTES));
   }
 
   /**

@@ -8,6 +8,8 @@ import {
   encodeNote,
   type Epoch,
   type JournalEnd,
+  type KnownBlock,
+  renewalOf,
   stopNoteOf,
   stopNoteAuthor,
   readShare,
@@ -57,20 +59,38 @@ export class ShareBackend implements LockBackend {
   }
 
   /** A share that can't be written may still be readable. */
-  async checkHealth(follows?: Epoch): Promise<BackendCheck> {
+  async checkHealth(follows?: Epoch, known?: KnownBlock): Promise<BackendCheck> {
     const refused = await this.prepare(true)
       .then(() => (follows === undefined ? undefined : this.#files.makeRelief(follows)))
       .then(
         () => null,
         (error: unknown) => this.describeError(error),
       );
-    const [reading, obstacle] = await Promise.all([this.reading(), this.#whyNotWritable(follows)]);
+    const found = Promise.all([this.reading(), this.#whyNotWritable(follows)]);
+    // The reads run beside the renewal, which rarely has anything to do. They count only if it has not.
+    found.catch(() => undefined);
+    const renewed =
+      known === undefined
+        ? false
+        : await this.renew(known).catch((error: unknown) => this.describeError(error));
+    if (renewed === true) return this.checkHealth(follows);
+    const [reading, obstacle] = await found;
     const reliefObstacle = follows === undefined ? null : this.#relief.obstacleOf(follows);
     return {
       reading,
-      unwritable: refused ?? obstacle,
+      unwritable: refused ?? (renewed || obstacle),
       ...(reliefObstacle === null ? {} : { reliefObstacle }),
     };
+  }
+
+  async renew({ content, hold }: KnownBlock): Promise<boolean> {
+    const renewal = renewalOf(this.#server, await this.#files.ownBytes(), content);
+    if (renewal === null) return false;
+    if (renewal.isOutdated && (hold !== this.#keeper.hold() || !(await this.#lock.isInPlace()))) return false;
+    await this.#files.replaceOwnBlock(renewal.content);
+    const path = `${this.#lockFile}.${this.#server}`;
+    this.#keeper.warn('LS_LOCK_BLOCK_RENEWED', arbitrationErrors.LS_LOCK_BLOCK_RENEWED(path));
+    return true;
   }
 
   /** The holder of the lock needs only its block. A claim also opens the earlier relief files. */
@@ -88,8 +108,10 @@ export class ShareBackend implements LockBackend {
   }
 
   async reading(): Promise<ShareReading> {
-    const [blocks, mark] = await Promise.all([this.#files.blocks(), this.#files.mark()]);
-    const reading = readShare(blocks.primary, blocks.secondary, mark);
+    const [blocks, mark] = await Promise.all([this.#files.blocks(), this.#files.markOrUnreadable()]);
+    const found = readShare(blocks.primary, blocks.secondary, mark === 'unreadable' ? null : mark);
+    const reading: ShareReading =
+      mark === 'unreadable' && found.kind === 'record' ? { ...found, isMarkUnreadable: true } : found;
     const writer = stopNoteAuthor(this.#server, reading);
     return writer === null ? reading : withStopNote(reading, await this.#files.stopNote(writer));
   }

@@ -89,10 +89,10 @@ export class ShareDirectory {
    * Reads up to `bytesMax` bytes; null if the file does not exist. A missing directory is a different case
    * and rejects.
    */
-  async read(path: string, bytesMax: number): Promise<Buffer | null> {
+  async read(path: string, bytesMax: number, from = 0): Promise<Buffer | null> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await this.#readOnce(path, bytesMax);
+        return await this.#readOnce(path, bytesMax, from);
       } catch (error) {
         if (errorCode(error) === 'ENOENT') {
           await this.#statDirectory();
@@ -157,10 +157,10 @@ export class ShareDirectory {
     }
   }
 
-  async #readOnce(path: string, bytesMax: number): Promise<Buffer> {
+  async #readOnce(path: string, bytesMax: number, from: number): Promise<Buffer> {
     const file = await this.open(path, 'read');
     try {
-      return await readStart(file, bytesMax);
+      return await readUpTo(file, bytesMax, from);
     } finally {
       closeSoon(file);
     }
@@ -197,11 +197,11 @@ export function asPermissionError(error: unknown, path: string, access: FileAcce
   return new ShareError('LS_LOCK_DENIED', text);
 }
 
-export async function readStart(file: FileHandle, bytesMax: number): Promise<Buffer> {
+export async function readUpTo(file: FileHandle, bytesMax: number, from = 0): Promise<Buffer> {
   const buffer = Buffer.alloc(bytesMax);
   let size = 0;
   while (size < bytesMax) {
-    const { bytesRead } = await file.read(buffer, size, bytesMax - size, size);
+    const { bytesRead } = await file.read(buffer, size, bytesMax - size, from + size);
     if (bytesRead === 0) break;
     size += bytesRead;
   }

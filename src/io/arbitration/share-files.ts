@@ -16,8 +16,10 @@ import {
   type BlockReading,
   COPY_BYTES,
   decodeBlock,
+  decodeCopy,
   decodeNote,
   emptyContent,
+  encodeBlock,
   encodeCopy,
   epoch,
   type Epoch,
@@ -77,9 +79,29 @@ export class ShareFiles {
   /** Reads one block afresh. */
   async block(server: ServerName): Promise<BlockReading> {
     for (let attempt = 1; ; attempt += 1) {
-      const reading = decodeBlock(await this.#directory.read(this.#blockPath(server), SHARE_BLOCK_BYTES));
+      const reading = decodeBlock(await this.#bytesOf(server));
       if (reading.kind !== 'damaged' || attempt === DAMAGE_ATTEMPTS) return reading;
       await pause(DAMAGE_PAUSE_MS);
+    }
+  }
+
+  /** Reads this server's block afresh. Null if there is no file; no bytes if the disk can't read a good copy. */
+  ownBytes(): Promise<Buffer | null> {
+    return this.#bytesOf(this.#server).catch(emptyIfUnreadable);
+  }
+
+  /** A copy that the disk can't read counts as bad if the other one is good. */
+  async #bytesOf(server: ServerName): Promise<Buffer | null> {
+    const path = this.#blockPath(server);
+    try {
+      return await this.#directory.read(path, SHARE_BLOCK_BYTES);
+    } catch (error) {
+      if (errorCode(error) !== 'EIO') throw error;
+      for (const from of [0, COPY_BYTES]) {
+        const copy = await this.#directory.read(path, COPY_BYTES, from).catch(emptyIfUnreadable);
+        if (copy !== null && decodeCopy(copy).kind === 'good') return copy;
+      }
+      throw error;
     }
   }
 
@@ -91,9 +113,23 @@ export class ShareFiles {
   /**
    * Reads the mark afresh. Null if there is none, or if another process holds a lock that forbids reading
    * (SMB); a server that claims reads the mark once it has the lock. The file is opened as if to lock it, so
-   * that a server without the permission finds out before it has to take over.
+   * that a server without the permission finds out before it has to take over. `unreadable`: the disk reports
+   * an error.
    */
+  markOrUnreadable(): Promise<Mark | 'unreadable' | null> {
+    return this.#readMark().catch((error: unknown) => {
+      if (errorCode(error) !== 'EIO') throw error;
+      return 'unreadable' as const;
+    });
+  }
+
+  /** For a caller that judges no claim by it. */
   async mark(): Promise<Mark | null> {
+    const mark = await this.markOrUnreadable();
+    return mark === 'unreadable' ? null : mark;
+  }
+
+  async #readMark(): Promise<Mark | null> {
     if (this.#locked !== null) return this.#locked.readMark();
     const file = await this.#openLock(this.#lockFile);
     if (file === null) return null;
@@ -139,7 +175,7 @@ export class ShareFiles {
   /**
    * Gives this process a block file of its own: a complete copy of the present content, renamed over the old
    * file. A write that is still queued for the old file then hits a file that nobody reads. Does nothing if
-   * the file is already this process's own and still in place. A damaged block stays damaged. Durable on
+   * the file is already this process's own and still in place. A block without a good copy stays as it is. Durable on
    * return. `isCheck`: leaves a usable file that has replaced this process's own. Otherwise two pairs with one lock
    * file would keep replacing each other's blocks.
    */
@@ -153,15 +189,28 @@ export class ShareFiles {
     if (isReplaced && (await whyNotOpen(path)) === null) return;
     await this.#removeLeftovers();
     await this.#directory.fixPermissions(this.#lockFile);
-    const bytes = await this.#directory.read(path, SHARE_BLOCK_BYTES);
+    const bytes = await this.#bytesOf(this.#server);
     const reading = decodeBlock(bytes);
     const content =
       reading.kind === 'good' ? { announced: reading.announced, record: reading.record } : emptyContent;
-    if (this.mount.kind === 'smb' || !platform.replacesOpenFiles)
-      await this.#completeInPlace(reading, content);
-    else if (reading.kind === 'damaged' && bytes !== null) await this.#install(bytes);
-    else await this.#install(Buffer.concat([encodeCopy(content), encodeCopy(content)]));
+    const isLost = reading.kind !== 'good' && bytes !== null;
+    const isSettled = reading.kind === 'good' && reading.isSettled;
+    if (this.#writesInPlace) await this.#writeInPlace(isLost || isSettled ? null : content);
+    else await this.#install(isLost ? bytes : encodeBlock(content));
     this.#ownFile = await identityAt(path);
+  }
+
+  /** Writes both copies of this server's block (rule Renew). Durable on return. */
+  async replaceOwnBlock(content: BlockContent): Promise<void> {
+    await this.#directory.detectMount();
+    await this.#newestGeneration();
+    if (this.#writesInPlace) await this.#writeInPlace(content);
+    else await this.#install(encodeBlock(content));
+    this.#ownFile = await identityAt(this.#blockPath(this.#server));
+  }
+
+  get #writesInPlace(): boolean {
+    return this.mount.kind === 'smb' || !platform.replacesOpenFiles;
   }
 
   /** Opens this server's own block to write copies into it. */
@@ -252,13 +301,12 @@ export class ShareFiles {
   }
 
   /**
-   * Completes both copies of the block in place, because nothing may be renamed over a block on SMB. A client
+   * Writes both copies of the block in place, because nothing may be renamed over a block on SMB. A client
    * that has the old file open, or had it open a moment ago, keeps reading that one under the same name. If
    * the file server refuses the rename, Linux deletes the old file first and may then fail, and the record is
-   * lost. On Windows, any reader would prevent the rename.
+   * lost. On Windows, any reader would prevent the rename. With `null`, only checks that the block can be opened.
    */
-  async #completeInPlace(reading: BlockReading, content: BlockContent): Promise<void> {
-    if (reading.kind === 'damaged') return;
+  async #writeInPlace(content: BlockContent | null): Promise<void> {
     const path = this.#blockPath(this.#server);
     if ((await identityAt(path)) === null) {
       await this.#directory.make(path);
@@ -266,7 +314,7 @@ export class ShareFiles {
     }
     const block = await this.openOwnBlock();
     try {
-      if (reading.kind === 'good' && reading.isSettled) return;
+      if (content === null) return;
       await block.put(1, content);
       await block.put(2, content);
     } finally {
@@ -320,6 +368,11 @@ export class OwnBlock {
   close(): Promise<void> {
     return this.#file.close().catch(() => undefined);
   }
+}
+
+function emptyIfUnreadable(error: unknown): Buffer {
+  if (errorCode(error) !== 'EIO') throw error;
+  return Buffer.alloc(0);
 }
 
 /** Identifies the file that a path leads to; null if there is none. */

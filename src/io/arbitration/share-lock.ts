@@ -75,6 +75,11 @@ export class ShareLock {
       .finally(() => (held.isTending = false));
   }
 
+  /** True if this keeper has the lock, and the share still has the locked file. */
+  async isInPlace(): Promise<boolean> {
+    return (await this.#held?.file.isInPlace()) ?? false;
+  }
+
   async advanceMark(mark: Mark): Promise<void> {
     await this.#held?.file.writeMarkUnsynced(mark);
   }

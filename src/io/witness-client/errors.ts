@@ -41,7 +41,7 @@ export const witnessErrors = {
   LS_WITNESS_COPY: (path: string) =>
     `${path} is damaged or missing. The witness uses the other copy and writes this one again. If this happens again, replace the disk.`,
   LS_WITNESS_DAMAGED: (pair: string, directory: string) =>
-    `Both copies of the record of ${pair} in ${directory} are damaged. Check the disk. Then remove the pair and add it again while both of its servers are running, or use force-active.`,
+    `Both copies of the record of ${pair} in ${directory} are damaged. Check the disk. An active server with its standby writes the record again. Otherwise, follow the advice of lockstep on one of the servers.`,
 } as const;
 
 export type WitnessErrorCode = keyof typeof witnessErrors;

@@ -1,13 +1,14 @@
 /**
  * The directory of a witness. `id` identifies it. `pairs/` has a directory for each pair, with the pair's name
- * and key in `pair.json`, and its record in `copy-1` and `copy-2`. Only the owner can read any of it.
+ * and key in `pair.json` and `pair-copy.json`, and its record in `copy-1` and `copy-2`. Only the owner can read any of it.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { lchown, readdir, readFile, stat, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { errorCode, errorText, nullIfMissing, CodedError } from '../../base/index.ts';
 import { isJsonObject, isNonEmptyString } from '../../core/pair/index.ts';
-import { jsonIn, WitnessError, witnessErrors } from '../witness-client/index.ts';
+import { jsonIn, lineOf, WitnessError, witnessErrors } from '../witness-client/index.ts';
 import {
   refusalUnlessLocal,
   makePrivateDirectory,
@@ -29,17 +30,47 @@ export function pairDirectory(directory: string, name: string): string {
   return join(pairsDirectory(directory), `${name.replace(/[^\w-]/g, '_').slice(0, 64)}.${hash}`);
 }
 
-export const entryFile = (home: string): string => join(home, 'pair.json');
+/** Older releases know only the first file, and write it without a checksum. So that one counts if it is valid. */
+const entryFiles = (home: string): string[] => [join(home, 'pair.json'), join(home, 'pair-copy.json')];
 
-/** Null if the file is missing or has the wrong form. */
+const checksumOf = ({ name, key, added }: PairEntry): number => crc32(JSON.stringify([name, key, added]));
+
+/** Null if both files are missing or damaged. */
 export async function readPairEntry(home: string): Promise<PairEntry | null> {
-  const value = jsonIn((await readFile(entryFile(home), 'utf8').catch(nullIfMissing)) ?? '');
-  if (!isJsonObject(value)) return null;
-  const { name, key, added } = value;
-  return isNonEmptyString(name) && isNonEmptyString(key) && isNonEmptyString(added)
-    ? { name, key, added }
-    : null;
+  for (const file of entryFiles(home)) {
+    const entry = entryIn(await textOf(file));
+    if (entry !== null) return entry;
+  }
+  return null;
 }
+
+/** Writes each file that does not have this entry yet. Returns those that were damaged. Durable when it fulfils. */
+export async function writePairEntry(directory: string, home: string, entry: PairEntry): Promise<string[]> {
+  const { name, key, added } = entry;
+  const line = lineOf({ name, key, added, checksum: checksumOf(entry) });
+  const damaged: string[] = [];
+  for (const file of entryFiles(home)) {
+    const text = await textOf(file);
+    if (text === line) continue;
+    if (text !== null && entryIn(text) === null) damaged.push(file);
+    await writeFileDurably(file, line);
+    await chownToOwner(directory, [file]);
+  }
+  return damaged;
+}
+
+function entryIn(text: string | null): PairEntry | null {
+  const value = jsonIn(text ?? '');
+  if (!isJsonObject(value)) return null;
+  const { name, key, added, checksum } = value;
+  if (!isNonEmptyString(name) || !isNonEmptyString(key) || !isNonEmptyString(added)) return null;
+  const entry = { name, key, added };
+  return checksum === undefined || checksum === checksumOf(entry) ? entry : null;
+}
+
+/** Null if the file is missing; empty if the disk can't read it. */
+const textOf = (file: string): Promise<string | null> =>
+  readFile(file, 'utf8').catch((error: unknown) => (errorCode(error) === 'EIO' ? '' : nullIfMissing(error)));
 
 /** The directories of all pairs. Names that start with a dot belong to pairs that are being added or removed. */
 export async function pairDirectories(directory: string): Promise<string[]> {
@@ -57,11 +88,11 @@ export async function prepareDirectory(directory: string): Promise<void> {
     await chownToOwner(directory, [pairsDirectory(directory)]);
 }
 
-/** Returns the witness's ID, which is generated at the first start. */
+/** Returns the witness's ID, which is generated at the first start, and again if its file is damaged. */
 export async function witnessId(directory: string): Promise<string> {
   const file = join(directory, 'id');
-  const found = ((await readFile(file, 'utf8').catch(nullIfMissing)) ?? '').trim();
-  if (found !== '') return found;
+  const found = ((await textOf(file)) ?? '').trim();
+  if (/^[\w-]+$/.test(found)) return found;
   const id = randomUUID();
   await writeFileDurably(file, `${id}\n`);
   await chownToOwner(directory, [file]);

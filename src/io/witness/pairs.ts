@@ -10,15 +10,13 @@ import { nullIfMissing } from '../../base/index.ts';
 import { nothingStored, initialWitnessState } from '../../core/witness/index.ts';
 import {
   jsonIn,
-  lineOf,
   readSummary,
   WitnessError,
   witnessErrors,
   type PairSummary,
 } from '../witness-client/index.ts';
-import { removeUnlessInUse, fsyncDirectory, platform, writeFileDurably } from '../platform/index.ts';
+import { removeUnlessInUse, fsyncDirectory, platform } from '../platform/index.ts';
 import {
-  entryFile,
   chownToOwner,
   inDirectory,
   pairDirectory,
@@ -27,6 +25,7 @@ import {
   pairsDirectory,
   prepareDirectory,
   readPairEntry,
+  writePairEntry,
   type PairEntry,
 } from './directory.ts';
 import { summaryOf } from './hosted-pair.ts';
@@ -56,7 +55,7 @@ export function addHostedPair(
         witnessErrors.LS_WITNESS_PAIR_TAKEN(name.replaceAll(/\p{C}/gu, ' ')),
       );
     const entry = { name, key, added: before?.added ?? randomUUID() };
-    if (homes.includes(home)) await writeEntry(directory, home, entry);
+    if (homes.includes(home)) await writePairEntry(directory, home, entry);
     else if (homes.length < PAIRS_MAX) await create(directory, entry);
     else throw new WitnessError('LS_WITNESS_PAIRS', witnessErrors.LS_WITNESS_PAIRS(PAIRS_MAX));
     await runningPairs(directory);
@@ -103,18 +102,13 @@ async function create(directory: string, entry: PairEntry): Promise<void> {
   try {
     const copies = new PairCopies(fresh);
     await copies.store(nothingStored, null);
-    await writeEntry(directory, fresh, entry);
+    await writePairEntry(directory, fresh, entry);
     await chownToOwner(directory, [...copies.files, fresh]);
     await platform.rename(fresh, pairDirectory(directory, entry.name));
     for (const above of [pairsDirectory(directory), directory]) await fsyncDirectory(above);
   } finally {
     await platform.remove(fresh, { recursive: true, force: true });
   }
-}
-
-async function writeEntry(directory: string, home: string, entry: PairEntry): Promise<void> {
-  await writeFileDurably(entryFile(home), lineOf(entry));
-  await chownToOwner(directory, [entryFile(home)]);
 }
 
 /** Makes a running witness read its directory again, and returns its pairs. Null if none responds. */

@@ -15,6 +15,7 @@ import {
   readPairEntry,
   describeFsError,
   witnessId,
+  writePairEntry,
   type PairEntry,
 } from './directory.ts';
 import { WitnessListener } from './witness-listener.ts';
@@ -159,6 +160,9 @@ class Witness {
       return;
     }
     await this.#drop(home, false);
+    // One good file is enough, so a failure must not keep the pair out.
+    for (const file of await writePairEntry(directory, home, entry).catch(() => []))
+      log.write({ level: 'warn', code: 'LS_WITNESS_COPY', text: witnessErrors.LS_WITNESS_COPY(file) });
     const pair = await HostedPair.load(entry, home, { uptime: () => this.#uptime(), log });
     const about = (of: HostedPair, measures: boolean): Promise<WitnessInfo> => this.#about(of, measures);
     this.#pairs.set(home, new PairConnections(pair, { release, about, warnings: this.#warnings }));

@@ -4,9 +4,11 @@
  */
 import { unreachable, type Clock, type Log } from '../../base/index.ts';
 import {
+  knownBlockOf,
   lockLabels,
   checkPassed,
   reachesEnd,
+  serves,
   slowAccessesAfter,
   type SlowAccesses,
   type Standing,
@@ -220,7 +222,8 @@ export class Arbitration {
   }
 
   async #read(): Promise<ReadOutcome> {
-    const outcome = await this.#deps.arbiter.read(this.#deps.follows());
+    const { arbiter, follows, standing } = this.#deps;
+    const outcome = await arbiter.read(follows(), knownBlockOf(standing()));
     this.#deps.lockHealth.onRead(outcome);
     if (outcome.kind === 'read') await this.#recordReading(outcome.reading);
     else this.#share = { kind: 'unreachable' };
@@ -239,7 +242,9 @@ export class Arbitration {
     do {
       const leftMs = Math.max(0, until - clock.now());
       isLast = leftMs <= LOCK_SLICE_MS;
-      outcome = await arbiter.lock(Math.min(leftMs, LOCK_SLICE_MS), isLast ? relief : undefined);
+      // A claim renews nothing.
+      const known = serves(before.state) ? knownBlockOf(standing()) : undefined;
+      outcome = await arbiter.lock(Math.min(leftMs, LOCK_SLICE_MS), isLast ? relief : undefined, known);
     } while (outcome.kind === 'refused' && !isLast && requestId === this.#requestIds.lock);
     if (outcome.kind === 'held') {
       if (outcome.reliefFile !== undefined) this.#relief = { hold: outcome.hold, file: outcome.reliefFile };

@@ -14,7 +14,7 @@ export type Round = Readonly<{
   settings: ExplorerSettings;
   /**
    * Also checks liveness. This makes no sense if locks don't exclude or are never freed, or if
-   * stores are wiped, because the pair may then need an operator. It also needs claims to spare.
+   * stores are wiped or a damaged witness meets a cut, because the pair may then need an operator. It also needs claims to spare.
    */
   checksLiveness: boolean;
 }>;
@@ -45,6 +45,7 @@ const round = (
     size !== 'large' &&
     (lock === 'exclusive' || lock === 'witness') &&
     bounds.wipes === undefined &&
+    (bounds.witnessDamages === undefined || bounds.cuts === undefined) &&
     (bounds.claims ?? 0) >= CLAIMS_TO_SPARE,
 });
 
@@ -90,6 +91,12 @@ export const rounds: readonly Round[] = [
     { ...WITNESS, at: 'new' },
   ),
   round('the witness is emptied', ['quick', 'emptied'], { claims: 2, emptyings: 1, operations: 1 }, WITNESS),
+  round(
+    'the witness is damaged',
+    ['quick', 'witness-damage'],
+    { claims: 2, witnessDamages: 1, operations: 1 },
+    WITNESS,
+  ),
   round('unlimited crashes, and no claims', ['quick', 'crashes'], { crashes: Infinity }),
   round(
     'a power cut, and its lock stays',
@@ -178,6 +185,12 @@ export const rounds: readonly Round[] = [
     'an emptied witness, and a crash',
     ['long', 'emptied-crash'],
     { claims: 2, emptyings: 1, crashes: 1 },
+    WITNESS,
+  ),
+  round(
+    'a damaged witness, and a cut',
+    ['long', 'witness-damage-cut'],
+    { claims: 1, rewrites: 2, witnessDamages: 1, cuts: 1 },
     WITNESS,
   ),
 

@@ -37,6 +37,8 @@ export type Bounds = Readonly<{
   wipes: number;
   /** The witness is replaced by an empty one. This needs a limit. */
   emptyings: number;
+  /** Both copies at the witness are damaged. This needs a limit. */
+  witnessDamages: number;
   switchovers: number;
   /** Clean stops by the operator. */
   stops: number;
@@ -103,6 +105,7 @@ export const noBounds: Bounds = {
   damages: 0,
   wipes: 0,
   emptyings: 0,
+  witnessDamages: 0,
   switchovers: 0,
   stops: 0,
   timers: 0,

@@ -46,10 +46,13 @@ export function faultsOf(moves: Moves): void {
 /** Every move belongs to a server, so these are listed with the primary's. */
 export function faultsOfWitness(moves: Moves): void {
   const { me } = moves.inputs;
-  if (me === 'primary' && moves.model.settings.lock === 'witness')
-    moves.fault('has its witness emptied', 'emptyings', (move) =>
-      move.changeShare({ type: 'emptied', server: me }),
-    );
+  if (me !== 'primary' || moves.model.settings.lock !== 'witness') return;
+  moves.fault('has its witness emptied', 'emptyings', (move) =>
+    move.changeShare({ type: 'emptied', server: me }),
+  );
+  moves.fault('has its witness damaged', 'witnessDamages', (move) =>
+    move.changeShare({ type: 'damaged', server: me }),
+  );
 }
 
 /** Data that was not synced can be lost from any entry on. */

@@ -26,7 +26,7 @@ import {
   shareViewOf,
   takenOver,
   takesSet,
-  type ShareChange,
+  type WitnessSet,
 } from '../world/share.ts';
 import { newKeeper, newStore, type Call, type Share } from '../world/world.ts';
 import { enqueueCall } from './calls.ts';
@@ -229,7 +229,7 @@ function set(move: MoveBuilder, call: WriteCall, left: readonly Call[]): void {
   let outcome: WriteResult = { kind: 'movedOn', reading: readBoth(move.share) };
   if (call.step.state.start.hold === keeper.hold) {
     if (!move.share.holders.includes(move.me)) return loseKeeper(move);
-    if (takesSet(move.share, move.me, change.replaces)) {
+    if (takesSet(move.share, change)) {
       outcome = { kind: 'written', record: change.record };
       count(move, call);
       move.changeShare(change);
@@ -239,10 +239,10 @@ function set(move: MoveBuilder, call: WriteCall, left: readonly Call[]): void {
   move.own.keeper = { ...keeper, calls: [{ ...call, step }, ...left] };
 }
 
-function setOf({ me }: MoveBuilder, call: WriteCall, isLate: boolean): Extract<ShareChange, { type: 'set' }> {
-  const { replaces, above, draft } = call.step.state.start;
+function setOf({ me }: MoveBuilder, call: WriteCall, isLate: boolean): WitnessSet {
+  const { replaces, repairs, above, draft } = call.step.state.start;
   const record = { ...draft, version: numberAbove(me, [replaces, above]) };
-  return { type: 'set', server: me, replaces, record, isLate };
+  return { type: 'set', server: me, replaces, repairs, record, isLate };
 }
 
 /** Returns the write that a keeper may have sent to a witness; null if there is none. */

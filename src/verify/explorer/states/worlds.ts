@@ -71,7 +71,8 @@ export class Worlds {
     this.parts = new WorldParts(model, readsShare);
     this.#lists = new list.MoveLists(this.parts, model);
     // The highest version falls when a witness is emptied.
-    this.#renames = model.settings.without.size === 0 && model.settings.bounds.emptyings === 0;
+    const { without, bounds } = model.settings;
+    this.#renames = without.size === 0 && bounds.emptyings + bounds.witnessDamages === 0;
     this.#alwaysReadsShare = model.settings.without.has('readUnderLock');
     const { channels, shares } = this.parts;
     this.#channels = new ChangeCache((channel, changeId) => {

@@ -50,8 +50,9 @@ export function lastRecord(share: Share): ArbitrationRecord | null {
 }
 
 /** Returns true if a witness does a `set`. Its record is kept here as the block of the server that wrote it. */
-export const takesSet = (share: Share, server: ServerName, replaces: Version): boolean =>
+export const takesSet = (share: Share, { server, replaces, repairs }: WitnessSet): boolean =>
   share.holders.includes(server) &&
+  (repairs || readBoth(share).kind !== 'damaged') &&
   replaces === (share.forgotten === null ? versionOf(lastRecord(share)) : 0);
 
 /**
@@ -103,8 +104,15 @@ export type ShareChange = Readonly<
   /** The copy was reported as failed, but is still on its way. */
   | { type: 'putLater'; server: ServerName; late: LatePut }
   /** A witness gets this write now, or later if its keeper has gone. */
-  | { type: 'set'; server: ServerName; replaces: Version; record: ArbitrationRecord; isLate: boolean }
-  | { type: 'emptied'; server: ServerName }
+  | {
+      type: 'set';
+      server: ServerName;
+      replaces: Version;
+      repairs: boolean;
+      record: ArbitrationRecord;
+      isLate: boolean;
+    }
+  | { type: 'emptied' | 'damaged'; server: ServerName }
   | { type: 'lateLanded'; server: ServerName }
   /**
    * A keeper starts with a new block file. Data that is still on its way to the old one ends up in a file
@@ -124,6 +132,9 @@ export type ShareChange = Readonly<
   | { type: 'keeperGone'; server: ServerName }
 >;
 
+export type WitnessSet = Extract<ShareChange, { type: 'set' }>;
+
+const EMPTY_BLOCK: Block = [emptyContent, emptyContent];
 const NEITHER = { primary: null, secondary: null };
 
 export function changedShare(share: Share, change: ShareChange): Share {
@@ -134,21 +145,28 @@ export function changedShare(share: Share, change: ShareChange): Share {
     case 'putLater':
       return { ...share, late: { ...share.late, [server]: change.late } };
     case 'set': {
-      const { replaces, record, isLate } = change;
-      if (!takesSet(share, server, replaces)) return share;
+      const { record, isLate } = change;
+      if (!takesSet(share, change)) return share;
       const late: LatePut = { copy: 'both', content: { announced: record.version, record } };
       const sent = changedShare(share, { type: 'putLater', server, late });
       return isLate ? sent : changedShare(sent, { type: 'lateLanded', server });
     }
-    case 'emptied': {
-      const block: Block = [emptyContent, emptyContent];
+    case 'emptied':
+    case 'damaged': {
+      const block: Block = change.type === 'emptied' ? EMPTY_BLOCK : ['torn', 'torn'];
       const empty = { primary: block, secondary: block, notes: NEITHER, late: NEITHER, holders: [] };
       return { ...share, ...empty, forgotten: lastRecord(share) };
     }
     case 'lateLanded': {
       const late = share.late[server];
       if (late === null) return share;
-      const landed = { ...share, forgotten: null, [server]: putCopy(share[server], late.copy, late.content) };
+      const blocks = share.forgotten === null ? {} : { primary: EMPTY_BLOCK, secondary: EMPTY_BLOCK };
+      const landed = {
+        ...share,
+        ...blocks,
+        forgotten: null,
+        [server]: putCopy(share[server], late.copy, late.content),
+      };
       return withoutOldNotes(asNew({ ...landed, late: { ...share.late, [server]: null } }, server));
     }
     case 'endLeft': {

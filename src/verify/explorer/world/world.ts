@@ -57,7 +57,7 @@ export type Share = Readonly<{
   reliefs: Readonly<Record<ServerName, Epoch | null>>;
   /** The file server keeps the lock of a machine that has failed. */
   isKept: boolean;
-  /** The last record of a witness that was emptied, until the next is written. Only invariants read it. */
+  /** The last record of a witness that was emptied or damaged, until the next is written. Only invariants read it. */
   forgotten: ArbitrationRecord | null;
 }>;
 

@@ -87,9 +87,9 @@ const shareEmptied: FaultAction = (args) => changeShare(args, (files) => files.w
 
 const blockDamaged: FaultAction = (args) => changeShare(args, (files) => files.corrupt(args.server, [1, 2]));
 
-/** The witness starts again immediately, empty or from a backup. */
+/** The witness starts again immediately, empty, damaged or from a backup. */
 const witnessRestored: FaultAction = (args) => {
-  args.random.oneOf([witness.witnessEmptied, witness.witnessPutBack])(args);
+  args.random.oneOf([witness.witnessEmptied, witness.witnessPutBack, witness.witnessDamaged])(args);
   witness.witnessOf(args.pair).start();
 };
 

@@ -75,9 +75,14 @@ export const locksLie: FaultAction = ({ pair, later }) => {
   later(() => pair.share.restoreLockExclusion());
 };
 
+/** Corrupts both copies of a block. If its server has not renewed it when the fault ends, the disk reads it again. */
+export const blockRots: FaultAction = ({ pair, server, later }) => {
+  pair.share.obscure(server);
+  later(() => pair.share.reveal(server));
+};
+
 /**
- * Corrupts one copy of a block if the other copy is intact. With both corrupt, an operator would have to
- * decide. Source: PROTOCOL.md §1 (on the share).
+ * Corrupts one copy of a block if the other copy is intact. Source: PROTOCOL.md §1 (on the share).
  */
 export const blockCopyRots: FaultAction = ({ pair, random, server }) => {
   if (pair.share.isIntact(server)) pair.share.corrupt(server, [random.chance(0.5) ? 1 : 2]);

@@ -64,6 +64,7 @@ export const FAULTS = {
   fileServerRestart: { weight: 5, inject: share.fileServerRestart, only: 'share' },
   cachesLie: { weight: 5, inject: share.cachesLie, only: 'share' },
   locksLie: { weight: 5, inject: share.locksLie, only: 'share' },
+  blockRots: { weight: 3, inject: share.blockRots, only: 'share' },
   blockCopyRots: { weight: 3, inject: share.blockCopyRots, only: 'share' },
 
   witnessRestarts: { weight: 5, inject: witness.witnessRestarts, only: 'witness' },
@@ -73,6 +74,7 @@ export const FAULTS = {
   witnessResets: { weight: 4, inject: witness.witnessResets, only: 'witness' },
   witnessWriteLate: { weight: 5, inject: witness.witnessWriteLate, only: 'witness' },
   witnessEmptied: { weight: 6, inject: witness.witnessEmptied, only: 'witness' },
+  witnessDamaged: { weight: 4, inject: witness.witnessDamaged, only: 'witness' },
   witnessPutBack: { weight: 6, inject: witness.witnessPutBack, only: 'witness' },
 
   slowDisk: { weight: 4, inject: disk.slowDisk },

@@ -1,6 +1,6 @@
 /** Faults of the witness and of its machine. Source: PROTOCOL.md §2 Witness, Refill, None; REASONS.md N1 to N6. */
 import { required, SERVERS } from '../../../base/index.ts';
-import { nothingStored, type StoredPairState } from '../../../core/witness/index.ts';
+import { damagedStored, nothingStored, type StoredPairState } from '../../../core/witness/index.ts';
 import type { StoreIdentity } from '../../../ports/index.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimWitness } from '../witness/sim-witness.ts';
@@ -55,6 +55,15 @@ export const witnessWriteLate: FaultAction = ({ pair, server, later }) => {
 
 /** Another machine takes the witness's place, or it gets a new disk. */
 export const witnessEmptied: FaultAction = (args) => replace(args, nothingStored);
+
+/** Both copies are damaged. If no refill has replaced them when the fault ends, an operator empties the witness. */
+export const witnessDamaged: FaultAction = ({ pair, later }) => {
+  if (!survivesWithoutRecord(pair)) return;
+  const witness = witnessOf(pair);
+  witness.replaceDisk(damagedStored);
+  witness.start();
+  later(() => witness.emptyIfDamaged());
+};
 
 export const witnessPutBack: FaultAction = (args) => {
   const copies = harmlessCopies(args.pair);

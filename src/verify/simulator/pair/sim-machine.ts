@@ -391,8 +391,8 @@ export class SimMachine {
         ? createSimArbiter(this.#deps.share, name, arbiterEvents)
         : createSimWitnessArbiter(witness, name, arbiterEvents);
     return {
-      read: (follows) => process.deliver(inner.read(follows)),
-      lock: (lockTimeoutMs, relief) => process.deliver(inner.lock(lockTimeoutMs, relief)),
+      read: (...request) => process.deliver(inner.read(...request)),
+      lock: (...request) => process.deliver(inner.lock(...request)),
       write: (request) => process.deliver(inner.write(request)),
       release: () => process.deliver(inner.release()),
       committed: (stamp) => inner.committed(stamp),

@@ -121,8 +121,8 @@ export const channelWith = (inner: Channel, mapInput: (frame: Frame) => Frame): 
 });
 
 export const arbiterWith = (inner: Arbiter, overrides: Partial<Arbiter>): Arbiter => ({
-  read: overrides.read ?? ((follows) => inner.read(follows)),
-  lock: overrides.lock ?? ((lockTimeoutMs, relief) => inner.lock(lockTimeoutMs, relief)),
+  read: overrides.read ?? ((...request) => inner.read(...request)),
+  lock: overrides.lock ?? ((...request) => inner.lock(...request)),
   write: overrides.write ?? ((request) => inner.write(request)),
   release: () => inner.release(),
   committed: overrides.committed ?? ((stamp) => inner.committed(stamp)),
@@ -135,12 +135,12 @@ export const arbiterWithReadings = (
   mapReading: (reading: ShareReading) => ShareReading,
 ): Arbiter =>
   arbiterWith(inner, {
-    read: async (follows) => {
-      const outcome = await inner.read(follows);
+    read: async (...request) => {
+      const outcome = await inner.read(...request);
       return outcome.kind === 'read' ? { kind: 'read', reading: mapReading(outcome.reading) } : outcome;
     },
-    lock: async (lockTimeoutMs, relief) => {
-      const outcome = await inner.lock(lockTimeoutMs, relief);
+    lock: async (...request) => {
+      const outcome = await inner.lock(...request);
       return outcome.kind === 'held' ? { ...outcome, reading: mapReading(outcome.reading) } : outcome;
     },
   });

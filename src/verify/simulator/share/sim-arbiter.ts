@@ -11,6 +11,7 @@ import {
   COPY_BYTES,
   decodeNote,
   emptyContent,
+  encodeBlock,
   encodeCopy,
   encodeMark,
   encodeNote,
@@ -19,10 +20,12 @@ import {
   type Hold,
   isNewer,
   type JournalEnd,
+  type KnownBlock,
   type Mark,
   namesBoth,
   nextWrite,
   noStamp,
+  renewalOf,
   stopNoteOf,
   stopNoteAuthor,
   type ShareReading,
@@ -77,27 +80,28 @@ class SimArbiter implements Arbiter, SimKeeper {
     this.#events = events;
   }
 
-  read(follows?: Epoch): Promise<ReadOutcome> {
+  read(follows?: Epoch, known?: KnownBlock): Promise<ReadOutcome> {
     const { reliefs } = this.#share;
     return this.#call<ReadOutcome>({
       lockTimeoutMs: 0,
       work: (run) =>
         this.#access(run, () => {
           if (follows !== undefined && !reliefs.has(follows)) reliefs.set(follows, new SimLockFile());
+          this.#renew(known);
           return { kind: 'read', reading: this.#withNote(this.#share.readingOf(this.#server)) };
         }),
       onTimeout: (why) => ({ kind: 'unreachable', why }),
     });
   }
 
-  lock(lockTimeoutMs: number, relief?: Epoch): Promise<LockOutcome> {
+  lock(lockTimeoutMs: number, relief?: Epoch, known?: KnownBlock): Promise<LockOutcome> {
     const clock = this.#share.clockOf(this.#server);
     const until = clock.now() + lockTimeoutMs;
     return this.#call<LockOutcome>({
       lockTimeoutMs,
       work: async (run) => {
         while (true) {
-          const outcome = await this.#access(run, () => this.#tryLock(relief));
+          const outcome = await this.#access(run, () => this.#tryLock(relief, known));
           if (outcome.kind !== 'refused' || clock.now() >= until) return outcome;
           await new Promise<void>((resolve) => clock.after(Math.min(POLL_MS, until - clock.now()), resolve));
         }
@@ -176,7 +180,8 @@ class SimArbiter implements Arbiter, SimKeeper {
     this.#relief = null;
   }
 
-  #tryLock(relief?: Epoch): LockOutcome {
+  #tryLock(relief?: Epoch, known?: KnownBlock): LockOutcome {
+    this.#renew(known);
     this.#renewBlock();
     const reading = this.#withNote(this.#share.reading());
     if (this.#hold !== null) {
@@ -271,8 +276,20 @@ class SimArbiter implements Arbiter, SimKeeper {
     const old = this.#share.blocks[this.#server]?.bytes ?? null;
     const reading = this.#share.block(this.#server);
     const { announced, record } = reading.kind === 'good' ? reading : emptyContent;
-    const copy = encodeCopy({ announced, record });
-    const bytes = reading.kind === 'damaged' && old !== null ? Buffer.from(old) : Buffer.concat([copy, copy]);
+    this.#install(
+      reading.kind !== 'good' && old !== null ? Buffer.from(old) : encodeBlock({ announced, record }),
+    );
+  }
+
+  /** Rule Renew. */
+  #renew(known?: KnownBlock): void {
+    if (known === undefined) return;
+    const renewal = renewalOf(this.#server, this.#share.blocks[this.#server]?.bytes ?? null, known.content);
+    const isLocked = this.#hold !== null && this.#hold === known.hold;
+    if (renewal !== null && (isLocked || !renewal.isOutdated)) this.#install(encodeBlock(renewal.content));
+  }
+
+  #install(bytes: Buffer): void {
     this.#file = { bytes };
     this.#share.blocks[this.#server] = this.#file;
   }

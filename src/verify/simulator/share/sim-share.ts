@@ -10,7 +10,7 @@ import {
   COPY_BYTES,
   decodeBlock,
   emptyContent,
-  encodeCopy,
+  encodeBlock,
   type Epoch,
   highestMark,
   type Hold,
@@ -105,6 +105,8 @@ export class SimShare {
     primary: freshMount(),
     secondary: freshMount(),
   };
+  /** What the blocks held before `obscure`. */
+  readonly #obscured = new Map<ServerName, Buffer>();
   #isExclusionBroken = false;
   /**
    * The last result, and the data it was read from. A checker reads the share at each commit, but it rarely
@@ -205,6 +207,7 @@ export class SimShare {
     for (const server of SERVERS) {
       this.slow(server, 1);
       this.thawCache(server);
+      this.reveal(server);
       this.#mounts[server].nextWriteFails = null;
     }
   }
@@ -267,6 +270,21 @@ export class SimShare {
     for (const copy of copies) file?.bytes.fill('?', (copy - 1) * COPY_BYTES, copy * COPY_BYTES - 1);
   }
 
+  /** Corrupts both copies of an intact block, until `reveal`. */
+  obscure(server: ServerName): void {
+    const file = this.blocks[server];
+    if (file === null || !this.isIntact(server) || this.block(server).kind !== 'good') return;
+    this.#obscured.set(server, Buffer.from(file.bytes));
+    this.corrupt(server, [1, 2]);
+  }
+
+  /** Has no effect if the block was written since. */
+  reveal(server: ServerName): void {
+    const bytes = this.#obscured.get(server);
+    this.#obscured.delete(server);
+    if (bytes !== undefined && this.block(server).kind === 'damaged') this.blocks[server]?.bytes.set(bytes);
+  }
+
   /** Returns true if both copies of the server's block are valid and equal. */
   isIntact(server: ServerName): boolean {
     const bytes = this.blocks[server]?.bytes;
@@ -310,7 +328,7 @@ export class SimShare {
   /** Overwrites the blocks in place, so that no keeper loses its lock. */
   restore({ blocks }: ShareBackup): void {
     SERVERS.forEach((server, at) => {
-      const bytes = blocks[at] ?? Buffer.concat([encodeCopy(emptyContent), encodeCopy(emptyContent)]);
+      const bytes = blocks[at] ?? encodeBlock(emptyContent);
       (this.blocks[server] ??= { bytes }).bytes = Buffer.from(bytes);
     });
   }

@@ -209,6 +209,15 @@ export class SimWitness {
     this.start(copies.length === 2);
   }
 
+  /** Removes the pair and adds it again, as the status advises if no refill can replace a damaged record. */
+  emptyIfDamaged(): void {
+    if (this.#disk.record !== 'damaged') return;
+    const isRunning = this.#process !== null;
+    this.stop(false);
+    this.#disk = nothingStored;
+    if (isRunning) this.start();
+  }
+
   slowDisk(times: number): void {
     this.#diskSlowness = times;
   }
@@ -228,6 +237,7 @@ export class SimWitness {
 
   /** Ends all faults. What was written or forgotten stays so. */
   recover(): void {
+    this.emptyIfDamaged();
     this.start();
     this.thaw();
     this.heal();
