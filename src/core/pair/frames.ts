@@ -72,6 +72,8 @@ export type Hello = Readonly<{
   answers?: readonly string[];
   /** The address under which clients know the recipient. */
   yourAddress?: KnownAddress;
+  /** The record does not name the sender, but it has found a note that lets it in (rule Stop). For rule Turn. */
+  isLetIn?: boolean;
 }>;
 
 /** A server's wall clock, and pair time if it is active, in milliseconds since 1970. */

@@ -113,7 +113,7 @@ export {
 export { rowText, transitionTable, type TransitionRow } from './transition-table.ts';
 export { highestMark, namesBoth, reliefWait, spentReliefs } from './relief.ts';
 export { knownBlockOf, renewalOf, type KnownBlock } from './renew.ts';
-export { stopNoteOf, stopNoteAuthor, reachesEnd, withStopNote, type StopNote } from './stop.ts';
+export { stopNoteOf, stopNoteAuthor, isLetInBy, withStopNote, type StopNote } from './stop.ts';
 export {
   claimId,
   epoch,

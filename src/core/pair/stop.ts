@@ -53,3 +53,7 @@ export const reachesEnd = (store: StoreView, record: ArbitrationRecord, left: Jo
   !isCloneOfHolder(store.storeId, record) &&
   !isNewer(left.after, store.stamp) &&
   !isNewer(store.stamp, left.last);
+
+/** Returns true if the reading has a note that lets this store in. */
+export const isLetInBy = (reading: ShareReading, store: StoreView): boolean =>
+  reading.kind === 'record' && reading.left !== undefined && reachesEnd(store, reading.record, reading.left);

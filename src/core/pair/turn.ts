@@ -1,7 +1,7 @@
 /**
  * Rule Turn: decides which server claims while the channel is up and neither is active. It is a total
  * function of both hellos, so both servers get the same result. It only saves time, because the lock and the
- * record decide in the end. Source: PROTOCOL.md §2 Turn; REASONS.md B2.
+ * record decide in the end. Source: PROTOCOL.md §2 Turn; REASONS.md B2, J5.
  */
 import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { mayClaim, type ClaimRefusal } from './claim.ts';
@@ -27,12 +27,14 @@ export function turnOrder(mine: Hello, theirs: Hello): TurnOrder {
     if (refusal === null) order.push(name);
     else refusals[name] = refusal;
   }
-  // The primary is first, unless the secondary was PASSIVE and the primary was not, or else has the newer
-  // stamp.
-  const goesFirst = (a: Hello, b: Hello): boolean =>
-    a.wasPassive !== b.wasPassive ? a.wasPassive : isNewer(a.store.stamp, b.store.stamp);
   if (order.length === 2 && goesFirst(hellos.secondary, hellos.primary)) order.reverse();
   return { order, refusals };
+}
+
+/** A server that a note lets in goes last, so that an older release, which gives it no turn, agrees on the first. */
+function goesFirst(a: Hello, b: Hello): boolean {
+  if (a.isLetIn === true || b.isLetIn === true) return b.isLetIn === true;
+  return a.wasPassive !== b.wasPassive ? a.wasPassive : isNewer(a.store.stamp, b.store.stamp);
 }
 
 function refusalOf(own: Hello, other: Hello): ClaimRefusal {
@@ -46,12 +48,10 @@ function refusalOf(own: Hello, other: Hello): ClaimRefusal {
   if (base.kind === 'nothing') return base.why;
   if (base.kind === 'found') return null;
   const isR = reading.kind === 'record' && reading.record === base.record;
-  const refusal = mayClaim(
-    own.server,
-    isR ? own.store : withRecordSeen(own.store, base.record),
-    base.record,
-    null,
-  );
+  // The note replaces the missing name, and nothing else.
+  const inSync = { ...base.record.inSync, [own.server]: own.store.storeId };
+  const record = isR && own.isLetIn === true ? { ...base.record, inSync } : base.record;
+  const refusal = mayClaim(own.server, isR ? own.store : withRecordSeen(own.store, record), record, null);
   return refusal !== null && isForeignRecord(base.record, own.store, other.store)
     ? 'the share belongs to another pair'
     : refusal;

@@ -165,6 +165,7 @@ const isHello = shape<Hello>({
   release: orAbsent(shape<Release>({ program: isString, knows: isKnown, uses: isUse })),
   answers: orAbsent(arrayOf(isString)),
   yourAddress: orAbsent(shape<KnownAddress>({ host: isString, isAssumed: isBoolean })),
+  isLetIn: orAbsent(isBoolean),
 });
 
 /**

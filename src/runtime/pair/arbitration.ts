@@ -7,7 +7,7 @@ import {
   knownBlockOf,
   lockLabels,
   checkPassed,
-  reachesEnd,
+  isLetInBy,
   serves,
   slowAccessesAfter,
   type SlowAccesses,
@@ -206,11 +206,7 @@ export class Arbitration {
     this.#share = shareViewOf(reading);
     // If another server holds a lock that prevents reading, the earlier mark is the best that is known.
     this.#mark = reading.mark ?? this.#mark;
-    const left = reading.kind === 'record' ? reading.left : undefined;
-    this.#isLetIn =
-      reading.kind === 'record' &&
-      left !== undefined &&
-      reachesEnd(this.#deps.replica.view(), reading.record, left);
+    this.#isLetIn = isLetInBy(reading, this.#deps.replica.view());
     if (reading.kind === 'record' && reading.isSettled)
       await this.#deps.replica.saveRecordSeen(reading.record);
   }

@@ -77,6 +77,7 @@ export class HelloBuilder {
       release: { program, knows: formats.knows, uses: replica.store.uses },
       answers: answers(),
       yourAddress: peerAddress,
+      ...(arbitration.isLetIn ? { isLetIn: true } : {}),
     };
   }
 

@@ -21,13 +21,14 @@ import type { Replica } from './replica.ts';
 const ENTRIES_MAX = 32;
 const BYTES_MAX = 5_000;
 
-/** The journal writer must be idle. */
-export async function journalEndOf({ store: { journal } }: Replica): Promise<JournalEnd> {
+/** The note ends at a damaged entry. The journal writer must be idle. */
+export async function journalEndOf({ store: { journal }, integrity }: Replica): Promise<JournalEnd> {
   const { last, lastChain: chain } = journal;
   const own: Buffer[] = [];
   let at = last.seq;
   for (let bytes = 0; own.length < ENTRIES_MAX && at >= journal.firstSeq; at = seq(at - 1)) {
-    const [entry] = readEntries((await journal.read(at, 1)) ?? Buffer.alloc(0)) ?? [];
+    const read = await journal.read(at, 1).catch(integrity.nullIfDamaged);
+    const [entry] = readEntries(read ?? Buffer.alloc(0)) ?? [];
     bytes += entry?.bytes.length ?? 0;
     if (entry === undefined || bytes > BYTES_MAX || !isInternal(entry)) break;
     own.unshift(entry.bytes);

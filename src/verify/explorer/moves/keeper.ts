@@ -8,6 +8,7 @@ import { otherServer, required, unreachable } from '../../../base/index.ts';
 import {
   beginWrite,
   hold as holdNumber,
+  isLetInBy,
   nextWrite,
   numberAbove,
   type Epoch,
@@ -127,7 +128,7 @@ function read(move: MoveBuilder, wants: Extract<Call, { type: 'read' }>['wants']
   note(move, reading);
   switch (wants) {
     case 'hello':
-      return hello(move, shareViewOf(reading));
+      return hello(move, shareViewOf(reading), isLetInBy(reading, move.view()));
     case 'proof':
       return proveWith(move, shareViewOf(reading));
     case 'look':

@@ -53,7 +53,7 @@ export function startHello(move: MoveBuilder): void {
 }
 
 /** The share was read for a hello. If the connection has changed since, it is read again. */
-export function hello(move: MoveBuilder, share: ShareView): void {
+export function hello(move: MoveBuilder, share: ShareView, isLetIn = false): void {
   const { link } = move.own;
   move.own.link = { ...link, greeting: 'none' };
   if (link.greeting === 'outdated') return startHello(move);
@@ -67,6 +67,7 @@ export function hello(move: MoveBuilder, share: ShareView): void {
     following: followingOf(move.model.machines.snapshot(move.own.machine)),
     report: reportNow(move),
     release: RELEASE,
+    ...(isLetIn ? { isLetIn } : {}),
   };
   const isNew = !hasHellos(move);
   move.own.link = { ...move.own.link, mine };
