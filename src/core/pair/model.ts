@@ -98,7 +98,7 @@ export type ShareReading = Readonly<
        */
       isSettled: boolean;
       mark: Mark | null;
-      /** The disk can't read the lock file, so `mark` may be too low (REASONS.md R4). */
+      /** The disk can't read a lock file, so `mark` may be too low (REASONS.md R4). */
       isMarkUnreadable?: true;
       /** What the holder left when it stopped, for a server that the record does not name (rule Stop). */
       left?: JournalEnd;

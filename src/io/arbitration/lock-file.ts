@@ -1,9 +1,29 @@
 /** `lock.lck` or a relief file, opened. Source: PROTOCOL.md §1 (on the share). */
 import { stat, type FileHandle } from 'node:fs/promises';
 import { errorCode } from '../../base/index.ts';
-import { decodeMark, encodeMark, MARK_BYTES, type Mark } from '../../core/pair/index.ts';
+import {
+  decodeMark,
+  encodeMark,
+  highestMark,
+  MARK_BYTES,
+  type Mark,
+  type ShareReading,
+} from '../../core/pair/index.ts';
 import { closeSoon, platform } from '../platform/index.ts';
 import { readUpTo, writeAllAt } from './share-directory.ts';
+
+/** Returns the mark that is being read, or `unreadable` if the disk reports an error. */
+export const orUnreadable = (reading: Promise<Mark | null>): Promise<Mark | 'unreadable' | null> =>
+  reading.catch((error: unknown) => {
+    if (errorCode(error) !== 'EIO') throw error;
+    return 'unreadable' as const;
+  });
+
+/** Raises the mark of a reading to this one. */
+export function withMark(reading: ShareReading, mark: Mark | 'unreadable' | null): ShareReading {
+  if (mark !== 'unreadable') return { ...reading, mark: highestMark([reading.mark, mark]) };
+  return reading.kind === 'record' ? { ...reading, isMarkUnreadable: true } : reading;
+}
 
 /** The lock belongs to this descriptor and ends when it is closed. */
 export class LockFile {

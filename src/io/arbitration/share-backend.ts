@@ -20,6 +20,7 @@ import {
 import type { WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import { arbitrationErrors, describeShareError } from './errors.ts';
 import type { LockAttempt, LockBackend, BackendCheck, BackendCallbacks } from './lock-backend.ts';
+import { withMark } from './lock-file.ts';
 import { ReliefCheck } from './relief-check.ts';
 import { ShareFiles } from './share-files.ts';
 import { ShareLock } from './share-lock.ts';
@@ -109,9 +110,7 @@ export class ShareBackend implements LockBackend {
 
   async reading(): Promise<ShareReading> {
     const [blocks, mark] = await Promise.all([this.#files.blocks(), this.#files.markOrUnreadable()]);
-    const found = readShare(blocks.primary, blocks.secondary, mark === 'unreadable' ? null : mark);
-    const reading: ShareReading =
-      mark === 'unreadable' && found.kind === 'record' ? { ...found, isMarkUnreadable: true } : found;
+    const reading = withMark(readShare(blocks.primary, blocks.secondary, null), mark);
     const writer = stopNoteAuthor(this.#server, reading);
     return writer === null ? reading : withStopNote(reading, await this.#files.stopNote(writer));
   }

@@ -29,7 +29,7 @@ import {
 } from '../../core/pair/index.ts';
 import { type Mount, platform, writeAll } from '../platform/index.ts';
 import { arbitrationErrors, ShareError } from './errors.ts';
-import { LockFile } from './lock-file.ts';
+import { LockFile, orUnreadable } from './lock-file.ts';
 import { asPermissionError, ShareDirectory, writeAllAt } from './share-directory.ts';
 import { whyNotOpen } from './share-permissions.ts';
 
@@ -117,10 +117,7 @@ export class ShareFiles {
    * an error.
    */
   markOrUnreadable(): Promise<Mark | 'unreadable' | null> {
-    return this.#readMark().catch((error: unknown) => {
-      if (errorCode(error) !== 'EIO') throw error;
-      return 'unreadable' as const;
-    });
+    return orUnreadable(this.#readMark());
   }
 
   /** For a caller that judges no claim by it. */

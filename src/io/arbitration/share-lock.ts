@@ -5,7 +5,6 @@
  * Source: PROTOCOL.md §2 Relief, Keeper; REASONS.md K3, K9, K12.
  */
 import {
-  highestMark,
   namesBoth,
   spentReliefs,
   type ArbitrationRecord,
@@ -15,7 +14,7 @@ import {
 } from '../../core/pair/index.ts';
 import { platform } from '../platform/index.ts';
 import { arbitrationErrors, ShareError } from './errors.ts';
-import type { LockFile } from './lock-file.ts';
+import { orUnreadable, withMark, type LockFile } from './lock-file.ts';
 import type { LockAttempt } from './lock-backend.ts';
 import type { ShareFiles } from './share-files.ts';
 
@@ -56,8 +55,7 @@ export class ShareLock {
     const second = file === null ? null : await this.#hold(file, true);
     if (file === null || second?.kind !== 'held')
       return first ?? { kind: 'refused', holder: mark?.holder ?? 'unknown' };
-    const reading = { ...second.reading, mark: highestMark([second.reading.mark, mark]) };
-    return { kind: 'held', reading, reliefFile: file.path };
+    return { kind: 'held', reading: withMark(second.reading, mark), reliefFile: file.path };
   }
 
   /** Writes the mark. Rejects if the lock is in doubt. */
@@ -125,17 +123,17 @@ export class ShareLock {
       // The file may have been replaced between opening and locking. The lock would then be on a file that
       // the other server can't find.
       if (!isInPlace) throw replaced(file);
-      const marks = [reading.mark];
+      let marked = reading;
       for (const epoch of spentReliefs(epochs, reading)) {
         const spent = await files.openRelief(epoch);
         if (spent === null) continue;
         if (!(await locks(spent)))
           return { kind: 'refused', holder: reading.kind === 'record' ? reading.record.holder : 'unknown' };
         held.spent.push(spent);
-        marks.push(await spent.readMark());
+        marked = withMark(marked, await orUnreadable(spent.readMark()));
       }
       isHeld = true;
-      return { kind: 'held', reading: { ...reading, mark: highestMark(marks) } };
+      return { kind: 'held', reading: marked };
     } finally {
       if (!isHeld) await this.unlock();
     }
