@@ -8,6 +8,7 @@ import {
   DuplicateIds,
   isInternalAddress,
   NO_OP_ID,
+  repeatIn,
   type DuplicateId,
   type MessageContent,
   type Op,
@@ -40,11 +41,16 @@ type WithoutMessage =
   | ('boundDeliveries' | 'configureQueue' | 'endQueue' | 'endIdleQueue' | 'markUnused')
   | ('fail' | 'requeue' | 'barrier');
 
+type SendOp = Extract<Op, { type: 'submit' | 'transact' }>;
+
 export class JournalMessageReader {
   /** QoS 2 messages that may be sent again, by client ID and packet ID. */
   readonly #received = new Set<string>();
   readonly #wills = new Map<string, Will>();
   readonly #duplicateIds = new DuplicateIds({ push: () => undefined, drop: () => undefined });
+  /** By connection: the time of its first send since the last gap, and how many of its next messages were read already. */
+  readonly #senders = new Map<number, { readonly since: number; repeats: number }>();
+  #lastSeq = 0;
   #submissions = 0;
   #after: number | null = null;
   /** Number of entries that contain an operation from a newer release. */
@@ -54,6 +60,8 @@ export class JournalMessageReader {
   times: Readonly<{ first: number; last: number }> | null = null;
 
   read({ kind, body, seq }: Entry): JournalMessage[] {
+    if (seq !== this.#lastSeq + 1) this.#senders.clear();
+    this.#lastSeq = seq;
     if (kind !== 'batch') return [];
     const found: JournalMessage[] = [];
     let index = -1;
@@ -67,9 +75,7 @@ export class JournalMessageReader {
         if (op.type === 'settleShared' && op.numbers.length <= sent) found.length -= op.numbers.length;
         const before = found.length;
         const contents =
-          op.type === 'transact'
-            ? op.sends.map((send) => this.#unlessRepeated(send, op))
-            : [this.#contentOf(op)];
+          op.type === 'transact' || op.type === 'submit' ? this.#sentBy(op) : [this.#contentOf(op)];
         for (const [n, content] of contents.entries())
           if (content !== null && !isInternalAddress(content.address))
             found.push({
@@ -88,15 +94,27 @@ export class JournalMessageReader {
     return found;
   }
 
-  #contentOf(op: Exclude<Op, { type: 'transact' }>): MessageContent | null {
+  /** Returns null for each message that an earlier operation has offered. */
+  #sentBy(op: SendOp): (MessageContent | null)[] {
+    const sender = this.#senders.get(op.sender.connection);
+    const repeat = repeatIn(op);
+    if (repeat !== null) {
+      if (sender !== undefined && repeat.at >= sender.since) sender.repeats = repeat.count;
+      return [];
+    }
+    this.#senders.set(op.sender.connection, { since: sender?.since ?? op.at, repeats: 0 });
+    return (op.type === 'submit' ? [op] : op.sends).map((send, n) =>
+      n < (sender?.repeats ?? 0) ? null : this.#unlessRepeated(send, op),
+    );
+  }
+
+  #contentOf(op: Exclude<Op, SendOp>): MessageContent | null {
     switch (op.type) {
       case 'publish':
         return op;
       case 'send':
         // A forward's own queue gets only copies of retained messages, references and its dead letters this way.
         return op.name.startsWith('forward/') ? null : op;
-      case 'submit':
-        return this.#unlessRepeated(op, op);
       case 'receive': {
         const name = `${op.packetId} ${op.clientId}`;
         if (this.#received.has(name)) return null;
@@ -127,13 +145,10 @@ export class JournalMessageReader {
   }
 
   /**
-   * A send that waits for space in a queue is in the journal once for each attempt. So unlike in the broker, a message ID
+   * Older releases write no notice when they repeat a send that waits for space in a queue. So unlike in the broker, a message ID
    * is also a repeat on the same connection, but only with the same bytes.
    */
-  #unlessRepeated(
-    { content, duplicateId: id }: Submission,
-    op: Extract<Op, { type: 'submit' | 'transact' }>,
-  ): MessageContent | null {
+  #unlessRepeated({ content, duplicateId: id }: Submission, op: SendOp): MessageContent | null {
     const duplicateId = id?.kind === 'resend' ? { ...id, text: `${id.text} ${crc32(content.payload)}` } : id;
     const sender = { ...op.sender, connection: (this.#submissions += 1) };
     if (this.#duplicateIds.has(sender, { content, duplicateId })) return null;

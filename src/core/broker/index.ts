@@ -126,6 +126,7 @@ export {
   type SubmitOutcome,
   type TransactedWork,
 } from './operations/submission.ts';
+export { repeatIn, repeatNotice } from './operations/repeat-notice.ts';
 export { SortedMap } from './topics/sorted-map.ts';
 export type { DropOp } from './overflow-forecast.ts';
 export { ACCURACIES, type Accuracy } from './checkpoint/state-damage.ts';

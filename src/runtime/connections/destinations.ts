@@ -151,8 +151,16 @@ export interface Destinations {
     selection: TopicSelection & Readonly<{ container: string; sharedAs: SubscriptionName | null }>,
     options: ConsumerOptions,
   ): QueueConsumer | DestinationRefusal;
-  /** Proposes one message. Outcomes come in the order of the calls. */
-  submit(sender: Sender, submission: Submission, done: (outcome: SubmitOutcome) => void): void;
+  /**
+   * Proposes one message. Outcomes come in the order of the calls. `origin`: an object that is the same in all attempts
+   * for this message, if `submission` is not.
+   */
+  submit(
+    sender: Sender,
+    submission: Submission,
+    done: (outcome: SubmitOutcome) => void,
+    origin?: object,
+  ): void;
   beginTransaction(terms?: TransactionTerms): Transaction;
 }
 

@@ -3,14 +3,13 @@
  * operation changes nothing, so it is proposed again when a full queue has space, or without the replies to a temporary
  * queue that has ended.
  */
-import { assert, turnsOf } from '../../base/index.ts';
+import { turnsOf } from '../../base/index.ts';
 import {
   MESSAGE_GONE,
   OpenTransaction,
   queueAddress,
   SELECTOR_STEPS_MAX,
   TRANSACTION_COPIES_MAX,
-  type OpOutcome,
   type Sender,
   type Submission,
   type SubmitOutcome,
@@ -24,6 +23,7 @@ import type {
 } from '../connections/index.ts';
 import { withCurrentId, type DuplicateReporter } from './duplicate-detection.ts';
 import { DROP_ACCOUNTS, TEMPORARY_PREFIX } from './client-queues.ts';
+import { proposeSends } from './refused-sends.ts';
 
 const NOTHING_TO_COMMIT: SubmitOutcome = { type: 'accepted', duplicates: 0 };
 
@@ -81,9 +81,9 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
   }
 
   #propose(work: Work, finish: Finish): void {
-    const { propose, pairClock, clock, broker } = this.#context;
-    propose({ type: 'transact', at: pairClock.now(), ...this.#withCurrentIds(work) }, (result) => {
-      const outcome = submitOutcomeOf(result);
+    const { pairClock, clock, broker } = this.#context;
+    const op = { type: 'transact', at: pairClock.now(), ...this.#withCurrentIds(work) } as const;
+    proposeSends(this.#context, op, work.sends, (outcome) => {
       if (outcome.type === 'accepted') {
         if (outcome.duplicates > 0) this.#duplicates.report(work.sender, work.sends, outcome.duplicates);
         return finish(outcome);
@@ -147,9 +147,4 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     }
     return null;
   }
-}
-
-export function submitOutcomeOf(outcome: OpOutcome): SubmitOutcome {
-  assert(outcome.type === 'accepted' || outcome.type === 'rejected', 'the outcome of a submission');
-  return outcome;
 }

@@ -33,7 +33,8 @@ import {
   type Transaction,
   type TransactionTerms,
 } from '../connections/index.ts';
-import { BrokerTransaction, submitOutcomeOf } from './broker-transaction.ts';
+import { BrokerTransaction } from './broker-transaction.ts';
+import { proposeSends } from './refused-sends.ts';
 import {
   automaticQueue,
   dropAccountOf,
@@ -378,11 +379,15 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     );
   }
 
-  submit(sender: Sender, submission: Submission, done: (outcome: SubmitOutcome) => void): void {
-    const { propose, pairClock } = this.#context;
+  submit(
+    sender: Sender,
+    submission: Submission,
+    done: (outcome: SubmitOutcome) => void,
+    origin: object = submission,
+  ): void {
+    const at = this.#context.pairClock.now();
     const { content, duplicateId } = withCurrentId(this.#context.broker, submission);
-    propose({ type: 'submit', sender, at: pairClock.now(), content, duplicateId }, (result) => {
-      const outcome = submitOutcomeOf(result);
+    proposeSends(this.#context, { type: 'submit', sender, at, content, duplicateId }, [origin], (outcome) => {
       if (outcome.type === 'accepted' && outcome.duplicates > 0)
         this.#duplicates.report(sender, [submission], 1);
       if (outcome.type === 'rejected' && outcome.why === 'full')

@@ -346,6 +346,33 @@ describe('the operations', () => {
     expect(costOf(101) - costOf(1)).toBe(200);
   });
 
+  test('show a message to salvage once if it had to wait, and each of two with the same bytes', async () => {
+    const server = await DestinationServer.start({ autoQueues: limitsFor('*', { messagesMax: 2 }) });
+    server.send('B', ['a', 'b']);
+    const single = submission('$queue/B', 'twin');
+    expect(server.submit([single])).toEqual(['full']);
+    const transaction = server.destinations.beginTransaction({ alwaysWaits: true });
+    transaction.send(submission('$queue/B', 'twin'));
+    const outcomes: string[] = [];
+    transaction.commit(SENDER, ({ type }) => outcomes.push(type), 1_000);
+    await server.run(20);
+    const { bodies } = server.serving.proposals;
+    const afterRefusals = bodies.length;
+    server.commit({ type: 'purgeQueue', queue: server.broker.queues.get('B').opId });
+    await server.run(100);
+    expect([...outcomes, ...server.submit([single])]).toEqual(['accepted', 'accepted']);
+
+    const salvaged = (from: number): string[] => {
+      const reader = new JournalMessageReader();
+      return bodies
+        .slice(from)
+        .flatMap((body, n) => reader.read({ kind: 'batch', body, seq: from + n + 1 } as Entry))
+        .map(({ content }) => String(content.payload));
+    };
+    expect(salvaged(0)).toEqual(['a', 'b', 'twin', 'twin']);
+    expect(salvaged(afterRefusals)).toEqual(['twin', 'twin']);
+  });
+
   test('show their messages to salvage', () => {
     const found = new JournalMessageReader().read({
       kind: 'batch',

@@ -12,7 +12,7 @@ import {
   type LinkAnswer,
   type LinkEnd,
 } from '../../../core/amqp/index.ts';
-import { queueAddress, type Submission } from '../../../core/broker/index.ts';
+import { queueAddress, type Submission, type SubmitOutcome } from '../../../core/broker/index.ts';
 import {
   addressText,
   DESTINATION_CAPABILITIES,
@@ -220,7 +220,7 @@ class Producer implements IncomingHandler, HostedLink {
     if (context.isDiskFull()) return this.#settle(delivery, DISK_FULL);
     this.#uncommitted += 1;
     host.uncommitted += 1;
-    context.destinations().submit(host.sender, submission, (outcome) => {
+    const done = (outcome: SubmitOutcome): void => {
       this.#uncommitted -= 1;
       host.uncommitted -= 1;
       if (outcome.type === 'accepted') this.#settle(delivery, null);
@@ -228,7 +228,8 @@ class Producer implements IncomingHandler, HostedLink {
         this.#blockOrReject(delivery, sentAt, outcome.address, submitRefusal(outcome), isRetry);
       else this.#settle(delivery, submitRefusal(outcome));
       this.#answerDetachIfIdle();
-    });
+    };
+    context.destinations().submit(host.sender, submission, done, delivery);
   }
 
   /**
