@@ -24,6 +24,10 @@ export interface Journal {
   /** The running checksum after the last entry. */
   readonly lastChain: number;
   readonly epochs: readonly EpochStart[];
+  /** The earliest entry after which a start has cut a bad tail, which may have been committed; null if there is none. */
+  readonly badTailAfter: Seq | null;
+  /** Call this once both journals were compared. Never rejects, because a note that stays only causes a needless report. */
+  forgetBadTail(): Promise<void>;
   /**
    * Appends complete entries and syncs them. They must have been sealed or checked, and must follow `last`
    * without a gap. Durable when it resolves. Call this again only after the last call has settled. Rejects

@@ -74,6 +74,8 @@ export type Hello = Readonly<{
   yourAddress?: KnownAddress;
   /** The record does not name the sender, but it has found a note that lets it in (rule Stop). For rule Turn. */
   isLetIn?: boolean;
+  /** The sender has cut a bad tail after this entry, and the journals were not compared since. For rule Tail. */
+  badTailAfter?: number;
 }>;
 
 /** A server's wall clock, and pair time if it is active, in milliseconds since 1970. */

@@ -133,7 +133,6 @@ export {
   type ClaimId,
   type Epoch,
   type EpochStart,
-  type Forced,
   type Hold,
   type InSync,
   type Incarnation,

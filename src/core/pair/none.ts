@@ -178,8 +178,11 @@ export function whyNoSubstitute(
 }
 
 /** Returns the reason why this store may not claim although the mark can't be read; null if it may (REASONS.md R4). */
-export const whyNotWithoutMark = (store: StoreView, record: ArbitrationRecord, peer: Hello | null): string | null =>
-  peer === null ? MARK_UNREADABLE : whyPeerFirst(store, record, peer);
+export const whyNotWithoutMark = (
+  store: StoreView,
+  record: ArbitrationRecord,
+  peer: Hello | null,
+): string | null => (peer === null ? MARK_UNREADABLE : whyPeerFirst(store, record, peer));
 
 export const MARK_UNREADABLE = "the disk of the share can't read the mark in the lock file";
 

@@ -5,7 +5,7 @@
 
 /**
  * - `acknowledged`: at least the first entry was committed.
- * - `possible`: no commit is recorded, but the pair continued without the checks of rule Claim.
+ * - `possible`: no commit is recorded, but the pair continued without the checks of rule Claim, or after a bad tail.
  * - `unrecorded`: no commit is recorded, as with entries that were in flight at a crash.
  * - `never`: none was committed.
  */

@@ -133,7 +133,7 @@ function shareObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obst
 }
 
 /** Returns why the record or the mark does not let this store claim; null if they do. */
-function whyOutOfDate({ floor, stamp, share, isNamed }: ReportedStatus): string | null {
+export function whyOutOfDate({ floor, stamp, share, isNamed }: ReportedStatus): string | null {
   const missing = 'this store is missing messages that the pair has';
   if (floor !== null && isNewer(floor, stamp)) return missing;
   if (share.recordVersion === null) return null;

@@ -19,6 +19,7 @@ import {
 } from './obstacle.ts';
 import { certificateOutage, outageOf, diskFullOutage, type Outage } from './outage.ts';
 import { syncRemedy } from './replication-text.ts';
+import { withTruePromise } from './safety-promise.ts';
 import { withStoreObstacle } from './store-obstacle.ts';
 import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 import { verdict, type ServerVerdict } from './verdict.ts';
@@ -45,7 +46,12 @@ export type Silences = Readonly<Partial<Record<ServerName, Obstacle>>>;
 
 /** Known causes come first, because they explain what the servers only see as a silence. */
 export function pairVerdict(pair: ReportedStatuses & Readonly<{ silences?: Silences }>): PairVerdict {
-  const found = withStoreObstacle(verdictByStates(pair), pair);
+  const byStates = verdictByStates(pair);
+  const means = withTruePromise(
+    byStates.means,
+    SERVERS.flatMap((server) => pair[server] ?? []),
+  );
+  const found = withStoreObstacle({ ...byStates, means }, pair);
   const causes = SERVERS.flatMap((server) => {
     const names = pair[server]?.unresolvedNames ?? [];
     const isConnected = (pair[otherServer(server)]?.peer.state ?? 'DEAD') !== 'DEAD';
@@ -62,7 +68,7 @@ export function pairVerdict(pair: ReportedStatuses & Readonly<{ silences?: Silen
     causes.every(isAboutName)
   )
     return { ...found, why: `${found.why}. Also: ${why}`, todo: `${found.todo} If it is running: ${todo}` };
-  return found === NO_RESPONSE
+  return byStates === NO_RESPONSE
     ? { ...found, why, todo }
     : {
         ...found,

@@ -74,6 +74,11 @@ export type ReportedStatus = Readonly<{
   unresolvedNames?: readonly string[];
   /** An operator has cleared this server of the record's pair, and it has joined none since. Absent otherwise. */
   isCleared?: boolean;
+  /**
+   * This server has cut a bad tail, or the pair was once forced, and the other store is not in sync to show what is
+   * missing. Absent otherwise, and in older releases.
+   */
+  isLossPossible?: boolean;
   /** The epoch of the claim that this server has made or follows; 0 before the first. */
   epoch: number;
   /** The servers whose stores the record names, as last read or written. */

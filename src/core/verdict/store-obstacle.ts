@@ -24,13 +24,8 @@ export function withStoreObstacle<V extends Verdict>(
     all.filter(({ need }) => need === 'copy'),
   ];
   if (damaged.length + blocked.length === 0) return found;
-  // Nothing can be promised about messages that are damaged.
-  const means =
-    damaged.length > 0
-      ? found.means.replace(/, and nothing is lost| Acknowledged messages are safe\./, '')
-      : found.means;
   // This verdict lists every need already.
-  if (found.word === 'AT RISK') return { ...found, means };
+  if (found.word === 'AT RISK') return found;
   const why = [...[...damaged, ...blocked].map((one) => `${one.server}: ${one.why}`), found.why].join(
     '. Also: ',
   );
@@ -40,5 +35,5 @@ export function withStoreObstacle<V extends Verdict>(
     ...(blocked.length > 0 ? blocked : damaged).map(({ remedy }) => verdictSentence(remedy)),
     ...(found.word === 'DOWN' && !wouldForceDamaged ? [found.todo] : []),
   ];
-  return { ...found, means, why, todo: [...new Set(todos)].join(' ') };
+  return { ...found, why, todo: [...new Set(todos)].join(' ') };
 }

@@ -166,6 +166,7 @@ const isHello = shape<Hello>({
   answers: orAbsent(arrayOf(isString)),
   yourAddress: orAbsent(shape<KnownAddress>({ host: isString, isAssumed: isBoolean })),
   isLetIn: orAbsent(isBoolean),
+  badTailAfter: orAbsent(isUnsignedInteger),
 });
 
 /**

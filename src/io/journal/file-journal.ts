@@ -17,6 +17,7 @@ import {
 } from '../../core/replication/index.ts';
 import type { CutTail, Journal, CheckStep } from '../../ports/index.ts';
 import { platform, SHORT_WAIT_MS, UncachedReader } from '../platform/index.ts';
+import { removeBadTails } from './bad-tail.ts';
 import { saveCutTail } from './cut-tail.ts';
 import { journalErrors, JournalStoppedError, storageErrorReason } from './errors.ts';
 import type { JournalOptions } from './options.ts';
@@ -52,6 +53,7 @@ export type FileJournalDeps = Readonly<{
 }>;
 
 export class FileJournal implements Journal {
+  badTailAfter: Seq | null = null;
   readonly #deps: FileJournalDeps;
   /** Oldest first, and never empty. Entries are appended to the last one. */
   #segments: Segment[];
@@ -108,6 +110,11 @@ export class FileJournal implements Journal {
     const segment = this.#segmentWith(from);
     const found = segment === null ? null : await segment.read(from, bytesMax);
     return found === null ? null : found.bytes;
+  }
+
+  async forgetBadTail(): Promise<void> {
+    this.badTailAfter = null;
+    await removeBadTails(this.#deps.directory).catch(() => undefined);
   }
 
   async *check(): AsyncGenerator<CheckStep> {

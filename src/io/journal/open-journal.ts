@@ -6,6 +6,7 @@ import { seq, type Seq } from '../../core/pair/index.ts';
 import type { JournalPosition } from '../../core/replication/index.ts';
 import type { Journal } from '../../ports/index.ts';
 import { fsyncDirectory, makePrivateDirectory } from '../platform/index.ts';
+import { badTailIn } from './bad-tail.ts';
 import { JournalCorruptError } from './errors.ts';
 import { FileJournal } from './file-journal.ts';
 import type { JournalOptions } from './options.ts';
@@ -35,7 +36,9 @@ export async function openJournal(paths: JournalPaths, committed: Seq = seq(0)):
   try {
     const { segments, position, torn } = await recoverJournal(paths.directory, committed);
     const pool = new SegmentPool(paths.directory, paths.options.segmentSize);
-    return { kind: 'opened', journal: new FileJournal({ ...paths, pool }, segments, position), torn };
+    const journal = new FileJournal({ ...paths, pool }, segments, position);
+    journal.badTailAfter = await badTailIn(paths.directory);
+    return { kind: 'opened', journal, torn };
   } catch (error) {
     if (!(error instanceof JournalCorruptError)) throw error;
     const { file, offset, why } = error;

@@ -1,14 +1,14 @@
 /**
- * Recovers a journal directory as the previous run left it, and reads and checks every entry. A torn tail, which
- * was never acknowledged to anybody, is cut. If bytes that were once acknowledged are bad now, that is
- * damage: it is reported with its exact position, and nothing is changed.
+ * Recovers a journal directory as the previous run left it, and reads and checks every entry. A torn tail is cut. It
+ * may also be a damaged last entry, so a note of the cut comes first. If bytes that are known to be committed are bad,
+ * that is damage: it is reported with its exact position, and nothing is changed.
  *
  *     bad bytes in a segment that another follows      damage: the next one is only started once this one is synced
  *     … in the last, at or below what is applied       damage: applied means committed
  *     … in the last, a later entry proves commitment   damage
  *     … in the last, otherwise                         torn: cut
  *
- * Source: PROTOCOL.md §2 Tail; REASONS.md A6, E6.
+ * Source: PROTOCOL.md §2 Tail; REASONS.md A6, A15, E6.
  */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,6 +16,7 @@ import { nullIfMissing } from '../../base/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
 import type { JournalPosition } from '../../core/replication/index.ts';
 import { removeUnlessInUse, fsyncDirectory, openDurable, writeAll } from '../platform/index.ts';
+import { noteBadTail } from './bad-tail.ts';
 import { JournalCorruptError } from './errors.ts';
 import { isZero, proofOfCommit } from './scan.ts';
 import { SegmentReader } from './segment-reader.ts';
@@ -39,13 +40,14 @@ export async function recoverJournal(directory: string, committed: Seq): Promise
   const segments: Segment[] = [];
   try {
     let torn: TornTail | null = null;
+    let isClean = true;
     let position: JournalPosition | null = null;
     const files = names.filter((name) => /^\d{20}\.seg$/.test(name));
     for (const name of files) {
       const nextSegment = files[files.indexOf(name) + 1] ?? null;
       const found = await recoverSegment(join(directory, name), position, nextSegment);
       segments.push(found.segment);
-      ({ position, torn } = found);
+      ({ position, torn, isClean } = found);
     }
     if (position === null) throw new JournalCorruptError(directory, 0, 'there is no segment');
     if (position.last.seq < committed)
@@ -56,6 +58,7 @@ export async function recoverJournal(directory: string, committed: Seq): Promise
       );
     // Unfinished segments of the previous run. Nothing in them was ever acknowledged.
     for (const name of names) if (name.endsWith('.new')) await removeUnlessInUse(join(directory, name));
+    if (!isClean) await noteBadTail(directory, position.last.seq);
     if (torn !== null) await segments.at(-1)?.truncate(position.last.seq, torn.offset);
     else await segments.at(-1)?.terminate();
     for (const segment of segments) await segment.sync();
@@ -69,13 +72,14 @@ export async function recoverJournal(directory: string, committed: Seq): Promise
 
 /**
  * `nextSegment`: the segment after this one, which was only started once this one was durable. Null for the last
- * segment, whose entries are written again.
+ * segment, whose entries are written again. `isClean`: the terminator follows the last entry. Without it, entries may have
+ * been zeroed or truncated.
  */
 async function recoverSegment(
   path: string,
   before: JournalPosition | null,
   nextSegment: string | null,
-): Promise<{ segment: Segment; position: JournalPosition; torn: TornTail | null }> {
+): Promise<{ segment: Segment; position: JournalPosition; torn: TornTail | null; isClean: boolean }> {
   const handle = await openDurable(path);
   try {
     const reader = await SegmentReader.of(path, handle);
@@ -104,7 +108,8 @@ async function recoverSegment(
       },
     );
     const { bytes: written, isEnded } = await reader.written(end, terminator);
-    if (written.length === 0 || (!isEnded && isZero(written))) return { segment, position, torn: null };
+    if (written.length === 0 || (!isEnded && isZero(written)))
+      return { segment, position, torn: null, isClean: isEnded };
     const bad = seq(position.last.seq + 1);
     if (nextSegment !== null) throw new JournalCorruptError(path, end, `${why}, but ${nextSegment} follows`);
     const proof = proofOfCommit(written, bad);
@@ -120,7 +125,7 @@ async function recoverSegment(
         end,
         `${why}, but entry ${proof.seq} shows that entry ${bad} was committed`,
       );
-    return { segment, position, torn: { file: path, offset: end, why } };
+    return { segment, position, torn: { file: path, offset: end, why }, isClean: false };
   } catch (error) {
     await handle.close();
     throw error;

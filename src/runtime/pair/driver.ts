@@ -197,6 +197,10 @@ export class PairDriver extends PairView {
   }
 
   #onTransition(): void {
+    const { journal } = this.#deps.replication.replica.store;
+    // By now, the standby has set aside all that the active server is missing (rule Tail).
+    if (journal.badTailAfter !== null && (this.state === 'PASSIVE' || this.step === 'ACTIVE.together'))
+      void journal.forgetBadTail();
     this.components.yieldMonitor.update();
     this.#deps.events.onTransition();
   }

@@ -65,6 +65,7 @@ export class HelloBuilder {
     const { me, incarnation, program, formats, answers, peerAddress, arbitration, replica, snapshot } =
       this.#deps;
     const share = await arbitration.refreshShareView();
+    const { badTailAfter } = replica.store.journal;
     return {
       protocol: 1,
       server: me,
@@ -78,6 +79,7 @@ export class HelloBuilder {
       answers: answers(),
       yourAddress: peerAddress,
       ...(arbitration.isLetIn ? { isLetIn: true } : {}),
+      ...(badTailAfter === null ? {} : { badTailAfter }),
     };
   }
 

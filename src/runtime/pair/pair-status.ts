@@ -28,6 +28,9 @@ export function pairStatus(pair: PairView, deps: DriverDeps): ReportedStatus {
   };
   const isNamed = record?.inSync[server] === store.storeId || pair.arbitration.isLetIn;
   const { mark } = pair.arbitration;
+  const inSync = record === null ? [] : SERVERS.filter((name) => record.inSync[name] !== undefined);
+  const isForced = inSync.length === 1 && record?.forced.length !== 0;
+  const isLossPossible = isForced || replication.replica.store.journal.badTailAfter !== null;
   return {
     server,
     state,
@@ -42,8 +45,9 @@ export function pairStatus(pair: PairView, deps: DriverDeps): ReportedStatus {
     },
     isHoldingBack: pair.isHoldingBack,
     epoch: pair.context.claim?.epoch ?? record?.epoch ?? 0,
-    inSync: record === null ? [] : SERVERS.filter((name) => record.inSync[name] !== undefined),
+    inSync,
     isNamed,
+    ...(isLossPossible ? { isLossPossible } : {}),
     ...(record !== null && store.clearedOf === record.pairId ? { isCleared: true } : {}),
     stamp: store.stamp,
     floor: record?.floor[store.storeId] ?? null,

@@ -36,6 +36,8 @@ export type FollowerDeps = Readonly<{
   emit: (fact: PairFact) => void;
   /** Reads the share. If the record is settled, this also saves it as `recordSeen`. */
   readShareView: () => Promise<ShareView>;
+  /** The entry after which the active server has cut a bad tail (rule Tail). */
+  peerBadTail?: number | undefined;
   /** Switches this store to the formats that the active server's store uses (rule Formats). */
   adoptFormats: () => Promise<void>;
   /**

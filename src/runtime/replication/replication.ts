@@ -61,6 +61,8 @@ export type ReplicationDeps = Readonly<{
     peer: () => Release | null;
     /** What the connected peer is missing. */
     peerLacks?: () => readonly UnmetNeed[];
+    /** `badTailAfter` of the connected peer. */
+    peerBadTail?: () => number | undefined;
     shrinkOutlook: () => ShrinkOutlook;
     whyLeftOut?: () => string | null;
     /** For the mark in the lock file. */
@@ -344,6 +346,7 @@ export class Replication {
           send: hooks.send,
           emit: hooks.emit,
           readShareView: hooks.readShareView,
+          peerBadTail: hooks.peerBadTail?.(),
           adoptFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
           partial: this.#partial,
           attempts: this.attempts,

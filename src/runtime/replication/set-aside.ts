@@ -4,7 +4,7 @@
  */
 import { pluralText, type Log } from '../../base/index.ts';
 import { decodeOps } from '../../core/broker/index.ts';
-import { seq, type ArbitrationRecord, type Forced, type Seq } from '../../core/pair/index.ts';
+import { seq, type ArbitrationRecord, type Seq } from '../../core/pair/index.ts';
 import {
   endOf,
   epochAt,
@@ -22,19 +22,21 @@ import type { Replica } from './replica.ts';
 /** Bytes scanned in one turn. */
 const READ_BYTES = 256 * 1024;
 
-type Deps = Readonly<{ replica: Replica; log: Log }>;
+type Deps = Readonly<{ replica: Replica; log: Log; peerBadTail?: number | undefined }>;
 
 type Tail = TailNote &
   Readonly<{
     last: number;
-    forced: Forced | undefined;
+    /** Why the active server may be missing entries although they were acknowledged; null if nothing is known. */
+    cause: string | null;
     /** The earliest and latest time in the entries (ms since 1970); null if they contain none. */
     times: Readonly<{ first: number; last: number }> | null;
   }>;
 
 /** Cuts the journal after `common`. `record`: that of the active server. */
-export async function cutTail({ replica, log }: Deps, common: Seq, record: ArbitrationRecord): Promise<void> {
-  const tail = await analyse(replica, common, record);
+export async function cutTail(deps: Deps, common: Seq, record: ArbitrationRecord): Promise<void> {
+  const { replica, log } = deps;
+  const tail = await analyse(deps, common, record);
   const cut = await replica.cut(common, tailNoteLine(tail));
   if (cut === null) return;
   const text =
@@ -67,7 +69,7 @@ export async function reasonToKeep(
     Math.min(endOf(epochs, shared - 1, last.seq), endOf(origin.epochs, shared - 1, origin.last.seq)),
   );
   await replica.applied();
-  let tail = await analyse(replica, common, record);
+  let tail = await analyse(deps, common, record);
   // One claim has written two histories, as after a snapshot with memory. They may differ anywhere in its epoch.
   if (diverged === CHECKSUMS_DIFFER || isSameClaim)
     tail = {
@@ -108,10 +110,20 @@ const canCut = ({ integrity }: Replica): boolean =>
 
 export const CHECKSUMS_DIFFER = 'the checksums at the common point differ';
 
-async function analyse(replica: Replica, after: Seq, record: ArbitrationRecord): Promise<Tail> {
+async function analyse(
+  { replica, peerBadTail = Infinity }: Deps,
+  after: Seq,
+  record: ArbitrationRecord,
+): Promise<Tail> {
   const { journal } = replica.store;
   const epoch = epochAt(journal.epochs, seq(after + 1));
   const forced = record.forced.find((each) => each.epoch > epoch);
+  const cause =
+    forced !== undefined
+      ? `The pair was forced to continue by ${forced.by}, at ${forced.at}`
+      : after >= peerBadTail
+        ? 'The other server has cut a bad end off its journal'
+        : null;
   let committed: number = replica.committedSeq;
   // Only the process that wrote an entry can know that it did not commit it. A claim's entry has no client.
   const isCommitKnown = journal.epochs.every(
@@ -127,10 +139,10 @@ async function analyse(replica: Replica, after: Seq, record: ArbitrationRecord):
       times.last = Math.max(times.last, at);
     }
   }
-  const unproved = forced === undefined ? 'unrecorded' : 'possible';
+  const unproved = cause === null ? 'unrecorded' : 'possible';
   return {
     evidence: committed > after ? 'acknowledged' : isCommitKnown ? 'never' : unproved,
-    ...{ after, committed, forced },
+    ...{ after, committed, cause },
     last: journal.last.seq,
     times: times.last < times.first || after < replica.appliedSeq ? null : times,
   };
@@ -139,7 +151,7 @@ async function analyse(replica: Replica, after: Seq, record: ArbitrationRecord):
 const UNRECORDED =
   'No acknowledgement is recorded, as is normal for entries that were in flight when a server failed';
 
-function lossText({ after, committed, last, forced, times }: Tail): string {
+function lossText({ after, committed, last, cause, times }: Tail): string {
   const proved = Math.max(after, committed);
   const parts = [
     ...(proved > after ? [`${pluralText(proved - after, 'entry was', 'entries were')} acknowledged`] : []),
@@ -149,11 +161,9 @@ function lossText({ after, committed, last, forced, times }: Tail): string {
     times === null
       ? ''
       : `, at about ${new Date(times.first).toISOString()} to ${new Date(times.last).toISOString()}`;
-  const cause =
-    forced === undefined
-      ? 'The other server has lost data, for example because its machine was reverted to a snapshot'
-      : `The pair was forced to continue by ${forced.by}, at ${forced.at}`;
-  return `${parts.join(' and ')}${when}. ${cause}. Run lockstep salvage list on this machine (see docs/EMERGENCY.md)`;
+  const why =
+    cause ?? 'The other server has lost data, for example because its machine was reverted to a snapshot';
+  return `${parts.join(' and ')}${when}. ${why}. Run lockstep salvage list on this machine (see docs/EMERGENCY.md)`;
 }
 
 async function* entriesAfter({ store: { journal }, integrity }: Replica, common: Seq): AsyncGenerator<Entry> {

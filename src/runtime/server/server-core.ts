@@ -235,6 +235,7 @@ export class ServerCore {
           late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
         peer: () => late.server?.pair.peerRelease ?? null,
         peerLacks: () => late.server?.pair.peerLacks ?? [],
+        peerBadTail: () => late.server?.pair.peerHello?.badTailAfter,
         shrinkOutlook: () => late.server?.pair.shrinkOutlook ?? 'impossible',
         whyLeftOut: () => late.server?.pair.whyLeftOut() ?? null,
         committed: (stamp) => {

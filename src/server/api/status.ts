@@ -71,6 +71,12 @@ export const statusEndpoint = endpoint({
     epoch: z.number(),
     inSync: listOf(serverNameSchema),
     isNamed: z.boolean(),
+    isLossPossible: z
+      .boolean()
+      .optional()
+      .describe(
+        'This server has cut a bad end off its journal, or the pair was once forced, and the other server is not in sync.',
+      ),
     isCleared: z
       .boolean()
       .optional()

@@ -14,7 +14,7 @@ export type Round = Readonly<{
   settings: ExplorerSettings;
   /**
    * Also checks liveness. This makes no sense if locks don't exclude or are never freed, or if
-   * stores are wiped or a damaged witness meets a cut, because the pair may then need an operator. It also needs claims to spare.
+   * stores are wiped, because the pair may then need an operator. It also needs claims to spare.
    */
   checksLiveness: boolean;
 }>;
@@ -45,7 +45,6 @@ const round = (
     size !== 'large' &&
     (lock === 'exclusive' || lock === 'witness') &&
     bounds.wipes === undefined &&
-    (bounds.witnessDamages === undefined || bounds.cuts === undefined) &&
     (bounds.claims ?? 0) >= CLAIMS_TO_SPARE,
 });
 
@@ -187,14 +186,14 @@ export const rounds: readonly Round[] = [
     { claims: 2, emptyings: 1, crashes: 1 },
     WITNESS,
   ),
-  round(
-    'a damaged witness, and a cut',
-    ['long', 'witness-damage-cut'],
-    { claims: 1, rewrites: 2, witnessDamages: 1, cuts: 1 },
-    WITNESS,
-  ),
 
   round('one claim, and unlimited cuts', ['large', 'cuts'], { claims: 1, cuts: Infinity }),
+  round(
+    'a damaged witness, and a cut',
+    ['large', 'witness-damage-cut'],
+    { claims: 2, witnessDamages: 1, cuts: 1 },
+    WITNESS,
+  ),
   round('one claim, one operation, and unlimited crashes', ['large', 'crashes-operation'], {
     claims: 1,
     operations: 1,

@@ -111,6 +111,40 @@ test('nothing of a torn tail is left behind a shorter entry that takes its place
   expect(await opened(place)).toMatchObject({ isTorn: false, journal: { last: { seq: 2 } } });
 });
 
+test.each(['a wrong bit', 'zeros', 'no bytes'])(
+  'a last entry with %s leaves a note of the earliest cut, until that is forgotten (Tail; A15)',
+  async (damage) => {
+    const place = await freshLocation();
+    const sample = new SampleEntries();
+    sample.claim(1);
+    sample.batches(2);
+    await written(place, sample.all);
+    const reopened = async (): Promise<Journal> => {
+      const { journal } = await opened(place);
+      await journal.close();
+      return journal;
+    };
+    expect((await reopened()).badTailAfter).toBeNull();
+    const [{ at, file }] = (await placesOf(place, sample.all)).slice(-1) as [{ at: number; file: string }];
+    const whole = await readFile(file);
+    if (damage === 'a wrong bit') await flip(file, at + 50);
+    else await writeFile(file, damage === 'zeros' ? whole.fill(0, at) : whole.subarray(0, at));
+
+    const { journal } = await opened(place);
+    expect([journal.last.seq, journal.badTailAfter]).toEqual([2, 2]);
+    await journal.append(sample.all[2]?.bytes ?? Buffer.alloc(0));
+    await journal.close();
+    await flip(
+      file,
+      (await readFile(file)).indexOf(sample.all[2]?.bytes ?? '') + (sample.all[2]?.bytes.length ?? 0),
+    );
+    const again = await reopened();
+    expect([again.last.seq, again.badTailAfter]).toEqual([3, 2]);
+    await again.forgetBadTail();
+    expect((await reopened()).badTailAfter).toBeNull();
+  },
+);
+
 test('a flipped bit never yields a wrong entry: it is named to the byte, or what was never committed is cut (Tail)', async () => {
   const place = await freshLocation();
   const sample = new SampleEntries();

@@ -77,6 +77,19 @@ test.each([
   },
 );
 
+test.each([
+  [2, 'possible'],
+  [3, undefined],
+])(
+  'the active server has cut a bad tail after entry %i: a full synchronisation keeps a store that is %s',
+  async (peerBadTail, evidence) => {
+    const deps = { ...(await follower(2)), peerBadTail };
+    expect(parseTailNote((await reasonToKeep(deps, deps.origin, LATER, null)) ?? '')?.evidence).toBe(
+      evidence,
+    );
+  },
+);
+
 test('a full synchronisation after an ordinary failover keeps only the tail', async () => {
   const deps = await follower(2);
   expect(await reasonToKeep(deps, deps.origin, LATER, null)).toBeNull();

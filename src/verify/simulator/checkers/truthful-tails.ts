@@ -1,6 +1,6 @@
 /**
  * Checks what a server logs about the entries that it cuts: it calls them never acknowledged only if none was
- * committed, and reports a loss only if one was, or after a force. Rule Tail.
+ * committed, and reports a loss only if one was, or after a force or a bad tail. Rule Tail.
  */
 import type { Checker } from './checker.ts';
 
@@ -19,7 +19,7 @@ export function truthfulTails(): Checker {
       const wasCommitted = (committed.get(Number(epoch)) ?? 0) >= Number(first);
       const isReported = text.includes('lockstep salvage');
       if (wasCommitted) return isReported ? null : `a silent loss: ${text}`;
-      return isReported && !text.includes('was forced') ? `a false alert: ${text}` : null;
+      return isReported && !/was forced|cut a bad end/.test(text) ? `a false alert: ${text}` : null;
     },
   };
 }

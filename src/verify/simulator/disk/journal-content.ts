@@ -14,6 +14,7 @@ export class JournalContent {
   entries: Entry[] = [];
   /** The last entry whose sync is complete. */
   syncedSeq: Seq;
+  badTailAfter: Seq | null = null;
   #segments: SimSegment[];
   /**
    * Entries from here on are not on the physical disk, although they can be read and were synced again since.
@@ -100,7 +101,16 @@ export class JournalContent {
   loseUnsynced(below: (n: number) => number): void {
     if (this.#lostFrom !== null) return this.cut(seq(this.#lostFrom - 1));
     const unsynced = this.lastSeq - this.syncedSeq;
-    if (unsynced > 0) this.cut(seq(this.syncedSeq + below(unsynced + 1)));
+    if (unsynced <= 0) return;
+    const kept = below(unsynced + 1);
+    if (kept < unsynced) this.cutBadTail(seq(this.syncedSeq + kept));
+    else this.cut(this.lastSeq);
+  }
+
+  /** Does what the next start would do with bad bytes after this entry. */
+  cutBadTail(after: Seq): void {
+    this.cut(after);
+    this.badTailAfter = seq(Math.min(after, this.badTailAfter ?? after));
   }
 
   /** Handles a failed sync. The data that it should have stored is only in memory, but counts as written. */

@@ -39,6 +39,14 @@ export class SimJournal implements Journal {
     return seq(this.#content.start.last.seq + 1);
   }
 
+  get badTailAfter(): Seq | null {
+    return this.#content.badTailAfter;
+  }
+
+  async forgetBadTail(): Promise<void> {
+    this.#content.badTailAfter = null;
+  }
+
   get last(): Stamp {
     return this.#position.last;
   }

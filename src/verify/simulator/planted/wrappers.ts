@@ -35,6 +35,10 @@ export const journalWith = (inner: Journal, overrides: Partial<Journal>): Journa
   get epochs() {
     return inner.epochs;
   },
+  get badTailAfter() {
+    return inner.badTailAfter;
+  },
+  forgetBadTail: () => inner.forgetBadTail(),
   append: overrides.append ?? ((entries, mayBlock) => inner.append(entries, mayBlock)),
   read: (from, bytesMax) => inner.read(from, bytesMax),
   bytesAfter: (at) => inner.bytesAfter(at),
