@@ -1,6 +1,6 @@
 /** Faults of a real share change the verdict, the commands tell the truth, and the advice works. Source: PROTOCOL.md §4. */
 import { execFileSync } from 'node:child_process';
-import { open, rm, writeFile } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { SERVERS } from '../../src/base/index.ts';
@@ -28,32 +28,18 @@ const reaches = (pair: PairUnderTest, why: RegExp): Promise<PairVerdict> =>
   });
 const IN_SYNC = /^both servers are in sync$/;
 
-test(
-  'a restored record refuses a restart, a switchover writes it again, and stop reports an outage',
-  LONG,
-  async () => {
-    const pair = await started();
-    const [share, backup] = [dirname(pair.lockFile), `${pair.home}/backup`];
-    execFileSync('cp', ['-a', share, backup]);
-    const switchOverAndRestore = async (): Promise<void> => {
-      expect(await pair.run('switchover', 'primary')).toMatchObject({ code: 0 });
-      await reaches(pair, IN_SYNC);
-      execFileSync('cp', ['-a', `${backup}/.`, share]);
-      expect((await reaches(pair, /^both servers: .* older/)).todo).toContain('lockstep switchover');
-    };
-    await switchOverAndRestore();
-    expect((await pair.run('status', 'primary')).code).toBe(10);
-    expect((await pair.run('restart', 'primary')).output).toMatch(
-      /could not continue alone.*LS_CLI_RESTART/s,
-    );
-    await switchOverAndRestore();
-    const { code, output } = await pair.run('stop', 'secondary');
-    expect(code).toBe(0);
-    expect(output).toMatch(/^no server is active once.*primary is not active/s);
-    pair.start('secondary');
-    await reaches(pair, IN_SYNC);
-  },
-);
+test('the active server renews its block if the share is restored in place', LONG, async () => {
+  const pair = await started();
+  const [share, backup] = [dirname(pair.lockFile), `${pair.home}/backup`];
+  execFileSync('cp', ['-a', share, backup]);
+  expect(await pair.run('switchover', 'primary')).toMatchObject({ code: 0 });
+  await reaches(pair, IN_SYNC);
+  execFileSync('cp', ['-a', `${backup}/.`, share]);
+  await pair.server('secondary').line(/LS_LOCK_BLOCK_RENEWED/);
+  await reaches(pair, IN_SYNC);
+  pair.server('secondary').kill('SIGKILL');
+  await pair.waitForState('primary', 'STANDALONE');
+});
 
 test('the pair writes its record again if the files of the share are replaced', LONG, async () => {
   const pair = await started();
@@ -68,19 +54,6 @@ test('the pair writes its record again if the files of the share are replaced', 
   const { active, passive } = await pair.waitUntilProtected();
   pair.server(active).kill('SIGKILL');
   await pair.waitForState(passive, 'STANDALONE');
-});
-
-test.each(SERVERS)('the advice fixes a damaged block of the %s', LONG, async (name) => {
-  const pair = await started();
-  const block = `${pair.lockFile}.${name}`;
-  await writeFile(block, '?'.repeat(20_000));
-  expect((await reaches(pair, /^both servers: .* damaged/)).todo).toContain(`delete ${block}`);
-  await rm(block);
-  if (name === 'primary') {
-    expect((await reaches(pair, /^both servers: .* not on the share/)).todo).toContain('lockstep switchover');
-    expect(await pair.run('switchover', 'primary')).toMatchObject({ code: 0 });
-  }
-  await reaches(pair, IN_SYNC);
 });
 
 test('another program locks the relief file, and then the lock file', LONG, async () => {

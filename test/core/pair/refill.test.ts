@@ -1,4 +1,4 @@
-/** A record that is missing or old: who writes it again, and who claims. Source: PROTOCOL.md §2 Refill, None; REASONS.md N1 to N6. */
+/** A record that is missing or old: who writes it again, and who claims. Source: PROTOCOL.md §2 Refill, None; REASONS.md N1 to N6, N14. */
 import { expect, test } from 'vitest';
 import {
   claimId,
@@ -11,6 +11,7 @@ import {
   type ArbitrationRecord,
   type Hello,
   type PairFact,
+  type ShareReading,
   type ShareView,
 } from '../../../src/core/pair/index.ts';
 import {
@@ -36,6 +37,7 @@ const sight = (of: ArbitrationRecord): ShareView => ({
   record: of,
   isSettled: true,
 });
+const DAMAGED = { kind: 'damaged', blocks: [], mark: null } as const satisfies ShareReading;
 const OLD = { ...claimed, version: version(7) };
 const own = store('primary', { recordSeen: claimed });
 
@@ -51,7 +53,7 @@ const meets = (share: ShareView, theirs: Partial<Hello> = {}): PairFact[] => [
 ];
 
 /** The primary is ACTIVE with its passive, loses the lock, and finds this when it has it again. */
-const finds = (found: ArbitrationRecord | null, mine = own): PairFact[] => [
+const finds = (found: ArbitrationRecord | typeof DAMAGED | null, mine = own): PairFact[] => [
   ...meets(sight(record())),
   { type: 'lockTaken', hold: hold(1), reading: reading(record()), store: store('primary') },
   { type: 'portsBound' },
@@ -61,7 +63,7 @@ const finds = (found: ArbitrationRecord | null, mine = own): PairFact[] => [
   { type: 'joinerNear' },
   { type: 'joinerLevel', stamps: { mine: stamp(5, 105), theirs: stamp(5, 105) } },
   { type: 'lockLost', why: 'the witness was replaced' },
-  { type: 'lockTaken', hold: hold(2), reading: reading(found), store: mine },
+  { type: 'lockTaken', hold: hold(2), reading: found === DAMAGED ? DAMAGED : reading(found), store: mine },
 ];
 
 const proves = (share: ShareView): PairFact => ({
@@ -75,6 +77,7 @@ const atWitness = (facts: readonly PairFact[]) => machineAfter('primary', facts,
 test.each([
   ['no record', null, NONE, 0],
   ['an old record', OLD, sight(OLD), 7],
+  ['a damaged record (N14)', DAMAGED, { kind: 'damaged' }, 0],
 ])(
   'an active server that finds %s asks its passive, and then writes the same record above all it has seen',
   (_, found, theirs, replaces) => {
@@ -82,7 +85,7 @@ test.each([
 
     const { version: above, ...draft } = claimed;
     expect(atWitness([...finds(found), proves(theirs)]).effects).toMatchObject([
-      { type: 'writeRecord', hold: 2, replaces, above, draft },
+      { type: 'writeRecord', hold: 2, replaces, above, draft, repairs: found === DAMAGED },
     ]);
 
     const written = { ...claimed, version: version(11) };
@@ -105,6 +108,40 @@ test.each<[string, ShareView]>([
   expect(effects).toMatchObject([{ type: 'warn', code: 'LS_PAIR_REFILL_WAITS' }]);
   expect([stepOf(snapshot), contextOf(snapshot).hold]).toEqual(['ACTIVE.together', null]);
   expect(timers).toMatchObject([{ type: 'startTimer', fact: { type: 'lockRetryDue' } }]);
+});
+
+test.each([NONE, sight(claimed)])('a damaged record stays if the passive finds $kind (N3)', (theirs) => {
+  expect(atWitness([...finds(DAMAGED), proves(theirs)]).effects).toMatchObject([
+    { code: 'LS_PAIR_REFILL_WAITS' },
+  ]);
+});
+
+test('on a share, an active server goes on without the lock if a block is damaged, but does not shrink (N14)', () => {
+  const { snapshot, timers } = machineAfter('primary', finds(DAMAGED));
+  expect([stepOf(snapshot), contextOf(snapshot).hold]).toEqual(['ACTIVE.together', null]);
+  expect(timers).toMatchObject([{ type: 'startTimer', fact: { type: 'lockRetryDue' } }]);
+
+  const shrinking = machineAfter('primary', [
+    ...finds(DAMAGED),
+    { type: 'peerLost', why: 'too slow' },
+    { type: 'gatewayAnswered' },
+    { type: 'lockTaken', hold: hold(2), reading: DAMAGED, store: own },
+  ]);
+  expect([stepOf(shrinking.snapshot), shrinking.effects]).toEqual(['ACTIVE.shrinking.pausing', []]);
+});
+
+test.each<[string, Partial<Hello> | null, string]>([
+  ['is connected', {}, 'bindPorts'],
+  ['has the newer store', { store: store('secondary', { stamp: stamp(4, 105) }) }, 'releaseLock'],
+  ['is gone', null, 'releaseLock'],
+])("a claim with a mark that can't be read, if the peer %s (R4)", (_, theirs, next) => {
+  const found = { ...reading(record()), isMarkUnreadable: true } as const;
+  const { effects } = machineAfter('primary', [
+    ...meets(sight(record()), theirs ?? {}),
+    ...(theirs === null ? [{ type: 'channelLost', why: '' } as const] : []),
+    { type: 'lockTaken', hold: hold(1), reading: found, store: store('primary') },
+  ]);
+  expect(effects[0]?.type).toBe(next);
 });
 
 test('the passive saves the record that was written again (N3)', () => {

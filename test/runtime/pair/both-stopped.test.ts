@@ -1,11 +1,12 @@
 /**
  * Both servers are stopped cleanly, and only one returns. It becomes active if it is missing nothing, whether
- * the record names it or not. Source: PROTOCOL.md §2 Stop; REASONS.md J1 to J4.
+ * the record names it or not. Source: PROTOCOL.md §2 Stop; REASONS.md J1 to J5.
  *
  * @module-tag slow
  */
 import { expect, test } from 'vitest';
-import { otherServer, type ServerName } from '../../../src/base/index.ts';
+import { otherServer, required, type ServerName } from '../../../src/base/index.ts';
+import { LOCK_KINDS, type LockKind } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import {
   firstRelease,
   CURRENT_RELEASE,
@@ -20,8 +21,8 @@ const BOTH_TODAY: Readonly<Record<ServerName, SimRelease>> = {
 const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 /** A pair with one message for a subscriber that is offline. The primary is active. */
-async function withMessage(releases = BOTH_TODAY): Promise<TestPair> {
-  const pair = await TestPair.startProtected({ releases });
+async function withMessage(releases = BOTH_TODAY, lock: LockKind = 'share'): Promise<TestPair> {
+  const pair = await TestPair.startProtected({ releases, lock });
   const reader = await pair.client('reader', false).connect();
   await reader.subscribe('topic');
   reader.disconnect();
@@ -68,6 +69,33 @@ test.each(SERVERS)(
     await servesWhole(pair, first);
   },
 );
+
+test.each(
+  LOCK_KINDS.flatMap((lock) =>
+    SERVERS.flatMap((last) => ['damaged', 'lost'].map((fate) => [lock, last, fate] as const)),
+  ),
+)(
+  'with a %s, the %s stopped last and starts with a %s store: the other one serves and repairs it (Stop, Turn; J5)',
+  async (lock, last, fate) => {
+    const pair = await withMessage(BOTH_TODAY, lock);
+    await stopBoth(pair, otherServer(last), 1_000);
+    const { disk } = pair[last];
+    const content = disk.contentOf(required(disk.current, 'a store'));
+    if (fate === 'lost') pair[last].wipe();
+    else content.identity = { ...content.identity, isComplete: false };
+    for (const name of SERVERS) pair[name].start();
+
+    await pair.waitForStates(last === 'primary' ? 'PASSIVE/ACTIVE' : 'ACTIVE/PASSIVE');
+    expect(await (await pair.client('reader', false).connect()).receivesAll(['kept'])).toBe(true);
+  },
+);
+
+test.each(SERVERS)('the %s stopped last and is whole: it has the first turn (Turn)', async (last) => {
+  const pair = await withMessage();
+  await stopBoth(pair, otherServer(last), 1_000);
+  for (const name of SERVERS) pair[name].start();
+  await pair.waitForStates(last === 'primary' ? 'ACTIVE/PASSIVE' : 'PASSIVE/ACTIVE');
+});
 
 // A switch of roles takes about ten milliseconds here, so the second stop happens during each step of it.
 const GAPS_MS = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 15, 20, 30, 50, 100, 600];

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { required, SERVERS, type ServerName } from '../../../src/base/index.ts';
 import { SHARE_BLOCK_BYTES, verdictDelayMs } from '../../../src/core/pair/index.ts';
 import { costOfStop, pairVerdict, verdict } from '../../../src/core/verdict/index.ts';
+import type { Arbiter } from '../../../src/ports/index.ts';
 import { defaultTiming, LOCK_KINDS } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { TestPair } from '../../support/memory/test-pair.ts';
 
@@ -36,6 +37,16 @@ function backUp({ share }: TestPair): (to: TestPair) => void {
   return (to) => copies.forEach(([name, bytes]) => Object.assign(to.share.blocks[name] ?? {}, { bytes }));
 }
 
+/** Makes the running servers leave their blocks as they are, as older releases do. */
+function withoutRenewal({ share }: TestPair): void {
+  for (const name of SERVERS) {
+    const keeper = share.mount(name).keeper as unknown as Arbiter;
+    const [read, lock] = [keeper.read.bind(keeper), keeper.lock.bind(keeper)];
+    keeper.read = (follows) => read(follows);
+    keeper.lock = (ms, relief) => lock(ms, relief);
+  }
+}
+
 /** The simulated share treats a lease like the lock of another program. */
 function lockByAnotherProgram({ share }: TestPair): void {
   share.kind = 'smb';
@@ -46,6 +57,7 @@ test('the stated time is 10 s by default', () => expect(DELAY_MS).toBe(10_000));
 
 test('both servers find a restored record, and the advised switchover writes it again', async () => {
   const pair = await TestPair.startProtected();
+  withoutRenewal(pair);
   const restore = backUp(pair);
   await switchOver(pair);
   restore(pair);
@@ -61,6 +73,7 @@ test('both servers find a restored record, and the advised switchover writes it 
 
 test('a standby that a restored record keeps out is not waited for', async () => {
   const pair = await TestPair.startProtected();
+  withoutRenewal(pair);
   const restore = backUp(pair);
   pair.secondary.crash();
   await pair.waitForStates('STANDALONE/-');
@@ -75,6 +88,7 @@ test('a standby that a restored record keeps out is not waited for', async () =>
 
 test("both servers find a damaged block, and another pair's record", async () => {
   const pair = await TestPair.startProtected();
+  withoutRenewal(pair);
   pair.share.corrupt('primary', [1, 2]);
   await expectSoon(pair, 'atRisk');
   expect(verdictOf(pair).why).toBe('both servers: a block on the share is damaged');
