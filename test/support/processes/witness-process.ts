@@ -7,7 +7,7 @@ import { required, type ServerName } from '../../../src/base/index.ts';
 import { addHostedPair, requestWitnessInfo, witnessKey } from '../../../src/io/witness/index.ts';
 import { SECRET, type PairUnderTest } from './pair.ts';
 
-const PAIR = { name: 'witnessed', key: witnessKey(SECRET) };
+export const PAIR = { name: 'witnessed', key: witnessKey(SECRET) };
 
 /** Returns the settings with which a server uses the witness. */
 export const witnessSettings = (port: number, host = '127.0.0.1'): string[] => [
@@ -20,6 +20,8 @@ export class WitnessUnderTest {
   readonly port: number;
   readonly #host: string;
   readonly #pair: PairUnderTest;
+  /** Additional variables for its next start. */
+  environment: NodeJS.ProcessEnv = {};
   #process: ChildProcess | null = null;
 
   constructor(pair: PairUnderTest, port: number, host = '127.0.0.1') {
@@ -52,7 +54,10 @@ export class WitnessUnderTest {
 
   async start(): Promise<void> {
     const [program, ...args] = this.command;
-    this.#process = spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
+    this.#process = spawn(program, args, {
+      stdio: ['ignore', 'ignore', 'inherit'],
+      env: { ...process.env, ...this.environment },
+    });
     await this.waitUntilResponding();
   }
 
