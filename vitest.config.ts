@@ -16,6 +16,10 @@ if (existsSync(extraCertificates) && ['integration', 'long'].includes(process.en
   process.env['npm_config_cafile'] ??= file;
 }
 
+// The processes of these tests then share their compiled code. Node 20 ignores the variable.
+if (process.env['TEST_SUITE'] === 'integration')
+  process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/lockstep/compiled');
+
 /** See scripts/test/suites.ts. */
 const tags = [
   { name: 'slow', description: 'Takes too long for `npm test`. `npm run test:slow` runs it.' },
