@@ -168,7 +168,7 @@ for (const { count, tags } of forms(50, 1_000))
       expect(disconnects).toBe(0);
 
       for (const [n, { of, name }] of MOMENTS.slice(0, tags.length === 0 ? 1 : undefined).entries())
-        for (const victim of SERVERS) {
+        for (const victim of tags.length === 0 ? (['secondary'] as const) : SERVERS) {
           const queue = `${victim}-${n}`;
           await site.edit('primary', { queues: { [queue]: {} } });
           const file = site.file(of, 'secondary');
@@ -215,15 +215,14 @@ for (const { count, tags } of forms(50, 1_000))
     },
   );
 
-const older = await releasedProgram(RELEASE_0_3);
-
-test.skipIf(older === null)(
+test(
   'beside release 0.3.0, apply changes only keys that may differ, and says what to do',
   { tags: ['long'] },
-  async () => {
+  async ({ skip }) => {
+    const older = (await releasedProgram(RELEASE_0_3)) ?? skip();
     const site = await Site.create();
     const { pair } = site;
-    pair.hosts.secondary = { ...pair.hosts.secondary, main: older ?? '', environment: {} };
+    pair.hosts.secondary = { ...pair.hosts.secondary, main: older, environment: {} };
     await pair.startBoth();
     await site.edit('primary', { level: 'warn', queues: { work: {} } });
     expect(await site.run('apply', 'primary', '--yes')).toMatchObject({

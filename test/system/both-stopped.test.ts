@@ -1,7 +1,7 @@
 /**
  * Both servers are stopped, one after the other, and only the first returns. Source: PROTOCOL.md §2 Stop.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';

@@ -18,11 +18,11 @@ const SEED = 2026;
 const choice = { kinds: KIND_NAMES.filter((name) => KINDS[name].isQuick), holdMsMax: 800, stepsMax: 2 };
 const plans = choice.kinds.map((_, n) => planRound(SEED, n, choice));
 
-// Every third round is the short form.
+// Every sixth round is the short form.
 for (const [index, plan] of plans.entries())
   test(
     `nothing acknowledged is lost, one acknowledges, the stores are equal: ${planText(plan)} (Ack, Claim)`,
-    { tags: index % 3 === 1 ? [] : ['long'] },
+    { tags: index % 6 === 1 ? [] : ['long'] },
     async () => {
       const out = await mkdtemp(join(tmpdir(), 'lockstep-chaos-'));
       const { broken, queue, jms, kept } = await runRound(plan, abilities(false), out);

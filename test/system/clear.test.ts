@@ -36,20 +36,24 @@ test('one cleared server copies from the other, and two start afresh with the pr
   expect((await pair.status('secondary'))?.salvage).toBeUndefined();
 });
 
-test('with a witness, a store that has vanished and one that is damaged are cleared too', async () => {
-  const port = await freePorts(1);
-  const pair = await freshPair(witnessSettings(port));
-  const witness = new WitnessUnderTest(pair, port);
-  onTestFinished(() => witness.end('SIGKILL'));
-  await witness.startEmpty();
-  await pair.startBoth();
-  const { storeId = '' } = (await pair.status('secondary'))?.store ?? {};
-  await pair.end();
-  await rm(pair.storePath('primary'), { recursive: true });
-  await writeFile(join(pair.storePath('secondary'), storeId, 'identity.json'), 'damaged');
-  for (const name of SERVERS)
-    expect(await pair.run('clear', name, ['--confirm', `clear ${name}`])).toMatchObject({ code: 0 });
-  expect(await readdir(pair.storePath('secondary'))).toContain(`${storeId}.aside-1`);
-  expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
-  await (await Traffic.start(pair, 50)).expectNothingLost();
-});
+test(
+  'with a witness, a store that has vanished and one that is damaged are cleared too',
+  { tags: ['long'] },
+  async () => {
+    const port = await freePorts(1);
+    const pair = await freshPair(witnessSettings(port));
+    const witness = new WitnessUnderTest(pair, port);
+    onTestFinished(() => witness.end('SIGKILL'));
+    await witness.startEmpty();
+    await pair.startBoth();
+    const { storeId = '' } = (await pair.status('secondary'))?.store ?? {};
+    await pair.end();
+    await rm(pair.storePath('primary'), { recursive: true });
+    await writeFile(join(pair.storePath('secondary'), storeId, 'identity.json'), 'damaged');
+    for (const name of SERVERS)
+      expect(await pair.run('clear', name, ['--confirm', `clear ${name}`])).toMatchObject({ code: 0 });
+    expect(await readdir(pair.storePath('secondary'))).toContain(`${storeId}.aside-1`);
+    expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
+    await (await Traffic.start(pair, 50)).expectNothingLost();
+  },
+);

@@ -2,7 +2,7 @@
  * The cable between one server and its clients is pulled, but not the one between the two servers. Source:
  * PROTOCOL.md §2 Yield; docs/operate/recovery.md (automatic switchover).
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

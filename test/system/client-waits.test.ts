@@ -17,8 +17,6 @@ import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 afterAll(closeBrowser);
 
-const older = await releasedProgram(RELEASE_0_3);
-
 async function connect(
   pair: PairUnderTest,
   server: ServerName,
@@ -60,12 +58,13 @@ test("doctor and the console of the standby show slow clients, and doctor's verd
   await page.getByRole('term').getByText('power cut').waitFor();
 });
 
-test.skipIf(older === null)(
+test(
   'an active server of release 0.3.0 does not silently ignore the filter',
   { tags: ['long'] },
-  async () => {
+  async ({ skip }) => {
+    const older = (await releasedProgram(RELEASE_0_3)) ?? skip();
     const pair = await freshPair();
-    pair.hosts.primary = { ...pair.hosts.primary, main: older ?? '' };
+    pair.hosts.primary = { ...pair.hosts.primary, main: older };
     await pair.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
     await pair.startBoth(['secondary']);
     await connect(pair, 'primary', 'press-1', 60);

@@ -70,10 +70,6 @@ async function goThrough(
   expect(SERVERS.map((name) => pair.server(name).process.exitCode)).toEqual([null, null]);
 }
 
-test('all three disks pause for 15 s, and the pair recovers', { tags: ['integration'] }, () =>
-  goThrough('share', 15, ['all']),
-);
-
 for (const seconds of [5, 15, 120]) {
   test(`either disk, both, and all three pause for ${seconds} s`, { tags: ['long'] }, () =>
     goThrough('share', seconds, ['active', 'standby', 'both', 'all']),

@@ -56,6 +56,7 @@ test(
 
 test(
   'an expired certificate stops a forward, and a renewed one is used without a restart',
+  { tags: ['long'] },
   renewedCertificates,
 );
 

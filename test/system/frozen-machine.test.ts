@@ -3,7 +3,7 @@
  * its programs then runs for a while at the same time as its successor. With the two methods that
  * docs/features/services.md recommends, each step still happens only once.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

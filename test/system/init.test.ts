@@ -61,7 +61,7 @@ test('on two machines that init has set up, pub and sub find the active server a
 for (const tls of ['yes', 'no'])
   test(
     `two machines that init has set up (tls: ${tls}) protect each other, and clients reach whichever serves`,
-    { tags: tls === 'no' ? ['integration'] : ['long'] },
+    { tags: ['long'] },
     async () => {
       const { first, hosts, servers, password } = await setUp(tls);
       const client = (host: string): string[] => [

@@ -79,7 +79,7 @@ test('an import ends at Ctrl-C, and reports the true count after its server has 
   expect(await unanswered.result()).toMatch(/^5 [^]*imported at least /);
 });
 
-test('retained delete reports true counts at Ctrl-C and after a takeover', async () => {
+test('retained delete reports true counts at Ctrl-C and after a takeover', { tags: ['long'] }, async () => {
   const { pair, active, passive } = await protectedPair();
   await retainSlowToDelete(pair, active);
   const interrupt = async (act: (command: ServerUnderTest) => void, next: ServerName): Promise<string> => {
@@ -95,23 +95,27 @@ test('retained delete reports true counts at Ctrl-C and after a takeover', async
   expect(await interrupt(() => pair.server(active).kill('SIGKILL'), passive)).toContain('LS_CLI_TAKEOVER');
 });
 
-test('the web console reports the true count of a command that a takeover has interrupted', async () => {
-  onTestFinished(closeBrowser);
-  const { pair, active, passive } = await protectedPair();
-  await retainSlowToDelete(pair, active);
-  const before = await retainedOn(pair, active);
-  const page = await signedIn(pair, passive);
-  const dialog = page.getByRole('dialog');
-  await page.evaluate(() => (location.hash = '#topics/t'));
-  await page.getByRole('button', { name: 'Delete the branch' }).click();
-  await dialog.getByLabel('to confirm').fill('delete');
-  await dialog.getByRole('button', { name: 'Delete the branch' }).click();
-  await page.getByText(/Deleted [1-9].* so far/).waitFor();
-  pair.server(active).kill('SIGKILL');
-  expect(await dialog.getByText('It stopped after').textContent()).toContain(
-    `after ${countText(before - (await retainedOn(pair, passive)))} messages.`,
-  );
-});
+test(
+  'the web console reports the true count of a command that a takeover has interrupted',
+  { tags: ['long'] },
+  async () => {
+    onTestFinished(closeBrowser);
+    const { pair, active, passive } = await protectedPair();
+    await retainSlowToDelete(pair, active);
+    const before = await retainedOn(pair, active);
+    const page = await signedIn(pair, passive);
+    const dialog = page.getByRole('dialog');
+    await page.evaluate(() => (location.hash = '#topics/t'));
+    await page.getByRole('button', { name: 'Delete the branch' }).click();
+    await dialog.getByLabel('to confirm').fill('delete');
+    await dialog.getByRole('button', { name: 'Delete the branch' }).click();
+    await page.getByText(/Deleted [1-9].* so far/).waitFor();
+    pair.server(active).kill('SIGKILL');
+    expect(await dialog.getByText('It stopped after').textContent()).toContain(
+      `after ${countText(before - (await retainedOn(pair, passive)))} messages.`,
+    );
+  },
+);
 
 test(
   'the commands of a forward and a return report true counts at Ctrl-C and after a takeover',

@@ -68,21 +68,25 @@ test('a server waits for the mount of its store, can be stopped meanwhile, and c
   await pair.waitUntilProtected();
 });
 
-test('a mount that holds all of LOCKSTEP_HOME is remembered beside the profile', async () => {
-  const pair = await freshPair();
-  const { sh } = await ownMachine(pair);
-  const [home, profile] = [join(pair.home, 'data'), join(pair.home, 'profile')];
-  await cp(new URL('../../profiles/haprofile1', import.meta.url), profile, { recursive: true });
-  pair.hosts.primary = { ...pair.hosts.primary, environment: { LOCKSTEP_HOME: home } };
-  const mount = `mkdir -p ${home} ${home}-disk/share; mount --bind ${home}-disk ${home}`;
-  await sh(mount);
-  await killAfter(pair.start('primary', ['--profile', profile]), STARTED, join(profile, 'primary'));
-  await sh(`umount -l ${home}`);
-  const server = pair.start('primary', ['--profile', profile]);
-  await server.line(/is not mounted.*peer\.needs/);
-  await sh(mount);
-  await server.line(STARTED);
-});
+test(
+  'a mount that holds all of LOCKSTEP_HOME is remembered beside the profile',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    const { sh } = await ownMachine(pair);
+    const [home, profile] = [join(pair.home, 'data'), join(pair.home, 'profile')];
+    await cp(new URL('../../profiles/haprofile1', import.meta.url), profile, { recursive: true });
+    pair.hosts.primary = { ...pair.hosts.primary, environment: { LOCKSTEP_HOME: home } };
+    const mount = `mkdir -p ${home} ${home}-disk/share; mount --bind ${home}-disk ${home}`;
+    await sh(mount);
+    await killAfter(pair.start('primary', ['--profile', profile]), STARTED, join(profile, 'primary'));
+    await sh(`umount -l ${home}`);
+    const server = pair.start('primary', ['--profile', profile]);
+    await server.line(/is not mounted.*peer\.needs/);
+    await sh(mount);
+    await server.line(STARTED);
+  },
+);
 
 test('a witness waits for its mount and its address', async () => {
   const pair = await freshPair();

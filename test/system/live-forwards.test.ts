@@ -2,7 +2,7 @@
  * `lockstep apply` changes the forwards, the limits of `mqtt` and the log level of a pair that started without a
  * forward, while a client publishes. Source: docs/features/forwards.md, docs/reference/limits.md.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -15,14 +15,14 @@ import { freshPair } from '../support/processes/traffic.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
 import { everythingIn, readFrom } from './stores/open.ts';
 
-const released = await releasedProgram(RELEASE_0_3);
-
-test.skipIf(released === null)(
+test(
   'AMQP waits for a server of 0.3.0, an upgrade leaves the way back to it open, and the first queue that an operator creates ends it',
-  async () => {
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const released = (await releasedProgram(RELEASE_0_3)) ?? skip();
     const pair = await freshPair([QUEUE.setting]);
     const today = pair.hosts.secondary;
-    const older = { ...today, main: released ?? '' };
+    const older = { ...today, main: released };
     const formats = (): Promise<number[]> =>
       Promise.all(
         (['primary', 'secondary'] as const).map(async (name) => (await formatsOf(pair, name)).store),
@@ -93,37 +93,35 @@ test.skipIf(released === null)(
   },
 );
 
-const withFormat5 = await releasedProgram(RELEASE_0_5);
+test('a pair with 0.5.0 keeps its format, also after the upgrade, until an operator confirms format 6', async ({
+  skip,
+}) => {
+  const withFormat5 = (await releasedProgram(RELEASE_0_5)) ?? skip();
+  const pair = await freshPair([QUEUE.setting, 'queueSettings={ "*": { failuresMax: 5 } }']);
+  const today = pair.hosts.secondary;
+  const older = { ...today, main: withFormat5 };
+  const upgrade = (...flags: string[]) => pair.run('store upgrade --on', 'primary', flags);
+  const restartAs = async (host: typeof today) => {
+    pair.server('secondary').kill('SIGTERM');
+    await pair.server('secondary').ended;
+    await pair.waitForState('primary', 'STANDALONE');
+    pair.hosts.secondary = host;
+    return pair.start('secondary');
+  };
+  pair.hosts.secondary = older;
+  expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
+  await expect.poll(async () => (await formatsOf(pair, 'secondary')).store).toBe(5);
+  const mqtt = await connectAsync({ host: '127.0.0.1', port: pair.ports.primary.mqtt, reconnectPeriod: 0 });
+  await mqtt.publishAsync(QUEUE.address, 'before', { qos: 1 });
+  expect((await upgrade('--yes')).output).toMatch(/release 0\.5\.0.* Upgrade it/);
 
-test.skipIf(withFormat5 === null)(
-  'a pair with 0.5.0 keeps its format, also after the upgrade, until an operator confirms format 6',
-  async () => {
-    const pair = await freshPair([QUEUE.setting, 'queueSettings={ "*": { failuresMax: 5 } }']);
-    const today = pair.hosts.secondary;
-    const older = { ...today, main: withFormat5 ?? '' };
-    const upgrade = (...flags: string[]) => pair.run('store upgrade --on', 'primary', flags);
-    const restartAs = async (host: typeof today) => {
-      pair.server('secondary').kill('SIGTERM');
-      await pair.server('secondary').ended;
-      await pair.waitForState('primary', 'STANDALONE');
-      pair.hosts.secondary = host;
-      return pair.start('secondary');
-    };
-    pair.hosts.secondary = older;
-    expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
-    await expect.poll(async () => (await formatsOf(pair, 'secondary')).store).toBe(5);
-    const mqtt = await connectAsync({ host: '127.0.0.1', port: pair.ports.primary.mqtt, reconnectPeriod: 0 });
-    await mqtt.publishAsync(QUEUE.address, 'before', { qos: 1 });
-    expect((await upgrade('--yes')).output).toMatch(/release 0\.5\.0.* Upgrade it/);
-
-    await restartAs(today);
-    await pair.waitUntilProtected();
-    expect((await upgrade()).code).not.toBe(0);
-    expect((await formatsOf(pair, 'secondary')).store).toBe(5);
-    expect(await upgrade('--yes')).toMatchObject({ code: 0 });
-    expect((await formatsOf(pair, 'secondary')).store).toBe(6);
-    expect(await readFrom(mqtt, QUEUE.address, 1)).toEqual(['before']);
-    await mqtt.endAsync();
-    await (await restartAs(older)).line(/LS_STORE_NEWER/);
-  },
-);
+  await restartAs(today);
+  await pair.waitUntilProtected();
+  expect((await upgrade()).code).not.toBe(0);
+  expect((await formatsOf(pair, 'secondary')).store).toBe(5);
+  expect(await upgrade('--yes')).toMatchObject({ code: 0 });
+  expect((await formatsOf(pair, 'secondary')).store).toBe(6);
+  expect(await readFrom(mqtt, QUEUE.address, 1)).toEqual(['before']);
+  await mqtt.endAsync();
+  await (await restartAs(older)).line(/LS_STORE_NEWER/);
+});

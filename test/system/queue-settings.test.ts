@@ -14,7 +14,6 @@ import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 import { formatsOf } from './stores/contents.ts';
 
-const released = await releasedProgram(RELEASE_0_4);
 const QUEUES = 'queues={ orders: { failuresMax: 20 } }';
 const PATTERN = 'queueSettings: { "*": { redeliveryDelay: 2s, failuresMax: 5 } }\n';
 
@@ -34,18 +33,18 @@ test('a pair that is founded with queues has backoff, also for queues that come 
   expect((await pair.run('status', passive)).output.replace(/\s+/g, ' ')).toMatch(/orders: .*paused/i);
 });
 
-/** The secondary has release 0.4.0. */
-async function mixedPair(primaryLines = '') {
+/** `released`: the program of release 0.4.0, for the secondary. */
+async function mixedPair(released: string, primaryLines = '') {
   const pair = await freshPair([QUEUES]);
   const profile = ['--profile', join(pair.home, 'profiles')];
   await cp(join(projectDirectory, 'profiles/haprofile1'), join(pair.home, 'profiles'), {
     recursive: true,
   });
   const fileOf = (name: ServerName): string => join(pair.home, 'profiles', name, 'peer.yaml');
-  await cp(join(released ?? '', '../../../profiles/haprofile1/secondary/peer.yaml'), fileOf('secondary'));
+  await cp(join(released, '../../../profiles/haprofile1/secondary/peer.yaml'), fileOf('secondary'));
   await appendFile(fileOf('primary'), primaryLines);
   const today = pair.hosts.secondary;
-  pair.hosts.secondary = { ...today, main: released ?? '' };
+  pair.hosts.secondary = { ...today, main: released };
   for (const name of SERVERS) pair.start(name, profile);
   expect(await pair.waitUntilProtected()).toMatchObject({ active: 'primary' });
   return {
@@ -65,10 +64,12 @@ async function mixedPair(primaryLines = '') {
   };
 }
 
-test.skipIf(released === null)(
+test(
   'format 5 is refused beside 0.4.0, and after the upgrade it needs consent',
-  async () => {
-    const { pair, fileOf, apply, formats, upgrade } = await mixedPair();
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const released = (await releasedProgram(RELEASE_0_4)) ?? skip();
+    const { pair, fileOf, apply, formats, upgrade } = await mixedPair(released);
     const refusal = {
       code: 5,
       output: expect.stringMatching(/release 0\.4\.0.* Upgrade it \[LS_QUEUE_RELEASES\]$/),
@@ -110,11 +111,12 @@ test.skipIf(released === null)(
   },
 );
 
-test.skipIf(released === null)(
+test(
   'patterns that a server starts with wait for the upgrade of the other one',
   { tags: ['long'] },
-  async () => {
-    const { pair, fileOf, formats, upgrade } = await mixedPair(PATTERN);
+  async ({ skip }) => {
+    const released = (await releasedProgram(RELEASE_0_4)) ?? skip();
+    const { pair, fileOf, formats, upgrade } = await mixedPair(released, PATTERN);
     await pair.server('primary').line(/Upgrade it.*LS_QUEUE_SETTINGS_WAIT/);
     expect(await shown(pair, 'orders')).toMatch(
       /still has its previous settings[^]*redeliveryDelay 0 default/,

@@ -1,7 +1,7 @@
 /**
  * A real pair sends to RabbitMQ and fetches from it, with its defaults and the addresses of the manual.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { writeFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ import {
 import { failOver, until, waitForStatus } from './forwarding/operations.ts';
 import { OrderReader, sendOrders, type QueueAt } from './forwarding/orders.ts';
 
-const LONG = { tags: 'long', skip: !hasRabbitMq };
+const WITH_RABBITMQ = { skip: !hasRabbitMq };
 const WITH_VERSION_4 = { skip: !hasRabbitMq || !IS_VERSION_4 };
 
 let rabbit: RabbitMq;
@@ -90,13 +90,13 @@ async function expectOrders(
 const waitForTrouble = ({ pair }: OrderPair, reason = /./) =>
   waitForStatus(pair, FORWARD, ({ state, why }) => state !== 'runs' && reason.test(why));
 
-test('without a fault, RabbitMQ gets each order once, in order and unchanged', LONG, async () => {
+test('without a fault, RabbitMQ gets each order once, in order and unchanged', WITH_RABBITMQ, async () => {
   const branch = await startBranch(sendingTo('plain'));
   await sendOrders(branch, 0, 3_000);
   await expectOrders(branch, atRabbit('plain'), 3_000, ONCE_IN_ORDER);
 });
 
-test('RabbitMQ gets every order although it is killed and the pair fails over', LONG, async () => {
+test('RabbitMQ gets every order although it is killed and the pair fails over', WITH_RABBITMQ, async () => {
   const branch = await startBranch(sendingTo('quorum'));
   await sendOrders(branch, 0, 4_000);
   await Promise.all([sendOrders(branch, 4_000, 8_000), failOver(branch.pair)]);
@@ -107,7 +107,7 @@ test('RabbitMQ gets every order although it is killed and the pair fails over', 
   await expectOrders(branch, atRabbit('quorum'), 10_000);
 });
 
-test("orders wait while RabbitMQ's queue is full", LONG, async () => {
+test("orders wait while RabbitMQ's queue is full", WITH_RABBITMQ, async () => {
   const branch = await startBranch(sendingTo('small'));
   await waitForStatus(branch.pair, FORWARD, ({ state }) => state === 'runs');
   await sendOrders(branch, 0, 1_000);
@@ -117,7 +117,7 @@ test("orders wait while RabbitMQ's queue is full", LONG, async () => {
 
 test(
   'orders wait if RabbitMQ has no such queue, although version 3 would accept and drop them',
-  LONG,
+  WITH_RABBITMQ,
   async () => {
     const branch = await startBranch(sendingTo('mistyped'));
     await sendOrders(branch, 0, 100);
@@ -126,7 +126,7 @@ test(
   },
 );
 
-test('a pair with a small queue fetches each order once, in order and unchanged', LONG, async () => {
+test('a pair with a small queue fetches each order once, in order and unchanged', WITH_RABBITMQ, async () => {
   await sendOrders(atRabbit('backlog'), 0, 12_000);
   const branch = await startBranch(fetching('backlog'), { messagesMax: 500 });
   await waitForLength(branch, (length) => length === 500);
@@ -134,7 +134,7 @@ test('a pair with a small queue fetches each order once, in order and unchanged'
   await expectOrders(branch, branch, 12_000, ONCE_IN_ORDER);
 });
 
-test('a pair fetches every order although it fails over and RabbitMQ is stopped', LONG, async () => {
+test('a pair fetches every order although it fails over and RabbitMQ is stopped', WITH_RABBITMQ, async () => {
   const branch = await startBranch(fetching('old'), { messagesMax: 8_000 });
   const sending = sendOrders(atRabbit('old'), 0, 10_000);
   await waitForLength(branch, (length) => length > 0);

@@ -128,51 +128,55 @@ test('all at once through kill -9 of the active: MQTT.js by TCP, TLS and WebSock
     if (sessions !== null) expect(isKept(sessions), sessions.join()).toBe(true);
 });
 
-test('mosquitto_rr is answered before and after kill -9 of the active, and mosquitto_sub -c finds what came before and since, with MQTT 3.1.1 and 5.0', async () => {
-  const { pair, active, passive, servers, certificate } = await running();
-  const inTurn = async (version: Version, command: string, words: string): Promise<string[]> => {
-    const line = `until ${command} $PRIMARY ${words} || ${command} $SECONDARY ${words}; do sleep 0.2; done`;
-    const program = servers.shell(line, version);
-    expect(await program.ended, program.stderr).toBe(0);
-    return program.lines;
-  };
-  const each = <T>(act: (version: Version) => Promise<T>): Promise<T[]> => Promise.all(VERSIONS.map(act));
-  const ask = (question: string): Promise<string[][]> =>
-    each((version) =>
-      inTurn(version, 'mosquitto_rr', `-q 1 -t ask/${version} -e answer/${version} -m ${question} -W 10`),
-    );
-  const publish = (version: Version, message: string): Promise<string[]> =>
-    inTurn(version, 'timeout 5 mosquitto_pub', `-q 1 -t plant/${version} -m ${message}`);
-  const take = (version: Version, words: string): Promise<string[]> =>
-    inTurn(version, 'mosquitto_sub', `-i durable-${version} -c -q 1 -t plant/${version} ${words}`);
+test(
+  'mosquitto_rr is answered before and after kill -9 of the active, and mosquitto_sub -c finds what came before and since, with MQTT 3.1.1 and 5.0',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, passive, servers, certificate } = await running();
+    const inTurn = async (version: Version, command: string, words: string): Promise<string[]> => {
+      const line = `until ${command} $PRIMARY ${words} || ${command} $SECONDARY ${words}; do sleep 0.2; done`;
+      const program = servers.shell(line, version);
+      expect(await program.ended, program.stderr).toBe(0);
+      return program.lines;
+    };
+    const each = <T>(act: (version: Version) => Promise<T>): Promise<T[]> => Promise.all(VERSIONS.map(act));
+    const ask = (question: string): Promise<string[][]> =>
+      each((version) =>
+        inTurn(version, 'mosquitto_rr', `-q 1 -t ask/${version} -e answer/${version} -m ${question} -W 10`),
+      );
+    const publish = (version: Version, message: string): Promise<string[]> =>
+      inTurn(version, 'timeout 5 mosquitto_pub', `-q 1 -t plant/${version} -m ${message}`);
+    const take = (version: Version, words: string): Promise<string[]> =>
+      inTurn(version, 'mosquitto_sub', `-i durable-${version} -c -q 1 -t plant/${version} ${words}`);
 
-  await each(async (version) => {
-    const responder = mqtt.connect({
-      ...servers.options('mqtt', version, certificate),
-      clientId: `responder-${version}`,
+    await each(async (version) => {
+      const responder = mqtt.connect({
+        ...servers.options('mqtt', version, certificate),
+        clientId: `responder-${version}`,
+      });
+      onTestFinished(() => responder.endAsync(true));
+      responder.on('message', (_topic, payload, { properties }) => {
+        // With 3.1.1, both must know the topic for the answer.
+        const topic = version === '5' ? (properties?.responseTopic ?? 'nowhere') : 'answer/3.1.1';
+        responder.publish(topic, `yes, ${payload.toString()}`, { qos: 1 });
+      });
+      await connected(responder);
+      await responder.subscribeAsync(`ask/${version}`, { qos: 1 });
+      await take(version, '-E');
+      for (const message of ['one', 'two']) await publish(version, message);
     });
-    onTestFinished(() => responder.endAsync(true));
-    responder.on('message', (_topic, payload, { properties }) => {
-      // With 3.1.1, both must know the topic for the answer.
-      const topic = version === '5' ? (properties?.responseTopic ?? 'nowhere') : 'answer/3.1.1';
-      responder.publish(topic, `yes, ${payload.toString()}`, { qos: 1 });
+    expect(await ask('before')).toEqual([['yes, before'], ['yes, before']]);
+    pair.server(active).kill('SIGKILL');
+    await pair.waitForState(passive, 'STANDALONE');
+    expect(await ask('after')).toEqual([['yes, after'], ['yes, after']]);
+    const taken = await each(async (version) => {
+      await publish(version, 'three');
+      return take(version, '-C 3 -W 20');
     });
-    await connected(responder);
-    await responder.subscribeAsync(`ask/${version}`, { qos: 1 });
-    await take(version, '-E');
-    for (const message of ['one', 'two']) await publish(version, message);
-  });
-  expect(await ask('before')).toEqual([['yes, before'], ['yes, before']]);
-  pair.server(active).kill('SIGKILL');
-  await pair.waitForState(passive, 'STANDALONE');
-  expect(await ask('after')).toEqual([['yes, after'], ['yes, after']]);
-  const taken = await each(async (version) => {
-    await publish(version, 'three');
-    return take(version, '-C 3 -W 20');
-  });
-  const all = ['one', 'two', 'three'];
-  expect(taken, pair.transcript()).toEqual([all, all]);
-});
+    const all = ['one', 'two', 'three'];
+    expect(taken, pair.transcript()).toEqual([all, all]);
+  },
+);
 
 /** The DISCONNECT that MQTT.js has received. */
 type Told = { reasonCode: number | undefined; serverReference: string | undefined };

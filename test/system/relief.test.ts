@@ -67,16 +67,16 @@ async function relieves(main: string | null): Promise<void> {
 test('the standby takes over from a dead machine with this release under its relief file', () =>
   relieves(null));
 
-for (const [release, commit, tag] of [
-  ['0.2.0', RELEASE_0_2, 'long'],
-  ['0.3.0', RELEASE_0_3, 'long'],
-  ['0.4.0', RELEASE_0_4, 'integration'],
-  ['0.5.0', RELEASE_0_5, 'long'],
-  ['0.6.0', RELEASE_0_6, 'long'],
+for (const [release, commit] of [
+  ['0.2.0', RELEASE_0_2],
+  ['0.3.0', RELEASE_0_3],
+  ['0.4.0', RELEASE_0_4],
+  ['0.5.0', RELEASE_0_5],
+  ['0.6.0', RELEASE_0_6],
 ] as const)
   test(
     `the standby takes over from a dead machine with release ${release} under its relief file`,
-    { tags: [tag] },
+    { tags: ['long'] },
     async ({ skip }) => relieves((await releasedProgram(commit)) ?? skip()),
   );
 

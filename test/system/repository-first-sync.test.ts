@@ -48,14 +48,13 @@ test('where both servers have other files nothing is copied until somebody says 
   );
 });
 
-const previous = await releasedProgram(RELEASE_0_2);
-
-test.runIf(previous !== null)(
+test(
   'with a server of release 0.2.0 files go both ways, also where only one of the two knows of folders',
   { tags: ['long'] },
-  async () => {
+  async ({ skip }) => {
+    const previous = (await releasedProgram(RELEASE_0_2)) ?? skip();
     const pair = await pairWithRepository();
-    pair.hosts.secondary = { ...pair.hosts.secondary, main: previous ?? '' };
+    pair.hosts.secondary = { ...pair.hosts.secondary, main: previous };
     await save(pair, 'primary', 'secrets/key', 'one');
     await chmod(join(directoryOf(pair, 'primary'), 'secrets'), 0o700);
     const { active } = await pair.startBoth();

@@ -25,7 +25,7 @@ test('a checker of overlaps sees one', () => {
 
 for (const { isTimed, tags } of TIMED_FORMS)
   test(
-    'a service runs on the server that serves: through kills, a freeze, the loss of the passive and a switchover it is never on both',
+    `a service runs on the active server, and is never on both, through ${isTimed ? 'kills, a freeze and a switchover' : 'kills'}`,
     { tags },
     async () => {
       const pair = await freshPair();
@@ -56,6 +56,9 @@ for (const { isTimed, tags } of TIMED_FORMS)
       const second = await diary.waitForStart(passive, first.token);
       // A cron job that was due in between runs there.
       expect(await due).toMatchObject({ code: 0 });
+      expect(overlaps(await diary.runs())).toEqual([]);
+      // The short form ends here, because each further move waits for the slow service to stop.
+      if (!isTimed) return;
       pair.start(active);
       await pair.waitUntilProtected();
 
@@ -72,7 +75,7 @@ for (const { isTimed, tags } of TIMED_FORMS)
       const fourth = await diary.waitForStart(passive, third.token);
       const turns = await diary.runs();
       expect(turns.find(({ token }) => token === third.token)?.words).toContain('end');
-      if (isTimed) expect(Number(/waited (\d+) ms/.exec(output)?.[1])).toBeLessThan(scaledTimeout(900));
+      expect(Number(/waited (\d+) ms/.exec(output)?.[1])).toBeLessThan(scaledTimeout(900));
       expect(fourth.token).toBeGreaterThan(third.token);
 
       expect(overlaps(turns)).toEqual([]);

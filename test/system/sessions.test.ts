@@ -2,7 +2,7 @@
  * Clients that keep their sessions while servers are killed: one name on many connections, and one that
  * forwards messages. Source: MQTT-3.1.4-2, MQTT-4.3.2-1; PROTOCOL.md §2 Ack.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
@@ -116,46 +116,42 @@ class Mover {
   }
 }
 
-test(
-  'a client moves messages on and acknowledges each when the next server has: after two kills every one has arrived, and repeats are its only sin [MQTT-4.3.2-1] (Ack)',
-  { tags: ['long'] },
-  async () => {
-    const { pair, active, passive } = await protectedPair();
-    const mover = new Mover(pair);
-    onTestFinished(() => mover.end());
-    await mover.start('orders/#');
-    const target = connect(pair, { clientId: 'target', clean: false, resubscribe: false });
-    onTestFinished(() => target.endAsync(true));
-    const moved: number[] = [];
-    target.on('message', (_topic, payload) => void moved.push(Number(payload.toString().split(':')[1])));
-    await connected(target);
-    await target.subscribeAsync('moved', { qos: 1 });
+test('a client moves messages on and acknowledges each when the next server has: after two kills every one has arrived, and repeats are its only sin [MQTT-4.3.2-1] (Ack)', async () => {
+  const { pair, active, passive } = await protectedPair();
+  const mover = new Mover(pair);
+  onTestFinished(() => mover.end());
+  await mover.start('orders/#');
+  const target = connect(pair, { clientId: 'target', clean: false, resubscribe: false });
+  onTestFinished(() => target.endAsync(true));
+  const moved: number[] = [];
+  target.on('message', (_topic, payload) => void moved.push(Number(payload.toString().split(':')[1])));
+  await connected(target);
+  await target.subscribeAsync('moved', { qos: 1 });
 
-    const publisher = new Publisher(pair, 'publisher');
-    onTestFinished(() => publisher.end());
-    await connected(publisher.client);
-    publisher.start(100);
-    const arrives = async (more: number): Promise<void> => {
-      const goal = moved.length + more;
-      await pair.until(`${more} more moved`, async () => (moved.length >= goal ? true : null));
-    };
+  const publisher = new Publisher(pair, 'publisher');
+  onTestFinished(() => publisher.end());
+  await connected(publisher.client);
+  publisher.start(100);
+  const arrives = async (more: number): Promise<void> => {
+    const goal = moved.length + more;
+    await pair.until(`${more} more moved`, async () => (moved.length >= goal ? true : null));
+  };
+  await arrives(50);
+  for (const [killed, next] of [
+    [active, passive],
+    [passive, active],
+  ] as const) {
+    pair.server(killed).kill('SIGKILL');
+    await pair.waitForState(next, 'STANDALONE');
     await arrives(50);
-    for (const [killed, next] of [
-      [active, passive],
-      [passive, active],
-    ] as const) {
-      pair.server(killed).kill('SIGKILL');
-      await pair.waitForState(next, 'STANDALONE');
-      await arrives(50);
-      pair.start(killed);
-      await pair.waitUntilProtected();
-    }
-    await publisher.finish();
-    await pair.until('everything acknowledged, moved', async () => {
-      const there = new Set(moved);
-      return [...publisher.acked.keys()].every((number) => there.has(number)) ? true : null;
-    });
-    const first = moved.filter((number, at) => moved.indexOf(number) === at);
-    expect(first).toEqual([...first].sort((a, b) => a - b));
-  },
-);
+    pair.start(killed);
+    await pair.waitUntilProtected();
+  }
+  await publisher.finish();
+  await pair.until('everything acknowledged, moved', async () => {
+    const there = new Set(moved);
+    return [...publisher.acked.keys()].every((number) => there.has(number)) ? true : null;
+  });
+  const first = moved.filter((number, at) => moved.indexOf(number) === at);
+  expect(first).toEqual([...first].sort((a, b) => a - b));
+});

@@ -1,14 +1,14 @@
 /**
  * A real pair on a slow line with a round trip of 50 ms. Source: PROTOCOL.md §2 Progress, §5.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 import { Backlog, isRoot, MIB, slowPair, watchStates } from '../support/processes/slow-pair.ts';
 
 /** `largest`: the largest permitted message. At 2 Mbit/s, 16 MiB take longer than `timing.ackDelayMax`. */
 const CASES = [
-  { mbits: 20, timeouts: 'short', store: 3, largest: 4, isShortForm: true },
+  { mbits: 20, timeouts: 'short', store: 3, largest: 4 },
   { mbits: 2, timeouts: 'default', store: 4, largest: 4 },
   { mbits: 2, timeouts: 'short', store: 3, largest: 1 },
   { mbits: 2, timeouts: 'default', store: 3, largest: 16, shrinks: true },
@@ -21,7 +21,6 @@ const CASES = [
 for (const { mbits, timeouts, store, largest, ...more } of CASES)
   test.runIf(isRoot)(
     `at ${mbits} Mbit/s with ${timeouts} timeouts, a pair synchronises ${store} MiB, carries a message of ${largest} MiB and fails over`,
-    { tags: 'isShortForm' in more ? [] : ['long'] },
     async () => {
       const { pair } = await slowPair({ mbits, timeouts, sets: [`mqtt.packetSizeMax=${largest} MiB`] });
       const backlog = await Backlog.start(pair, 'full');

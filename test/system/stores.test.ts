@@ -133,7 +133,7 @@ describe.each(STORES)('the stores of %s', (release) => {
 for (const release of [RELEASE_0_3, RELEASE_0_4])
   test(
     `a forward's backlog in the stores of ${release} reaches its destination, in order`,
-    { tags: [release === RELEASE_0_3 ? 'long' : 'integration'] },
+    { tags: ['long'] },
     async () => {
       const office = await freshPair();
       await office.start('primary', ['--new-pair']).line(/switched to STANDALONE/);

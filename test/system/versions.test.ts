@@ -25,11 +25,6 @@ import { forwardsSetting } from './forwarding/operations.ts';
 import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 const released = await releasedProgram(FIRST);
-const previous = await releasedProgram(RELEASE_0_2);
-const third = await releasedProgram(RELEASE_0_3);
-const fourth = await releasedProgram(RELEASE_0_4);
-const fifth = await releasedProgram(RELEASE_0_5);
-const sixth = await releasedProgram(RELEASE_0_6);
 
 const SERVERS = ['primary', 'secondary'] as const;
 
@@ -41,47 +36,43 @@ function older(pair: PairUnderTest, name: ServerName, main: string): void {
 describe.skipIf(released === null)('beside an older release', () => {
   const main = released ?? '';
 
-  // Each server is active and standby in each test, so one name for each release is the short form.
-  for (const [release, name, program, tags] of [
-    ['0.1.0', 'primary', main, []],
-    ['0.1.0', 'secondary', main, ['long']],
-    ['0.2.0', 'primary', previous ?? '', ['long']],
-    ['0.2.0', 'secondary', previous ?? '', []],
-    ['0.3.0', 'primary', third ?? '', []],
-    ['0.3.0', 'secondary', third ?? '', ['long']],
-    ['0.4.0', 'primary', fourth ?? '', ['long']],
-    ['0.4.0', 'secondary', fourth ?? '', []],
-    ['0.5.0', 'primary', fifth ?? '', []],
-    ['0.5.0', 'secondary', fifth ?? '', ['long']],
-    ['0.6.0', 'primary', sixth ?? '', ['long']],
-    ['0.6.0', 'secondary', sixth ?? '', []],
+  // Each server is active and standby in each test. So the short form has one name, for the first release and the last.
+  for (const [release, commit, shortName] of [
+    ['0.1.0', FIRST, 'primary'],
+    ['0.2.0', RELEASE_0_2],
+    ['0.3.0', RELEASE_0_3],
+    ['0.4.0', RELEASE_0_4],
+    ['0.5.0', RELEASE_0_5],
+    ['0.6.0', RELEASE_0_6, 'secondary'],
   ] as const)
-    test(
-      `with release ${release} as the ${name} the pair protects in both roles, and nothing is lost`,
-      { tags: [...tags] },
-      async () => {
-        const pair = await freshPair();
-        older(pair, name, program);
-        const { active } = await pair.startBoth();
-        const traffic = await Traffic.start(pair, 200);
-        for (const from of [active, active === 'primary' ? 'secondary' : 'primary'] as const) {
-          expect(await pair.run('switchover', from)).toMatchObject({ code: 0 });
+    for (const name of SERVERS)
+      test(
+        `with release ${release} as the ${name} the pair protects in both roles, and nothing is lost`,
+        { tags: name === shortName ? [] : ['long'] },
+        async ({ skip }) => {
+          const program = (await releasedProgram(commit)) ?? skip();
+          const pair = await freshPair();
+          older(pair, name, program);
+          const { active } = await pair.startBoth();
+          const traffic = await Traffic.start(pair, 200);
+          for (const from of [active, active === 'primary' ? 'secondary' : 'primary'] as const) {
+            expect(await pair.run('switchover', from)).toMatchObject({ code: 0 });
+            await pair.waitUntilProtected();
+            await traffic.waitForAcks();
+          }
+          // Without any command, each takes over from the other.
+          for (let n = 0; n < 2; n += 1) {
+            const { active: victim, passive } = await pair.waitUntilProtected();
+            pair.server(victim).kill('SIGKILL');
+            await pair.server(victim).ended;
+            await pair.waitForState(passive, 'STANDALONE');
+            await traffic.waitForAcks();
+            pair.start(victim);
+          }
           await pair.waitUntilProtected();
-          await traffic.waitForAcks();
-        }
-        // Without any command, each takes over from the other.
-        for (let n = 0; n < 2; n += 1) {
-          const { active: victim, passive } = await pair.waitUntilProtected();
-          pair.server(victim).kill('SIGKILL');
-          await pair.server(victim).ended;
-          await pair.waitForState(passive, 'STANDALONE');
-          await traffic.waitForAcks();
-          pair.start(victim);
-        }
-        await pair.waitUntilProtected();
-        await traffic.expectNothingLost();
-      },
-    );
+          await traffic.expectNothingLost();
+        },
+      );
 
   test(
     'by the lines of the manual a pair is upgraded, goes back, and moves to another machine, under load, and nothing is lost',
@@ -124,62 +115,67 @@ describe.skipIf(released === null)('beside an older release', () => {
     },
   );
 
-  test('a declared queue and a forward wait until the other server is upgraded, and then keep earlier releases out of the pair', async () => {
-    const pair = await freshPair();
-    const today = pair.hosts.secondary;
-    const far = await RemoteMosquitto.create();
-    far.start();
-    const office = new RemoteSubscriber(far.port);
-    const settings = [QUEUE.setting, forwardsSetting({ office: { from: 'plant/#', to: far.address } })];
-    pair.serverSettings.primary.push(...settings);
-    older(pair, 'secondary', previous ?? '');
-    expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
-    const primary = pair.server('primary');
-    expect(await primary.line(/LS_QUEUES_WAIT/)).toMatch(
-      /prints, forward\/office: .* release 0\.2\.0.* Upgrade it/,
-    );
-    const client = connect(pair);
-    onTestFinished(() => client.endAsync(true));
-    await Promise.all([office.ready, client.publishAsync('plant/1', 'early', { qos: 1 })]);
-    expect((await pair.run('forward list --on', 'primary')).output).toMatch(
-      /release 0\.2\.0.*nothing queued/,
-    );
-    expect(await formatsOf(pair, 'primary')).toEqual({ journal: 1, store: 1 });
+  test(
+    'a declared queue and a forward wait until the other server is upgraded, and then keep earlier releases out of the pair',
+    { tags: ['long'] },
+    async ({ skip }) => {
+      const previous = (await releasedProgram(RELEASE_0_2)) ?? skip();
+      const pair = await freshPair();
+      const today = pair.hosts.secondary;
+      const far = await RemoteMosquitto.create();
+      far.start();
+      const office = new RemoteSubscriber(far.port);
+      const settings = [QUEUE.setting, forwardsSetting({ office: { from: 'plant/#', to: far.address } })];
+      pair.serverSettings.primary.push(...settings);
+      older(pair, 'secondary', previous);
+      expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
+      const primary = pair.server('primary');
+      expect(await primary.line(/LS_QUEUES_WAIT/)).toMatch(
+        /prints, forward\/office: .* release 0\.2\.0.* Upgrade it/,
+      );
+      const client = connect(pair);
+      onTestFinished(() => client.endAsync(true));
+      await Promise.all([office.ready, client.publishAsync('plant/1', 'early', { qos: 1 })]);
+      expect((await pair.run('forward list --on', 'primary')).output).toMatch(
+        /release 0\.2\.0.*nothing queued/,
+      );
+      expect(await formatsOf(pair, 'primary')).toEqual({ journal: 1, store: 1 });
 
-    const ended = async (): Promise<void> => {
-      pair.server('secondary').kill('SIGTERM');
-      await pair.server('secondary').ended;
-      await pair.waitForState('primary', 'STANDALONE');
-    };
-    await ended();
-    pair.hosts.secondary = today;
-    pair.serverSettings.secondary.push(...settings);
-    pair.start('secondary');
-    await primary.line(/Messages are now collected for prints, forward\/office/);
-    await pair.waitUntilProtected();
-    expect(await formatsOf(pair, 'secondary')).toEqual({ journal: 3, store: 3 });
-    await client.publishAsync(QUEUE.topic, 'a print', { qos: 1 });
-    await client.publishAsync('plant/1', 'late', { qos: 1 });
-    await expect.poll(() => office.received).toEqual(['plant/1=late']);
+      const ended = async (): Promise<void> => {
+        pair.server('secondary').kill('SIGTERM');
+        await pair.server('secondary').ended;
+        await pair.waitForState('primary', 'STANDALONE');
+      };
+      await ended();
+      pair.hosts.secondary = today;
+      pair.serverSettings.secondary.push(...settings);
+      pair.start('secondary');
+      await primary.line(/Messages are now collected for prints, forward\/office/);
+      await pair.waitUntilProtected();
+      expect(await formatsOf(pair, 'secondary')).toEqual({ journal: 3, store: 3 });
+      await client.publishAsync(QUEUE.topic, 'a print', { qos: 1 });
+      await client.publishAsync('plant/1', 'late', { qos: 1 });
+      await expect.poll(() => office.received).toEqual(['plant/1=late']);
 
-    await ended();
-    pair.serverSettings.secondary.length = 0;
-    older(pair, 'secondary', previous ?? '');
-    const store = pair.storePath('secondary');
-    const before = await everythingIn(store);
-    const refused = pair.start('secondary');
-    expect(await refused.ended).not.toBe(0);
-    expect(refused.lines.join('\n')).toMatch(/LS_STORE_NEWER/);
-    expect(await everythingIn(store)).toEqual(before);
+      await ended();
+      pair.serverSettings.secondary.length = 0;
+      older(pair, 'secondary', previous);
+      const store = pair.storePath('secondary');
+      const before = await everythingIn(store);
+      const refused = pair.start('secondary');
+      expect(await refused.ended).not.toBe(0);
+      expect(refused.lines.join('\n')).toMatch(/LS_STORE_NEWER/);
+      expect(await everythingIn(store)).toEqual(before);
 
-    await rm(store, { recursive: true });
-    const from = primary.lines.length;
-    const remedy = /upgrade the secondary to release 0\.7\.0.*LS_PAIR_RELEASES/;
-    const empty = pair.start('secondary');
-    await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
-    expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);
-    expect(await readFrom(client, QUEUE.address, 1)).toEqual(['a print']);
-  });
+      await rm(store, { recursive: true });
+      const from = primary.lines.length;
+      const remedy = /upgrade the secondary to release 0\.7\.0.*LS_PAIR_RELEASES/;
+      const empty = pair.start('secondary');
+      await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
+      expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);
+      expect(await readFrom(client, QUEUE.address, 1)).toEqual(['a print']);
+    },
+  );
 
   test('a store that uses what the first release does not know is refused by it, untouched', async () => {
     const pair = await pairOfStores(FIRST);

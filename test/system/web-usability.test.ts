@@ -14,8 +14,6 @@ import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 afterAll(closeBrowser);
 
-const previous = await releasedProgram(RELEASE_0_2);
-
 /** A client with a durable session that does not connect again. */
 async function connected(pair: PairUnderTest, name: ServerName, clientId: string): Promise<MqttClient> {
   const options = { clientId, clean: false, reconnectPeriod: 0 };
@@ -130,27 +128,24 @@ test(
   },
 );
 
-test.skipIf(previous === null)(
-  'each page works beside a standby of the previous release',
-  { tags: ['long'] },
-  async () => {
-    const pair = await freshPair();
-    pair.hosts.secondary = { ...pair.hosts.secondary, main: previous ?? '' };
-    await pair.startBoth();
-    const { active } = await pair.waitUntilProtected();
-    expect(active).toBe('primary');
-    const page = await signedIn(pair, active);
-    await page.getByRole('region', { name: 'secondary' }).getByText('Standby').waitFor();
-    for (const [name, text] of Object.entries({
-      Clients: 'There are no clients.',
-      Services: 'The profile names no services',
-      Alerts: 'The profile names no triggers',
-      History: 'The secondary has started',
-      Settings: "The settings of the secondary can't be shown.",
-      Access: 'There are no users.',
-    })) {
-      await open(page, name);
-      await page.getByText(text).waitFor();
-    }
-  },
-);
+test('each page works beside a standby of the previous release', { tags: ['long'] }, async ({ skip }) => {
+  const previous = (await releasedProgram(RELEASE_0_2)) ?? skip();
+  const pair = await freshPair();
+  pair.hosts.secondary = { ...pair.hosts.secondary, main: previous };
+  await pair.startBoth();
+  const { active } = await pair.waitUntilProtected();
+  expect(active).toBe('primary');
+  const page = await signedIn(pair, active);
+  await page.getByRole('region', { name: 'secondary' }).getByText('Standby').waitFor();
+  for (const [name, text] of Object.entries({
+    Clients: 'There are no clients.',
+    Services: 'The profile names no services',
+    Alerts: 'The profile names no triggers',
+    History: 'The secondary has started',
+    Settings: "The settings of the secondary can't be shown.",
+    Access: 'There are no users.',
+  })) {
+    await open(page, name);
+    await page.getByText(text).waitFor();
+  }
+});
