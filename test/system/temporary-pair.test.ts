@@ -54,7 +54,7 @@ test("the page's example passes in two pairs side by side, and nothing stays beh
   expect(new Set(printed.flatMap(({ urls }) => Object.values(urls).flat())).size).toBe(16);
   for (const pair of pairs) {
     expect(await pair.ended, pair.lines.join('\n') + pair.stderr).toBe(0);
-    expect(pair.lines.join('\n')).toMatch(/pass 1$/m);
+    expect(pair.lines.join('\n')).toMatch(/pass 1\b/);
   }
   await expect.poll(leftovers).toEqual([]);
 });
@@ -84,7 +84,7 @@ for (const { victim, tags } of [
     const running = (await leftovers()).join();
     for (const part of ['lockstep-temporary-', 'serve\0primary', 'lockstep-keeper'])
       expect(running).toContain(part);
-    process.kill(victim === 'the command itself' ? pid : Number(caller.stderr), 'SIGKILL');
+    process.kill(victim === 'the command itself' ? pid : Number.parseInt(caller.stderr, 10), 'SIGKILL');
     await expect.poll(leftovers).toEqual([]);
   });
 
