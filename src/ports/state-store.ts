@@ -18,12 +18,14 @@ export interface StateStore extends StateReader {
    * take memory until the next checkpoint.
    */
   readonly readBytes: number;
+  /** About the size of a snapshot. */
+  readonly usedBytes: number;
   /** Unused bytes in the store's files. They are reused before the files grow. The files never shrink. */
   readonly reusableBytes: number;
   /**
    * Stores all changes and the new `appliedSeq` in one transaction. When it resolves, they are durable and can
    * be read. It reads the value of each change once and in order, over as many turns of the event loop as
-   * this takes. Only one checkpoint at a time. Rejects if the disk fails.
+   * this takes. Only one checkpoint at a time. Rejects if the disk fails, or with `DamageError`.
    */
   checkpoint(changes: Iterable<StateChange>, appliedSeq: Seq): Promise<void>;
   /**

@@ -10,7 +10,7 @@ import { claimId, seq, type ClaimId, type EpochStart, type Epoch, type Seq } fro
 import { claimIdIn, endOf, sharedEpochs, type TailEvidence } from '../core/replication/index.ts';
 import { JournalCorruptError, readArchivedSegment } from '../io/journal/index.ts';
 import { readdir, readFile } from '../io/side-process/index.ts';
-import { openLmdbState, StoreError } from '../io/store/index.ts';
+import { openArchivedState, StoreError } from '../io/store/index.ts';
 import { JournalMessageReader, type JournalMessage } from './journal-message-reader.ts';
 import { isSetAside, type SalvageSource } from './salvage-items.ts';
 
@@ -116,7 +116,7 @@ async function onlyInState(
   after: number,
   through: number,
 ): Promise<Readonly<{ messages: SalvagedMessage[]; appliedSeq: number }>> {
-  const state = await openLmdbState(join(path, 'state'));
+  const state = await openArchivedState(join(path, 'state'));
   try {
     const found = new Map<string, SalvagedMessage>();
     for (const message of storedMessages(state)) {

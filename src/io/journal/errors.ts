@@ -58,3 +58,7 @@ export const remedyFor = (why: string): string =>
   isDiskFullError(why) ? 'Free at least 256 MiB there' : 'Check the disk';
 
 export const storageErrorReason = (error: unknown): string => errorCode(error) ?? errorText(error);
+
+/** Returns true for the ways in which systems report a bad sector, or a wrong checksum of their own. */
+export const isUnreadable = (error: unknown): boolean =>
+  ['EIO', 'EBADMSG', 'ENODATA'].includes(storageErrorReason(error));

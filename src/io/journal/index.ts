@@ -5,6 +5,7 @@
 export { linkCutTails } from './cut-tail.ts';
 export {
   isDiskFullError,
+  isUnreadable,
   JournalCorruptError,
   journalErrors,
   remedyFor,

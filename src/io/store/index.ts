@@ -5,5 +5,5 @@
 export { restrictStorePermissions } from './restrict-permissions.ts';
 export { StoreError } from './errors.ts';
 export { clearStoreRoot, openStoreRoot } from './file-store-root.ts';
-export { openLmdbState } from './lmdb-state.ts';
+export { openArchivedState, openLmdbState } from './lmdb-state.ts';
 export { ServerLock } from './server-lock.ts';

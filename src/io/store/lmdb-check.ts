@@ -1,6 +1,7 @@
 /**
- * Checks the structure and every value of LMDB's file on the disk, while the database is in use. It works in short
- * steps, each from the newest root, because LMDB can't reuse free pages during a step. Source: PROTOCOL.md §2 Repair.
+ * Checks the structure, every value and the digests of LMDB's file on the disk, while the database is in use. It works
+ * in short steps, each from the newest root. No transaction may be written during a step.
+ * Source: PROTOCOL.md §2 Repair.
  */
 import { stat } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
@@ -8,22 +9,24 @@ import { damageIn, type Damage } from '../../base/index.ts';
 import type { CheckStep } from '../../ports/index.ts';
 import { UncachedReader, type ReadAt } from '../platform/index.ts';
 import {
+  APPLIED_KEY,
+  appliedSeqIn,
+  RECORD_KEY,
+  recordIn,
+  type CheckpointRecord,
+} from './checkpoint-record.ts';
+import {
   LmdbPages,
   META_BYTES_MAX,
+  outdated,
   PAGE_HEADER_BYTES,
   truncated,
   type LeafEntry,
   type Overflow,
   type TreePage,
 } from './lmdb-pages.ts';
-import {
-  checkAppliedSeq,
-  corruptEntry,
-  CRC_BYTES,
-  decodeStored,
-  META_CHECK_KEY,
-  META_KEY,
-} from './stored-key.ts';
+import { digestOf, rangeOf, StateDigests } from './state-digests.ts';
+import { corruptEntry, CRC_BYTES, decodeStored } from './stored-key.ts';
 
 const STEP_BYTES = 2 * 1024 * 1024;
 /** A shorter read counts as this long, so that the rate also limits the number of reads. */
@@ -33,24 +36,41 @@ const READ_AHEAD_BYTES = 256 * 1024;
 /** The index of a tree, and the first key in it that is not checked yet. */
 type Position = Readonly<{ tree: number; from: Buffer }>;
 
+const DATA_TREE = 1;
 const NO_KEY = Buffer.alloc(0);
 
-/** `pin`: keeps the pages of the present transaction and all later ones as they are, until its result is closed. */
-export async function* checkLmdb(
-  file: string,
-  pin: () => Readonly<{ close: () => void }>,
-): AsyncGenerator<CheckStep> {
-  const reader = new UncachedReader();
-  const stepFrom = (position: Position): Promise<Step> => {
-    const pinned = pin();
-    return reader.with(file, (read) => new Step(read, position).run(file)).finally(() => pinned.close());
-  };
-  for (let position: Position | null = { tree: 0, from: NO_KEY }; position !== null;) {
-    let step: Step = await stepFrom(position);
-    // A meta page can change while it is being read.
-    if (step.damage.some(({ key }) => key === null)) step = await stepFrom(position);
-    position = step.next;
-    yield step;
+/** What a transaction adds to a digest for one key. */
+export type DigestChange = Readonly<{ key: Buffer; amount: number }>;
+
+export class LmdbCheck {
+  readonly #file: string;
+  readonly #reader = new UncachedReader();
+  /** Null at the end. */
+  #position: Position | null = { tree: 0, from: NO_KEY };
+  /** The digests of the keys that are checked so far. */
+  #found = new StateDigests();
+
+  constructor(file: string) {
+    this.#file = file;
+  }
+
+  /** Call this for each transaction that is written between two steps. */
+  changed(changes: readonly DigestChange[]): void {
+    if (this.#position?.tree !== DATA_TREE) return;
+    const { from } = this.#position;
+    for (const { key, amount } of changes) if (key.compare(from) < 0) this.#found.add(rangeOf(key), amount);
+  }
+
+  /** Returns null after the last step. `written`: the last transaction. */
+  async step(written: CheckpointRecord): Promise<CheckStep | null> {
+    const position = this.#position;
+    if (position === null) return null;
+    const step = await this.#reader.with(this.#file, (read) =>
+      new Step(read, position, this.#found.copy(), written).run(this.#file),
+    );
+    this.#position = step.next;
+    this.#found = step.found;
+    return step;
   }
 }
 
@@ -59,14 +79,17 @@ class Step implements CheckStep {
   readonly damage: Damage[] = [];
   /** Null at the end of the file, or if its structure is damaged. */
   next: Position | null = null;
+  readonly found: StateDigests;
   readonly #readAt: ReadAt;
   readonly #start: Position;
+  readonly #written: CheckpointRecord;
   #last: Readonly<{ at: number; bytes: Buffer }> = { at: 0, bytes: NO_KEY };
-  #meta: Buffer | undefined;
 
-  constructor(read: ReadAt, start: Position) {
+  constructor(read: ReadAt, start: Position, found: StateDigests, written: CheckpointRecord) {
     this.#readAt = read;
     this.#start = start;
+    this.found = found;
+    this.#written = written;
   }
 
   async run(file: string): Promise<this> {
@@ -74,8 +97,10 @@ class Step implements CheckStep {
     try {
       const pages = new LmdbPages(await this.#readAt(0, META_BYTES_MAX), (await stat(file)).size);
       this.bytes += META_BYTES_MAX;
+      if (pages.transaction !== this.#written.transaction) throw outdated();
       await this.#walk(pages, pages.trees[tree]?.roots ?? []);
-      if (tree + 1 < pages.trees.length) this.next ??= { tree: tree + 1, from: NO_KEY };
+      if (tree < DATA_TREE) this.next ??= { tree: tree + 1, from: NO_KEY };
+      if (this.next === null) this.found.verify(this.#written.digests);
     } catch (error) {
       this.damage.push(damageIn(error));
     }
@@ -103,15 +128,19 @@ class Step implements CheckStep {
       }
       if (!Buffer.isBuffer(value)) await this.#checkLong(pages, leaf, key, value);
       else if (leaf.isFreeList) pages.freeRuns(value, leaf.number);
-      else this.#checkShort(pages, key, value);
+      else this.#checkShort(key, value);
     }
   }
 
-  #checkShort({ transaction }: LmdbPages, key: Buffer, value: Buffer): void {
+  #checkShort(key: Buffer, value: Buffer): void {
     try {
-      if (key.equals(META_KEY)) this.#meta = value;
-      else if (key.equals(META_CHECK_KEY)) checkAppliedSeq(this.#meta, value, transaction);
-      else decodeStored({ key, value });
+      if (key.equals(APPLIED_KEY)) {
+        if (appliedSeqIn(value) !== this.#written.appliedSeq) throw corruptEntry(key);
+      } else if (key.equals(RECORD_KEY)) recordIn(value);
+      else {
+        this.found.add(rangeOf(key), digestOf(key, value));
+        decodeStored({ key, value });
+      }
     } catch (error) {
       this.damage.push(damageIn(error));
     }
@@ -125,6 +154,7 @@ class Step implements CheckStep {
     const first = await piece(start);
     pages.checkOverflow(first, value);
     if (leaf.isFreeList) return void pages.freeRuns(first.subarray(PAGE_HEADER_BYTES), value.first);
+    this.found.add(rangeOf(key), digestOf(key, first.subarray(PAGE_HEADER_BYTES)));
     let crc = crc32(first.subarray(PAGE_HEADER_BYTES + CRC_BYTES), crc32(key));
     for (let at = start + STEP_BYTES; at < end; at += STEP_BYTES) crc = crc32(await piece(at), crc);
     if (value.bytes < CRC_BYTES || crc !== first.readUInt32LE(PAGE_HEADER_BYTES))

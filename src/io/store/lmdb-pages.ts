@@ -58,12 +58,17 @@ export type Run = Readonly<{ first: number; count: number }>;
 export type Overflow = Run & Readonly<{ bytes: number }>;
 export type LeafEntry = Readonly<{ key: Buffer; value: Buffer | Overflow }>;
 
+export const outdated = (): Error => new DamageError(`${DATA_FILE} has lost a part of its last checkpoint`);
+
 export const truncated = (fileBytes: number): Error =>
   new DamageError(`${DATA_FILE} is truncated: it ends after ${fileBytes} bytes`);
 
 const u64 = (bytes: Buffer, at: number): number =>
   bytes.readUInt32LE(at) + bytes.readUInt32LE(at + 4) * 2 ** 32;
 const transactionOf = (meta: Buffer): number => u64(meta, META.transaction);
+
+/** The transaction that wrote a page of a tree. */
+export const writerOf = (page: Buffer): number => u64(page, PAGE.transaction);
 
 export function checkPage(isRight: boolean, page: number): asserts isRight {
   if (!isRight) throw new DamageError(`${DATA_FILE} is corrupt in page ${page}`);
@@ -225,7 +230,7 @@ export class LmdbPages {
   #checkHeader(page: Buffer, number: number, kind: number): void {
     checkPage(
       u64(page, PAGE.number) === number &&
-        u64(page, PAGE.transaction) <= this.transaction &&
+        writerOf(page) <= this.transaction &&
         (page.readUInt16LE(PAGE.kind) & KIND.bits) === kind,
       number,
     );

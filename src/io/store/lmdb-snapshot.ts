@@ -4,20 +4,21 @@
  * Source: PROTOCOL.md §1 (state), §5.
  */
 import type { RootDatabase } from 'lmdb';
-import { ByteWriter, DamageError } from '../../base/index.ts';
+import { ByteWriter } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import { putKeyValue } from '../../core/replication/index.ts';
 import type { Snapshot } from '../../ports/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
-import { usedBytesIn, freeBytesIn, entriesIn } from './lmdb-space.ts';
 import {
+  APPLIED_KEY,
   appliedSeqIn,
-  FIRST_KEY,
-  META_KEY,
-  decodeStored,
-  META_CHECK_KEY,
-  type KeyValue,
-} from './stored-key.ts';
+  RECORD_KEY,
+  recordIn,
+  type CheckpointRecord,
+} from './checkpoint-record.ts';
+import { usedBytesIn, freeBytesIn } from './lmdb-space.ts';
+import { digestOf, rangeOf, StateDigests } from './state-digests.ts';
+import { corruptEntry, FIRST_KEY, decodeStored, type KeyValue } from './stored-key.ts';
 
 type Database = RootDatabase<Buffer, Buffer>;
 type ReadTransaction = ReturnType<Database['useReadTransaction']>;
@@ -29,6 +30,8 @@ type ReadTransaction = ReturnType<Database['useReadTransaction']>;
 const CHUNK_SPARE = 32 * 1024;
 
 type LmdbSnapshotContext = Readonly<{
+  /** The last transaction that is known to be complete. The snapshot may show the next one. */
+  written: CheckpointRecord;
   closed: (self: LmdbSnapshot) => void;
   /** Makes the error to throw if the snapshot can't be read. */
   toError: (error: unknown) => Error;
@@ -43,8 +46,9 @@ export class LmdbSnapshot implements Snapshot {
   readonly #chunkBytes: number;
   readonly #context: LmdbSnapshotContext;
   #isClosed = false;
-  /** A damaged page of the tree can hide entries, so they are counted. */
-  #entriesLeft: number;
+  /** Damage can hide entries, or show earlier ones. */
+  readonly #found = new StateDigests();
+  readonly #written: StateDigests;
   /** The last stored key that was returned. */
   #after: Buffer | null = null;
 
@@ -52,10 +56,13 @@ export class LmdbSnapshot implements Snapshot {
     this.#database = database;
     this.#chunkBytes = chunkBytes;
     this.#context = context;
+    const record = recordIn(database.get(RECORD_KEY));
+    const isNext = record !== null && record.transaction > context.written.transaction;
+    this.#written = (isNext ? record.digests : null) ?? context.written.digests;
+    this.appliedSeq = appliedSeqIn(database.get(APPLIED_KEY));
+    if (this.appliedSeq !== (isNext ? record : context.written).appliedSeq) throw corruptEntry(APPLIED_KEY);
+    // The same transaction as that of the reads above, which happen in this turn.
     this.#transaction = database.useReadTransaction();
-    this.appliedSeq = appliedSeqIn(database.get(META_KEY, { transaction: this.#transaction }));
-    const metas = [META_KEY, META_CHECK_KEY].filter((key) => database.get(key) !== undefined);
-    this.#entriesLeft = entriesIn(database) - metas.length;
     this.bytes = usedBytesIn(database);
     this.freeBefore = freeBytesIn(database);
   }
@@ -76,11 +83,11 @@ export class LmdbSnapshot implements Snapshot {
       const { key, value } = decodeStored(stored);
       putKeyValue(chunk, key, value);
       this.#after = stored.key;
-      this.#entriesLeft -= 1;
+      this.#found.add(rangeOf(stored.key), digestOf(stored.key, stored.value));
       if (chunk.length >= this.#chunkBytes) break;
     }
     if (chunk.length > 0) return chunk.take();
-    if (this.#entriesLeft > 0) throw new DamageError(`${this.#entriesLeft} of its entries are missing`);
+    this.#found.verify(this.#written);
     return null;
   }
 

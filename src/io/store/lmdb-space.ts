@@ -7,13 +7,9 @@ type Stats = Readonly<Record<string, unknown>>;
 
 export const pageBytesOf = (stats: Stats): number => Number(stats['pageSize']);
 
-export const lastTransactionIn = (database: RootDatabase<Buffer, Buffer>): number =>
-  statOf(database, 'lastTxnId');
-export const entriesIn = (database: RootDatabase<Buffer, Buffer>): number => statOf(database, 'entryCount');
-
-function statOf(database: RootDatabase<Buffer, Buffer>, name: string): number {
+export function lastTransactionIn(database: RootDatabase<Buffer, Buffer>): number {
   const stats: Stats = { ...database.getStats() };
-  return Number(stats[name]);
+  return Number(stats['lastTxnId']);
 }
 
 export const fileBytes = (stats: Stats): number => pageBytesOf(stats) * (Number(stats['lastPageNumber']) + 1);

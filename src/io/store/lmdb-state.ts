@@ -1,5 +1,5 @@
 /**
- * The state's store on LMDB: one database that maps bytes to bytes. A checkpoint writes its changes and
+ * The state's store on LMDB: one database that maps bytes to bytes. A checkpoint writes its changes, the digests and
  * `appliedSeq` in one transaction, and reports success only after the sync. LMDB reads from the system's page
  * cache, so a store of any size opens immediately. If a value can't be read or is not what was written,
  * `DamageError` is thrown. After a failed write, every later one
@@ -12,17 +12,26 @@
 import { chmodSync, mkdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
-import { assert, DamageError, errorText } from '../../base/index.ts';
+import { assert, DamageError, errorText, Mutex } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import { keyValuesIn } from '../../core/replication/index.ts';
 import type { StateChange, Snapshot, StateStore, CheckStep } from '../../ports/index.ts';
-import { storageErrorReason } from '../journal/index.ts';
+import { isUnreadable, storageErrorReason } from '../journal/index.ts';
 import { flushLibraryWrites, platform, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../platform/index.ts';
+import {
+  APPLIED_KEY,
+  appliedSeqIn,
+  appliedValue,
+  RECORD_KEY,
+  recordIn,
+  recordValue,
+  type CheckpointRecord,
+} from './checkpoint-record.ts';
 import { StoreError, storeErrors, damagedStateText } from './errors.ts';
 import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
-import { checkLmdb } from './lmdb-check.ts';
-import { checkLmdbFiles, LOCK_FILE } from './lmdb-file.ts';
-import { DATA_FILE, truncated, type Unsynced } from './lmdb-pages.ts';
+import { LmdbCheck, type DigestChange } from './lmdb-check.ts';
+import { checkLmdbFiles, LOCK_FILE, type DigestMode } from './lmdb-file.ts';
+import { DATA_FILE, outdated, truncated, type Unsynced } from './lmdb-pages.ts';
 import { LmdbSnapshot } from './lmdb-snapshot.ts';
 import {
   usedBytesIn,
@@ -33,23 +42,19 @@ import {
   treeBytes,
   lastTransactionIn,
 } from './lmdb-space.ts';
+import { digestOf, rangeOf, type StateDigests } from './state-digests.ts';
 import {
-  appliedSeqIn,
-  encodedSeq,
   inKeyOrder,
-  META_KEY,
   decodeStored,
   storedKey,
   storedValue,
   unverifiedPair,
-  checkAppliedSeq,
-  META_CHECK_KEY,
-  metaCheckValue,
   type KeyValue,
 } from './stored-key.ts';
 import { ValuesInUse } from './values-in-use.ts';
 
 type Database = RootDatabase<Buffer, Buffer>;
+type StoredChange = DigestChange & Readonly<{ value: Buffer | null }>;
 
 /** Free space that a checkpoint needs at least. */
 const FULL_BYTES = 1024 * 1024;
@@ -78,18 +83,27 @@ const MAPPED_BYTES_MAX = 256 * 1024 * 1024;
  * Opens the state in the directory `path`, and creates it if it is missing. `mappedBytesMax`: limit for pages
  * that stay mapped from one checkpoint to the next, except for snapshots. Rejects with `LS_STORE_STATE`.
  */
-export async function openLmdbState(path: string, mappedBytesMax = MAPPED_BYTES_MAX): Promise<StateStore> {
+export async function openLmdbState(
+  path: string,
+  mappedBytesMax = MAPPED_BYTES_MAX,
+  mode: DigestMode = 'verify',
+): Promise<StateStore> {
   let database: Database | undefined;
   try {
     mkdirSync(path, { recursive: true, mode: PRIVATE_DIRECTORY });
-    await discardUnsynced(path, checkLmdbFiles(path));
+    const { unsynced, digests } = checkLmdbFiles(path, mode);
+    await discardUnsynced(path, unsynced);
     database = openPrivateDatabase(path);
-    return new LmdbState(path, database, mappedBytesMax);
+    return new LmdbState(path, database, digests, mappedBytesMax);
   } catch (error) {
     await database?.close();
     throw stateError(path, error);
   }
 }
+
+/** Opens a state that was set aside, even if some of its entries are missing or outdated. */
+export const openArchivedState = (path: string): Promise<StateStore> =>
+  openLmdbState(path, MAPPED_BYTES_MAX, 'compute');
 
 /**
  * Releases up to 0.4.0 let LMDB sync after its commit, so their last transaction may be on no disk. Only in that mode
@@ -153,7 +167,13 @@ class LmdbState implements StateStore {
   #hasShortList = false;
   readonly #snapshots = new Set<LmdbSnapshot>();
   readonly #inUse = new ValuesInUse();
+  readonly #checks = new Set<LmdbCheck>();
+  /** Changes when a checkpoint resolves, which may take a second transaction. */
   #appliedSeq: Seq;
+  /** The last transaction. */
+  #written: CheckpointRecord;
+  /** The checkpoint record in the file is at least of this transaction. An earlier release may have left it behind. */
+  #recordedIn: number;
   /** Size of the pages in use after the last transaction. */
   #usedBytes: number;
   #readBytes = 0;
@@ -162,20 +182,21 @@ class LmdbState implements StateStore {
   #failure: Error | null = null;
   /** The greatest length that the file has had. LMDB never shortens it. */
   #fileBytes = 0;
-  /** Reads that follow each other without a pause share one check of the length. */
-  #isLengthChecked = false;
-  /** Settles when the last write has settled. */
-  #writing: Promise<unknown> = Promise.resolve();
+  /** Reads that follow each other without a pause share one check of the file. */
+  #isFileChecked = false;
+  /** For writes, and the steps of checks. */
+  readonly #mutex = new Mutex();
 
-  constructor(path: string, database: Database, mappedBytesMax: number) {
+  constructor(path: string, database: Database, digests: StateDigests, mappedBytesMax: number) {
     this.#path = path;
     this.#mappedBytesMax = mappedBytesMax;
     this.#pageBytes = pageBytesOf({ ...database.getStats() });
     this.#database = database;
     this.#checkLength();
     this.#usedBytes = usedBytesIn(database);
-    checkAppliedSeq(database.get(META_KEY), database.get(META_CHECK_KEY), lastTransactionIn(database));
-    this.#appliedSeq = appliedSeqIn(database.get(META_KEY));
+    this.#appliedSeq = appliedSeqIn(database.get(APPLIED_KEY));
+    this.#written = { appliedSeq: this.#appliedSeq, transaction: lastTransactionIn(database), digests };
+    this.#recordedIn = recordIn(database.get(RECORD_KEY))?.transaction ?? 0;
   }
 
   get appliedSeq(): Seq {
@@ -184,6 +205,10 @@ class LmdbState implements StateStore {
 
   get readBytes(): number {
     return this.#readBytes;
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes;
   }
 
   /** Free space within the file. While a snapshot is open, only the space that was free before it counts. */
@@ -253,23 +278,34 @@ class LmdbState implements StateStore {
   }
 
   snapshot(chunkBytes: number): Snapshot {
-    const snapshot = new LmdbSnapshot(this.#database, chunkBytes, {
-      closed: (it) => this.#snapshots.delete(it),
-      toError: (error) => stateError(this.#path, error),
-    });
+    const snapshot = this.#read(
+      () =>
+        new LmdbSnapshot(this.#database, chunkBytes, {
+          written: this.#written,
+          closed: (it) => this.#snapshots.delete(it),
+          toError: (error) => stateError(this.#path, error),
+        }),
+    );
     this.#snapshots.add(snapshot);
     return snapshot;
   }
 
-  check(): AsyncIterable<CheckStep> {
-    return checkLmdb(join(this.#path, DATA_FILE), () => {
+  async *check(): AsyncGenerator<CheckStep> {
+    const check = new LmdbCheck(join(this.#path, DATA_FILE));
+    const next = (): Promise<CheckStep | null> => {
       this.#assertOpen();
-      return this.#read(() => this.snapshot(0));
-    });
+      return this.#mutex.run(() => check.step(this.#written));
+    };
+    this.#checks.add(check);
+    try {
+      for (let step = await next(); step !== null; step = await next()) yield step;
+    } finally {
+      this.#checks.delete(check);
+    }
   }
 
   async install(chunk: Uint8Array): Promise<void> {
-    await this.#write(keyValuesIn(chunk), null);
+    await this.#write(keyValuesIn(chunk), this.#appliedSeq);
   }
 
   async finishInstall(appliedSeq: Seq): Promise<void> {
@@ -280,7 +316,7 @@ class LmdbState implements StateStore {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    await this.#writing.catch(() => undefined);
+    await this.#mutex.idle();
     for (const snapshot of this.#snapshots) snapshot.close();
     await this.#database.close();
   }
@@ -289,23 +325,24 @@ class LmdbState implements StateStore {
    * Writes everything in one transaction. Synced when it fulfils, because LMDB's promises wait for that. Returns
    * roughly the size of the pages that were written.
    */
-  #write(changes: Iterable<StateChange>, appliedSeq: Seq | null): Promise<number> {
+  #write(changes: Iterable<StateChange>, appliedSeq: Seq): Promise<number> {
     if (this.#isClosed) return Promise.reject(this.#closedError());
-    if (this.#failure !== null) return Promise.reject(this.#failure);
-    const written = this.#batch(changes, appliedSeq).catch((error: unknown) => {
-      this.#failure = stateError(this.#path, error);
-      throw this.#failure;
+    return this.#mutex.run(async () => {
+      if (this.#failure !== null) throw this.#failure;
+      try {
+        return await this.#batch(changes, appliedSeq);
+      } catch (error) {
+        throw (this.#failure = stateError(this.#path, error, 'write'));
+      }
     });
-    this.#writing = written;
-    return written;
   }
 
   #read<T>(read: () => T): T {
     try {
-      if (!this.#isLengthChecked) {
-        this.#checkLength();
-        this.#isLengthChecked = true;
-        queueMicrotask(() => (this.#isLengthChecked = false));
+      if (!this.#isFileChecked) {
+        this.#checkFile();
+        this.#isFileChecked = true;
+        queueMicrotask(() => (this.#isFileChecked = false));
       }
       return read();
     } catch (error) {
@@ -313,9 +350,16 @@ class LmdbState implements StateStore {
     }
   }
 
-  /** Throws if another program has truncated the file. Reading a page beyond its end would be a SIGBUS. */
+  /** After a lost write to a meta page or a root, LMDB would show an earlier transaction and continue from there. */
+  #checkFile(): void {
+    this.#checkLength();
+    if ((recordIn(this.#database.get(RECORD_KEY))?.transaction ?? 0) < this.#recordedIn) throw outdated();
+  }
+
+  /** Throws if another program has truncated or deleted the file. Reading a page beyond its end would be a SIGBUS. */
   #checkLength(): void {
-    const { size } = statSync(join(this.#path, DATA_FILE));
+    const size = statSync(join(this.#path, DATA_FILE), { throwIfNoEntry: false })?.size;
+    if (size === undefined) throw new DamageError(`${DATA_FILE} was deleted`);
     if (size < this.#fileBytes) throw truncated(size);
     this.#fileBytes = size;
   }
@@ -341,21 +385,22 @@ class LmdbState implements StateStore {
     return new StoreError('LS_STORE_CLOSED', storeErrors.LS_STORE_CLOSED(this.#path));
   }
 
-  async #batch(changes: Iterable<StateChange>, appliedSeq: Seq | null): Promise<number> {
-    const stored = await storedPairs(changes);
-    this.#checkLength();
+  async #batch(changes: Iterable<StateChange>, appliedSeq: Seq): Promise<number> {
+    const stored = await this.#storedChanges(changes);
+    this.#checkFile();
     const mayBeShort = this.#freeList.mayBeShort(diskFreeAt(this.#path));
     if (mayBeShort !== this.#hasShortList) await this.#reopen(mayBeShort);
-    const check = metaCheckValue(appliedSeq ?? this.#appliedSeq, lastTransactionIn(this.#database) + 1);
+    const digests = this.#written.digests.copy();
+    for (const { key, amount } of stored) digests.add(rangeOf(key), amount);
+    const record = { appliedSeq, transaction: this.#written.transaction + 1, digests };
     const parts = new Set<PromiseLike<boolean>>();
     // `batch` and not `transaction`: everything that is put within one call becomes one transaction, without
     // a callback from LMDB's thread.
     const transaction = this.#database.batch(() => {
       for (const { key, value } of stored)
         parts.add(value === null ? this.#database.remove(key) : this.#database.put(key, value));
-      if (appliedSeq === null) return;
-      parts.add(this.#database.put(META_KEY, encodedSeq(appliedSeq)));
-      parts.add(this.#database.put(META_CHECK_KEY, check));
+      parts.add(this.#database.put(APPLIED_KEY, appliedValue(appliedSeq)));
+      parts.add(this.#database.put(RECORD_KEY, recordValue(record)));
     });
     // Each part may have a promise of its own. All of them succeed or fail with the transaction, and every
     // rejection must be handled.
@@ -364,6 +409,10 @@ class LmdbState implements StateStore {
     this.#checkLength();
     // Later reads must see what was just written.
     this.#database.resetReadTxn();
+    if (lastTransactionIn(this.#database) !== record.transaction) throw outdated();
+    this.#written = record;
+    this.#recordedIn = record.transaction;
+    for (const check of this.#checks) check.changed(stored);
     for (const { key } of stored) this.#inUse.delete(key);
     const stats = { ...this.#database.getStats() };
     this.#usedBytes = treeBytes(stats);
@@ -371,6 +420,30 @@ class LmdbState implements StateStore {
     this.#freeList.written({ used: this.#usedBytes, file: fileBytes(stats) }, isListSuspect);
     if (platform.mappedBytes() > this.#mappedBytesMax) await this.#reopen(this.#hasShortList);
     return stored.reduce((sum, { value }) => sum + CHANGE_PAGES * this.#pageBytes + (value?.length ?? 0), 0);
+  }
+
+  /** Converts the last change of each key for LMDB. This may take long, so other work gets its turns in between. */
+  async #storedChanges(changes: Iterable<StateChange>): Promise<readonly StoredChange[]> {
+    const stored = new Map<string, StoredChange>();
+    let cost = 0;
+    for (const change of changes) {
+      const key = storedKey(change.key);
+      const plain = change.value;
+      const value = plain === null ? null : storedValue(change.key, plain, key);
+      const amount = (value === null ? 0 : digestOf(key, value)) - this.#presentDigest(key);
+      stored.set(key.toString('latin1'), { key, value, amount });
+      cost += CHANGE_COST + (value?.length ?? 0);
+      if (cost < TURN_COST) continue;
+      cost = 0;
+      await new Promise(setImmediate);
+    }
+    return [...stored.values()];
+  }
+
+  /** If the entry is not the one that was written, the difference stays in the digest, and the next check finds it. */
+  #presentDigest(key: Buffer): number {
+    const value = this.#read(() => this.#database.getBinaryFast(key));
+    return value === undefined ? 0 : digestOf(key, value);
   }
 
   /**
@@ -392,33 +465,23 @@ class LmdbState implements StateStore {
   }
 }
 
-/** Converts the changes for LMDB. This may take long, so other work gets its turns in between. */
-async function storedPairs(
-  changes: Iterable<StateChange>,
-): Promise<readonly Readonly<{ key: Buffer; value: Buffer | null }>[]> {
-  const pairs: { key: Buffer; value: Buffer | null }[] = [];
-  let cost = 0;
-  for (const change of changes) {
-    const { key, value } = change;
-    const stored = storedKey(key);
-    pairs.push({ key: stored, value: value === null ? null : storedValue(key, value, stored) });
-    cost += CHANGE_COST + (value?.length ?? 0);
-    if (cost < TURN_COST) continue;
-    cost = 0;
-    await new Promise(setImmediate);
-  }
-  return pairs;
-}
-
 /** LMDB rejects with "see commitError", which is a promise that rejects with the system's own error. */
 async function causeOfFailure(error: unknown): Promise<never> {
   if (error instanceof Error && 'commitError' in error) await error.commitError;
   throw error;
 }
 
+/** LMDB's errors for pages that make no sense. After one of them, it refuses the rest of the transaction. */
+const LMDB_DAMAGE = /MDB_(CORRUPTED|PAGE_NOTFOUND|PAGE_FULL|CURSOR_FULL|PROBLEM|BAD_TXN|INVALID)/;
+
 /** If the disk takes only part of a write, LMDB reports an input/output error. */
-function stateError(path: string, error: unknown): Error {
-  if (error instanceof DamageError || /MDB_(CORRUPTED|PAGE_NOTFOUND)/.test(errorText(error))) {
+function stateError(path: string, error: unknown, during: 'read' | 'write' = 'read'): Error {
+  if (error instanceof StoreError) return error;
+  if (
+    error instanceof DamageError ||
+    LMDB_DAMAGE.test(errorText(error)) ||
+    (during === 'read' && isUnreadable(error))
+  ) {
     const { why, key } = error instanceof DamageError ? error.damage : { why: errorText(error), key: null };
     return new DamageError(why, key, damagedStateText(path, why));
   }

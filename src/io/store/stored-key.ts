@@ -4,55 +4,22 @@
  * key in front of the value. LMDB does not notice if a disk returns other bytes than were written, and queued
  * messages may be read long after that. So every value has a checksum of itself and its key.
  *
- *     0                    the meta entry: appliedSeq (one byte, below every key)
- *     0 0                  its check: u32 CRC-32 of stored key and rest, appliedSeq again, u64 the transaction that
- *                          wrote it. Releases before 0.6.0 neither see nor update it
  *     1 key                a key of up to 1024 bytes; u32 CRC-32 of stored key and rest, then its value as it is
  *     1 key[0..1024] hash  a longer one (SHA-256, so no two collide); u32 CRC-32 of stored key and rest, size, key, value
  *
- * The order of keys is preserved, except for long ones with the same beginning, which `inKeyOrder` sorts.
+ * Keys that begin with 0 are in checkpoint-record.ts. The order of keys is preserved, except for long ones
+ * with the same beginning, which `inKeyOrder` sorts.
  */
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { ByteReader, ByteWriter, DamageError } from '../../base/index.ts';
-import { seq, type Seq } from '../../core/pair/index.ts';
 
 export type KeyValue = Readonly<{ key: Buffer; value: Buffer }>;
 
-export const META_KEY = Buffer.from([0]);
-export const META_CHECK_KEY = Buffer.from([0, 0]);
 /** Sorts before every stored key of the state. */
 export const FIRST_KEY = Buffer.from([1]);
 const HEAD_BYTES = 1024;
 export const CRC_BYTES = 4;
-const META_BYTES = 8;
-
-/** The value of the meta entry. */
-export const encodedSeq = (value: Seq): Buffer => new ByteWriter(META_BYTES).u64(value).take();
-
-export function appliedSeqIn(meta: Buffer | undefined): Seq {
-  if (meta === undefined) return seq(0);
-  if (meta.length !== META_BYTES) throw corruptEntry(META_KEY);
-  return seq(meta.readUInt32LE(0) + meta.readUInt32LE(4) * 2 ** 32);
-}
-
-export const metaCheckValue = (appliedSeq: Seq, transaction: number): Buffer =>
-  storedValue(
-    META_CHECK_KEY,
-    new ByteWriter(2 * META_BYTES).u64(appliedSeq).u64(transaction).take(),
-    META_CHECK_KEY,
-  );
-
-/** Throws if the meta entry differs from its check, unless an earlier release has written the last `transaction`. */
-export function checkAppliedSeq(
-  meta: Buffer | undefined,
-  check: Buffer | undefined,
-  transaction: number,
-): void {
-  if (check === undefined) return;
-  const reader = new ByteReader(decodeStored({ key: META_CHECK_KEY, value: check }).value);
-  if (reader.u64() !== appliedSeqIn(meta) && reader.u64() >= transaction) throw corruptEntry(META_KEY);
-}
 
 export const corruptEntry = (stored: Buffer): DamageError =>
   new DamageError(

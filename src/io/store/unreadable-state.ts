@@ -11,7 +11,7 @@ export function unreadableState(error: DamageError, appliedSeq: Seq): StateStore
     throw error;
   };
   return {
-    ...{ appliedSeq, readBytes: 0, reusableBytes: 0 },
+    ...{ appliedSeq, readBytes: 0, usedBytes: 0, reusableBytes: 0 },
     ...{ get: fail, peek: fail, range: fail, last: fail, snapshot: fail, check: fail },
     ...{ checkpoint: fail, install: fail, finishInstall: fail },
     close: () => Promise.resolve(),

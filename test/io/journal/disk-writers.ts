@@ -9,7 +9,7 @@ import { open } from 'lmdb';
 import { FORMATS, seq } from '../../../src/core/pair/index.ts';
 import { journalStart } from '../../../src/core/replication/index.ts';
 import { createJournal } from '../../../src/io/journal/index.ts';
-import { encodedSeq, META_KEY } from '../../../src/io/store/stored-key.ts';
+import { appliedValue, APPLIED_KEY } from '../../../src/io/store/checkpoint-record.ts';
 import { openLmdbState, openStoreRoot } from '../../../src/io/store/index.ts';
 import { SystemRandom } from '../../../src/io/system/index.ts';
 import { SampleEntries } from '../../support/samples/entries.ts';
@@ -75,7 +75,7 @@ async function leaveUnsynced(syncedCount: number): Promise<void> {
   process.on('unhandledRejection', () => undefined);
   for (let n = 1; n <= syncedCount + 1; n += 1) {
     if (n > syncedCount) writeFileSync(process.env['FAILING_SYNC'] ?? '', '');
-    await database.put(META_KEY, encodedSeq(seq(n))).catch(() => undefined);
+    await database.put(APPLIED_KEY, appliedValue(seq(n))).catch(() => undefined);
   }
   process.kill(process.pid, 'SIGKILL');
 }

@@ -51,7 +51,7 @@ for (const { count, tags } of forms(100, 5_000))
     let snapshot = state.snapshot(1_000);
     for (let n = 1; n <= count; n += 1) {
       await state.checkpoint(randomChanges(random, random.oneOf([10, 200, 3_000])), seq(n));
-      expect(checkLmdbFiles(directory)).toBe('none');
+      expect(checkLmdbFiles(directory, 'verify').unsynced).toBe('none');
       // An open snapshot makes the list of free pages long.
       if (random.chance(0.3)) snapshot.close();
       else if (random.chance(0.1)) snapshot = (snapshot.close(), state.snapshot(1_000));

@@ -192,7 +192,7 @@ test.each([0, 3])(
   'LMDB: of a state that an earlier release has left, only the %i synced transactions count (E9)',
   async (count) => {
     const { directory } = await withFailingSync(`leave-unsynced-${count}`);
-    expect(checkLmdbFiles(directory)).toBe(count === 0 ? 'only' : 'last');
+    expect(checkLmdbFiles(directory, 'verify').unsynced).toBe(count === 0 ? 'only' : 'last');
     for (const expected of [count, count + 1, count + 2]) {
       const state = await lmdbIn(directory);
       expect(state.appliedSeq).toBe(expected);

@@ -3,11 +3,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { open } from 'lmdb';
 import { expect, test } from 'vitest';
-import { DamageError, type Damage } from '../../../src/base/index.ts';
+import { ByteWriter, DamageError, type Damage } from '../../../src/base/index.ts';
 import { seq } from '../../../src/core/pair/index.ts';
 import { openLmdbState } from '../../../src/io/store/index.ts';
-import { encodedSeq, META_KEY } from '../../../src/io/store/stored-key.ts';
-import type { StateStore } from '../../../src/ports/index.ts';
+import { storedKey, storedValue } from '../../../src/io/store/stored-key.ts';
+import { appliedValue, APPLIED_KEY, RECORD_KEY } from '../../../src/io/store/checkpoint-record.ts';
+import type { StateChange, StateStore } from '../../../src/ports/index.ts';
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import { forms } from '../../support/forms.ts';
 import { scratchDirectory } from '../../support/scratch-directory.ts';
@@ -29,6 +30,9 @@ async function stateWith(sizes: readonly number[]) {
   await state.checkpoint(valuesOf(sizes), APPLIED);
   return { directory, state, file: join(directory, 'data.mdb') };
 }
+
+const openAsEarlierRelease = (path: string) =>
+  open({ path, encoding: 'binary', keyEncoding: 'binary', overlappingSync: false });
 
 async function flipLast(file: string, text: string | Buffer): Promise<void> {
   const bytes = await readFile(file);
@@ -64,23 +68,96 @@ test('checkpoints during a check are not taken for damage', async () => {
 test('a changed appliedSeq is damage, but not one that an earlier release has written', async () => {
   const { state, file, directory } = await stateWith([20]);
   const sound = await readFile(file);
-  await flipLast(file, encodedSeq(APPLIED));
+  await flipLast(file, appliedValue(APPLIED));
   expect(await damageOf(state)).toEqual([{ key: null, why: 'the entry 00 is corrupt' }]);
   await state.close();
   await expect(openLmdbState(directory)).rejects.toThrow(DamageError);
 
   await writeFile(file, sound);
-  const earlier = open({
-    path: directory,
-    encoding: 'binary',
-    keyEncoding: 'binary',
-    overlappingSync: false,
+  const earlier = openAsEarlierRelease(directory);
+  await earlier.batch(() => {
+    void earlier.put(APPLIED_KEY, appliedValue(seq(APPLIED + 1)));
+    void earlier.remove(storedKey(keyOf(0)));
   });
-  await earlier.put(META_KEY, encodedSeq(seq(APPLIED + 1)));
   await earlier.close();
   const again = await openLmdbState(directory);
   expect([again.appliedSeq, await damageOf(again)]).toEqual([APPLIED + 1, []]);
   await again.close();
+});
+
+/** Puts the last page with this text back to what an earlier checkpoint had written there, as a lost write would. */
+async function loseWrite(
+  state: StateStore,
+  file: string,
+  change: (round: number) => StateChange[],
+): Promise<void> {
+  let before = await readFile(file);
+  for (let round = 0; round < 20; round += 1) {
+    await state.checkpoint(change(round), APPLIED);
+    const after = await readFile(file);
+    const at = after.indexOf(`round ${round + 100}`);
+    const page = at - (at % 4096);
+    if (before.subarray(at, at + 6).equals(Buffer.from('round '))) {
+      before.copy(after, page, page, page + 4096);
+      return writeFile(file, after, { flag: 'r+' });
+    }
+    before = after;
+  }
+  throw new Error('no page was written over an earlier version of itself');
+}
+
+test.each([20, 3_000])(
+  'an earlier version of a value of %i bytes is found by a check, a copy and a start, also after it is deleted',
+  async (size) => {
+    const { state, file, directory } = await stateWith(Array.from({ length: 500 }, () => 20));
+    const key = keyOf(499);
+    await loseWrite(state, file, (round) => [
+      { key, value: Buffer.from(`round ${round + 100}`.padEnd(size)) },
+    ]);
+    const found = [{ key: null, why: 'the entries that begin with 016b are not those that were written' }];
+    expect(await damageOf(state)).toEqual(found);
+    const snapshot = state.snapshot(1e6);
+    expect(() => [snapshot.next(), snapshot.next()]).toThrow(DamageError);
+    snapshot.close();
+    await state.checkpoint([{ key, value: null }], APPLIED);
+    expect(await damageOf(state)).toEqual(found);
+    await state.close();
+    await expect(openLmdbState(directory)).rejects.toThrow(found[0].why);
+  },
+);
+
+test('the digests are computed again after 0.6.0 has written, and add no entry that it would count', async () => {
+  const { state, file, directory } = await stateWith(
+    Array.from({ length: 500 }, (_, n) => (n % 50 ? 20 : 9_000)),
+  );
+  await state.close();
+  const earlier = openAsEarlierRelease(directory);
+  const { entryCount, lastTxnId } = earlier.getStats();
+  expect(entryCount).toBe(500 + 2);
+  const record = new ByteWriter()
+    .u64(APPLIED)
+    .u64(lastTxnId + 1)
+    .take();
+  await earlier.batch(() => {
+    void earlier.put(RECORD_KEY, storedValue(RECORD_KEY, record, RECORD_KEY));
+    void earlier.remove(storedKey(keyOf(50)));
+  });
+  await earlier.close();
+  const again = await openLmdbState(directory);
+  expect(await damageOf(again)).toEqual([]);
+  await loseWrite(again, file, (round) => [{ key: keyOf(499), value: Buffer.from(`round ${round + 100}`) }]);
+  expect(await damageOf(again)).toHaveLength(1);
+  await again.close();
+});
+
+test('a running state does not go back to an earlier checkpoint', async () => {
+  const { state, file } = await stateWith([20]);
+  const metaPages = (await readFile(file)).subarray(0, 2 * 4096);
+  for (const size of [30, 40]) await state.checkpoint(valuesOf([size]), APPLIED);
+  await writeFile(file, metaPages, { flag: 'r+' });
+  expect(await damageOf(state)).toHaveLength(1);
+  await expect(state.checkpoint(valuesOf([50]), APPLIED)).rejects.toThrow(DamageError);
+  await state.close();
 });
 
 /** Returns a state's size, and a function that changes one of its bits and returns true if that is found. Otherwise the state must work. */

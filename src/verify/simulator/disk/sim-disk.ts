@@ -221,7 +221,9 @@ export class SimDisk {
   /** True if bytes of the present store have changed. */
   get hasRot(): boolean {
     const content = this.current === null ? null : this.contentOf(this.current);
-    return content !== null && (content.state.rotten.size > 0 || content.journal.isDamaged);
+    if (content === null) return false;
+    const { state, journal } = content;
+    return state.rotten.size > 0 || state.brokenRange !== null || journal.isDamaged;
   }
 
   contentOf(id: StoreId): StoreContent {

@@ -13,6 +13,8 @@ export class SimState implements StateStore {
   readonly #disk: SimDisk;
   readonly #content: StateContent;
   readonly #run: number;
+  /** A start finds a damaged structure, wherever it is. */
+  readonly #isUnreadable: boolean;
   readonly #snapshots = new Set<SimSnapshot>();
   #readBytes = 0;
   #isClosed = false;
@@ -22,6 +24,7 @@ export class SimState implements StateStore {
     this.#disk = disk;
     this.#content = content;
     this.#run = disk.run;
+    this.#isUnreadable = content.brokenRange !== null;
   }
 
   get appliedSeq(): Seq {
@@ -32,22 +35,26 @@ export class SimState implements StateStore {
     return this.#readBytes;
   }
 
+  get usedBytes(): number {
+    return this.#content.bytes;
+  }
+
   /** The simulated disk only counts the stored data. */
   readonly reusableBytes = 0;
 
   get(key: Uint8Array): Buffer | null {
-    this.#assertOpen();
+    this.#assertReadable(key);
     return this.#countRead(this.#content.get(key))?.value ?? null;
   }
 
   peek<T>(key: Uint8Array, pick: (value: Buffer) => T): T | null {
-    this.#assertOpen();
+    this.#assertReadable(key);
     const pair = this.#content.get(key);
     return pair === null ? null : pick(pair.value);
   }
 
   range(from: Uint8Array, to: Uint8Array | null): Iterable<SimKeyValue> {
-    this.#assertOpen();
+    this.#assertReadable(from);
     return this.#read(this.#content.pairs(from, to));
   }
 
@@ -56,7 +63,7 @@ export class SimState implements StateStore {
   }
 
   last(from: Uint8Array, through: Uint8Array): SimKeyValue | null {
-    this.#assertOpen();
+    this.#assertReadable(from);
     const after = Buffer.concat([through, Buffer.of(0)]);
     return this.#countRead(this.#content.pairs(from, after).at(-1) ?? null);
   }
@@ -75,10 +82,9 @@ export class SimState implements StateStore {
 
   async *check(): AsyncIterable<CheckStep> {
     this.#assertOpen();
-    yield {
-      bytes: this.#content.bytes,
-      damage: Array.from(this.#content.rotten, (key) => rotError(key).damage),
-    };
+    const { bytes, rotten, brokenRange } = this.#content;
+    const errors = brokenRange === null ? Array.from(rotten, rotError) : [brokenError()];
+    yield { bytes, damage: errors.map(({ damage }) => damage) };
   }
 
   install(chunk: Uint8Array): Promise<void> {
@@ -102,22 +108,34 @@ export class SimState implements StateStore {
     return pair;
   }
 
+  #assertReadable(key: Uint8Array): void {
+    this.#assertOpen();
+    if (this.#isUnreadable || key[0] === this.#content.brokenRange) throw brokenError();
+  }
+
   #assertOpen(): void {
     if (this.#isClosed) throw new Error('the state is closed');
   }
 
   #write(changes: () => Iterable<StateChange>, appliedSeq: Seq | null): Promise<void> {
     if (this.#isClosed) return Promise.reject(new Error('the state is closed'));
-    const written = this.#disk.commit(this.#run, () => {
-      this.#content.change(changes());
+    const late = { meetsDamage: false };
+    const committed = this.#disk.commit(this.#run, () => {
+      const all = Array.from(changes(), ({ key, value }) => ({ key, value }));
+      late.meetsDamage = all.some(({ key }) => key[0] === this.#content.brokenRange);
+      if (late.meetsDamage) return;
+      this.#content.change(all);
       if (appliedSeq !== null) this.#content.appliedSeq = appliedSeq;
     });
+    const written = committed.then(() => (late.meetsDamage ? Promise.reject(brokenError()) : undefined));
     this.#writing = written.catch(() => undefined);
     return written;
   }
 }
 
 const rotError = (key: string): DamageError => new DamageError(`the simulated entry ${key} is corrupt`, key);
+
+const brokenError = (): DamageError => new DamageError('the simulated structure is corrupt');
 
 function verify({ key }: SimKeyValue, rotten: ReadonlySet<string>): void {
   if (rotten.size > 0 && rotten.has(key.toString('hex'))) throw rotError(key.toString('hex'));
@@ -130,6 +148,7 @@ class SimSnapshot implements Snapshot {
   readonly #pairs: SimKeyValue[];
   readonly #closed: (self: SimSnapshot) => void;
   readonly #rotten: ReadonlySet<string>;
+  readonly #isBroken: boolean;
   #next = 0;
   #isClosed = false;
 
@@ -139,12 +158,14 @@ class SimSnapshot implements Snapshot {
     this.appliedSeq = content.appliedSeq;
     this.#pairs = content.pairs();
     this.#rotten = new Set(content.rotten);
+    this.#isBroken = content.brokenRange !== null;
     this.bytes = this.#pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
   }
 
   next(): Buffer | null {
     // Null would mean that the snapshot is complete.
     if (this.#isClosed) throw new Error('the snapshot is closed');
+    if (this.#isBroken) throw brokenError();
     const chunk = new ByteWriter();
     while (chunk.length < this.#chunkBytes) {
       const pair = this.#pairs[this.#next];

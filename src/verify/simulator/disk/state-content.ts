@@ -9,6 +9,8 @@ export class StateContent {
   appliedSeq: Seq = seq(0);
   /** The keys whose values have changed on the disk, in hexadecimal. */
   readonly rotten = new Set<string>();
+  /** The first byte of the keys whose part of the structure is damaged; null if there is none. */
+  brokenRange: number | null = null;
   /** By the key in hexadecimal, which sorts like the bytes. */
   readonly #pairs = new Map<string, SimKeyValue>();
   /** Null if it was not needed since the last change. */
@@ -19,6 +21,7 @@ export class StateContent {
     copy.appliedSeq = this.appliedSeq;
     copy.change(this.pairs());
     for (const name of this.rotten) copy.rotten.add(name);
+    copy.brokenRange = this.brokenRange;
     return copy;
   }
 

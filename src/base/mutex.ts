@@ -1,0 +1,15 @@
+/** Runs asynchronous work one piece at a time, in the order of the calls. */
+export class Mutex {
+  #last: Promise<unknown> = Promise.resolve();
+
+  run<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(work);
+    this.#last = result.catch(() => undefined);
+    return result;
+  }
+
+  /** Resolves when the work so far has settled. */
+  idle(): Promise<unknown> {
+    return this.#last;
+  }
+}
