@@ -18,7 +18,7 @@ export {
   type DirectoryStep,
 } from './directory.ts';
 export { type Gateway } from './gateway.ts';
-export { JournalError, type CutTail, type Journal } from './journal.ts';
+export { JournalError, type CutTail, type Journal, type TrimMode } from './journal.ts';
 export {
   type ByteStream,
   type Listener,

@@ -16,6 +16,8 @@ export class JournalError extends Error {
   override name = 'JournalError';
 }
 
+export type TrimMode = 'everything' | 'damaged';
+
 export interface Journal {
   /** The first entry that is still stored; `last.seq + 1` if there are none. */
   readonly firstSeq: Seq;
@@ -59,9 +61,10 @@ export interface Journal {
   cut(after: Seq, note?: string): Promise<CutTail | null>;
   /**
    * Deletes whole segments whose entries are all at or below `through`, except what `journal.retain` keeps.
-   * `everything`: deletes that too, because disk space is short.
+   * `everything`: deletes that too, because disk space is short. `damaged`: deletes it up to the last
+   * segment in which a check has found damage. No more entries go into such a segment.
    */
-  trim(through: Seq, how?: 'everything'): Promise<void>;
+  trim(through: Seq, how?: TrimMode): Promise<void>;
   /** Reserves disk space for an entry as short as a claim's. Rejects with `JournalError`. */
   reserve(): Promise<void>;
   /** Reads the entries that are stored now from the disk, and verifies them. */

@@ -7,6 +7,7 @@ import type {
   EpochStart,
   StoreFormats,
   PairId,
+  Seq,
   Stamp,
   StoreId,
 } from '../core/pair/index.ts';
@@ -39,6 +40,11 @@ export interface Store {
   saveIntegrity(record: IntegrityRecord): Promise<void>;
   /** Verifies all files of the store. Rejects if it can't, for example because the store was closed. */
   check(): AsyncIterable<CheckStep>;
+  /**
+   * Repairs what the last check has found outside the state. `through`: the end of a durable checkpoint that was found
+   * whole. Damage in later entries stays for the next call. Rejects if the disk fails.
+   */
+  repairInPlace(through: Seq): Promise<void>;
   /** Replaces the identity, durably when it resolves. `storeId` never changes. */
   saveIdentity(identity: StoreIdentity): Promise<void>;
   /** Durable when it resolves. Only then may data of a newer format be written. The numbers never decrease. */

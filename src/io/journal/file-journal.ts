@@ -4,7 +4,7 @@
  * beside them.
  * Source: PROTOCOL.md §1 (journal), §2 Ack, Claim, Tail, §5.
  */
-import { assert, InternalError, required } from '../../base/index.ts';
+import { assert, InternalError, Mutex, nullIfMissing, required } from '../../base/index.ts';
 import { seq, type EpochStart, type Seq, type Stamp } from '../../core/pair/index.ts';
 import {
   epochAt,
@@ -15,11 +15,12 @@ import {
   type Entry,
   type JournalPosition,
 } from '../../core/replication/index.ts';
-import type { CutTail, Journal, CheckStep } from '../../ports/index.ts';
+import type { CutTail, Journal, CheckStep, TrimMode } from '../../ports/index.ts';
 import { platform, SHORT_WAIT_MS, UncachedReader } from '../platform/index.ts';
 import { removeBadTails } from './bad-tail.ts';
 import { saveCutTail } from './cut-tail.ts';
-import { journalErrors, JournalStoppedError, storageErrorReason } from './errors.ts';
+import { JournalCorruptError, journalErrors, JournalStoppedError, storageErrorReason } from './errors.ts';
+import { writeHeaderCopy } from './header-copy.ts';
 import type { JournalOptions } from './options.ts';
 import { checkSegment } from './segment-check.ts';
 import { DISK_BLOCK_BYTES, TERMINATOR_BYTES } from './segment-header.ts';
@@ -59,13 +60,15 @@ export class FileJournal implements Journal {
   #segments: Segment[];
   #position: JournalPosition;
   #stopped: JournalStoppedError | null = null;
-  /** Settles when the last operation that changes files has finished. */
-  #lastOperation: Promise<unknown> = Promise.resolve();
+  /** For the operations that change files. */
+  readonly #mutex = new Mutex();
   /** The removal of trimmed files. It runs beside the other operations, so that appends don't wait for it. */
   #dropping: Promise<void> = Promise.resolve();
   /** Trimmed segments whose files stay until the next trim, because another program has the first one open. */
   readonly #inUse: Segment[] = [];
   #cuts = 0;
+  /** What the copy of a header was last written for. */
+  #copied: Readonly<{ segment: Segment; epochs: number }> | null = null;
 
   /** `segments` must end at `position` and be durable. */
   constructor(deps: FileJournalDeps, segments: readonly Segment[], position: JournalPosition) {
@@ -178,15 +181,17 @@ export class FileJournal implements Journal {
     });
   }
 
-  async trim(through: Seq, how?: 'everything'): Promise<void> {
+  async trim(through: Seq, how?: TrimMode): Promise<void> {
     if (this.#stopped !== null) throw this.#stopped;
-    if (how === 'everything') await this.#endSegment(through);
+    if (how !== undefined) await this.#endSegment(through, how);
     const retain = how === 'everything' ? 0 : this.#deps.options.retain;
+    const old = this.#segments.slice(0, -1).filter(({ lastSeq }) => lastSeq <= through);
+    const damaged = how === 'damaged' ? old.findLastIndex(({ isDamaged }) => isDamaged) + 1 : 0;
     let kept = this.#segments.reduce((sum, segment) => sum + segment.end, 0);
     const dropped: Segment[] = [];
-    for (const segment of this.#segments.slice(0, -1)) {
+    for (const segment of old) {
       kept -= segment.end;
-      if (segment.lastSeq > through || kept < retain) break;
+      if (kept < retain && dropped.length >= damaged) break;
       dropped.push(segment);
     }
     this.#segments = this.#segments.slice(dropped.length);
@@ -205,6 +210,7 @@ export class FileJournal implements Journal {
           await this.#recycleOrRemove(segment, how === 'everything');
           dropped.shift();
         }
+        await this.#copyHeader(through);
       } catch (error) {
         if (!platform.isInUse(error)) throw error;
         this.#inUse.push(...dropped);
@@ -216,12 +222,32 @@ export class FileJournal implements Journal {
     return this.#dropping;
   }
 
-  /** Ends the current segment early if it holds only trimmed entries, because only whole segments are removed. */
-  #endSegment(through: Seq): Promise<void> {
+  /** The journal doesn't depend on the copy, so a full disk or a file in use only leaves the previous one. */
+  async #copyHeader(through: Seq): Promise<void> {
+    const segment = this.#segments.findLast(({ start }) => start.last.seq <= through);
+    const epochs = epochsThrough(this.epochs, through);
+    if (segment === undefined || (this.#copied?.segment === segment && this.#copied.epochs === epochs.length))
+      return;
+    this.#copied = { segment, epochs: epochs.length };
+    const { start, terminator } = segment;
+    await writeHeaderCopy(this.#deps.directory, { start: { ...start, epochs }, terminator }).catch(
+      () => undefined,
+    );
+  }
+
+  /** Ends the current segment early if it is to be removed, because only whole segments are. */
+  #endSegment(through: Seq, how: TrimMode): Promise<void> {
     return this.#serialised('writing to', async () => {
       const current = this.#current();
-      if (current.isEmpty || current.lastSeq > through || (await current.size()) < ENDED_BYTES_MIN) return;
-      this.#segments = [...this.#segments, await Segment.create(this.#deps.directory, this.#position, null)];
+      const isDue =
+        how === 'damaged'
+          ? current.isDamaged
+          : !current.isEmpty && current.lastSeq <= through && (await current.size()) >= ENDED_BYTES_MIN;
+      if (!isDue) return;
+      // An empty segment has the same name as the next one, whose file replaces it.
+      if (current.isEmpty) await current.close();
+      const next = await Segment.create(this.#deps.directory, this.#position, null);
+      this.#segments = [...this.#segments.filter((one) => one !== current || !one.isEmpty), next];
     });
   }
 
@@ -232,17 +258,18 @@ export class FileJournal implements Journal {
   async #recycleOrRemove(segment: Segment, mustFreeSpace: boolean): Promise<void> {
     const { options, pool } = this.#deps;
     const part = (await segment.size()) / options.segmentSize;
-    if (!mustFreeSpace && pool.hasCapacity && part > FULL_PART_MIN && part <= 1)
-      pool.add(await segment.release());
-    else await segment.drop(SHORT_WAIT_MS);
+    const isReusable = !mustFreeSpace && !segment.isDamaged && part > FULL_PART_MIN && part <= 1;
+    // Another program may have deleted the file.
+    const file = isReusable && pool.hasCapacity ? await segment.release().catch(nullIfMissing) : null;
+    if (file === null) await segment.drop(SHORT_WAIT_MS);
+    else pool.add(file);
   }
 
   async close(): Promise<void> {
     if (this.#stopped?.code === 'LS_JOURNAL_CLOSED') return;
-    const before = this.#lastOperation;
     const { directory, pool } = this.#deps;
     this.#stopped = new JournalStoppedError('LS_JOURNAL_CLOSED', journalErrors.LS_JOURNAL_CLOSED(directory));
-    await before;
+    await this.#mutex.idle();
     await this.#dropping.catch(() => undefined);
     await pool.close();
     for (const segment of this.#segments) await segment.close();
@@ -347,19 +374,18 @@ export class FileJournal implements Journal {
 
   /** Runs one operation after the other. After an error, the journal is stopped and no further one runs. */
   #serialised<T>(what: string, operation: () => Promise<T>): Promise<T> {
-    const result = this.#lastOperation.then(async () => {
+    return this.#mutex.run(async () => {
       if (this.#stopped !== null) throw this.#stopped;
       try {
         return await operation();
       } catch (error) {
-        if (error instanceof InternalError) throw error;
+        // A cut reads all of its tail before it changes anything.
+        if (error instanceof InternalError || error instanceof JournalCorruptError) throw error;
         const text = journalErrors.LS_JOURNAL_FAILED(what, this.#deps.directory, storageErrorReason(error));
         this.#stopped ??= new JournalStoppedError('LS_JOURNAL_FAILED', text);
         throw this.#stopped;
       }
     });
-    this.#lastOperation = result.catch(() => undefined);
-    return result;
   }
 }
 

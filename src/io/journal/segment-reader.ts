@@ -7,7 +7,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import type { Entry, JournalPosition } from '../../core/replication/index.ts';
 import { readAll, readInto } from './read-file.ts';
-import { JournalCorruptError, storageErrorReason } from './errors.ts';
+import { isUnreadable, JournalCorruptError, storageErrorReason } from './errors.ts';
 import { scanEntries } from './scan.ts';
 import { readSegmentHeader, type HeaderReading } from './segment-header.ts';
 
@@ -92,8 +92,12 @@ export class SegmentReader {
     try {
       return await reading;
     } catch (error) {
-      if (storageErrorReason(error) !== 'EIO') throw error;
-      throw new JournalCorruptError(this.#path, at, "the disk can't read its data (EIO)");
+      if (!isUnreadable(error)) throw error;
+      throw new JournalCorruptError(
+        this.#path,
+        at,
+        `the disk can't read its data (${storageErrorReason(error)})`,
+      );
     }
   }
 }

@@ -6,6 +6,7 @@
  */
 import { type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { errorCode } from '../../base/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
 import { readEntry, type JournalPosition } from '../../core/replication/index.ts';
 import {
@@ -18,7 +19,7 @@ import {
   SHORT_WAIT_MS,
 } from '../platform/index.ts';
 import { readAll } from './read-file.ts';
-import { JournalCorruptError } from './errors.ts';
+import { isUnreadable, JournalCorruptError, storageErrorReason } from './errors.ts';
 import {
   DISK_BLOCK_BYTES,
   encodeSegmentHeader,
@@ -43,8 +44,10 @@ export class Segment {
   readonly start: JournalPosition;
   /** Offset of the first entry in the file. */
   readonly headerBytes: number;
+  readonly terminator: Buffer;
+  /** Set by a check. */
+  isDamaged = false;
   readonly #handle: FileHandle;
-  readonly #terminator: Buffer;
   readonly #marks: Mark[] = [];
   #end: number;
   #lastSeq: Seq;
@@ -58,7 +61,7 @@ export class Segment {
     this.start = start;
     this.headerBytes = headerBytes;
     this.#handle = handle;
-    this.#terminator = terminator;
+    this.terminator = terminator;
     this.#end = headerBytes;
     this.#lastSeq = start.last.seq;
   }
@@ -83,6 +86,8 @@ export class Segment {
       await renameDurably(fresh, path);
     } catch (error) {
       await handle.close();
+      // Another program has deleted the prepared file.
+      if (prepared !== null && errorCode(error) === 'ENOENT') return Segment.create(directory, start, null);
       throw error;
     }
     return new Segment(path, handle, header, encoded.length);
@@ -124,20 +129,20 @@ export class Segment {
    * for the entries afterwards.
    */
   async write(bytes: Uint8Array, isBlocking: boolean): Promise<void> {
-    const parts = withTerminator(bytes, this.#terminator, this.#end);
+    const parts = withTerminator(bytes, this.terminator, this.#end);
     if (isBlocking) writeAllBlocking(this.#handle, parts, this.#end);
     else await writeAll(this.#handle, parts, this.#end);
   }
 
   /** Reserves disk space for `bytes` after the last entry. */
   async reserve(bytes: number): Promise<void> {
-    const [end, size] = [blocksFor(this.#end + bytes + this.#terminator.length), await this.size()];
+    const [end, size] = [blocksFor(this.#end + bytes + this.terminator.length), await this.size()];
     if (size < end) await writeAll(this.#handle, [new Uint8Array(end - size)], size);
   }
 
   /** Writes the terminator after the last entry. Durable when it fulfils. */
   terminate(): Promise<void> {
-    return writeAll(this.#handle, withTerminator(NOTHING, this.#terminator, this.#end), this.#end);
+    return writeAll(this.#handle, withTerminator(NOTHING, this.terminator, this.#end), this.#end);
   }
 
   /** Makes everything in the file durable, whichever process wrote it. */
@@ -178,7 +183,12 @@ export class Segment {
       return this.#isReleased ? null : bytes;
     } catch (error) {
       if (this.#isReleased) return null;
-      throw error;
+      if (!isUnreadable(error)) throw error;
+      throw new JournalCorruptError(
+        this.path,
+        at,
+        `the disk can't read its data (${storageErrorReason(error)})`,
+      );
     }
   }
 
@@ -215,7 +225,7 @@ export class Segment {
   async drop(waitMs?: number): Promise<void> {
     this.#isReleased = true;
     await this.close();
-    await platform.remove(this.path, undefined, waitMs);
+    await platform.remove(this.path, { force: true }, waitMs);
     await fsyncDirectory(dirname(this.path));
   }
 

@@ -10,7 +10,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { assert, CodedError, type Log, type Random } from '../../base/index.ts';
+import { assert, CodedError, required, type Log, type Random } from '../../base/index.ts';
 import { storeId, type PairId } from '../../core/pair/index.ts';
 import { awaitsDecision, journalStart } from '../../core/replication/index.ts';
 import type { StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
@@ -25,6 +25,7 @@ import {
 } from '../platform/index.ts';
 import { restrictStorePermissions } from './restrict-permissions.ts';
 import { readCleared, writeCleared } from './cleared-file.ts';
+import { readCurrent, REASON, STORE, type CurrentStore } from './current-file.ts';
 import { StoreError, storeErrors } from './errors.ts';
 import { cutDirectoryOf, damagedJournalsIn, FileStore } from './file-store.ts';
 import { tryIdentity } from './identity-file.ts';
@@ -32,9 +33,7 @@ import { ServerLock } from './server-lock.ts';
 import { readVersion, type StoreProgram } from './version-file.ts';
 
 const ASIDE_MAX = 3;
-const STORE = /^[0-9a-f]{32}$/;
 const ASIDE = /^[0-9a-f]{32}\.aside-(\d+)$/;
-const REASON = 'reason.txt';
 
 export type StoreRootDeps = Readonly<{
   random: Random;
@@ -59,7 +58,8 @@ export const clearStoreRoot = (
 class FileStoreRoot implements StoreRoot {
   readonly #path: string;
   readonly #deps: StoreRootDeps;
-  readonly #open = new Set<string>();
+  /** Null while a store is being opened. */
+  readonly #open = new Map<string, FileStore | null>();
   #lock: ServerLock | null = null;
 
   constructor(path: string, deps: StoreRootDeps) {
@@ -70,10 +70,10 @@ class FileStoreRoot implements StoreRoot {
   async open(): Promise<Store> {
     await this.#takeLock();
     try {
-      const current = await this.#current();
+      const current = await readCurrent(this.#path);
       // This comes before any cleanup, so that a store that is too new for this program stays as it is.
-      if (current !== null) await readVersion(this.#directory(current), this.#deps.program.knows);
-      await this.#cleanUp(current);
+      if (current !== null) await readVersion(this.#directory(current.id), this.#deps.program.knows);
+      await this.#cleanUp(current?.id ?? null);
       return current === null ? await this.#createFirst() : await this.#openStore(current);
     } catch (error) {
       await this.#unlockWhenIdle();
@@ -121,7 +121,7 @@ class FileStoreRoot implements StoreRoot {
   async clear(pairOfRecord: () => Promise<PairId | undefined>): Promise<boolean> {
     await this.#takeLock();
     try {
-      const current = await this.#current().catch(() => null);
+      const current = (await readCurrent(this.#path).catch(() => null))?.id;
       const used: string[] = [];
       let pair: PairId | undefined;
       for (const id of await readdir(this.#path)) {
@@ -158,10 +158,11 @@ class FileStoreRoot implements StoreRoot {
   async #createStore(identity: StoreIdentity, origin: JournalOrigin): Promise<Store> {
     const id = identity.storeId;
     assert(STORE.test(id), `an invalid storeId: ${id}`);
-    this.#open.add(id);
+    this.#open.set(id, null);
     try {
       const store = await FileStore.create(this.#storeDeps(id), identity, origin);
       await fsyncDirectory(this.#path);
+      this.#open.set(id, store);
       return store;
     } catch (error) {
       this.#open.delete(id);
@@ -169,10 +170,13 @@ class FileStoreRoot implements StoreRoot {
     }
   }
 
-  async #openStore(id: string): Promise<Store> {
-    this.#open.add(id);
+  async #openStore({ id, isDamaged }: CurrentStore): Promise<Store> {
+    this.#open.set(id, null);
     try {
-      const store = await FileStore.open(this.#storeDeps(id));
+      const store = await FileStore.open(
+        this.#storeDeps(id),
+        isDamaged ? 'the file current is corrupt' : null,
+      );
       store.clearedOf = await readCleared(store.directory);
       return store;
     } catch (error) {
@@ -196,52 +200,19 @@ class FileStoreRoot implements StoreRoot {
     return join(this.#path, id);
   }
 
-  /** The ID of the current store; null if the root never had one. */
-  async #current(): Promise<string | null> {
-    const file = join(this.#path, 'current');
-    const text = await readFile(file, 'utf8').catch((error: unknown) => {
-      if (storageErrorReason(error) === 'ENOENT') return null;
-      throw this.#unusable(file, error);
-    });
-    if (text === null) return null;
-    const id = text.trim();
-    if (STORE.test(id)) return id;
-    throw new StoreError(
-      'LS_STORE_IDENTITY',
-      storeErrors.LS_STORE_IDENTITY(file, 'it does not name a store'),
-    );
-  }
-
   /** Makes this store the current one. Durable when it fulfils. */
   async #name(id: string): Promise<void> {
-    await writeFileDurably(join(this.#path, 'current'), `${id}\n`);
+    await required(this.#open.get(id), 'the new store').saveAsCurrent();
   }
 
   /** Removes everything that an earlier run left half done. */
   async #cleanUp(current: string | null): Promise<void> {
     const others = (await readdir(this.#path)).filter((name) => STORE.test(name) && name !== current);
-    if (current === null) await this.#refuseOrphans(others);
-    else await platform.remove(join(this.#directory(current), REASON), { force: true });
+    if (current !== null) await platform.remove(join(this.#directory(current), REASON), { force: true });
     for (const id of others) {
       const isKept = (await readdir(this.#directory(id))).includes(REASON);
       await (isKept ? this.#setAside(id) : this.#remove(id));
     }
-  }
-
-  /**
-   * Rejects if `current` is missing and there are stores of a pair: they are not half built, so the file has been
-   * lost. A half-built store has no identity yet, or is virgin. A store whose identity can't be read
-   * counts as one of a pair.
-   */
-  async #refuseOrphans(stores: readonly string[]): Promise<void> {
-    const ofPair: string[] = [];
-    for (const id of stores) {
-      const identity = await tryIdentity(this.#directory(id));
-      const isHalfBuilt = typeof identity === 'string' ? identity === 'ENOENT' : identity.pairId === null;
-      if (!isHalfBuilt) ofPair.push(id);
-    }
-    if (ofPair.length > 0)
-      throw new StoreError('LS_STORE_NO_CURRENT', storeErrors.LS_STORE_NO_CURRENT(this.#path, ofPair));
   }
 
   async #setAside(id: string): Promise<void> {

@@ -4,14 +4,23 @@
  * Source: PROTOCOL.md §1, §5.
  */
 import { mkdir, readdir, statfs, stat } from 'node:fs/promises';
-import { basename, join } from 'node:path';
-import { assert, DamageError, damageIn, errorText, type Log } from '../../base/index.ts';
+import { basename, dirname, join } from 'node:path';
+import {
+  assert,
+  DamageError,
+  damageIn,
+  errorCode,
+  errorText,
+  type Damage,
+  type Log,
+} from '../../base/index.ts';
 import {
   COPY_BYTES,
   covers,
   FIRST_FORMATS,
   seq,
   type PairId,
+  type Seq,
   type StoreFormats,
 } from '../../core/pair/index.ts';
 import { journalStart, type JournalPosition } from '../../core/replication/index.ts';
@@ -27,6 +36,7 @@ import {
 } from '../../ports/index.ts';
 import {
   createJournal,
+  isUnreadable,
   journalErrors,
   openJournal,
   storageErrorReason,
@@ -40,27 +50,19 @@ import {
   PRIVATE_DIRECTORY,
   reserveDurably,
   writeFileDurably,
-  UncachedReader,
 } from '../platform/index.ts';
+import { currentPathIn, REASON } from './current-file.ts';
 import { StoreError, storeErrors } from './errors.ts';
-import { readIdentity, writeIdentity, identityIn } from './identity-file.ts';
+import { identityFiles, identityPathIn, readIdentity } from './identity-file.ts';
 import { readIntegrity, writeIntegrity } from './integrity-file.ts';
 import { openLmdbState } from './lmdb-state.ts';
+import { copyOf, SmallFiles, type FileTexts } from './small-files.ts';
 import { testWrite } from './test-write.ts';
 import { unreadableState } from './unreadable-state.ts';
-import {
-  readVersion,
-  writeVersion,
-  isVersion,
-  type StoreProgram,
-  type StoreVersion,
-} from './version-file.ts';
+import { readVersion, versionFiles, type StoreProgram, type StoreVersion } from './version-file.ts';
 
 /** Enough for one record and some names. A record is no longer than its copy on the share. */
 const IDENTITY_BYTES_MAX = 2 * COPY_BYTES;
-
-/** How systems report a file that is gone, a bad sector, or a wrong checksum of their own. */
-const UNREADABLE = ['ENOENT', 'EIO', 'EBADMSG', 'ENODATA'];
 
 export type FileStoreDeps = Readonly<{
   directory: string;
@@ -70,6 +72,9 @@ export type FileStoreDeps = Readonly<{
   closed: () => Promise<void>;
 }>;
 
+type StoreFiles = Pick<Store, 'identity' | 'integrity'> &
+  Readonly<{ version: StoreVersion; files: SmallFiles }>;
+
 export class FileStore implements Store {
   readonly directory: string;
   readonly journal: Journal;
@@ -77,22 +82,20 @@ export class FileStore implements Store {
   clearedOf: PairId | undefined;
   readonly integrity: IntegrityRecord;
   readonly #closed: () => Promise<void>;
+  readonly #files: SmallFiles;
   #identity: StoreIdentity;
   #version: StoreVersion;
   #isClosed = false;
 
   private constructor(
     deps: FileStoreDeps,
-    {
-      identity,
-      version,
-      integrity,
-    }: Pick<Store, 'identity' | 'integrity'> & Readonly<{ version: StoreVersion }>,
+    { identity, version, integrity, files }: StoreFiles,
     journal: Journal,
     state: StateStore,
   ) {
     this.directory = deps.directory;
     this.#closed = deps.closed;
+    this.#files = files;
     this.#identity = identity;
     this.#version = version;
     this.integrity = integrity;
@@ -111,9 +114,10 @@ export class FileStore implements Store {
     const state = await openLmdbState(join(deps.directory, 'state'));
     const { program } = deps.program;
     const version = { program, uses: { journal: FIRST_FORMATS.journal, store: FIRST_FORMATS.store } };
-    await writeVersion(deps.directory, version);
-    await writeIdentity(deps.directory, identity, version.uses);
-    return new FileStore(deps, { identity, version, integrity: UNCHECKED }, journal, state);
+    const files = new SmallFiles();
+    await files.save(versionFiles(deps.directory, version));
+    await files.save(identityFiles(deps.directory, identity, version.uses));
+    return new FileStore(deps, { identity, version, integrity: UNCHECKED, files }, journal, state);
   }
 
   /**
@@ -122,16 +126,13 @@ export class FileStore implements Store {
    * A journal with damage that can't be trimmed is set aside, and the store continues with an empty one as
    * *incomplete*. It keeps its storeId and pairId, so that its origin stays clear, but it can never claim,
    * and asks for a full synchronisation. With a new storeId or a cut journal, it could pass for a virgin
-   * store, or for one that is merely out of date.
+   * store, or for one that is merely out of date. `damage`: what is wrong with the file `current`.
    */
-  static async open(deps: FileStoreDeps): Promise<FileStore> {
+  static async open(deps: FileStoreDeps, damage: string | null): Promise<FileStore> {
     const { directory, log } = deps;
-    const { program, knows } = deps.program;
-    const { uses, program: previous } = await readVersion(directory, knows);
-    const version = { program, uses };
-    let identity = await readIdentity(directory, basename(directory));
-    if (previous !== program) await writeVersion(directory, version);
-    let integrity = await readIntegrity(directory);
+    const opened = await openSmallFiles(deps, damage);
+    const { version, files } = opened;
+    let { identity, integrity } = opened;
     const unreadable: { error?: DamageError } = {};
     let state = await openLmdbState(join(directory, 'state')).catch((error: unknown) => {
       if (!(error instanceof DamageError)) throw error;
@@ -144,7 +145,7 @@ export class FileStore implements Store {
       let opening = isMade ? await openJournal(paths, applied) : null;
       if (opening?.kind === 'damaged') {
         const why = `the journal is corrupt in ${basename(opening.file)}: ${opening.why}`;
-        integrity = { ...integrity, damage: [{ key: null, why, isOutsideState: true }, ...integrity.damage] };
+        integrity = { ...integrity, damage: [outsideState(why), ...integrity.damage] };
         await writeIntegrity(directory, integrity);
         if (await trimDamage(paths.directory, applied)) opening = await openJournal(paths, applied);
       }
@@ -160,14 +161,14 @@ export class FileStore implements Store {
             level: 'info',
             text: `The last write before this server stopped was incomplete and was removed (${torn.file}, byte ${torn.offset})`,
           });
-        return new FileStore(deps, { identity, version, integrity }, journal, state);
+        return new FileStore(deps, { identity, version, integrity, files }, journal, state);
       }
       if (opening !== null) {
         const { file, offset, why } = opening;
         const text = journalErrors.LS_JOURNAL_DAMAGED(file, offset, why);
         identity = { ...identity, isComplete: false };
         // Written before the journal is changed, so that after a crash from here on, the store can't claim.
-        await writeIdentity(directory, identity, uses);
+        await files.save(identityFiles(directory, identity, version.uses));
         const aside = await setJournalAside(directory, text);
         log.write({
           level: 'error',
@@ -178,7 +179,7 @@ export class FileStore implements Store {
       }
       return new FileStore(
         deps,
-        { identity, version, integrity },
+        { identity, version, integrity, files },
         await createJournal(paths, journalStart),
         state,
       );
@@ -194,7 +195,7 @@ export class FileStore implements Store {
 
   async saveIdentity(identity: StoreIdentity): Promise<void> {
     assert(identity.storeId === this.#identity.storeId, 'a storeId never changes');
-    await writeIdentity(this.directory, identity, this.uses);
+    await this.#files.save(identityFiles(this.directory, identity, this.uses));
     this.#identity = identity;
     // Reserves space for the next identity while there is some. If there is none, the next claim finds out
     // before it starts.
@@ -205,27 +206,29 @@ export class FileStore implements Store {
     return writeIntegrity(this.directory, record);
   }
 
+  /** Makes this store the present one of its root. Durable when it fulfils. */
+  saveAsCurrent(): Promise<void> {
+    return this.#files.save(currentFile(this.directory));
+  }
+
   async *check(): AsyncGenerator<CheckStep> {
-    const damaged = (why: string, isOutsideState?: true): CheckStep => ({
-      bytes: 0,
-      damage: [{ key: null, why, isOutsideState }],
-    });
+    const damaged = (why: string): CheckStep => ({ bytes: 0, damage: [{ key: null, why }] });
     try {
       if (!this.#identity.isComplete && (await damagedJournalsIn(this.directory)).length > 0)
         yield damaged('its journal was corrupt, and is set aside');
       yield* this.state.check();
       yield* this.journal.check();
-      const reader = new UncachedReader();
-      const read = async (path: string): Promise<string> =>
-        String(await reader.with(path, (readAt) => readAt(0, 4 * IDENTITY_BYTES_MAX)));
-      const identity = identityIn(await read(join(this.directory, 'identity.json')));
-      if (typeof identity === 'string') yield damaged(`identity.json is corrupt: ${identity}`, true);
-      if (!isVersion(await read(join(this.directory, 'version.json'))))
-        yield damaged('version.json is corrupt', true);
+      const paths = await this.#files.damaged();
+      yield { bytes: 0, damage: paths.map((path) => outsideState(`the file ${basename(path)} is corrupt`)) };
     } catch (error) {
-      const isLost = !this.#isClosed && UNREADABLE.includes(storageErrorReason(error));
+      const isLost = !this.#isClosed && (errorCode(error) === 'ENOENT' || isUnreadable(error));
       yield damaged(isLost ? `a file can't be read (${errorText(error)})` : damageIn(error).why);
     }
+  }
+
+  async repairInPlace(through: Seq): Promise<void> {
+    await this.#files.repair();
+    await this.journal.trim(through, 'damaged');
   }
 
   async reserveClaim(): Promise<void> {
@@ -266,8 +269,9 @@ export class FileStore implements Store {
     return files.reduce((sum, file) => sum + (file?.size ?? 0), 0);
   }
 
-  #reserveIdentity(): Promise<void> {
-    return reserveDurably(join(this.directory, 'identity.json'), IDENTITY_BYTES_MAX);
+  async #reserveIdentity(): Promise<void> {
+    const path = identityPathIn(this.directory);
+    await Promise.all([path, copyOf(path)].map((one) => reserveDurably(one, IDENTITY_BYTES_MAX)));
   }
 
   get uses(): StoreFormats {
@@ -277,19 +281,51 @@ export class FileStore implements Store {
   async saveUses(uses: StoreFormats): Promise<void> {
     assert(covers(uses, this.uses), 'a store never stops using a format');
     const version = { ...this.#version, uses };
-    await writeVersion(this.directory, version);
-    await writeIdentity(this.directory, this.#identity, uses);
+    await this.#files.save(versionFiles(this.directory, version));
+    await this.#files.save(identityFiles(this.directory, this.#identity, uses));
     this.#version = version;
   }
 
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    await this.#files.close();
     await this.journal.close();
     await this.state.close();
     await this.#closed();
   }
 }
+
+/** Reads the small files, from their copies if they are damaged, and writes those again that differ. */
+async function openSmallFiles(
+  { directory, program: { program, knows } }: FileStoreDeps,
+  damageOfCurrent: string | null,
+): Promise<StoreFiles> {
+  const previous = await readVersion(directory, knows);
+  const version = { program, uses: previous.uses };
+  const { identity, damage } = await readIdentity(directory, basename(directory), previous.hasCopies);
+  const known = await readIntegrity(directory);
+  const found = [damageOfCurrent, previous.damage, damage].filter((why) => why !== null).map(outsideState);
+  const files = new SmallFiles();
+  files.expect({ ...currentFile(directory), ...identityFiles(directory, identity, version.uses) });
+  const repair = async (): Promise<void> => {
+    await files.repair();
+    // This comes last, because it says that the copy of the identity is up to date.
+    files.expect(versionFiles(directory, version));
+    await files.repair();
+  };
+  // A server starts even on a full disk, unless the store must record that this release uses it.
+  await repair().catch((error: unknown) => {
+    if (previous.program !== program || !previous.hasCopies) throw error;
+  });
+  return { identity, version, integrity: { ...known, damage: [...found, ...known.damage] }, files };
+}
+
+const currentFile = (directory: string): FileTexts => ({
+  [currentPathIn(dirname(directory))]: `${basename(directory)}\n`,
+});
+
+const outsideState = (why: string): Damage => ({ key: null, why, isOutsideState: true });
 
 /**
  * The journal of an incomplete store may have been replaced by an empty one, which ends below the state's
@@ -321,7 +357,7 @@ async function setJournalAside(directory: string, why: string): Promise<string> 
   const aside = join(directory, `journal.damaged-${Math.max(0, ...numbers) + 1}`);
   const journal = join(directory, 'journal');
   await makePrivateDirectory(journal);
-  await writeFileDurably(join(journal, 'reason.txt'), `${why}\n`);
+  await writeFileDurably(join(journal, REASON), `${why}\n`);
   await renameDurably(journal, aside);
   return aside;
 }

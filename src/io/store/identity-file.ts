@@ -22,8 +22,8 @@ import {
 } from '../../core/pair/index.ts';
 import type { StoreIdentity } from '../../ports/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
-import { writeFileDurably } from '../platform/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
+import { copyOf, withCopy, type FileTexts } from './small-files.ts';
 
 const integer = z.int().nonnegative();
 const name = z.string().min(1);
@@ -53,7 +53,7 @@ const identitySchema = z.strictObject({
 });
 const fileSchema = z.strictObject({ identity: z.unknown(), checksum: z.string() });
 
-const pathIn = (directory: string): string => join(directory, 'identity.json');
+export const identityPathIn = (directory: string): string => join(directory, 'identity.json');
 const checksumOf = (identity: unknown): string =>
   crc32(JSON.stringify(identity)).toString(16).padStart(8, '0');
 
@@ -64,41 +64,54 @@ const checksumOf = (identity: unknown): string =>
 const GUARD = 'needs a later release than 0.1.0, ';
 const isFirst = (uses: StoreFormats): boolean => covers(FIRST_FORMATS, uses);
 
-/** Durable when it fulfils. */
-export async function writeIdentity(
-  directory: string,
-  identity: StoreIdentity,
-  uses: StoreFormats,
-): Promise<void> {
+export function identityFiles(directory: string, identity: StoreIdentity, uses: StoreFormats): FileTexts {
   const checksum = `${isFirst(uses) ? '' : GUARD}${checksumOf(identity)}`;
-  const text = JSON.stringify({ identity, checksum }, null, 2);
-  await writeFileDurably(pathIn(directory), `${text}\n`);
+  return withCopy(identityPathIn(directory), `${JSON.stringify({ identity, checksum }, null, 2)}\n`);
 }
 
 /**
- * Rejects with `LS_STORE_IDENTITY` if the file is missing, was changed, or belongs to a store other than `expected`.
+ * Returns the identity of the store `expected`, and why it is that of the copy, if it is. `hasCopy`: no earlier release
+ * has used the store since the copy was written. Rejects with `LS_STORE_IDENTITY` if neither file can be trusted.
  */
-export async function readIdentity(directory: string, expected: string): Promise<StoreIdentity> {
-  const read = await tryIdentity(directory);
-  if (typeof read === 'string') throw identityError(directory, read);
-  if (read.storeId !== expected) throw identityError(directory, `it belongs to store ${read.storeId}`);
-  return read;
+export async function readIdentity(
+  directory: string,
+  expected: string,
+  hasCopy: boolean,
+): Promise<Readonly<{ identity: StoreIdentity; damage: string | null }>> {
+  const own = async (path: string): Promise<StoreIdentity | string> => {
+    const read = await identityAt(path);
+    return typeof read === 'string' || read.storeId === expected
+      ? read
+      : `it belongs to store ${read.storeId}`;
+  };
+  const path = identityPathIn(directory);
+  const first = await own(path);
+  const copy = hasCopy ? await own(copyOf(path)) : 'outdated';
+  if (typeof first !== 'string') {
+    // Both are written at the same time, so after a crash either may be ahead.
+    const isBehind = typeof copy !== 'string' && seenVersion(copy) > seenVersion(first);
+    return { identity: isBehind ? copy : first, damage: null };
+  }
+  if (typeof copy === 'string')
+    throw new StoreError('LS_STORE_IDENTITY', storeErrors.LS_STORE_IDENTITY(path, first));
+  return { identity: copy, damage: `identity.json is corrupt: ${first}` };
 }
+
+const seenVersion = ({ recordSeen }: StoreIdentity): number => recordSeen?.version ?? 0;
 
 /** Returns the identity, or the reason why there is none that can be trusted. */
 export const tryIdentity = (directory: string): Promise<StoreIdentity | string> =>
-  readFile(pathIn(directory), 'utf8').then(identityIn, storageErrorReason);
+  identityAt(identityPathIn(directory));
 
-/** The same for the text of the file. */
-export function identityIn(text: string): StoreIdentity | string {
+const identityAt = (path: string): Promise<StoreIdentity | string> =>
+  readFile(path, 'utf8').then(identityIn, storageErrorReason);
+
+function identityIn(text: string): StoreIdentity | string {
   try {
     const { identity, checksum } = fileSchema.parse(JSON.parse(text));
     if (checksumOf(identity) !== checksum.replace(GUARD, '')) return 'its checksum is wrong';
     return identitySchema.parse(identity);
   } catch (error) {
-    return error instanceof z.ZodError ? 'it has another format' : storageErrorReason(error);
+    return error instanceof z.ZodError ? 'it has another format' : "it isn't JSON";
   }
 }
-
-const identityError = (directory: string, why: string): StoreError =>
-  new StoreError('LS_STORE_IDENTITY', storeErrors.LS_STORE_IDENTITY(pathIn(directory), why));

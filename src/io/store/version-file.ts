@@ -6,12 +6,12 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import * as z from 'zod';
-import { parseJson } from '../../core/events/index.ts';
 import { covers, FIRST_FORMATS, type StoreFormats } from '../../core/pair/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
-import { writeFileDurably } from '../platform/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
+import { copyOf, withCopy, type FileTexts } from './small-files.ts';
 
 /** The program that opens a store: its version, and the formats that it knows. */
 export type StoreProgram = Readonly<{ program: string; knows: StoreFormats }>;
@@ -27,29 +27,47 @@ const number = z.int().positive();
 const versionSchema = z.object({
   program: z.string(),
   uses: z.object({ journal: number, store: number }),
+  checksum: z.number().optional(),
 });
 
 const pathIn = (directory: string): string => join(directory, 'version.json');
 
-/** Durable when it fulfils. */
-export const writeVersion = (directory: string, version: StoreVersion): Promise<void> =>
-  writeFileDurably(pathIn(directory), `${JSON.stringify(version, null, 2)}\n`);
+const checksumOf = ({ program, uses }: StoreVersion): number =>
+  crc32(`${program} ${uses.journal} ${uses.store}`);
+
+export const versionFiles = (directory: string, version: StoreVersion): FileTexts =>
+  withCopy(pathIn(directory), `${JSON.stringify({ ...version, checksum: checksumOf(version) }, null, 2)}\n`);
+
+/**
+ * `hasCopies`: the release that last used the store keeps copies of its files. Earlier ones write no checksum either.
+ * `damage`: why this comes from the copy, if it does.
+ */
+type StoredVersion = StoreVersion & Readonly<{ hasCopies: boolean; damage: string | null }>;
 
 /** Rejects with `LS_STORE_NEWER` if the store uses formats that `knows` does not include. Changes nothing. */
-export async function readVersion(directory: string, knows: StoreFormats): Promise<StoreVersion> {
-  const version = await stored(directory);
+export async function readVersion(directory: string, knows: StoreFormats): Promise<StoredVersion> {
+  const version = await stored(pathIn(directory));
   if (covers(knows, version.uses)) return version;
   throw new StoreError('LS_STORE_NEWER', storeErrors.LS_STORE_NEWER(directory, version.program));
 }
 
-export const isVersion = (text: string): boolean => versionSchema.safeParse(parseJson(text)).success;
+async function stored(path: string): Promise<StoredVersion> {
+  const first = await versionAt(path);
+  if (typeof first !== 'string') return first;
+  const copy = await versionAt(copyOf(path));
+  if (typeof copy !== 'string') return { ...copy, damage: `version.json is corrupt: ${first}` };
+  if (first === 'ENOENT') return { ...FIRST, hasCopies: false, damage: null };
+  throw new StoreError('LS_STORE_IDENTITY', storeErrors.LS_STORE_IDENTITY(path, first));
+}
 
-async function stored(directory: string): Promise<StoreVersion> {
+/** Returns the version, or the reason why there is none that can be trusted. */
+async function versionAt(path: string): Promise<StoredVersion | string> {
   try {
-    return versionSchema.parse(JSON.parse(await readFile(pathIn(directory), 'utf8')));
+    const { checksum, ...version } = versionSchema.parse(JSON.parse(await readFile(path, 'utf8')));
+    if (checksum !== undefined && checksum !== checksumOf(version)) return 'its checksum is wrong';
+    return { ...version, hasCopies: checksum !== undefined, damage: null };
   } catch (error) {
-    const why = error instanceof z.ZodError ? 'it has another format' : storageErrorReason(error);
-    if (why === 'ENOENT') return FIRST;
-    throw new StoreError('LS_STORE_IDENTITY', storeErrors.LS_STORE_IDENTITY(pathIn(directory), why));
+    if (error instanceof SyntaxError) return "it isn't JSON";
+    return error instanceof z.ZodError ? 'it has another format' : storageErrorReason(error);
   }
 }

@@ -355,7 +355,7 @@ test('where the disk is short of room nothing stays that the state has: a segmen
   await journal.trim(seq(journal.last.seq - 1), 'everything');
   expect(await segmentsIn(place)).toEqual([segmentName(1)]);
   await journal.trim(journal.last.seq, 'everything');
-  expect(await readdir(place.directory)).toEqual([segmentName(journal.last.seq + 1)]);
+  expect(await readdir(place.directory)).toEqual([segmentName(journal.last.seq + 1), 'header.copy']);
   const next = sample.batch(Buffer.from('next'));
   await journal.append(next.bytes);
   await journal.close();

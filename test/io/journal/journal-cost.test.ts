@@ -94,7 +94,7 @@ test('an append that may hold up its caller is durable on return where it is sho
   expect(await journal.read(seq(1), Infinity)).toEqual(bytesOf(sample.all));
 });
 
-test('a journal that is let go of as it grows writes what is appended and a header for each file, to the ends of their blocks, and no more zeros', async () => {
+test('a journal that is let go of as it grows writes what is appended and a header and its copy for each file, to the ends of their blocks, and no more zeros', async () => {
   const { root, journal } = await freshJournal(64 * 1024);
   const sample = new SampleEntries();
   await journal.append(sample.claim(1).bytes);
@@ -112,11 +112,11 @@ test('a journal that is let go of as it grows writes what is appended and a head
   for (let n = 0; n < 100; n += 1) appended += await append();
   const results = writev.mock.settledResults.map(({ value }) => value as { bytesWritten: number });
   const written = results.reduce((sum, { bytesWritten }) => sum + bytesWritten, 0);
-  const files = results.length - 100;
-  expect(files).toBe(8);
+  const headers = results.length - 100;
+  expect(headers).toBe(2 * 8);
   expect(written).toBeGreaterThan(appended);
   // Each append ends within a block, and a header in the next one.
   expect(written).toBeLessThan(
-    appended + 100 * DISK_BLOCK_BYTES + files * (HEADER_BYTES + DISK_BLOCK_BYTES) + 1,
+    appended + 100 * DISK_BLOCK_BYTES + headers * (HEADER_BYTES + DISK_BLOCK_BYTES) + 1,
   );
 });

@@ -3,7 +3,7 @@
  * Tail, §5, §6.
  */
 import { execFile, spawnSync } from 'node:child_process';
-import { copyFile, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
@@ -59,6 +59,7 @@ test('a store whose opening failed lets the directory go', async () => {
   const path = await freshDirectory();
   const store = await usedStore(path);
   await rename(join(store, 'identity.json'), join(store, 'away'));
+  await rm(join(store, 'identity.json.copy'));
   await expect(rootAt(path).open()).rejects.toMatchObject({ code: 'LS_STORE_IDENTITY' });
   await rename(join(store, 'away'), join(store, 'identity.json'));
   expect((await opened(path)).journal.last.seq).toBe(5);
@@ -179,17 +180,68 @@ test('an unfinished last write is taken back with one line for people (Tail)', a
   expect(log.lines.map(({ level }) => level)).toEqual(['info']);
 });
 
-test('without `current` a store of a pair is neither used nor removed (§6)', async () => {
+test.each<[string, (file: string) => Promise<void>]>([
+  ['is missing', rm],
+  ['names a store that does not exist', (file) => writeFile(file, `${'a'.repeat(32)}\n`)],
+])('if `current` %s, the only store of a pair is used, and of two neither (Repair)', async (_, damage) => {
   const path = await freshDirectory();
-  const directory = await usedStore(path);
-  await rename(join(path, 'current'), join(path, 'away'));
-  await expect(rootAt(path).open()).rejects.toMatchObject({
-    code: 'LS_STORE_NO_CURRENT',
-    message: expect.stringContaining(directory.slice(-32)) as string,
-  });
+  const [directory, file] = [await usedStore(path), join(path, 'current')];
+  await damage(file);
+  const root = rootAt(path);
+  const store = await root.open();
+  expect([store.journal.last.seq, await readFile(file, 'utf8')]).toEqual([5, `${basename(directory)}\n`]);
+  const next = await root.begin(new SampleEntries().position, PAIR);
+  await next.saveIdentity({ ...next.identity, isComplete: true });
+  await Promise.all([store.close(), next.close()]);
+  await damage(file);
+  await expect(rootAt(path).open()).rejects.toThrow(file);
   await flip(join(directory, 'identity.json'), 40);
-  await expect(rootAt(path).open()).rejects.toMatchObject({ code: 'LS_STORE_NO_CURRENT' });
+  await expect(rootAt(path).open()).rejects.toThrow(file);
   expect((await stat(directory)).isDirectory()).toBe(true);
+});
+
+test('a number of formats that has changed is not taken for that of a later release (Repair)', async () => {
+  const path = await freshDirectory();
+  const file = join(await usedStore(path), 'version.json');
+  await writeFile(file, (await readFile(file, 'utf8')).replace('"store": 1', '"store": 9'));
+  expect((await opened(path)).uses).toEqual({ journal: 1, store: 1 });
+});
+
+test.each([
+  ['its header', 30, 1],
+  ['a claim', 4096 + 20, 2],
+])('a start trims the journal past damage in %s, and keeps the epochs (Repair)', async (_, at, first) => {
+  const path = await freshDirectory();
+  const file = firstSegment(await usedStore(path));
+  const before = await rootAt(path).open();
+  const { last, epochs } = before.journal;
+  await before.journal.trim(seq(3));
+  await before.close();
+  await flip(file, at);
+  const { identity, journal } = await opened(path);
+  expect([identity.isComplete, journal.firstSeq, journal.last, journal.epochs]).toEqual([
+    true,
+    first,
+    last,
+    epochs,
+  ]);
+});
+
+test('a repair in place keeps damaged entries until the state has them (Repair)', async () => {
+  const path = await freshDirectory();
+  const file = firstSegment(await usedStore(path));
+  const store = await opened(path);
+  const { last, epochs } = store.journal;
+  await flip(file, 4096 + 20);
+  const afterRepair = async (through: number) => {
+    for await (const _ of store.check());
+    await store.repairInPlace(seq(through));
+    return [store.journal.firstSeq, store.journal.last, store.journal.epochs];
+  };
+  expect([await afterRepair(3), await afterRepair(5)]).toEqual([
+    [1, last, epochs],
+    [6, last, epochs],
+  ]);
 });
 
 test('a founding that was interrupted is done again', async () => {
@@ -202,17 +254,27 @@ test('a founding that was interrupted is done again', async () => {
   expect((await readdir(path)).filter((name) => name.length === 32)).toEqual([again.identity.storeId]);
 });
 
-test('an identity that was changed by hand, or is of another store, is refused (REASONS A8, A9)', async () => {
+test('an identity that was changed by hand, or is of another store, is never used (REASONS A8, A9)', async () => {
   const path = await freshDirectory();
-  const file = join(await usedStore(path), 'identity.json');
+  const directory = await usedStore(path);
+  const file = join(directory, 'identity.json');
   const text = await readFile(file, 'utf8');
-  await writeFile(file, text.replace('"version": 7', '"version": 5'));
-  await expect(rootAt(path).open()).rejects.toMatchObject({ code: 'LS_STORE_IDENTITY' });
-  await writeFile(file, text.slice(0, 100));
-  await expect(rootAt(path).open()).rejects.toMatchObject({ code: 'LS_STORE_IDENTITY' });
-
-  const other = await freshDirectory();
-  await copyFile(join(await usedStore(other), 'identity.json'), file);
+  const foreign = await readFile(join(await usedStore(await freshDirectory()), 'identity.json'), 'utf8');
+  const wrong = [text.replace('"version": 7', '"version": 5'), text.slice(0, 100), foreign];
+  for (const one of wrong) {
+    await writeFile(file, one);
+    await (await rootAt(path).open()).close();
+    expect(await readFile(file, 'utf8')).toBe(text);
+  }
+  // An earlier release has used the store, so the copy may be outdated.
+  await writeFile(
+    join(directory, 'version.json'),
+    '{ "program": "0.6.0", "uses": { "journal": 1, "store": 1 } }',
+  );
+  for (const one of wrong) {
+    await writeFile(file, one);
+    await expect(rootAt(path).open()).rejects.toMatchObject({ code: 'LS_STORE_IDENTITY' });
+  }
   await expect(rootAt(path).open()).rejects.toThrow(/it belongs to store/);
   await writeFile(file, text);
   expect((await opened(path)).identity.recordSeen?.version).toBe(7);

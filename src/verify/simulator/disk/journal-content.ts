@@ -89,10 +89,23 @@ export class JournalContent {
       if (first === undefined || second === undefined) return;
       kept -= first.bytes;
       if (second.firstSeq - 1 > through || kept < retain) return;
-      this.start = this.positionAt(seq(second.firstSeq - 1));
-      this.entries = this.entries.filter((entry) => entry.seq >= second.firstSeq);
-      this.#segments.shift();
+      this.#dropBefore(second);
     }
+  }
+
+  /** Removes the segments up to the last damaged one that ends at or below `through`. */
+  trimDamage(through: Seq): void {
+    const isDamagedFrom = (first: Seq): boolean => [...this.#corrupt].some((at) => at >= first);
+    if (isDamagedFrom(required(this.#segments.at(-1), 'the last segment').firstSeq))
+      this.#segments.push({ firstSeq: seq(this.lastSeq + 1), bytes: 0 });
+    for (const next of this.#segments.slice(1))
+      if (next.firstSeq - 1 <= through && isDamagedFrom(seq(this.start.last.seq + 1))) this.#dropBefore(next);
+  }
+
+  #dropBefore(second: SimSegment): void {
+    this.start = this.positionAt(seq(second.firstSeq - 1));
+    this.entries = this.entries.filter((entry) => entry.seq >= second.firstSeq);
+    this.#segments.shift();
   }
 
   /**

@@ -12,7 +12,13 @@ import {
   type Entry,
   type JournalPosition,
 } from '../../../core/replication/index.ts';
-import { JournalError, type CutTail, type Journal, type CheckStep } from '../../../ports/index.ts';
+import {
+  JournalError,
+  type CutTail,
+  type Journal,
+  type CheckStep,
+  type TrimMode,
+} from '../../../ports/index.ts';
 import { DISK_FAILURES } from './failures.ts';
 import type { JournalContent } from './journal-content.ts';
 import { type SimDisk } from './sim-disk.ts';
@@ -147,9 +153,10 @@ export class SimJournal implements Journal {
     return this.#serialised(() => this.#disk.commit(this.#run, () => undefined));
   }
 
-  async trim(through: Seq, how?: 'everything'): Promise<void> {
+  async trim(through: Seq, how?: TrimMode): Promise<void> {
     if (this.#stopped !== null) throw this.#stopped;
     await this.#disk.delay(this.#run);
+    if (how === 'damaged') this.#content.trimDamage(through);
     this.#content.trim(through, how === 'everything' ? 0 : this.#disk.deps.journal.retain);
   }
 

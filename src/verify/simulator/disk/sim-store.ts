@@ -9,6 +9,7 @@ import {
   storeId,
   seq,
   type PairId,
+  type Seq,
   type StoreFormats,
   type StoreId,
 } from '../../../core/pair/index.ts';
@@ -82,11 +83,13 @@ export class SimStoreRoot implements StoreRoot {
     });
   }
 
-  /** As in `FileStore.open`: a damaged journal is set aside, and the store is incomplete from then on. */
+  /** As in `FileStore.open`: a journal is trimmed past its damage, or else set aside, and the store is incomplete. */
   async #giveUpDamaged(id: StoreId): Promise<void> {
     const content = this.#disk.contentOf(id);
     if (!content.journal.isDamaged) return;
     await this.#disk.commit(this.#run, () => {
+      content.journal.trimDamage(content.state.appliedSeq);
+      if (!content.journal.isDamaged) return;
       content.identity = { ...content.identity, isComplete: false };
       content.journal = new JournalContent(journalStart);
     });
@@ -170,6 +173,10 @@ class SimStore implements Store {
     await this.#disk.delay(this.#run);
     yield* this.state.check();
     yield* this.journal.check();
+  }
+
+  repairInPlace(through: Seq): Promise<void> {
+    return this.journal.trim(through, 'damaged');
   }
 
   async sizeOnDisk(): Promise<number> {

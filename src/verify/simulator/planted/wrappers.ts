@@ -58,6 +58,9 @@ export const stateWith = (inner: StateStore, checkpoint: StateStore['checkpoint'
   get readBytes() {
     return inner.readBytes;
   },
+  get usedBytes() {
+    return inner.usedBytes;
+  },
   get reusableBytes() {
     return inner.reusableBytes;
   },
@@ -98,6 +101,7 @@ export function rootWith(
       integrity: store.integrity,
       saveIntegrity: (record) => store.saveIntegrity(record),
       check: () => store.check(),
+      repairInPlace: (through) => store.repairInPlace(through),
       sizeOnDisk: () => store.sizeOnDisk(),
       reserveClaim: () => store.reserveClaim(),
       testWrite: () => store.testWrite(),
