@@ -5,7 +5,7 @@
 import { X509Certificate } from 'node:crypto';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import type { SecureContextOptions } from 'node:tls';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import * as z from 'zod';
 import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
 import { readFile, writeDurably } from '../io/side-process/index.ts';
@@ -34,10 +34,11 @@ export async function selfSignedCertificate({
   return { cert: issued.certificate, key: issued.key };
 }
 
-/** Returns null if there is none for these hosts, or if it expires soon. */
+/** Returns null if there is none for these hosts, or if it expires soon or is damaged. */
 async function readStored(file: string, hosts: readonly string[]): Promise<IssuedCertificate | null> {
   try {
     const found = schema.parse(JSON.parse(await readFile(file, 'utf8')));
+    createSecureContext({ cert: found.certificate, key: found.key });
     const expiresAt = Date.parse(new X509Certificate(found.certificate).validTo);
     return found.hosts.join() === hosts.join() && expiresAt - Date.now() > LEFT_MS_MIN ? found : null;
   } catch {

@@ -2,7 +2,7 @@
  * Knows which machines form the pair: the generation of this one, and the generation and address of the other.
  * Source: PROTOCOL.md §2 Replace.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { decodeText, errorCode, errorText } from '../../base/index.ts';
 import type { Generations } from '../../io/backchannel/index.ts';
@@ -18,17 +18,30 @@ export class Machines implements Generations {
   /** The backchannel reads it for each new connection. */
   readonly peerAddress: { host: string; port: number };
   readonly #peerFile: string;
+  readonly #peerCopy: string;
   #saved: Promise<unknown> = Promise.resolve();
 
   constructor({ peer, store }: Profile, profileFile: string) {
     this.peerAddress = { host: peer.host, port: peer.port };
     this.own = numberIn(generationFileOf(profileFile));
     this.#peerFile = join(store.path, 'other.generation');
+    this.#peerCopy = `${this.#peerFile}.copy`;
   }
 
-  /** Must be called when the store is open, and before the pair starts. */
+  /**
+   * Must be called when the store is open, and before the pair starts. The file has no checksum, so it has a copy, and the
+   * lower number counts: one that is too high would refuse the other server, and one that is too low is learnt again.
+   */
   load(): void {
-    this.peer = numberIn(this.#peerFile);
+    const files = [this.#peerFile, ...[this.#peerCopy].filter((file) => existsSync(file))];
+    const numbers = files.flatMap((file) => {
+      try {
+        return [numberIn(file)];
+      } catch {
+        return [];
+      }
+    });
+    this.peer = numbers.length === 0 ? 0 : Math.min(...numbers);
   }
 
   refused(): void {
@@ -44,7 +57,9 @@ export class Machines implements Generations {
   /** Takes effect immediately, and is durable when it fulfils. */
   refuseBelow(generation: number): Promise<void> {
     this.peer = generation;
-    const saved = this.#saved.then(() => writeDurably(this.#peerFile, `${generation}\n`));
+    const saved = this.#saved.then(async () => {
+      for (const file of [this.#peerFile, this.#peerCopy]) await writeDurably(file, `${generation}\n`);
+    });
     this.#saved = saved.catch(() => undefined);
     return saved;
   }
