@@ -51,7 +51,7 @@ export function portsOf({
   generation = 0,
   ...deps
 }: AdapterContext &
-  Pick<ServerPorts, 'channel' | 'listeners'> &
+  Pick<ServerPorts, 'channel' | 'listeners' | 'rpc'> &
   Readonly<{ pauses?: PauseMonitor; generation?: number }>): ServerPorts {
   const { store, timing, gateway } = profile;
   return {

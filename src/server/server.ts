@@ -169,6 +169,7 @@ class ServerProcess {
         random,
         log,
         channel: this.#channel,
+        rpc: this.#rpc,
         listeners,
         pauses,
         generation: this.#machines.own,

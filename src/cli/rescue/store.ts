@@ -50,7 +50,7 @@ export function addStoreCommand(program: Command): void {
   eitherServerCommand(
     store,
     'remove-outdated',
-    'remove an outdated store that leaves no space for a full synchronisation',
+    'remove an outdated or damaged store that leaves no space for a full synchronisation',
   )
     .argument('<server>', 'primary or secondary', parseServerName)
     .action(removeOutdated);
@@ -119,7 +119,7 @@ async function giveUp(flags: Flags): Promise<void> {
   const isAsked = isServing && whyNotGiveUp === null;
   if (isAsked)
     await requireConfirmation(
-      `${damaged.length === 0 ? 'This loses no message' : `This permanently removes ${lossesText(damaged)}, even if the other server still has a copy. To save that copy first, see "A damaged store" in docs/EMERGENCY.md`}. The other server then copies the active server's store.`,
+      `${damaged.length === 0 ? 'This loses no message' : `This permanently removes ${lossesText(damaged)}. If the other server is away or has a release before 0.7.0, it may still have a copy: see "A damaged store" in docs/EMERGENCY.md`}. The other server then copies the active server's store.`,
       'giving up the damaged data',
       { flag: '--yes', isConfirmed: flags.yes },
     );

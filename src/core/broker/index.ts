@@ -130,4 +130,5 @@ export { repeatIn, repeatNotice } from './operations/repeat-notice.ts';
 export { SortedMap } from './topics/sorted-map.ts';
 export type { DropOp } from './overflow-forecast.ts';
 export { ACCURACIES, type Accuracy } from './checkpoint/state-damage.ts';
-export { isMessageKey, type DamagedQueuesFound } from './damaged-queues.ts';
+export { isMessageKey, type DamagedNumbers, type DamagedQueuesFound } from './damaged-queues.ts';
+export type { MessageCopy } from './queues/damaged-messages.ts';

@@ -20,14 +20,18 @@ export const isGoodCopy = (lacks: readonly UnmetNeed[], has: readonly string[]):
 
 /**
  * Returns true if a follower must ask for a full synchronisation. If it can, it stays in sync with an active server
- * that is damaged too, or that could not continue alone.
+ * that is damaged too, or that could not continue alone, and until a copy can succeed (`mayCopy`).
  */
 export const needsRepair = (
   { isDamaged, canFollow }: StoreCondition,
+  mayCopy: boolean,
   activeLacks: readonly UnmetNeed[],
 ): boolean =>
   !canFollow ||
-  (isDamaged && !reportsDamage(activeLacks) && !activeLacks.some(({ need }) => NEEDED_ALONE.includes(need)));
+  (isDamaged &&
+    mayCopy &&
+    !reportsDamage(activeLacks) &&
+    !activeLacks.some(({ need }) => NEEDED_ALONE.includes(need)));
 
 /** Returns false only for an empty store. One that is not complete may have lost its journal and kept its state. */
 export const mayHaveMessages = ({ isComplete, stamp }: StoreView): boolean => !isComplete || stamp.seq > 0;

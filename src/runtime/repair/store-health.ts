@@ -11,20 +11,24 @@ const GIVE_UP = 'lockstep store give-up';
 const REMEDIES = {
   automatic: (other) => `wait: the pair checks the store of the ${other}, and repairs this one from it`,
   checking: () => 'wait until the whole store is checked',
+  awaitsCopy: () => 'this store is replaced as soon as a full synchronisation can succeed',
   peerAway: (other) =>
     `start the ${other}, from which this store is then repaired. If its store is lost, ${EMERGENCY}`,
   peerAwayOrGiveUp: (other) =>
     `start the ${other}, which may still have the damaged messages. To continue without them, run ${GIVE_UP}`,
   peerOutdated: (other) =>
-    `the ${other} can't catch up from this store, and may still have the damaged messages: ${EMERGENCY}. To continue without them, run ${GIVE_UP}`,
+    `the ${other} can't catch up from this store, and has not supplied the damaged messages: ${EMERGENCY}. To continue without them, run ${GIVE_UP}`,
   bothDamaged: () => `both stores are damaged, so neither is replaced: ${EMERGENCY}`,
   operator: () => `keep this store, and ${EMERGENCY}`,
 } as const satisfies Record<string, (other: ServerName) => string>;
 
 export type RepairOutlook = keyof typeof REMEDIES;
 
-export const wholeStore = ({ wholeAt }: IntegrityRecord): CheckResult =>
-  checkPassed(wholeAt === null ? 'not checked yet' : `found whole ${minuteText(wholeAt)}`);
+/** For a store that needs nothing from the other one. */
+export function wholeStore({ wholeAt, damage }: IntegrityRecord): CheckResult {
+  if (damage.length > 0) return checkPassed('repairing a file in place');
+  return checkPassed(wholeAt === null ? 'not checked yet' : `found whole ${minuteText(wholeAt)}`);
+}
 
 export function damageText({ damage: [first, ...more] }: IntegrityRecord): string {
   return `${first?.why ?? 'the size of a queue is wrong'}${more.length === 0 ? '' : `, and ${more.length} more`}`;
@@ -47,6 +51,6 @@ export const blockedCopy = (me: ServerName, { why, needs, isStoreInTheWay }: Cop
   value: 'failed',
   why,
   remedy: isStoreInTheWay
-    ? `remove the outdated store with lockstep store remove-outdated ${me}, or free space on the machine of the ${me}`
+    ? `free space on the machine of the ${me}, or remove its store with lockstep store remove-outdated ${me}`
     : `${needs === null ? 'check the disk' : 'free space'} on the machine of the ${me}. It then retries automatically`,
 });

@@ -1,10 +1,11 @@
 /**
  * Reports damage in this server's store as a need that is not met. The follower then asks for a full synchronisation,
- * and the active server yields first. If there is no good copy, this gives up the damaged messages.
+ * and the active server yields first. If neither store is whole, this fetches the damaged messages from the other one,
+ * and gives up the rest.
  * Source: PROTOCOL.md §2 Repair.
  */
-import { turnsOf, type Cancel, type Clock, type Log, type ServerName } from '../../base/index.ts';
-import { isMessageKey, type DamagedQueuesFound } from '../../core/broker/index.ts';
+import { errorText, turnsOf, type Cancel, type Clock, type Log, type ServerName } from '../../base/index.ts';
+import { isMessageKey, type DamagedNumbers, type DamagedQueuesFound } from '../../core/broker/index.ts';
 import { checkPassed, mayHaveMessages, reportsDamage, serves } from '../../core/pair/index.ts';
 import { lossesText, type DamageLoss } from '../../core/verdict/index.ts';
 import { withTimeout } from '../../ports/index.ts';
@@ -13,11 +14,15 @@ import type { PairDriver } from '../pair/index.ts';
 import { StoreCheck, type Replication } from '../replication/index.ts';
 import type { StoreCheckOptions } from '../replication/options.ts';
 import { DamageLosses } from './damage-losses.ts';
+import { InPlaceRepair } from './in-place-repair.ts';
+import { PeerCopies, type CopiesRpc } from './peer-copies.ts';
 import { blockedCopy, damagedStore, damageText, wholeStore, type RepairOutlook } from './store-health.ts';
 
 const TICK_MS = 1_000;
 const RETRY_MS = 30_000;
 const COMMAND_MS_MAX = 30_000;
+
+const REPAIRS_ITSELF = 'the pair is repairing this store without a loss. Wait for that';
 
 export type StoreEvent = Readonly<{ what: 'damaged' | 'repaired' | 'given up'; why: string }>;
 
@@ -26,6 +31,8 @@ export type StoreRepairDeps = Readonly<{
   pair: PairDriver;
   replication: Replication;
   metadata: ReplicatedMetadata;
+  /** Absent if there is no other server to ask. */
+  rpc: CopiesRpc | undefined;
   options: StoreCheckOptions;
   clock: Clock;
   log: Log;
@@ -36,10 +43,14 @@ export class StoreRepair {
   readonly check: StoreCheck;
   readonly losses: DamageLosses;
   readonly #deps: StoreRepairDeps;
+  readonly #inPlace: InPlaceRepair;
+  readonly #copies: PeerCopies | null;
+  /** The store of the last tick. A new one is checked at once. */
+  #storeId: string;
   /** The store whose damage was reported last, until that is resolved. `isChecked`: a check has run since. */
   #reported: { storeId: string; isChecked: boolean } | null = null;
-  /** The result of the last search for damaged messages, and the keys that were unreadable then. */
-  #found: Readonly<{ keys: string; queues: readonly DamageLoss[] }> | null = null;
+  /** The result of the last search for damaged messages, and `#searchTerms` at that time. */
+  #found: Readonly<{ terms: string; queues: readonly DamageLoss[] }> | null = null;
   /** A search, or the giving up of what it has found, is in progress. */
   #isBusy = false;
   /** The keys that were last given up automatically. If they stay, another attempt would not help. */
@@ -56,8 +67,14 @@ export class StoreRepair {
       ...deps,
       replica,
       isUrgent: () => this.#askedAt !== null,
-      onEnded: () => this.#tickAfter(0),
+      onEnded: () => {
+        if (this.check.isComplete && !replica.integrity.isDamaged) deps.replication.attempts.foundWhole();
+        this.#tickAfter(0);
+      },
     });
+    this.#inPlace = new InPlaceRepair({ ...deps, check: this.check, onProgress: () => this.#tickAfter(0) });
+    this.#copies = deps.rpc === undefined ? null : new PeerCopies(replica, deps.rpc);
+    this.#storeId = replica.store.identity.storeId;
     replica.integrity.onFound = () => this.#tickAfter(0);
     this.#tickAfter(0);
   }
@@ -65,18 +82,17 @@ export class StoreRepair {
   /** The messages that `giveUp` would lose; null while they are being looked for. */
   get damaged(): readonly DamageLoss[] | null {
     if (!this.#integrity.isDamaged || !this.#deps.pair.takesClients) return [];
-    return this.#isBusy || this.#found?.keys !== this.#unreadableKeys ? null : this.#found.queues;
+    return this.#isBusy || this.#found?.terms !== this.#searchTerms ? null : this.#found.queues;
   }
 
   /** Returns null if an operator may give up the damaged messages now. */
   whyNotGiveUp(): string | null {
+    if (!this.#integrity.isDamaged && this.#integrity.hasDamageOutsideState) return REPAIRS_ITSELF;
     if (!this.#integrity.isDamaged) return "the active server's store has no known damage";
     if (this.damaged === null) return 'the store is still being checked. Try again when that is done';
     if (!this.#hasOnlyLostMessages)
       return 'the damage is not only in queued messages, and nothing else is ever skipped. See "A damaged store" in docs/EMERGENCY.md';
-    return this.#outlook() === 'automatic'
-      ? 'the pair is repairing this store without a loss. Wait for that'
-      : null;
+    return this.#outlook() === 'automatic' ? REPAIRS_ITSELF : null;
   }
 
   /** Removes the damaged messages, and makes the other server copy this store. Returns null if that was not committed in time. */
@@ -104,7 +120,7 @@ export class StoreRepair {
       if ((await withTimeout(clock, COMMAND_MS_MAX, committed)) === undefined) return null;
       await replication.checkpoint();
       this.#integrity.readAgain();
-      if (!this.#integrity.isDamaged) this.#reported = null;
+      if (!this.#integrity.isDamaged && lost.length > 0) this.#reported = null;
       this.check.start();
       return lost;
     });
@@ -117,7 +133,7 @@ export class StoreRepair {
       replication: { attempts },
     } = this.#deps;
     // The follower makes sure of this, because the record that this server has read may be old.
-    if (serves(pair.state) || pair.state === 'PASSIVE')
+    if (serves(pair.state) || (pair.state === 'PASSIVE' && !this.#integrity.isDamaged))
       return 'the record names this store, so it is not outdated';
     if (!pair.peerServes) return 'the other server is not connected and active. Start it first';
     if (this.#isPeerDamaged) return "the other server's store is damaged, so this one may still be needed";
@@ -164,11 +180,13 @@ export class StoreRepair {
     const { me, pair, replication } = this.#deps;
     const integrity = this.#integrity;
     const { obstacle } = replication.attempts;
+    if (!integrity.isUsable && pair.takesClients) replication.diverged();
     this.#reportChange();
     if (integrity.isDamaged && !this.#isBusy) integrity.readAgain();
     if (integrity.isDamaged && pair.takesClients) this.#examine();
     const { isDamaged, record } = integrity;
     pair.health.isFoundWhole = this.#verifyForPeer();
+    this.#inPlace.advance();
     const isKept = this.#isPeerDamaged
       ? record.isKept ||
         isDamaged ||
@@ -193,18 +211,22 @@ export class StoreRepair {
     const now = this.#deps.clock.now();
     if (
       this.#askedAt === null ||
-      (this.check.report?.result === 'interrupted' && now - this.#askedAt >= RETRY_MS)
+      (this.check.report?.result !== null && !this.check.isComplete && now - this.#askedAt >= RETRY_MS)
     ) {
       this.#askedAt = now;
       this.check.start();
     }
-    return this.check.report?.result === 'whole';
+    // A repair in place starts further checks.
+    return this.check.isComplete || this.#deps.pair.health.isFoundWhole;
   }
 
   #reportChange(): void {
     const { replication, log } = this.#deps;
-    const { isDamaged, record } = this.#integrity;
+    const { record } = this.#integrity;
+    const isDamaged = this.#integrity.isDamaged || this.#integrity.hasDamageOutsideState;
     const { storeId } = replication.replica.store.identity;
+    if (storeId !== this.#storeId) this.check.start();
+    this.#storeId = storeId;
     const reported = this.#reported;
     if (reported !== null && (!isDamaged || reported.storeId !== storeId)) {
       const why =
@@ -214,7 +236,7 @@ export class StoreRepair {
       this.#reported = this.#found = null;
       log.write({ level: 'warn', code: 'LS_STORE_REPAIRED', text: `The store is repaired: ${why}` });
       this.onEvent?.({ what: 'repaired', why });
-      this.check.start();
+      if (reported.storeId === storeId && this.check.report?.result !== 'whole') this.check.start();
     } else if (reported === null && isDamaged) {
       this.#reported = { storeId, isChecked: false };
       log.write({
@@ -242,7 +264,7 @@ export class StoreRepair {
     if (damaged === null) return void this.#withDamaged(() => replication.checkpoint());
     if (this.#integrity.unreadable.length === 0 || !this.#hasOnlyLostMessages) return;
     const waiting = replication.leader?.sender?.blockedFor ?? null;
-    const losesNothing = damaged.length === 0 && (waiting !== null || pair.state === 'STANDALONE');
+    const losesNothing = damaged.length === 0 && (this.#mayAskPeer || pair.state === 'STANDALONE');
     if (
       (losesNothing || (waiting !== null && !mayHaveMessages(waiting))) &&
       this.#givenUp !== this.#unreadableKeys
@@ -254,18 +276,24 @@ export class StoreRepair {
 
   async #withDamaged<T>(use: (found: DamagedQueuesFound) => Promise<T>): Promise<T | null> {
     const { replication, clock } = this.#deps;
+    const find = () => turnsOf(clock).run(replication.replica.broker.damagedQueues.find());
     this.#isBusy = true;
     try {
-      const found = await turnsOf(clock).run(replication.replica.broker.damagedQueues.find());
+      const mayAsk = this.#mayAskPeer;
+      let found = await find();
+      if (mayAsk && found.wanted.length > 0) {
+        if (!(await this.#fetchCopies(found.wanted))) return (this.#found = null);
+        found = await find();
+      }
       this.#found = {
-        keys: this.#unreadableKeys,
+        terms: this.#termsOf(mayAsk),
         queues: found.queues.filter(({ messages }) => messages > 0),
       };
       return await use(found);
     } catch (failure) {
       // The structure is damaged too, or the store was closed.
       this.#integrity.reportError(failure);
-      this.#found = { keys: this.#unreadableKeys, queues: [] };
+      this.#found = { terms: this.#searchTerms, queues: [] };
       return null;
     } finally {
       this.#isBusy = false;
@@ -273,11 +301,42 @@ export class StoreRepair {
     }
   }
 
+  /** Returns false, after a pause, if the other server has not answered. */
+  async #fetchCopies(wanted: readonly DamagedNumbers[]): Promise<boolean> {
+    const { clock, log } = this.#deps;
+    try {
+      for (const some of wanted) await this.#copies?.fetch(some);
+      return true;
+    } catch (failure) {
+      log.write({
+        level: 'debug',
+        text: `The other server has not sent the damaged messages: ${errorText(failure)}`,
+      });
+      await new Promise<void>((resolve) => clock.after(TICK_MS, resolve));
+      return false;
+    }
+  }
+
+  /** True if the other server is connected, but can't simply take over and repair this store. */
+  get #mayAskPeer(): boolean {
+    return this.#isPeerDamaged || (this.#deps.replication.leader?.sender?.blockedFor ?? null) !== null;
+  }
+
+  /** What the result of a search depends on. */
+  get #searchTerms(): string {
+    return this.#termsOf(this.#mayAskPeer);
+  }
+
+  #termsOf(isPeerAsked: boolean): string {
+    return `${isPeerAsked} ${this.#unreadableKeys}`;
+  }
+
   #outlook(): RepairOutlook {
     const { pair, replication } = this.#deps;
     if (this.#isPeerDamaged) return 'bothDamaged';
     const isAway = pair.peerState === 'DEAD' || pair.peerState === 'STOPPED';
     if (isAway) return this.#hasOnlyLostMessages && this.damaged?.length ? 'peerAwayOrGiveUp' : 'peerAway';
+    if (pair.peerServes && replication.attempts.obstacle !== null) return 'awaitsCopy';
     if (!serves(pair.state))
       return pair.peerServes || replication.replica.view().isComplete ? 'automatic' : 'operator';
     const waiting = replication.leader?.sender?.blockedFor ?? null;

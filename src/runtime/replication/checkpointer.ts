@@ -4,7 +4,7 @@
  * Queued messages stay in memory until a checkpoint has stored them. If too much arrives during a checkpoint,
  * publishers wait. Source: PROTOCOL.md §1 (state), §5 (trimming).
  */
-import { turnsOf, type Clock } from '../../base/index.ts';
+import { DamageError, turnsOf, type Clock } from '../../base/index.ts';
 import { Deadline } from './deadline.ts';
 import type { Replica } from './replica.ts';
 
@@ -174,6 +174,8 @@ export class Checkpointer {
     this.#bytes = 0;
     this.#readAt = store.state.readBytes;
     try {
+      // Collecting the changes reads from the store.
+      if (!integrity.isUsable) return;
       const saving = integrity.saveAccuracy();
       if (saving !== null) await saving;
       await store.state.checkpoint(changes, at);
@@ -184,8 +186,11 @@ export class Checkpointer {
     } catch (failure) {
       // This checkpoint has consumed its changes, so later ones would miss them. The stored state and the journal
       // together are still complete.
+      if (failure instanceof DamageError) return this.#replica.giveUpState(failure);
       this.#hasFailed = true;
       this.#replica.fail(failure);
+    } finally {
+      this.#inProgressBytes = 0;
     }
   }
 }

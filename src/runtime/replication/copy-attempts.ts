@@ -1,6 +1,7 @@
 /**
  * Keeps a follower from repeating a full synchronisation that can't succeed: it compares the sizes first, pauses longer
- * after each failure, and names the obstacle. Source: PROTOCOL.md §5.
+ * after each failure, and names the obstacle. A damaged store that can still follow stays in the record meanwhile.
+ * Source: PROTOCOL.md §2 Repair, §5.
  */
 import { bytesText, type Clock } from '../../base/index.ts';
 import { mayHaveMessages } from '../../core/pair/index.ts';
@@ -14,11 +15,24 @@ const SPARE = { fraction: 0.1, bytesMax: 256 * 1024 * 1024 };
 /** `needs`: the free space for another attempt, if that is the obstacle. `isStoreInTheWay`: its space would be enough. */
 export type CopyObstacle = Readonly<{ why: string; needs: number | null; isStoreInTheWay: boolean }>;
 
+export const failedCopy = (why: string): CopyObstacle => ({ why, needs: null, isStoreInTheWay: false });
+
+/**
+ * The last full synchronisation. `repairFailed`: this store had asked for it, and can do without. `unchecked`: it is
+ * installed, and no check has ended since.
+ */
+type LastCopy = 'none' | 'failed' | 'repairFailed' | 'unchecked';
+
 export class CopyAttempts {
   /** Why the last attempt failed; null if there was none since this store was last in sync. */
   obstacle: CopyObstacle | null = null;
   readonly #replica: Replica;
   readonly #clock: Clock;
+  #last: LastCopy = 'none';
+  /** Whether a copy would fit beside the damaged store; null until that is known. */
+  #fits: boolean | null = null;
+  /** The size of the last snapshot that did not fit. */
+  #refusedBytes = 0;
   #failures = 0;
   #retryAt = 0;
   #onRemoval: ((whyNot: string | null) => void) | null = null;
@@ -28,8 +42,32 @@ export class CopyAttempts {
     this.#clock = clock;
   }
 
-  /** Resolves when the next attempt is due. That is sooner if its obstacle is gone. */
+  /** True if a damaged store should leave the record now, to be replaced. */
+  get mayRepair(): boolean {
+    return this.#onRemoval !== null || (this.#fits === true && this.#clock.now() >= this.#retryAt);
+  }
+
+  /** Updates `mayRepair` and `obstacle`. Call this regularly, and when damage is found, but not during a copy. */
+  async review(): Promise<void> {
+    const { integrity, store } = this.#replica;
+    if (!integrity.isDamaged) {
+      this.#fits = null;
+      if (this.#last !== 'failed') this.obstacle = null;
+      return;
+    }
+    if (this.#last === 'unchecked')
+      this.failed(failedCopy("the last copy of the other server's store was damaged too"), true);
+    if (!integrity.canFollow || this.#last === 'failed') return void (this.#fits = true);
+    // Both stores have the same content, so this one shows the size of the copy.
+    const lack = await this.#lackOfSpace(Math.max(store.state.usedBytes, this.#refusedBytes));
+    if (store !== this.#replica.store) return;
+    this.#fits = lack === null;
+    if (lack !== null || this.#last === 'none') this.obstacle = lack;
+  }
+
+  /** Resolves when this store may join. It waits for the next attempt, unless it can follow without a copy. */
   async due(isStopped: () => boolean): Promise<void> {
+    if (this.#last !== 'failed' && this.#replica.integrity.canFollow) return;
     while (this.#clock.now() < this.#retryAt && this.#onRemoval === null && !isStopped()) {
       const needs = this.obstacle?.needs ?? null;
       if (needs !== null && ((await this.#replica.store.diskSpace())?.free ?? 0) >= needs) return;
@@ -37,8 +75,14 @@ export class CopyAttempts {
     }
   }
 
-  /** Returns null if a snapshot of this size fits beside the present store. */
-  async lackOfSpace(bytes: number): Promise<CopyObstacle | null> {
+  /** Returns null if the announced snapshot fits beside the present store. */
+  async obstacleTo(bytes: number): Promise<CopyObstacle | null> {
+    const lack = await this.#lackOfSpace(bytes);
+    this.#refusedBytes = lack === null ? 0 : bytes;
+    return lack;
+  }
+
+  async #lackOfSpace(bytes: number): Promise<CopyObstacle | null> {
     const { store } = this.#replica;
     const needs = Math.ceil(bytes + Math.min(bytes * SPARE.fraction, SPARE.bytesMax));
     const disk = await store.diskSpace();
@@ -46,7 +90,7 @@ export class CopyAttempts {
     const own = await store.sizeOnDisk();
     const isStoreInTheWay = disk.free + own >= needs && mayHaveMessages(this.#replica.view());
     const where = isStoreInTheWay
-      ? `beside the outdated store ${disk.place} (${bytesText(own)})`
+      ? `beside the ${this.#replica.integrity.isDamaged ? 'damaged' : 'outdated'} store ${disk.place} (${bytesText(own)})`
       : `at ${disk.place}`;
     return {
       why: `a full synchronisation needs ${bytesText(needs)}, and only ${bytesText(disk.free)} are free ${where}`,
@@ -55,14 +99,34 @@ export class CopyAttempts {
     };
   }
 
-  failed(obstacle: CopyObstacle): void {
+  /** `isRepair`: this store has asked for the copy. */
+  failed(obstacle: CopyObstacle, isRepair: boolean): void {
+    this.#last = isRepair ? 'repairFailed' : 'failed';
     this.obstacle = obstacle;
     this.#retryAt = this.#clock.now() + Math.min(PAUSE_MS.first * 2 ** this.#failures++, PAUSE_MS.most);
   }
 
-  succeeded(): void {
+  /** A full synchronisation has replaced the store. */
+  installed(): void {
+    this.obstacle = this.#fits = null;
+    this.#last = 'unchecked';
+    this.#retryAt = 0;
+  }
+
+  /** The store has caught up from the journal. */
+  followed(): void {
+    if (this.#last !== 'failed') return;
+    this.#last = 'repairFailed';
+    if (this.#replica.integrity.isDamaged) return;
     this.obstacle = null;
-    this.#failures = this.#retryAt = 0;
+    this.foundWhole();
+  }
+
+  /** A check has found the store whole, so the pauses begin again. */
+  foundWhole(): void {
+    if (this.#last === 'failed') return;
+    this.#last = 'none';
+    this.#failures = this.#retryAt = this.#refusedBytes = 0;
   }
 
   /** Lets the next attempt remove the present store first. Null withdraws the request. */

@@ -22,7 +22,7 @@ import {
 } from '../../core/pair/index.ts';
 import { readEntries, journalStart, type Entry } from '../../core/replication/index.ts';
 import type { Store } from '../../ports/index.ts';
-import type { CopyAttempts, CopyObstacle } from './copy-attempts.ts';
+import { failedCopy, type CopyAttempts } from './copy-attempts.ts';
 import type { PartialCopy } from './partial-copy.ts';
 import type { Replica } from './replica.ts';
 import { SyncProgressLogger } from './sync-progress.ts';
@@ -96,8 +96,10 @@ export class Follower {
   }
 
   /** Ends the session if a join would now ask for something else (rule Repair). */
-  reviewRepair(): void {
-    if (this.#isStopped || this.#isInstalling || this.#isRepairing !== !this.#deps.needsRepair()) return;
+  async reviewRepair(): Promise<void> {
+    const isJoined = (): boolean => !this.#isStopped && !this.#isInstalling && this.#isRepairing !== null;
+    if (isJoined() && this.#deps.replica.integrity.canFollow) await this.#deps.attempts.review();
+    if (!isJoined() || this.#isRepairing === this.#deps.needsRepair()) return;
     this.#fail(
       this.#isRepairing
         ? "the active server can't repair this store now"
@@ -183,25 +185,21 @@ export class Follower {
       try {
         await work();
       } catch (failure) {
-        if (!this.#isInstalling) this.#deps.replica.integrity.reportError(failure);
+        const { integrity } = this.#deps.replica;
+        // No trim helps if a join needs the damaged entries.
+        if (!this.#isInstalling && integrity.reportError(failure)?.isOutsideState)
+          integrity.giveUpStore({ key: null, why: 'the end of its journal is corrupt' });
         this.#fail(failure instanceof Error ? failure.message : String(failure));
       }
     });
   }
 
-  #fail(
-    why: string,
-    obstacle: CopyObstacle = {
-      why: `a full synchronisation failed: ${why}`,
-      needs: null,
-      isStoreInTheWay: false,
-    },
-  ): void {
+  #fail(why: string, obstacle = failedCopy(`a full synchronisation failed: ${why}`)): void {
     this.#hasFailed = true;
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#progress?.end(why);
-    if (this.#isInstalling) this.#deps.attempts.failed(obstacle);
+    if (this.#isInstalling) this.#deps.attempts.failed(obstacle, this.#isRepairing === true);
     this.#deps.emit({ type: 'joinFailed', why });
   }
 
@@ -209,6 +207,7 @@ export class Follower {
 
   async #join(): Promise<void> {
     const { replica, send, adoptFormats, log, attempts, needsRepair } = this.#deps;
+    if (replica.integrity.isDamaged) await attempts.review();
     if (attempts.obstacle !== null) await attempts.due(() => this.#isStopped);
     await replica.quiesce();
     await adoptFormats();
@@ -252,6 +251,7 @@ export class Follower {
     await replica.applied();
     await replica.joinPair(this.#record.pairId);
     await cutTail(this.#deps, seq(common), this.#record);
+    this.#deps.attempts.followed();
     this.#aligned();
     this.#progress = new SyncProgressLogger(
       { kind: 'delta', side: 'gets', entries: 0, bytes: 0 },
@@ -291,7 +291,7 @@ export class Follower {
       keep = await this.#removeStore(keep);
       onRemoval(keep);
     }
-    const obstacle = await attempts.lackOfSpace(bytes);
+    const obstacle = await attempts.obstacleTo(bytes);
     if (obstacle !== null) return this.#fail(obstacle.why, obstacle);
     attempts.obstacle = null;
     if (replica.integrity.record.isKept)
@@ -335,9 +335,17 @@ export class Follower {
     const { store, keep } = partial.snapshot;
     const at = store.journal.last.seq;
     await store.state.finishInstall(at);
+    // The present store stays until the disk has shown that it holds the copy.
+    for await (const {
+      damage: [found],
+    } of store.state.check()) {
+      if (found !== undefined) throw new Error(`the copy is damaged on this disk (${found.why})`);
+      if (this.#isStopped) return;
+    }
     if (this.#isStopped) return;
     partial.snapshot = null;
     await adopt(store, keep);
+    this.#deps.attempts.installed();
     this.#aligned();
     send({ type: 'durable', session: this.#session, seq: at });
   }
@@ -392,7 +400,6 @@ export class Follower {
   #aligned(): void {
     this.#isAligned = true;
     this.#isRepairing = this.#isInstalling = false;
-    this.#deps.attempts.succeeded();
     this.#apply();
   }
 

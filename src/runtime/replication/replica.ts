@@ -246,7 +246,7 @@ export class Replica {
   applied(): Promise<void> {
     if (this.#appliedSeq >= this.#committedSeq) return Promise.resolve();
     this.#applying ??= this.#replayJournal()
-      .catch((failure: unknown) => this.#stopApplying(failure))
+      .catch((failure: unknown) => this.giveUpState(failure))
       .catch((failure: unknown) => this.fail(failure))
       .finally(() => {
         this.#applying = null;
@@ -296,7 +296,7 @@ export class Replica {
     try {
       outcomes = entry.kind === 'batch' ? this.broker.apply(entry.body, entry.seq) : [];
     } catch (failure) {
-      return this.#stopApplying(failure);
+      return this.giveUpState(failure);
     }
     this.#appliedSeq = entry.seq;
     this.cache.applied(entry.seq);
@@ -304,8 +304,11 @@ export class Replica {
     this.#events.applied(entry, outcomes);
   }
 
-  /** After damage, the state may have half of an entry, so it is not used any more. Throws any other failure again. */
-  #stopApplying(failure: unknown): void {
+  /**
+   * After damage, the state may have half of an entry, or the store half of a checkpoint. So it is not used any more.
+   * Throws any other failure again.
+   */
+  giveUpState(failure: unknown): void {
     const damage = this.integrity.reportError(failure);
     if (damage === null) throw failure;
     this.broker.damage.isApplying = false;
@@ -316,15 +319,26 @@ export class Replica {
 
   /**
    * Cuts all entries after `common`, none of which may have been applied (rule Tail). The cut is durable when the
-   * promise resolves.
+   * promise resolves. Rejects if they are damaged.
    */
   async cut(common: Seq, note?: string): Promise<CutTail | null> {
     assert(common >= this.#appliedSeq, `a cut at ${common} below what is applied (${this.#appliedSeq})`);
-    const tail = await this.#orNever(this.#store.journal.cut(common, note));
+    const tail = await this.#store.journal.cut(common, note).catch((failure: unknown) => {
+      if (this.integrity.reportError(failure) !== null) throw failure;
+      this.fail(failure);
+      return never();
+    });
     this.#durable = this.#store.journal.last;
     this.#lastSeq = this.#durable.seq;
     this.cache.clear();
     return tail;
+  }
+
+  /** As `Store.repairInPlace`. The store may be replaced or closed meanwhile. */
+  repairInPlace(store: Store, through: Seq): Promise<void> {
+    return store.repairInPlace(this.trimmable(through)).catch((failure: unknown) => {
+      if (this.integrity.isFor(store)) this.fail(failure);
+    });
   }
 
   /** Creates the store into which a full synchronisation is installed. */

@@ -221,7 +221,7 @@ export class Replication {
 
   /** Call this when the damage of either store may have changed. */
   reviewRepair(): void {
-    this.#follower?.reviewRepair();
+    void this.#follower?.reviewRepair();
   }
 
   /** Brings the state on disk up to date. */
@@ -350,7 +350,8 @@ export class Replication {
           adoptFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
           partial: this.#partial,
           attempts: this.attempts,
-          needsRepair: () => needsRepair(replica.integrity, hooks.peerLacks?.() ?? []),
+          needsRepair: () =>
+            needsRepair(replica.integrity, this.attempts.mayRepair, hooks.peerLacks?.() ?? []),
           waitForCapacity: () =>
             this.#checkpointer.isBehind() || this.#lowDisk?.mayDelay === true
               ? this.#checkpointer.waitForCapacity().then(() => this.#lowDisk?.waitForPeerNotice())

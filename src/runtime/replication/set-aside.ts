@@ -105,8 +105,7 @@ export async function keepOnlyTail({ replica }: Deps, reason: string): Promise<b
 }
 
 /** A cut reads the journal, and must not fail. */
-const canCut = ({ integrity }: Replica): boolean =>
-  !integrity.record.damage.some(({ isOutsideState }) => isOutsideState);
+const canCut = ({ integrity }: Replica): boolean => !integrity.hasDamageOutsideState;
 
 export const CHECKSUMS_DIFFER = 'the checksums at the common point differ';
 

@@ -1,5 +1,6 @@
 /** Checks the whole store in the background: regularly, and on request. Source: PROTOCOL.md §2 Repair. */
 import { bytesText, errorText, type Cancel, type Clock, type Log } from '../../base/index.ts';
+import type { CheckStep } from '../../ports/index.ts';
 import type { StoreCheckOptions } from './options.ts';
 import type { Replica } from './replica.ts';
 
@@ -8,6 +9,9 @@ const PAUSE_MS = 300_000;
 const POLL_MS = 60_000;
 /** A check is this many times slower while clients are sending or acknowledging. */
 const TRAFFIC_DIVISOR = 4;
+
+/** Counting the messages of queues takes about 2 ms for this many bytes. Each page or queue costs at least the minimum. */
+const COUNT_BYTES = { step: 256 * 1024, min: 1024 };
 
 export const CHECK_RESULTS = ['whole', 'damaged', 'interrupted'] as const;
 
@@ -32,6 +36,8 @@ type StoreCheckDeps = Readonly<{
 export class StoreCheck {
   /** The first damage of the last check that found any. A repair may follow, and start another check. */
   lastDamage: Readonly<{ number: number; why: string }> | null = null;
+  /** The last check has read all that it could. One that was interrupted may have found damage too. */
+  isComplete = false;
   readonly #deps: StoreCheckDeps;
   #report: CheckReport | null = null;
   #endedAt: number;
@@ -54,6 +60,7 @@ export class StoreCheck {
   start(): number {
     const number = (this.#report?.number ?? 0) + 1;
     this.#cancelTimer();
+    this.isComplete = false;
     this.#report = { number, bytes: 0, result: null, why: '' };
     if (!this.#isStopped) void this.#run(this.#report);
     return number;
@@ -88,7 +95,7 @@ export class StoreCheck {
     let [bytes, why, failure] = [0, '', ''];
     try {
       let [dueAt, appliedSeq] = [clock.now(), replica.appliedSeq];
-      for await (const step of store.check()) {
+      for await (const step of stepsOf(replica)) {
         if (!isCurrent() || store !== replica.store) break;
         for (const damage of step.damage) {
           gone = gone.filter((one) => one.why !== damage.why);
@@ -103,7 +110,8 @@ export class StoreCheck {
           Math.max(clock.now(), dueAt + (1_000 * step.bytes) / rate),
           replica.appliedSeq,
         ];
-        await new Promise<void>((resolve) => (this.#cancelTimer = clock.after(dueAt - clock.now(), resolve)));
+        await this.#pause(dueAt - clock.now());
+        if (!isCurrent() || store !== replica.store) break;
       }
     } catch (error) {
       failure = errorText(error);
@@ -112,7 +120,9 @@ export class StoreCheck {
     const isReplaced = store !== replica.store;
     if (failure === '' && !isReplaced) integrity.checked(gone, clock.wall());
     else if (why === '' && isReplaced) return void this.start();
+    this.isComplete = failure === '' && !isReplaced;
     why ||= integrity.record.damage[0]?.why ?? '';
+    if (why !== '') this.lastDamage = { number, why };
     const result = why !== '' ? 'damaged' : failure !== '' ? 'interrupted' : 'whole';
     if (result === 'whole')
       log.write({ level: 'debug', text: `The store was checked and is whole (${bytesText(bytes)} read)` });
@@ -126,5 +136,34 @@ export class StoreCheck {
     this.#endedAt = clock.now();
     this.#poll();
     onEnded();
+  }
+
+  /** Also resolves if it is cancelled, so that the check releases what it holds. */
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#deps.clock.after(ms, resolve);
+      this.#cancelTimer = () => {
+        cancel();
+        resolve();
+      };
+    });
+  }
+}
+
+/** Checks the files. If the state is whole there, it can be read safely, and each queue is compared with its count. */
+async function* stepsOf({ store, broker, integrity }: Replica): AsyncGenerator<CheckStep> {
+  let isWhole = true;
+  for await (const step of store.check()) {
+    isWhole &&= step.damage.every(({ isOutsideState }) => isOutsideState);
+    yield step;
+  }
+  if (!isWhole || !integrity.isUsable) return;
+  let bytes = 0;
+  for (const found of broker.damagedQueues.check()) {
+    if (typeof found !== 'number') yield { bytes: 0, damage: [found] };
+    else if ((bytes += Math.max(found, COUNT_BYTES.min)) >= COUNT_BYTES.step) {
+      yield { bytes, damage: [] };
+      bytes = 0;
+    }
   }
 }

@@ -41,8 +41,15 @@ export class StoreIntegrity {
       this.giveUpStore(damageIn(error));
     }
     this.#broker.damage.accuracy = record.accuracy;
-    this.#broker.damage.onFound = (damage) => this.report(damage);
+    // The broker can't tell which of its data a damaged structure hides.
+    this.#broker.damage.onFound = (damage) =>
+      damage.key === null ? this.giveUpStore(damage) : this.report(damage);
     this.readAgain();
+  }
+
+  /** Returns false once this store is about to be closed. */
+  isFor(store: Store): boolean {
+    return store === this.#store;
   }
 
   get record(): IntegrityRecord {
@@ -54,8 +61,17 @@ export class StoreIntegrity {
     return this.#isUsable;
   }
 
+  /** True if only the other store can repair this one. */
   get isDamaged(): boolean {
-    return this.#record.damage.length > 0 || this.#broker.damage.accuracy === 'estimated';
+    const isComplete = this.#isUsable && this.#store?.identity.isComplete !== false;
+    return (
+      this.#record.damage.some(({ isOutsideState }) => !isOutsideState || !isComplete) ||
+      this.#broker.damage.accuracy === 'estimated'
+    );
+  }
+
+  get hasDamageOutsideState(): boolean {
+    return this.#record.damage.some(({ isOutsideState }) => isOutsideState);
   }
 
   /** True if the same entries give the same state here as in a whole store. */
@@ -100,10 +116,11 @@ export class StoreIntegrity {
     this.onFound?.();
   }
 
-  /** The state can't be loaded, or an entry can't be applied to it. This lasts until the next start. */
+  /** The state can't be loaded, changed or written. This lasts until the next start. */
   giveUpStore(damage: Damage): void {
     this.#isUsable = false;
     this.report(damage);
+    this.onFound?.();
   }
 
   /** A check is complete. `gone`: what was known before it, and was not found again. */

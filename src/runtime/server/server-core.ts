@@ -72,7 +72,7 @@ import {
   type QueuePatterns,
   type DurableSubscriptionOptions,
 } from '../queues/index.ts';
-import { StoreRepair } from '../repair/index.ts';
+import { StoreRepair, type CopiesRpc } from '../repair/index.ts';
 import {
   Replication,
   type ReplicationDeps,
@@ -94,6 +94,7 @@ export type ServerPorts = Readonly<{
   channel: Channel;
   listeners: readonly Listener[];
   clientNetwork: ClientNetwork;
+  rpc?: CopiesRpc;
   /** Gets the time that each append to the journal has taken. */
   appended?: (ms: number) => void;
 }>;
@@ -456,6 +457,7 @@ export class ServerCore {
       log,
       pair: this.pair,
       metadata: this.metadata,
+      rpc: ports.rpc,
       options: settings.storeCheck,
     });
   }

@@ -1,6 +1,11 @@
 /** Damage in the stores of a simulated pair, with and without a good copy. Source: PROTOCOL.md §2 Repair. */
 import { describe, expect, test } from 'vitest';
-import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
+import {
+  counterFrom,
+  counterValue,
+  KINDS,
+  type QueueCounter,
+} from '../../../src/core/broker/checkpoint/keys.ts';
 import { frequentRepairsText, pairVerdict } from '../../../src/core/verdict/index.ts';
 import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
 import type { SimMachine } from '../../../src/verify/simulator/pair/sim-machine.ts';
@@ -121,16 +126,32 @@ describe.each([
     expect(losses.unconfirmed).toEqual([]);
   });
 
-  test('is given up only by an operator if an outdated store may have it, and that store is kept', async () => {
-    const pair = await filled(size);
-    const lost = await damagedSurvivor(pair);
-    const received = await consumer(pair);
+  /** Makes the journal of a server that is alone lose what the other one needs. */
+  async function outdate(pair: AmqpPair): Promise<void> {
     for (const n of [1, 2, 3]) await pair.fill('other', textOf(100 + n, 2_000));
     await pair.run(REST_MS);
+  }
+
+  test('is fetched from an outdated store that has it, for a consumer that is waiting', async () => {
+    const pair = await filled(size);
+    await damagedSurvivor(pair);
+    const received = await consumer(pair);
+    await outdate(pair);
+    pair.secondary.start();
+    await repaired(pair);
+    expect([received(), pair.server.repair.losses.unconfirmed]).toEqual([ALL, []]);
+  });
+
+  test("is given up only by an operator if an outdated store can't supply it, and that store is kept", async () => {
+    const pair = await filled(size);
+    const lost = await damagedSurvivor(pair);
+    rot(pair.secondary, '<10>');
+    const received = await consumer(pair);
+    await outdate(pair);
     pair.secondary.start();
     await pair.run(LONG_MS);
     expect([verdictOf(pair).todo, pair.said('gets a full synchronisation')]).toEqual([
-      expect.stringContaining('store give-up'),
+      expect.stringMatching(/store give-up|Both stores are damaged/),
       false,
     ]);
     const later = await consumer(pair);
@@ -141,12 +162,23 @@ describe.each([
     expect(pair.secondary.disk.setAside).toHaveLength(1);
   });
 
-  test('of both stores replaces neither, until an operator decides', async () => {
+  test('of both stores in different places costs no message and needs no operator', async () => {
+    const pair = await filled(size);
+    rot(pair.primary, '<10>');
+    rot(pair.secondary, '<20>');
+    pair.secondary.crash();
+    pair.primary.crash();
+    for (const machine of [pair.primary, pair.secondary]) machine.start();
+    await repaired(pair);
+    await pair.takeOver('crash');
+    expect([(await consumer(pair))(), pair.server.repair.losses.unconfirmed]).toEqual([ALL, []]);
+  });
+
+  test('of both stores replaces neither, and an operator gives up only what neither can read', async () => {
     const pair = await filled(size);
     const stores = () => [pair.primary.disk.current, pair.secondary.disk.current];
     const before = stores();
-    const lost = rot(pair.primary, '<10>');
-    rot(pair.secondary, '<20>');
+    const [lost] = [rot(pair.primary, '<10>'), rot(pair.primary, '<20>'), rot(pair.secondary, '<10>')];
     pair.secondary.server?.repair.check.start();
     await pair.run(LONG_MS);
     expect([stores(), verdictOf(pair)]).toMatchObject([
@@ -158,10 +190,19 @@ describe.each([
     expect([(await consumer(pair))(), pair.secondary.disk.setAside.length]).toEqual([without(lost), 1]);
   });
 
+  test("of the active server is repaired although the standby's old journal is damaged too", async () => {
+    const pair = await filled(size, { journal: { segmentSize: 1024, retain: 1e6 } });
+    rot(pair.primary, '<10>');
+    expect(pair.secondary.disk.corruptJournal()).toBe(true);
+    const standby = pair.secondary.disk.current;
+    await repaired(pair);
+    expect([pair.secondary.disk.current, (await consumer(pair))()]).toEqual([standby, ALL]);
+  });
+
   test("of the active server has the standby's store checked before any switchover", async () => {
     const pair = await filled(size);
     rot(pair.primary, '<10>');
-    rot(pair.secondary, '<20>');
+    rot(pair.secondary, '<10>');
     pair.primary.server?.repair.check.start();
     await pair.run(REST_MS);
     expect([pair.states, pair.said('switchover'), verdictOf(pair).todo]).toEqual([
@@ -235,6 +276,172 @@ test('damaged structure is never skipped: its server waits for a copy', async ()
   pair.secondary.start();
   await repaired(pair);
   expect((await consumer(pair))()).toEqual(ALL);
+});
+
+test.each(['primary', 'secondary'] as const)(
+  'old journal of the %s is trimmed in place, and the pair stays protected',
+  async (name) => {
+    const pair = await filled(20, { journal: { segmentSize: 1024, retain: 1e6 } });
+    const { disk, server } = pair.machines[name];
+    const [store, { epochs }] = [disk.current, server.replication.replica.store.journal];
+    expect(disk.corruptJournal()).toBe(true);
+    const words = new Set<string>();
+    await pair.until(() => words.add(verdictOf(pair).word) && !disk.hasRot, LONG_MS);
+    await repaired(pair);
+    expect([[...words], disk.current, server.replication.replica.store.journal.epochs]).toEqual([
+      ['PROTECTED'],
+      store,
+      epochs,
+    ]);
+    expect(pair.codes).toEqual(
+      expect.arrayContaining([`${name}: LS_STORE_DAMAGED`, `${name}: LS_STORE_REPAIRED`]),
+    );
+  },
+);
+
+describe('a damaged standby without space for a copy', () => {
+  async function cramped(): Promise<AmqpPair> {
+    const pair = await filled(100_000);
+    pair.secondary.disk.limitSpace(2_000_000);
+    rot(pair.secondary, '<29>');
+    await pair.run(LONG_MS);
+    expect([pair.states, pair.said('switched to STANDALONE'), verdictOf(pair)]).toMatchObject([
+      'ACTIVE/PASSIVE',
+      false,
+      { word: 'AT RISK', todo: expect.stringContaining('store remove-outdated secondary') },
+    ]);
+    return pair;
+  }
+
+  test('stays in the record, and takes over', async () => {
+    const pair = await cramped();
+    await pair.takeOver('crash');
+    expect(pair.serving.name).toBe('secondary');
+  });
+
+  test('is repaired when there is space', async () => {
+    const pair = await cramped();
+    pair.secondary.disk.restoreSpace();
+    await repaired(pair);
+  });
+
+  test('is repaired when an operator has it removed', async () => {
+    const pair = await cramped();
+    const { repair } = pair.secondary.server;
+    expect(repair.whyNotRemove()).toBeNull();
+    const removal = repair.removeOutdated();
+    await repaired(pair);
+    expect(await removal).toBeNull();
+  });
+});
+
+test.each(['before', 'after'] as const)(
+  'with a disk that damages each copy %s it is in use, the pauses grow and the standby follows meanwhile',
+  async (when) => {
+    const pair = await filled(20);
+    const { disk } = pair.secondary;
+    const damaged = new Set<string>();
+    const samples = { all: 0, passive: 0, protected: 0 };
+    const end = pair.clock.now() + 120_000;
+    await pair.until(() => {
+      for (const [id, { state }] of disk.stores) {
+        const page = state.pairs().find(({ value }) => value.includes('<10>'));
+        if (page === undefined || damaged.has(id) || (when === 'after' && id !== disk.current)) continue;
+        state.rotten.add(page.key.toString('hex'));
+        if (damaged.add(id).size === 1) pair.secondary.server?.repair.check.start();
+      }
+      samples.all += 1;
+      if (pair.states === 'ACTIVE/PASSIVE') samples.passive += 1;
+      if (verdictOf(pair).word === 'PROTECTED') samples.protected += 1;
+      return pair.clock.now() > end;
+    }, 2 * 120_000);
+    expect(damaged.size).toBeGreaterThan(3);
+    expect(damaged.size).toBeLessThan(9);
+    expect(samples.passive / samples.all).toBeGreaterThan(0.5);
+    expect(samples.protected / samples.all).toBeLessThan(0.05);
+    await pair.run(200_000);
+    await repaired(pair);
+  },
+);
+
+test.each(['primary', 'secondary'] as const)(
+  'a checkpoint of the %s that meets damage leads to a repair',
+  async (name) => {
+    const pair = await filled(20);
+    const { disk } = pair.machines[name];
+    disk.contentOf(disk.current).state.brokenRange = KINDS.counter;
+    await pair.fill('orders', '30');
+    await pair.until(() => !disk.hasRot, REST_MS);
+    await repaired(pair);
+    expect((await consumer(pair))()).toEqual([...ALL, 30]);
+  },
+);
+
+describe('a queue whose stored messages do not match its count', () => {
+  /** Deletes a page, as an earlier release may have lost it. Returns its messages. */
+  function losePage({ disk }: SimMachine, text: string): number[] {
+    const { state } = disk.contentOf(disk.current);
+    const { key, value } = state.pairs().find((one) => one.value.includes(text));
+    state.change([{ key, value: null }]);
+    return ALL.filter((n) => value.includes(`<${n}>`));
+  }
+
+  function changeCounter({ disk }: SimMachine, fields: Partial<QueueCounter>): void {
+    const { state } = disk.contentOf(disk.current);
+    const { key, value } = state
+      .pairs()
+      .find((one) => one.key[0] === KINDS.counter && counterFrom(one.value).messages === COUNT);
+    state.change([{ key, value: counterValue({ ...counterFrom(value), ...fields }) }]);
+  }
+
+  const FAULTS: Record<string, (machine: SimMachine) => unknown> = {
+    'a page is missing': (machine) => losePage(machine, '<10>'),
+    'the count is too low': (machine) => changeCounter(machine, { messages: 12 }),
+    'the counter is outdated': (machine) => changeCounter(machine, { messages: 12, next: 12 }),
+  };
+
+  test.each(Object.keys(FAULTS))('is found by the check if %s', async (fault) => {
+    const pair = await filled(20);
+    const store = pair.secondary.disk.current;
+    FAULTS[fault](pair.secondary);
+    await restart(pair, pair.secondary, 'ACTIVE/PASSIVE');
+    await pair.until(() => pair.secondary.disk.current !== store, LONG_MS);
+    await repaired(pair);
+    await pair.takeOver('crash');
+    expect((await consumer(pair))()).toEqual(ALL);
+  });
+
+  test.each(Object.keys(FAULTS).slice(0, 2))('is found by a delivery if %s', async (fault) => {
+    const pair = await filled(20, { journal: { segmentSize: 1024, retain: 1e6 } });
+    pair.secondary.crash();
+    await pair.waitForStates('STANDALONE/-');
+    FAULTS[fault](pair.primary);
+    await restart(pair, pair.primary, 'STANDALONE/-');
+    const received = await consumer(pair);
+    expect(pair.codes).toContain('primary: LS_STORE_DAMAGED');
+    pair.secondary.start();
+    await pair.run(LONG_MS);
+    await repaired(pair);
+    const later = await consumer(pair);
+    expect([...received(), ...later()].sort((a, b) => a - b)).toEqual(ALL);
+  });
+
+  test('reports the missing messages as a loss if no other store has them', async () => {
+    const pair = await filled(20);
+    pair.secondary.crash();
+    pair.secondary.wipe();
+    await pair.waitForStates('STANDALONE/-');
+    const lost = losePage(pair.primary, '<10>');
+    await restart(pair, pair.primary, 'STANDALONE/-');
+    await pair.run(LONG_MS);
+    pair.secondary.start();
+    await pair.run(LONG_MS);
+    await repaired(pair);
+    expect(pair.server.repair.losses.unconfirmed).toEqual([
+      { name: 'queue "orders"', messages: lost.length },
+    ]);
+    expect((await consumer(pair))()).toEqual(without(lost));
+  });
 });
 
 test('the third repair asks for a new disk', async () => {

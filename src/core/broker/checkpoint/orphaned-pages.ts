@@ -70,7 +70,7 @@ export class OrphanedPages {
         }
       } catch (error) {
         // Its shared bodies stay in the store. The next checkpoint continues behind it.
-        yield { key: this.#bodies.damage.keyIn(error), value: null };
+        yield { key: this.#bodies.damage.keyIn(error, pageKey(opId, 0)), value: null };
         cost = this.#costMax;
       }
       ended.after = next;

@@ -7,7 +7,7 @@
  * has what differs from the stored state, and one cache of recently used bodies for all holders.
  * Source: PROTOCOL.md §1 (state).
  */
-import { assert, ByteReader, required } from '../../../base/index.ts';
+import { ByteReader, DamageError } from '../../../base/index.ts';
 import { decodeContent } from '../operations/content-codec.ts';
 import type { Message, MessageContent, MessageTimes, OpId } from '../operations/message.ts';
 import {
@@ -43,6 +43,12 @@ const BODY_MEMORY_BYTES = 300;
 
 /** Replaces a damaged count. The body is then never deleted, so no holder loses it. */
 const UNKNOWN_HOLDERS = 2 ** 31;
+
+/** The store has lost an entry that another one names. */
+const missing = (kind: 'message' | 'holders', opId: OpId): DamageError => {
+  const key = stateKey(kind, opId).toString('hex');
+  return new DamageError(`the entry 01${key} is missing`, key);
+};
 
 const memoryOf = ({ address, bytes }: Message): number => 2 * BODY_MEMORY_BYTES + address.length + bytes;
 
@@ -119,8 +125,11 @@ export class SharedBodies {
 
   /** Removes a stored holder. */
   release(opId: OpId): void {
-    const body = required(this.#find(opId), `the body at ${opIdText(opId)}`);
-    assert(body.holders > 0, `the body at ${opIdText(opId)} has no holder`);
+    const body = this.#find(opId) ?? this.#begin(opId);
+    if (body.holders === 0) {
+      this.damage.onFound?.(missing('holders', opId).damage);
+      body.holders = UNKNOWN_HOLDERS;
+    }
     body.holders -= 1;
     this.#changed.add(body);
   }
@@ -157,8 +166,20 @@ export class SharedBodies {
     return null;
   }
 
+  /** Takes the other server's copy of a damaged body. Returns the change that writes it again, if it is needed. */
+  recover(message: Message): KeyChange | null {
+    const body = this.isDamaged(message.opId) ? this.#find(message.opId) : null;
+    if (body === null || body.holders === 0 || body.message !== null) return null;
+    message.mayBeShared = true;
+    body.message = message;
+    this.#unstoredBytes += message.bytes;
+    this.#changed.add(body);
+    this.damaged.delete(opIdText(message.opId));
+    return new StoredBody(stateKey('message', message.opId), message);
+  }
+
   #markDamaged(opId: OpId, error: unknown): void {
-    this.damage.keyIn(error);
+    this.damage.keyIn(error, stateKey('message', opId));
     this.damaged.set(opIdText(opId), opId);
   }
 
@@ -170,9 +191,8 @@ export class SharedBodies {
     try {
       const message = this.#inMemory(name) ?? (mustBeVerified ? this.#read(opId) : null);
       const times =
-        message === null
-          ? required(this.#reader.peek(stateKey('message', opId), timesIn), `the body at ${name}`)
-          : knownTimes(message, true);
+        message === null ? this.#reader.peek(stateKey('message', opId), timesIn) : knownTimes(message, true);
+      if (times === null) throw missing('message', opId);
       this.#times.set(name, times);
       return times;
     } catch (error) {
@@ -229,7 +249,8 @@ export class SharedBodies {
   }
 
   #read(opId: OpId): Message {
-    const value = required(this.#reader.get(stateKey('message', opId)), `the body at ${opIdText(opId)}`);
+    const value = this.#reader.get(stateKey('message', opId));
+    if (value === null) throw missing('message', opId);
     const message = messageFrom(opId, value);
     message.mayBeShared = true;
     return message;
@@ -247,7 +268,7 @@ export class SharedBodies {
       const value = this.#reader.get(stateKey('holders', opId));
       return value === null ? null : holdersFrom(value);
     } catch (error) {
-      this.damage.keyIn(error);
+      this.damage.keyIn(error, stateKey('holders', opId));
       return UNKNOWN_HOLDERS;
     }
   }

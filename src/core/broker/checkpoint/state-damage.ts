@@ -26,12 +26,16 @@ export class StateDamage {
   /** True while a committed entry is being applied. */
   isApplying = false;
 
-  /** Reports the error of a read, and returns the key whose value is damaged. Throws any other error again. */
-  keyIn(error: unknown): Buffer {
+  /**
+   * Reports the error of a read, and returns the key whose value is damaged. If the structure is damaged, that is `sought`,
+   * and the server stops using this state. An entry can't be applied then, so it throws that error again, like any other.
+   */
+  keyIn(error: unknown, sought: Buffer): Buffer {
     const damage = damageIn(error);
     this.onFound?.(damage);
-    if (damage.key === null) throw error;
-    return Buffer.from(damage.key, 'hex');
+    if (damage.key !== null) return Buffer.from(damage.key, 'hex');
+    if (this.isApplying) throw error;
+    return sought;
   }
 
   lowerAccuracy(to: Exclude<Accuracy, 'exact'>): void {

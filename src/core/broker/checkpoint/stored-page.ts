@@ -76,7 +76,7 @@ export function readMessage(queued: QueuedMessage | null): Message | null {
   try {
     return queued?.message ?? null;
   } catch (error) {
-    if (damageIn(error).key === null) throw error;
+    damageIn(error);
     return null;
   }
 }

@@ -9,15 +9,21 @@
  * before the oldest message: it may go immediately, because nothing reads there. The queue's keys contain the ID of
  * the operation that began it. Source: PROTOCOL.md §1 (state).
  */
-import type { SlicedWork } from '../../../base/index.ts';
-import { type QueueCounter, counterValue, stateKey, numberInKey, pageKey } from '../checkpoint/keys.ts';
+import {
+  type QueueCounter,
+  counterValue,
+  stateKey,
+  numberInKey,
+  opIdText,
+  pageKey,
+} from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { QueuePage } from '../checkpoint/page.ts';
 import type { StoredPair } from '../checkpoint/state-reader.ts';
 import { PagedMessage, queuedTimes, readMessage } from '../checkpoint/stored-page.ts';
 import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message, OpId } from '../operations/message.ts';
-import { DamagedMessages } from './damaged-messages.ts';
+import { DamagedMessages, type DamageFound, type MessageCopy, type Recount } from './damaged-messages.ts';
 import type { MessageQueue } from './queue.ts';
 
 /** If a queue is entirely in memory and has no more messages than this, `end` removes them immediately. */
@@ -33,6 +39,9 @@ const SMALL_PART = 1 / 8;
 const LONG_PAGES = 4;
 /** With this many, it is a backlog. A reader that only lags for a moment does not get there. */
 const BACKLOG_PAGES = 64;
+
+/** The number in the key that stands for pages which the store is missing, or has in another version. */
+const MISCOUNTED = Number.MAX_SAFE_INTEGER;
 
 export class DurableQueue implements MessageQueue {
   readonly opId: OpId;
@@ -131,15 +140,17 @@ export class DurableQueue implements MessageQueue {
     const page = this.#pageOf(number);
     if (page?.isDamaged === true) return this.#damage.placeholder(number, this.#checkpoints.damage);
     const paged = page?.read(number) ?? null;
+    if (paged === null) this.#mayDiffer();
     return paged !== null && this.#isLeftOut(paged) ? null : paged;
   }
 
   from(number: number): QueuedMessage | null {
     let at = Math.max(number, this.#first);
     const { damage } = this.#checkpoints;
+    this.#mayDiffer();
     while (at < this.#next && !this.#isEmpty) {
       const page = this.#seek(at);
-      if (page === null) return null;
+      if (page === null) break;
       const paged = page.after(at);
       if (paged !== null && !this.#isLeftOut(paged)) {
         // Skips the settled numbers before this one from now on.
@@ -150,6 +161,7 @@ export class DurableQueue implements MessageQueue {
       if (page.isDamaged && damage.isApplying) damage.lowerAccuracy('diverged');
       at = paged === null ? page.to : paged.number + 1;
     }
+    if (number <= this.#first && this.#length > 0 && this.#damaged === null) this.#miscounted();
     return null;
   }
 
@@ -166,10 +178,11 @@ export class DurableQueue implements MessageQueue {
     page.remove(paged, isOldest);
     if (number === this.#oldest?.number) this.#oldest = null;
     this.#damaged?.count(paged, -1);
-    this.#subtract(Math.min(1, this.#length), paged.bytes);
+    this.#subtract(Math.min(1, this.#length), Math.min(paged.bytes, this.#bytes));
     if (number >= page.freshFrom) this.#checkpoints.untrackUnstored(paged);
     else if (paged.isShared) this.#checkpoints.bodies.release(paged.opId);
     if (!isOldest || page.live === 0) this.#markChanged(page);
+    if (this.#isEmpty && page.isStored && this.#hasMoreThan(page)) this.#miscounted();
     if (page.live === 0 && page.isStored) {
       page.isStored = false;
       this.#emptied.push(page.from);
@@ -196,6 +209,8 @@ export class DurableQueue implements MessageQueue {
 
   /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
+    // If the store has none of the messages that are left either, this finds out.
+    if (this.#length > 0 && this.#pages.every(({ live }) => live === 0)) this.from(0);
     this.#dropEmptied();
     for (const page of this.#changed) this.#collectPage(page);
     this.#changed.clear();
@@ -343,7 +358,7 @@ export class DurableQueue implements MessageQueue {
         this.#checkpoints.reader.last(pageKey(opId, before?.to ?? 0), pageKey(opId, number)),
       );
     } catch (error) {
-      return this.#damagedPage(error);
+      return this.#damagedPage(error, number);
     }
   }
 
@@ -364,7 +379,7 @@ export class DurableQueue implements MessageQueue {
         if (page !== null) return page;
       }
     } catch (error) {
-      return this.#damagedPage(error);
+      return this.#damagedPage(error, number);
     }
     const before = this.#pages[at];
     if (before !== undefined) before.to = end;
@@ -420,8 +435,9 @@ export class DurableQueue implements MessageQueue {
 
   onFull(): void {
     const { damage } = this.#checkpoints;
-    if (this.#hasDamagedPage && damage.isApplying && damage.accuracy === 'estimated')
+    if (this.#damaged?.isLengthUnknown === true && damage.isApplying && damage.accuracy === 'estimated')
       damage.lowerAccuracy('diverged');
+    this.#mayDiffer();
   }
 
   /** Call this for a page that is damaged in the store. If it is still in memory, the next checkpoint writes it again. */
@@ -433,44 +449,100 @@ export class DurableQueue implements MessageQueue {
     this.#markDirty();
   }
 
-  /** Reads all pages, to count the messages that are damaged and to find their numbers. */
-  *findDamaged(): SlicedWork<Readonly<{ messages: number; numbers: readonly number[] }> | null> {
-    const { bodies, sizes } = this.#checkpoints;
-    if (this.#isEmpty || (!this.#hasDamagedPage && bodies.damaged.size === 0)) return null;
-    const damaged = this.#damage;
-    damaged.readable = { before: 0, messages: 0, bytes: 0 };
-    while (damaged.readable.before < Infinity) {
-      const at = Math.max(damaged.readable.before, this.#first);
-      const page = at < this.#next ? this.#seek(at) : null;
-      damaged.readable.before = page?.to ?? Infinity;
-      for (const paged of page?.messages() ?? []) {
-        if (paged.number >= at) damaged.count(paged, 1);
-        this.#isLeftOut(paged);
-      }
-      yield sizes.pageMessages;
-    }
-    if (damaged.first === Infinity || this.#damaged === null) return (this.#damaged = null);
-    const inPages = Math.max(0, this.#length - damaged.readable.messages);
-    return { messages: damaged.bodies.size + inPages, numbers: damaged.numbers(sizes.pageMessages) };
+  /** True if `findDamaged` may find more than what only a check would. */
+  get mayBeDamaged(): boolean {
+    return !this.#isEmpty && (this.#damaged !== null || this.#checkpoints.bodies.damaged.size > 0);
   }
 
-  /** Deletes the damaged pages, unless another one was found since `findDamaged`. */
-  deleteDamagedPages(): void {
+  /** Reads all pages, to count their messages and to find the damaged ones. Yields the size of each page. */
+  *findDamaged(): Generator<number, DamageFound | null> {
+    const damaged = this.#damage;
+    damaged.recount = null;
+    try {
+      for (;;) {
+        const recount = (damaged.recount ??= { before: 0, end: this.#next, messages: 0, bytes: 0 });
+        if (this.#damaged !== damaged) return null;
+        if (recount.before < recount.end) {
+          yield this.#recountPage(damaged, recount);
+          continue;
+        }
+        const missing = this.#length - recount.messages;
+        if (missing !== 0 && damaged.pages.size === 0) this.#miscounted();
+        const isDamaged = damaged.first < Infinity || damaged.isMiscounted;
+        return isDamaged ? damaged.found(missing, this.#first, this.#checkpoints.sizes.pageMessages) : null;
+      }
+    } finally {
+      if (this.#damaged === damaged && damaged.first === Infinity && !damaged.isMiscounted)
+        this.#damaged = null;
+    }
+  }
+
+  #recountPage(damaged: DamagedMessages, recount: Recount): number {
+    const at = Math.max(recount.before, this.#first);
+    const page = at < recount.end ? this.#seek(at) : null;
+    recount.before = page?.to ?? recount.end;
+    for (const paged of page?.messages() ?? []) {
+      if (paged.number >= at && paged.number < recount.end) damaged.count(paged, 1);
+      if (!this.#isLeftOut(paged)) damaged.bodies.delete(paged.number);
+    }
+    return page?.bytes ?? 0;
+  }
+
+  /** Returns true if the store has a page beyond the queue's end. Its counter is outdated then. */
+  hasPageBeyondEnd(): boolean {
+    const { opId } = this;
+    return this.#checkpoints.reader.last(pageKey(opId, this.#next), pageKey(opId, MISCOUNTED)) !== null;
+  }
+
+  /** Returns what this store can tell the other server about a message. */
+  copyOf(number: number): MessageCopy {
+    const page = this.#pageOf(number);
+    const paged = page?.read(number) ?? null;
+    const message = readMessage(paged);
+    if (paged !== null) return message === null ? 'unknown' : new PagedMessage(number, paged, message);
+    const mayBeLost = page?.isDamaged === true || this.#damaged?.isMiscounted === true;
+    return number >= this.#next || mayBeLost ? 'unknown' : 'settled';
+  }
+
+  /** Takes what the other server has for a damaged message. That of a damaged page waits for `replaceDamagedPages`. */
+  addCopy(number: number, copy: Exclude<MessageCopy, 'unknown'>): void {
+    const checkpoints = this.#checkpoints;
+    if (this.#pageOf(number)?.isDamaged === true) return void this.#damage.copies.set(number, copy);
+    const change = copy === 'settled' ? null : checkpoints.bodies.recover(copy.message);
+    if (change !== null) checkpoints.push(change);
+  }
+
+  /**
+   * Replaces the damaged pages by the copies of their messages, and corrects the count. Does nothing if another page was
+   * found since `findDamaged`.
+   */
+  replaceDamagedPages(): void {
     const damaged = this.#damaged;
-    if (damaged?.readable.before !== Infinity) return;
+    const recount = damaged?.recount ?? null;
+    if (damaged === null || recount === null || recount.before < recount.end) return;
     for (const page of damaged.pages) {
+      const { to } = page;
+      for (const paged of damaged.recovered(page, this.#first)) {
+        page.add(paged);
+        this.#checkpoints.trackUnstored(paged);
+        recount.messages += 1;
+        recount.bytes += paged.bytes;
+      }
+      page.to = to;
       page.isDamaged = false;
       this.#emptied.push(page.from);
       this.#markChanged(page);
     }
-    this.#subtract(this.#length - damaged.readable.messages, this.#bytes - damaged.readable.bytes);
+    this.#subtract(this.#length - recount.messages, this.#bytes - recount.bytes);
+    this.expiresFrom = 0;
     this.#forgetDamage();
     this.#markDirty();
     this.#advanceHead();
   }
 
   #forgetDamage(): void {
-    for (const { from } of this.#damaged?.pages ?? [])
+    if (this.#damaged === null) return;
+    for (const from of [MISCOUNTED, ...Array.from(this.#damaged.pages, (page) => page.from)])
       this.#checkpoints.damage.pages.delete(pageKey(this.opId, from).toString('hex'));
     this.#damaged = null;
   }
@@ -479,13 +551,32 @@ export class DurableQueue implements MessageQueue {
     return (this.#damaged ??= new DamagedMessages());
   }
 
-  get #hasDamagedPage(): boolean {
-    return this.#damaged !== null && this.#damaged.pages.size > 0;
+  get #isEmpty(): boolean {
+    return this.#length === 0 && this.#damaged?.isLengthUnknown !== true;
   }
 
-  /** With a damaged page, `#length` is only an estimate. */
-  get #isEmpty(): boolean {
-    return this.#length === 0 && !this.#hasDamagedPage;
+  /** Returns true if messages are left besides those that were removed from this page. */
+  #hasMoreThan(page: QueuePage): boolean {
+    if (page.live === 0 && page.to < this.#next) this.#seek(page.to);
+    return this.#pages.some(({ live }) => live > 0);
+  }
+
+  #miscounted(): void {
+    const { damage } = this.#checkpoints;
+    const key = pageKey(this.opId, MISCOUNTED).toString('hex');
+    this.#damage.isMiscounted = true;
+    damage.pages.add(key);
+    damage.onFound?.({
+      key,
+      why: `the stored messages of the queue ${opIdText(this.opId)} don't match its count`,
+    });
+    this.#mayDiffer();
+  }
+
+  /** Call this if an operation depends on which messages the queue has. */
+  #mayDiffer(): void {
+    const { damage } = this.#checkpoints;
+    if (this.#damaged?.isMiscounted === true && damage.isApplying) damage.lowerAccuracy('diverged');
   }
 
   /** Returns true if its body is known to be damaged. Operations still get such a message, because few read its body. */
@@ -506,9 +597,9 @@ export class DurableQueue implements MessageQueue {
   }
 
   /** Puts an empty page in the place of the one that a read has failed on, up to the next page. */
-  #damagedPage(error: unknown): QueuePage {
+  #damagedPage(error: unknown, sought: number): QueuePage {
     const { damage, bodies, reader } = this.#checkpoints;
-    const key = damage.keyIn(error);
+    const key = damage.keyIn(error, pageKey(this.opId, sought));
     const page = new QueuePage(numberInKey(key), bodies);
     damage.pages.add(key.toString('hex'));
     const at = this.#indexBefore(page.from) + 1;
@@ -517,7 +608,7 @@ export class DurableQueue implements MessageQueue {
       const [next] = reader.range(pageKey(this.opId, page.from + 1), pageKey(this.opId, page.to));
       if (next !== undefined) page.to = numberInKey(next.key);
     } catch (further) {
-      page.to = numberInKey(damage.keyIn(further));
+      page.to = numberInKey(damage.keyIn(further, pageKey(this.opId, page.to)));
     }
     page.isClosed = page.isDamaged = true;
     this.#pages.splice(at, 0, page);

@@ -27,7 +27,8 @@ import { SimRandom } from '../time/sim-random.ts';
 import type { SimWitness } from '../witness/sim-witness.ts';
 import { createSimWitnessArbiter } from '../witness/witness-arbiter.ts';
 import type { Plant } from './plant.ts';
-import type { SimRelease } from './sim-release.ts';
+import { CURRENT_RELEASE, type SimRelease } from './sim-release.ts';
+import { SimRpc } from './sim-rpc.ts';
 import { simSettings, type SimServerRequest } from './server-settings.ts';
 
 /** Duration of one disk operation, as with a data-centre SSD. */
@@ -54,6 +55,7 @@ export type SimMachineDeps = Readonly<{
   share: SimShare;
   witness: SimWitness | null;
   network: SimNetwork;
+  other: () => SimMachine;
   /** Returns the connections of one process to the systems that it forwards to. */
   forwarding: (process: LocalClock) => Forwarding;
   log: Log;
@@ -90,6 +92,7 @@ export class SimMachine {
   /** A repeated request returns the same stop. */
   #stopping: Promise<void> | null = null;
   #channel: Channel | null = null;
+  #rpc: SimRpc | null = null;
   #isFrozen = false;
   #isPoweredOff = false;
   readonly #deps: SimMachineDeps;
@@ -198,6 +201,11 @@ export class SimMachine {
     // Earlier releases have no such listener.
     const hasAmqp = request.hasAmqp && hasFeature(release.formats.knows, 'amqp');
     const late: { server: ServerCore | null } = { server: null };
+    const rpc = new SimRpc(() => {
+      const other = this.#deps.other();
+      return other.server === null || other.isFrozen ? null : other.#rpc;
+    });
+    this.#rpc = rpc;
     const opened = ServerCore.open(
       { ...settings, site: this.witness === null ? undefined : { kind: 'witness', path: 'simulated' } },
       {
@@ -205,6 +213,7 @@ export class SimMachine {
         random: this.#random,
         log: ownLog,
         root,
+        ...(release === CURRENT_RELEASE ? { rpc } : {}),
         arbiter: (arbiterEvents) => {
           const arbiter = release.arbiter(this.#arbiter(process, arbiterEvents));
           return plant.arbiter?.(arbiter, this, this.#deps.share) ?? arbiter;

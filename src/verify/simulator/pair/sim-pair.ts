@@ -3,7 +3,7 @@
  * runtime use simulated ports. Everything that happens follows from the seed and from calls to this class. Source:
  * PROTOCOL.md §1 to §5.
  */
-import { SERVERS, type LogLine, type ServerName } from '../../../base/index.ts';
+import { otherServer, SERVERS, type LogLine, type ServerName } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
 import { pairOptions, type PairOptions, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
@@ -129,6 +129,7 @@ export class SimPair {
         share: this.share,
         witness: this.witness,
         network: this.network,
+        other: () => this.machines[otherServer(me)],
         forwarding,
         log: { write: (line) => events?.onLog(line) },
         seed: subSeed(),
