@@ -1,9 +1,10 @@
 /**
- * Changes stored bytes of a protected pair under traffic, and waits for the repair. No other fault happens meanwhile,
- * because one that takes the whole store away would need an operator. Source: PROTOCOL.md §2 Repair.
+ * Changes stored bytes of a protected pair under traffic, and waits for the repair. The server with the whole store
+ * may fail meanwhile, and return. Source: PROTOCOL.md §2 Repair.
  */
-import { required, SERVERS } from '../../../base/index.ts';
+import { otherServer, required, SERVERS } from '../../../base/index.ts';
 import { isMessageKey } from '../../../core/broker/index.ts';
+import { LEASE_MS_MAX } from '../faults/machine.ts';
 import type { SimMachine } from '../pair/sim-machine.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
@@ -23,7 +24,7 @@ type RotDeps = Readonly<{
   random: SimRandom;
 }>;
 
-/** Returns false if the run must end here, because both stores are damaged and an operator would have to give up data. */
+/** Returns false if the run must end here, because no store in the record is whole and an operator would have to give up data. */
 export async function runRotPhase({ pair, clients, monitor, recovery, random }: RotDeps): Promise<boolean> {
   const machines = SERVERS.map((name) => pair.machines[name]);
   const isWhole = (): boolean =>
@@ -50,11 +51,16 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
     }
     for (const { server } of machines) if (random.chance(0.5)) server?.repair.check.start();
   }
+  const other = pair.machines[otherServer(machine.name)];
+  const failure = !isInBoth && random.chance(0.5) ? failLater(other, { pair, monitor, random }) : null;
+  const needsOperator = (): boolean =>
+    (isInBoth || (failure !== null && !isInRecord(pair, other))) && machines.some(callsOperator);
   await monitor.run(random.unit() * AWAY_MS);
   for (const consumer of clients.consumers) consumer.start();
+  if (failure !== null) await monitor.runUntil(() => pair.clock.now() > failure.endsAt, 4 * AWAY_MS);
   let calledAt = Infinity;
   await recovery.wait('after the rot', () => {
-    calledAt = isInBoth && machines.some(callsOperator) ? Math.min(calledAt, pair.clock.now()) : Infinity;
+    calledAt = needsOperator() ? Math.min(calledAt, pair.clock.now()) : Infinity;
     if (pair.clock.now() - calledAt < SETTLED_MS) return isWhole();
     const repair = pair.active?.repair;
     if (repair?.damaged === null) return false;
@@ -66,9 +72,31 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
   if (isWhole()) return true;
   monitor.trace.addToStory('the pair has called its operator');
   for (const [n, { name, disk }] of machines.entries())
-    if (disk.current !== stores[n])
+    if (isInBoth && disk.current !== stores[n])
       monitor.reportViolation('two damaged stores are both kept', `the store of the ${name} was replaced`);
   return false;
+}
+
+/** Kills the server or cuts its power, mostly early, when the damage is being found or repaired. */
+function failLater(
+  machine: SimMachine,
+  { pair: { clock }, monitor, random }: Pick<RotDeps, 'pair' | 'monitor' | 'random'>,
+): Readonly<{ endsAt: number }> {
+  const afterMs = random.unit() ** 3 * AWAY_MS;
+  const backAfterMs = afterMs + random.unit() * 2 * AWAY_MS;
+  const leaseMs = random.chance(0.5) ? random.unit() * LEASE_MS_MAX : null;
+  clock.after(afterMs, () => {
+    monitor.trace.addToStory(`fault: the ${machine.name} ${leaseMs === null ? 'is killed' : 'loses power'}`);
+    if (leaseMs === null) machine.crash();
+    else machine.powerLoss(leaseMs);
+  });
+  clock.after(backAfterMs, () => machine.start());
+  return { endsAt: clock.now() + backAfterMs };
+}
+
+function isInRecord(pair: SimPair, { name, disk }: SimMachine): boolean {
+  const reading = pair.lockBackend.reading();
+  return reading.kind === 'record' && reading.record.inSync[name] === disk.current;
 }
 
 const callsOperator = ({ server }: SimMachine): boolean =>
@@ -78,6 +106,8 @@ function rot({ disk }: SimMachine, random: SimRandom): void {
   const { state } = disk.contentOf(required(disk.current, 'the present store'));
   const onlyMessages = random.chance(0.7);
   const pairs = state.pairs().filter(({ key }) => !onlyMessages || isMessageKey(key));
-  if (pairs.length === 0 || random.chance(0.1)) disk.corruptJournal();
+  const draw = random.unit();
+  if (pairs.length === 0 || draw < 0.1) disk.corruptJournal();
+  else if (draw < 0.2) state.brokenRange = random.oneOf(pairs).key.readUInt8(0);
   else state.rotten.add(random.oneOf(pairs).key.toString('hex'));
 }
