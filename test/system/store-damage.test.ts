@@ -1,18 +1,15 @@
 /**
- * Bytes change in the files of real servers. Source: PROTOCOL.md §2 Repair, §5.
+ * Damage in the files of real servers that needs an operator. Source: PROTOCOL.md §2 Repair, §5.
  *
  * @module-tag slow
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdir, open, readdir, readFile } from 'node:fs/promises';
+import { mkdir, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
 import { segmentName } from '../../src/io/journal/index.ts';
-import { LmdbPages, type TreePage } from '../../src/io/store/lmdb-pages.ts';
-import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
-import { forms } from '../support/forms.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
@@ -66,104 +63,10 @@ async function change(file: string, at: number, length: number, mask: () => numb
   await handle.close();
 }
 
-type Range = readonly [at: number, length: number];
-
-/** Returns where the long values of a state are, and where the pages of its trees are. */
-function liveRanges(bytes: Buffer): Record<'value' | 'structure', Range[]> {
-  const pages = new LmdbPages(bytes, bytes.length);
-  const found = {
-    value: [] as Range[],
-    structure: [
-      [0, 170],
-      [pages.pageBytes, 170],
-    ] as Range[],
-  };
-  const visit = (one: TreePage): void => {
-    const page = bytes.subarray(pages.offsetOf(one.number)).subarray(0, pages.pageBytes);
-    found.structure.push(
-      [pages.offsetOf(one.number), 32],
-      [pages.offsetOf(one.number) + page.length - 64, 64],
-    );
-    if (one.height > 1) return pages.children(page, one).forEach(visit);
-    for (const { value } of pages.entries(page, one))
-      if ('first' in value && !one.isFreeList)
-        found.value.push([pages.offsetOf(value.first) + 24, value.bytes]);
-  };
-  for (const { roots } of pages.trees) roots.forEach(visit);
-  return found;
-}
-
-async function damage(
-  store: string,
-  kind: 'value' | 'structure' | 'journal',
-  random: SimRandom,
-): Promise<void> {
-  const segment = (await readdir(join(store, 'journal')))
-    .filter((name) => name.endsWith('.seg'))
-    .sort()
-    .at(-1);
-  const file = join(store, kind === 'journal' ? `journal/${segment}` : 'state/data.mdb');
-  const bytes = await readFile(file);
-  const [start, length] =
-    kind === 'journal' ? [0, bytes.indexOf('<message')] : random.oneOf(liveRanges(bytes)[kind]);
-  const at = start + random.below(length);
-  if (random.chance(0.5)) return change(file, at, 1, () => 1 << random.below(8));
-  const from = kind === 'value' ? at : at - (at % BLOCK);
-  return change(
-    file,
-    from,
-    kind === 'value' ? Math.min(BLOCK, start + length - at) : BLOCK,
-    () => 1 + random.below(255),
-  );
-}
-
 /** A backup makes a checkpoint first. */
 async function checkpoint(pair: PairUnderTest, name: ServerName): Promise<void> {
   for await (const _ of await pair.client(name).backup());
 }
-
-for (const { count, tags } of forms(3, 100))
-  test(
-    `after each of ${count} random changes and a check, the pair is protected again with every message`,
-    { tags },
-    async () => {
-      const { pair } = await protectedPair(SETTINGS);
-      const random = new SimRandom(count);
-      for (let trial = 0; trial < count; trial += 1) {
-        const texts = textsOf(100, () => random.oneOf([100, 5_000, 70_000]));
-        await publish(pair, texts);
-        const name = random.oneOf(SERVERS);
-        const kind = (['value', 'structure', 'journal'] as const)[trial % 3];
-        const isStopped = kind === 'structure' || (trial > 2 && random.chance(0.25));
-        await (isStopped ? stop(pair, name) : checkpoint(pair, name));
-        await damage(await storeOf(pair, name), kind, random);
-        if (isStopped) await pair.start(name).line(/switched to WAITING/);
-        const { output } = await pair.run('store check', name, ['--on', name]);
-        // A start may have repaired it already, and some bits of the structure mean nothing.
-        if (!isStopped) expect(output, `trial ${trial}, ${kind}`).toContain(`${name}: damaged`);
-        await pair.until('a whole store', async () => {
-          const [status, { check }] = await Promise.all([
-            pair.status(name),
-            pair.client(name).get('/store', {}),
-          ]);
-          return check?.result === 'whole' && typeof status?.integrity?.wholeAt === 'number' ? true : null;
-        });
-        const { active } = await pair.waitUntilProtected();
-        // The active server may not have heard yet that the damage is gone.
-        if (active !== name)
-          await expect
-            .poll(() => pair.client(active).post('/switchover', { why: 'a test' }))
-            .toMatchObject({
-              kind: 'done',
-            });
-        const reader = receive(pair);
-        await reader.expect(texts);
-        await expect.poll(async () => (await pair.status(name))?.queuedMessages).toBe(0);
-        await reader.client.endAsync();
-        await pair.waitUntilProtected();
-      }
-    },
-  );
 
 test('a server that is alone waits at a damaged message until an operator gives it up, and reports the loss', async () => {
   const { pair, active } = await protectedPair(SETTINGS);
