@@ -7,7 +7,7 @@ import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { mayClaim, type ClaimRefusal } from './claim.ts';
 import type { Hello } from './frames.ts';
 import { claimBasis, isForeignRecord, withRecordSeen } from './none.ts';
-import { isNewer, type ShareReading } from './model.ts';
+import { isNewer, type ArbitrationRecord, type ShareReading } from './model.ts';
 
 /**
  * The servers that may claim and can reach the share, in order of their turns, and the reasons why the others
@@ -50,12 +50,17 @@ function refusalOf(own: Hello, other: Hello): ClaimRefusal {
   const isR = reading.kind === 'record' && reading.record === base.record;
   // The note replaces the missing name, and nothing else.
   const inSync = { ...base.record.inSync, [own.server]: own.store.storeId };
-  const record = isR && own.isLetIn === true ? { ...base.record, inSync } : base.record;
+  const record =
+    isR && own.isLetIn === true && !isRestored(other, base.record) ? { ...base.record, inSync } : base.record;
   const refusal = mayClaim(own.server, isR ? own.store : withRecordSeen(own.store, record), record, null);
   return refusal !== null && isForeignRecord(base.record, own.store, other.store)
     ? 'the share belongs to another pair'
     : refusal;
 }
+
+/** A whole store with entries that R does not name comes from a backup, which a claim by the note would undo. */
+const isRestored = ({ server, store }: Hello, record: ArbitrationRecord): boolean =>
+  store.isComplete && store.stamp.seq > 0 && record.inSync[server] !== store.storeId;
 
 /**
  * Converts the view of the share in a hello into the form that the rules use. It doesn't contain the mark, or

@@ -6,6 +6,7 @@
  */
 import { expect, test } from 'vitest';
 import { otherServer, required, type ServerName } from '../../../src/base/index.ts';
+import { storeId } from '../../../src/core/pair/index.ts';
 import { LOCK_KINDS, type LockKind } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import {
   firstRelease,
@@ -95,6 +96,18 @@ test.each(SERVERS)('the %s stopped last and is whole: it has the first turn (Tur
   await stopBoth(pair, otherServer(last), 1_000);
   for (const name of SERVERS) pair[name].start();
   await pair.waitForStates(last === 'primary' ? 'ACTIVE/PASSIVE' : 'PASSIVE/ACTIVE');
+});
+
+test('the note gives no turn beside a store that was restored from a backup (Stop)', async () => {
+  const pair = await withMessage();
+  await stopBoth(pair, 'secondary', 1_000);
+  const { disk } = pair.primary;
+  const content = disk.contentOf(required(disk.current, 'a store'));
+  disk.current = storeId('restored');
+  disk.stores.set(disk.current, { ...content, identity: { ...content.identity, storeId: disk.current } });
+  for (const name of SERVERS) pair[name].start();
+  await pair.run(LONG_MS);
+  expect(pair.states).toBe('WAITING/WAITING');
 });
 
 // A switch of roles takes about ten milliseconds here, so the second stop happens during each step of it.

@@ -16,6 +16,7 @@ import {
   type AmqpOutcome,
 } from '../../../../src/core/amqp/index.ts';
 import type { DeclaredQueue } from '../../../../src/core/broker/index.ts';
+import { JournalMessageReader } from '../../../../src/rescue/journal-message-reader.ts';
 import { defaultMqtt } from '../../../../src/verify/simulator/pair/sim-pair.ts';
 import {
   AmqpPair,
@@ -306,6 +307,12 @@ test.each(['queue://small', null])(
     reader.dispose(1);
     await reader.answers();
     expect(pair.lengthOf('small')).toBe(1);
+
+    const { disk } = pair.primary;
+    const salvage = new JournalMessageReader();
+    const messages = disk.contentOf(disk.current).journal.entries.flatMap((entry) => salvage.read(entry));
+    // Each of the five is offered once, although the journal has two attempts of the one that waited.
+    expect(messages).toHaveLength(5);
   },
 );
 
