@@ -46,7 +46,10 @@ export class ReliefCheck {
       await file.readMark();
     } catch (error) {
       if (errorCode(error) === 'EACCES') return true;
-      throw error;
+      if (errorCode(error) !== 'EIO') throw error;
+      // The standby needs no mark there, and the next check creates the file again.
+      await this.#files.removeRelief(epoch);
+      return false;
     } finally {
       file.closeSoon();
     }
