@@ -54,7 +54,9 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
   const other = pair.machines[otherServer(machine.name)];
   const failure = !isInBoth && random.chance(0.5) ? failLater(other, { pair, monitor, random }) : null;
   const needsOperator = (): boolean =>
-    (isInBoth || (failure !== null && !isInRecord(pair, other))) && machines.some(callsOperator);
+    (isInBoth || (failure !== null && !isInRecord(pair, other))) &&
+    pair.active?.replication.replica.integrity.isDamaged !== false &&
+    machines.some(callsOperator);
   await monitor.run(random.unit() * AWAY_MS);
   for (const consumer of clients.consumers) consumer.start();
   if (failure !== null) await monitor.runUntil(() => pair.clock.now() > failure.endsAt, 4 * AWAY_MS);
