@@ -46,6 +46,8 @@ export class SamplePair {
     await Promise.all(
       Array.from({ length: DEVICES }, (_, n) => subscribe(`device ${n}`, `devices/${n % 7}`)),
     );
+    // Each store records the result in a file.
+    for (const name of SERVERS) await pair.client(name).post('/store-check', {});
     return new SamplePair(pair, random);
   }
 
