@@ -5,7 +5,7 @@
  */
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { assert, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../../src/base/index.ts';
 import {
   COPY_BYTES,
@@ -15,6 +15,7 @@ import {
   seq,
   storeId,
   version,
+  type ShareReading,
 } from '../../../src/core/pair/index.ts';
 import { ShareBackend } from '../../../src/io/arbitration/share-backend.ts';
 import { failReads, UNREADABLE } from '../../support/damage/read-errors.mjs';
@@ -44,12 +45,13 @@ function backend(server: ServerName, lockFile: string): ShareBackend {
 async function locked<T>(
   server: ServerName,
   lockFile: string,
-  use: (keeper: ShareBackend) => Promise<T>,
+  use: (keeper: ShareBackend, reading: ShareReading) => Promise<T>,
 ): Promise<T> {
   const keeper = backend(server, lockFile);
   await keeper.prepare();
-  expect((await keeper.tryLock()).kind).toBe('held');
-  return use(keeper).finally(() => keeper.unlock());
+  const attempt = await keeper.tryLock();
+  assert(attempt.kind === 'held');
+  return use(keeper, attempt.reading).finally(() => keeper.unlock());
 }
 
 /** The secondary was active, then the primary, which went on alone and stopped. */
@@ -85,13 +87,13 @@ for (const { count, tags } of forms(0.4, 3)) {
     { tags },
     async () => {
       const { lockFile, files, record } = await usedShare();
-      const whole = await locked('secondary', lockFile, (keeper) => keeper.reading());
+      const whole = await locked('secondary', lockFile, async (_, reading) => reading);
       expect(whole).toMatchObject({ record, mark: { stamp: STAMP }, left: END });
       for (const { file, damage, name, apply } of files.cases(count)) {
         await files.restore();
         await apply();
         await backend('primary', lockFile).prepare();
-        const found = await locked('secondary', lockFile, (keeper) => keeper.reading());
+        const found = await locked('secondary', lockFile, async (_, reading) => reading);
         const isBlockGone = damage.kind === 'deleted' || (damage.kind === 'truncated' && damage.block < 2);
         // An earlier record is judged with the pair (rule None). The mark keeps the other store from claiming by it.
         if (file === `${lockFile}.primary` && isBlockGone)
