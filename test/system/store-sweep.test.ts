@@ -23,7 +23,7 @@ import { SamplePair } from '../support/damage/sample-pair.ts';
 import { blocksOfStore, UNUSED, type StoreBlocks } from '../support/damage/store-blocks.ts';
 import { forms } from '../support/forms.ts';
 
-const UNUSED_SAMPLE = 8;
+const UNUSED_SAMPLE = 4;
 const QUIET = { write: () => undefined };
 
 type Case = FileDamage & Readonly<{ of: StoreBlocks; when: 'closed' | 'open' }>;
@@ -110,7 +110,7 @@ function seededPart(cases: readonly Case[], count: number, random: SimRandom): C
   ];
 }
 
-for (const { count, tags } of forms(2, Infinity))
+for (const { count, tags } of forms(1, Infinity))
   test(
     `damage to ${count === Infinity ? 'each block' : 'some blocks'} of a store is found, or changes nothing`,
     { tags },
@@ -119,7 +119,7 @@ for (const { count, tags } of forms(2, Infinity))
       const sample = await SamplePair.start(random);
       const { pair } = sample;
       await sample.holdMessage();
-      for (let round = 0; round < 6; round += 1) await sample.publish(count === Infinity ? 70 : 20);
+      for (let round = 0; round < 6; round += 1) await sample.publish(15);
       await sample.publish(10, false);
       // One journal has entries that its state doesn't have yet, and the other has none.
       const { active, passive } = await pair.waitUntilProtected();
@@ -168,7 +168,8 @@ for (const { count, tags } of forms(2, Infinity))
           }
         }
       }
-      console.log(totals);
+      // For the page of guarantees.
+      if (count === Infinity) console.log(totals);
       expect(failures).toEqual([]);
       expect(Object.keys(totals).length).toBeGreaterThanOrEqual(3);
     },

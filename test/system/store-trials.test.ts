@@ -132,6 +132,7 @@ test.for(['stopped', 'running'] as const)(
         }));
       }),
     );
+    // For the page of guarantees.
     console.log(`${count} trials`);
     expect(count).toBeGreaterThan(60);
   },

@@ -12,7 +12,7 @@ import { FAILING_READS } from './read-errors.mjs';
 
 const DEVICES = 60;
 /** These go into a leaf, into a long value of one page and of several, and into a key of their own. */
-const SIZES = [60, 60, 60, 60, 900, 900, 20_000];
+const SIZES = [...Array.from({ length: 10 }, () => 60), 900, 900, 900, 900, 20_000];
 
 export class SamplePair {
   readonly pair: PairUnderTest;
