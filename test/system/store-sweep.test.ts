@@ -26,7 +26,7 @@ import { forms } from '../support/forms.ts';
 const UNUSED_SAMPLE = 4;
 const QUIET = { write: () => undefined };
 
-type Case = FileDamage & Readonly<{ of: StoreBlocks; when: 'closed' | 'open' }>;
+type Case = FileDamage & Readonly<{ of: StoreBlocks; when: 'closed' | 'open'; wasSameLeaf?: true }>;
 type Content = Awaited<ReturnType<typeof contentOf>>;
 
 const openReplica = (root: string): Promise<Replica> =>
@@ -88,7 +88,7 @@ async function outcomeOf(replica: Replica, original: Content): Promise<string> {
 }
 
 function casesOf(all: readonly StoreBlocks[], random: SimRandom): Case[] {
-  return all.flatMap((of) => {
+  const cases = all.flatMap((of) => {
     const blocks = of.kind.endsWith(UNUSED)
       ? [...new Set(Array.from({ length: UNUSED_SAMPLE }, () => random.oneOf(of.blocks)))]
       : of.blocks;
@@ -96,9 +96,11 @@ function casesOf(all: readonly StoreBlocks[], random: SimRandom): Case[] {
     const times = of.kind === 'lock.mdb' ? (['closed'] as const) : (['closed', 'open'] as const);
     return times.flatMap((when) => damageOf(blocks, random).map((damage) => ({ ...damage, of, when })));
   });
+  const lostLeaves = cases.filter(({ kind, of }) => kind === 'earlier content' && of.kind.endsWith('leaf'));
+  return [...cases, ...lostLeaves.map((one) => ({ ...one, wasSameLeaf: true }) as const)];
 }
 
-/** Takes as many of each kind of block. A lost write is the hardest to find, so it takes all of those in the tree. */
+/** Takes as many of each kind of block. A leaf with the same keys is the hardest to find, so it takes all of those. */
 function seededPart(cases: readonly Case[], count: number, random: SimRandom): Case[] {
   const kinds = [...new Set(cases.map(({ of }) => of.kind))];
   return [
@@ -106,7 +108,7 @@ function seededPart(cases: readonly Case[], count: number, random: SimRandom): C
       const some = cases.filter(({ of }) => of.kind === kind);
       return Array.from({ length: count }, () => random.oneOf(some));
     }),
-    ...cases.filter(({ kind, of }) => kind === 'earlier content' && /leaf|branch|meta/.test(of.kind)),
+    ...cases.filter(({ wasSameLeaf }) => wasSameLeaf),
   ];
 }
 
@@ -151,7 +153,8 @@ for (const { count, tags } of forms(1, Infinity))
         for (const one of count === Infinity ? all : seededPart(all, count, random)) {
           const { path, kind } = one.of;
           const file = join(root, relative(sound, path));
-          const damage = () => damageFile(file, one, { random, history: sample.history.get(path) });
+          const history = await sample.historyOf(path, one.wasSameLeaf === true);
+          const damage = () => damageFile(file, one, { random, history });
           let replica: Replica | undefined;
           try {
             await fresh();

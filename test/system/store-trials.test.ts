@@ -80,7 +80,7 @@ async function runTrial(sample: SamplePair, trial: Trial, random: SimRandom): Pr
   // Some files come and go.
   if (found.length > 0) {
     const { path, blocks } = random.oneOf(found);
-    const history = sample.history.get(path);
+    const history = await sample.historyOf(path, trial.block === 'state: leaf' && trial.when === 'stopped');
     await damageFile(path, { kind: trial.kind, block: random.oneOf(blocks) }, { random, history });
   }
   if (trial.when === 'stopped') pair.start(name);

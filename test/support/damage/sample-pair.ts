@@ -9,6 +9,7 @@ import { pairOfStores } from '../../system/stores/open.ts';
 import { filesOfStore, type PairUnderTest } from '../processes/pair.ts';
 import { RELEASE_0_6 } from '../processes/releases.ts';
 import { FAILING_READS } from './read-errors.mjs';
+import { withEarlierLeaves } from './store-blocks.ts';
 
 const DEVICES = 60;
 /** These go into a leaf, into a long value of one page and of several, and into a key of their own. */
@@ -17,7 +18,7 @@ const SIZES = [...Array.from({ length: 10 }, () => 60), 900, 900, 900, 900, 20_0
 export class SamplePair {
   readonly pair: PairUnderTest;
   /** The versions of each file by its path, oldest first. */
-  readonly history = new Map<string, Buffer[]>();
+  readonly #history = new Map<string, Buffer[]>();
   /** What the session `backlog` has yet to receive. */
   #queued: string[] = [];
   #sent = 0;
@@ -54,6 +55,12 @@ export class SamplePair {
   async storeOf(name: ServerName): Promise<string> {
     const root = this.pair.storePath(name);
     return join(root, (await readFile(join(root, 'current'), 'utf8')).trim());
+  }
+
+  /** Returns what the blocks of a file may have held before. `wasSameLeaf`: each leaf was written over itself. */
+  async historyOf(path: string, wasSameLeaf: boolean): Promise<Buffer[]> {
+    const history = this.#history.get(path) ?? [];
+    return wasSameLeaf ? [...history, withEarlierLeaves(await readFile(path), history)] : history;
   }
 
   /** Connects a client with a will, which stays in the middle of receiving a message with QoS 2. */
@@ -108,7 +115,7 @@ export class SamplePair {
     for (const root of SERVERS.map((name) => this.pair.storePath(name)))
       for (const path of (await filesOfStore(root)).map((name) => join(root, name))) {
         const bytes = await readFile(path).catch(() => null);
-        if (bytes !== null) this.history.set(path, [...(this.history.get(path) ?? []).slice(-7), bytes]);
+        if (bytes !== null) this.#history.set(path, [...(this.#history.get(path) ?? []).slice(-7), bytes]);
       }
   }
 }
