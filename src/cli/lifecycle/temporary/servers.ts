@@ -29,8 +29,7 @@ export function startServers(directory: string, cleaner: Cleaner, isVerbose: boo
         if (lines.push(line) > LINES_KEPT) lines.shift();
         if (isVerbose) console.error(line);
       },
-      restartsAfter: ({ code, signal }) =>
-        signal === 'SIGKILL' || signal === 'SIGTERM' || code === exitCode('done'),
+      restartsAfter: ({ code, signal }) => signal !== null || code === exitCode('done'),
       // A server's children end by themselves, and its warden must live to end the services.
       onStart: (started) => cleaner.add(started, 'process'),
     }),

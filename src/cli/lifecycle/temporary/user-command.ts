@@ -15,6 +15,11 @@ export type UserCommand = Readonly<{
   signal: (signal: NodeJS.Signals) => void;
 }>;
 
+const START_ERRORS: Partial<Record<string, string>> = {
+  ENOENT: 'there is no such program',
+  EACCES: 'it is not executable, which chmod +x changes',
+};
+
 /** The code that a shell gives a command which this signal has ended. */
 export const exitCodeAfter = (signal: NodeJS.Signals): number => 128 + constants.signals[signal];
 
@@ -39,7 +44,7 @@ export function startUserCommand(
         settle(signal === null ? (code ?? exitCode('fault')) : exitCodeAfter(signal)),
       );
       child.once('error', (error) => {
-        const why = errorCode(error) === 'ENOENT' ? 'there is no such program' : errorText(error);
+        const why = START_ERRORS[errorCode(error) ?? ''] ?? errorText(error);
         fail(new CliError('LS_CLI_COMMAND', cliErrors.LS_CLI_COMMAND(program, why), exitCode('usage')));
       });
     }),
