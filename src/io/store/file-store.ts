@@ -11,6 +11,7 @@ import {
   damageIn,
   errorCode,
   errorText,
+  nullIfMissing,
   type Damage,
   type Log,
 } from '../../base/index.ts';
@@ -45,6 +46,7 @@ import {
   type JournalPaths,
 } from '../journal/index.ts';
 import {
+  fsyncDirectory,
   renameDurably,
   makePrivateDirectory,
   PRIVATE_DIRECTORY,
@@ -227,6 +229,10 @@ export class FileStore implements Store {
   }
 
   async repairInPlace(through: Seq): Promise<void> {
+    if (this.#isClosed) return;
+    // Another program may have deleted it.
+    await makePrivateDirectory(join(this.directory, 'journal'));
+    await fsyncDirectory(this.directory);
     await this.#files.repair();
     await this.journal.trim(through, 'damaged');
   }
@@ -350,7 +356,7 @@ const DAMAGED = /^journal\.damaged-(\d+)$/;
 
 /** The damaged journals in the store directory. */
 export const damagedJournalsIn = async (directory: string): Promise<string[]> =>
-  (await readdir(directory)).filter((name) => DAMAGED.test(name));
+  ((await readdir(directory).catch(nullIfMissing)) ?? []).filter((name) => DAMAGED.test(name));
 
 async function setJournalAside(directory: string, why: string): Promise<string> {
   const numbers = (await damagedJournalsIn(directory)).map((name) => Number(DAMAGED.exec(name)?.[1]));

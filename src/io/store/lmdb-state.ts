@@ -471,8 +471,9 @@ async function causeOfFailure(error: unknown): Promise<never> {
   throw error;
 }
 
-/** LMDB's errors for pages that make no sense. After one of them, it refuses the rest of the transaction. */
-const LMDB_DAMAGE = /MDB_(CORRUPTED|PAGE_NOTFOUND|PAGE_FULL|CURSOR_FULL|PROBLEM|BAD_TXN|INVALID)/;
+/** LMDB's errors for pages or a lock file that make no sense. After one of them, it refuses the rest of the transaction. */
+const LMDB_DAMAGE =
+  /MDB_(CORRUPTED|PAGE_NOTFOUND|PAGE_FULL|CURSOR_FULL|PROBLEM|BAD_TXN|BAD_RSLOT|READERS_FULL|INVALID)|Invalid argument/;
 
 /** If the disk takes only part of a write, LMDB reports an input/output error. */
 function stateError(path: string, error: unknown, during: 'read' | 'write' = 'read'): Error {
