@@ -180,7 +180,6 @@ export class StoreRepair {
     const { me, pair, replication } = this.#deps;
     const integrity = this.#integrity;
     const { obstacle } = replication.attempts;
-    if (!integrity.isUsable && pair.takesClients) replication.diverged();
     this.#reportChange();
     if (integrity.isDamaged && !this.#isBusy) integrity.readAgain();
     if (integrity.isDamaged && pair.takesClients) this.#examine();

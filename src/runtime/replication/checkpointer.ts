@@ -64,6 +64,8 @@ export class Checkpointer {
   applied(bytes: number): void {
     this.#bytes += bytes;
     this.#schedule();
+    // No checkpoint will end, but consumers also free memory.
+    if (this.#replica.integrity.isReadOnly) this.#catchUp();
   }
 
   /** Size of the messages in memory that are not in the state files yet. */
@@ -73,7 +75,7 @@ export class Checkpointer {
 
   /** True if the disk can't keep up with the applied entries. Callers should add nothing more until `caughtUp`. */
   isBehind(): boolean {
-    const isBehind = this.#inProgress !== null && this.#fill >= 2;
+    const isBehind = (this.#inProgress !== null || this.#replica.integrity.isReadOnly) && this.#fill >= 2;
     if (isBehind) this.#wasBehind = true;
     return isBehind;
   }
@@ -116,6 +118,7 @@ export class Checkpointer {
     this.#isClosed = false;
     this.#readAt = this.#replica.store.state.readBytes;
     this.#schedule();
+    this.#catchUp();
   }
 
   /** 1 if enough has changed for a checkpoint. */
@@ -125,7 +128,8 @@ export class Checkpointer {
   }
 
   get #isStopped(): boolean {
-    return this.#isClosed || this.#hasFailed || !this.#replica.integrity.isUsable;
+    const { isUsable, isReadOnly } = this.#replica.integrity;
+    return this.#isClosed || this.#hasFailed || !isUsable || isReadOnly;
   }
 
   #schedule(): void {
@@ -174,8 +178,6 @@ export class Checkpointer {
     this.#bytes = 0;
     this.#readAt = store.state.readBytes;
     try {
-      // Collecting the changes reads from the store.
-      if (!integrity.isUsable) return;
       const saving = integrity.saveAccuracy();
       if (saving !== null) await saving;
       await store.state.checkpoint(changes, at);
@@ -186,7 +188,7 @@ export class Checkpointer {
     } catch (failure) {
       // This checkpoint has consumed its changes, so later ones would miss them. The stored state and the journal
       // together are still complete.
-      if (failure instanceof DamageError) return this.#replica.giveUpState(failure);
+      if (failure instanceof DamageError) return integrity.stopWriting(failure.damage);
       this.#hasFailed = true;
       this.#replica.fail(failure);
     } finally {

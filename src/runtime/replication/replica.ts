@@ -246,7 +246,7 @@ export class Replica {
   applied(): Promise<void> {
     if (this.#appliedSeq >= this.#committedSeq) return Promise.resolve();
     this.#applying ??= this.#replayJournal()
-      .catch((failure: unknown) => this.giveUpState(failure))
+      .catch((failure: unknown) => this.#stopApplying(failure))
       .catch((failure: unknown) => this.fail(failure))
       .finally(() => {
         this.#applying = null;
@@ -296,7 +296,7 @@ export class Replica {
     try {
       outcomes = entry.kind === 'batch' ? this.broker.apply(entry.body, entry.seq) : [];
     } catch (failure) {
-      return this.giveUpState(failure);
+      return this.#stopApplying(failure);
     }
     this.#appliedSeq = entry.seq;
     this.cache.applied(entry.seq);
@@ -304,11 +304,8 @@ export class Replica {
     this.#events.applied(entry, outcomes);
   }
 
-  /**
-   * After damage, the state may have half of an entry, or the store half of a checkpoint. So it is not used any more.
-   * Throws any other failure again.
-   */
-  giveUpState(failure: unknown): void {
+  /** After damage, the state may have half of an entry, so it is not used any more. Throws any other failure again. */
+  #stopApplying(failure: unknown): void {
     const damage = this.integrity.reportError(failure);
     if (damage === null) throw failure;
     this.broker.damage.isApplying = false;

@@ -352,10 +352,7 @@ export class Replication {
           attempts: this.attempts,
           needsRepair: () =>
             needsRepair(replica.integrity, this.attempts.mayRepair, hooks.peerLacks?.() ?? []),
-          waitForCapacity: () =>
-            this.#checkpointer.isBehind() || this.#lowDisk?.mayDelay === true
-              ? this.#checkpointer.waitForCapacity().then(() => this.#lowDisk?.waitForPeerNotice())
-              : null,
+          waitForCapacity: () => this.#followerCapacity(),
           adopt: async (next, keep) => {
             await this.#checkpointer.pause();
             await replica.adopt(next, keep);
@@ -366,6 +363,17 @@ export class Replication {
         record,
       );
     });
+  }
+
+  /** Returns null if the follower may append now. */
+  #followerCapacity(): Promise<void> | null {
+    const { integrity } = this.replica;
+    // It would wait for ever.
+    if (integrity.isReadOnly && this.#checkpointer.isBehind())
+      integrity.giveUpStore({ key: null, why: 'its memory is full of changes that no checkpoint can store' });
+    return this.#checkpointer.isBehind() || this.#lowDisk?.mayDelay === true
+      ? this.#checkpointer.waitForCapacity().then(() => this.#lowDisk?.waitForPeerNotice())
+      : null;
   }
 
   /** Resolves when the session's work in progress has finished. */

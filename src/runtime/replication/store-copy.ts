@@ -39,7 +39,8 @@ export async function copyOf(
   await checkpoint();
   const { store } = replica;
   const { pairId, isComplete } = replica.view();
-  if (!isComplete && replica.integrity.isDamaged) throw new Error('its store is damaged');
+  const { isDamaged, isReadOnly } = replica.integrity;
+  if (isReadOnly || (!isComplete && isDamaged)) throw new Error('its store is damaged');
   if (!isComplete) throw new Error('its store is not complete until the full synchronisation has finished');
   if (pairId === null) throw new Error('its store has never been in use');
   const snapshot = store.state.snapshot(CHUNK_BYTES);

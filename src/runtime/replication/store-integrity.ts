@@ -12,6 +12,12 @@ const REPAIRS_MAX = 10;
 
 const nameOf = ({ key, why }: Damage): string => key ?? why;
 
+/**
+ * What damage has left of the state for this run. `readOnly`: a checkpoint has failed on it, so the broker keeps all later
+ * changes in memory. `unusable`: it can't be loaded, or has half of an entry.
+ */
+type Condition = 'usable' | 'readOnly' | 'unusable';
+
 export class StoreIntegrity {
   /** Called for new damage, possibly while an entry is being applied. */
   onFound: (() => void) | null = null;
@@ -20,7 +26,7 @@ export class StoreIntegrity {
   #record = UNCHECKED;
   /** What reads fail on. A check can find more, while the system's cache still has the right bytes. */
   readonly #unreadable = new Map<string, Damage>();
-  #isUsable = true;
+  #condition: Condition = 'usable';
   #saving: Promise<void> = Promise.resolve();
 
   constructor(broker: Broker, store: Store) {
@@ -32,7 +38,7 @@ export class StoreIntegrity {
   load(store: Store, record: IntegrityRecord): void {
     this.#store = store;
     this.#record = record;
-    this.#isUsable = true;
+    this.#condition = 'usable';
     this.#unreadable.clear();
     try {
       this.#broker.load(store.state);
@@ -41,9 +47,7 @@ export class StoreIntegrity {
       this.giveUpStore(damageIn(error));
     }
     this.#broker.damage.accuracy = record.accuracy;
-    // The broker can't tell which of its data a damaged structure hides.
-    this.#broker.damage.onFound = (damage) =>
-      damage.key === null ? this.giveUpStore(damage) : this.report(damage);
+    this.#broker.damage.onFound = (damage) => this.report(damage);
     this.readAgain();
   }
 
@@ -58,12 +62,16 @@ export class StoreIntegrity {
 
   /** False if nothing may be applied or checkpointed any more. The store then counts as incomplete. */
   get isUsable(): boolean {
-    return this.#isUsable;
+    return this.#condition !== 'unusable';
+  }
+
+  get isReadOnly(): boolean {
+    return this.#condition === 'readOnly';
   }
 
   /** True if only the other store can repair this one. */
   get isDamaged(): boolean {
-    const isComplete = this.#isUsable && this.#store?.identity.isComplete !== false;
+    const isComplete = this.isUsable && this.#store?.identity.isComplete !== false;
     return (
       this.#record.damage.some(({ isOutsideState }) => !isOutsideState || !isComplete) ||
       this.#broker.damage.accuracy === 'estimated'
@@ -76,7 +84,7 @@ export class StoreIntegrity {
 
   /** True if the same entries give the same state here as in a whole store. */
   get canFollow(): boolean {
-    return this.#isUsable && this.#broker.damage.accuracy !== 'diverged';
+    return this.isUsable && this.#broker.damage.accuracy !== 'diverged';
   }
 
   /** A copy of the state would fail on these. */
@@ -116,16 +124,22 @@ export class StoreIntegrity {
     this.onFound?.();
   }
 
-  /** The state can't be loaded, changed or written. This lasts until the next start. */
+  /** The state can't be loaded or changed. This lasts until the next start. */
   giveUpStore(damage: Damage): void {
-    this.#isUsable = false;
+    this.#condition = 'unusable';
     this.report(damage);
     this.onFound?.();
   }
 
+  /** A checkpoint has met damage. This lasts until the next start. */
+  stopWriting({ why }: Damage): void {
+    if (this.isUsable) this.#condition = 'readOnly';
+    this.report({ key: null, why });
+  }
+
   /** A check is complete. `gone`: what was known before it, and was not found again. */
   checked(gone: readonly Damage[], at: number): void {
-    if (!this.#isUsable) return;
+    if (this.#condition !== 'usable') return;
     for (const one of gone) if (one.key === null) this.#unreadable.delete(nameOf(one));
     const damage = this.#record.damage.filter(
       (one) => !gone.includes(one) || this.#unreadable.has(nameOf(one)),
@@ -135,7 +149,7 @@ export class StoreIntegrity {
 
   /** Tries each damaged key. It tells the broker about those that fail, and forgets those that were deleted or written again. */
   readAgain(): void {
-    if (!this.#isUsable || this.#store === null) return;
+    if (!this.isUsable || this.#store === null) return;
     const failing: Buffer[] = [];
     const resolved = new Set<string | null>();
     for (const name of new Set([...this.#record.damage, ...this.unreadable].map(({ key }) => key))) {

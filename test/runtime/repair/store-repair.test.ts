@@ -377,6 +377,30 @@ test.each(['primary', 'secondary'] as const)(
   },
 );
 
+test.each(['counter', 'page'] as const)(
+  'a standby that takes over with a damaged structure at its %s keys serves until the other server is back',
+  async (kind) => {
+    const pair = await filled(20, { journal: { segmentSize: 1024, retain: 1e6 } });
+    await restart(pair, pair.secondary, 'ACTIVE/PASSIVE');
+    const { disk } = pair.secondary;
+    disk.contentOf(disk.current).state.brokenRange = KINDS[kind];
+    pair.primary.crash();
+    await pair.waitForStates('-/STANDALONE');
+    const received = await consumer(pair);
+    for (const n of [30, 31]) {
+      await pair.fill('orders', `${n}`);
+      await pair.run(REST_MS);
+    }
+    expect([pair.states, pair.codes]).toEqual([
+      '-/STANDALONE',
+      expect.arrayContaining(['secondary: LS_STORE_DAMAGED']),
+    ]);
+    pair.primary.start();
+    await repaired(pair);
+    expect([...received(), ...(await consumer(pair))()]).toEqual([...ALL, 30, 31]);
+  },
+);
+
 describe('a queue whose stored messages do not match its count', () => {
   /** Deletes a page, as an earlier release may have lost it. Returns its messages. */
   function losePage({ disk }: SimMachine, text: string): number[] {

@@ -27,14 +27,14 @@ export class StateDamage {
   isApplying = false;
 
   /**
-   * Reports the error of a read, and returns the key whose value is damaged. If the structure is damaged, that is `sought`,
-   * and the server stops using this state. An entry can't be applied then, so it throws that error again, like any other.
+   * Reports the error of a read, and returns the key whose value is damaged. If the structure is damaged, that is `sought`.
+   * Throws any other error again.
    */
   keyIn(error: unknown, sought: Buffer): Buffer {
     const damage = damageIn(error);
     this.onFound?.(damage);
     if (damage.key !== null) return Buffer.from(damage.key, 'hex');
-    if (this.isApplying) throw error;
+    this.onFound?.({ ...damage, key: sought.toString('hex') });
     return sought;
   }
 
