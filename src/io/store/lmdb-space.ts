@@ -16,7 +16,10 @@ export const fileBytes = (stats: Stats): number => pageBytesOf(stats) * (Number(
 
 /** Size of the pages in use. */
 export const usedBytesIn = (database: RootDatabase<Buffer, Buffer>): number =>
-  treeBytes({ ...database.getStats() });
+  usedBytes({ ...database.getStats() });
+
+/** LMDB's count can be far too high after it has freed a damaged value. */
+export const usedBytes = (stats: Stats): number => Math.min(treeBytes(stats), fileBytes(stats));
 
 /**
  * Free space that later writes can use. Measured: after a hundred MiB of messages had come and gone, 99 % of
@@ -29,7 +32,7 @@ export function freeBytesIn(database: RootDatabase<Buffer, Buffer>): number {
   return Math.max(0, fileBytes(stats) - treeBytes(stats) - listBytes);
 }
 
-export function treeBytes(stats: Stats): number {
+function treeBytes(stats: Stats): number {
   const pages = ['treeBranchPageCount', 'treeLeafPageCount', 'overflowPages'];
   return pageBytesOf(stats) * pages.reduce((sum, name) => sum + Number(stats[name] ?? 0), 0);
 }

@@ -39,7 +39,7 @@ import {
   fileBytes,
   freeBytesIn,
   pageBytesOf,
-  treeBytes,
+  usedBytes,
   lastTransactionIn,
 } from './lmdb-space.ts';
 import { digestOf, rangeOf, type StateDigests } from './state-digests.ts';
@@ -415,7 +415,7 @@ class LmdbState implements StateStore {
     for (const check of this.#checks) check.changed(stored);
     for (const { key } of stored) this.#inUse.delete(key);
     const stats = { ...this.#database.getStats() };
-    this.#usedBytes = treeBytes(stats);
+    this.#usedBytes = usedBytes(stats);
     const isListSuspect = this.#hasShortList && this.#snapshots.size === 0;
     this.#freeList.written({ used: this.#usedBytes, file: fileBytes(stats) }, isListSuspect);
     if (platform.mappedBytes() > this.#mappedBytesMax) await this.#reopen(this.#hasShortList);
