@@ -115,6 +115,8 @@ export class StoreCheck {
       }
     } catch (error) {
       failure = errorText(error);
+      // The count of a queue reads through LMDB, which may see other bytes than the disk has.
+      if (store === replica.store) integrity.reportError(error);
     }
     if (!isCurrent()) return;
     const isReplaced = store !== replica.store;
