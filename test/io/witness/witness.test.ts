@@ -189,7 +189,7 @@ test.runIf(process.getuid?.() === 0)(
     await addHostedPair(directory, PAIR);
 
     const names = await readdir(directory, { recursive: true });
-    expect(names).toHaveLength(5);
+    expect(names).toHaveLength(6);
     for (const name of names) {
       const { uid, mode } = await stat(join(directory, name));
       expect([name, uid, mode & 0o077]).toEqual([name, 4711, 0]);
