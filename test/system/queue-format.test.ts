@@ -50,7 +50,7 @@ test(
       /verdict protected protected .* AMQP not served yet: the other server has release 0\.3\.0.* Upgrade it/,
     );
     expect((await pair.run('status', 'primary', ['--nagios'])).output).toMatch(
-      /WARNING.*AMQP clients are not served yet: the secondary has release 0\.3\.0/,
+      /WARNING.*AMQP clients are not served yet by the primary: the other server has release 0\.3\.0/,
     );
     expect(await create()).toEqual({
       code: 5,
