@@ -3,7 +3,7 @@ export { QueueDeclarer } from './queue-declarer.ts';
 export { DROP_ACCOUNTS, dropAccountOf } from './client-queues.ts';
 export { needsInheritedSettings, SettingsResolver } from './settings-resolver.ts';
 export { SettingsSweep } from './settings-sweep.ts';
-export { hasSameSettings, profileQueues, queuesFrom } from './stored-settings.ts';
+export { profileQueues, queuesFrom } from './stored-settings.ts';
 export { DefaultBackoff } from './default-backoff.ts';
 export { forgetDuplicateIds, withCurrentId } from './duplicate-detection.ts';
 export { DropTotals } from './drop-totals.ts';

@@ -54,6 +54,7 @@ export const settingsOf = (
   parked: unused.parked,
 });
 
+/** Compares only what `withSettings` stores. `SettingsResolver.explain` has the other values too. */
 export function hasSameSettings(a: DeclaredQueue, b: DeclaredQueue): boolean {
   const [one, other] = [settingsOf(a), settingsOf(b)];
   return QUEUE_SETTING_KEYS.every((key) => one[key] === other[key]);

@@ -2,6 +2,7 @@
  * Runs the commands for the queues that clients share: creates, changes, pauses, purges and deletes them, and returns or
  * deletes their dead letters.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
 import { featureOfSettings, required, topicStyleIn } from '../../base/index.ts';
 import {
@@ -13,7 +14,6 @@ import {
 import { parseQueue } from '../../profile/index.ts';
 import {
   forgetDuplicateIds,
-  hasSameSettings,
   QUEUES_MAX,
   queuesFrom,
   dropWarning,
@@ -207,7 +207,8 @@ function planOf(
       : { queue, isAdopting: false, warnings };
   const isAdopting = found.origin !== 'operator';
   const isRepeated = type === 'create' && !isAdopting;
-  if (isRepeated && !(isSameQueue(found, queue) && hasSameSettings(found, queue)))
+  const [current, wanted] = [found, queue].map((one) => server.resolver.explain(one).values);
+  if (isRepeated && !(isSameQueue(found, queue) && isDeepStrictEqual(current, wanted)))
     return refusedResult('LS_QUEUE_EXISTS', queueApiErrors.LS_QUEUE_EXISTS(JSON.stringify(name)));
   const more = isRepeated
     ? ['the queue already existed, with the same settings']

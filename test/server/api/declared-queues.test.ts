@@ -1,5 +1,6 @@
 /** How operators see the queues that clients share, and create, change, purge and delete them. Source: docs/QUEUES.md. */
 import { expect, test } from 'vitest';
+import { QUEUE_SETTING_KEYS, QUEUE_SETTINGS, queueSettingText } from '../../../src/base/index.ts';
 import { ALREADY_RECEIVED } from '../../../src/core/broker/index.ts';
 import { formatsOf } from '../../../src/core/pair/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
@@ -154,6 +155,20 @@ test('`create` can be repeated, but changes no queue that exists; the number of 
     { kind: 'done', warnings: [expect.stringContaining('already existed')] },
   ]);
   expect(await command(create('a', { messagesMax: 5 }))).toMatchObject(refused('LS_QUEUE_EXISTS'));
+});
+
+test.each(QUEUE_SETTING_KEYS)('a repeated `create` neither sets nor resets %s', async (key) => {
+  const option = QUEUE_SETTINGS[key];
+  const other =
+    option.kind === 'number'
+      ? queueSettingText(key, option.default + 1)
+      : Object.keys(option.words).find((word) => word !== String(option.default));
+  const { command } = await queueOperator({});
+  const [special, plain] = [create('special', { [key]: other }), create('plain')];
+  for (const one of [special, plain, special, plain])
+    expect(await command(one)).toMatchObject({ kind: 'done' });
+  expect(await command({ ...special, name: 'plain' })).toMatchObject(refused('LS_QUEUE_EXISTS'));
+  expect(await command({ ...plain, name: 'special' })).toMatchObject(refused('LS_QUEUE_EXISTS'));
 });
 
 test.each(['create', 'set', 'purge'] as const)(
