@@ -50,7 +50,6 @@ import {
   renameDurably,
   makePrivateDirectory,
   PRIVATE_DIRECTORY,
-  reserveDurably,
   writeFileDurably,
 } from '../platform/index.ts';
 import { currentPathIn, REASON } from './current-file.ts';
@@ -277,7 +276,7 @@ export class FileStore implements Store {
 
   async #reserveIdentity(): Promise<void> {
     const path = identityPathIn(this.directory);
-    await Promise.all([path, copyOf(path)].map((one) => reserveDurably(one, IDENTITY_BYTES_MAX)));
+    await this.#files.reserve([path, copyOf(path)], IDENTITY_BYTES_MAX);
   }
 
   get uses(): StoreFormats {

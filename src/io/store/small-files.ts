@@ -4,7 +4,7 @@
  */
 import { errorCode, Mutex } from '../../base/index.ts';
 import { isUnreadable } from '../journal/index.ts';
-import { UncachedReader, writeFileDurably } from '../platform/index.ts';
+import { reserveDurably, UncachedReader, writeFileDurably } from '../platform/index.ts';
 
 /** Texts by path. */
 export type FileTexts = Readonly<Record<string, string>>;
@@ -26,6 +26,11 @@ export class SmallFiles {
     });
   }
 
+  /** Reserves the space for their next `save`. It writes zeros to the same temporary files, so it needs the mutex. */
+  reserve(paths: readonly string[], size: number): Promise<void> {
+    return this.#mutex.run(() => allEnded(paths.map((path) => reserveDurably(path, size))));
+  }
+
   /** Records what these files should contain, without writing them. */
   expect(files: FileTexts): void {
     for (const [path, text] of Object.entries(files)) this.#texts.set(path, text);
@@ -45,10 +50,8 @@ export class SmallFiles {
     return this.#mutex.run(async () => this.#texts.clear());
   }
 
-  async #write(paths: readonly string[]): Promise<void> {
-    const writes = paths.map((path) => writeFileDurably(path, this.#texts.get(path) ?? ''));
-    await Promise.allSettled(writes);
-    await Promise.all(writes);
+  #write(paths: readonly string[]): Promise<void> {
+    return allEnded(paths.map((path) => writeFileDurably(path, this.#texts.get(path) ?? '')));
   }
 
   async #differing(): Promise<string[]> {
@@ -61,6 +64,12 @@ export class SmallFiles {
     }
     return paths;
   }
+}
+
+/** Rejects only when no write is in progress any more. */
+async function allEnded(writes: readonly Promise<void>[]): Promise<void> {
+  await Promise.allSettled(writes);
+  await Promise.all(writes);
 }
 
 function nullIfLost(error: unknown): null {

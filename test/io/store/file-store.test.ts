@@ -244,6 +244,23 @@ test('a repair in place keeps damaged entries until the state has them (Repair)'
   ]);
 });
 
+test('space that is reserved for a claim never overwrites an identity that is being written', async () => {
+  const path = await freshDirectory();
+  const file = join(await usedStore(path), 'identity.json');
+  const files = [file, `${file}.copy`];
+  const store = await opened(path);
+  const text = await readFile(file, 'utf8');
+  for (const write of [() => store.saveIdentity(store.identity), () => store.repairInPlace(seq(0))])
+    for (let round = 0; round < 5; round += 1) {
+      await Promise.all(files.map((one) => flip(one, 40)));
+      const state = { isWriting: true };
+      const writing = write().finally(() => (state.isWriting = false));
+      while (state.isWriting) await store.reserveClaim();
+      await writing;
+      expect(await Promise.all(files.map((one) => readFile(one, 'utf8')))).toEqual([text, text]);
+    }
+});
+
 test('a founding that was interrupted is done again', async () => {
   const path = await freshDirectory();
   const store = await rootAt(path).open();
