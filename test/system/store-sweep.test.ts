@@ -57,14 +57,15 @@ async function contentOf(replica: Replica) {
   };
 }
 
-/** Returns how many places the check has found damaged. */
-async function check({ store, integrity }: Replica): Promise<number> {
-  let count = 0;
-  for await (const { damage } of store.check()) {
-    for (const one of damage) integrity.add(one);
-    count += damage.length;
-  }
-  return count;
+/** Returns the damage that the check has found. */
+async function check({ store, integrity }: Replica): Promise<string[]> {
+  const found: string[] = [];
+  for await (const { damage } of store.check())
+    for (const one of damage) {
+      integrity.add(one);
+      found.push(one.why);
+    }
+  return found;
 }
 
 /** Returns what the store code makes of the damage. Throws if it is wrong in silence, or needs a person. */
@@ -74,10 +75,11 @@ async function outcomeOf(replica: Replica, original: Content): Promise<string> {
   if (integrity.isDamaged) return 'found, needs a copy';
   const content = await contentOf(replica);
   if (integrity.isDamaged) return 'found, needs a copy';
-  if (found > 0) {
+  if (found.length > 0) {
     await store.state.checkpoint(replica.broker.changes(), replica.appliedSeq);
     await store.repairInPlace(replica.appliedSeq);
-    expect(await check(replica), 'damage after the repair').toBe(0);
+    const left = await check(replica);
+    expect(left, `damage after the repair: ${left.join('; ')}`).toEqual([]);
   }
   if (isDeepStrictEqual(content, original))
     return integrity.hasDamageOutsideState ? 'found, repaired in place' : 'no effect';

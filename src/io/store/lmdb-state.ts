@@ -142,10 +142,11 @@ const openDatabase = (path: string, hasShortList: boolean): Database =>
     path,
     encoding: 'binary',
     keyEncoding: 'binary',
-    // One database, no cache of decoded values, and no zeroing of pages that are overwritten immediately.
+    // One database, and no cache of decoded values.
     maxDbs: 1,
     cache: false,
-    noMemInit: true,
+    // Otherwise, the unused parts of pages would carry freed memory into the file, which may contain secrets.
+    noMemInit: false,
     // Each checkpoint is a batch of its own, and therefore one transaction. LMDB's automatic batches for each
     // turn of the event loop would do the same, but with a promise that nothing handles: if its commit
     // failed, for example on a full disk, the rejection would end the process.

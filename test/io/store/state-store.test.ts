@@ -138,11 +138,12 @@ test('LMDB: what the disk gives back changed is found when it is read, and nothi
   expect(() => rotten.snapshot(1000).next()).toThrow(fault);
 });
 
+/** Makes bash run Node with files of at most 4 MiB. */
+const LIMITED_NODE = ['-c', 'ulimit -f 4096; exec "$0" "$@"', process.execPath];
+
 test('LMDB: a checkpoint that the disk refuses is refused, and the state is as it was', async () => {
   const directory = await freshDirectory();
-  // 4 MiB for its own file.
-  const limited = ['-c', 'ulimit -f 4096; exec "$0" "$@"', process.execPath];
-  const { stdout } = await promisify(execFile)('bash', [...limited, ...writer('fill-state', directory)]);
+  const { stdout } = await promisify(execFile)('bash', [...LIMITED_NODE, ...writer('fill-state', directory)]);
   const { done, why, code } = JSON.parse(stdout) as { done: number; why: string; code: string };
   expect(done).toBeGreaterThan(0);
   expect(code).toBe('LS_STORE_STATE');
@@ -150,6 +151,14 @@ test('LMDB: a checkpoint that the disk refuses is refused, and the state is as i
   const state = await lmdbIn(directory);
   expect(state.appliedSeq).toBe(done);
   expect(entriesOf(state)).toHaveLength(done * 100);
+});
+
+test('LMDB: the unused parts of pages contain no memory of the process', async () => {
+  const directory = await freshDirectory();
+  // With this, glibc fills the memory that it hands out with the complement.
+  const env = { ...process.env, MALLOC_PERTURB_: String(0x15) };
+  await promisify(execFile)('bash', [...LIMITED_NODE, ...writer('fill-state', directory)], { env });
+  expect((await readFile(join(directory, 'data.mdb'))).indexOf(Buffer.alloc(32, 0xea))).toBe(-1);
 });
 
 test('LMDB: after kill -9 the state is that of a whole checkpoint, and not of an older one than was told', async () => {
