@@ -113,7 +113,9 @@ class Generator {
   #connect(name: string): void {
     const options = clientOptions(this.#random);
     this.#connections.push({ name, options });
-    this.#add('connect', name, { options: query(options) });
+    // With this timer, the speed of the machine would decide which messages the client acknowledges.
+    const untimed = options['jms.optimizeAcknowledge'] ? { 'jms.optimizeAcknowledgeTimeOut': 0 } : {};
+    this.#add('connect', name, { options: query({ ...options, ...untimed }) });
   }
 
   #newSession(connection = this.#random.oneOf(this.#connections), mode?: Mode): Session {
