@@ -114,7 +114,12 @@ for (const { hasFaults, tags } of FORMS)
           'services: { job: { command: /opt/job } }\\nmail: { passwordFile: /etc/lockstep/hidden }\\n';
         await machine.runOrThrow(`${each} cp -p $each $each.kept && printf '${more}' >>$each; done`);
         expect(await machine.run('lockstep profiles check')).toMatchObject(refused('services.job.command: '));
-        expect(await machine.run('lockstep restart')).toMatchObject(refused('services.job.command: '));
+        // Neither keeps a server from starting that has run before.
+        expect(await machine.runOrThrow('lockstep restart')).toMatch(
+          /services\.job\.command: .*mail\.passwordFile: .*The pair is protected/s,
+        );
+        // Resets the count of restarts.
+        await machine.runOrThrow('systemctl reset-failed lockstep');
 
         await machine.runOrThrow('chmod 755 /opt/job');
         expect(await machine.run('lockstep profiles check')).toMatchObject(refused('mail.passwordFile: '));
