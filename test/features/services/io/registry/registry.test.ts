@@ -103,10 +103,10 @@ class Members {
     }
   }
 
-  /** Each has read the owners of all services. */
+  /** Each has every service, or has read who has it. */
   get allKnow(): boolean {
     return [...this.#members.values()].every(({ registered }) =>
-      SERVICES.every((service) => registered.owner(service) !== null),
+      SERVICES.every((service) => (registered.token(service) ?? registered.owner(service)) !== null),
     );
   }
 
