@@ -13,6 +13,11 @@ import org.apache.activemq.command.ActiveMQDestination;
  */
 public class ActiveMqRights {
   public static void main(String[] args) throws Exception {
+    // The threads of the broker would keep the program alive.
+    Thread.currentThread().setUncaughtExceptionHandler((thread, failure) -> {
+      failure.printStackTrace();
+      System.exit(1);
+    });
     System.setProperty("java.security.auth.login.config", args[0] + "/login.config");
     var broker = BrokerFactory.createBroker(new URI("xbean:file:" + args[0] + "/activemq.xml?validate=false"), true);
     var destinations = new ActiveMQDestination[args.length - 1];
