@@ -229,10 +229,11 @@ class World {
     if (acceptedAt.filter((at) => now - at < HOUR).length > this.#perHourMax)
       this.#violation = 'too many e-mails';
     const [summary = '', listed] = [mail.text.split('\n')[0], mail.text.split('in this message:\n')[1]];
-    const lines = (listed?.split('\n').filter((line) => /^\d/.test(line)) ?? [summary]).map((line) =>
-      lineOf(line, now),
-    );
-    if (lines.some(({ subject }) => subject === PAIR) && lineOf(summary, now).subject !== PAIR)
+    const texts = listed?.split('\n').filter((line) => /^\d/.test(line)) ?? [summary];
+    const lines = texts.map((line) => lineOf(line, now));
+    // An alert that has failed for a day becomes a line of the next one, whatever its subject.
+    const recent = texts.filter((line) => this.clock.wall() - Date.parse(line.slice(0, 19)) < 24 * HOUR);
+    if (recent.some((line) => lineOf(line, now).subject === PAIR) && lineOf(summary, now).subject !== PAIR)
       this.#violation = 'the pair is not named first';
     this.#count(listed === undefined ? 'single' : 'combined');
     for (const recipient of mail.to) if (!left.includes(recipient)) this.#read.get(recipient)?.push(...lines);
