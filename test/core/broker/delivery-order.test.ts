@@ -1,4 +1,8 @@
-/** Compares each delivery of a queue with the model, while random things happen to it. */
+/**
+ * Compares each delivery of a queue with the model, while random things happen to it.
+ *
+ * @module-tag slow
+ */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   Broker,

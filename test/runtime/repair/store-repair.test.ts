@@ -1,4 +1,8 @@
-/** Damage in the stores of a simulated pair, with and without a good copy. Source: PROTOCOL.md §2 Repair. */
+/**
+ * Damage in the stores of a simulated pair, with and without a good copy. Source: PROTOCOL.md §2 Repair.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DamageError } from '../../../src/base/index.ts';
 import {

@@ -1,4 +1,8 @@
-/** AMQP forwards between a simulated pair and brokers that are made with rhea. */
+/**
+ * AMQP forwards between a simulated pair and brokers that are made with rhea.
+ *
+ * @module-tag slow
+ */
 import type { AmqpError, EventContext, Message, Sender } from 'rhea';
 import { expect, test, vi } from 'vitest';
 import { textMessage } from '../../../support/memory/amqp-pair.ts';

@@ -1,4 +1,8 @@
-/** Each guard holds in each protocol. Source: docs/reference/access.md; docs/reference/limits.md. */
+/**
+ * Each guard holds in each protocol. Source: docs/reference/access.md; docs/reference/limits.md.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, test } from 'vitest';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../../../src/base/index.ts';
 import type { Rule } from '../../../../src/core/access/index.ts';

@@ -1,4 +1,8 @@
-/** What the server holds for clients counts at its real size, and is free again afterwards. Source: docs/reference/limits.md. */
+/**
+ * What the server holds for clients counts at its real size, and is free again afterwards. Source: docs/reference/limits.md.
+ *
+ * @module-tag slow
+ */
 import { deflateSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { AmqpPair } from '../../../support/memory/amqp-pair.ts';
