@@ -436,9 +436,10 @@ class LmdbState implements StateStore {
       const key = storedKey(change.key);
       const plain = change.value;
       const value = plain === null ? null : storedValue(change.key, plain, key);
-      const amount = (value === null ? 0 : digestOf(key, value)) - this.#presentDigest(key, headers);
+      const present = this.#present(key, headers);
+      const amount = (value === null ? 0 : digestOf(key, value)) - present.digest;
       stored.set(key.toString('latin1'), { key, value, amount });
-      cost += CHANGE_COST + (value?.length ?? 0);
+      cost += CHANGE_COST + (value?.length ?? 0) + present.bytes;
       if (cost < TURN_COST) continue;
       cost = 0;
       await new Promise(setImmediate);
@@ -447,12 +448,12 @@ class LmdbState implements StateStore {
   }
 
   /** If the entry is not the one that was written, the difference stays in the digest, and the next check finds it. */
-  #presentDigest(key: Buffer, headers: OverflowHeaders): number {
+  #present(key: Buffer, headers: OverflowHeaders): Readonly<{ digest: number; bytes: number }> {
     const value = this.#read(() => this.#database.getBinaryFast(key));
-    if (value === undefined) return 0;
+    if (value === undefined) return { digest: 0, bytes: 0 };
     // An entry of about half a page gets pages of its own.
     if (key.length + value.length > this.#pageBytes / 3) this.#read(() => headers.check(key));
-    return digestOf(key, value);
+    return { digest: digestOf(key, value), bytes: value.length };
   }
 
   /**

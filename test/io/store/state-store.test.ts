@@ -161,6 +161,26 @@ test('LMDB: the unused parts of pages contain no memory of the process', async (
   expect((await readFile(join(directory, 'data.mdb'))).indexOf(Buffer.alloc(32, 0xea))).toBe(-1);
 });
 
+test('LMDB: deleting large values takes about as many turns as writing them, because it reads them', async () => {
+  const state = await lmdbIn(await freshDirectory());
+  const turnsFor = async (value: Buffer | null, at: number): Promise<number> => {
+    const turns = new Set<number>();
+    let ended = 0;
+    function* changes() {
+      for (let n = 0; n < 40; n += 1) {
+        turns.add(ended);
+        setImmediate(() => (ended += 1));
+        yield { key: Buffer.from(`key ${n}`), value };
+      }
+    }
+    await state.checkpoint(changes(), seq(at));
+    return turns.size;
+  };
+  const writing = await turnsFor(Buffer.alloc(2 ** 20), 1);
+  expect(writing).toBeGreaterThan(2);
+  expect(await turnsFor(null, 2)).toBeGreaterThanOrEqual(writing - 1);
+});
+
 test('LMDB: after kill -9 the state is that of a whole checkpoint, and not of an older one than was told', async () => {
   const directory = await freshDirectory();
   const child = spawn(process.execPath, writer('write-state', directory), {
