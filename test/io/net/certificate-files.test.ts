@@ -5,11 +5,12 @@
  * @module-tag integration
  */
 import { execFileSync } from 'node:child_process';
+import { createPrivateKey } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { LogLine } from '../../../src/base/index.ts';
+import { errorCode, type LogLine } from '../../../src/base/index.ts';
 import { Certificates, type TlsOptions } from '../../../src/io/net/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import { NO_TLS } from './listener-fixture.ts';
@@ -128,6 +129,41 @@ test('a certificate is taken in any encoding, and as binary; so is a key', async
     plant.pem('server'),
   );
   expect((await plant.read(whole, Buffer.from(`\ufeff${plant.key()}`, 'utf16le'))).shown).toBe(whole);
+});
+
+/** One of 256 wrong passphrases gives valid padding. OpenSSL then reports the content instead of the decryption. */
+function wrongWithValidPadding(key: Buffer, format: 'pem' | 'der'): string {
+  for (let n = 0; n < 10_000; n += 1)
+    try {
+      createPrivateKey({ key, format, type: 'pkcs8', passphrase: `wrong-${n}` });
+    } catch (error) {
+      if (errorCode(error) !== 'ERR_OSSL_BAD_DECRYPT') return `wrong-${n}`;
+    }
+  return expect.unreachable('no passphrase gives valid padding');
+}
+
+test.each([
+  ['pkcs8 -topk8 -iter 1', 'pem'],
+  ['pkcs8 -topk8 -iter 1', 'der'],
+  ['pkey -traditional -aes256', 'pem'],
+] as const)('each wrong passphrase is named as the cause: openssl %s, as %s', async (command, format) => {
+  const plant = new Plant();
+  plant.openssl(...`${command} -in server.key -passout pass:right -outform ${format} -out locked`.split(' '));
+  const [whole, key] = [plant.pem('server', 'issuing'), plant.bytes('locked')];
+  expect((await plant.read(whole, key, { keyPassphrase: 'right' })).shown).toBe(whole);
+  for (const keyPassphrase of ['', 'wrong', wrongWithValidPadding(key, format)])
+    await expect(plant.read(whole, key, { keyPassphrase })).rejects.toThrow(
+      'the passphrase is missing or wrong',
+    );
+  await expect(plant.read(plant.pem('root'), key, { keyPassphrase: 'right' })).rejects.toThrow(
+    'does not belong',
+  );
+});
+
+test('a binary PKCS #7 file is not taken for an encrypted key', async () => {
+  const plant = new Plant();
+  plant.openssl('crl2pkcs7', '-nocrl', '-certfile', 'server.crt', '-outform', 'der', '-out', 'server.p7b');
+  await expect(plant.read(plant.bytes('server.p7b'))).rejects.toThrow('neither a certificate nor a key');
 });
 
 test('blocks that were joined without a line end, or indented in a YAML file, are read', async () => {

@@ -13,7 +13,7 @@ import { readdir } from '../../side-process/index.ts';
 import { netErrors, TlsFileError } from '../errors.ts';
 import type { TlsOptions } from '../options.ts';
 import { chainOf, missingIssuer, whyNotFirst, withoutIssuer, type CertificateList } from './chain.ts';
-import { certificatesIn, pemFile, whyDamaged } from './pem-file.ts';
+import { certificatesIn, isWrongPassphrase, pemFile, whyDamaged, WRONG_PASSPHRASE } from './pem-file.ts';
 
 /** The result of reading all files once. */
 export type CertificateSet = Readonly<{
@@ -211,7 +211,7 @@ function contextOf(
   } catch (error) {
     const why = certificate.why ?? (isMismatch(error) ? whyNotFirst(certificate.certificates) : null);
     if (why !== null) throw new CertificateFileError(certificate.key, certificate.file, why);
-    throw new CertificateFileError(key, file, whyNot(error));
+    throw new CertificateFileError(key, file, whyNot(error, options));
   }
   // OpenSSL compares key and certificate only if both are of the same kind, for example RSA.
   certificate.hasOtherKey = !isKeyOf(certificate.certificates[0], options);
@@ -240,14 +240,12 @@ const isKeyOf = (certificate: X509Certificate, { key, passphrase }: SecureContex
 const isMismatch = (error: unknown): boolean => errorCode(error) === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH';
 
 /** Explains the OpenSSL errors that operators run into. */
-function whyNot(error: unknown): string {
+function whyNot(error: unknown, { key, passphrase }: SecureContextOptions): string {
+  if (isWrongPassphrase(key as Buffer, passphrase)) return `${WRONG_PASSPHRASE} (keyPassphrase beside it)`;
   const code = errorCode(error);
   switch (code) {
     case 'ERR_OSSL_X509_KEY_VALUES_MISMATCH':
       return OTHER_KEY;
-    case 'ERR_OSSL_CRYPTO_INTERRUPTED_OR_CANCELLED':
-    case 'ERR_OSSL_BAD_DECRYPT':
-      return 'the passphrase is missing or wrong (keyPassphrase beside it)';
     case 'ERR_OSSL_UNSUPPORTED':
       return 'it contains no private key (PEM)';
     default:

@@ -42,9 +42,26 @@ function fromBinary(bytes: Buffer, passphrase: string): string {
     } catch {
       // The file is of another type.
     }
+  if (isEncryptedBinary(bytes)) throw new Error(WRONG_PASSPHRASE);
   throw new Error(
     'it is a binary file, but neither a certificate nor a key. To convert a .p12 or .pfx file: openssl pkcs12 -nodes -in FILE -out FILE.pem',
   );
+}
+
+export const WRONG_PASSPHRASE = 'the passphrase is missing or wrong';
+
+/** An encrypted key begins with the ID of an algorithm of PKCS #5 or #12. Source: RFC 5958 §3. */
+const isEncryptedBinary = (bytes: Buffer): boolean =>
+  /2a864886f70d01(?:05|0c)/.test(bytes.toString('hex', 0, 20));
+
+/** OpenSSL's error does not show this: for one of 256 wrong passphrases, it reports a file without a key. */
+export function isWrongPassphrase(key: Buffer, passphrase: string | undefined): boolean {
+  try {
+    createPrivateKey({ key, passphrase });
+    return false;
+  } catch {
+    return /-BEGIN ENCRYPTED PRIVATE KEY-|^Proc-Type: 4,ENCRYPTED/m.test(key.toString('latin1'));
+  }
 }
 
 const BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
