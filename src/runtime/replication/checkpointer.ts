@@ -15,7 +15,10 @@ export type CheckpointTimes = Readonly<{
    * until the next checkpoint.
    */
   bytesMax: number;
-  /** Memory limit for queued messages that are in no checkpoint yet. The limit is doubled during a checkpoint. */
+  /**
+   * Memory limit for queued messages that are in no checkpoint yet, and so for the size of a checkpoint. A checkpoint
+   * costs several times its size, because each thread that has written one keeps that much freed memory.
+   */
   freshBytesMax: number;
 }>;
 
@@ -27,6 +30,8 @@ export type CheckpointTimes = Readonly<{
 const EARLY_FRACTION = 1 / 20;
 /** A checkpoint starts when this many shared bodies have lost a holder, because it collects them in one turn. */
 const CHANGED_BODIES_MAX = 10_000;
+/** A read-only store writes no checkpoints, so their memory is free for more messages. */
+const READ_ONLY_FILL_MAX = 2;
 
 export class Checkpointer {
   readonly #replica: Replica;
@@ -75,7 +80,9 @@ export class Checkpointer {
 
   /** True if the disk can't keep up with the applied entries. Callers should add nothing more until `caughtUp`. */
   isBehind(): boolean {
-    const isBehind = (this.#inProgress !== null || this.#replica.integrity.isReadOnly) && this.#fill >= 2;
+    const isBehind = this.#replica.integrity.isReadOnly
+      ? this.#fill >= READ_ONLY_FILL_MAX
+      : this.#inProgress !== null && this.#fill >= 1;
     if (isBehind) this.#wasBehind = true;
     return isBehind;
   }

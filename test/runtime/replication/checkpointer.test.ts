@@ -122,9 +122,9 @@ test('while the disk is not done with a checkpoint as much may come again, and n
   fixture.disk.holdSyncs();
   fixture.come(10);
   expect(fixture.checkpointer.isBehind()).toBe(false);
-  fixture.come(13);
+  fixture.come(5);
   expect(fixture.checkpointer.isBehind()).toBe(false);
-  fixture.come(10);
+  fixture.come(5);
   expect(fixture.checkpointer.isBehind()).toBe(true);
   let hasRoom = false;
   const room = fixture.checkpointer.waitForCapacity().then(() => (hasRoom = true));
@@ -136,7 +136,7 @@ test('while the disk is not done with a checkpoint as much may come again, and n
   expect([fixture.checkpointer.isBehind(), fixture.caughtUp]).toEqual([false, 1]);
   await fixture.checkpointer.checkpoint();
   expect(fixture.stored).toBe(fixture.applied);
-  expect(fixture.broker.stats().queuedMessages).toBe(33);
+  expect(fixture.broker.stats().queuedMessages).toBe(20);
 });
 
 test('a checkpoint that is asked for while one is under way has all that was applied by then (PROTOCOL.md §5)', async () => {
