@@ -20,6 +20,7 @@ export type KeyValue = Readonly<{ key: Buffer; value: Buffer }>;
 export const FIRST_KEY = Buffer.from([1]);
 const HEAD_BYTES = 1024;
 export const CRC_BYTES = 4;
+const NO_KEY = Buffer.alloc(0);
 
 export const corruptEntry = (stored: Buffer): DamageError =>
   new DamageError(
@@ -35,10 +36,11 @@ export function storedKey(key: Uint8Array): Buffer {
 
 /** The value as it is stored. `stored`: the key as it is stored. */
 export function storedValue(key: Uint8Array, value: Uint8Array, stored: Buffer): Buffer {
-  const isShort = key.length <= HEAD_BYTES;
-  const writer = new ByteWriter(CRC_BYTES + (isShort ? 0 : 4 + key.length) + value.length).u32(0);
-  if (!isShort) writer.bytes(key);
-  const bytes = writer.raw(value).take();
+  const longKey = key.length > HEAD_BYTES ? new ByteWriter(4 + key.length).bytes(key).take() : NO_KEY;
+  // Small values share blocks of memory. A checkpoint can have hundreds of thousands, such as duplicate IDs.
+  const bytes = Buffer.allocUnsafe(CRC_BYTES + longKey.length + value.length);
+  bytes.set(longKey, CRC_BYTES);
+  bytes.set(value, CRC_BYTES + longKey.length);
   bytes.writeUInt32LE(crc32(bytes.subarray(CRC_BYTES), crc32(stored)), 0);
   return bytes;
 }
