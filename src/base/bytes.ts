@@ -4,7 +4,7 @@
  * nothing is imported for it.
  */
 import { assert } from './assert.ts';
-import { putText, textSize } from './utf8.ts';
+import { putShortAscii } from './utf8.ts';
 
 /** For the small fields after a large value, which would otherwise copy it into a buffer of twice the size. */
 const SPARE_BYTES = 1024;
@@ -64,10 +64,11 @@ export class ByteWriter {
   }
 
   text(value: string): this {
-    const size = textSize(value);
-    this.u32(size);
-    this.#ensureCapacity(size);
-    this.#end = putText(this.#buffer, value, size, this.#end);
+    this.#ensureCapacity(4 + value.length);
+    const isWritten = putShortAscii(this.#buffer, value, this.#end + 4);
+    const size = isWritten ? value.length : Buffer.byteLength(value);
+    this.u32(size).#ensureCapacity(size);
+    this.#end += isWritten ? size : this.#buffer.write(value, this.#end);
     return this;
   }
 
@@ -110,7 +111,7 @@ class TruncatedDataError extends Error {
 export class ByteReader {
   readonly #bytes: Buffer;
   #at = 0;
-  #repeated = '';
+  readonly #repeated = { address: '', sender: '' };
 
   constructor(bytes: Uint8Array) {
     this.#bytes = Buffer.isBuffer(bytes)
@@ -155,9 +156,9 @@ export class ByteReader {
     return size === 0 ? '' : this.#bytes.toString('utf8', at, at + size);
   }
 
-  /** Like `text`, but faster for one that repeats, such as an address. A map also finds the same string faster than a copy. */
-  repeatedText(): string {
-    const [last, at] = [this.#repeated, this.#at];
+  /** Like `text`, but faster for one that repeats. A map also finds the same string faster than a copy. */
+  repeatedText(field: 'address' | 'sender' = 'address'): string {
+    const [last, at] = [this.#repeated[field], this.#at];
     let same = 0;
     if (this.u32() === last.length)
       while (
@@ -166,12 +167,12 @@ export class ByteReader {
         this.#bytes[this.#at + same] === last.charCodeAt(same)
       )
         same += 1;
-    if (same > 0 && same === last.length) this.#at += same;
-    else {
-      this.#at = at;
-      this.#repeated = this.text();
+    if (same > 0 && same === last.length) {
+      this.#at += same;
+      return last;
     }
-    return this.#repeated;
+    this.#at = at;
+    return (this.#repeated[field] = this.text());
   }
 
   #advance(size: number): number {

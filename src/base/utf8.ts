@@ -12,7 +12,19 @@ export function textSize(text: string): number {
 
 /** Writes the text, and returns the position after it. `size`: the result of `textSize`, or less to cut a long text. */
 export function putText(bytes: Buffer, text: string, size: number, at: number): number {
-  if (text.length > SHORT || size !== text.length) return at + bytes.write(text, at, size, 'utf8');
-  for (let n = 0; n < size; n += 1) bytes[at + n] = text.charCodeAt(n);
-  return at + size;
+  return (
+    at + (size === text.length && putShortAscii(bytes, text, at) ? size : bytes.write(text, at, size, 'utf8'))
+  );
+}
+
+/** Writes a text without measuring it first. Returns false, perhaps after a part of it, unless it is short and ASCII. */
+export function putShortAscii(bytes: Buffer, text: string, at: number): boolean {
+  const { length } = text;
+  if (length > SHORT) return false;
+  for (let n = 0; n < length; n += 1) {
+    const code = text.charCodeAt(n);
+    if (code >= 0x80) return false;
+    bytes[at + n] = code;
+  }
+  return true;
 }

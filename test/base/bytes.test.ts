@@ -14,3 +14,19 @@ test('repeated texts are read as they were written', () => {
     }),
   );
 });
+
+test('a text has the bytes of its UTF-8, wherever the buffer ends', () => {
+  const text = fc.string({
+    unit: fc.constantFrom(...'aaaaaaaaaaaaaaaaaaaaä€😀\ud800'),
+    maxLength: 60,
+    size: 'max',
+  });
+  fc.assert(
+    fc.property(fc.nat(70), fc.array(text), (capacity, texts) => {
+      const writer = new ByteWriter(capacity);
+      expect(texts.map((one) => writer.text(one).take())).toEqual(
+        texts.map((one) => new ByteWriter().bytes(Buffer.from(one)).take()),
+      );
+    }),
+  );
+});

@@ -74,7 +74,7 @@ export const encodeSender = (writer: ByteWriter, { container, connection, window
   void writer.text(container).u64(connection).u32(window);
 
 export const decodeSender = (reader: ByteReader): Sender => ({
-  container: reader.text(),
+  container: reader.repeatedText('sender'),
   connection: reader.u64(),
   window: reader.u32(),
 });

@@ -241,7 +241,7 @@ class Producer implements IncomingHandler, HostedLink {
       else this.#settle(delivery, submitRefusal(outcome));
       this.#answerDetachIfIdle();
     };
-    context.destinations().submit({ session: this.#session, ...host.sender }, submission, done, delivery);
+    context.destinations().submit(host.senderIn(this.#session), submission, done, delivery);
   }
 
   /**

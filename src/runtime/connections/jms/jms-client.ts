@@ -182,6 +182,12 @@ export class JmsClient {
       : overLimit(`its producers and consumers take too much memory: ${limit}. Close some`);
   }
 
+  /** Avoids a spread, which is slow, because this runs for each message. */
+  senderIn(session: object): Required<Sender> {
+    const { container, connection, window } = this.sender;
+    return { container, connection, window, session };
+  }
+
   /** `commandBytes`: null in AMQP, whose engine counts its links. */
   add(link: Link, commandBytes: number | null = null): void {
     const bytes = commandBytes === null ? 0 : linkBytes(commandBytes);

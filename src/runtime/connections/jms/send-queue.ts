@@ -225,7 +225,7 @@ export class SendQueue {
   #commit(count: number, sends: readonly Submission[]): void {
     const client = this.#client;
     const { context } = client;
-    const sender = { session: this.session, ...client.sender };
+    const sender = client.senderIn(this.session);
     const resume = this.hold();
     const done = (outcome: SubmitOutcome): void => {
       client.uncommitted -= 1;

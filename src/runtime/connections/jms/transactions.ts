@@ -167,7 +167,7 @@ export class ClientTransaction {
       for (const one of unsettled) one.committed(outcome.type === 'accepted');
       done(outcome.type === 'accepted' ? null : submitRefusal(outcome));
     };
-    const sender = { session: this.session, ...client.sender };
+    const sender = client.senderIn(this.session);
     this.#work.commit(sender, finish, client.context.amqp.transactionTimeout, submitRefusal);
   }
 
