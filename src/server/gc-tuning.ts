@@ -7,10 +7,8 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { Cancel, Clock } from '../base/index.ts';
 
-/** How far the heap may grow beyond its size after the last collection. */
-const GROWTH_PERCENT = { small: 150, large: 50 } as const;
-/** Includes garbage. */
-const SMALL_HEAP_BYTES = 192 * 1024 * 1024;
+/** How far the heap may grow beyond its size after the last collection: by these bytes, within these limits. */
+const GROWTH = { bytes: 128 * 1024 * 1024, percentMin: 50, percentMax: 150 } as const;
 const POLL_MS = 1_000;
 /** V8 prints an error for a flag that it does not know. */
 const V8_OF_NODE_26 = 14;
@@ -26,8 +24,10 @@ export function tuneGc(clock: Clock): Cancel {
     setFlagsFromString('--external-memory-accounted-in-global-limit');
   let cancel: Cancel = () => undefined;
   const poll = (): void => {
-    const isSmall = getHeapStatistics().used_heap_size < SMALL_HEAP_BYTES;
-    setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT[isSmall ? 'small' : 'large']}`);
+    // The size includes garbage, so the heap usually grows by less.
+    const wanted = Math.round((100 * GROWTH.bytes) / getHeapStatistics().used_heap_size);
+    const percent = Math.min(Math.max(wanted, GROWTH.percentMin), GROWTH.percentMax);
+    setFlagsFromString(`--heap-growing-percent=${percent}`);
     cancel = clock.after(POLL_MS, poll);
   };
   poll();
