@@ -432,10 +432,9 @@ class LmdbState implements StateStore {
   ): Promise<readonly StoredChange[]> {
     const stored = new Map<string, StoredChange>();
     let cost = 0;
-    for (const change of changes) {
-      const key = storedKey(change.key);
-      const plain = change.value;
-      const value = plain === null ? null : storedValue(change.key, plain, key);
+    for (const { key: plainKey, value: plain } of changes) {
+      const key = storedKey(plainKey);
+      const value = plain === null ? null : storedValue(plainKey, plain, key);
       const present = this.#present(key, headers);
       const amount = (value === null ? 0 : digestOf(key, value)) - present.digest;
       stored.set(key.toString('latin1'), { key, value, amount });

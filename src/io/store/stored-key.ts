@@ -29,9 +29,12 @@ export const corruptEntry = (stored: Buffer): DamageError =>
   );
 
 export function storedKey(key: Uint8Array): Buffer {
-  if (key.length <= HEAD_BYTES) return Buffer.concat([FIRST_KEY, key]);
-  const hash = createHash('sha256').update(key).digest();
-  return Buffer.concat([FIRST_KEY, key.subarray(0, HEAD_BYTES), hash]);
+  if (key.length > HEAD_BYTES)
+    return Buffer.concat([FIRST_KEY, key.subarray(0, HEAD_BYTES), createHash('sha256').update(key).digest()]);
+  const stored = Buffer.allocUnsafe(FIRST_KEY.length + key.length);
+  stored.set(FIRST_KEY);
+  stored.set(key, FIRST_KEY.length);
+  return stored;
 }
 
 /** The value as it is stored. `stored`: the key as it is stored. */
