@@ -13,7 +13,7 @@ import {
   type FailedMessage,
   isDeadLetterQueue,
 } from './operations/dead-letters.ts';
-import { type DeclaredQueue, readerClientId } from './operations/declared-queue.ts';
+import { type DeclaredQueue, queueAddress, readerClientId } from './operations/declared-queue.ts';
 import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import { hasTerms, type QueueOrigin, type QueueTerms, termsWith } from './operations/queue-terms.ts';
@@ -62,6 +62,7 @@ export class DeclaredQueues {
   readonly owners = new QueueOwners();
   readonly #state: QueueState;
   readonly #byName = new SortedMap<DeclaredQueueView>();
+  readonly #byAddress = new Map<string, DeclaredQueueView>();
   /** The result of `all`; null after a change. */
   #sorted: readonly DeclaredQueueView[] | null = null;
   readonly #counts = { profile: 0, operator: 0, automatic: 0, subscription: 0, temporary: 0 };
@@ -75,6 +76,11 @@ export class DeclaredQueues {
   /** Null if there is no queue of this name. */
   get(name: string): DeclaredQueueView | null {
     return this.#byName.get(name) ?? null;
+  }
+
+  /** Like `get`, for the queue's address. Messages share that string, whereas a part of it would be hashed each time. */
+  at(address: string): DeclaredQueueView | null {
+    return this.#byAddress.get(address) ?? null;
   }
 
   /** Sorted by name. */
@@ -302,6 +308,7 @@ export class DeclaredQueues {
         : { queue: reader.queue, opId: sessionOpId(reader) };
     const view = { name, settings, terms, origin, queue, opId };
     this.#byName.set(name, view);
+    this.#byAddress.set(queueAddress(name), view);
     this.owners.record(view, true);
     this.#counts[origin] += 1;
     this.#sorted = null;
@@ -313,6 +320,7 @@ export class DeclaredQueues {
     const { name, origin } = view;
     this.owners.record(view, false);
     this.#byName.delete(name);
+    this.#byAddress.delete(queueAddress(name));
     this.#counts[origin] -= 1;
     this.#sorted = null;
   }

@@ -164,7 +164,7 @@ export class Submissions {
   #whyNever(message: Message): Rejection | null {
     const { address } = message;
     if (address.startsWith(QUEUE_PREFIX)) {
-      const found = this.#queues.get(address.slice(QUEUE_PREFIX.length));
+      const found = this.#queues.at(address);
       if (found?.settings.readers !== 'clients' || found.origin === 'subscription')
         return rejected('unknown', message);
     }

@@ -201,14 +201,14 @@ class SentFields {
 
   #readAnnotations(reader: AmqpReader): void {
     for (reader.openMap(); reader.left > 0;) {
-      if (reader.skipIfText('x-opt-jms-msg-type')) {
+      if (reader.skipIfText('x-opt-jms-dest')) this.toKind = kindFrom(reader);
+      else if (reader.skipIfText('x-opt-jms-msg-type')) {
         this.isJms = true;
         reader.skip();
       } else if (reader.skipIfText('x-opt-dead-letter-queue')) {
         this.isDeadLetter = true;
         reader.skip();
       } else if (reader.skipIfText(RECEIVED_ANNOTATION)) this.receivedAs = valueText(reader.value());
-      else if (reader.skipIfText('x-opt-jms-dest')) this.toKind = kindFrom(reader);
       else if (reader.skipIfText('x-opt-jms-reply-to')) this.replyKind = kindFrom(reader);
       else if (reader.skipIfText('x-opt-delivery-time'))
         this.deliveryTime = millisecondsFrom(reader, 'x-opt-delivery-time');

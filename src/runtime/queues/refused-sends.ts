@@ -17,8 +17,11 @@ export function proposeSends(
   done: (outcome: SubmitOutcome) => void,
 ): void {
   // Messages that were delivered directly must not end up behind these, in case they return to their queue.
-  const sends = op.type === 'submit' ? [op] : op.sends;
-  if (sends.filter(({ content }) => groupDispatch.storeDirect(content.address)).length > 0)
+  const hadDirect =
+    op.type === 'submit'
+      ? groupDispatch.storeDirect(op.content.address)
+      : op.sends.filter(({ content }) => groupDispatch.storeDirect(content.address)).length > 0;
+  if (hadDirect)
     for (const earlier of groupDispatch.takeOps(mayPropose, () => pairClock.now())) propose(earlier, null);
   const [first] = origins;
   const at = first === undefined ? undefined : refusedAt.get(first);
