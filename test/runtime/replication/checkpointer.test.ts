@@ -139,6 +139,17 @@ test('while the disk is not done with a checkpoint as much may come again, and n
   expect(fixture.broker.stats().queuedMessages).toBe(20);
 });
 
+test('a read-only store accepts twice as much as a checkpoint holds, and then publishers wait', async () => {
+  const fixture = await CheckpointFixture.begin();
+  fixture.replica?.integrity.stopWriting({ key: null, why: 'a page is corrupt' });
+  fixture.come(15);
+  expect(fixture.checkpointer.isBehind()).toBe(false);
+  fixture.come(1);
+  expect(fixture.checkpointer.isBehind()).toBe(true);
+  await fixture.checkpointer.checkpoint();
+  expect(fixture.stored).toBe(0);
+});
+
 test('a checkpoint that is asked for while one is under way has all that was applied by then (PROTOCOL.md §5)', async () => {
   const fixture = await CheckpointFixture.begin();
   fixture.disk.holdSyncs();
