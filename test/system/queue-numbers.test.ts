@@ -51,4 +51,4 @@ test('a hung consumer is named everywhere, and the history of its queue survives
     const { points } = await pair.client(passive).get('/queue-history', { name: 'orders', range });
     expect(points?.some(({ messages, received }) => messages === 3 && received > 0)).toBe(true);
   }
-}, 120_000);
+});

@@ -183,4 +183,4 @@ test('the console works behind both proxies and at IPv6 addresses, through failo
   await open(third, 'Now');
   await kill('primary');
   await verdict(third, 'ALONE');
-}, 120_000);
+});
