@@ -17,7 +17,7 @@ const sight = {
 
 const RUNNING = { cloud: { to: ['mqtt://a'] } };
 
-/** `inFile`: the forwards in the profile's file; null if it has errors. */
+/** `inFile`: the forwards in the profile's file, or a promise of them; null if it has errors. */
 function server(
   desk: Partial<ForwardAdmin> = {},
   state: 'ACTIVE' | 'PASSIVE' = 'ACTIVE',
@@ -37,7 +37,7 @@ function server(
   const read = async (): Promise<unknown> =>
     inFile === null
       ? Promise.reject(new Error('a typing error'))
-      : { snapshot: { profile: { forwards: inFile } } };
+      : { snapshot: { profile: { forwards: await inFile } } };
   const profiles = { profile: { forwards: RUNNING }, profileFile: { read } };
   const clock = new SimClock();
   const harness = new EndpointHarness({ forwards, broker: { queues }, clock, ...profiles }, state, {
@@ -135,11 +135,29 @@ test("a test uses the forward in the server's own file, or else the running one"
       warnings: ['mqtt://b'],
       isApplied: false,
     });
-  for (const inFile of [{}, null])
-    expect(await tried(inFile, 'cloud')).toEqual({ ...works, warnings: ['mqtt://a'] });
+  expect(await tried({}, 'cloud')).toEqual({ ...works, warnings: ['mqtt://a'] });
+  expect(await tried(null, 'cloud')).toEqual({
+    ...works,
+    warnings: ['mqtt://a', expect.stringMatching(/running settings.*profiles check/)],
+  });
   expect(await tried(null, 'new')).toMatchObject({
     trouble: { todo: expect.stringContaining('profiles check') },
   });
+});
+
+test.each([
+  [15_000, 'new', /^Check user\.$/],
+  [60_000, 'new', /^This server could not read its profile within 30 s/],
+  [60_000, 'cloud', /^Check user\. The test used the running settings.* within 30 s/],
+])('if reading the file takes %i ms, a test of %s says what it has used', async (ms, name, todo) => {
+  const trouble = { kind: 'setUp', why: 'a refuses the password', todo: 'Check user.' } as const;
+  let finishRead: (forwards: object) => void;
+  const inFile = new Promise<object>((resolve) => (finishRead = resolve));
+  const given = server({ testConnection: async () => trouble }, 'ACTIVE', inFile);
+  given.clock.after(ms, () => finishRead({ [name]: { to: ['mqtt://b'] } }));
+  const response = given.request('POST /forwards', { type: 'try', name });
+  await given.clock.run(ms);
+  expect(await response).toMatchObject({ trouble: { todo: expect.stringMatching(todo) } });
 });
 
 test('a test reports its warnings, and knows only the names of forwards', async () => {
