@@ -256,13 +256,18 @@ export const DIFFERENCES: readonly Difference[] = [
 
   {
     kind: 'client',
-    what: 'With `nonBlockingRedelivery`, a consumer that acknowledges or commits several messages together can lose some after a lost connection',
-    why: 'The client acknowledges messages that it has not shown. Acknowledge or commit each message by itself',
+    what: 'With `nonBlockingRedelivery`, `messagePrioritySupported` or `transactedIndividualAck`, a transacted consumer can lose a message after a lost connection',
+    why: 'If the message comes again during a rollback, the client acknowledges it in the next transaction without showing it. Lockstep makes that rare, because it waits for the rollback. To rule it out, leave these options off',
+  },
+  {
+    kind: 'client',
+    what: 'With `nonBlockingRedelivery`, a consumer that acknowledges several messages together can lose some after a lost connection',
+    why: 'The client acknowledges messages that it has not shown. Acknowledge each message by itself',
   },
   {
     kind: 'client',
     what: 'With `messagePrioritySupported` and `CLIENT_ACKNOWLEDGE`, `DUPS_OK_ACKNOWLEDGE` or `optimizeAcknowledge`, a prefetched message of a low priority can be lost when its consumer ends',
-    why: 'The client names only the first and last message that it acknowledges, although it has changed their order. Use a transacted session',
+    why: 'The client names only the first and last message that it acknowledges, although it has changed their order. Leave the option off, and lower the prefetch. The server delivers by priority',
   },
   {
     kind: 'client',

@@ -199,7 +199,9 @@ export class Consumer extends JmsConsumer {
   }
 
   protected override get canSend(): boolean {
-    return !this.#host.switchover.holds(this.options.onReady) && this.credit > 0;
+    const { switchover, replay } = this.#host;
+    const { onReady } = this.options;
+    return !switchover.holds(onReady) && !replay.holds(onReady) && this.credit > 0;
   }
 
   protected get unsettled(): number {

@@ -251,7 +251,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
     format: WireFormat,
   ): void {
     const { advisories, singlyRead, switchover } = this.#shared;
-    const { amqp, clock, pairClock } = this.deps.context;
+    const { amqp, clock, pairClock, deliverReady } = this.deps.context;
     const ms = this.#agreedMs(format);
     let sequence = Math.floor(pairClock.now()) * SEQUENCES_PER_MS;
     this.#hasFailover = isFaultTolerant;
@@ -260,7 +260,11 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
         client,
         flow: this,
         info: { connectionId, isFaultTolerant, isReconnect },
-        replay: new Replay(isReconnect, clock),
+        replay: new Replay(isReconnect, {
+          clock,
+          deliverReady,
+          hasUnreadInput: () => this.bufferedBytes > 0,
+        }),
         format,
         isBridge: this.#isBridge,
         write: this.#write,

@@ -11,18 +11,29 @@ const AFTER_REPLAY: readonly Command['kind'][] = [
 ];
 /** The first messages of a new connection are remembered, for this long. */
 const [REMEMBERED_MAX, SENDS_MS] = [5_000, 60_000] as const;
+/** Consumers wait for the end of the replayed transactions, and then until the client has handled that. */
+const [POLL_MS, HOLD_MS_MAX, AFTER_END_MS] = [5, 500, 100] as const;
+
+type Deps = Readonly<{ clock: Clock; hasUnreadInput: () => boolean; deliverReady: () => void }>;
 
 export class Replay {
+  readonly #deps: Deps;
   /** The replayed transactions that are still open. */
   readonly #transactions = new Set<number>();
   #isOver: boolean;
   #sends: Set<string> | null = null;
+  readonly #held = new Set<() => void>();
+  /** Infinity until a consumer is held. */
+  #holdDeadline = Infinity;
+  /** When the last replayed transaction has ended before that deadline. */
+  #endedAt: number | null = null;
 
-  constructor(isReconnect: boolean, clock: Clock) {
+  constructor(isReconnect: boolean, deps: Deps) {
+    this.#deps = deps;
     this.#isOver = !isReconnect;
     if (this.#isOver) return;
     this.#sends = new Set();
-    clock.after(SENDS_MS, () => (this.#sends = null));
+    deps.clock.after(SENDS_MS, () => (this.#sends = null));
   }
 
   /** False if the last command is certainly no part of it. */
@@ -33,6 +44,32 @@ export class Replay {
   /** True while a replayed transaction is open. */
   get hasTransactions(): boolean {
     return this.#transactions.size > 0;
+  }
+
+  /**
+   * Returns true if a consumer must get no message now. `retry` is then called soon. A program often rolls back right after the
+   * replay. With some options, its client acknowledges a redelivery that arrives meanwhile in the next transaction, and never shows it.
+   */
+  holds(retry: () => void): boolean {
+    if (!this.#mayBeRollingBack()) return false;
+    const { clock, deliverReady } = this.#deps;
+    this.#holdDeadline = Math.min(this.#holdDeadline, clock.now() + HOLD_MS_MAX);
+    if (this.#held.size === 0)
+      clock.after(POLL_MS, () => {
+        const held = [...this.#held];
+        this.#held.clear();
+        for (const one of held) one();
+        deliverReady();
+      });
+    this.#held.add(retry);
+    return true;
+  }
+
+  #mayBeRollingBack(): boolean {
+    const { clock, hasUnreadInput } = this.#deps;
+    if (this.#endedAt !== null && clock.now() < this.#endedAt + AFTER_END_MS) return true;
+    // The client replays its transactions after its consumers.
+    return (this.hasTransactions || (this.mayGoOn && hasUnreadInput())) && clock.now() < this.#holdDeadline;
   }
 
   /**
@@ -53,7 +90,10 @@ export class Replay {
   #onTransaction({ step, transactionId: id }: CommandOf<'TransactionInfo'>): void {
     if (id?.kind !== 'LocalTransactionId') return;
     this.#isOver ||= step === TRANSACTION.commit;
-    if (step !== TRANSACTION.begin) this.#transactions.delete(id.value);
-    else if (!this.#isOver && this.#transactions.size < REMEMBERED_MAX) this.#transactions.add(id.value);
+    if (step !== TRANSACTION.begin) {
+      const wasReplayed = this.#transactions.delete(id.value);
+      const now = this.#deps.clock.now();
+      if (wasReplayed && now < this.#holdDeadline) this.#endedAt = now;
+    } else if (!this.#isOver && this.#transactions.size < REMEMBERED_MAX) this.#transactions.add(id.value);
   }
 }

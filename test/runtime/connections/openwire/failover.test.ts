@@ -90,6 +90,88 @@ test('a replayed transaction beside an idle consumer goes on if none of its comm
   expect(pair.lengthOf('q')).toBe(2);
 });
 
+/** The client has had a message, and replays its consumer. */
+async function replayedConsumer() {
+  const { pair, client, reconnect } = await connected();
+  await client.request(client.message('q', 'a'));
+  await client.consume('q');
+  const again = await reconnect();
+  await again.consume('q', { prefetch: 0 });
+  const endReplay = () =>
+    again.write({ kind: 'ConsumerControl', consumerId: again.consumerId, prefetch: 1_000 });
+  const textsAfter = (ms: number) => pair.run(ms).then(() => again.texts);
+  return { again, endReplay, textsAfter };
+}
+
+test.each(['rollback', 'commit'] as const)(
+  'no message arrives while a client handles the %s of its last replayed transaction',
+  async (end) => {
+    const { again, endReplay, textsAfter } = await replayedConsumer();
+    const [first, last] = [again.begin(), again.begin()];
+    endReplay();
+    again.write(first[end]);
+    expect(await textsAfter(200)).toEqual([]);
+    const answer = again.ask(last[end]);
+    expect(await textsAfter(90)).toEqual([]);
+    expect(answer()).not.toBe('no answer');
+    expect(await textsAfter(60)).toEqual(['a*']);
+  },
+);
+
+test('no message arrives before the server has read the rollback behind a slow part of the replay', async () => {
+  const { pair, client, reconnect } = await connected();
+  await client.request(client.message('q', 'a'));
+  const again = await reconnect();
+  const transactionId = { kind: 'LocalTransactionId', value: 1 } as const;
+  again.write(
+    ...['q', 'new1', 'new2', 'new3'].map(
+      (name, value) =>
+        ({
+          kind: 'ConsumerInfo',
+          consumerId: { ...again.consumerId, value },
+          destination: { kind: 'queue', name },
+          prefetch: 1,
+        }) as const,
+    ),
+    { kind: 'TransactionInfo', transactionId, step: TRANSACTION.begin },
+    { kind: 'TransactionInfo', transactionId, step: TRANSACTION.rollback, responseRequired: true },
+  );
+  await pair.run(400);
+  expect(again.commands.slice(-2).map(({ kind }) => kind)).toEqual(['Response', 'MessageDispatch']);
+});
+
+test('without a replayed transaction, a consumer does not wait', async () => {
+  const { again, endReplay, textsAfter } = await replayedConsumer();
+  endReplay();
+  again.begin();
+  expect(await textsAfter(50)).toEqual(['a*']);
+});
+
+test('a replayed transaction that stays open only delays a pull, even one that does not wait', async () => {
+  const { again, textsAfter } = await replayedConsumer();
+  again.begin();
+  again.write({ kind: 'MessagePull', consumerId: again.consumerId, timeout: -1 });
+  expect([await textsAfter(450), await textsAfter(100), again.dispatches.length]).toEqual([[], ['a*'], 1]);
+});
+
+test('a program that keeps rolling back after a failover still gets its messages', async () => {
+  const { pair, client, reconnect } = await connected();
+  await client.request(client.message('q', 'a'));
+  const again = await reconnect();
+  const destination = { kind: 'queue', name: 'q' } as const;
+  again.write(again.begin().rollback, {
+    kind: 'ConsumerInfo',
+    consumerId: again.consumerId,
+    destination,
+    prefetch: 1,
+  });
+  for (let ms = 0; ms < 700; ms += 50) {
+    again.write(again.begin().rollback);
+    await pair.run(50);
+  }
+  expect(again.texts).toEqual(['a']);
+});
+
 test.each(['switchover', 'stop'] as const)(
   'a %s stores every send of a producer that does not wait',
   async (how) => {

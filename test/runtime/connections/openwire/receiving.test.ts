@@ -351,6 +351,7 @@ test.each([
     await again.consume('q', { prefetch: 0 });
     expect(again.begin().transactionId.value).toBe(3);
     await again.request({ kind: 'MessagePull', consumerId: again.consumerId, timeout: 100 });
+    await pair.until(() => again.messages.length > 0, 1_000);
     await again.request(again.ack(again.messages, fields));
     expect(again.texts).toEqual(['a*', 'b*']);
   },
