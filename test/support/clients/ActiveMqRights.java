@@ -28,12 +28,13 @@ public class ActiveMqRights {
     var input = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = input.readLine()) != null; ) {
       String[] words = line.split(" ");
+      boolean isActiveMq = words[0].endsWith(":" + broker.getTransportConnectors().get(0).getUri().getPort());
       var factory = new ActiveMQConnectionFactory(words[0]);
       factory.setWatchTopicAdvisories(false);
       factory.setAlwaysSyncSend(true);
       Connection connection = words.length == 1 ? factory.createConnection(null, null) : factory.createConnection(words[1], words[2]);
       attempt("login", () -> {
-        Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        Session session = logIn(connection, isActiveMq);
         MessageProducer producer = session.createProducer(null);
         for (var destination : destinations) {
           attempt("receive " + destination, () -> session.createConsumer(destination).close());
@@ -53,7 +54,6 @@ public class ActiveMqRights {
           MessageConsumer consumer = session.createConsumer(topic);
           producer.send(topic, session.createMessage());
           // ActiveMQ accepts a consumer that gets nothing, and counts before it confirms a send.
-          boolean isActiveMq = words[0].endsWith(":" + broker.getTransportConnectors().get(0).getUri().getPort());
           if (isActiveMq && broker.getDestination((ActiveMQDestination) topic).getDestinationStatistics().getEnqueues().getCount() == 0)
             throw new JMSSecurityException("it only forwards");
           connection.start();
@@ -65,6 +65,16 @@ public class ActiveMqRights {
       System.out.println("done " + line + ".");
     }
     System.exit(0);
+  }
+
+  /** ActiveMQ sometimes closes the socket before it has sent its refusal. The other broker must always answer. */
+  static Session logIn(Connection connection, boolean isActiveMq) throws JMSException {
+    try {
+      return connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+    } catch (JMSException failure) {
+      if (isActiveMq && failure.getCause() instanceof IOException) throw new JMSSecurityException("closed without an answer");
+      throw failure;
+    }
   }
 
   interface Action {
