@@ -236,10 +236,8 @@ class LmdbState implements StateStore {
     this.#assertOpen();
     const stored = storedKey(key);
     return this.#read(() => {
-      // A view of the mapped file, or of a buffer that LMDB reuses and whose `length` it overrides.
-      const found = this.#database.getBinaryFast(stored);
-      if (found === undefined) return null;
-      const value = Buffer.from(found.buffer, found.byteOffset, found.length);
+      const value = this.#view(stored);
+      if (value === null) return null;
       try {
         return pick(unverifiedPair({ key: stored, value }).value);
       } catch {
@@ -352,6 +350,15 @@ class LmdbState implements StateStore {
     }
   }
 
+  /**
+   * Returns a value that is valid until the next read. Whatever its types say, LMDB returns a buffer that it reuses and
+   * whose `length` it overrides or, above 16 MiB, a `Uint8Array` on the mapped file.
+   */
+  #view(stored: Buffer): Buffer | null {
+    const found: Uint8Array | undefined = this.#database.getBinaryFast(stored);
+    return found === undefined ? null : Buffer.from(found.buffer, found.byteOffset, found.length);
+  }
+
   /** After a lost write to a meta page or a root, LMDB would show an earlier transaction and continue from there. */
   #checkFile(): void {
     this.#checkLength();
@@ -448,8 +455,8 @@ class LmdbState implements StateStore {
 
   /** If the entry is not the one that was written, the difference stays in the digest, and the next check finds it. */
   #present(key: Buffer, headers: OverflowHeaders): Readonly<{ digest: number; bytes: number }> {
-    const value = this.#read(() => this.#database.getBinaryFast(key));
-    if (value === undefined) return { digest: 0, bytes: 0 };
+    const value = this.#read(() => this.#view(key));
+    if (value === null) return { digest: 0, bytes: 0 };
     // An entry of about half a page gets pages of its own.
     if (key.length + value.length > this.#pageBytes / 3) this.#read(() => headers.check(key));
     return { digest: digestOf(key, value), bytes: value.length };

@@ -53,6 +53,23 @@ export function stateStoreContract(name: string, bench: () => Promise<StateBench
     }
   });
 
+  // LMDB copies small values into a buffer that it reuses, and returns larger ones as another type.
+  test.each([-4_096, 4_096])(
+    `${name}: a value of 16 MiB and %i bytes can be read, replaced and removed`,
+    async (more) => {
+      const { state, restart } = await bench();
+      const [key, bytes] = [Buffer.from('large'), 16 * 1024 * 1024 + more];
+      for (const fill of [1, 2]) {
+        const value = Buffer.alloc(bytes, fill);
+        await state.checkpoint([{ key, value }], seq(fill));
+        expect(state.get(key)?.equals(value)).toBe(true);
+        expect(state.peek(key, (found) => found.readUInt8(bytes - 1))).toBe(fill);
+      }
+      await state.checkpoint([gone('large')], seq(3));
+      expect(texts(await restart())).toEqual([]);
+    },
+  );
+
   test(`${name}: it tells how many bytes of values were read, one by one or in a range`, async () => {
     const { state, restart } = await bench();
     await state.checkpoint([put('a', 'one'), put('b', 'four'), put('c', 'seven')], seq(1));
