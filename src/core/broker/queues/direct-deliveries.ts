@@ -88,6 +88,15 @@ export class DirectDeliveries {
     return true;
   }
 
+  /**
+   * Call this after an acknowledgement. A message that ends before it is proposed is never stored, so nothing may wait
+   * for that. Returns true if something did.
+   */
+  onSettled({ source, number, isQueued }: UnackedDelivery): boolean {
+    const isGone = source === this.#source && !isQueued && number >= this.#proposedThrough;
+    return isGone && this.#outcomes.delete(number);
+  }
+
   /** See `DeliveryOwner.requeueUnacked`. */
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean, which: LostConsumer): void {
     const stored = deliveries.filter(({ unacked }) => unacked.source !== this.#source);
@@ -115,6 +124,10 @@ export class DirectDeliveries {
       ops.push({ type: 'bring', group, ...message.content });
     }
     this.#proposedThrough = this.#wantedThrough;
+    assert(
+      this.#outcomes.size <= this.#storing.length,
+      'the dispatch waits only for messages that are being stored',
+    );
     return ops;
   }
 

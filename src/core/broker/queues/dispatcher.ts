@@ -233,6 +233,7 @@ export class Dispatcher implements DeliveryOwner {
 
   settle(unacked: UnackedDelivery): void {
     this.#settlements.settle(unacked);
+    if (this.#direct?.onSettled(unacked) === true) this.#context.busy(this);
     // A local queue has removed the message, which may have freed its message group.
     if (unacked.source === this.#group.local) this.onMessageAdded();
     else this.#context.hasOps(this);

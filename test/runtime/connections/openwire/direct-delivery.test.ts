@@ -1,6 +1,7 @@
 /** Non-persistent messages that go to a waiting consumer without a commit. Source: docs/reference/queues.md, "Direct delivery". */
 import { expect, test } from 'vitest';
 import { ACK } from '../../../../src/core/openwire/index.ts';
+import { splitAddress } from '../../../../src/core/translation/index.ts';
 import { queuesFrom } from '../../../../src/runtime/queues/index.ts';
 import { AmqpPair, textMessage } from '../../../support/memory/amqp-pair.ts';
 import { OpenWireClient } from '../../../support/memory/openwire-client.ts';
@@ -108,4 +109,20 @@ test('a browser sees a message that a consumer has just got', async () => {
   while (consumer.messages.length === 0) await pair.run(1);
   await sender.consume('q', { isBrowser: true });
   expect(sender.texts).toEqual(['a']);
+});
+
+test('the queue keeps moving if a browser and the acknowledgement arrive in one read', async () => {
+  const { pair, consumer, send } = await waitingConsumer();
+  send('a');
+  while (consumer.messages.length === 0) await pair.run(1);
+  const consumerId = { ...consumer.consumerId, value: 2 };
+  consumer.write(
+    { kind: 'ConsumerInfo', consumerId, destination: splitAddress('q'), prefetch: 1_000, isBrowser: true },
+    consumer.ack(consumer.messages),
+  );
+  await pair.run(MOMENT_MS);
+  consumer.write({ kind: 'RemoveInfo', id: consumerId });
+  send('b', { isPersistent: true });
+  await pair.run(1_000);
+  expect(consumer.texts).toEqual(['a', 'b']);
 });
