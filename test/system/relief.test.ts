@@ -14,6 +14,7 @@ import {
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
   releasedProgram,
 } from '../support/processes/releases.ts';
 import { freshPair, Traffic } from '../support/processes/traffic.ts';
@@ -73,6 +74,7 @@ for (const [release, commit] of [
   ['0.4.0', RELEASE_0_4],
   ['0.5.0', RELEASE_0_5],
   ['0.6.0', RELEASE_0_6],
+  ['0.7.0', RELEASE_0_7],
 ] as const)
   test(
     `the standby takes over from a dead machine with release ${release} under its relief file`,

@@ -15,6 +15,7 @@ import {
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
   journalOf,
   RELEASE_0_2,
   RELEASE_0_3,
@@ -57,6 +58,7 @@ const STORES = [
   RELEASE_0_5,
   SIXTH,
   RELEASE_0_6,
+  RELEASE_0_7,
 ];
 
 describe.each(STORES)('the stores of %s', (release) => {
@@ -66,7 +68,7 @@ describe.each(STORES)('the stores of %s', (release) => {
     async () => {
       const pair = await pairOfStores(release);
       const amqp = journalOf(release) >= 4 && release !== FOURTH ? await addListeners(pair, 'amqp') : null;
-      const stomp = release === RELEASE_0_6 ? await addListeners(pair, 'stomp') : null;
+      const stomp = journalOf(release) >= 6 && release !== SIXTH ? await addListeners(pair, 'stomp') : null;
       const { active } = await pair.startBoth();
       for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
         const client = newClient(pair, active, clientId);

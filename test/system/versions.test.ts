@@ -16,6 +16,7 @@ import {
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
   releasedProgram,
 } from '../support/processes/releases.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
@@ -43,7 +44,8 @@ describe.skipIf(released === null)('beside an older release', () => {
     ['0.3.0', RELEASE_0_3],
     ['0.4.0', RELEASE_0_4],
     ['0.5.0', RELEASE_0_5],
-    ['0.6.0', RELEASE_0_6, 'secondary'],
+    ['0.6.0', RELEASE_0_6],
+    ['0.7.0', RELEASE_0_7, 'secondary'],
   ] as const)
     for (const name of SERVERS)
       test(
@@ -169,7 +171,7 @@ describe.skipIf(released === null)('beside an older release', () => {
 
       await rm(store, { recursive: true });
       const from = primary.lines.length;
-      const remedy = /upgrade the secondary to release 0\.7\.0.*LS_PAIR_RELEASES/;
+      const remedy = /upgrade the secondary to release 0\.8\.0.*LS_PAIR_RELEASES/;
       const empty = pair.start('secondary');
       await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
       expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);

@@ -35,6 +35,8 @@ export const RELEASE_0_5 = '85f27d5';
 export const SIXTH = 'format-6';
 /** Release 0.6.0. Journal and store have number 6: delivery bounds, grants, and selectors that convert text. */
 export const RELEASE_0_6 = '8152dfd';
+/** Release 0.7.0, which uses the same formats. */
+export const RELEASE_0_7 = '25abd09';
 
 /** Returns the journal format that the commit knows. */
 export const journalOf = (commit: string): number =>
@@ -44,7 +46,7 @@ export const journalOf = (commit: string): number =>
     [THIRD, RELEASE_0_3],
     [FOURTH, RELEASE_0_4],
     [FIFTH, RELEASE_0_5],
-    [SIXTH, RELEASE_0_6],
+    [SIXTH, RELEASE_0_6, RELEASE_0_7],
   ].findIndex((commits) => commits.includes(commit)) + 1;
 
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;

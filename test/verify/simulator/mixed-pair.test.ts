@@ -50,10 +50,10 @@ for (const { count, tags } of forms(1, 10))
     },
   );
 
-/** Returns seeds in which that server has the release with this journal format. */
-const seedsWith = (older: 'primary' | 'secondary', journal: number): number[] =>
+/** Returns seeds in which that server has this release: 7 is 0.7.0. */
+const seedsWith = (older: 'primary' | 'secondary', release: number): number[] =>
   Array.from({ length: 100 }, (_, n) => n + 1).filter(
-    (seed) => drawRunPlan(seed, new SimRandom(seed), { ...BY_SEED, older }).older?.journal === journal,
+    (seed) => drawRunPlan(seed, new SimRandom(seed), { ...BY_SEED, older }).older?.release === release,
   );
 
 for (const { count, tags } of forms(1, 10))
@@ -76,12 +76,12 @@ for (const { count, tags } of forms(1, 10))
   );
 
 for (const { count, tags } of forms(1, 10))
-  test.each([4, 5, 6])(
+  test.each([4, 5, 6, 7])(
     `beside a server of 0.%i.0, JMS programs and operators' queues work without an upgrade, in ${count} seeds (Formats)`,
     { tags },
-    async (journal) => {
+    async (release) => {
       const older = 'secondary';
-      for (const seed of seedsWith(older, journal).slice(0, count)) {
+      for (const seed of seedsWith(older, release).slice(0, count)) {
         const choices = {
           ...optionsFor(count),
           older,
@@ -91,7 +91,7 @@ for (const { count, tags } of forms(1, 10))
         } as const;
         const { broken, story, jms } = await simulate(seed, choices);
         expect(broken, `seed ${seed}`).toBe(null);
-        expect(story.join('\n')).toContain(`has a release with journal format ${journal}`);
+        expect(story.join('\n')).toContain(`has release 0.${release}.0`);
         expect(story.join('\n')).not.toContain('an operator upgrades');
         expect(jms['runs']).toBe(1);
       }

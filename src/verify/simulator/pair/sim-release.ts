@@ -130,6 +130,8 @@ const SIXTH: ReleaseFeatures = {
   beat: [...FIFTH.beat, 'writeMs'],
 };
 
+const SEVENTH: ReleaseFeatures = { ...SIXTH, hello: [...SIXTH.hello, 'isLetIn', 'badTailAfter'] };
+
 /**
  * Creates the first release. `without`: further things that it does not know, if a test plants something new.
  */
@@ -149,6 +151,9 @@ export const fifthRelease = (): SimRelease => earlierRelease(FIFTH, []);
 
 /** Creates release 0.6.0, which also knows delivery bounds, and reports how long its writes take. */
 export const sixthRelease = (): SimRelease => earlierRelease(SIXTH, []);
+
+/** Creates release 0.7.0, which has the same formats, and tells of a bad tail and of a note that lets it in. */
+export const seventhRelease = (): SimRelease => earlierRelease(SEVENTH, []);
 
 function earlierRelease(features: ReleaseFeatures, without: readonly string[]): SimRelease {
   const { formats, isCorruptedByKeys } = features;

@@ -158,7 +158,7 @@ export class RunClients {
    * own clock, as in the first release, ends sessions too early.
    */
   get #expirySeconds(): number {
-    return this.#deps.plan.older?.journal === 1 ? FOR_EVER : 900;
+    return this.#deps.plan.older?.release === 1 ? FOR_EVER : 900;
   }
 
   /** Uses durable sessions, with few messages in flight. */

@@ -12,6 +12,7 @@ import {
   thirdRelease,
   fourthRelease,
   fifthRelease,
+  seventhRelease,
   sixthRelease,
   CURRENT_RELEASE,
   type SimRelease,
@@ -75,8 +76,8 @@ export const BY_SEED: RunChoices = {
   lock: null,
 };
 
-/** The server with an earlier release, and the journal format that this release knows. */
-type OlderServer = Readonly<{ server: ServerName; journal: keyof typeof RELEASES }>;
+/** The server with an earlier release, and its number: 7 is 0.7.0. */
+type OlderServer = Readonly<{ server: ServerName; release: keyof typeof RELEASES }>;
 
 export type LastingPlan = Readonly<{ name: LastingName; random: SimRandom }>;
 
@@ -146,7 +147,7 @@ function drawPrograms(
     orders:
       orders === 'none'
         ? null
-        : drawOrderPlan(random, older?.journal === 4 ? { ...orders, hasBackoff: false } : orders),
+        : drawOrderPlan(random, older?.release === 4 ? { ...orders, hasBackoff: false } : orders),
   };
 }
 
@@ -168,20 +169,21 @@ const RELEASES = {
   4: fourthRelease,
   5: fifthRelease,
   6: sixthRelease,
+  7: seventhRelease,
 } as const;
 
 /** Chosen with its own random numbers, so that a run has the same faults with and without an older server. */
 function drawOlder(seed: number, given: ServerName | null): OlderServer | null {
   const random = new SimRandom(seed + 0x5eed);
   const server = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
-  return server === null ? null : { server, journal: random.oneOf([1, 2, 3, 4, 5, 6]) };
+  return server === null ? null : { server, release: random.oneOf([1, 2, 3, 4, 5, 6, 7]) };
 }
 
 export const knowsQueuesAndWitness = (older: OlderServer | null): boolean =>
-  older === null || older.journal >= 3;
+  older === null || older.release >= 3;
 
 export const knowsAmqpAndOperators = (older: OlderServer | null): boolean =>
-  older === null || older.journal >= 4;
+  older === null || older.release >= 4;
 
 /** Chosen with its own random numbers, so that the choice changes nothing in a run with a share. */
 function drawLock(seed: number, { lock, faults, lasting, older }: RunChoices): LockKind {
@@ -195,7 +197,7 @@ function drawLock(seed: number, { lock, faults, lasting, older }: RunChoices): L
 
 function releasesWith(older: OlderServer | null): Readonly<Record<ServerName, SimRelease>> {
   const releases = { primary: CURRENT_RELEASE, secondary: CURRENT_RELEASE };
-  if (older !== null) releases[older.server] = RELEASES[older.journal]();
+  if (older !== null) releases[older.server] = RELEASES[older.release]();
   return releases;
 }
 

@@ -227,9 +227,7 @@ class Simulation {
       pair.clock.after(afterMs, () => consumer.start());
     this.#monitor.trace.addToStory(`settings: ${JSON.stringify(settings)}`);
     if (older !== null)
-      this.#monitor.trace.addToStory(
-        `the ${older.server} has a release with journal format ${older.journal}`,
-      );
+      this.#monitor.trace.addToStory(`the ${older.server} has release 0.${older.release}.0`);
     if (lock === 'witness') this.#monitor.trace.addToStory('the pair has a witness');
     if (orders !== null)
       this.#monitor.trace.addToStory(
