@@ -6,6 +6,7 @@ export { ByteReader, ByteWriter } from './bytes.ts';
 export { type Cancel, type Clock } from './clock.ts';
 export { CodedError } from './coded-error.ts';
 export { errorCode, errorText, nullIfMissing } from './errors.ts';
+export { LIMITS } from './limits.ts';
 export { type Log, type LogLevel, type LogLine } from './log.ts';
 export { Mutex } from './mutex.ts';
 export { mountContaining, mountOption, parseMounts, type MountEntry } from './mount-table.ts';

@@ -11,9 +11,8 @@
  *       - allow ann both plant/#
  */
 import { isMap, isScalar, isSeq, stringify, type Node } from 'yaml';
-import { isQueueFamily, shellQuote, shellSplit, text, typedTextIssue } from '../base/index.ts';
+import { isQueueFamily, LIMITS, shellQuote, shellSplit, text, typedTextIssue } from '../base/index.ts';
 import {
-  ACCESS_MAX,
   DIRECTORY_PREFIX,
   groupNameIssue,
   userNameIssue,
@@ -163,10 +162,9 @@ export function checkAccessLimits(
     rules: new Set([...existing.rules, ...rules].map((rule) => JSON.stringify(ruleArguments(rule)))).size,
   };
   const lines = (['users', 'rules'] as const)
-    .filter((what) => counts[what] > ACCESS_MAX[what])
+    .filter((what) => counts[what] > LIMITS[what])
     .map(
-      (what) =>
-        `${file}: the pair would have ${counts[what]} ${what}, but the maximum is ${ACCESS_MAX[what]}`,
+      (what) => `${file}: the pair would have ${counts[what]} ${what}, but the maximum is ${LIMITS[what]}`,
     );
   if (lines.length > 0) throw new SetupError('LS_SETUP_ACCESS', setupErrors.LS_SETUP_ACCESS(lines));
 }

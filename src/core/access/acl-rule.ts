@@ -11,6 +11,7 @@ import {
   FAMILY_PREFIX,
   isActiveMqFamily,
   isQueueFamily,
+  LIMITS,
   queuePatternIssue,
   type ByteReader,
   type ByteWriter,
@@ -36,15 +37,13 @@ export type Rule = Readonly<{
 export const EVERYBODY = '*';
 const EFFECTS = ['allow', 'deny'] as const;
 const ACTIONS = ['publish', 'subscribe', 'both'] as const;
-const FILTER_BYTES_MAX = 1024;
-const PATTERN_BYTES_MAX = 256;
 
 /** Returns the error in a rule that came from outside; null if it is valid. */
 export function ruleIssue({ effect, who, isGroup, action, filter, clientId }: Rule): string | null {
   const name = isGroup ? groupNameIssue(who) : who === EVERYBODY ? null : userNameIssue(who);
   if (name !== null) return `the name ${name}`;
-  if (clientId !== null && (clientId === '' || Buffer.byteLength(clientId) > PATTERN_BYTES_MAX))
-    return `the client ID pattern is empty or has more than ${PATTERN_BYTES_MAX} bytes`;
+  if (clientId !== null && (clientId === '' || Buffer.byteLength(clientId) > LIMITS.rulePatternBytes))
+    return `the client ID pattern is empty or has more than ${LIMITS.rulePatternBytes} bytes`;
   if (clientId !== null && hasControlCharacters(clientId))
     return 'the client ID pattern has control characters';
   // An earlier release finds no queue for such a pattern. That is safe only if the rule allows.
@@ -59,8 +58,8 @@ const prefixOf = (family: string): string => family.slice(0, family.indexOf('#')
 
 /** Source: MQTT-4.7.1-2, MQTT-4.7.1-3, MQTT-4.7.3-1. */
 function filterIssue(filter: string): string | null {
-  if (filter === '' || Buffer.byteLength(filter) > FILTER_BYTES_MAX)
-    return `the topic filter is empty or has more than ${FILTER_BYTES_MAX} bytes`;
+  if (filter === '' || Buffer.byteLength(filter) > LIMITS.ruleFilterBytes)
+    return `the topic filter is empty or has more than ${LIMITS.ruleFilterBytes} bytes`;
   if (hasControlCharacters(filter)) return 'the topic filter has control characters';
   if (isQueueFamily(filter)) {
     const prefix = prefixOf(filter);

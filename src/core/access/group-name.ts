@@ -3,9 +3,9 @@
  * group of the directory has two names: its distinguished name (DN), and the first value in that. Source: RFC 4514,
  * RFC 4518.
  */
+import { LIMITS } from '../../base/index.ts';
 import { hasControlCharacters } from './user.ts';
 
-const NAME_BYTES_MAX = 1024;
 const DN_PART = /\s*([a-z][a-z\d-]*)\s*=((?:\\.|[^\\,])*)(?:,|$)/gisy;
 
 /** Stands for the groups of an account that could not be read. Every denial for a group applies to it. */
@@ -59,7 +59,7 @@ export function groupNameIssue(name: string): string | null {
   if (name.trim() === '') return 'is empty';
   if (name.includes('*')) return 'has a *, but groups have no wildcards';
   if (hasControlCharacters(name)) return 'has control characters';
-  if (Buffer.byteLength(name) > NAME_BYTES_MAX) return `has more than ${NAME_BYTES_MAX} bytes`;
+  if (Buffer.byteLength(name) > LIMITS.groupNameBytes) return `has more than ${LIMITS.groupNameBytes} bytes`;
   if (partsOf(name) === null && /\\|^\s*cn\s*=/i.test(name))
     return 'is neither a plain name nor a whole DN. Leave out the domain and CN=, or copy the DN from `lockstep directory test`';
   return null;

@@ -16,7 +16,6 @@ export {
 } from './directory-names.ts';
 export { isOverlap, levelsOf } from './filters.ts';
 export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
-export { ACCESS_MAX } from './limits.ts';
 export { withoutShare, type AclChecker } from './acl-checker.ts';
 export {
   directoryGroupKeys,

@@ -7,6 +7,7 @@
  * enough that it is not the weaker of the two. A user without records is identified by a certificate. Source:
  * RFC 7914 (scrypt), RFC 5802 §3, RFC 7677 §4.
  */
+import { LIMITS } from '../../base/index.ts';
 import type { ByteReader, ByteWriter } from '../../base/index.ts';
 
 /**
@@ -69,7 +70,6 @@ export const ITERATIONS_MIN = 4096;
 const ITERATIONS_MAX = 10_000_000;
 /** Memory limit for one check, so that a record's parameters can't stop a server. */
 const COST_BYTES_MAX = 64 * 1024 * 1024;
-const NAME_BYTES_MAX = 256;
 
 export const scryptBytes = ({ logN, r }: ScryptCost): number => 128 * 2 ** logN * r;
 
@@ -84,7 +84,7 @@ export function userNameIssue(name: string): string | null {
   if (name === '') return 'is empty';
   if (name === '*') return 'is *, which stands for everybody';
   if (hasControlCharacters(name)) return 'has control characters';
-  if (Buffer.byteLength(name) > NAME_BYTES_MAX) return `has more than ${NAME_BYTES_MAX} bytes`;
+  if (Buffer.byteLength(name) > LIMITS.userNameBytes) return `has more than ${LIMITS.userNameBytes} bytes`;
   return null;
 }
 

@@ -3,13 +3,14 @@
  * structure of a message when it arrives, so the methods that decode never throw: they leave out what is malformed.
  * Selectors depend on that, so their results are part of journal format 4. Source: AMQP 1.0 §3.2.
  */
+import { LIMITS } from '../../base/index.ts';
 import { DESCRIPTOR } from './descriptors.ts';
 import { AmqpViolation, CONDITION, malformedAmqp, overAmqpLimit } from './errors.ts';
 import { AmqpReader } from './reader.ts';
 import { amqpText, type AmqpValue } from './value.ts';
 
 /** These limit the work for a selector or a translation. */
-const [HEAD_BYTES_MAX, SECTIONS_MAX, VALUES_MAX] = [256 * 1024, 10_000, 100_000] as const;
+const [SECTIONS_MAX, VALUES_MAX] = [10_000, 100_000] as const;
 
 /** Exceptions are slow, so after this many malformed values the rest of a section counts as null. */
 const FAILURES_MAX = 16;
@@ -70,11 +71,11 @@ export class AmqpMessage {
       if (kind < DESCRIPTOR.footer) this.bodyEnd = reader.at;
       last = kind;
     }
-    if (this.bodyStart > HEAD_BYTES_MAX)
+    if (this.bodyStart > LIMITS.messageHeadBytes)
       throw overAmqpLimit(
         CONDITION.messageSizeExceeded,
         `sent a message with ${this.bodyStart} bytes of annotations and properties`,
-        `the limit is ${HEAD_BYTES_MAX}`,
+        `the limit is ${LIMITS.messageHeadBytes}`,
         'Put large values into the body',
       );
   }

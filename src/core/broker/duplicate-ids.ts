@@ -3,7 +3,7 @@
  * and goes between two checkpoints is never written. Both servers must forget the same IDs, so the limits are part of
  * journal format 4. Source: PROTOCOL.md §1 (state).
  */
-import { ByteReader, ByteWriter, required } from '../../base/index.ts';
+import { ByteReader, ByteWriter, LIMITS, required } from '../../base/index.ts';
 import type { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import { stateKey } from './checkpoint/keys.ts';
 import type { OpId } from './operations/message.ts';
@@ -13,12 +13,6 @@ type Kind = DuplicateId['kind'];
 type Checkpoints = Pick<CheckpointTracker, 'push' | 'drop'>;
 
 const KEPT_MS = { resend: 10 * 60_000, explicit: 24 * 3_600_000 } as const;
-/** Maximum number of explicit IDs for one address. */
-const EXPLICIT_MAX = 20_000;
-/** Maximum number of IDs of one kind, for all scopes together. */
-const TOTAL_MAX = 200_000;
-/** The same for the characters of their texts, scopes and addresses, because an address can be long. */
-const TOTAL_LENGTH_MAX = 48_000_000;
 
 /** The IDs that are compared with each other: resend IDs of one container, or explicit IDs of one address. */
 type Scope = {
@@ -78,7 +72,8 @@ export class DuplicateIds {
     if (duplicateId === null) return;
     const { kind, text } = duplicateId;
     const list = this.#lists[kind];
-    if (kind === 'explicit') list.add(address, { opId, text, address: '', connection: 0, at }, EXPLICIT_MAX);
+    if (kind === 'explicit')
+      list.add(address, { opId, text, address: '', connection: 0, at }, LIMITS.explicitIdsPerAddress);
     else
       list.add(sender.container, { opId, text, address, connection: sender.connection, at }, sender.window);
   }
@@ -102,7 +97,7 @@ export class DuplicateIds {
   }
 }
 
-/** Encodes an ID only when it is read, because a checkpoint collects up to `TOTAL_MAX` of them in one turn. */
+/** Encodes an ID only when it is read, because a checkpoint collects up to `LIMITS.duplicateIds` of them in one turn. */
 class StoredId {
   readonly #kind: Kind;
   readonly #entry: Entry;
@@ -167,9 +162,10 @@ class IdList {
     if (scope.size > Math.max(1, sizeMax)) this.#removeOldestOf(scope);
     const keptFrom = recorded.at - KEPT_MS[this.#kind];
     for (let n = 0; n < 2; n += 1)
-      if (this.#oldest !== null && (this.#oldest.at < keptFrom || this.#size > TOTAL_MAX))
+      if (this.#oldest !== null && (this.#oldest.at < keptFrom || this.#size > LIMITS.duplicateIds))
         this.#removeOldestOf(this.#oldest.scope);
-    while (this.#oldest !== null && this.#length > TOTAL_LENGTH_MAX) this.#removeOldestOf(this.#oldest.scope);
+    while (this.#oldest !== null && this.#length > LIMITS.duplicateIdsLength)
+      this.#removeOldestOf(this.#oldest.scope);
   }
 
   append(name: string, { opId, text, address, connection, at }: Recorded): Entry {

@@ -111,7 +111,6 @@ export {
   type Subscription,
 } from './operations/subscription.ts';
 export {
-  ANNOTATIONS_BYTES_MAX,
   type ConsumedMessage,
   type ConsumerEnd,
   type ConsumerOptions,
@@ -121,7 +120,6 @@ export { OpenTransaction } from './consumers/open-transaction.ts';
 export { MESSAGE_GONE } from './submissions.ts';
 export { type QueueOrigin, type QueueOwner } from './operations/queue-terms.ts';
 export {
-  TRANSACTION_COPIES_MAX,
   type DuplicateId,
   type Sender,
   type Submission,

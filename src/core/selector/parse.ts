@@ -1,7 +1,7 @@
 /** Turns the text of a selector into its test and its cost, or into the reason why it is refused. */
-import { textSize } from '../../base/index.ts';
+import { LIMITS, textSize } from '../../base/index.ts';
 import type { Expression, SelectorFields } from './expressions.ts';
-import { BYTES_MAX, Parser, SelectorLimitError, TERM_STEPS, type Scan, type SelectorUse } from './parser.ts';
+import { Parser, SelectorLimitError, TERM_STEPS, type Scan, type SelectorUse } from './parser.ts';
 import { SelectorSyntaxError } from './tokens.ts';
 
 const QUEUE_BYTES_MAX = 128 * 1024;
@@ -52,7 +52,7 @@ function parse(text: string, use: SelectorUse): Selector | SelectorRefusal {
   const convertsText = text.startsWith(CONVERT_PREFIX);
   const condition = convertsText ? text.slice(CONVERT_PREFIX.length) : text;
   try {
-    const bytesMax = use === 'queue' ? QUEUE_BYTES_MAX : BYTES_MAX;
+    const bytesMax = use === 'queue' ? QUEUE_BYTES_MAX : LIMITS.selectorBytes;
     if (textSize(condition) > bytesMax) throw new SelectorLimitError(`${bytesMax} bytes`);
     const parser = new Parser(condition, use, convertsText);
     const { evaluate, ids } = parser.selector();

@@ -2,6 +2,7 @@
  * Parses a selector. It refuses what could never be true because of its types, so that the mistake shows when the
  * consumer attaches. Source: Jakarta Messaging 3.1 §3.8.1.1.
  */
+import { LIMITS } from '../../base/index.ts';
 import {
   arithmetic,
   comparison,
@@ -22,7 +23,6 @@ import { SelectorSyntaxError, tokensOf, type Token } from './tokens.ts';
 
 /** A term is a name or a literal. The list of IN and the pattern of LIKE don't count. */
 const [TERMS_MAX, NESTING_MAX] = [200, 200] as const;
-export const BYTES_MAX = 4096;
 
 /**
  * `subscription`: as in journal format 4. `revised`: as in format 5, which adds `%`, and makes a comparison of different
@@ -216,7 +216,8 @@ export class Parser {
     const { at } = this.#next;
     const pattern = this.#text();
     this.#patternLength += pattern.length;
-    if (this.#patternLength > BYTES_MAX) throw new SelectorLimitError(`${BYTES_MAX} characters in patterns`);
+    if (this.#patternLength > LIMITS.selectorBytes)
+      throw new SelectorLimitError(`${LIMITS.selectorBytes} characters in patterns`);
     const escape = this.#take('ESCAPE') === null ? null : this.#text();
     if (escape !== null && Array.from(escape).length !== 1)
       throw new SelectorSyntaxError(at, 'ESCAPE needs exactly one character');

@@ -2,7 +2,14 @@
  * Translates between the addresses that AMQP clients write and those of the broker, which are MQTT topics. Source:
  * docs/clients/amqp.md.
  */
-import { swapSeparators, mqttTopicOf, isMqttText, isTopicFilter, type TopicStyle } from '../../base/index.ts';
+import {
+  LIMITS,
+  swapSeparators,
+  mqttTopicOf,
+  isMqttText,
+  isTopicFilter,
+  type TopicStyle,
+} from '../../base/index.ts';
 import { isInternalAddress, queueAddress } from '../broker/index.ts';
 import { hasUnsafeCharacter } from './mqtt-text.ts';
 
@@ -53,8 +60,6 @@ const PREFIXES: readonly (readonly [string, DestinationKind])[] = [
   ['/topic/', 'topic'],
 ];
 
-const QUEUE_NAME_MAX = 200;
-
 const refusal = (why: string): AddressRefusal => ({ code: 'LS_AMQP_ADDRESS', why });
 
 /** Returns the kind that the capabilities of a source or target name; null if they name none. */
@@ -100,8 +105,8 @@ export function parseAddress(
     return refusal(
       "the name of a queue can't contain + or #. For a topic, use createTopic in JMS, or else topic://NAME",
     );
-  if (name.length > QUEUE_NAME_MAX)
-    return refusal(`the name has ${name.length} characters, but the limit is ${QUEUE_NAME_MAX}`);
+  if (name.length > LIMITS.queueNameLength)
+    return refusal(`the name has ${name.length} characters, but the limit is ${LIMITS.queueNameLength}`);
   if (kind !== 'queue') return temporaryDestination(kind, name);
   return name.startsWith('forward/')
     ? refusal('queue names that start with forward/ are reserved for forwards. Use another name')

@@ -2,6 +2,7 @@
  * Reads what the broker must know about a message from an AMQP client. The body and most other values stay encoded.
  * Source: AMQP 1.0 §3.2; docs/clients/amqp.md.
  */
+import { LIMITS } from '../../base/index.ts';
 import { RECEIVED_ANNOTATION } from './to-amqp.ts';
 import {
   AmqpMessage,
@@ -52,8 +53,6 @@ export type IncomingTerms = Readonly<{
   clock: Readonly<{ fromWall(at: number): number }>;
 }>;
 
-/** The broker keeps these IDs in memory. */
-const ID_LENGTH_MAX = 256;
 /** The latest time that a `Date` can show. */
 const TIME_MAX = 8.64e15;
 
@@ -103,7 +102,7 @@ function incomingOf(
   const explicitId = sent.isDeadLetter ? null : sent.explicitId;
   checkLength('group-id', groupId);
   checkLength('_AMQ_DUPL_ID', explicitId);
-  const isJmsId = messageId?.startsWith('ID:') === true && messageId.length <= ID_LENGTH_MAX;
+  const isJmsId = messageId?.startsWith('ID:') === true && messageId.length <= LIMITS.messageIdLength;
   // Some libraries send 0 for "never". In Qpid JMS, a time to live of Long.MAX_VALUE overflows to a negative time.
   const isAbsolute = sent.expiryTime > 0 && (sent.ttl === 0 || hasWaited);
   const absolute = isAbsolute ? timeOf(clock.fromWall(sent.expiryTime)) : null;
@@ -125,9 +124,14 @@ function incomingOf(
 const timeOf = (ms: number): number => Math.min(Math.max(Math.ceil(ms), 0), TIME_MAX);
 
 function checkLength(name: string, id: string | null): void {
-  if (id === null || id.length <= ID_LENGTH_MAX) return;
+  if (id === null || id.length <= LIMITS.messageIdLength) return;
   const what = `sent a message whose ${name} has ${id.length} characters`;
-  throw overAmqpLimit(CONDITION.invalidField, what, `the limit is ${ID_LENGTH_MAX}`, 'Use a shorter ID');
+  throw overAmqpLimit(
+    CONDITION.invalidField,
+    what,
+    `the limit is ${LIMITS.messageIdLength}`,
+    'Use a shorter ID',
+  );
 }
 
 /** Qpid JMS adds the delay to its own clock, which may differ from pair time, and sends that clock as creation-time. */

@@ -3,13 +3,12 @@
  * operation changes nothing, so it is proposed again when a full queue has space, or without the replies to a temporary
  * queue that has ended.
  */
-import { turnsOf } from '../../base/index.ts';
+import { LIMITS, turnsOf } from '../../base/index.ts';
 import {
   MESSAGE_GONE,
   OpenTransaction,
   queueAddress,
   SELECTOR_STEPS_MAX,
-  TRANSACTION_COPIES_MAX,
   type Sender,
   type Submission,
   type SubmitOutcome,
@@ -152,7 +151,7 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     let [copies, steps] = [0, 0];
     for (const { content } of sends) {
       const { sessions, groups } = broker.recipientsOf(content.address);
-      if ((copies += sessions.length + groups.length) > TRANSACTION_COPIES_MAX) return 'copies';
+      if ((copies += sessions.length + groups.length) > LIMITS.copiesPerTransaction) return 'copies';
       if ((steps += broker.selectorStepsFor(content)) > SELECTOR_STEPS_MAX) return 'selectors';
     }
     return null;

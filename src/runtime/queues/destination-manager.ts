@@ -1,5 +1,5 @@
 /** Implements `Destinations` on the active server, and knows which links use which queue. */
-import { virtualTopicOf, isTopicFilter, QUEUES, type VirtualTopics } from '../../base/index.ts';
+import { LIMITS, virtualTopicOf, isTopicFilter, QUEUES, type VirtualTopics } from '../../base/index.ts';
 import {
   annotationsCost,
   deadLetterQueueOf,
@@ -72,14 +72,11 @@ export type DestinationManagerDeps = Readonly<{
 /** `keeps`: the queue does not expire meanwhile. `isExclusive`: no other link may use it. */
 type Use = Readonly<{ keeps: boolean; isExclusive: boolean; onDeleted: () => void }>;
 
-const QUEUE_NAME = /^(?!forward\/)[^+#\p{Cc}]{1,200}$/u;
-const SUBSCRIPTION_NAME_MAX = 1_000;
+const QUEUE_NAME = new RegExp(`^(?!forward/)[^+#\\p{Cc}]{1,${LIMITS.queueNameLength}}$`, 'u');
 /** For one new queue. It needs more than one if the limit was lowered. */
 const EVICTIONS_MAX = 100;
-/** These are always in memory. See `GroupDispatch.sizeOf`. */
-const [SELECTORS_SIZE_MAX, ANNOTATIONS_MIB_MAX] = [5_000_000, 32] as const;
 
-const LIMITS = {
+const COUNT_LIMITS = {
   automatic: ['queues that clients have created', 'countMax'],
   subscription: ['durable subscriptions', 'subscriptionsMax'],
   temporary: ['temporary queues and topics', 'temporaryMax'],
@@ -112,10 +109,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#changes = new QueueChanges(context);
     this.#duplicates = new DuplicateReporter(context);
     const { broker, clock } = context;
-    this.#selectors = new TotalLimit(SELECTORS_SIZE_MAX, clock, () =>
+    this.#selectors = new TotalLimit(LIMITS.selectorsBytes, clock, () =>
       broker.groupDispatch.sizeOf('selectors'),
     );
-    this.#annotations = new TotalLimit(ANNOTATIONS_MIB_MAX * 2 ** 20, clock, () =>
+    this.#annotations = new TotalLimit(LIMITS.allAnnotationsBytes, clock, () =>
       broker.groupDispatch.sizeOf('annotations'),
     );
     this.#unused = new UnusedQueues({
@@ -259,7 +256,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   admitAnnotations(bytes: number): DestinationRefusal | null {
-    return this.#annotations.admit(annotationsCost(bytes)) ? null : refusals.annotations(ANNOTATIONS_MIB_MAX);
+    return this.#annotations.admit(annotationsCost(bytes))
+      ? null
+      : refusals.annotations(LIMITS.allAnnotationsBytes / 2 ** 20);
   }
 
   ownerOf(name: string): DestinationOwner | null {
@@ -274,8 +273,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const { owner, name, filter, isShared } = subscription;
     if (!isSubscribable(filter)) return callbacks.done(refusals.topic());
     if (isInternalAddress(filter)) return callbacks.done(refusals.notStored());
-    if (owner.container.length + name.length > SUBSCRIPTION_NAME_MAX)
-      return callbacks.done(refusals.subscriptionName(SUBSCRIPTION_NAME_MAX));
+    if (owner.container.length + name.length > LIMITS.subscriptionNameLength)
+      return callbacks.done(refusals.subscriptionName(LIMITS.subscriptionNameLength));
     const asked = subscriptionQueue(subscription);
     this.#changes.whenSettled(asked.name, () => {
       const found = this.#queueOf(asked.name);
@@ -492,8 +491,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     return origin === 'operator' && this.virtualTopicOf(name) !== undefined;
   }
 
-  #whyNoMore(origin: keyof typeof LIMITS): DestinationRefusal | null {
-    const [what, key] = LIMITS[origin];
+  #whyNoMore(origin: keyof typeof COUNT_LIMITS): DestinationRefusal | null {
+    const [what, key] = COUNT_LIMITS[origin];
     const countMax = this.#deps.autoQueues[key];
     let count =
       this.#changes.countOf(origin) + (origin === 'automatic' ? this.#changes.countOf('operator') : 0);

@@ -11,7 +11,6 @@ export { MessageExpirySweep, createExpirySweep, type SweptQueue } from './messag
 export { MessageAdmission, queueRefusals } from './refusal.ts';
 export {
   AUTO_QUEUE_DEFAULTS,
-  QUEUES_MAX,
   type AutoQueueOptions,
   type DurableSubscriptionOptions,
   type QueueOptions,

@@ -3,6 +3,7 @@
  * topics, and the limits of those that clients create.
  */
 import {
+  LIMITS,
   mqttTopicOf,
   activeMqPatternIssue,
   defaultsOf,
@@ -30,8 +31,6 @@ import {
   type VirtualTopics,
 } from '../../base/index.ts';
 
-export const QUEUES_MAX = 1_000;
-
 const queueOptions = {
   from: list(
     'a topic filter',
@@ -44,7 +43,7 @@ const queueOptions = {
 export const queuesOption = named(
   queueOptions,
   'Queues. Each message in a queue goes to one of the clients that subscribe to `$queue/<name>`, and waits on both servers until a client has acknowledged it. docs/QUEUES.md has examples.',
-  { relation: 'same', countMax: QUEUES_MAX, names: 'topic' },
+  { relation: 'same', countMax: LIMITS.managedQueues, names: 'topic' },
 );
 
 export type QueueOptions = Readonly<

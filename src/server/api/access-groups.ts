@@ -1,7 +1,7 @@
 /** Checks changes that name a group or an account of the directory, for access.ts. */
+import { LIMITS } from '../../base/index.ts';
 import type { ApiRefusal } from '../../admin/index.ts';
 import {
-  ACCESS_MAX,
   accountNameOf,
   directoryUser,
   foldName,
@@ -38,7 +38,7 @@ export function joinRefusal({ name, group }: Membership, state: AccessState): Ap
   if (state.user(name) === null)
     return refusedResult('LS_ACCESS_NOT_LOCAL', accessApiErrors.LS_ACCESS_NOT_LOCAL(name));
   if (groupAsStored({ name, group }, state) !== null) return null;
-  const { groupsPerUser, memberships } = ACCESS_MAX;
+  const { groupsPerUser, memberships } = LIMITS;
   if (state.memberships.groupsOf(name).length >= groupsPerUser)
     return full(`${groupsPerUser} groups for one user`);
   return state.memberships.count >= memberships ? full(`${memberships} members in all groups`) : null;

@@ -14,9 +14,8 @@ import {
   type RequestContext,
   type ApiRefusal,
 } from '../../admin/index.ts';
-import { addToTopN, isQueueFamily, turnsOf, unreachable, type SlicedWork } from '../../base/index.ts';
+import { addToTopN, isQueueFamily, LIMITS, turnsOf, unreachable, type SlicedWork } from '../../base/index.ts';
 import {
-  ACCESS_MAX,
   credentialIssue,
   DIRECTORY_PREFIX,
   userNameIssue,
@@ -332,13 +331,13 @@ function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
       const issue = ruleIssue(body.rule);
       if (issue !== null) return refusedChange('LS_ACCESS_CHANGE', issue);
       if (state.hasRule(body.rule)) return null;
-      if (isQueueFamily(body.rule.filter) && state.familyCountOf(body.rule) >= ACCESS_MAX.familiesPerUser)
+      if (isQueueFamily(body.rule.filter) && state.familyCountOf(body.rule) >= LIMITS.familiesPerUser)
         return refusedChange(
           'LS_ACCESS_FULL',
-          `${ACCESS_MAX.familiesPerUser} families of queues for one ${body.rule.isGroup ? 'group' : 'user'}`,
+          `${LIMITS.familiesPerUser} families of queues for one ${body.rule.isGroup ? 'group' : 'user'}`,
         );
-      const isFull = state.ruleCount >= ACCESS_MAX.rules;
-      return isFull ? refusedChange('LS_ACCESS_FULL', `${ACCESS_MAX.rules} rules`) : null;
+      const isFull = state.ruleCount >= LIMITS.rules;
+      return isFull ? refusedChange('LS_ACCESS_FULL', `${LIMITS.rules} rules`) : null;
     }
     case 'removeRule':
       return state.hasRule(body.rule)
@@ -360,9 +359,7 @@ function userRefusal(
   const isThere = state.user(name) !== null;
   if (type === 'setPassword') return isThere ? null : refusedChange('LS_ACCESS_NO_USER', name);
   if (isThere) return refusedChange('LS_ACCESS_USER_THERE', name);
-  return state.userCount >= ACCESS_MAX.users
-    ? refusedChange('LS_ACCESS_FULL', `${ACCESS_MAX.users} users`)
-    : null;
+  return state.userCount >= LIMITS.users ? refusedChange('LS_ACCESS_FULL', `${LIMITS.users} users`) : null;
 }
 
 const opOf = (body: Change): AccessOp =>

@@ -8,7 +8,7 @@ import {
   permissionsShape,
   type Permissions,
 } from '../../admin/index.ts';
-import { grantPatternIssue, GRANTS, grantsText } from '../../base/index.ts';
+import { grantPatternIssue, GRANTS, grantsText, LIMITS } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { passwordRecord } from '../../io/passwords/index.ts';
 import { operatorGroups } from '../operators/directory-operators.ts';
@@ -73,15 +73,14 @@ export const operatorChangeEndpoint = endpoint({
   },
 });
 
-const PATTERNS_MAX = 16;
-
 function grantsIssue({ role, grants }: Permissions): string | null {
   const patterns = GRANTS.flatMap((grant) => grants?.[grant] ?? []);
   if (patterns.length === 0)
     return role === 'none' ? 'an operator needs a role, or a queue to read or manage' : null;
   if (role === 'decide')
     return 'the role decide may use all queues, and grants do not limit it. Leave out one of them';
-  if (patterns.length > PATTERNS_MAX) return `an operator can have at most ${PATTERNS_MAX} patterns`;
+  if (patterns.length > LIMITS.patternsPerOperator)
+    return `an operator can have at most ${LIMITS.patternsPerOperator} patterns`;
   for (const pattern of patterns) {
     const wanted = grantPatternIssue(pattern);
     if (wanted !== null) return `instead of ${JSON.stringify(pattern.slice(0, 100))}, write ${wanted}`;

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
-import { featureOfSettings, required, topicStyleIn } from '../../base/index.ts';
+import { featureOfSettings, LIMITS, required, topicStyleIn } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isSameQueue,
@@ -14,7 +14,6 @@ import {
 import { parseQueue } from '../../profile/index.ts';
 import {
   forgetDuplicateIds,
-  QUEUES_MAX,
   queuesFrom,
   dropWarning,
   pauseWarning,
@@ -202,8 +201,8 @@ function planOf(
   )
     warnings.push('expired messages are dropped from now on. To keep them, set whenExpired to deadLetter');
   if (found === null)
-    return managedQueueCount(server) >= QUEUES_MAX
-      ? refusedResult('LS_QUEUE_LIMIT', queueApiErrors.LS_QUEUE_LIMIT(QUEUES_MAX))
+    return managedQueueCount(server) >= LIMITS.managedQueues
+      ? refusedResult('LS_QUEUE_LIMIT', queueApiErrors.LS_QUEUE_LIMIT(LIMITS.managedQueues))
       : { queue, isAdopting: false, warnings };
   const isAdopting = found.origin !== 'operator';
   const isRepeated = type === 'create' && !isAdopting;

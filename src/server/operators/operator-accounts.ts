@@ -12,7 +12,7 @@ import {
   type Principal,
   type Permissions,
 } from '../../admin/index.ts';
-import { grantsText, type Clock, type Log } from '../../base/index.ts';
+import { grantsText, LIMITS, type Clock, type Log } from '../../base/index.ts';
 import { credentialIssue, foldName, type ScryptCost, type User } from '../../core/access/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { PasswordVerifier } from '../../runtime/access/index.ts';
@@ -23,8 +23,6 @@ import type { TrustedAddressStore } from './trusted-addresses.ts';
 import type { MetadataUpdates } from '../metadata-updates.ts';
 
 const METADATA_KEY = 'operators';
-/** Limits the length of the stored value. Each operator takes about 200 bytes, and its grants. */
-const OPERATORS_MAX = 300;
 const FINGERPRINT_LENGTH = 16;
 
 /** An operator in the metadata. */
@@ -158,8 +156,8 @@ export class OperatorAccounts implements OperatorAuthenticator {
     if (change.type === 'remove' && !Object.hasOwn(operators, name))
       return refused('LS_OPERATOR_UNKNOWN', accessApiErrors.LS_OPERATOR_UNKNOWN(name));
     const { [name]: _, ...others } = operators;
-    if (Object.keys(others).length >= OPERATORS_MAX)
-      return refused('LS_ACCESS_FULL', accessApiErrors.LS_ACCESS_FULL(`${OPERATORS_MAX} operators`));
+    if (Object.keys(others).length >= LIMITS.operators)
+      return refused('LS_ACCESS_FULL', accessApiErrors.LS_ACCESS_FULL(`${LIMITS.operators} operators`));
     const issue =
       change.type === 'person' ? credentialIssue({ password: change.password, scram: null }) : null;
     if (issue !== null) return refused('LS_ACCESS_CHANGE', accessApiErrors.LS_ACCESS_CHANGE(issue));

@@ -4,7 +4,8 @@
  * @module-tag slow
  */
 import { expect, test } from 'vitest';
-import { ANNOTATIONS_BYTES_MAX, SELECTOR_STEPS_MAX, type Op } from '../../../src/core/broker/index.ts';
+import { LIMITS } from '../../../src/base/index.ts';
+import { SELECTOR_STEPS_MAX, type Op } from '../../../src/core/broker/index.ts';
 import type { QueueHandle } from '../../../src/runtime/connections/index.ts';
 import { queueRefusals } from '../../../src/runtime/queues/index.ts';
 import { DestinationServer, numbered, Receiver, SENDER, submission } from './destination-harness.ts';
@@ -155,13 +156,13 @@ test(
   { tags: ['long'] },
   async () => {
     const server = await DestinationServer.start();
-    const annotations = Buffer.alloc(ANNOTATIONS_BYTES_MAX);
+    const annotations = Buffer.alloc(LIMITS.annotationsBytes);
     const isAdmitted = (): boolean => server.destinations.admitAnnotations(annotations.length) === null;
     server.send('q', numbered(8_200));
     const first = server.receiver('q', { credit: 8_200 });
     await server.run(0);
     const admitted = first.take().filter(isAdmitted);
-    expect(admitted).toHaveLength(Math.floor(2 ** 25 / (ANNOTATIONS_BYTES_MAX + 256)));
+    expect(admitted).toHaveLength(Math.floor(2 ** 25 / (LIMITS.annotationsBytes + 256)));
     for (const { unacked } of admitted) first.consumer.fail(unacked, null, annotations);
     server.commit();
     await server.run(100);

@@ -56,9 +56,6 @@ export type ConsumedMessage = Readonly<{
   unacked: UnackedDelivery | null;
 }>;
 
-/** Maximum size of the annotations that `fail` and `reject` store. */
-export const ANNOTATIONS_BYTES_MAX = 4096;
-
 /**
  * What happens to the messages that a consumer has when it closes. All keep their position. `clean`: they return
  * unmarked; those that an open transaction has acknowledged stay with it. `interrupted` (such as a switchover): all

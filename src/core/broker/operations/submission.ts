@@ -40,16 +40,13 @@ export type DuplicateId = Readonly<{ kind: 'resend' | 'explicit'; text: string }
  */
 export type Submission = Readonly<{ content: MessageContent; duplicateId: DuplicateId | null }>;
 
-/** Maximum number of recipients for all messages of a transaction, which both servers apply without a pause. */
-export const TRANSACTION_COPIES_MAX = 500_000;
-
 export type SubmitOutcome = Readonly<
   /** Also if a topic has no subscriber. `duplicates`: how many messages were left out because their IDs are known. */
   | { type: 'accepted'; duplicates: number }
   /**
    * Nothing was changed, and no ID is kept. `full`: a queue that refuses has no space. `tooLarge`: a queue could never
    * hold the message. `unknown`: the address names a queue that does not exist. `gone`: a message that the transaction
-   * acknowledges has left its queue or its consumer. `copies`, `selectors`: see `TRANSACTION_COPIES_MAX` and
+   * acknowledges has left its queue or its consumer. `copies`, `selectors`: see `LIMITS` and
    * `SELECTOR_STEPS_MAX`. `address`: that of the message; empty for the last three.
    */
   | {

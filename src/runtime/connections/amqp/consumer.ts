@@ -2,6 +2,7 @@
  * A consumer on an AMQP link. It encodes the messages, and passes the client's outcomes to the broker.
  * Source: AMQP 1.0 §2.6.7, §3.4, §4.4.2.
  */
+import { LIMITS } from '../../../base/index.ts';
 import {
   FORWARD_LINK,
   NO_FIELDS,
@@ -16,7 +17,6 @@ import {
   type OutgoingLink,
 } from '../../../core/amqp/index.ts';
 import {
-  ANNOTATIONS_BYTES_MAX,
   type ConsumedMessage,
   type ConsumerEnd,
   type LostConsumer,
@@ -38,7 +38,7 @@ const EXPIRY_TOLERANCE_MS = 2_000;
 /** The largest header, for the size of a message that is not sent yet. */
 const DELIVERY_COUNT_MAX = 0xffff_ffff;
 
-const ANNOTATIONS_TOO_LONG = `they would have more than ${ANNOTATIONS_BYTES_MAX} bytes. Shorten them`;
+const ANNOTATIONS_TOO_LONG = `they would have more than ${LIMITS.annotationsBytes} bytes. Shorten them`;
 /** The encoded size of the annotations of an outcome, which may be that of thousands of messages. */
 const sizesOfAdded = new WeakMap<AmqpFields, number>();
 
@@ -291,10 +291,10 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
     const size = sizesOfAdded.get(added) ?? mergeAnnotations(null, added)?.length ?? Infinity;
     sizesOfAdded.set(added, size);
     let why = ANNOTATIONS_TOO_LONG;
-    if (size <= ANNOTATIONS_BYTES_MAX) {
+    if (size <= LIMITS.annotationsBytes) {
       const refused = this.#host.context.destinations().admitAnnotations(size + (stored?.length ?? 0));
       const merged = refused === null ? mergeAnnotations(stored, added) : null;
-      if (merged !== null && merged.length <= ANNOTATIONS_BYTES_MAX) return Buffer.from(merged);
+      if (merged !== null && merged.length <= LIMITS.annotationsBytes) return Buffer.from(merged);
       if (refused !== null) why = refused.text;
     }
     const text = jmsErrors.LS_AMQP_ANNOTATIONS(why);

@@ -1,6 +1,6 @@
 /** The refusals of the JMS layer. A code that AMQP clients have always had is the same in every protocol. */
-import { countWithNoun, WireError } from '../../../base/index.ts';
-import { TRANSACTION_COPIES_MAX, type SubmitOutcome } from '../../../core/broker/index.ts';
+import { countWithNoun, LIMITS, WireError } from '../../../base/index.ts';
+import { type SubmitOutcome } from '../../../core/broker/index.ts';
 import type { Refused } from '../admission.ts';
 import type { DestinationRefusal } from '../destinations.ts';
 
@@ -188,7 +188,7 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
       return notFound(`the queue ${quoted(address)} does not exist`);
     case 'copies':
       return tooLarge(
-        `its subscribers would get more than ${TRANSACTION_COPIES_MAX} messages in all. Commit more often`,
+        `its subscribers would get more than ${LIMITS.copiesPerTransaction} messages in all. Commit more often`,
       );
     case 'selectors':
       return SELECTORS_TOO_COSTLY;

@@ -1,5 +1,5 @@
 /** What the handlers of the JMS layer share: waiting for the format, admitting the client under its ID, and its end. */
-import { required, type Cancel } from '../../../base/index.ts';
+import { LIMITS, required, type Cancel } from '../../../base/index.ts';
 import type { LoginRefusal } from '../../access/index.ts';
 import type { Admitted } from '../client-admission.ts';
 import type { Connection } from '../connection.ts';
@@ -10,9 +10,6 @@ import type { JmsContext } from './context.ts';
 import { quoted, refusal, type Refusal } from './errors.ts';
 import type { ClientTerms, JmsClient, JmsClientDeps } from './jms-client.ts';
 import { MemoryBudget } from '../memory-budget.ts';
-
-/** Each of the client's messages is stored with its ID. */
-const CLIENT_ID_LENGTH_MAX = 256;
 
 export type JmsHandlerDeps = Readonly<{
   context: JmsContext;
@@ -133,8 +130,8 @@ export abstract class JmsHandler<Client extends JmsClient> implements ProtocolHa
     const { connection, budget } = this;
     if (!connection.isOpen) return;
     const clientId = terms.clientId === '' ? `auto-${context.random.id()}` : terms.clientId;
-    if (clientId.length > CLIENT_ID_LENGTH_MAX) {
-      const why = `has ${clientId.length} characters, but the limit is ${CLIENT_ID_LENGTH_MAX}`;
+    if (clientId.length > LIMITS.jmsClientIdLength) {
+      const why = `has ${clientId.length} characters, but the limit is ${LIMITS.jmsClientIdLength}`;
       return greeting.refuse(refusal('LS_AMQP_CONTAINER', 'invalid', why));
     }
     const admitted = this.#admit(clientId);

@@ -1,0 +1,52 @@
+/**
+ * The limits on stored things that no option changes. The sweep in test/system/limits tries each of them, and each
+ * limit among the options. Source: docs/reference/limits.md.
+ */
+const [KIB, MIB] = [1024, 1024 * 1024] as const;
+
+export const LIMITS = {
+  // Totals of a pair.
+  users: 100_000,
+  /** So many need 130 MB of memory, and every listing contains them all. */
+  rules: 100_000,
+  memberships: 200_000,
+  /** All operators are stored as one value. Each takes about 200 bytes, and its grants. */
+  operators: 300,
+  /** Those of the profile and of `lockstep queue create`. */
+  managedQueues: 1_000,
+  /** Remembered IDs of one kind. The limits on duplicate IDs are part of journal format 4. */
+  duplicateIds: 200_000,
+  /** Includes their scopes and addresses, because an address can be long. */
+  duplicateIdsLength: 48_000_000,
+  /** Selectors and annotations are always in memory. See `GroupDispatch.sizeOf`. */
+  selectorsBytes: 5_000_000,
+  allAnnotationsBytes: 32 * MIB,
+
+  // Counts for one thing.
+  /** Rules for families of queues are checked one by one. */
+  familiesPerUser: 1_000,
+  groupsPerUser: 100,
+  patternsPerOperator: 16,
+  explicitIdsPerAddress: 20_000,
+  /** Recipients of all its messages, because both servers apply a transaction without a pause. */
+  copiesPerTransaction: 500_000,
+
+  // Sizes of one thing. A length counts characters.
+  userNameBytes: 256,
+  groupNameBytes: KIB,
+  ruleFilterBytes: KIB,
+  rulePatternBytes: 256,
+  queueNameLength: 200,
+  /** Each message of an AMQP, OpenWire or STOMP client is stored with its ID. */
+  jmsClientIdLength: 256,
+  /** Includes the client ID. */
+  subscriptionNameLength: 1_000,
+  /** Of `group-id` and of duplicate IDs, which the broker keeps in memory. */
+  messageIdLength: 256,
+  /** The sections of an AMQP message before its body. */
+  messageHeadBytes: 256 * KIB,
+  /** What consumers add to one message when they give it back. */
+  annotationsBytes: 4 * KIB,
+  /** That of a queue's consumer may be longer, because it is not stored. Part of journal format 4. */
+  selectorBytes: 4 * KIB,
+} as const;
