@@ -34,7 +34,7 @@ export type DeclaredQueueView = DeclaredQueue &
   Readonly<{ queue: MessageQueue; opId: OpId; origin: QueueOrigin }>;
 
 type Failure = Extract<Op, { type: 'fail' }>;
-type QueueState = Pick<State, 'checkpoints' | 'groups' | 'router' | 'sessions'>;
+type QueueState = Pick<State, 'checkpoints' | 'drops' | 'groups' | 'router' | 'sessions'>;
 
 /** True if two subscriptions get the same messages. */
 export const isSameSelection = (a: DeclaredQueue, b: DeclaredQueue): boolean =>
@@ -212,7 +212,9 @@ export class DeclaredQueues {
   end(name: string): boolean {
     const found = this.get(name);
     if (found === null) return false;
-    this.onEnded?.(found);
+    // Only the active server listens, and only it takes the counts.
+    if (this.onEnded === null) this.#state.drops.forget(name);
+    else this.onEnded(found);
     this.#storeTerms(found, null);
     this.#unregister(found);
     const { router, sessions } = this.#state;

@@ -135,10 +135,12 @@ export class DropTotals implements BrokerPlugin {
     this.#savedAt = clock.now();
     for (const queue of this.#unsaved) {
       const total = this.#totalOf(queue);
-      proposeLater(
-        metadata.operation(metadataKey(queue), total === NONE ? '' : JSON.stringify(total), null),
-        null,
-      );
+      const key = metadataKey(queue);
+      if (total !== NONE) proposeLater(metadata.operation(key, JSON.stringify(total), null), null);
+      else
+        proposeLater(metadata.operation(key, '', null), () => {
+          if (this.#changed.get(queue)?.total === NONE) this.#changed.delete(queue);
+        });
     }
     this.#unsaved.clear();
   }

@@ -72,6 +72,10 @@ export class DropCounter {
     this.#counts.set(queue, counts);
   }
 
+  forget(queue: string): void {
+    this.#counts.delete(queue);
+  }
+
   /** Returns the counts since the last call. */
   take(): ReadonlyMap<string, Drops> {
     const counts = this.#counts;
