@@ -10,6 +10,16 @@ import { putShortAscii } from './utf8.ts';
 const SPARE_BYTES = 1024;
 
 /**
+ * Copies bytes that will be kept for long. A view keeps all of its buffer in memory, and so does the result of
+ * `Buffer.from`, which is a view of Node's pool. This takes ten times as long, so don't call it for each message.
+ */
+export function ownCopy(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+/**
  * A buffer that grows as needed. `take()` returns what was written, and later bytes follow it. In this way, many
  * small results share one block of memory, which is freed with the last of them.
  */

@@ -2,7 +2,7 @@
 export { monthsIn, parseQuantity, SIZE_UNITS, TIME_UNITS, parseYesNo } from './parse-quantity.ts';
 export { assert, InternalError, required, unreachable } from './assert.ts';
 export { type Branded } from './brand.ts';
-export { ByteReader, ByteWriter } from './bytes.ts';
+export { ByteReader, ByteWriter, ownCopy } from './bytes.ts';
 export { type Cancel, type Clock } from './clock.ts';
 export { CodedError } from './coded-error.ts';
 export { errorCode, errorText, nullIfMissing } from './errors.ts';

@@ -7,8 +7,7 @@
  * enough that it is not the weaker of the two. A user without records is identified by a certificate. Source:
  * RFC 7914 (scrypt), RFC 5802 §3, RFC 7677 §4.
  */
-import { LIMITS } from '../../base/index.ts';
-import type { ByteReader, ByteWriter } from '../../base/index.ts';
+import { LIMITS, type ByteReader, type ByteWriter, ownCopy } from '../../base/index.ts';
 
 /**
  * The parameters of scrypt. N is 2 to the power of `logN`. It takes 128 × N × r bytes of memory, and p
@@ -136,7 +135,7 @@ export function encodeCredential(writer: ByteWriter, { password, scram }: Creden
 
 /** Copies the bytes, because a user outlives the entry or page that it was read from. */
 export function decodeCredential(reader: ByteReader): Credential {
-  const copy = (): Buffer => Buffer.from(reader.bytes());
+  const copy = (): Buffer => ownCopy(reader.bytes());
   const flags = reader.u8();
   const password =
     (flags & 1) === 0

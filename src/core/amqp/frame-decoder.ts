@@ -2,7 +2,7 @@
  * Decodes a stream of bytes into protocol headers and frames. It checks a frame's announced size before it waits for
  * the rest. Its methods throw `AmqpViolation`; don't call them again after that. Source: AMQP 1.0 §2.2, §2.3, §5.3.1.
  */
-import { ReceiveBuffer, otherProtocolIn } from '../../base/index.ts';
+import { ReceiveBuffer, otherProtocolIn, ownCopy } from '../../base/index.ts';
 import { DESCRIPTOR } from './descriptors.ts';
 import { amqpErrors, AmqpViolation, CONDITION, malformedAmqp, overAmqpLimit } from './errors.ts';
 import { isSaslType, PERFORMATIVE_FIELD, type Performative } from './performatives.ts';
@@ -103,11 +103,14 @@ export class AmqpFrameDecoder {
     const channel = bytes.readUInt16BE(at + 6);
     if (offset === size) return { channel, body: null, payload: EMPTY, memory: 0 };
     const reader = this.#reader.reset(bytes, at + offset, at + size);
-    const body = PERFORMATIVE_FIELD.read(reader);
+    let body = PERFORMATIVE_FIELD.read(reader);
     if (body === null || isSaslType(body.type) !== (layer === 'sasl'))
       throw malformedAmqp('2.3.2', `a frame without a performative of the ${layer.toUpperCase()} layer`);
     const payload = body.type === 'transfer' ? bytes.subarray(reader.at, at + size) : EMPTY;
     const memory = reader.at - at + reader.values * VALUE_BYTES;
+    // These are kept, and their binary values are views.
+    if (body.type === 'attach' || body.type === 'open')
+      body = PERFORMATIVE_FIELD.read(reader.reset(ownCopy(bytes.subarray(at + offset, at + size))));
     // An idle connection must not keep its last chunk in memory.
     reader.reset(EMPTY);
     return { channel, body, payload, memory };

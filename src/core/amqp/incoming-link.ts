@@ -2,7 +2,7 @@
  * A link on which the client sends messages. It joins the frames of a message, and grants credit as messages are
  * settled. Source: AMQP 1.0 §2.6.7, §2.6.12 to §2.6.14, §2.7.5.
  */
-import { ByteWriter } from '../../base/index.ts';
+import { ByteWriter, ownCopy } from '../../base/index.ts';
 import {
   OUTCOME_SYMBOLS,
   transactionOf,
@@ -165,9 +165,9 @@ export class IncomingLink extends AmqpLink {
     // Views would keep whole chunks from the socket in memory, which the budget does not count.
     this.#unfinished = {
       ...delivery,
-      tag: Buffer.from(tag),
+      tag: ownCopy(tag),
       payload: Buffer.alloc(0),
-      transactionId: transactionId === null ? null : Buffer.from(transactionId),
+      transactionId: transactionId === null ? null : ownCopy(transactionId),
       first: { format: transfer.format, isResumed: transfer.isResumed },
       bytes: new ByteWriter(0),
     };
@@ -202,7 +202,7 @@ export class IncomingLink extends AmqpLink {
     }
     const named = transactionOf(transfer.state);
     if (named !== null) {
-      unfinished.transactionId ??= Buffer.from(named);
+      unfinished.transactionId ??= ownCopy(named);
       if (!named.equals(unfinished.transactionId))
         return this.fail(unexpectedAmqp('4.4.1', 'one message in two transactions', CONDITION.invalidField));
     }

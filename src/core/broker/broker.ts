@@ -190,7 +190,7 @@ export class Broker {
     this.#state.duplicateIds.collect();
     for (const [session, progress] of this.#local) {
       if (session.queue.next === progress.compactThrough) continue;
-      for (const { message } of session.queue.since(progress.compactThrough)) message.compact();
+      Message.compactTogether(session.queue.since(progress.compactThrough));
       progress.compactThrough = session.queue.next;
     }
     this.#state.groups.compact();

@@ -1,4 +1,8 @@
-/** Parses a CONNECT by the rules of the version that it names. Source: MQTT 3.1.1 §3.1; MQTT 5.0 §3.1. */
+/**
+ * Parses a CONNECT by the rules of the version that it names. The result lasts as long as the connection, so it has no
+ * views. Source: MQTT 3.1.1 §3.1; MQTT 5.0 §3.1.
+ */
+import { ownCopy } from '../../base/index.ts';
 import { NEVER_EXPIRES, NO_PROPERTIES } from '../broker/index.ts';
 import { CLAUSE } from './clauses.ts';
 import { malformed, unexpected } from './errors.ts';
@@ -69,14 +73,17 @@ function parseFields({ level, isV31 }: Dialect, reader: PacketReader): Omit<Conn
     clientId: reader.text(),
     will: parseWill(flags, reader),
     userName: hasName && isPresent() ? reader.text() : null,
-    password: hasPassword && isPresent() ? reader.bytes() : null,
+    password: hasPassword && isPresent() ? ownCopy(reader.bytes()) : null,
     expirySeconds: properties.number(PROPERTY.sessionExpiry) ?? expiryDefault,
     receiveMax: properties.number(PROPERTY.receiveMax) ?? 0xffff,
     packetSizeMax: properties.number(PROPERTY.packetSizeMax),
     aliasMax: properties.number(PROPERTY.aliasMax) ?? 0,
     wantsResponseInformation: properties.number(PROPERTY.requestResponseInformation) === 1,
     wantsProblemInformation: properties.number(PROPERTY.requestProblemInformation) !== 0,
-    authentication,
+    authentication: authentication && {
+      ...authentication,
+      data: authentication.data && ownCopy(authentication.data),
+    },
   };
 }
 
@@ -99,10 +106,10 @@ function parseWill(flags: number, reader: PacketReader): Connect['will'] {
   checkTopicName(level, address);
   return {
     address,
-    payload: reader.bytes(),
+    payload: ownCopy(reader.bytes()),
     qos,
     isRetained,
-    properties: properties?.forwarded ?? NO_PROPERTIES,
+    properties: properties?.forwarded.length ? ownCopy(properties.forwarded) : NO_PROPERTIES,
     expirySeconds: properties?.expirySeconds ?? null,
     delaySeconds: properties?.delaySeconds ?? 0,
   };

@@ -24,7 +24,7 @@
 import { required } from '../../../base/index.ts';
 import type { SharedBodies } from './shared-bodies.ts';
 import { LazyChange, type KeyChange } from './keys.ts';
-import { PAGED_HEAD_BYTES, packPage, unpackPage, type PagedMessage } from './stored-page.ts';
+import { PAGED_HEAD_BYTES, packPage, unpackPage, PagedMessage } from './stored-page.ts';
 
 /** Approximate memory that a message uses in addition to its payload; measured on Node 20. */
 const PAGED_MEMORY_BYTES = 300;
@@ -153,7 +153,7 @@ export class QueuePage {
     this.#pending = null;
     if (this.#packed !== null) return this.#packed;
     const slots = required(this.#slots, 'the messages of a page that is not packed');
-    if (this.#wasRead) for (const paged of slots) paged?.compact();
+    if (this.#wasRead) PagedMessage.compact(slots);
     this.#packed = packPage(this.from, slots, this.bytes);
     this.bytes = this.#packed.length;
     // Messages unpacked from the bytes don't hold on to their journal entry.

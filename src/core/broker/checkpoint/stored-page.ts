@@ -65,9 +65,11 @@ export class PagedMessage implements QueuedMessage {
     return this.#bodies?.timesOf(this.opId, mustBeVerified) ?? this.message;
   }
 
-  /** Releases the journal entry that the message came with. */
-  compact(): void {
-    this.#message?.compact();
+  /** Releases the journal entries that the messages of a page came with. */
+  static compact(slots: readonly (PagedMessage | null)[]): void {
+    Message.compactTogether(
+      slots.filter((paged): paged is PagedMessage => paged !== null && paged.#message !== null),
+    );
   }
 }
 

@@ -22,7 +22,7 @@ import type { StoredQueue } from '../checkpoint/keys.ts';
 import { isDeadLetterQueue, type FailedMessage } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { deliveryOf } from '../operations/delivery.ts';
-import { type Message, NO_OP_ID, type OpId } from '../operations/message.ts';
+import { Message, NO_OP_ID, type OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
@@ -38,6 +38,9 @@ import { MemberDeliveries, type UnackedDelivery, type GroupMember } from '../que
 import type { Session } from '../sessions/session.ts';
 import { DurableGroup, type StoredGroup } from './durable-group.ts';
 import { MessageFilter } from './message-filter.ts';
+
+/** So many messages without a journal entry may wait in the local queue before they are copied. */
+const VIEWS_MAX = 32;
 
 /** The dependencies of a group. */
 export interface GroupContext extends DispatcherContext {
@@ -253,8 +256,9 @@ export class Group implements DispatchableGroup {
     if (qos === 0 || !isWanted) return this.dispatcher.dispatchTransient(message);
     // The other server never gets a message without an op ID.
     if (declared !== null && message.opId === NO_OP_ID) return;
-    // Its bytes may belong to the buffer of a socket.
-    if (message.opId === NO_OP_ID) message.compact();
+    // Such messages keep the buffers of sockets in memory, and no checkpoint follows them.
+    if (message.opId === NO_OP_ID && this.#local.queue.next - this.#compactThrough >= VIEWS_MAX)
+      this.compact();
     const durable = this.#acceptingQueue;
     const source = durable?.source ?? this.#local;
     const bounds = durable?.bounds ?? required(this.#localBounds, 'bounds of a queue that is wanted');
@@ -367,11 +371,11 @@ export class Group implements DispatchableGroup {
     this.dispatcher.reset();
   }
 
-  /** Makes all messages of the local queue release their journal entries. */
+  /** Makes all messages of the local queue release the buffers that they came in. */
   compact(): void {
     const { queue } = this.#local;
     if (queue.next === this.#compactThrough) return;
-    for (const { message } of queue.since(this.#compactThrough)) message.compact();
+    Message.compactTogether(queue.since(this.#compactThrough));
     this.#compactThrough = queue.next;
   }
 

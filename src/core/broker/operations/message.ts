@@ -2,6 +2,7 @@
  * A message in the broker, with one body that all its queues share. It is identified by the ID of its operation, so it
  * has the same name on both servers.
  */
+import { ownCopy } from '../../../base/index.ts';
 
 /**
  * 0: sent to connected clients only. 1: kept until the consumer has settled it. 2: the same, and never
@@ -58,6 +59,8 @@ export type MessageContent = Readonly<{
 }>;
 
 export type MessageTimes = Pick<MessageContent, 'arrivedAt' | 'expiresAt'> & Pick<MessageHeader, 'deliverAt'>;
+
+const BLOCK_BYTES_MAX = 8 * 1024;
 
 export class Message {
   readonly opId: OpId;
@@ -135,13 +138,43 @@ export class Message {
   }
 
   /**
-   * Copies the message out of its journal entry, so that a small message doesn't keep a large batch in
-   * memory.
+   * Copies the message out of its journal entry or its socket's buffer, so that a small message doesn't keep a large
+   * batch in memory.
    */
   compact(): void {
     if (this.#isCompact) return;
     this.#isCompact = true;
-    this.#payload = Buffer.from(this.#payload);
-    if (this.#properties.length > 0) this.#properties = Buffer.from(this.#properties);
+    this.#payload = ownCopy(this.#payload);
+    if (this.#properties.length > 0) this.#properties = ownCopy(this.#properties);
+  }
+
+  /** The same for neighbours in a queue, which leave together. They share small blocks without a gap, which is much faster. */
+  static compactTogether(queued: Iterable<Readonly<{ message: Message }>>): void {
+    let [run, bytes]: [Message[], number] = [[], 0];
+    for (const { message } of queued) {
+      if (message.#isCompact) continue;
+      if (bytes + message.bytes > BLOCK_BYTES_MAX) {
+        Message.#share(run, bytes);
+        [run, bytes] = [[], 0];
+      }
+      run.push(message);
+      bytes += message.bytes;
+    }
+    Message.#share(run, bytes);
+  }
+
+  static #share(run: readonly Message[], bytes: number): void {
+    if (run.length < 2) return run[0]?.compact();
+    const block = Buffer.allocUnsafeSlow(bytes);
+    let at = 0;
+    const moved = (view: Uint8Array): Uint8Array => {
+      block.set(view, at);
+      return block.subarray(at, (at += view.length));
+    };
+    for (const message of run) {
+      message.#isCompact = true;
+      message.#payload = moved(message.#payload);
+      if (message.#properties.length > 0) message.#properties = moved(message.#properties);
+    }
   }
 }

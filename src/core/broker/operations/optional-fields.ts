@@ -3,7 +3,7 @@
  * the tags, and tag 0 ends them. A field that has its default is left out, so adding a tag changes nothing that was
  * written before. One that is added after a release needs a new format.
  */
-import { assert, ByteReader, ByteWriter } from '../../../base/index.ts';
+import { assert, ByteReader, ByteWriter, ownCopy } from '../../../base/index.ts';
 
 const END = 0;
 
@@ -27,7 +27,7 @@ export function decodeOptionalFields(reader: ByteReader, tagMax: number): readon
   const fields: (Buffer | undefined)[] = [];
   for (let tag = reader.u8(); tag !== END; tag = reader.u8()) {
     assert(tag <= tagMax, 'an optional field with an unknown tag', tag);
-    fields[tag - 1] = Buffer.from(reader.bytes());
+    fields[tag - 1] = ownCopy(reader.bytes());
   }
   return fields;
 }

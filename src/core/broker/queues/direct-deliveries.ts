@@ -4,7 +4,7 @@
  * delivery continues as that of the stored message. Source: PROTOCOL.md §2 Ack.
  */
 import { assert, required } from '../../../base/index.ts';
-import type { Message, OpId } from '../operations/message.ts';
+import { Message, type OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import type { CursorReader } from './cursor.ts';
 import { DispatchQueue, type AvailableMessage } from './dispatch-queue.ts';
@@ -63,9 +63,7 @@ export class DirectDeliveries {
     const number = this.#source.queue.next;
     this.#source.add(message, 1);
     const isAssigned = assign(required(this.#source.pick(reader, number), 'the message that was added'));
-    // Its bytes may belong to the buffer of a socket.
-    if (isAssigned) message.compact();
-    else this.#source.remove(number);
+    if (!isAssigned) this.#source.remove(number);
     return isAssigned;
   }
 
@@ -117,6 +115,8 @@ export class DirectDeliveries {
   takeOps(group: OpId, { bounds, queue }: Source): Op[] {
     const ops: Op[] = [];
     if (this.#proposedThrough === this.#wantedThrough) return ops;
+    // Their bytes may belong to the buffer of a socket, and their consumers may keep them for long.
+    Message.compactTogether(this.#source.queue.since(this.#proposedThrough));
     for (const { number, message } of this.#source.queue.since(this.#proposedThrough)) {
       if (number >= this.#wantedThrough) break;
       bounds?.admit(queue.next + this.#storing.length, message.priority, 0);

@@ -2,7 +2,7 @@
  * The stored form of a session: its settings, will and QoS 2 state as bytes. checkpoint/keys.ts describes the formats.
  * Source: PROTOCOL.md §1 (state).
  */
-import { ByteReader, ByteWriter } from '../../../base/index.ts';
+import { ByteReader, ByteWriter, ownCopy } from '../../../base/index.ts';
 import { writeList, encodeOpId, readList, decodeOpId } from '../operations/content-codec.ts';
 import { decodeWill, encodeWill } from '../operations/op-codec.ts';
 import type { Will } from '../operations/op.ts';
@@ -84,7 +84,7 @@ export function willValue({ clientId, will, dueAt }: StoredWill): Buffer {
 
 export function willFrom(value: Buffer): StoredWill {
   // A copy, because the store may reuse its buffers.
-  const reader = new ByteReader(Buffer.from(value));
+  const reader = new ByteReader(ownCopy(value));
   const clientId = reader.text();
   const will = decodeWill(reader);
   const due = reader.u64();

@@ -3,6 +3,7 @@
  * When the client has disconnected, its will is due at a time that both servers know. Source: MQTT-3.1.2-8,
  * MQTT-3.1.2-10; MQTT 5.0 §3.1.3.2.2.
  */
+import { ownCopy } from '../../../base/index.ts';
 import { stateKey } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { OpId } from '../operations/message.ts';
@@ -36,7 +37,7 @@ export class Wills {
   set(opId: OpId, clientId: string, will: Will): void {
     this.take(clientId);
     // A copy, because a will outlives the journal entry it came with.
-    const [payload, properties] = [Buffer.from(will.payload), Buffer.from(will.properties)];
+    const [payload, properties] = [ownCopy(will.payload), ownCopy(will.properties)];
     this.#held.set(clientId, {
       opId,
       clientId,

@@ -2,7 +2,7 @@
  * A consumer on an AMQP link. It encodes the messages, and passes the client's outcomes to the broker.
  * Source: AMQP 1.0 §2.6.7, §3.4, §4.4.2.
  */
-import { LIMITS } from '../../../base/index.ts';
+import { LIMITS, ownCopy } from '../../../base/index.ts';
 import {
   FORWARD_LINK,
   NO_FIELDS,
@@ -294,7 +294,7 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
     if (size <= LIMITS.annotationsBytes) {
       const refused = this.#host.context.destinations().admitAnnotations(size + (stored?.length ?? 0));
       const merged = refused === null ? mergeAnnotations(stored, added) : null;
-      if (merged !== null && merged.length <= LIMITS.annotationsBytes) return Buffer.from(merged);
+      if (merged !== null && merged.length <= LIMITS.annotationsBytes) return ownCopy(merged);
       if (refused !== null) why = refused.text;
     }
     const text = jmsErrors.LS_AMQP_ANNOTATIONS(why);

@@ -2,7 +2,7 @@
  * The open transactions of one connection, with their limits. A transaction that can't do all its work has failed: it
  * is rolled back immediately, and its commit is refused. Source: AMQP 1.0 §4.3, §4.4.
  */
-import type { Cancel } from '../../../base/index.ts';
+import { type Cancel, ByteWriter } from '../../../base/index.ts';
 import type { Submission, SubmitOutcome } from '../../../core/broker/index.ts';
 import type { Transaction, TransactionTerms } from '../destinations.ts';
 import type { ClientSession } from './client-session.ts';
@@ -55,6 +55,8 @@ export class ClientTransaction {
   #work: Transaction;
   #unsettled: UnsettledOutcome[] = [];
   #bytes = 0;
+  /** The blocks that its payloads share with each other, and with nothing else. */
+  #copies: ByteWriter | null = null;
   #hasSends = false;
   #failure: Refusal | null = null;
   #workedAt = 0;
@@ -96,10 +98,8 @@ export class ClientTransaction {
     this.#hasSends = true;
     // A view would keep all bytes that arrived with it in memory.
     const isView = payload.length * 2 < payload.buffer.byteLength;
-    this.#work.send({
-      content: isView ? { ...content, payload: Buffer.from(payload) } : content,
-      duplicateId,
-    });
+    const copy = isView ? (this.#copies ??= new ByteWriter()).raw(payload).take() : null;
+    this.#work.send({ content: copy === null ? content : { ...content, payload: copy }, duplicateId });
   }
 
   #dropReply(): Refusal | null {

@@ -2,6 +2,7 @@
  * The publishes of a client that are blocked until there is disk space, in order. They are not acknowledged, so the
  * client still has them.
  */
+import { ownCopy } from '../../../base/index.ts';
 import type { Packet } from '../../../core/mqtt/index.ts';
 
 type Message = Extract<Packet, { type: 'publish' }>;
@@ -69,5 +70,3 @@ export class BlockedPublishes {
     this.#all.bytes += bytes;
   }
 }
-
-const ownCopy = (bytes: Uint8Array): Buffer => Buffer.from(new Uint8Array(bytes).buffer);

@@ -1,4 +1,5 @@
 /** One session of an OpenWire client: its producers and consumers, and the messages that it sends. */
+import { ownCopy } from '../../../base/index.ts';
 import { fromOpenWire, idText, type CommandOf, type OpenWireMessage } from '../../../core/openwire/index.ts';
 import { writtenText, type Destination, type WrittenAddress } from '../../../core/translation/index.ts';
 import type { Submission } from '../../../core/broker/index.ts';
@@ -201,6 +202,15 @@ export class Session {
     const needed = Math.max(amqp.credit, WINDOW_MIN, WINDOW_FACTOR * this.sends.length);
     const ids = isBridge ? WINDOW_MAX : Math.min(needed, WINDOW_MAX);
     if (ids > client.sender.window) client.sender = { ...client.sender, window: ids };
+    // Views would keep the bytes of other clients in memory while it waits.
+    if (this.sends.waitsForSpace && 'content' in message) {
+      const { content, properties } = message;
+      message = {
+        ...message,
+        content: content && ownCopy(content),
+        properties: properties && ownCopy(properties),
+      };
+    }
     flow.enqueue(this.sends, {
       bytes: flow.commandBytes,
       admit: () => this.#admit(message, sentAt),

@@ -1,4 +1,5 @@
 /** A connected STOMP client: its frames between CONNECT and DISCONNECT. Source: STOMP 1.2, "Client Frames". */
+import { ownCopy } from '../../../base/index.ts';
 import type { ConsumerEnd } from '../../../core/broker/index.ts';
 import {
   badFrame,
@@ -173,6 +174,8 @@ export class ConnectedClient {
     const transaction = this.#transactionOf(frame);
     const sentAt = pairClock.now();
     const messageId = `ID:stomp-${client.sender.connection.toString(36)}:-1:1:${(this.#sent += 1)}`;
+    // A view would keep the bytes of other clients in memory while it waits.
+    if (this.#sends.waitsForSpace) frame.body = ownCopy(frame.body);
     const message = fromStomp(frame, {
       messageId,
       timestamp: Math.round(pairClock.toWall(sentAt)),
