@@ -7,6 +7,8 @@ export type Damage = Readonly<{
   why: string;
   /** It is in the journal or another file, so the state can still be read and changed safely. */
   isOutsideState?: true | undefined;
+  /** The files are whole, but a bug keeps this run from writing them. */
+  isBug?: true | undefined;
 }>;
 
 export class DamageError extends CodedError<'LS_STORE_STATE'> {

@@ -12,3 +12,10 @@ export function nullIfMissing(error: unknown): null {
   if (errorCode(error) === 'ENOENT') return null;
   throw error;
 }
+
+/**
+ * Returns true unless the error comes from the system, such as `EIO`, or has one of Lockstep's codes. Node's own codes
+ * stand for a wrong call. LMDB's are numbers.
+ */
+export const isBug = (error: unknown): boolean =>
+  !(error instanceof Error && 'code' in error) || String(error.code).startsWith('ERR_');

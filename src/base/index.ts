@@ -5,7 +5,7 @@ export { type Branded } from './brand.ts';
 export { ByteReader, ByteWriter, ownCopy } from './bytes.ts';
 export { type Cancel, type Clock } from './clock.ts';
 export { CodedError } from './coded-error.ts';
-export { errorCode, errorText, nullIfMissing } from './errors.ts';
+export { errorCode, errorText, isBug, nullIfMissing } from './errors.ts';
 export { LIMITS } from './limits.ts';
 export { type Log, type LogLevel, type LogLine } from './log.ts';
 export { Mutex } from './mutex.ts';

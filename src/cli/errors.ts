@@ -39,7 +39,8 @@ export const cliErrors = {
     `the server was not restarted: ${cost}. Clients would be disconnected until the restart is complete. Add --anyway to restart regardless`,
   LS_CLI_NOT_BACK: (server: string, seconds: number) =>
     `${server} has stopped, but is not responding again after ${seconds} s. Check its log`,
-  LS_CLI_FAULT: (why: string) => `the server stopped because of a bug: ${why}`,
+  LS_CLI_FAULT: (release: string, why: string) =>
+    `the server, of release ${release}, stopped because of a bug: ${why}`,
   LS_CLI_RELOAD: (why: string) => `could not read the certificates: ${why}`,
   LS_CLI_CONFIRM: (expected: string, typed: string | null) =>
     `nothing was done, because the confirmation did not match. It must be exactly: ${expected}${typed === null ? `\nStandard input was empty. Type the confirmation in a terminal, or add --confirm "${expected}"` : ''}`,

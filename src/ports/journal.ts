@@ -14,6 +14,7 @@ export type CutTail = Readonly<{ file: string; entries: number; firstSeq: Seq; l
  */
 export class JournalError extends Error {
   override name = 'JournalError';
+  readonly code: string = 'LS_JOURNAL_FAILED';
 }
 
 export type TrimMode = 'everything' | 'damaged';

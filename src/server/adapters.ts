@@ -10,6 +10,7 @@ import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitrati
 import { WsChannel, type HttpPeerRpc } from '../io/backchannel/index.ts';
 import { hasJmsListener } from '../io/net/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
+import { stackOf } from '../io/system/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
 import { lockLocation, version, witnessAddress, type Profile } from '../profile/index.ts';
 import { profileQueues } from '../runtime/queues/index.ts';
@@ -58,6 +59,7 @@ export function portsOf({
     ...deps,
     channel: pauses?.instrument(deps.channel) ?? deps.channel,
     appended: (ms) => pauses?.record('disk', ms),
+    stackOf,
     root: openStoreRoot(store.path, storeDepsOf({ profile, ...deps })),
     arbiter: (events) =>
       arbiterOf(profile, generation, {

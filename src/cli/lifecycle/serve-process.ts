@@ -6,7 +6,7 @@ import { errorText, DamageError, type LogLine } from '../../base/index.ts';
 import { setNonBlocking, openServerLog, type ServerLog } from '../../io/log/index.ts';
 import { sideProcessErrors, stopWaiting, useSideProcess } from '../../io/side-process/index.ts';
 import { stackOf } from '../../io/system/index.ts';
-import type { Profile, ProfileRequest } from '../../profile/index.ts';
+import { version, type Profile, type ProfileRequest } from '../../profile/index.ts';
 import { runMember } from '../../features/services/server/member/index.ts';
 import { runServer, type RunningServer } from '../../server/index.ts';
 import { cliErrors, lockstepCodeOf, exitCodeOf } from '../errors.ts';
@@ -71,7 +71,7 @@ export async function serve(request: ServeRequest, startupLines: readonly LogLin
 function errorLine(error: unknown): LogLine {
   const code = lockstepCodeOf(error);
   if (code !== null) return { level: 'error', text: errorText(error), code };
-  return { level: 'error', text: cliErrors.LS_CLI_FAULT(stackOf(error)), code: 'LS_CLI_FAULT' };
+  return { level: 'error', text: cliErrors.LS_CLI_FAULT(version, stackOf(error)), code: 'LS_CLI_FAULT' };
 }
 
 /**

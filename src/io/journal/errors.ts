@@ -15,7 +15,7 @@ export const journalErrors = {
 
 /** An append, sync or cut failed, or came after one that had. Source: PROTOCOL.md §2 Ack. */
 export class JournalStoppedError extends JournalError {
-  readonly code: 'LS_JOURNAL_FAILED' | 'LS_JOURNAL_CLOSED';
+  override readonly code: 'LS_JOURNAL_FAILED' | 'LS_JOURNAL_CLOSED';
 
   constructor(code: 'LS_JOURNAL_FAILED' | 'LS_JOURNAL_CLOSED', text: string) {
     super(text);
@@ -54,8 +54,11 @@ export const isDiskFullError = (why: string): boolean => DISK_FULL_TEXTS.some((t
 const reasonOf = (why: string): string => (isDiskFullError(why) ? `the disk is full: ${why}` : why);
 
 /** A server keeps this much free for itself. If the disk is still full, other programs have used up that space too. */
-export const remedyFor = (why: string): string =>
-  isDiskFullError(why) ? 'Free at least 256 MiB there' : 'Check the disk';
+export function remedyFor(why: string): string {
+  if (isDiskFullError(why)) return 'Free at least 256 MiB there';
+  if (/ENOMEM|Cannot allocate memory/.test(why)) return 'Give the server more memory';
+  return /E[MN]FILE|Too many open files/.test(why) ? 'Raise the limit for open files' : 'Check the disk';
+}
 
 export const storageErrorReason = (error: unknown): string => errorCode(error) ?? errorText(error);
 

@@ -4,7 +4,7 @@
  * beside them. A single message has no shortcut past that order, because a second way to write would be a risk to the data.
  * Source: PROTOCOL.md §1 (journal), §2 Ack, Claim, Tail, §5.
  */
-import { assert, InternalError, Mutex, nullIfMissing, required } from '../../base/index.ts';
+import { assert, errorCode, InternalError, isBug, Mutex, nullIfMissing, required } from '../../base/index.ts';
 import { seq, type EpochStart, type Seq, type Stamp } from '../../core/pair/index.ts';
 import {
   epochAt,
@@ -59,7 +59,7 @@ export class FileJournal implements Journal {
   /** Oldest first, and never empty. Entries are appended to the last one. */
   #segments: Segment[];
   #position: JournalPosition;
-  #stopped: JournalStoppedError | null = null;
+  #stopped: Error | null = null;
   /** For the operations that change files. */
   readonly #mutex = new Mutex();
   /** The removal of trimmed files. It runs beside the other operations, so that appends don't wait for it. */
@@ -266,7 +266,7 @@ export class FileJournal implements Journal {
   }
 
   async close(): Promise<void> {
-    if (this.#stopped?.code === 'LS_JOURNAL_CLOSED') return;
+    if (errorCode(this.#stopped) === 'LS_JOURNAL_CLOSED') return;
     const { directory, pool } = this.#deps;
     this.#stopped = new JournalStoppedError('LS_JOURNAL_CLOSED', journalErrors.LS_JOURNAL_CLOSED(directory));
     await this.#mutex.idle();
@@ -381,6 +381,7 @@ export class FileJournal implements Journal {
       } catch (error) {
         // A cut reads all of its tail before it changes anything.
         if (error instanceof InternalError || error instanceof JournalCorruptError) throw error;
+        if (error instanceof Error && isBug(error)) throw (this.#stopped = error);
         const text = journalErrors.LS_JOURNAL_FAILED(what, this.#deps.directory, storageErrorReason(error));
         this.#stopped ??= new JournalStoppedError('LS_JOURNAL_FAILED', text);
         throw this.#stopped;

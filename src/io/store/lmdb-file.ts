@@ -18,6 +18,7 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { DamageError } from '../../base/index.ts';
 import { APPLIED_KEY, appliedSeqIn, RECORD_KEY, recordIn } from './checkpoint-record.ts';
+import { StoreError, storeErrors } from './errors.ts';
 import {
   checkPage,
   DATA_FILE,
@@ -57,7 +58,8 @@ export function checkLmdbFiles(directory: string, mode: DigestMode): CheckedFile
     // A link that leads nowhere is there too.
     const isThere = lstatSync(file, { throwIfNoEntry: false }) !== undefined;
     accessSync(isThere ? file : directory, constants.R_OK | constants.W_OK);
-    if (isThere && !statSync(file).isFile()) throw new Error(`${file} is not a file`);
+    if (isThere && !statSync(file).isFile())
+      throw new StoreError('LS_STORE_STATE', storeErrors.LS_STORE_STATE(file, 'it is not a file'));
   }
   const empty: CheckedFile = { unsynced: 'none', digests: new StateDigests() };
   if (!existsSync(data)) return empty;

@@ -12,7 +12,7 @@
 import { chmodSync, mkdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
-import { assert, DamageError, errorText, Mutex } from '../../base/index.ts';
+import { assert, DamageError, errorText, isBug, Mutex } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import { keyValuesIn } from '../../core/replication/index.ts';
 import type { StateChange, Snapshot, StateStore, CheckStep } from '../../ports/index.ts';
@@ -491,7 +491,10 @@ async function causeOfFailure(error: unknown): Promise<never> {
 const LMDB_DAMAGE =
   /MDB_(CORRUPTED|PAGE_NOTFOUND|PAGE_FULL|CURSOR_FULL|PROBLEM|BAD_TXN|BAD_RSLOT|READERS_FULL|INVALID)|Invalid argument/;
 
-/** If the disk takes only part of a write, LMDB reports an input/output error. */
+/** LMDB's errors for a limit that Lockstep should have kept. */
+const LMDB_LIMIT = /MDB_(TXN_FULL|BAD_VALSIZE)/;
+
+/** Leaves a bug as it is. If the disk takes only part of a write, LMDB reports an input/output error. */
 function stateError(path: string, error: unknown, during: 'read' | 'write' = 'read'): Error {
   if (error instanceof StoreError) return error;
   if (
@@ -502,6 +505,8 @@ function stateError(path: string, error: unknown, during: 'read' | 'write' = 're
     const { why, key } = error instanceof DamageError ? error.damage : { why: errorText(error), key: null };
     return new DamageError(why, key, damagedStateText(path, why));
   }
+  if (error instanceof Error && isBug(error)) return error;
+  if (LMDB_LIMIT.test(errorText(error))) return new Error(errorText(error), { cause: error });
   const why =
     diskFreeAt(path) < FULL_BYTES ? `ENOSPC, ${storageErrorReason(error)}` : storageErrorReason(error);
   return new StoreError('LS_STORE_STATE', storeErrors.LS_STORE_STATE(path, why));

@@ -6,6 +6,7 @@ import type { IntegrityRecord } from '../../ports/index.ts';
 import type { CopyObstacle } from '../replication/index.ts';
 
 const EMERGENCY = 'see "A damaged store" in docs/EMERGENCY.md';
+const OTHER_RELEASE = 'try another release: see "A bug stops both servers" in docs/EMERGENCY.md';
 const GIVE_UP = 'lockstep store give-up';
 
 const REMEDIES = {
@@ -46,11 +47,26 @@ export const damagedStore = (
   remedy: REMEDIES[outlook](otherServer(me)),
 });
 
-export const blockedCopy = (me: ServerName, { why, needs, isStoreInTheWay }: CopyObstacle): CheckResult => ({
+/** For a store whose files are whole. `why`: what the bug prevents. */
+export const storeWithBug = (me: ServerName, why: string, isRepairing: boolean): CheckResult => ({
+  isMet: false,
+  value: 'bug',
+  why,
+  remedy: isRepairing
+    ? `wait: the ${me} copies the store of the ${otherServer(me)}. Then report the bug`
+    : OTHER_RELEASE,
+});
+
+export const blockedCopy = (me: ServerName, obstacle: CopyObstacle): CheckResult => ({
   isMet: false,
   value: 'failed',
-  why,
-  remedy: isStoreInTheWay
-    ? `free space on the machine of the ${me}, or remove its store with lockstep store remove-outdated ${me}`
-    : `${needs === null ? 'check the disk' : 'free space'} on the machine of the ${me}. It then retries automatically`,
+  why: obstacle.why,
+  remedy: copyRemedy(me, obstacle),
 });
+
+function copyRemedy(me: ServerName, { needs, isStoreInTheWay, isBug }: CopyObstacle): string {
+  if (isBug === true) return OTHER_RELEASE;
+  return isStoreInTheWay
+    ? `free space on the machine of the ${me}, or remove its store with lockstep store remove-outdated ${me}`
+    : `${needs === null ? 'check the disk' : 'free space'} on the machine of the ${me}. It then retries automatically`;
+}

@@ -6,7 +6,13 @@
  */
 import { errorText, turnsOf, type Cancel, type Clock, type Log, type ServerName } from '../../base/index.ts';
 import { isMessageKey, type DamagedNumbers, type DamagedQueuesFound } from '../../core/broker/index.ts';
-import { checkPassed, mayHaveMessages, reportsDamage, serves } from '../../core/pair/index.ts';
+import {
+  checkPassed,
+  mayHaveMessages,
+  reportsDamage,
+  serves,
+  type CheckResult,
+} from '../../core/pair/index.ts';
 import { lossesText, type DamageLoss } from '../../core/verdict/index.ts';
 import { withTimeout } from '../../ports/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
@@ -16,7 +22,14 @@ import type { StoreCheckOptions } from '../replication/options.ts';
 import { DamageLosses } from './damage-losses.ts';
 import { InPlaceRepair } from './in-place-repair.ts';
 import { PeerCopies, type CopiesRpc } from './peer-copies.ts';
-import { blockedCopy, damagedStore, damageText, wholeStore, type RepairOutlook } from './store-health.ts';
+import {
+  blockedCopy,
+  damagedStore,
+  damageText,
+  storeWithBug,
+  wholeStore,
+  type RepairOutlook,
+} from './store-health.ts';
 
 const TICK_MS = 1_000;
 const RETRY_MS = 30_000;
@@ -192,13 +205,19 @@ export class StoreRepair {
         (pair.state === 'PASSIVE_SYNC' && mayHaveMessages(replication.replica.view()))
       : record.isKept && (isDamaged || (pair.state !== 'PASSIVE' && pair.state !== 'ACTIVE'));
     if (isKept !== record.isKept) integrity.change({ isKept });
-    pair.health.record(
-      'integrity',
-      isDamaged ? damagedStore(me, record, this.#outlook(), this.damaged ?? []) : wholeStore(record),
-    );
+    pair.health.record('integrity', this.#health());
     if (obstacle !== null && pair.peerServes) pair.health.record('copy', blockedCopy(me, obstacle));
     else if (pair.health.at('copy') !== null) pair.health.record('copy', checkPassed('no obstacle'));
     replication.reviewRepair();
+  }
+
+  #health(): CheckResult {
+    const { me } = this.#deps;
+    const { isDamaged, isOnlyBug, record } = this.#integrity;
+    if (!isDamaged) return wholeStore(record);
+    return isOnlyBug
+      ? storeWithBug(me, damageText(record), this.#outlook() === 'automatic')
+      : damagedStore(me, record, this.#outlook(), this.damaged ?? []);
   }
 
   /** Checks this store before a damaged active server hands over to it. Returns true once it is found whole. */
@@ -238,11 +257,12 @@ export class StoreRepair {
       if (reported.storeId === storeId && this.check.report?.result !== 'whole') this.check.start();
     } else if (reported === null && isDamaged) {
       this.#reported = { storeId, isChecked: false };
-      log.write({
-        level: 'error',
-        code: 'LS_STORE_DAMAGED',
-        text: `The store ${storeId} is damaged: ${damageText(record)}. Run lockstep to see whether the pair can repair it, and check the disk`,
-      });
+      if (!this.#integrity.isOnlyBug)
+        log.write({
+          level: 'error',
+          code: 'LS_STORE_DAMAGED',
+          text: `The store ${storeId} is damaged: ${damageText(record)}. Run lockstep to see whether the pair can repair it, and check the disk`,
+        });
       this.onEvent?.({ what: 'damaged', why: damageText(record) });
     }
   }

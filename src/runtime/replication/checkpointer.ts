@@ -4,7 +4,7 @@
  * Queued messages stay in memory until a checkpoint has stored them. If too much arrives during a checkpoint,
  * publishers wait. Source: PROTOCOL.md §1 (state), §5 (trimming).
  */
-import { DamageError, turnsOf, type Clock } from '../../base/index.ts';
+import { DamageError, isBug, turnsOf, type Clock } from '../../base/index.ts';
 import { Deadline } from './deadline.ts';
 import type { Replica } from './replica.ts';
 
@@ -181,10 +181,10 @@ export class Checkpointer {
     // The changes and the seq belong together: both are taken within one turn.
     const at = this.#replica.appliedSeq;
     this.#inProgressBytes = broker.freshBytes;
-    const changes = broker.changes();
-    this.#bytes = 0;
-    this.#readAt = store.state.readBytes;
     try {
+      const changes = broker.changes();
+      this.#bytes = 0;
+      this.#readAt = store.state.readBytes;
       const saving = integrity.saveAccuracy();
       if (saving !== null) await saving;
       await store.state.checkpoint(changes, at);
@@ -196,6 +196,10 @@ export class Checkpointer {
       // This checkpoint has consumed its changes, so later ones would miss them. The stored state and the journal
       // together are still complete.
       if (failure instanceof DamageError) return integrity.stopWriting(failure.damage);
+      if (isBug(failure)) {
+        const why = this.#replica.logBug(`store the checkpoint at entry ${at}`, failure);
+        return integrity.stopWriting({ key: null, why, isBug: true });
+      }
       this.#hasFailed = true;
       this.#replica.fail(failure);
     } finally {

@@ -13,9 +13,19 @@ const POLL_MS = 500;
 const SPARE = { fraction: 0.1, bytesMax: 256 * 1024 * 1024 };
 
 /** `needs`: the free space for another attempt, if that is the obstacle. `isStoreInTheWay`: its space would be enough. */
-export type CopyObstacle = Readonly<{ why: string; needs: number | null; isStoreInTheWay: boolean }>;
+export type CopyObstacle = Readonly<{
+  why: string;
+  needs: number | null;
+  isStoreInTheWay: boolean;
+  isBug?: boolean;
+}>;
 
-export const failedCopy = (why: string): CopyObstacle => ({ why, needs: null, isStoreInTheWay: false });
+export const failedCopy = (why: string, isBug = false): CopyObstacle => ({
+  why,
+  needs: null,
+  isStoreInTheWay: false,
+  isBug,
+});
 
 /**
  * The last full synchronisation. `repairFailed`: this store had asked for it, and can do without. `unchecked`: it is
@@ -56,7 +66,15 @@ export class CopyAttempts {
       return;
     }
     if (this.#last === 'unchecked')
-      this.failed(failedCopy("the last copy of the other server's store was damaged too"), true);
+      this.failed(
+        failedCopy(
+          integrity.isOnlyBug
+            ? 'the bug has come back after the last copy'
+            : "the last copy of the other server's store was damaged too",
+          integrity.isOnlyBug,
+        ),
+        true,
+      );
     if (!integrity.canFollow || this.#last === 'failed') return void (this.#fits = true);
     // Both stores have the same content, so this one shows the size of the copy.
     const lack = await this.#lackOfSpace(Math.max(store.state.usedBytes, this.#refusedBytes));

@@ -4,7 +4,7 @@
  * it is synced, and applies it once it is committed. Frames are handled one at a time.
  * Source: PROTOCOL.md §2 Grow, Fence, Tail; §5; REASONS.md A6, A11.
  */
-import type { Clock, Log } from '../../base/index.ts';
+import { DamageError, errorText, isBug, type Clock, type Log } from '../../base/index.ts';
 import {
   isCloneOfHolder,
   isVirgin,
@@ -185,11 +185,16 @@ export class Follower {
       try {
         await work();
       } catch (failure) {
-        const { integrity } = this.#deps.replica;
+        const { replica } = this.#deps;
+        const { integrity } = replica;
+        if (this.#isInstalling && isBug(failure)) {
+          const why = replica.logBug('install a full synchronisation', failure);
+          return this.#fail(why, failedCopy(why, true));
+        }
         // No trim helps if a join needs the damaged entries.
         if (!this.#isInstalling && integrity.reportError(failure)?.isOutsideState)
           integrity.giveUpStore({ key: null, why: 'the end of its journal is corrupt' });
-        this.#fail(failure instanceof Error ? failure.message : String(failure));
+        this.#fail(errorText(failure));
       }
     });
   }
@@ -339,7 +344,7 @@ export class Follower {
     for await (const {
       damage: [found],
     } of store.state.check()) {
-      if (found !== undefined) throw new Error(`the copy is damaged on this disk (${found.why})`);
+      if (found !== undefined) throw new DamageError(`the copy is damaged on this disk (${found.why})`);
       if (this.#isStopped) return;
     }
     if (this.#isStopped) return;

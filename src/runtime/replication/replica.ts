@@ -3,7 +3,16 @@
  * state changes only here, by applying committed entries in order, in the same way on both servers. Source:
  * PROTOCOL.md §1 (state), §2 Ack, §5.
  */
-import { assert, turnsOf, type Clock, type Log, type TurnBudget } from '../../base/index.ts';
+import {
+  assert,
+  errorText,
+  isBug,
+  turnsOf,
+  visibleText,
+  type Clock,
+  type Log,
+  type TurnBudget,
+} from '../../base/index.ts';
 import type { Broker, OpOutcome } from '../../core/broker/index.ts';
 import {
   covers,
@@ -18,12 +27,20 @@ import {
   type StoreView,
 } from '../../core/pair/index.ts';
 import { readEntries, type Entry } from '../../core/replication/index.ts';
-import type { CutTail, StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
+import {
+  JournalError,
+  type CutTail,
+  type StoreIdentity,
+  type JournalOrigin,
+  type Store,
+  type StoreRoot,
+} from '../../ports/index.ts';
 import { EntryCache } from './entry-cache.ts';
 import { StoreIntegrity } from './store-integrity.ts';
 
 const CACHE_BYTES = 32 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
+const BUG_TEXT_MAX = 200;
 
 export type ReplicaEvents = Readonly<{
   /**
@@ -46,6 +63,10 @@ export type ReplicaDeps = Readonly<{
   broker: Broker;
   log: Log;
   clock: Clock;
+  /** The release of this program. */
+  program: string;
+  /** Returns the stack trace that a bug report needs. */
+  stackOf?: ((error: unknown) => string) | undefined;
   events: ReplicaEvents;
 }>;
 
@@ -53,6 +74,8 @@ export class Replica {
   readonly #root: StoreRoot;
   readonly #log: Log;
   readonly #clock: Clock;
+  readonly #program: string;
+  readonly #stackOf: (error: unknown) => string;
   readonly #budget: TurnBudget;
   readonly #events: ReplicaEvents;
   readonly cache = new EntryCache(CACHE_BYTES);
@@ -74,8 +97,10 @@ export class Replica {
   #hasFailed = false;
   readonly #pins = new Map<object, Seq>();
 
-  private constructor({ root, broker, log, clock, events }: ReplicaDeps, store: Store) {
+  private constructor({ root, broker, log, clock, program, stackOf, events }: ReplicaDeps, store: Store) {
     this.#root = root;
+    this.#program = program;
+    this.#stackOf = stackOf ?? errorText;
     this.#clock = clock;
     const turns = turnsOf(clock);
     turns.meter = () => broker.work;
@@ -156,7 +181,20 @@ export class Replica {
   fail(failure: unknown): void {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
-    this.#events.diskFailed(failure instanceof Error ? failure.message : String(failure));
+    const what = `use its store after entry ${this.#appliedSeq}`;
+    this.#events.diskFailed(isBug(failure) ? this.logBug(what, failure) : errorText(failure));
+  }
+
+  /** Logs an error that does not come from the disk. `what` completes "can't". Returns one line for the status. */
+  logBug(what: string, error: unknown): string {
+    const message = visibleText(errorText(error).slice(0, BUG_TEXT_MAX));
+    const why = `release ${this.#program} can't ${what}, because of a bug (${message})`;
+    this.#log.write({
+      level: 'error',
+      code: 'LS_STORE_BUG',
+      text: `${why}. Run lockstep to see what to do, and report the bug with this trace: ${this.#stackOf(error)}`,
+    });
+    return why;
   }
 
   /** Resolves when the journal has all entries up to the current `lastSeq`. */
@@ -274,7 +312,8 @@ export class Replica {
       const store = this.#store;
       const bytes = await store.journal.read(from, READ_BYTES);
       const entries = bytes === null ? null : readEntries(bytes);
-      if (entries === null) return this.fail(new Error(`entry ${from} can't be read from the journal`));
+      if (entries === null)
+        return this.fail(new JournalError(`entry ${from} can't be read from the journal`));
       for (const entry of entries) {
         if (this.#budget.isSpent) await this.#nextTurn();
         // The store may have been replaced in the meantime.

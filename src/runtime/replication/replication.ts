@@ -23,16 +23,16 @@ import {
   type Stamp,
   type UnmetNeed,
 } from '../../core/pair/index.ts';
-import { assert, type Cancel, type Clock, type Log } from '../../base/index.ts';
-import type { Broker, OpOutcome } from '../../core/broker/index.ts';
+import { assert, type Cancel } from '../../base/index.ts';
+import type { OpOutcome } from '../../core/broker/index.ts';
 import type { Entry } from '../../core/replication/index.ts';
-import type { DiskSpace, StoreRoot } from '../../ports/index.ts';
+import type { DiskSpace } from '../../ports/index.ts';
 import type { Pipeline } from '../proposals.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
 import type { ClaimWriter, ClaimSettings } from './claim-writer.ts';
 import { CopyAttempts } from './copy-attempts.ts';
 import { FormatsInUse, type InitialFormats } from './formats-in-use.ts';
-import { Replica } from './replica.ts';
+import { Replica, type ReplicaDeps } from './replica.ts';
 import { LowDiskPolicy, type LowDiskHooks } from './low-disk-policy.ts';
 import { Follower } from './follower.ts';
 import { journalEndOf, appendJournalEnd } from './journal-end.ts';
@@ -42,40 +42,38 @@ import { copyOf, type StoreCopy } from './store-copy.ts';
 import { SYNC_RESUME_MS } from './synchronisation.ts';
 import { WriteMonitor } from './write-monitor.ts';
 
-export type ReplicationDeps = Readonly<{
-  root: StoreRoot;
-  broker: Broker;
-  clock: Clock;
-  log: Log;
-  formats: FormatTable;
-  /** As `initial` of `FormatsInUse`. */
-  initialFormats?: readonly InitialFormats[];
-  /** Gets the time that each append to the journal has taken. */
-  appended?: ((ms: number) => void) | undefined;
-  times: ProgressTimes & Readonly<{ diskTimeout: number; pingInterval: number; checkpoint: CheckpointTimes }>;
-  hooks: Readonly<{
-    emit: (fact: PairFact) => void;
-    send: (frame: Frame) => void;
-    readShareView: () => Promise<ShareView>;
-    /** What the connected peer has announced, including its last heartbeat; null if it is not connected. */
-    peer: () => Release | null;
-    /** What the connected peer is missing. */
-    peerLacks?: () => readonly UnmetNeed[];
-    /** `badTailAfter` of the connected peer. */
-    peerBadTail?: () => number | undefined;
-    shrinkOutlook: () => ShrinkOutlook;
-    whyLeftOut?: () => string | null;
-    /** For the mark in the lock file. */
-    committed: (stamp: Stamp) => void;
-    /**
-     * Called on the active server when a batch was applied and its messages can be delivered, or when paused work
-     * can resume.
-     */
-    applied: () => void;
+export type ReplicationDeps = Omit<ReplicaDeps, 'events'> &
+  Readonly<{
+    formats: FormatTable;
+    /** As `initial` of `FormatsInUse`. */
+    initialFormats?: readonly InitialFormats[];
+    /** Gets the time that each append to the journal has taken. */
+    appended?: ((ms: number) => void) | undefined;
+    times: ProgressTimes &
+      Readonly<{ diskTimeout: number; pingInterval: number; checkpoint: CheckpointTimes }>;
+    hooks: Readonly<{
+      emit: (fact: PairFact) => void;
+      send: (frame: Frame) => void;
+      readShareView: () => Promise<ShareView>;
+      /** What the connected peer has announced, including its last heartbeat; null if it is not connected. */
+      peer: () => Release | null;
+      /** What the connected peer is missing. */
+      peerLacks?: () => readonly UnmetNeed[];
+      /** `badTailAfter` of the connected peer. */
+      peerBadTail?: () => number | undefined;
+      shrinkOutlook: () => ShrinkOutlook;
+      whyLeftOut?: () => string | null;
+      /** For the mark in the lock file. */
+      committed: (stamp: Stamp) => void;
+      /**
+       * Called on the active server when a batch was applied and its messages can be delivered, or when paused work
+       * can resume.
+       */
+      applied: () => void;
+    }>;
+    /** Null turns off the monitoring of disk space, for example for a temporary store. */
+    lowDisk: LowDiskHooks | null;
   }>;
-  /** Null turns off the monitoring of disk space, for example for a temporary store. */
-  lowDisk: LowDiskHooks | null;
-}>;
 
 export class Replication {
   readonly #deps: ReplicationDeps;
@@ -171,14 +169,11 @@ export class Replication {
 
   /** Opens the store and loads its state. Rejects with a coded error when the store can't be opened. */
   static async open(deps: ReplicationDeps): Promise<Replication> {
-    const { root, broker, log, clock, hooks } = deps;
+    const { hooks } = deps;
     // The replica reports applied entries only once it is in use, and by then `late.replication` is set.
     const late: { replication: Replication | null } = { replication: null };
     const replica = await Replica.open({
-      root,
-      broker,
-      log,
-      clock,
+      ...deps,
       events: {
         applied: (entry, outcomes) => {
           late.replication?.applied(entry, outcomes);
@@ -369,7 +364,11 @@ export class Replication {
     const { integrity } = this.replica;
     // It would wait for ever.
     if (integrity.isReadOnly && this.#checkpointer.isBehind())
-      integrity.giveUpStore({ key: null, why: 'its memory is full of changes that no checkpoint can store' });
+      integrity.giveUpStore({
+        key: null,
+        why: 'its memory is full of changes that no checkpoint can store',
+        ...(integrity.isOnlyBug && { isBug: true }),
+      });
     return this.#checkpointer.isBehind() || this.#lowDisk?.mayDelay === true
       ? this.#checkpointer.waitForCapacity().then(() => this.#lowDisk?.waitForPeerNotice())
       : null;

@@ -78,6 +78,12 @@ export class StoreIntegrity {
     );
   }
 
+  /** True if a bug, and not the disk, is why `isDamaged` is true. */
+  get isOnlyBug(): boolean {
+    const { damage } = this.#record;
+    return damage.length > 0 && damage.every(({ isBug }) => isBug);
+  }
+
   get hasDamageOutsideState(): boolean {
     return this.#record.damage.some(({ isOutsideState }) => isOutsideState);
   }
@@ -131,10 +137,10 @@ export class StoreIntegrity {
     this.onFound?.();
   }
 
-  /** A checkpoint has met damage. This lasts until the next start. */
-  stopWriting({ why }: Damage): void {
+  /** A checkpoint has met damage or a bug. This lasts until the next start. */
+  stopWriting(damage: Damage): void {
     if (this.isUsable) this.#condition = 'readOnly';
-    this.report({ key: null, why });
+    this.report({ ...damage, key: null });
   }
 
   /** A check is complete. `gone`: what was known before it, and was not found again. */
@@ -195,7 +201,9 @@ export class StoreIntegrity {
   successor(at: number): IntegrityRecord {
     return {
       ...UNCHECKED,
-      repairs: [...this.#record.repairs, ...(this.isDamaged ? [at] : [])].slice(-REPAIRS_MAX),
+      repairs: [...this.#record.repairs, ...(this.isDamaged && !this.isOnlyBug ? [at] : [])].slice(
+        -REPAIRS_MAX,
+      ),
     };
   }
 
@@ -206,7 +214,9 @@ export class StoreIntegrity {
   }
 
   #save(isNeeded = (): boolean => true): Promise<void> {
-    const [store, record] = [this.#store, this.#record];
+    const store = this.#store;
+    // The next run may have a release without the bug.
+    const record = { ...this.#record, damage: this.#record.damage.filter(({ isBug }) => !isBug) };
     const saved = this.#saving.then(() => (isNeeded() ? store?.saveIntegrity(record) : undefined));
     this.#saving = saved.catch(() => undefined);
     return saved;

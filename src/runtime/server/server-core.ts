@@ -100,6 +100,7 @@ export type ServerPorts = Readonly<{
   rpc?: CopiesRpc;
   /** Gets the time that each append to the journal has taken. */
   appended?: (ms: number) => void;
+  stackOf?: ReplicationDeps['stackOf'];
 }>;
 
 export type ServerSettings = Readonly<{
@@ -231,6 +232,8 @@ export class ServerCore {
       log,
       formats,
       initialFormats: initialFormats(settings, ports),
+      program: settings.program,
+      stackOf: ports.stackOf,
       appended: ports.appended,
       times: { ...timing, checkpoint },
       hooks: {

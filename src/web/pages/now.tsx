@@ -244,13 +244,13 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
     status.disk === undefined ? null : `${sizeText(status.disk.free)} free of ${sizeText(status.disk.size)}`,
   ] as const;
   const wholeAt = status.integrity?.wholeAt;
-  const isDamaged = status.looks?.some(({ need, isMet }) => need === 'integrity' && isMet === false);
+  const unmet = status.looks?.find(({ need, isMet }) => need === 'integrity' && isMet === false);
   const store = [
     'store',
     wholeAt === undefined
       ? null
-      : isDamaged
-        ? 'damaged'
+      : unmet !== undefined
+        ? unmet.value
         : wholeAt === null
           ? 'not checked yet'
           : `last found whole ${localDateText(wholeAt)}`,
