@@ -35,4 +35,4 @@ export { type StateChange, type Snapshot, type StateStore } from './state-store.
 export { type StoreIdentity, type JournalOrigin, type Store, type StoreRoot } from './store.ts';
 export { withTimeout } from './with-timeout.ts';
 export { waitForResources } from './late-resources.ts';
-export { UNCHECKED, type CheckStep, type IntegrityRecord } from './integrity.ts';
+export { UNCHECKED, type CheckStep, type FailedEntry, type IntegrityRecord } from './integrity.ts';

@@ -17,10 +17,12 @@ import {
   type Submission,
   type Will,
 } from '../core/broker/index.ts';
-import type { Entry } from '../core/replication/index.ts';
+import type { Entry, TailNote } from '../core/replication/index.ts';
 
 export type JournalMessage = Readonly<{
   place: OpId;
+  /** A server could not apply the operation that brought it (rule Halt). */
+  hasFailed?: true;
   content: MessageContent;
   /** Present if only this queue got it, as with an import. */
   queue?: string;
@@ -59,17 +61,19 @@ export class JournalMessageReader {
   /** The earliest and latest time found in the entries so far. */
   times: Readonly<{ first: number; last: number }> | null = null;
 
-  read({ kind, body, seq }: Entry): JournalMessage[] {
+  /** `failed`: as in `TailNote`. */
+  read({ kind, body, seq }: Entry, failed?: TailNote['failed']): JournalMessage[] {
     if (seq !== this.#lastSeq + 1) this.#senders.clear();
     this.#lastSeq = seq;
     if (kind !== 'batch') return [];
     const found: JournalMessage[] = [];
-    let index = -1;
+    let [index, position] = [-1, -1];
     // The number of messages at the end of `found` that have come by consecutive operations `send`.
     let sent = 0;
     try {
       for (const op of decodeOps(body)) {
         index += 1;
+        position += 1;
         if ('at' in op) this.#recordTime(op.at);
         // A move: the other server still has these in their first queue, or an earlier entry offers them.
         if (op.type === 'settleShared' && op.numbers.length <= sent) found.length -= op.numbers.length;
@@ -82,6 +86,7 @@ export class JournalMessageReader {
               place: { seq, index: index + n },
               content,
               ...(op.type === 'send' && { queue: op.name }),
+              ...(failed?.seq === seq && failed.position === position && { hasFailed: true }),
               duplicateId: duplicateIdIn(op, n),
               after: this.#after,
             });

@@ -80,7 +80,9 @@ export async function salvageMessages(
         if (entry.seq <= divergedAt) continue;
         lastRead = entry.seq;
         if (entry.committed > (kind === 'tail' ? start.last.seq : divergedAt)) summary.isAcknowledged = true;
-        for (const one of found.read(entry)) messages.push({ ...one, claimId: claim });
+        // The pair remembers its progress for each claim, and a message that has failed is sent later than the others.
+        for (const one of found.read(entry, note?.failed))
+          messages.push({ ...one, claimId: one.hasFailed ? claimId(`${claim}/failed`) : claim });
       }
       await take(messages);
     }).catch(nullIfCorrupt);

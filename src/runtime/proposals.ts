@@ -6,7 +6,7 @@
 import type { Op, OpOutcome } from '../core/broker/index.ts';
 
 /** Stands for a connection or session that may wait for each answer before it sends again. Group commit waits for those. */
-export type Proposer = object;
+export type Proposer = object & Readonly<{ clientId?: string | null }>;
 
 export interface Proposals {
   /**
@@ -19,7 +19,7 @@ export interface Proposals {
    * Like `propose`, for a client that proposes so rarely that a few milliseconds do not matter. If entries are
    * being written in a steady stream, the operation waits for others of its kind.
    */
-  proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
+  proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null, client?: Proposer): void;
   /** Like `propose`, for a client that connects. While many connect, each waits up to 20 ms for the next ones. */
   proposeConnect(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
   /**

@@ -94,6 +94,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   replace: 'secondary --address srv-d',
   'force-active': 'secondary --why "the primary is destroyed"',
   'store check': 'secondary',
+  'store cut': '--why "no release applies the entry"',
   'store remove-outdated': 'secondary',
   'salvage show': '1 --topic "plant/#"',
   'salvage send': '1',

@@ -3,14 +3,15 @@
  * missing. The operator must confirm that the other server is switched off. Source: PROTOCOL.md §2 Force, §6.
  */
 import type { Command } from 'commander';
-import { otherServer, type ServerName } from '../../base/index.ts';
+import { otherServer, required, type ServerName } from '../../base/index.ts';
 import { forceLoss, hasForeignRecord, obstacleOf, verdict } from '../../core/verdict/index.ts';
-import { serversOf } from '../access/servers.ts';
+import { serversOf, type ReachedPair } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { forcePrompt, forceScreen, lastInSyncAt } from './force-screen.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
 import { pairStatus } from '../status/status.ts';
+import type { PairStatus } from '../status/status-screen.ts';
 import { serverCommand, type TargetOptions, currentOperator } from '../target-options.ts';
 import { requirePhrase } from '../terminal/confirm.ts';
 
@@ -38,10 +39,7 @@ export function addForceActiveCommand(program: Command): void {
         console.log(
           `Warning: this would overwrite the record of another pair, and stop that pair. ${obstacleOf(mine).todo}\n`,
         );
-      const { events } = await readMergedEvents(servers, options);
-      console.log(forceScreen(forceLoss(mine, pair[other]), lastInSyncAt(events, server)));
-      const phrase = `${other} is off`;
-      await requirePhrase(phrase, forcePrompt(server, phrase), options.confirm);
+      await confirmPeerIsOff(servers, pair, options);
       const report = await own.post('/force-active', { by: currentOperator(), why: options.why });
       if (report.kind === 'done') {
         console.log(`${report.nowServing} is now active (forced, epoch ${report.epoch})`);
@@ -57,4 +55,20 @@ export function addForceActiveCommand(program: Command): void {
         process.exitCode = exitCode('refused');
       }
     });
+}
+
+/** Shows what only the other server may have. Rejects unless the operator confirms that it is off. */
+export async function confirmPeerIsOff(
+  servers: ReachedPair,
+  pair: PairStatus,
+  options: ForceOptions,
+): Promise<void> {
+  const { server } = servers;
+  const other = otherServer(server);
+  const { events } = await readMergedEvents(servers, options);
+  console.log(
+    forceScreen(forceLoss(required(pair[server], 'its status'), pair[other]), lastInSyncAt(events, server)),
+  );
+  const phrase = `${other} is off`;
+  await requirePhrase(phrase, forcePrompt(server, phrase), options.confirm);
 }

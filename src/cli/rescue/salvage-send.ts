@@ -19,13 +19,15 @@ export type SalvageRequest = Readonly<{
   root: string;
   /** Null publishes each message to its own topic. */
   below: string | null;
+  /** Also publishes the messages of an operation that a server could not apply. */
+  withFailed: boolean;
   isConfirmed: boolean;
 }>;
 
 /** Returns true if no message is left to publish. */
 export async function republishSalvaged(
   profile: Profile,
-  { source, root, below, isConfirmed }: SalvageRequest,
+  { source, root, below, withFailed, isConfirmed }: SalvageRequest,
 ): Promise<boolean> {
   const progress = new Map<string, Progress>();
   /** Returns the messages that were not published again yet. */
@@ -43,18 +45,26 @@ export async function republishSalvaged(
   };
   const hasExpired = ({ claimId, content: { expiresAt } }: SalvagedMessage): boolean =>
     expiresAt !== null && expiresAt <= (progress.get(claimId)?.pairTime ?? Date.now());
-  const count = { messages: 0, bytes: 0, before: 0, expired: 0 };
+  const isLeftOut = ({ hasFailed }: SalvagedMessage): boolean => hasFailed === true && !withFailed;
+  const count = { messages: 0, bytes: 0, before: 0, expired: 0, failed: 0 };
   const { unreadable } = await salvageMessages(source, root, async (batch) => {
     const pending = await unpublished(batch);
     count.before += batch.length - pending.length;
     for (const message of pending) {
       if (hasExpired(message)) count.expired += 1;
-      else count.messages += 1;
-      count.bytes += message.content.payload.length;
+      else if (isLeftOut(message)) count.failed += 1;
+      else {
+        count.messages += 1;
+        count.bytes += message.content.payload.length;
+      }
     }
   });
-  const isWhole = unreadable === 0;
-  if (!isWhole)
+  const isWhole = unreadable + count.failed === 0;
+  if (count.failed > 0)
+    console.log(
+      `${pluralText(count.failed, 'message has', 'messages have')} met a bug and will be skipped. Once both servers have a release without it, add --with-failed. Otherwise use lockstep salvage dismiss.`,
+    );
+  if (unreadable > 0)
     console.log(
       `${pluralText(unreadable, 'part is', 'parts are')} unreadable and will be skipped. To do without them, use lockstep salvage dismiss.`,
     );
@@ -75,7 +85,8 @@ export async function republishSalvaged(
 
   const sender = new SalvageSender(profile, below);
   await salvageMessages(source, root, async (batch) => {
-    for (const message of await unpublished(batch)) if (!hasExpired(message)) await sender.add(message);
+    for (const message of await unpublished(batch))
+      if (!hasExpired(message) && !isLeftOut(message)) await sender.add(message);
   });
   await sender.end();
   console.log(`${pluralText(sender.published, 'message was', 'messages were')} published again`);

@@ -36,7 +36,7 @@ const EVIDENCE_TEXTS: Readonly<Record<SalvageSummary['evidence'], string>> = {
 
 type StoreOptions = TargetOptions & Readonly<{ store?: string; json?: boolean }>;
 type ShowOptions = StoreOptions & Readonly<{ topic?: string; all: boolean }>;
-type SendOptions = StoreOptions & Readonly<{ to?: string; yes: boolean }>;
+type SendOptions = StoreOptions & Readonly<{ to?: string; withFailed: boolean; yes: boolean }>;
 
 export function addSalvageCommand(program: Command): void {
   const salvage = program.command('salvage').description('manage messages that a server has set aside');
@@ -71,12 +71,19 @@ export function addSalvageCommand(program: Command): void {
   command('send', 'publish messages that were set aside, each only once')
     .argument('<number>', NUMBER)
     .option('--to <topic>', 'publish below this topic; default: the topic of each message')
+    .option('--with-failed', 'also publish the message that a bug kept the servers from storing', false)
     .option('--yes', 'publish without asking', false)
     .action(async (server: ServerName, number: string, options: SendOptions) => {
       const { root, items } = await salvageItemsOf(server, options);
       const source = itemByNumber(items, number);
       const profile = await profileOf(server, options, 'look');
-      const request = { source, root, below: options.to ?? null, isConfirmed: options.yes };
+      const request = {
+        source,
+        root,
+        below: options.to ?? null,
+        withFailed: options.withFailed,
+        isConfirmed: options.yes,
+      };
       if ((await republishSalvaged(profile, request)) && source.awaitsDecision)
         await recordDecision(profile, { id: source.id, decision: 'sent' }, source);
     });

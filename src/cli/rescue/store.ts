@@ -23,6 +23,7 @@ import {
 } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
+import { addStoreCutCommand } from './store-cut.ts';
 
 type Flags = TargetOptions & Readonly<{ on: ServerName; yes: boolean; json: boolean }>;
 type CheckOutcome = Readonly<{ result: 'whole' | 'damaged' | 'not checked'; why: string }>;
@@ -54,6 +55,7 @@ export function addStoreCommand(program: Command): void {
   )
     .argument('<server>', 'primary or secondary', parseServerName)
     .action(removeOutdated);
+  addStoreCutCommand(store);
   eitherServerCommand(
     store,
     'upgrade',

@@ -5,7 +5,7 @@
  * knows clients without durable sessions. They get committed messages and leave no trace. Source: PROTOCOL.md
  * §1 (state), §2 Ack.
  */
-import { assert, type SlicedWork } from '../../base/index.ts';
+import { assert, isBug, type SlicedWork } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
 import { DamagedQueues } from './damaged-queues.ts';
 import { OpApplier } from './op-applier.ts';
@@ -21,6 +21,7 @@ import { readerClientId } from './operations/declared-queue.ts';
 import { GeneratedHeaders } from './operations/generated-headers.ts';
 import { decodeOps } from './operations/op-codec.ts';
 import { type Op, type OpOutcome, opIdCount, type ReplayBatch } from './operations/op.ts';
+import { OperationError } from './operations/operation-error.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
 import type { DropCounter } from './queues/drops.ts';
@@ -156,19 +157,27 @@ export class Broker {
 
   /**
    * Applies the operations of one committed entry and returns one outcome for each, in order. Entries must
-   * come in order, each once. Payloads stay views into `body` until the next checkpoint.
+   * come in order, each once. Payloads stay views into `body` until the next checkpoint. After an error, only `load` may
+   * follow. A bug is thrown as an `OperationError`.
    */
   apply(body: Uint8Array, at: number): readonly OpOutcome[] {
     assert(at > this.#appliedSeq, 'an entry is applied again or too late', at);
     this.#state.router.selectors.renew();
     const outcomes: OpOutcome[] = [];
     let index = 0;
+    let op: Op | null = null;
     this.damage.isApplying = true;
-    for (const op of decodeOps(body)) {
-      outcomes.push(this.#applier.apply(op, { seq: at, index }));
-      index += opIdCount(op);
+    try {
+      for (op of decodeOps(body)) {
+        outcomes.push(this.#applier.apply(op, { seq: at, index }));
+        index += opIdCount(op);
+        op = null;
+      }
+    } catch (error) {
+      throw isBug(error) ? new OperationError(op, outcomes.length, error) : error;
+    } finally {
+      this.damage.isApplying = false;
     }
-    this.damage.isApplying = false;
     this.#appliedSeq = at;
     this.#steps += outcomes.length;
     return outcomes;
@@ -384,7 +393,7 @@ export class Broker {
   }
 
   /** For reports on queues and shared subscriptions. `load` replaces this object. */
-  get groups(): Pick<State['groups'], 'queue' | 'named' | 'withDurableQueue'> {
+  get groups(): Pick<State['groups'], 'at' | 'queue' | 'named' | 'withDurableQueue'> {
     return this.#state.groups;
   }
 

@@ -132,3 +132,5 @@ export type { DropOp } from './overflow-forecast.ts';
 export { ACCURACIES, type Accuracy } from './checkpoint/state-damage.ts';
 export { isMessageKey, type DamagedNumbers, type DamagedQueuesFound } from './damaged-queues.ts';
 export type { MessageCopy } from './queues/damaged-messages.ts';
+export { OperationError } from './operations/operation-error.ts';
+export { clientOf, quotedName, summariesOf, type OpSummary } from './op-summary.ts';

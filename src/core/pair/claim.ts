@@ -20,6 +20,8 @@ import {
   type StoreView,
 } from './model.ts';
 
+export const haltText = (failedSeq: number): string => `it can't apply entry ${failedSeq}`;
+
 /** Null if it may claim. Otherwise the reason, in words that complete the sentence "… may not serve: ". */
 export type ClaimRefusal = string | null;
 
@@ -35,6 +37,7 @@ export function mayClaim(
   left: JournalEnd | null = null,
 ): ClaimRefusal {
   if (store.pairId !== null && store.pairId !== record.pairId) return 'the share belongs to another pair';
+  if (store.failedSeq !== undefined) return haltText(store.failedSeq);
   if (!store.isComplete) return 'a full synchronisation into this store has not finished';
   const isNamed = record.inSync[me] === store.storeId;
   if (!isNamed && (left === null || !reachesEnd(store, record, left)))

@@ -4,7 +4,7 @@
  * C9.
  */
 import type { ServerName } from '../../base/index.ts';
-import { claimDraft, type FreshIds } from './claim.ts';
+import { claimDraft, haltText, type FreshIds } from './claim.ts';
 import {
   epoch,
   version,
@@ -25,12 +25,13 @@ export type ForceRequest = Readonly<{ by: string; why: string; at: string }>;
  * Returns null if forcing may be tried. If the peer is connected and active, it has the messages, and forcing
  * would lose them.
  */
-export const mayForce = (store: StoreView, peerServes: boolean): string | null =>
-  peerServes
-    ? 'the other server is connected and active'
-    : store.isComplete
-      ? null
-      : 'this store is damaged, or a full synchronisation into it has not finished, so it has only part of the messages';
+export function mayForce(store: StoreView, peerServes: boolean): string | null {
+  if (peerServes) return 'the other server is connected and active';
+  if (store.failedSeq !== undefined) return `${haltText(store.failedSeq)}, because of a bug`;
+  return store.isComplete
+    ? null
+    : 'this store is damaged, or a full synchronisation into it has not finished, so it has only part of the messages';
+}
 
 export function forceClaim(
   me: ServerName,

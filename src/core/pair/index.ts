@@ -22,7 +22,8 @@ export {
   type Release,
   type StoreFormats,
 } from './formats.ts';
-export { forcedSeqOf, mayForce } from './force.ts';
+export { whyNotCut } from './cut.ts';
+export { forcedSeqOf, mayForce, type ForceRequest } from './force.ts';
 export { isCloneOfHolder } from './clone.ts';
 export {
   type BodyFrame,

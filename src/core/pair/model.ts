@@ -125,6 +125,8 @@ export type StoreView = Readonly<{
   epochs: readonly EpochStart[];
   /** The pair of which an operator has cleared this store, while it is virgin (rule Clear). */
   clearedOf?: PairId;
+  /** The entry that this server can't apply (rule Halt). The store then counts as not complete. */
+  failedSeq?: Seq;
 }>;
 
 export type StateName =

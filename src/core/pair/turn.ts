@@ -38,7 +38,7 @@ function goesFirst(a: Hello, b: Hello): boolean {
 }
 
 function refusalOf(own: Hello, other: Hello): ClaimRefusal {
-  if (own.report.isStalled === true) return 'its disk is not responding';
+  if (own.report.isStalled === true) return `it takes no role for now (${own.report.why})`;
   if (own.share.kind === 'unreachable') return "it can't reach the share";
   const reading = asReading(own);
   const base = claimBasis(own.store, reading, other.store, {

@@ -1,5 +1,5 @@
 /**
- * What a server knew about entries when it set them aside. The note is a line of a text file beside them, which
+ * What a server knew about entries when it set them aside. The note is a line or two of a text file beside them, which
  * earlier releases neither write nor need. Source: PROTOCOL.md §2 Tail.
  */
 
@@ -18,18 +18,23 @@ export type TailNote = Readonly<{
   after: number;
   /** Those through this one are known to be both committed and missing. */
   committed: number;
+  /** The operation that a server could not apply (rule Halt): its entry, and its position there. */
+  failed?: Readonly<{ seq: number; position: number }> | undefined;
 }>;
 
 /** Appended to a note when there is nothing left for an operator to decide. */
 export const DECIDED_LINE = 'decided\n';
 
-export const tailNoteLine = ({ evidence, after, committed }: TailNote): string =>
-  `evidence=${evidence} after=${after} committed=${committed}`;
+export const tailNoteLine = ({ evidence, after, committed, failed }: TailNote): string =>
+  `evidence=${evidence} after=${after} committed=${committed}${failed === undefined ? '' : `\nfailed=${failed.seq}/${failed.position}`}`;
 
 export function parseTailNote(text: string): TailNote | null {
   const [, word, after, committed] = /^evidence=(\w+) after=(\d+) committed=(\d+)$/m.exec(text) ?? [];
   const evidence = EVIDENCE.find((one) => one === word);
-  return evidence === undefined ? null : { evidence, after: Number(after), committed: Number(committed) };
+  if (evidence === undefined) return null;
+  const [, seq, position] = /^failed=(\d+)\/(\d+)$/m.exec(text) ?? [];
+  const failed = seq === undefined ? {} : { failed: { seq: Number(seq), position: Number(position) } };
+  return { evidence, after: Number(after), committed: Number(committed), ...failed };
 }
 
 export const mayBeLoss = (note: TailNote | null): boolean =>

@@ -114,8 +114,11 @@ function claimObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obst
     return { ...sync, why: `still catching up${sync.why}` };
   }
   // A disk that hangs also holds up the check of the share.
-  const disk = firstAmong(unmetNeedsOf(own), ['disk']);
-  if (disk !== undefined) return { why: disk.why, todo: asSentence(disk.remedy) };
+  const store = firstAmong(
+    unmetNeedsOf(own),
+    own.failedEntry === undefined ? ['disk'] : ['disk', 'integrity'],
+  );
+  if (store !== undefined) return { why: store.why, todo: asSentence(store.remedy) };
   const found = shareObstacleOf(own, peer) ?? storeObstacleOf(own, peer);
   if (found !== null) return found;
   // Two servers that wait together don't ask the gateway.

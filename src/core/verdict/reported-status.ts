@@ -82,6 +82,8 @@ export type ReportedStatus = Readonly<{
   unresolvedNames?: readonly string[];
   /** An operator has cleared this server of the record's pair, and it has joined none since. Absent otherwise. */
   isCleared?: boolean;
+  /** The entry that a bug keeps this server from applying. Absent if there is none. */
+  failedEntry?: number;
   /**
    * This server has cut a bad tail, or the pair was once forced, and the other store is not in sync to show what is
    * missing. Absent otherwise, and in older releases.

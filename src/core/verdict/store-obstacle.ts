@@ -18,7 +18,7 @@ export function withStoreObstacle<V extends Verdict>(
       server: otherServer(own.server),
       ...unmet,
     })),
-  ];
+  ].filter(({ server, why }) => found.word !== 'DOWN' || !found.why.includes(`${server}: ${why}`));
   const [damaged, blocked] = [
     all.filter(({ need }) => need === 'integrity'),
     all.filter(({ need }) => need === 'copy'),

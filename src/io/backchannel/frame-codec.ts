@@ -118,6 +118,7 @@ const isStore = shape<StoreView>({
   stamp: isStamp,
   epochs: arrayOf(isEpochStart),
   clearedOf: orAbsent(isString),
+  failedSeq: orAbsent(isUnsignedInteger),
 });
 const SHARE_VIEWS: {
   readonly [K in ShareView['kind']]: Fields<Omit<Extract<ShareView, { kind: K }>, 'kind'>>;

@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { errorCode } from '../../base/index.ts';
 import { ACCURACIES } from '../../core/broker/index.ts';
+import { epoch, seq } from '../../core/pair/index.ts';
 import { UNCHECKED, type IntegrityRecord } from '../../ports/index.ts';
 import { writeFileDurably } from '../platform/index.ts';
 
 const NAME = 'integrity.json';
 
+const whole = z.int().min(0);
 const schema = z.object({
   wholeAt: z.number().nullable(),
   damage: z.array(
@@ -17,6 +19,15 @@ const schema = z.object({
   accuracy: z.enum(ACCURACIES),
   isKept: z.boolean(),
   repairs: z.array(z.number()),
+  failedEntry: z
+    .object({
+      seq: whole.transform(seq),
+      position: whole,
+      committed: z.object({ epoch: whole.transform(epoch), seq: whole.transform(seq) }),
+      client: z.string().nullable(),
+      why: z.string(),
+    })
+    .optional(),
 });
 
 export const writeIntegrity = (directory: string, record: IntegrityRecord): Promise<void> =>

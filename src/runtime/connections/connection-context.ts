@@ -41,7 +41,7 @@ export interface ConnectionContext {
   readonly propose: (op: Op, done: ((outcome: OpOutcome) => void) | null, client?: Proposer) => void;
   readonly mayPropose: MayPropose;
   /** As in `Proposals`. */
-  proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
+  proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null, client?: Proposer): void;
   proposeConnect(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
   proposeLater(op: Op, done: (() => void) | null): void;
   proposeExclusive(decide: () => readonly Op[], done: () => void, first?: Op): void;

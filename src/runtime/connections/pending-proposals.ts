@@ -34,7 +34,7 @@ export class PendingProposals {
     const { proposals } = deps;
     this.#deps = deps;
     this.propose = this.#wrap((op, done, client) => proposals.propose(op, done, client));
-    this.proposeBatched = this.#wrap((op, done) => proposals.proposeBatched(op, done));
+    this.proposeBatched = this.#wrap((op, done, client) => proposals.proposeBatched(op, done, client));
     this.proposeConnect = this.#wrap((op, done) => proposals.proposeConnect(op, done));
     this.proposeLater = this.#wrap((op, done) => proposals.proposeLater(op, done));
   }

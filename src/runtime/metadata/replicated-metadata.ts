@@ -99,6 +99,13 @@ const addressOf = (name: string): string => `${PREFIX}${name}`;
 export const noteWrittenAt = (broker: Pick<Broker, 'retainedAt'>, name: string): OpId | null =>
   broker.retainedAt(addressOf(name))?.opId ?? null;
 
+/** Returns the name of the note at this address; null if it is no note. */
+export const noteNameOf = (address: string): string | null =>
+  address.startsWith(PREFIX) ? address.slice(PREFIX.length) : null;
+
+/** The note with the operators and their tokens: a JSON object by name. */
+export const OPERATORS_NOTE = 'operators';
+
 const REPLACED = 'replaced/';
 /** The name of the note with the generation of a server's newest machine. Source: PROTOCOL.md §2 Replace. */
 export const replacementNote = (server: ServerName): string => REPLACED + server;

@@ -68,7 +68,7 @@ export class PairDriver extends PairView {
   /** Opens the backchannel and enters WAITING. Rejects if the port of the backchannel can't be opened. */
   async start(): Promise<void> {
     const { arbitration, link, healthMonitor, clientNetworkMonitor } = this.components;
-    await arbitration.checkGatewayAtStart();
+    await Promise.all([this.#deps.replication.halt.begin(), arbitration.checkGatewayAtStart()]);
     // The disk may have failed meanwhile. Nothing would close the backchannel again.
     if (this.#isStopping) return;
     await link.open();
@@ -194,7 +194,6 @@ export class PairDriver extends PairView {
     stateLogger.logPeerState(this.peerState, this.context.lastReport);
     stateLogger.logForcedClaims(this.#deps.replication.replica.store.identity.recordSeen);
     this.#onTransition();
-    stateLogger.logStall(fact);
     // Never retry: what the disk holds is unknown until the store is opened and read again (rule Ack).
     if (fact.type === 'diskFailed') this.#deps.events.fatal(fact.why);
   }

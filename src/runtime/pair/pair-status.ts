@@ -57,6 +57,7 @@ export function pairStatus(pair: PairView, deps: DriverDeps): ReportedStatus {
     ...(pair.context.handsOver ? { hasHandedOver: true } : {}),
     ...(isLossPossible ? { isLossPossible } : {}),
     ...(record !== null && store.clearedOf === record.pairId ? { isCleared: true } : {}),
+    ...(store.failedSeq === undefined ? {} : { failedEntry: store.failedSeq }),
     stamp: store.stamp,
     floor: record?.floor[store.storeId] ?? null,
     lag: replication.lag,

@@ -10,9 +10,7 @@ import {
   type ArbitrationRecord,
   type LockLocation,
   type PairContext,
-  type PairFact,
   type StateName,
-  type TimerFact,
 } from '../../core/pair/index.ts';
 
 export class StateLogger {
@@ -50,18 +48,6 @@ export class StateLogger {
     const line = peerLine(otherServer(this.#me), now, before, withLockLabels(this.#site, why));
     const hasFailed = now === 'DEAD' && lastReport?.present !== 'STOPPED';
     this.#log.write({ ...line, level: hasFailed ? 'warn' : 'info' });
-  }
-
-  /** Logs when rule Stall begins and ends to apply. */
-  logStall(fact: PairFact | TimerFact): void {
-    if (fact.type === 'diskRecovered')
-      this.#log.write({ level: 'info', text: 'The disk of the store has answered, so this server rejoins' });
-    else if (fact.type === 'diskStalled')
-      this.#log.write({
-        level: 'warn',
-        code: 'LS_PAIR_DISK_STALLED',
-        text: `This server takes no role until its writes have returned: ${fact.why}. Check the disk of its store and the storage behind it`,
-      });
   }
 
   /** `recordSeen`: the newest record in this server's store. */

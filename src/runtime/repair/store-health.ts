@@ -47,14 +47,21 @@ export const damagedStore = (
   remedy: REMEDIES[outlook](otherServer(me)),
 });
 
+const BUG_REMEDIES = {
+  replaying: () => 'wait until the server has replayed its journal',
+  automatic: (other) => `wait: the pair replaces this store by a copy from the ${other}. Then report the bug`,
+  peerAway: (other) => `start the ${other} if it is stopped. If that does not help, ${OTHER_RELEASE}`,
+  operator: () => OTHER_RELEASE,
+} as const satisfies Record<string, (other: ServerName) => string>;
+
+export type BugOutlook = keyof typeof BUG_REMEDIES;
+
 /** For a store whose files are whole. `why`: what the bug prevents. */
-export const storeWithBug = (me: ServerName, why: string, isRepairing: boolean): CheckResult => ({
+export const storeWithBug = (me: ServerName, why: string, outlook: BugOutlook): CheckResult => ({
   isMet: false,
-  value: 'bug',
+  value: 'stopped by a bug',
   why,
-  remedy: isRepairing
-    ? `wait: the ${me} copies the store of the ${otherServer(me)}. Then report the bug`
-    : OTHER_RELEASE,
+  remedy: BUG_REMEDIES[outlook](otherServer(me)),
 });
 
 export const blockedCopy = (me: ServerName, obstacle: CopyObstacle): CheckResult => ({

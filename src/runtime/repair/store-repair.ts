@@ -21,6 +21,7 @@ import { StoreCheck, type Replication } from '../replication/index.ts';
 import type { StoreCheckOptions } from '../replication/options.ts';
 import { DamageLosses } from './damage-losses.ts';
 import { InPlaceRepair } from './in-place-repair.ts';
+import { JournalCut } from './journal-cut.ts';
 import { PeerCopies, type CopiesRpc } from './peer-copies.ts';
 import {
   blockedCopy,
@@ -28,6 +29,7 @@ import {
   damageText,
   storeWithBug,
   wholeStore,
+  type BugOutlook,
   type RepairOutlook,
 } from './store-health.ts';
 
@@ -55,6 +57,7 @@ export class StoreRepair {
   onEvent: ((event: StoreEvent) => void) | null = null;
   readonly check: StoreCheck;
   readonly losses: DamageLosses;
+  readonly cut: JournalCut;
   readonly #deps: StoreRepairDeps;
   readonly #inPlace: InPlaceRepair;
   readonly #copies: PeerCopies | null;
@@ -76,6 +79,7 @@ export class StoreRepair {
     const { replica } = deps.replication;
     this.#deps = deps;
     this.losses = new DamageLosses(deps.metadata);
+    this.cut = new JournalCut(deps);
     this.check = new StoreCheck({
       ...deps,
       replica,
@@ -212,12 +216,24 @@ export class StoreRepair {
   }
 
   #health(): CheckResult {
-    const { me } = this.#deps;
-    const { isDamaged, isOnlyBug, record } = this.#integrity;
+    const { me, pair, replication } = this.#deps;
+    const { isDamaged, isOnlyBug, isLoaded, record } = this.#integrity;
+    const { failedEntry } = record;
+    if (failedEntry !== undefined && isLoaded)
+      return storeWithBug(
+        me,
+        failedEntry.why,
+        replication.halt.isReplaying ? 'replaying' : this.#bugOutlook(pair.peerServes),
+      );
     if (!isDamaged) return wholeStore(record);
     return isOnlyBug
-      ? storeWithBug(me, damageText(record), this.#outlook() === 'automatic')
+      ? storeWithBug(me, damageText(record), this.#bugOutlook(this.#outlook() === 'automatic'))
       : damagedStore(me, record, this.#outlook(), this.damaged ?? []);
+  }
+
+  #bugOutlook(isAutomatic: boolean): BugOutlook {
+    if (isAutomatic) return 'automatic';
+    return this.#deps.pair.peerHello === null ? 'peerAway' : 'operator';
   }
 
   /** Checks this store before a damaged active server hands over to it. Returns true once it is found whole. */

@@ -18,6 +18,7 @@ import {
   type StoreId,
 } from '../../core/pair/index.ts';
 import { epochAt, openEntry, sealEntry, type Entry } from '../../core/replication/index.ts';
+import type { Proposer } from '../proposals.ts';
 import { GroupCommit, type SealedBatch } from './group-commit.ts';
 import { OverflowGate, type OverflowGateDeps } from './overflow-gate.ts';
 import { ProgressMonitor, type ProgressMonitorDeps, type WaitingEntry } from './progress-monitor.ts';
@@ -234,6 +235,12 @@ export class ClaimWriter {
     replica.commitThrough(through);
     this.batches.onCommitted(through, tookMs);
     committed({ epoch: epochAt(replica.store.journal.epochs, through), seq: through });
+  }
+
+  /** Returns the client of an operation of the entry that is being applied, if it has one. */
+  proposerOf(entry: Entry, position: number): Proposer | undefined {
+    const oldest = this.#pending[this.#head];
+    return oldest?.entry.seq === entry.seq ? oldest.proposers[position] : undefined;
   }
 
   /** Passes the outcomes of an applied entry to its proposers, in the order of their proposals. */

@@ -77,7 +77,7 @@ export class CopyAttempts {
       );
     if (!integrity.canFollow || this.#last === 'failed') return void (this.#fits = true);
     // Both stores have the same content, so this one shows the size of the copy.
-    const lack = await this.#lackOfSpace(Math.max(store.state.usedBytes, this.#refusedBytes));
+    const lack = await this.lackOfSpace(Math.max(store.state.usedBytes, this.#refusedBytes));
     if (store !== this.#replica.store) return;
     this.#fits = lack === null;
     if (lack !== null || this.#last === 'none') this.obstacle = lack;
@@ -95,12 +95,13 @@ export class CopyAttempts {
 
   /** Returns null if the announced snapshot fits beside the present store. */
   async obstacleTo(bytes: number): Promise<CopyObstacle | null> {
-    const lack = await this.#lackOfSpace(bytes);
+    const lack = await this.lackOfSpace(bytes);
     this.#refusedBytes = lack === null ? 0 : bytes;
     return lack;
   }
 
-  async #lackOfSpace(bytes: number): Promise<CopyObstacle | null> {
+  /** Returns null if a copy of this size fits beside the store. */
+  async lackOfSpace(bytes: number, what = 'a full synchronisation'): Promise<CopyObstacle | null> {
     const { store } = this.#replica;
     const needs = Math.ceil(bytes + Math.min(bytes * SPARE.fraction, SPARE.bytesMax));
     const disk = await store.diskSpace();
@@ -111,7 +112,7 @@ export class CopyAttempts {
       ? `beside the ${this.#replica.integrity.isDamaged ? 'damaged' : 'outdated'} store ${disk.place} (${bytesText(own)})`
       : `at ${disk.place}`;
     return {
-      why: `a full synchronisation needs ${bytesText(needs)}, and only ${bytesText(disk.free)} are free ${where}`,
+      why: `${what} needs ${bytesText(needs)}, and only ${bytesText(disk.free)} are free ${where}`,
       needs,
       isStoreInTheWay,
     };

@@ -47,8 +47,13 @@ const SLOW_DISK = { msMin: 4, writesMin: 8 } as const;
 const WAIT_MS_MAX = 20;
 
 export type CommitCallback = ((outcome: OpOutcome) => void) | null;
-/** An entry, with the callback of each of its operations, and the time at which it was sealed. */
-export type SealedBatch = Readonly<{ entry: Entry; at: number; callbacks: readonly CommitCallback[] }>;
+/** An entry, with the callback and the client of each of its operations, and the time at which it was sealed. */
+export type SealedBatch = Readonly<{
+  entry: Entry;
+  at: number;
+  callbacks: readonly CommitCallback[];
+  proposers: readonly (Proposer | undefined)[];
+}>;
 
 export type GroupCommitDeps = Readonly<{
   broker: Broker;
@@ -70,6 +75,7 @@ export class GroupCommit {
   /** The open batch. */
   readonly #writer = new ByteWriter(64 * 1024);
   #callbacks: CommitCallback[] = [];
+  #proposers: (Proposer | undefined)[] = [];
   /** What the open batch will cost when it is applied, roughly. */
   #steps = 0;
   /** Sealed and not yet given to the journal. */
@@ -130,7 +136,7 @@ export class GroupCommit {
 
   propose(op: Op, done: CommitCallback, client?: Proposer): void {
     const isReturning = client !== undefined && this.#clients.proposed(client, this.#deps.nextSeq());
-    this.#add(op, done);
+    this.#add(op, done, client);
     this.#flushFor(isReturning ? 'returning' : 'independent');
   }
 
@@ -150,11 +156,11 @@ export class GroupCommit {
     if (this.#callbacks.length === 1) this.#awaitIdle();
   }
 
-  proposeBatched(op: Op, done: CommitCallback): void {
+  proposeBatched(op: Op, done: CommitCallback, client?: Proposer): void {
     const next = this.#madeAt + ENTRY_INTERVAL_MS;
-    if (this.#streak < STEADY_ENTRIES || this.#deps.clock.now() >= next) return this.propose(op, done);
-    this.#add(op, done);
-    this.#flushPendingAt(next);
+    this.#add(op, done, client);
+    if (this.#streak < STEADY_ENTRIES || this.#deps.clock.now() >= next) this.flushPending();
+    else this.#flushPendingAt(next);
   }
 
   proposeConnect(op: Op, done: CommitCallback): void {
@@ -229,12 +235,12 @@ export class GroupCommit {
     if (this.#awaitedBy !== 'independent') this.#later.setUnlessEarlier(at);
   }
 
-  #add(op: Op, done: CommitCallback): void {
-    this.#put(op, done);
+  #add(op: Op, done: CommitCallback, client?: Proposer): void {
+    this.#put(op, done, client);
     this.#closeIfFull();
   }
 
-  #put(op: Op, done: CommitCallback): void {
+  #put(op: Op, done: CommitCallback, client?: Proposer): void {
     const { broker, mayPropose } = this.#deps;
     assert(mayPropose(op.type), 'an operation that the other server may not know');
     assert(
@@ -244,6 +250,7 @@ export class GroupCommit {
     if (this.#writer.length === 0) openEntry(this.#writer);
     encodeOp(this.#writer, op);
     this.#callbacks.push(done);
+    this.#proposers.push(client);
     this.#steps += broker.costOf(op);
   }
 
@@ -303,8 +310,9 @@ export class GroupCommit {
 
   #seal(): void {
     if (this.#callbacks.length === 0) return;
-    const callbacks = this.#callbacks;
+    const [callbacks, proposers] = [this.#callbacks, this.#proposers];
     this.#callbacks = [];
+    this.#proposers = [];
     this.#steps = 0;
     this.#awaitedBy = 'none';
     this.#later.clear();
@@ -313,7 +321,7 @@ export class GroupCommit {
     const now = this.#deps.clock.now();
     this.#streak = now - this.#madeAt < STEADY_MS ? this.#streak + 1 : 0;
     this.#madeAt = now;
-    this.#sealed.push({ entry: this.#deps.seal(this.#writer), at: now, callbacks });
+    this.#sealed.push({ entry: this.#deps.seal(this.#writer), at: now, callbacks, proposers });
   }
 
   /** Entries are small so that none takes long to apply. They share a write and its sync. */

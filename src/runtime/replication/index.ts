@@ -5,3 +5,4 @@ export { DISK_RESERVE, type DiskReserve } from './disk-space-monitor.ts';
 export type { InitialFormats } from './formats-in-use.ts';
 export type { CopyObstacle } from './copy-attempts.ts';
 export { CHECK_RESULTS, StoreCheck } from './store-check.ts';
+export { copyBefore, entriesAfter } from './store-copy.ts';

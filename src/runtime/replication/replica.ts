@@ -13,7 +13,7 @@ import {
   type Log,
   type TurnBudget,
 } from '../../base/index.ts';
-import type { Broker, OpOutcome } from '../../core/broker/index.ts';
+import { OperationError, type Broker, type OpOutcome } from '../../core/broker/index.ts';
 import {
   covers,
   higherOf,
@@ -54,6 +54,8 @@ export type ReplicaEvents = Readonly<{
   appended?: ((ms: number) => void) | undefined;
   /** Damage has kept an entry from having the same effect as in a whole store. Called before `applied`. */
   diverged?: () => void;
+  /** A bug has thrown while this entry was applied. The handler must record that (rule Halt). */
+  applyFailed: (entry: Entry, error: OperationError) => void;
   /** The disk failed, so this store must not be used for clients any more. */
   diskFailed: (why: string) => void;
 }>;
@@ -144,6 +146,7 @@ export class Replica {
   /** Returns the store in the form that the rules need. Its stamp is the last durable entry. */
   view(): StoreView {
     const { identity, journal, clearedOf } = this.#store;
+    const { failedEntry } = this.integrity.record;
     return {
       storeId: identity.storeId,
       pairId: identity.pairId,
@@ -152,6 +155,7 @@ export class Replica {
       stamp: this.#durable,
       epochs: journal.epochs,
       ...(clearedOf === undefined || identity.pairId !== null ? {} : { clearedOf }),
+      ...(failedEntry && { failedSeq: failedEntry.seq }),
     };
   }
 
@@ -292,6 +296,21 @@ export class Replica {
     return this.#applying;
   }
 
+  /**
+   * Discards the state in memory, and derives it again from the last checkpoint and the committed entries through
+   * `through`. No checkpoint may be in progress.
+   */
+  async replay(through: Seq): Promise<void> {
+    const store = this.#store;
+    await this.#appending;
+    await this.#applying;
+    if (!this.integrity.isFor(store)) return;
+    this.integrity.load(store, this.integrity.record);
+    this.#appliedSeq = store.state.appliedSeq;
+    this.#committedSeq = this.integrity.isLoaded ? through : this.#appliedSeq;
+    await this.applied();
+  }
+
   readonly #applyFromMemory = (): void => {
     while (this.#appliedSeq < this.#committedSeq) {
       const entry = this.cache.at(this.#appliedSeq + 1);
@@ -335,7 +354,10 @@ export class Replica {
     try {
       outcomes = entry.kind === 'batch' ? this.broker.apply(entry.body, entry.seq) : [];
     } catch (failure) {
-      return this.#stopApplying(failure);
+      if (!(failure instanceof OperationError)) return this.#stopApplying(failure);
+      this.#events.applyFailed(entry, failure);
+      this.#committedSeq = this.#appliedSeq;
+      return;
     }
     this.#appliedSeq = entry.seq;
     this.cache.applied(entry.seq);
@@ -347,7 +369,6 @@ export class Replica {
   #stopApplying(failure: unknown): void {
     const damage = this.integrity.reportError(failure);
     if (damage === null) throw failure;
-    this.broker.damage.isApplying = false;
     this.integrity.giveUpStore(damage);
     this.#committedSeq = this.#appliedSeq;
     this.#events.diverged?.();
@@ -391,14 +412,14 @@ export class Replica {
   }
 
   /** Replaces the current store with the installed one. `keep`: the reason to set the previous store aside, or null. */
-  adopt(next: Store, keep: string | null): Promise<void> {
+  adopt(next: Store, keep: string | null, source = 'a full synchronisation'): Promise<void> {
     // Formats that are raised meanwhile must be recorded in the new store, so they wait.
-    const adopted = this.#identifying.then(() => this.#replaceStore(next, keep));
+    const adopted = this.#identifying.then(() => this.#replaceStore(next, keep, source));
     this.#identifying = adopted.catch(() => undefined);
     return adopted;
   }
 
-  async #replaceStore(next: Store, keep: string | null): Promise<void> {
+  async #replaceStore(next: Store, keep: string | null, source: string): Promise<void> {
     const previous = this.#store;
     // The formats may have been raised during the installation.
     if (!covers(next.uses, previous.uses)) await next.saveUses(previous.uses);
@@ -419,7 +440,7 @@ export class Replica {
     this.#lastSeq = this.#durable.seq;
     this.#log.write({
       level: 'info',
-      text: `The store was replaced by ${this.#lastSeq === 0 ? 'an empty one' : 'a full synchronisation'} (${own.storeId})`,
+      text: `The store was replaced by ${this.#lastSeq === 0 ? 'an empty one' : source} (${own.storeId})`,
     });
   }
 

@@ -26,7 +26,7 @@ import {
 import { assert, type Cancel } from '../../base/index.ts';
 import type { OpOutcome } from '../../core/broker/index.ts';
 import type { Entry } from '../../core/replication/index.ts';
-import type { DiskSpace } from '../../ports/index.ts';
+import type { DiskSpace, Store } from '../../ports/index.ts';
 import type { Pipeline } from '../proposals.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
 import type { ClaimWriter, ClaimSettings } from './claim-writer.ts';
@@ -35,6 +35,7 @@ import { FormatsInUse, type InitialFormats } from './formats-in-use.ts';
 import { Replica, type ReplicaDeps } from './replica.ts';
 import { LowDiskPolicy, type LowDiskHooks } from './low-disk-policy.ts';
 import { Follower } from './follower.ts';
+import { Halt } from './halt.ts';
 import { journalEndOf, appendJournalEnd } from './journal-end.ts';
 import { Leader, type LeaderDeps } from './leader.ts';
 import { PartialCopy } from './partial-copy.ts';
@@ -83,6 +84,7 @@ export class Replication {
   readonly formats: FormatsInUse;
   readonly attempts: CopyAttempts;
   readonly writes: WriteMonitor;
+  readonly halt: Halt;
   readonly #checkpointer: Checkpointer;
   readonly #lowDisk: LowDiskPolicy | null;
   readonly #leaderDeps: LeaderDeps;
@@ -98,13 +100,19 @@ export class Replication {
   #nextSession: ReplicationSession | null = null;
 
   private constructor(deps: ReplicationDeps, replica: Replica) {
-    const { clock, times, hooks } = deps;
+    const { clock, log, times, hooks } = deps;
     this.#deps = deps;
     this.replica = replica;
     this.#checkpointer = new Checkpointer(replica, clock, times.checkpoint, () => this.#emitApplied());
     const otherWrites = () =>
       Promise.all([this.#leaving, this.#checkpointer.settled(), replica.identitySaved()]);
-    this.writes = new WriteMonitor({ clock, times, emit: hooks.emit, otherWrites });
+    this.writes = new WriteMonitor({ clock, log, times, emit: hooks.emit, otherWrites });
+    this.halt = new Halt({
+      replica,
+      log,
+      withoutRole: (why, work) => this.writes.withoutRole(why, work),
+      resumed: () => this.#checkpointer.resume(),
+    });
     this.formats = new FormatsInUse({
       table: deps.formats,
       replica,
@@ -133,7 +141,7 @@ export class Replication {
       propose: (op, done, client) => this.#claim?.gate.propose('propose', op, done, client),
       proposeTogether: (ops, done) => this.#claim?.gate.proposeTogether(ops, done),
       proposeExclusive: (...terms) => this.#claim?.gate.proposeExclusive(...terms),
-      proposeBatched: (op, done) => this.#claim?.gate.propose('proposeBatched', op, done),
+      proposeBatched: (op, done, client) => this.#claim?.gate.propose('proposeBatched', op, done, client),
       proposeConnect: (op, done) => this.#claim?.gate.propose('proposeConnect', op, done),
       proposeLater: (op, done) => this.#claim?.gate.propose('proposeLater', op, done),
       flushPending: () => this.#claim?.batches.flushPending(),
@@ -184,6 +192,10 @@ export class Replication {
           deps.appended?.(ms);
         },
         diverged: () => late.replication?.diverged(),
+        applyFailed: (entry, error) => {
+          const proposer = late.replication?.leader?.writer.proposerOf(entry, error.position);
+          late.replication?.halt.applyFailed(entry, error, proposer?.clientId ?? null);
+        },
         diskFailed: (why) => hooks.emit({ type: 'diskFailed', why }),
       },
     });
@@ -347,16 +359,19 @@ export class Replication {
           needsRepair: () =>
             needsRepair(replica.integrity, this.attempts.mayRepair, hooks.peerLacks?.() ?? []),
           waitForCapacity: () => this.#followerCapacity(),
-          adopt: async (next, keep) => {
-            await this.#checkpointer.pause();
-            await replica.adopt(next, keep);
-            this.#checkpointer.resume();
-          },
+          adopt: (next, keep) => this.replaceStore(next, keep),
         },
         session,
         record,
       );
     });
+  }
+
+  /** See `Replica.adopt`. */
+  async replaceStore(next: Store, keep: string | null, source?: string): Promise<void> {
+    await this.#checkpointer.pause();
+    await this.replica.adopt(next, keep, source);
+    this.#checkpointer.resume();
   }
 
   /** Returns null if the follower may append now. */

@@ -9,7 +9,6 @@ import {
   endOf,
   epochAt,
   mayBeLoss,
-  readEntries,
   sharedEpochs,
   tailNoteLine,
   parseTailNote,
@@ -18,9 +17,7 @@ import {
 } from '../../core/replication/index.ts';
 import type { JournalOrigin } from '../../ports/index.ts';
 import type { Replica } from './replica.ts';
-
-/** Bytes scanned in one turn. */
-const READ_BYTES = 256 * 1024;
+import { entriesAfter } from './store-copy.ts';
 
 type Deps = Readonly<{ replica: Replica; log: Log; peerBadTail?: number | undefined }>;
 
@@ -123,7 +120,8 @@ async function analyse(
       : after >= peerBadTail
         ? 'The other server has cut a bad end off its journal'
         : null;
-  let committed: number = replica.committedSeq;
+  const { failedEntry } = replica.integrity.record;
+  let committed = Math.max(replica.committedSeq, failedEntry?.committed.seq ?? 0);
   // Only the process that wrote an entry can know that it did not commit it. A claim's entry has no client.
   const isCommitKnown = journal.epochs.every(
     (start, n) =>
@@ -131,17 +129,19 @@ async function analyse(
       endOf(journal.epochs, n, journal.last.seq) <= Math.max(after, start.firstSeq),
   );
   const times = { first: Infinity, last: -Infinity };
-  for await (const entry of entriesAfter(replica, seq(Math.max(after, replica.appliedSeq)))) {
-    committed = Math.max(committed, entry.committed);
-    for (const at of timesIn(entry)) {
-      times.first = Math.min(times.first, at);
-      times.last = Math.max(times.last, at);
+  for await (const entries of entriesAfter(replica, seq(Math.max(after, replica.appliedSeq))))
+    for (const entry of entries) {
+      committed = Math.max(committed, entry.committed);
+      for (const at of timesIn(entry)) {
+        times.first = Math.min(times.first, at);
+        times.last = Math.max(times.last, at);
+      }
     }
-  }
   const unproved = cause === null ? 'unrecorded' : 'possible';
   return {
     evidence: committed > after ? 'acknowledged' : isCommitKnown ? 'never' : unproved,
     ...{ after, committed, cause },
+    failed: (failedEntry?.seq ?? 0) > after ? failedEntry : undefined,
     last: journal.last.seq,
     times: times.last < times.first || after < replica.appliedSeq ? null : times,
   };
@@ -163,17 +163,6 @@ function lossText({ after, committed, last, cause, times }: Tail): string {
   const why =
     cause ?? 'The other server has lost data, for example because its machine was reverted to a snapshot';
   return `${parts.join(' and ')}${when}. ${why}. Run lockstep salvage list on this machine (see docs/EMERGENCY.md)`;
-}
-
-async function* entriesAfter({ store: { journal }, integrity }: Replica, common: Seq): AsyncGenerator<Entry> {
-  for (let from = seq(common + 1); from <= journal.last.seq;) {
-    const bytes = await journal.read(from, READ_BYTES).catch(integrity.nullIfDamaged);
-    const entries = bytes === null ? null : readEntries(bytes);
-    const last = entries?.at(-1);
-    if (entries === null || last === undefined) return;
-    yield* entries;
-    from = seq(last.seq + 1);
-  }
 }
 
 function timesIn({ kind, body }: Entry): readonly number[] {

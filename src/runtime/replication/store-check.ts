@@ -161,11 +161,15 @@ async function* stepsOf({ store, broker, integrity }: Replica): AsyncGenerator<C
   }
   if (!isWhole || !integrity.isUsable) return;
   let bytes = 0;
+  const { damage } = broker;
   for (const found of broker.damagedQueues.check()) {
     if (typeof found !== 'number') yield { bytes: 0, damage: [found] };
     else if ((bytes += Math.max(found, COUNT_BYTES.min)) >= COUNT_BYTES.step) {
       yield { bytes, damage: [] };
       bytes = 0;
     }
+    // Half of an entry would look like damage.
+    if (broker.damage !== damage || integrity.record.failedEntry !== undefined)
+      throw new Error('an entry has failed');
   }
 }

@@ -2,13 +2,15 @@
  * Takes a consistent copy of a store while its server is running: the state at one entry, and the position of that
  * entry in the journal. A full synchronisation consists of the same data. Source: PROTOCOL.md §5.
  */
-import type { Clock } from '../../base/index.ts';
-import { seq, type PairId, type Seq, type StoreFormats } from '../../core/pair/index.ts';
-import { epochAt, epochsThrough } from '../../core/replication/index.ts';
-import type { Bytes, Journal, JournalOrigin } from '../../ports/index.ts';
+import { required, type Clock } from '../../base/index.ts';
+import { noStamp, seq, type PairId, type Seq, type StoreFormats } from '../../core/pair/index.ts';
+import { epochAt, epochsThrough, readEntries, type Entry } from '../../core/replication/index.ts';
+import type { Bytes, Journal, JournalOrigin, Store } from '../../ports/index.ts';
 import type { Replica } from './replica.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
+/** Bytes of the journal that are read in one turn. */
+const READ_BYTES = 256 * 1024;
 /**
  * The passive learns of commits slightly later. The copy waits for that, so that it includes everything stored so
  * far.
@@ -72,12 +74,53 @@ export async function copyOf(
   }
 }
 
+/** Installs a new store beside the replica's, with the same checkpoint and its journal before entry `end` (rule Cut). */
+export async function copyBefore(replica: Replica, end: Seq): Promise<Store> {
+  const { identity, journal, state } = replica.store;
+  const snapshot = state.snapshot(CHUNK_BYTES);
+  let next: Store | null = null;
+  try {
+    const at = snapshot.appliedSeq;
+    next = await replica.beginInstall(await originAt(journal, at), required(identity.pairId, 'the pair'));
+    for (let chunk = snapshot.next(); chunk !== null; chunk = snapshot.next())
+      await next.state.install(chunk);
+    await next.state.finishInstall(at);
+    for await (const entries of entriesAfter(replica, at)) {
+      const kept = entries.filter((entry) => entry.seq < end);
+      if (kept.length > 0) await next.journal.append(Buffer.concat(kept.map(({ bytes }) => bytes)));
+      if (kept.length < entries.length) return next;
+    }
+    throw new Error(`its journal can't be read up to entry ${end}`);
+  } catch (failure) {
+    replica.integrity.reportError(failure);
+    if (next !== null) await replica.abandonInstall(next);
+    throw failure;
+  } finally {
+    snapshot.close();
+  }
+}
+
+/** Reads the journal in parts. Ends early at a damaged entry. */
+export async function* entriesAfter(
+  { store: { journal }, integrity }: Replica,
+  after: Seq,
+): AsyncGenerator<readonly Entry[]> {
+  for (let from = seq(after + 1); from <= journal.last.seq;) {
+    const bytes = await journal.read(from, READ_BYTES).catch(integrity.nullIfDamaged);
+    const entries = bytes === null ? null : readEntries(bytes);
+    const last = entries?.at(-1);
+    if (entries === null || last === undefined) return;
+    yield entries;
+    from = seq(last.seq + 1);
+  }
+}
+
 /** Returns the start of the journal for a store that is created from the state at entry `at`. */
 export async function originAt(journal: Journal, at: Seq): Promise<JournalOrigin> {
   const chain = await journal.chainAt(at);
   if (chain === null)
     throw new Error(`the journal does not hold entry ${at}, at which the snapshot was taken`);
   const epochs = epochsThrough(journal.epochs, at);
-  const last = epochs.length === 0 ? journal.last : { epoch: epochAt(epochs, at), seq: seq(at) };
+  const last = epochs.length === 0 ? noStamp : { epoch: epochAt(epochs, at), seq: seq(at) };
   return { last, chain, epochs };
 }

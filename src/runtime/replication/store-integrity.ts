@@ -4,7 +4,7 @@
  */
 import { DamageError, damageIn, errorCode, errorText, type Damage } from '../../base/index.ts';
 import { EMPTY_STATE, type Broker } from '../../core/broker/index.ts';
-import { UNCHECKED, type IntegrityRecord, type Store } from '../../ports/index.ts';
+import { UNCHECKED, type FailedEntry, type IntegrityRecord, type Store } from '../../ports/index.ts';
 
 /** Further damage is found again when this is resolved. */
 const DAMAGE_MAX = 200;
@@ -60,8 +60,13 @@ export class StoreIntegrity {
     return this.#record;
   }
 
-  /** False if nothing may be applied or checkpointed any more. The store then counts as incomplete. */
+  /** False if no new entry may be applied, and nothing checkpointed. The store then counts as incomplete. */
   get isUsable(): boolean {
+    return this.isLoaded && this.#record.failedEntry === undefined;
+  }
+
+  /** False if damage has left no state to apply entries to. */
+  get isLoaded(): boolean {
     return this.#condition !== 'unusable';
   }
 
@@ -71,7 +76,7 @@ export class StoreIntegrity {
 
   /** True if only the other store can repair this one. */
   get isDamaged(): boolean {
-    const isComplete = this.isUsable && this.#store?.identity.isComplete !== false;
+    const isComplete = this.isLoaded && this.#store?.identity.isComplete !== false;
     return (
       this.#record.damage.some(({ isOutsideState }) => !isOutsideState || !isComplete) ||
       this.#broker.damage.accuracy === 'estimated'
@@ -134,6 +139,12 @@ export class StoreIntegrity {
   giveUpStore(damage: Damage): void {
     this.#condition = 'unusable';
     this.report(damage);
+    this.onFound?.();
+  }
+
+  /** Records the entry that can't be applied, or that a replay has passed. */
+  setFailedEntry(failedEntry: FailedEntry | undefined): void {
+    this.change({ failedEntry });
     this.onFound?.();
   }
 

@@ -2,12 +2,13 @@
  * Times the writes to this server's store: the appends to the journal, and a test write that needs no traffic. It
  * reports a disk that stalls, and when it has recovered. Source: PROTOCOL.md §2 Stall, Crawl.
  */
-import type { Clock } from '../../base/index.ts';
+import type { Clock, Log } from '../../base/index.ts';
 import type { PairFact, PairOptions } from '../../core/pair/index.ts';
 import { DiskTimeout } from './disk-timeout.ts';
 
 export type WriteMonitorDeps = Readonly<{
   clock: Clock;
+  log: Log;
   times: Pick<PairOptions, 'diskTimeout' | 'ackTimeout'>;
   emit: (fact: PairFact) => void;
   /** Resolves when the writes that are not timed here have returned, such as a checkpoint. */
@@ -44,7 +45,9 @@ export class WriteMonitor {
   #samples = Array.from({ length: SAMPLES }, () => ({ ms: 0, hasAppends: false }));
   #blocksFrom = -Infinity;
   #lateUntil = -Infinity;
-  #state: 'responding' | 'stalled' | 'stopped' = 'responding';
+  /** The number of reasons for which this server takes no role. */
+  #stalls = 0;
+  #isStopped = false;
 
   constructor(deps: WriteMonitorDeps) {
     this.#deps = deps;
@@ -63,7 +66,7 @@ export class WriteMonitor {
     const write = this.#writes[kind];
     write.since = clock.now();
     write.idleSince = clock.idleMs?.() ?? write.since;
-    if (this.#state !== 'stopped') write.timeout.start();
+    if (!this.#isStopped) write.timeout.start();
     return write.since >= this.#blocksFrom;
   }
 
@@ -136,22 +139,37 @@ export class WriteMonitor {
 
   /** Makes this server give up its role until its writes have returned. */
   async stall(why: string): Promise<void> {
-    if (!this.#change('responding', 'stalled', { type: 'diskStalled', why })) return;
-    await this.#deps.otherWrites();
-    await this.returned();
-    this.#change('stalled', 'responding', { type: 'diskRecovered' });
+    if (this.#stalls > 0 || this.#isStopped) return;
+    const { log } = this.#deps;
+    const ended = this.withoutRole(why, async () => {
+      if (!this.#isStopped)
+        log.write({ level: 'info', text: 'The disk of the store has answered, so this server rejoins' });
+    });
+    log.write({
+      level: 'warn',
+      code: 'LS_PAIR_DISK_STALLED',
+      text: `This server takes no role until its writes have returned: ${why}. Check the disk of its store and the storage behind it`,
+    });
+    await ended;
   }
 
-  #change(from: 'responding' | 'stalled', to: 'responding' | 'stalled', fact: PairFact): boolean {
-    if (this.#state !== from) return false;
-    this.#state = to;
-    this.#deps.emit(fact);
-    return true;
+  /** Makes this server give up its role, and do `work` once its writes have returned. It takes no role until that is done. */
+  async withoutRole<T>(why: string, work: () => Promise<T>): Promise<T> {
+    const { emit, otherWrites } = this.#deps;
+    if ((this.#stalls += 1) === 1 && !this.#isStopped) emit({ type: 'diskStalled', why });
+    try {
+      // The fact may have to wait for the step in progress, and ends a session that has writes of its own.
+      await Promise.resolve().then(otherWrites);
+      await this.returned();
+      return await work();
+    } finally {
+      if ((this.#stalls -= 1) === 0 && !this.#isStopped) emit({ type: 'diskRecovered' });
+    }
   }
 
   /** Reports nothing more. */
   stop(): void {
-    this.#state = 'stopped';
+    this.#isStopped = true;
     for (const { timeout } of Object.values(this.#writes)) timeout.stop();
   }
 }

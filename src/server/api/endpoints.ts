@@ -23,7 +23,7 @@ import { directoryTestEndpoint } from './directory-test.ts';
 import { doctorEndpoint } from './doctor.ts';
 import { drillEndpoint } from './drill.ts';
 import { eventsEndpoint } from './events.ts';
-import { forceActiveEndpoint } from './force-active.ts';
+import { forceActiveEndpoint, storeCutEndpoint, storeCutPlanEndpoint } from './force-active.ts';
 import {
   forwardCommandEndpoint,
   forwardsEndpoint,
@@ -134,6 +134,8 @@ export const endpoints = {
   'POST /store-check': storeCheckEndpoint,
   'POST /store-give-up': storeGiveUpEndpoint,
   'POST /store-confirm-loss': storeConfirmLossEndpoint,
+  'GET /store-cut': storeCutPlanEndpoint,
+  'POST /store-cut': storeCutEndpoint,
   'POST /store-remove-outdated': storeRemoveOutdatedEndpoint,
   'POST /store-upgrade': storeUpgradeEndpoint,
   'POST /salvage': salvageEndpoint,

@@ -92,6 +92,10 @@ export const statusEndpoint = endpoint({
       .boolean()
       .optional()
       .describe('An operator has cleared this server, and it has joined no pair since.'),
+    failedEntry: z
+      .number()
+      .optional()
+      .describe('The journal entry that a bug keeps this server from applying.'),
     stamp,
     floor: stamp.nullable(),
     lag: z.object({ entries: z.number(), bytes: z.number() }).nullable(),

@@ -14,7 +14,7 @@ import {
 } from '../../admin/index.ts';
 import { grantsText, LIMITS, type Clock, type Log } from '../../base/index.ts';
 import { credentialIssue, foldName, type ScryptCost, type User } from '../../core/access/index.ts';
-import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import { OPERATORS_NOTE, type ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { PasswordVerifier } from '../../runtime/access/index.ts';
 import { accessApiErrors } from '../errors.ts';
 import type { DirectoryOperators } from './directory-operators.ts';
@@ -22,7 +22,6 @@ import { LoginRateLimiter } from './login-rate-limiter.ts';
 import type { TrustedAddressStore } from './trusted-addresses.ts';
 import type { MetadataUpdates } from '../metadata-updates.ts';
 
-const METADATA_KEY = 'operators';
 const FINGERPRINT_LENGTH = 16;
 
 /** An operator in the metadata. */
@@ -90,7 +89,7 @@ export class OperatorAccounts implements OperatorAuthenticator {
 
   /** Must be called on the active server. */
   change(change: OperatorChange): Promise<ApiRefusal | Done> {
-    return this.#deps.changes.serialised(METADATA_KEY, () => this.#change(change));
+    return this.#deps.changes.serialised(OPERATORS_NOTE, () => this.#change(change));
   }
 
   byToken(token: string): Principal | null {
@@ -163,14 +162,14 @@ export class OperatorAccounts implements OperatorAuthenticator {
     if (issue !== null) return refused('LS_ACCESS_CHANGE', accessApiErrors.LS_ACCESS_CHANGE(issue));
     const next = change.type === 'remove' ? others : { ...others, [name]: toStored(change) };
     // An empty text would remove the key.
-    const refusal = await this.#deps.changes.write(METADATA_KEY, JSON.stringify(next));
+    const refusal = await this.#deps.changes.write(OPERATORS_NOTE, JSON.stringify(next));
     // Forgets a removed operator now, because a new one with the same name could be added before the next read.
     this.#read();
     return refusal ?? { kind: 'done' };
   }
 
   #read(): ParsedOperators {
-    const text = this.#deps.metadata.read(METADATA_KEY) ?? '{}';
+    const text = this.#deps.metadata.read(OPERATORS_NOTE) ?? '{}';
     if (text === this.#cache.text) return this.#cache;
     // `#change` has written this, in this release or a newer one.
     const operators = JSON.parse(text) as Operators;

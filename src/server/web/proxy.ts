@@ -26,6 +26,7 @@ const BLOCKED_ROUTES = [
   'POST /backup',
   'POST /salvage',
   'POST /salvage-decision',
+  'POST /store-cut',
   'POST /store-give-up',
   'POST /store-remove-outdated',
   'POST /drill',

@@ -3,9 +3,9 @@
  * Source: PROTOCOL.md §2 Repair, Halt, Cut.
  */
 import { describe, expect, test } from 'vitest';
-import { SERVERS } from '../../../src/base/index.ts';
+import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import { pairVerdict } from '../../../src/core/verdict/index.ts';
-import { AmqpPair } from '../../support/memory/amqp-pair.ts';
+import { AmqpPair, textMessage } from '../../support/memory/amqp-pair.ts';
 import { LONG_MS } from '../../support/memory/test-pair.ts';
 
 /** Longer than the time between two checkpoints. */
@@ -80,5 +80,167 @@ describe('a bug in a checkpoint', () => {
     for (const name of SERVERS) pair.machines[name].start();
     await isProtectedAgain(pair);
     expect(await bodiesIn(pair)).toEqual(['a', 'b']);
+  });
+});
+
+describe('an operation that throws', () => {
+  const isPoison = (payload: string): boolean => payload.includes('poison');
+  const statusOf = (pair: AmqpPair, name: ServerName) => pair.machines[name].server.pair.status();
+  const cutOf = (pair: AmqpPair, name: ServerName) => pair.machines[name].server.repair.cut;
+
+  async function finished<T>(pair: AmqpPair, work: Promise<T>): Promise<T> {
+    await pair.run(REST_MS);
+    return work;
+  }
+
+  /** Sends a message on which these servers fail, and waits until the pair has done what it can. */
+  async function poisoned(names: readonly ServerName[]): Promise<AmqpPair> {
+    const pair = await AmqpPair.start();
+    await pair.fill('orders', 'a');
+    for (const name of names) pair.machines[name].throwsAt = isPoison;
+    const client = await pair.connect({ containerId: 'shop' });
+    client.send(await client.sender('orders'), textMessage('poison'));
+    await pair.run(3 * REST_MS);
+    return pair;
+  }
+
+  function restart(machine: AmqpPair['primary'], throwsAt = machine.throwsAt): void {
+    machine.crash();
+    machine.throwsAt = throwsAt;
+    machine.start();
+  }
+
+  async function cut(pair: AmqpPair, name: ServerName, isPeerOff = false): Promise<string | null> {
+    const request = { entry: statusOf(pair, name).failedEntry, isPeerOff };
+    const whyNot = await finished(pair, cutOf(pair, name).run(request));
+    if (whyNot === null)
+      pair.machines[name].server.pair.emit({ type: 'forceAsked', request: { by: 'a', why: 'b', at: 'c' } });
+    return whyNot;
+  }
+
+  test.each(SERVERS)('on the %s leads to a copy of the other store', async (name) => {
+    const pair = await poisoned([name]);
+    await isProtectedAgain(pair);
+    expect(pair.codes).toContain(`${name}: LS_STORE_BUG`);
+    expect(pair.machines[name].disk.setAside).toEqual([]);
+    expect(await bodiesIn(pair)).toEqual(['a', 'poison']);
+    expectNoDiskIsBlamed(pair);
+  });
+
+  test('only once is applied by the replay, without a copy', async () => {
+    const pair = await AmqpPair.start();
+    const stores = SERVERS.map((name) => pair.machines[name].disk.current);
+    for (const name of SERVERS) {
+      let count = 0;
+      pair.machines[name].throwsAt = (payload) => isPoison(payload) && (count += 1) === 1;
+    }
+    const client = await pair.connect();
+    const link = await client.sender('orders');
+    for (const text of ['a', 'poison']) client.send(link, textMessage(text));
+    await isProtectedAgain(pair);
+    expect(SERVERS.map((name) => pair.machines[name].disk.current)).toEqual(stores);
+    expect(await bodiesIn(pair)).toEqual(['a', 'poison']);
+  });
+
+  test('on both leaves them WAITING, also after a restart, until they have another release', async () => {
+    const pair = await poisoned(SERVERS);
+    const { epoch } = pair.share.reading().record;
+    for (let start = 0; start < 2; start += 1) {
+      expect(verdictOf(pair)).toMatchObject({
+        word: 'DOWN',
+        why: expect.stringMatching(
+          /^primary: release \S+ can't apply entry \d+ \(operation submit, client "shop", queue "orders"\), because of a bug \(a planted bug\)\. secondary: release [^:]*$/,
+        ),
+        todo: 'Try another release: see "A bug stops both servers" in docs/EMERGENCY.md.',
+      });
+      expect([pair.states, pair.share.reading().record.epoch]).toEqual(['WAITING/WAITING', epoch]);
+      expect(pair.primary.server.broker.queues.get('orders').queue.length).toBe(1);
+      for (const name of SERVERS) restart(pair.machines[name]);
+      await pair.run(3 * REST_MS);
+    }
+    expectNoDiskIsBlamed(pair);
+    for (const name of SERVERS) restart(pair.machines[name], null);
+    await isProtectedAgain(pair);
+    expect(await bodiesIn(pair)).toEqual(['a', 'poison']);
+  });
+
+  test('is named with its MQTT client, which the entry does not contain', async () => {
+    const pair = await AmqpPair.start();
+    for (const name of SERVERS) pair.machines[name].throwsAt = isPoison;
+    (await pair.client('press\n7').connect()).publish('poison');
+    await pair.run(3 * REST_MS);
+    expect(verdictOf(pair).why).toContain('(operation publish, client "press\\n7", topic "topic")');
+  });
+
+  test('is cut on the server that the record names, and both stores are set aside', async () => {
+    const pair = await poisoned(SERVERS);
+    expect(await cut(pair, 'primary')).toMatch(/the secondary has the newer store/);
+    expect(await cut(pair, 'secondary')).toBe(null);
+    await isProtectedAgain(pair);
+    for (const { disk } of [pair.primary, pair.secondary])
+      expect(disk.setAside).toMatchObject([
+        { why: expect.stringMatching(/^evidence=acknowledged .*\nfailed=\d+\/\d+$/m) },
+      ]);
+    expect(await bodiesIn(pair)).toEqual(['a']);
+  });
+
+  test('is cut without the other server only if that is off', async () => {
+    const pair = await poisoned(SERVERS);
+    pair.primary.crash();
+    await pair.run(REST_MS);
+    expect(await cut(pair, 'secondary')).toMatch(/the primary is not connected/);
+    expect(await cut(pair, 'secondary', true)).toBe(null);
+    await pair.waitForStates('-/STANDALONE');
+    pair.primary.start();
+    await isProtectedAgain(pair);
+    expect(await bodiesIn(pair)).toEqual(['a']);
+  });
+
+  test('is not cut if the other server gets another release during the copy', async () => {
+    const pair = await poisoned(SERVERS);
+    const { disk } = pair.secondary;
+    const store = disk.current;
+    disk.slow(2_000);
+    const running = cutOf(pair, 'secondary').run({
+      entry: statusOf(pair, 'secondary').failedEntry,
+      isPeerOff: false,
+    });
+    await pair.until(() => disk.stores.size === 2, LONG_MS);
+    restart(pair.primary, null);
+    await pair.run(LONG_MS);
+    expect(await running).toMatch(/the primary has entry \d+, and has not failed at it/);
+    expect([...disk.stores.keys()]).toEqual([store]);
+  });
+
+  test('is cut with a list of what later entries have acknowledged', async () => {
+    const pair = await AmqpPair.start();
+    await pair.fill('orders', 'a', 'b');
+    const { metadata, replication } = pair.server;
+    metadata.write(
+      'operators',
+      JSON.stringify({ ann: { role: 'run' }, bob: { role: 'run' } }),
+      null,
+      () => undefined,
+    );
+    await pair.run(REST_MS);
+    for (const name of SERVERS)
+      pair.machines[name].server.replication.replica.store.state.checkpoint = () =>
+        new Promise(() => undefined);
+    await pair.fill('orders', 'poison', 'c');
+    const consumer = await pair.connect();
+    consumer.onMessage = ({ id }) => consumer.bodies.length <= 2 && consumer.dispose(id);
+    await consumer.consume('orders');
+    replication.pipeline.propose({ type: 'access', change: { type: 'removeUser', name: 'eve' } }, null);
+    replication.pipeline.propose({ type: 'endQueue', name: 'old' }, null);
+    metadata.write('operators', JSON.stringify({ ann: { role: 'run' } }), null, () => undefined);
+    await pair.run(REST_MS);
+    // The next release has the bug.
+    for (const name of SERVERS) pair.machines[name].crash();
+    for (const name of SERVERS) restart(pair.machines[name], isPoison);
+    await pair.run(3 * REST_MS);
+    const plans = await finished(pair, Promise.all(SERVERS.map((name) => cutOf(pair, name).plan())));
+    expect(plans.find((plan) => typeof plan !== 'string').undone.join('\n')).toMatch(
+      /^Messages.*\n +2 {2}queue "orders"\nAck.*\n +2 {2}queue "orders"\nChanges of rights.*\n {2}remove user "eve"\n {2}remove operator "bob"\nChanges of queues.*\n {2}delete queue "old"/,
+    );
   });
 });

@@ -14,6 +14,7 @@ test.each([
   const times = { diskTimeout: 5_000, ackTimeout: 3_000 };
   const writes = new WriteMonitor({
     clock,
+    log: { write: () => undefined },
     times,
     emit: () => undefined,
     otherWrites: async () => undefined,

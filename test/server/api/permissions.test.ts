@@ -30,7 +30,7 @@ const TABLE: Row[] = [
     /clients /client-waits /queues /access /services /forwards /triggers
     /repositories /store /salvage /operators /profile /certificate`,
   ),
-  ...each('GET', 'decide', '/topics'),
+  ...each('GET', 'decide', '/topics /store-cut'),
   ...each('POST', 'member run decide', '/registry'),
   ...each(
     'POST',
@@ -43,7 +43,7 @@ const TABLE: Row[] = [
     'decide',
     `/directory-test /stop /force-active /replace /ca-key /access /clients
     /retained /retained-deletion /watches /publish /services /forward-queue /repositories
-    /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /salvage /salvage-decision /backup
+    /store-cut /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /salvage /salvage-decision /backup
     /operators /profile /apply /profile-part /web-link /web-session /subscriptions`,
   ),
   ...['POST /browse', 'POST /payload'].flatMap((route): Row[] => [

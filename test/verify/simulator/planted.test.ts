@@ -35,6 +35,7 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   moveInTwoSteps: 'a message is in exactly one queue until it is acknowledged or deleted',
   pauseForgotten: 'a paused queue delivers nothing',
   givesUpTooSoon: 'no message is given up while one store is whole',
+  skipsFailedEntry: 'both stores are equal in the end',
   lateDiskFails: 'when a fault has passed, the pair is protected again without an operator',
   startsOnlyOnce: 'when a fault has passed, the pair is protected again without an operator',
   resumesForEver: 'the active server makes progress during a lasting fault',
@@ -55,6 +56,7 @@ const SHORT: readonly PlantName[] = [
     'lateDiskFails',
     'startsOnlyOnce',
     'givesUpTooSoon',
+    'skipsFailedEntry',
   ],
 ];
 

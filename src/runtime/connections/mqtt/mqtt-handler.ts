@@ -91,6 +91,10 @@ export class MqttHandler implements ProtocolHandler {
     this.#blockedPublishes = new BlockedPublishes(context.blockedPublishes, options);
   }
 
+  get clientId(): string | null {
+    return this.#opening?.clientId ?? null;
+  }
+
   get mustWait(): boolean {
     return (
       this.#protocol.mustWait ||
@@ -312,7 +316,7 @@ export class MqttHandler implements ProtocolHandler {
       this.#sendSys(sys);
       if (shouldContinue) this.#connection.read();
     };
-    if (op.type === 'publish' && this.#isInfrequent()) this.#context.proposeBatched(op, done);
+    if (op.type === 'publish' && this.#isInfrequent()) this.#context.proposeBatched(op, done, this);
     else this.#context.propose(op, done, this);
   }
 

@@ -7,7 +7,7 @@ import { requiredSet, serves, type StoreId } from '../../../core/pair/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import type { Checker, CheckerView } from './checker.ts';
 
-export function oneAcknowledges({ pair }: CheckerView): Checker {
+export function oneAcknowledges({ pair }: Pick<CheckerView, 'pair'>): Checker {
   return {
     guarantee: 'at most one server can acknowledge alone',
     onTransition: () => {

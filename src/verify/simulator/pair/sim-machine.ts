@@ -3,6 +3,7 @@
  * is running. The methods are the faults that can happen to it.
  */
 import { JMS_PROTOCOLS, type Clock, type Log, type ServerName } from '../../../base/index.ts';
+import type { Broker } from '../../../core/broker/index.ts';
 import { stepPair, hasFeature, type Formats, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
 import { ForwardsPlugin } from '../../../features/forwards/runtime/index.ts';
@@ -88,6 +89,8 @@ export class SimMachine {
   exitCode: number | null = null;
   /** What a start needs and the machine does not have yet, such as its address; null if nothing. */
   missing: string | null = null;
+  /** A bug of the installed release: it throws while a message with such a payload is being applied. */
+  throwsAt: ((payload: string) => boolean) | null = null;
   #process: LocalClock | null = null;
   #server: ServerCore | null = null;
   /** A repeated request returns the same stop. */
@@ -256,9 +259,27 @@ export class SimMachine {
     return opened.then((server) => {
       late.server = server;
       plant.opened?.(server);
+      this.#plantThrow(server.broker);
       if (this.#process === process) this.#server = server;
       return server.pair.start();
     });
+  }
+
+  /** The operation throws when it has already changed a part of the state. */
+  #plantThrow(broker: Broker): void {
+    const apply = broker.apply.bind(broker);
+    broker.apply = (body, at) => {
+      const { throwsAt } = this;
+      if (throwsAt === null) return apply(body, at);
+      broker.observe(({ payload }) => {
+        if (throwsAt(Buffer.from(payload).toString())) throw new TypeError('a planted bug');
+      });
+      try {
+        return apply(body, at);
+      } finally {
+        broker.observe(null);
+      }
+    };
   }
 
   /** Gives the running process other forwards. `change` gets those of the profile, with which the next one starts. */

@@ -27,4 +27,21 @@ export const RECOVERY_BUGS = {
     }),
     hasRot: true,
   },
+  skipsFailedEntry: {
+    description: 'a standby skips an entry that it fails to apply (Halt)',
+    plant: (): Plant => ({
+      opened: ({ broker, pair }) => {
+        const apply = broker.apply.bind(broker);
+        broker.apply = (body, at) => {
+          try {
+            return apply(body, at);
+          } catch (error) {
+            if (pair.state !== 'PASSIVE') throw error;
+            return [];
+          }
+        };
+      },
+    }),
+    hasHalt: true,
+  },
 } as const;

@@ -54,6 +54,8 @@ export type PlantedBug = Readonly<{
   lasting?: LastingChoice;
   /** True if the bug needs stored bytes that change. */
   hasRot?: boolean;
+  /** True if the bug needs an operation that throws. */
+  hasHalt?: boolean;
 }>;
 
 export const PLANTED = {

@@ -16,7 +16,7 @@ import type { RunMonitor } from './run-monitor.ts';
 const AWAY_MS = 4_000;
 const SETTLED_MS = 8_000;
 
-type RotDeps = Readonly<{
+export type PhaseDeps = Readonly<{
   pair: SimPair;
   clients: RunClients;
   monitor: RunMonitor;
@@ -25,17 +25,12 @@ type RotDeps = Readonly<{
 }>;
 
 /** Returns false if the run must end here, because no store in the record is whole and an operator would have to give up data. */
-export async function runRotPhase({ pair, clients, monitor, recovery, random }: RotDeps): Promise<boolean> {
+export async function runRotPhase({ pair, clients, monitor, recovery, random }: PhaseDeps): Promise<boolean> {
   const machines = SERVERS.map((name) => pair.machines[name]);
-  const isWhole = (): boolean =>
-    pair.active !== null &&
-    pair.witness?.hasForgotten !== true &&
-    machines.every(({ disk, server }) => !disk.hasRot && server?.pair.health.lacks.length === 0);
-  let since = Infinity;
-  await recovery.wait('before the rot', () => {
-    since = isWhole() ? Math.min(since, pair.clock.now()) : Infinity;
-    return pair.clock.now() - since >= SETTLED_MS;
-  });
+  await recovery.wait(
+    'before the rot',
+    lasts(pair, () => isWhole(pair)),
+  );
   for (const consumer of clients.consumers) consumer.stop();
   if (!(await monitor.run(AWAY_MS))) return false;
   const stores = machines.map(({ disk }) => disk.current);
@@ -63,7 +58,7 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
   let calledAt = Infinity;
   await recovery.wait('after the rot', () => {
     calledAt = needsOperator() ? Math.min(calledAt, pair.clock.now()) : Infinity;
-    if (pair.clock.now() - calledAt < SETTLED_MS) return isWhole();
+    if (pair.clock.now() - calledAt < SETTLED_MS) return isWhole(pair);
     const repair = pair.active?.repair;
     if (repair?.damaged === null) return false;
     if (repair?.whyNotGiveUp() !== null || repair.damaged.length > 0) return true;
@@ -71,7 +66,7 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
     void repair.giveUp();
     return false;
   });
-  if (isWhole()) return true;
+  if (isWhole(pair)) return true;
   monitor.trace.addToStory('the pair has called its operator');
   for (const [n, { name, disk }] of machines.entries())
     if (isInBoth && disk.current !== stores[n])
@@ -79,10 +74,26 @@ export async function runRotPhase({ pair, clients, monitor, recovery, random }: 
   return false;
 }
 
+export const isWhole = (pair: SimPair): boolean =>
+  pair.active !== null &&
+  pair.witness?.hasForgotten !== true &&
+  [pair.primary, pair.secondary].every(
+    ({ disk, server }) => !disk.hasRot && server?.pair.health.lacks.length === 0,
+  );
+
+/** Returns a condition that is true once `condition` has been true for a while. */
+export function lasts({ clock }: SimPair, condition: () => boolean): () => boolean {
+  let since = Infinity;
+  return () => {
+    since = condition() ? Math.min(since, clock.now()) : Infinity;
+    return clock.now() - since >= SETTLED_MS;
+  };
+}
+
 /** Kills the server or cuts its power, mostly early, when the damage is being found or repaired. */
-function failLater(
+export function failLater(
   machine: SimMachine,
-  { pair: { clock }, monitor, random }: Pick<RotDeps, 'pair' | 'monitor' | 'random'>,
+  { pair: { clock }, monitor, random }: Pick<PhaseDeps, 'pair' | 'monitor' | 'random'>,
 ): Readonly<{ endsAt: number }> {
   const afterMs = random.unit() ** 3 * AWAY_MS;
   const backAfterMs = afterMs + random.unit() * 2 * AWAY_MS;
@@ -101,7 +112,7 @@ function isInRecord(pair: SimPair, { name, disk }: SimMachine): boolean {
   return reading.kind === 'record' && reading.record.inSync[name] === disk.current;
 }
 
-const callsOperator = ({ server }: SimMachine): boolean =>
+export const callsOperator = ({ server }: SimMachine): boolean =>
   server?.pair.health.at('integrity')?.remedy.includes('EMERGENCY.md') === true;
 
 function rot({ disk }: SimMachine, random: SimRandom): void {

@@ -12,14 +12,15 @@ export class RunMonitor {
   broken: Readonly<{ promise: string; what: string; atMs: number }> | null = null;
   /** When the latest pause ends that a server has announced for its standby. */
   pauseEndsAt = 0;
+  /** If set, other guarantees don't end the run. */
+  onlyPromises: readonly string[] | null;
   readonly #clock: () => SimClock;
   readonly #isVerbose: boolean;
-  readonly #onlyPromise: string | undefined;
 
   constructor(clock: () => SimClock, isVerbose: boolean, onlyPromise?: string) {
     this.#clock = clock;
     this.#isVerbose = isVerbose;
-    this.#onlyPromise = onlyPromise;
+    this.onlyPromises = onlyPromise === undefined ? null : [onlyPromise];
     this.trace = new Trace(() => clock().now());
   }
 
@@ -71,7 +72,7 @@ export class RunMonitor {
   }
 
   reportViolation(promise: string, what: string): void {
-    if (this.broken !== null || promise !== (this.#onlyPromise ?? promise)) return;
+    if (this.broken !== null || this.onlyPromises?.includes(promise) === false) return;
     this.broken = { promise, what, atMs: this.#clock().now() };
     this.trace.addToStory(`BROKEN: ${promise}: ${what}`);
   }

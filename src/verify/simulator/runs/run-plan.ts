@@ -38,6 +38,7 @@ const WITNESS_PART = 0.25;
 /** Fraction of runs that end with a lasting fault. */
 const LASTING_PART = 0.5;
 const ROT_PART = 0.3;
+const HALT_PART = 0.15;
 
 /** What the caller can choose instead of the seed. */
 export type RunChoices = Readonly<{
@@ -47,6 +48,8 @@ export type RunChoices = Readonly<{
   lasting: LastingChoice | null;
   /** True: stored bytes change after the random faults. */
   hasRot: boolean | null;
+  /** True: an operation throws after the random faults. */
+  hasHalt: boolean | null;
   /** True to add declared queues; null to let the seed decide. */
   hasQueues: boolean | null;
   /** True to add an operator who manages a queue; null to let the seed decide. Beside a release before 0.4.0, there is none. */
@@ -67,6 +70,7 @@ export const BY_SEED: RunChoices = {
   faults: null,
   lasting: null,
   hasRot: null,
+  hasHalt: null,
   hasQueues: null,
   hasOperator: null,
   hasJms: null,
@@ -101,6 +105,8 @@ export type RunPlan = Readonly<{
   lasting: LastingPlan | null;
   /** Null if no stored bytes change. */
   rotRandom: SimRandom | null;
+  /** Null if no operation throws. */
+  haltRandom: SimRandom | null;
 }>;
 
 /** `random`: the run's main random numbers. Only the settings use them. */
@@ -127,6 +133,10 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
     rotRandom:
       older === null
         ? drawPart(seed + 0x407, ROT_PART, choices.hasRot ?? (choices.faults === null ? null : false))
+        : null,
+    haltRandom:
+      older === null
+        ? drawPart(seed + 0x4a17, HALT_PART, choices.hasHalt ?? (choices.faults === null ? null : false))
         : null,
   };
 }

@@ -16,6 +16,7 @@ import { SimPair, type LockKind } from '../pair/sim-pair.ts';
 import { noScenario, type FaultScenario } from '../planted/index.ts';
 import { SimRandom } from '../time/sim-random.ts';
 import { FinalPhase } from './final-phase.ts';
+import { runHaltPhase } from './halt-phase.ts';
 import { LastingPhase } from './lasting-phase.ts';
 import { LIVENESS_MS, Recovery } from './recovery.ts';
 import { runRotPhase } from './rot-phase.ts';
@@ -77,6 +78,7 @@ export const NO_EXTRAS = {
   forwards: 'none',
   lasting: 'none',
   hasRot: false,
+  hasHalt: false,
 } as const;
 
 export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<RunResult> {
@@ -256,16 +258,11 @@ class Simulation {
     this.#clients.sensor?.stopBursts();
     for (const forward of this.#clients.forwards) forward.stopFaults();
     endChanges?.();
-    const { rotRandom: random } = this.#plan;
+    const { rotRandom, haltRandom } = this.#plan;
+    const deps = { pair, clients: this.#clients, monitor: this.#monitor, recovery: this.#recovery };
     const continues =
-      random === null ||
-      (await runRotPhase({
-        pair,
-        random,
-        clients: this.#clients,
-        monitor: this.#monitor,
-        recovery: this.#recovery,
-      }));
+      (rotRandom === null || (await runRotPhase({ ...deps, random: rotRandom }))) &&
+      (haltRandom === null || (await runHaltPhase({ ...deps, random: haltRandom })));
     const healedMs = continues ? await this.#finish() : 0;
     return {
       seed: this.#seed,
