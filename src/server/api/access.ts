@@ -87,7 +87,7 @@ export const accessEndpoint = endpoint({
       ),
     lostRights: listOf(z.string())
       .optional()
-      .describe('Up to 20 permissions that clients had with releases before 0.7.0, and no longer have.'),
+      .describe('Up to 20 permissions that clients had with earlier releases, and no longer have.'),
   }),
   handle: async (server, _, { query }) => {
     const { pair, profile, clock } = server;
