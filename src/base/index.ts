@@ -159,3 +159,15 @@ export { addToTopN } from './top-n.ts';
 export { activeMqPatternIssue, matchesActiveMqPattern } from './activemq-pattern.ts';
 export { virtualTopicOf, virtualTopicsFrom, type VirtualTopics } from './virtual-topics.ts';
 export { mqttTopicOf, swapSeparators, TOPIC_STYLES, type TopicStyle } from './topic-style.ts';
+export {
+  MEMORY_LEVELS,
+  STATE_KINDS,
+  textMemory,
+  type MemoryLevel,
+  type MemoryLimit,
+  type MemoryReport,
+  type StateCapacity,
+  type StateKind,
+  type StateMemoryReport,
+  type StateUse,
+} from './state-memory.ts';

@@ -3,7 +3,7 @@
  * store them. Anything that comes and goes between two checkpoints leaves no trace. Source: PROTOCOL.md §1
  * (state).
  */
-import { unreachable } from '../../base/index.ts';
+import { unreachable, textMemory } from '../../base/index.ts';
 import type { AccessOp } from './access-op.ts';
 import { AclChecker, type AclSubject, type RuleCounter } from './acl-checker.ts';
 import { directoryUser, foldName } from './directory-names.ts';
@@ -28,6 +28,12 @@ import type { User } from './user.ts';
 const lacksScram = ({ credential }: User): boolean =>
   credential.password !== null && credential.scram === null;
 
+/** The measured memory of each. A rule has a node for each level of its filter. */
+const userBytes = (name: string): number => 1_700 + textMemory(name);
+const ruleBytes = ({ who, filter, clientId }: Rule): number =>
+  900 + 300 * filter.split('/').length + textMemory(who + filter + (clientId ?? ''));
+const MEMBERSHIP_BYTES = 400;
+
 export class AccessState {
   readonly #users = new Map<string, AccessEntry<User>>();
   /** Number of users for each folded name. */
@@ -45,6 +51,7 @@ export class AccessState {
   readonly #ruleCounter: RuleCounter = { rules: 0 };
   #usersWithoutScram = 0;
   #groupDenials = 0;
+  #bytes = 0;
   #rulesVersion: object = {};
   #userRevocation: object = {};
   #permissionRevocation: object = {};
@@ -79,6 +86,18 @@ export class AccessState {
   /** Number of rules checked so far, as a measure of the cost of all permission checks. */
   get rulesChecked(): number {
     return this.#ruleCounter.rules;
+  }
+
+  /** Approximate memory used. */
+  get bytes(): number {
+    return this.#bytes + this.#memberships.count * MEMBERSHIP_BYTES;
+  }
+
+  /** Returns the memory that the change would add. */
+  growthOf(op: AccessOp): number {
+    if (op.type === 'setUser') return this.#users.has(op.name) ? 0 : userBytes(op.name);
+    if (op.type === 'addRule') return this.hasRule(op.rule) ? 0 : ruleBytes(op.rule);
+    return op.type === 'joinGroup' ? MEMBERSHIP_BYTES : 0;
   }
 
   get userCount(): number {
@@ -255,6 +274,7 @@ export class AccessState {
   }
 
   #countName(name: string, change: number): void {
+    this.#bytes += change * userBytes(name);
     const folded = foldName(name);
     const count = (this.#foldedNames.get(folded) ?? 0) + change;
     if (count === 0) this.#foldedNames.delete(folded);
@@ -266,6 +286,7 @@ export class AccessState {
     // Without rules everything is allowed, so the first rule removes permissions.
     if (this.#rules.size === 0 || rule.effect === 'deny') this.#permissionRevocation = {};
     this.#rules.set(ruleKey(rule), entry);
+    this.#bytes += ruleBytes(rule);
     if (isUnstored) this.#unstoredRules.add(entry);
     const [sets, key] = this.#placeOf(rule);
     const same = sets.get(key) ?? new RuleSet(rule.who);
@@ -279,6 +300,7 @@ export class AccessState {
     const entry = this.#rules.get(ruleKey(rule));
     if (entry === undefined) return false;
     this.#rules.delete(ruleKey(rule));
+    this.#bytes -= ruleBytes(entry.item);
     const [sets, key] = this.#placeOf(rule);
     const same = sets.get(key);
     same?.delete(entry.item);

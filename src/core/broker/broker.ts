@@ -33,6 +33,7 @@ import type { Recipients } from './route-cache.ts';
 import { Session } from './sessions/session.ts';
 import type { HeldWill } from './sessions/wills.ts';
 import { digestOf } from './state-digest.ts';
+import { StateMemory } from './state-memory.ts';
 import { emptyState, type MemorySizes, type State } from './state.ts';
 import type { TreeBrowser } from './topics/tree-browser.ts';
 
@@ -61,10 +62,13 @@ export type BrokerStats = Readonly<{
 
 export class Broker {
   readonly headers = new GeneratedHeaders();
+  /** Called when `load` has dropped a state of this size, before it reads the next one. */
+  onDropped: ((bytes: number) => void) | undefined;
   #sizes: MemorySizes;
   #state: State;
   #applier: OpApplier;
   #consumers: ConsumerFactory;
+  #memory: StateMemory;
   #local = new Map<Session, { compactThrough: number }>();
   #appliedSeq = 0;
   #steps = 0;
@@ -79,6 +83,7 @@ export class Broker {
     this.#state = emptyState(EMPTY_STATE, this.#sizes, this.headers);
     this.#applier = new OpApplier(this.#state);
     this.#consumers = new ConsumerFactory(this.#state);
+    this.#memory = new StateMemory(this.#state, this.#applier.queues);
   }
 
   /** Changes `localBytesMax`, on which no durable state depends. Run the result to drop what is above it. */
@@ -100,6 +105,11 @@ export class Broker {
   /** `load` replaces this object. */
   get damage(): State['checkpoints']['damage'] {
     return this.#state.checkpoints.damage;
+  }
+
+  /** `load` replaces this object. */
+  get memory(): StateMemory {
+    return this.#memory;
   }
 
   get damagedQueues(): DamagedQueues {
@@ -145,13 +155,16 @@ export class Broker {
    * the store: until the next `load`, the broker reads them from `reader` when it needs them.
    */
   load(reader: StateReader): void {
+    const dropped = this.#memory.bytes;
     this.#earlierWork = this.work - this.steps;
     this.#steps += this.#state.router.steps;
     const state = (this.#state = emptyState(reader, this.#sizes, this.headers));
     this.#applier = new OpApplier(state);
     this.#consumers = new ConsumerFactory(state);
+    this.#memory = new StateMemory(state, this.#applier.queues);
     this.#local = new Map();
     this.#appliedSeq = 0;
+    this.onDropped?.(dropped);
     restore(state, this.#applier.queues);
   }
 

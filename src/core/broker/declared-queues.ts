@@ -2,6 +2,7 @@
  * The declared queues. Those that clients read are groups, and those that the active server
  * reads are sessions without a client. Source: operations/declared-queue.ts.
  */
+import { queueBytes } from './checkpoint/state-bytes.ts';
 import { required } from '../../base/index.ts';
 import { opIdText, stateKey, type StoredQueue, termsValue } from './checkpoint/keys.ts';
 import { FailureBursts } from './failure-bursts.ts';
@@ -312,19 +313,25 @@ export class DeclaredQueues {
     this.#byName.set(name, view);
     this.#byAddress.set(queueAddress(name), view);
     this.owners.record(view, true);
-    this.#counts[origin] += 1;
+    this.#count(view, 1);
     this.#sorted = null;
     this.#bytesMin = Math.min(this.#bytesMin, settings.bounds.bytes);
     return view;
   }
 
   #unregister(view: DeclaredQueueView): void {
-    const { name, origin } = view;
+    const { name } = view;
     this.owners.record(view, false);
     this.#byName.delete(name);
     this.#byAddress.delete(queueAddress(name));
-    this.#counts[origin] -= 1;
+    this.#count(view, -1);
     this.#sorted = null;
+  }
+
+  #count(view: DeclaredQueueView, change: 1 | -1): void {
+    this.#counts[view.origin] += change;
+    const kind = view.origin === 'subscription' ? 'durableSubscriptions' : 'queues';
+    this.#state.checkpoints.stateBytes.count(kind, change, queueBytes(view));
   }
 
   #add(name: string, message: Message, annotations: Uint8Array | null = null): void {

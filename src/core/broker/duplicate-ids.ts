@@ -14,6 +14,9 @@ type Checkpoints = Pick<CheckpointTracker, 'push' | 'drop'>;
 
 const KEPT_MS = { resend: 10 * 60_000, explicit: 24 * 3_600_000 } as const;
 
+/** Memory in addition to the characters. */
+const [ID_BYTES, SCOPE_BYTES] = [220, 300] as const;
+
 /** The IDs that are compared with each other: resend IDs of one container, or explicit IDs of one address. */
 type Scope = {
   readonly name: string;
@@ -56,6 +59,24 @@ export class DuplicateIds {
     if (kind === 'explicit') return this.#lists.explicit.find(address, text) !== undefined;
     const entry = this.#lists.resend.find(container, text, connection);
     return entry !== undefined && entry.connection !== connection && entry.address === address;
+  }
+
+  get count(): number {
+    return this.#lists.resend.size + this.#lists.explicit.size;
+  }
+
+  /** Approximate memory used. */
+  get bytes(): number {
+    return this.#lists.resend.bytes + this.#lists.explicit.bytes;
+  }
+
+  /** Returns the memory that the explicit ID of this message would add at `at` (pair time). */
+  growthOf({ content: { address }, duplicateId }: Submission, at: number): number {
+    if (duplicateId?.kind !== 'explicit') return 0;
+    const list = this.#lists.explicit;
+    if (list.forgetsOne(address, LIMITS.explicitIdsPerAddress, at) || list.find(address, duplicateId.text))
+      return 0;
+    return ID_BYTES + address.length + duplicateId.text.length + (list.hasScope(address) ? 0 : SCOPE_BYTES);
   }
 
   hasExplicit(address: string): boolean {
@@ -134,6 +155,23 @@ class IdList {
   constructor(kind: Kind, checkpoints: Checkpoints) {
     this.#kind = kind;
     this.#checkpoints = checkpoints;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get bytes(): number {
+    return this.#size * ID_BYTES + this.#scopes.size * SCOPE_BYTES + this.#length;
+  }
+
+  /** Returns true if `add` would forget an ID in exchange for the new one. */
+  forgetsOne(name: string, sizeMax: number, at: number): boolean {
+    return (
+      (this.#scopes.get(name)?.size ?? 0) >= sizeMax ||
+      this.#size >= LIMITS.duplicateIds ||
+      (this.#oldest?.at ?? at) < at - KEPT_MS[this.#kind]
+    );
   }
 
   hasScope(scope: string): boolean {

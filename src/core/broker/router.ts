@@ -3,6 +3,7 @@
  * many of its subscriptions match. In addition, each matching group gets one copy for all of its members. Source: MQTT
  * 5.0 §3.3.4, §3.8.3.1, §4.8.2; MQTT-3.3.5-1 of 3.1.1.
  */
+import { subscriptionBytes, type StateBytes } from './checkpoint/state-bytes.ts';
 import { Group } from './groups/group.ts';
 import type { Groups, Subscriber } from './groups/groups.ts';
 import type { MessageFilter } from './groups/message-filter.ts';
@@ -50,6 +51,7 @@ export type RouterDeps = Readonly<{
   ready: ReadyMembers;
   locals: LocalQueues;
   drops: DropCounter;
+  stateBytes: StateBytes;
 }>;
 
 export class Router {
@@ -61,12 +63,14 @@ export class Router {
   readonly #ready: ReadyMembers;
   readonly #locals: LocalQueues;
   readonly #drops: DropCounter;
+  readonly #stateBytes: StateBytes;
   readonly #routeCache = new RouteCache();
   #dropped = 0;
   #steps = 0;
   #subscriptions = 0;
 
-  constructor({ tree, groups, ready, locals, drops }: RouterDeps) {
+  constructor({ tree, groups, ready, locals, drops, stateBytes }: RouterDeps) {
+    this.#stateBytes = stateBytes;
     this.#tree = tree;
     this.#groups = groups;
     this.#ready = ready;
@@ -101,7 +105,7 @@ export class Router {
     const isNew = isShared
       ? this.#groups.join(session, subscription, opId)
       : this.#tree.set(subscription.filter, session, subscription);
-    if (isNew && session.declared === null) this.#subscriptions += 1;
+    if (isNew) this.#countSubscription(session, subscription, 1);
     return isNew;
   }
 
@@ -110,7 +114,7 @@ export class Router {
     this.#routeCache.clear();
     return [...filters].map((names) => {
       const existed = session.subscriptions.delete(subscriptionKey(names));
-      if (existed && session.declared === null) this.#subscriptions -= 1;
+      if (existed) this.#countSubscription(session, names, -1);
       const isShared = this.#groups.isShared(names);
       this.#steps += isShared ? GROUP_STEPS : 1;
       if (!isShared) session.replays.end(names.filter);
@@ -118,6 +122,12 @@ export class Router {
       else if (existed) this.#tree.delete(names.filter, session);
       return existed;
     });
+  }
+
+  #countSubscription(session: Session, names: SharedFilter, change: 1 | -1): void {
+    if (session.declared !== null) return;
+    this.#subscriptions += change;
+    if (session.isDurable) this.#stateBytes.count('subscriptions', change, subscriptionBytes(names));
   }
 
   /** Removes all subscriptions of a session that ends. */

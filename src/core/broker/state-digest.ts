@@ -43,6 +43,13 @@ export function digestOf(state: State, declared: DeclaredQueues): string {
     const terms = termsValue(queue);
     if (terms !== null) digest.add(stateKey('terms', queue.opId), terms);
   }
+  // Both servers must count the same memory, however they have reached this state.
+  digest.add(
+    Buffer.of(0),
+    Buffer.from(
+      JSON.stringify([state.checkpoints.stateBytes.kinds, state.duplicateIds.bytes, state.access.bytes]),
+    ),
+  );
   return digest.text;
 }
 

@@ -49,6 +49,7 @@ export function emptyState(
   const drops = new DropCounter();
   const groups = new Groups({ checkpoints, ready, tree, locals, drops });
   groups.idIndexes.headers = headers;
+  groups.idIndexes.bytesMax = paging.idIndexBytes ?? groups.idIndexes.bytesMax;
   return {
     checkpoints,
     sessions: new DurableSessions(checkpoints),
@@ -61,6 +62,6 @@ export function emptyState(
     locals,
     drops,
     groups,
-    router: new Router({ tree, groups, ready, locals, drops }),
+    router: new Router({ tree, groups, ready, locals, drops, stateBytes: checkpoints.stateBytes }),
   };
 }

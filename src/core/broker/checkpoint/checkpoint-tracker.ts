@@ -4,6 +4,7 @@
  * Checkpoints are numbered from 1 since the state was loaded. Only one is in progress at a time. Source: PROTOCOL.md
  * §1 (state).
  */
+import { StateBytes } from './state-bytes.ts';
 import type { Message, OpId } from '../operations/message.ts';
 import { QueueTotals } from './queue-totals.ts';
 import { SharedBodies } from './shared-bodies.ts';
@@ -39,6 +40,8 @@ export class CheckpointTracker {
   readonly orphanedPages: OrphanedPages;
   /** Counts the messages in all queues that both servers keep. */
   readonly totals = new QueueTotals();
+  /** Counts the parts of the state that stay in memory. */
+  readonly stateBytes = new StateBytes();
   #changes: KeyChange[] = [];
   /** The latest values given to `change`, by key. `wasStored`: an earlier checkpoint has written the key. */
   readonly #latest = new Map<string, KeyChange & Readonly<{ wasStored: boolean }>>();

@@ -12,6 +12,8 @@ export type PagingSizes = Readonly<{
    * the pages. Bodies with keys of their own may take half as much again, and their times an eighth.
    */
   memoryBytes: number;
+  /** Replaces `IdIndexes.bytesMax`. */
+  idIndexBytes?: number;
   /**
    * Limit for the work that a checkpoint does to delete the pages of ended queues. Each page costs 8, and
    * each body outside its page 1.

@@ -2,6 +2,7 @@
  * All shared subscriptions, and the declared queues that clients read. On the active server, also tracks those that
  * may have messages to dispatch. Groups are in the same tree of filters as sessions. Source: MQTT 5.0 §4.8.2.
  */
+import { QUEUE_BYTES } from '../checkpoint/state-bytes.ts';
 import type { Prioritization } from '../queues/priorities.ts';
 import { required } from '../../../base/index.ts';
 import { opIdText, type StoredQueue } from '../checkpoint/keys.ts';
@@ -86,8 +87,13 @@ export class Groups implements GroupDispatch {
       acknowledgementTimes: this.acknowledgementTimes,
       locals,
       drops,
-      onQueueStarted: (group, opId) => void this.#durable.set(opIdText(opId), group),
+      // `DeclaredQueues` counts the memory of the queues without a group name.
+      onQueueStarted: (group, opId) => {
+        this.#durable.set(opIdText(opId), group);
+        if (group.names.group !== null) checkpoints.stateBytes.resize('subscriptions', QUEUE_BYTES);
+      },
       onQueueEnded: (group, opId) => {
+        if (group.names.group !== null) checkpoints.stateBytes.resize('subscriptions', -QUEUE_BYTES);
         this.#durable.delete(opIdText(opId));
         this.#removeIfUnused(group);
       },

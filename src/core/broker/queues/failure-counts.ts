@@ -6,6 +6,7 @@
  * A dead letter has an entry only for its annotations, whose total is limited.
  * Source: PROTOCOL.md §1 (state).
  */
+import { FAILURE_BYTES } from '../checkpoint/state-bytes.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { failuresKey, failuresValue, type MessageFailures } from '../checkpoint/keys.ts';
 import type { OpId } from '../operations/message.ts';
@@ -50,16 +51,18 @@ export class FailureCounts {
     const previous = this.#counts.get(number);
     const count = Math.min((previous?.count ?? 0) + failures, COUNT_MAX);
     const next = { count, annotations: annotations ?? previous?.annotations, dueAt };
-    this.annotationBytes -= annotationsCost(previous?.annotations?.length);
+    if (previous !== undefined) this.#count(previous, -1);
     this.restore(number, next);
     this.#checkpoints.change(failuresKey(this.#queue, number), failuresValue(next), previous !== undefined);
   }
 
   /** Call this when the message has left the queue. */
   forget(number: number): void {
-    if (this.#counts.size === 0) return;
-    this.annotationBytes -= annotationsCost(this.annotationsOf(number)?.length);
-    if (this.#counts.delete(number)) this.#checkpoints.change(failuresKey(this.#queue, number), null, true);
+    const previous = this.#counts.size === 0 ? undefined : this.#counts.get(number);
+    if (previous === undefined) return;
+    this.#counts.delete(number);
+    this.#count(previous, -1);
+    this.#checkpoints.change(failuresKey(this.#queue, number), null, true);
   }
 
   clear(): void {
@@ -68,7 +71,13 @@ export class FailureCounts {
 
   restore(number: number, failures: MessageFailures): void {
     this.#counts.set(number, failures);
-    this.annotationBytes += annotationsCost(failures.annotations?.length);
+    this.#count(failures, 1);
+  }
+
+  #count({ annotations }: MessageFailures, change: 1 | -1): void {
+    const bytes = annotationsCost(annotations?.length);
+    this.annotationBytes += change * bytes;
+    this.#checkpoints.stateBytes.count('failures', change, FAILURE_BYTES + bytes, annotations?.length);
   }
 
   /** Returns the keys and values with which the counts are stored. */

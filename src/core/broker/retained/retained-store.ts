@@ -3,6 +3,7 @@
  * deletes it, but is not delivered. All of them are in memory, because any new subscription may need any of them.
  * Source: MQTT-3.3.1-5 to MQTT-3.3.1-11; MQTT 5.0 §3.3.2.3.3.
  */
+import { retainedBytes } from '../checkpoint/state-bytes.ts';
 import { ByteReader, ByteWriter, type SlicedWork } from '../../../base/index.ts';
 import { stateKey } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
@@ -151,6 +152,8 @@ export class RetainedStore {
   }
 
   #count({ message, publisher }: RetainedEntry, change: 1 | -1): void {
+    const { address, bytes } = message;
+    this.#checkpoints.stateBytes.count('retained', change, retainedBytes(address, bytes, publisher), bytes);
     if (isInternalAddress(message.address)) {
       this.#notes.count += change;
       this.#notes.bytes += change * sizeOf(message);

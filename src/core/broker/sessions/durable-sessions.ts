@@ -2,6 +2,7 @@
  * The sessions that both servers keep. Only committed operations create, fill, settle and end them, and
  * checkpoints store them. `durable-queue.ts` describes how their queues are stored.
  */
+import { HANDSHAKE_BYTES, sessionBytes } from '../checkpoint/state-bytes.ts';
 import { required } from '../../../base/index.ts';
 import { stateKey, queueValue } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
@@ -95,6 +96,7 @@ export class DurableSessions {
 
   restoreQos2(session: Session, qos2: Qos2State): void {
     session.qos2 = qos2;
+    this.#countHandshakes(qos2.size);
     qos2.wasStored = true;
   }
 
@@ -103,12 +105,14 @@ export class DurableSessions {
     const removed = session.queue.remove(number);
     // A needless PUBREL does no harm, but a missing one would keep the client's packet identifier in use.
     const mayBeQos2 = removed instanceof UnreadableMessage && number < session.qos2.assignedThrough;
-    if (removed?.qos === 2 || mayBeQos2) this.#qos2ForChange(session).releasing.add(number);
+    if ((removed?.qos !== 2 && !mayBeQos2) || session.qos2.releasing.has(number)) return;
+    this.#qos2ForChange(session).releasing.add(number);
+    this.#countHandshakes(1);
   }
 
   complete(session: Session, numbers: readonly number[]): void {
     const { releasing } = this.#qos2ForChange(session);
-    for (const number of numbers) releasing.delete(number);
+    for (const number of numbers) if (releasing.delete(number)) this.#countHandshakes(-1);
   }
 
   assign(session: Session, through: number): void {
@@ -120,12 +124,16 @@ export class DurableSessions {
   receive(session: Session, packetId: number): boolean {
     if (session.qos2.received.has(packetId)) return false;
     this.#qos2ForChange(session).received.add(packetId);
+    this.#countHandshakes(1);
     return true;
   }
 
   /** Returns false if the identifier is unknown. */
   release(session: Session, packetId: number): boolean {
-    return session.qos2.received.has(packetId) && this.#qos2ForChange(session).received.delete(packetId);
+    if (!session.qos2.received.has(packetId)) return false;
+    this.#qos2ForChange(session).received.delete(packetId);
+    this.#countHandshakes(-1);
+    return true;
   }
 
   end(session: Session): void {
@@ -134,6 +142,8 @@ export class DurableSessions {
     session.queue.end();
     if (session.wasStored) this.#checkpoints.drop(stateKey(sessionKeyKind(session), opId));
     if (session.declared !== null) this.#declaredCount -= 1;
+    else this.#count(session, -1);
+    this.#countHandshakes(-session.qos2.size);
     this.#dirty.delete(session);
     this.#byClient.delete(session.clientId);
     this.#order.delete(opId);
@@ -168,6 +178,7 @@ export class DurableSessions {
     const session = new Session(settings, opId, queue);
     this.#byClient.set(settings.clientId, session);
     this.#order.add(session, opId);
+    this.#count(session, 1);
     this.#countDetached(session, 1);
     return session;
   }
@@ -175,6 +186,16 @@ export class DurableSessions {
   #declare(session: Session, declared: DeclaredQueue): void {
     session.declared = declared;
     this.#declaredCount += 1;
+    // It counts as a queue.
+    this.#count(session, -1);
+  }
+
+  #count({ clientId }: Session, change: 1 | -1): void {
+    this.#checkpoints.stateBytes.count('sessions', change, sessionBytes(clientId));
+  }
+
+  #countHandshakes(change: number): void {
+    this.#checkpoints.stateBytes.resize('sessions', change * HANDSHAKE_BYTES);
   }
 
   #countDetached({ detachedAt }: Session, by: 1 | -1): void {

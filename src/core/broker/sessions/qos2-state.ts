@@ -38,6 +38,11 @@ export class Qos2State {
     this.releasing = new Set(stored.releasing);
   }
 
+  /** Number of unfinished handshakes. */
+  get size(): number {
+    return this.received.size + this.releasing.size;
+  }
+
   /** True if there is nothing to store, as in sessions without QoS 2. */
   get isEmpty(): boolean {
     return this.assignedThrough === 0 && this.received.size === 0 && this.releasing.size === 0;

@@ -3,6 +3,7 @@
  * When the client has disconnected, its will is due at a time that both servers know. Source: MQTT-3.1.2-8,
  * MQTT-3.1.2-10; MQTT 5.0 §3.1.3.2.2.
  */
+import { willBytes } from '../checkpoint/state-bytes.ts';
 import { ownCopy } from '../../../base/index.ts';
 import { stateKey } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
@@ -46,12 +47,14 @@ export class Wills {
       lostSince: null,
     });
     this.#fresh.set(clientId, false);
+    this.#count(clientId, will, 1);
   }
 
   restore(opId: OpId, stored: StoredWill): void {
     // A will without a delay of its own waits only if its client was lost with its server.
     const isLost = stored.dueAt !== null && stored.will.delaySeconds === 0;
     this.#held.set(stored.clientId, { opId, ...stored, lostSince: isLost ? UNKNOWN : null });
+    this.#count(stored.clientId, stored.will, 1);
   }
 
   get(clientId: string): HeldWill | null {
@@ -86,6 +89,7 @@ export class Wills {
     const held = this.#held.get(clientId);
     if (held === undefined) return null;
     this.#held.delete(clientId);
+    this.#count(clientId, held.will, -1);
     const wasStored = this.#fresh.get(clientId) ?? true;
     this.#fresh.delete(clientId);
     if (wasStored) this.#checkpoints.drop(stateKey('will', held.opId));
@@ -103,5 +107,9 @@ export class Wills {
       if (held !== undefined) this.#checkpoints.put(stateKey('will', held.opId), willValue(held));
     }
     this.#fresh.clear();
+  }
+
+  #count(clientId: string, will: Will, change: 1 | -1): void {
+    this.#checkpoints.stateBytes.count('wills', change, willBytes(clientId, will), will.payload.length);
   }
 }

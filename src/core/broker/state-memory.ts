@@ -1,0 +1,102 @@
+/** The memory of the state, and how much an operation would add to it. Source: docs/reference/limits.md, "Memory". */
+import type { StateKind, StateUse } from '../../base/index.ts';
+import {
+  HANDSHAKE_BYTES,
+  QUEUE_BYTES,
+  queueBytes,
+  retainedBytes,
+  sessionBytes,
+  subscriptionBytes,
+  willBytes,
+} from './checkpoint/state-bytes.ts';
+import type { DeclaredQueues } from './declared-queues.ts';
+import type { MessageContent } from './operations/message.ts';
+import type { Op } from './operations/op.ts';
+import { subscriptionKey } from './operations/subscription.ts';
+import type { State } from './state.ts';
+
+/** A will of this size is a part of its connection, so that a device can always return. */
+const SMALL_WILL_BYTES = 1024;
+/** A session may always have this many unfinished handshakes, so that its messages with QoS 2 go on. */
+const HANDSHAKES_MIN = 1024;
+
+type Retainable = Pick<MessageContent, 'address' | 'payload' | 'properties' | 'isRetained'>;
+
+export class StateMemory {
+  readonly #state: State;
+  readonly #queues: DeclaredQueues;
+
+  constructor(state: State, queues: DeclaredQueues) {
+    this.#state = state;
+    this.#queues = queues;
+  }
+
+  get bytes(): number {
+    const { checkpoints, duplicateIds, access } = this.#state;
+    return checkpoints.stateBytes.total + duplicateIds.bytes + access.bytes;
+  }
+
+  /** The part of `bytes` that is outside of Node's heap. */
+  get payloadBytes(): number {
+    return this.#state.checkpoints.stateBytes.payloads;
+  }
+
+  kinds(): Readonly<Record<StateKind, StateUse>> {
+    const { checkpoints, duplicateIds, access } = this.#state;
+    return {
+      ...checkpoints.stateBytes.kinds,
+      duplicateIds: { count: duplicateIds.count, bytes: duplicateIds.bytes },
+      access: { count: access.userCount + access.ruleCount, bytes: access.bytes },
+    };
+  }
+
+  /**
+   * Returns the memory that the operation would add now. It leaves out what must go on in any case and has a limit of its
+   * own: failure counts, dead-letter queues, and the IDs with which clients send again after a failover.
+   */
+  growthOf(op: Op): number {
+    const { access, duplicateIds, sessions } = this.#state;
+    if (op.type === 'publish') return this.#ofMessage(op);
+    if (op.type === 'submit') return duplicateIds.growthOf(op, op.at);
+    if (op.type === 'transact')
+      return op.sends.reduce((sum, one) => sum + duplicateIds.growthOf(one, op.at), 0);
+    if (op.type === 'receive') {
+      const handshakes = sessions.get(op.clientId)?.qos2.received.size ?? 0;
+      return this.#ofMessage(op) + (handshakes < HANDSHAKES_MIN ? 0 : HANDSHAKE_BYTES);
+    }
+    if (op.type === 'openSession') return this.#ofSession(op);
+    if (op.type === 'subscribe') return this.#ofSubscriptions(op);
+    if (op.type === 'defineQueue') return this.#queues.get(op.name) === null ? queueBytes(op) : 0;
+    return op.type === 'access' || op.type === 'adopt' ? access.growthOf(op.change) : 0;
+  }
+
+  #ofMessage(message: Retainable): number {
+    if (!message.isRetained || message.payload.length === 0) return 0;
+    const { address, payload, properties } = message;
+    const previous = this.#state.retained.at(address);
+    const freed = previous === null ? 0 : retainedBytes(address, previous.bytes, null);
+    return Math.max(0, retainedBytes(address, payload.length + properties.length, null) - freed);
+  }
+
+  #ofSession({ clientId, expirySeconds, will }: Extract<Op, { type: 'openSession' }>): number {
+    const { sessions, wills } = this.#state;
+    const ofSession = expirySeconds > 0 && sessions.get(clientId) === null ? sessionBytes(clientId) : 0;
+    if (will === null) return ofSession;
+    const previous = wills.get(clientId)?.will;
+    const isSmall = will.payload.length + will.properties.length <= SMALL_WILL_BYTES;
+    const ofWill = isSmall ? 0 : willBytes(clientId, will) - (previous ? willBytes(clientId, previous) : 0);
+    return ofSession + Math.max(0, ofWill) + this.#ofMessage(will);
+  }
+
+  #ofSubscriptions({ clientId, subscriptions }: Extract<Op, { type: 'subscribe' }>): number {
+    const { sessions, groups } = this.#state;
+    const known = sessions.get(clientId)?.subscriptions;
+    let bytes = 0;
+    for (const one of subscriptions) {
+      if (known?.has(subscriptionKey(one)) === true) continue;
+      const startsQueue = one.group !== null && !groups.named(one)?.durable;
+      bytes += subscriptionBytes(one) + (startsQueue ? QUEUE_BYTES : 0);
+    }
+    return bytes;
+  }
+}
