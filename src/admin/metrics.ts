@@ -461,6 +461,21 @@ export const METRICS: readonly Metric[] = [
     ({ status }) => status.disk?.free ?? null,
   ),
   gauge('store_disk_bytes', 'Size of the disk of the store.', ({ status }) => status.disk?.size ?? null),
+  gauge(
+    'memory_limit_bytes',
+    'Memory that the server may use.',
+    ({ status }) => status.memory?.limit.bytes ?? null,
+  ),
+  gauge(
+    'state_memory_bytes',
+    'Memory that the lasting state takes.',
+    ({ status }) => status.memory?.state.bytes ?? null,
+  ),
+  gauge(
+    'state_memory_max_bytes',
+    'Memory for the lasting state. At this limit, the pair refuses what would add to it.',
+    ({ status }) => status.memory?.state.bytesMax ?? null,
+  ),
   processMetric(
     'cpu_seconds_total',
     'counter',

@@ -1,5 +1,5 @@
 /** Defines the status that a server reports. */
-import type { MemoryUse } from '../base/index.ts';
+import type { MemoryUse, MemoryReport } from '../base/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type {
   DropAccount,
@@ -75,6 +75,8 @@ export type ServerStatus = ReportedStatus &
     amqpWaits?: string;
     /** Some of the clients that are not read, because too many of their messages wait. */
     blockedClients?: readonly Readonly<{ clientId: string; why: string }>[];
+    /** Absent in older releases. */
+    memory?: MemoryReport;
     /** Absent while clients hold little memory. */
     clientMemory?: MemoryUse;
     /** Some of the producers that have been waiting for space in a queue. */

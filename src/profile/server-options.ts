@@ -52,6 +52,14 @@ export const storeOptions = {
   ),
 } as const;
 
+export const memoryOptions = {
+  sizeMax: size(
+    0,
+    'Memory that this server may use, for a machine that it shares with other programs. It sizes its caches and limits its state accordingly (docs/reference/limits.md, "Memory"). 0: all that the machine and the control group allow.',
+    { min: 0, max: 1024 * 1024 * MIB },
+  ),
+} as const;
+
 export const WITNESS_PORT = 8303;
 
 /** `lock.ts` checks which of them a kind needs and allows. */

@@ -2,8 +2,8 @@
  * Creates the settings and ports of a server from its profile: its store, the share or the witness, the
  * backchannel and the gateway.
  */
+import type { MemoryPlan } from './memory-plan.ts';
 import { virtualTopicsFrom, unreachable, type Clock, type Log, type Random } from '../base/index.ts';
-import { PAGING } from '../core/broker/index.ts';
 import { FORMATS, stepPair } from '../core/pair/index.ts';
 import { holdTimes } from '../core/witness/index.ts';
 import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitration/index.ts';
@@ -17,11 +17,9 @@ import { profileQueues } from '../runtime/queues/index.ts';
 import { DISK_RESERVE } from '../runtime/replication/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
 import type { PauseMonitor } from './doctor/index.ts';
+import { collectDropped } from './gc-tuning.ts';
 import type { Machines } from './replacement/machines.ts';
 import { clientAddressesOf, clientNetworkOf, gatewayAt } from './clients/client-network.ts';
-
-/** Maximum time and number of applied bytes between two checkpoints. */
-const CHECKPOINT = { intervalMs: 5_000, bytesMax: 64 * 1024 * 1024, freshBytesMax: 32 * 1024 * 1024 };
 
 type AdapterContext = Readonly<{ profile: Profile; clock: Clock; random: Random; log: Log }>;
 
@@ -58,6 +56,7 @@ export function portsOf({
   return {
     ...deps,
     channel: pauses?.instrument(deps.channel) ?? deps.channel,
+    stateDropped: collectDropped,
     appended: (ms) => pauses?.record('disk', ms),
     stackOf,
     root: openStoreRoot(store.path, storeDepsOf({ profile, ...deps })),
@@ -123,15 +122,15 @@ export function inFlightBytesOf({ mqtt, amqp, listeners }: Profile): number {
   return 2 * mqtt.pendingSizeMax + Math.max(mqtt.packetSizeMax, amqp.messageSizeMax, amqp.transactionSizeMax);
 }
 
-export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
-  const { server, timing, mqtt, amqp } = profile;
+export function settingsOf(profile: Profile, memory: MemoryPlan, own: OwnSettings): ServerSettings {
+  const { server, timing } = profile;
   return {
     ...own,
     pair: profile.pair.name,
     me: server,
     timing,
-    mqtt,
-    amqp,
+    mqtt: memory.mqtt(profile),
+    amqp: memory.amqp(profile),
     stomp: profile.stomp,
     program: version,
     formats: FORMATS,
@@ -139,8 +138,9 @@ export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
     leavesSlowDisk: profile.store.whenSlow === 'leave',
     site: lockLocation(profile.lock),
     addresses: clientAddressesOf(profile),
-    paging: PAGING,
-    checkpoint: CHECKPOINT,
+    paging: memory.paging,
+    checkpoint: memory.checkpoint,
+    capacity: memory.capacity,
     storeCheck: profile.store,
     diskReserve: { ...DISK_RESERVE, inFlightBytesMax: inFlightBytesOf(profile) },
     queues: profileQueues(profile),

@@ -1,7 +1,14 @@
 /** Assembles the features, the monitoring and the operators' tools around a server that was just opened. */
 import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
-import { required, type Clock, type Log, type Random } from '../base/index.ts';
+import {
+  required,
+  type Clock,
+  type Log,
+  type Random,
+  type MemoryLimit,
+  type MemoryReport,
+} from '../base/index.ts';
 import type { EventPayload } from '../core/events/index.ts';
 import { frequentRepairsText } from '../core/verdict/index.ts';
 import { isStartedAgain } from '../io/arbitration/index.ts';
@@ -81,6 +88,7 @@ export type AssemblyDeps = Readonly<{
   /** The profile at the start. Only for keys that need a restart. */
   profile: Profile;
   running: RunningProfile;
+  memoryLimit: MemoryLimit;
   source: ProfileRequest;
   /** Called when settings were applied that wait for the next start. */
   onPending?: (() => void) | undefined;
@@ -223,6 +231,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     });
     if (what === 'given up') salvage.lossesChanged();
   };
+  const memory = (): MemoryReport => ({ limit: deps.memoryLimit, state: connections.memoryGate.report() });
   const caKey = new CaKey({ ...common, profileFile: deps.source.file });
   const doctor = openDoctor({
     ...common,
@@ -235,6 +244,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     access: () => broker.access,
     ruleFindings: () => ruleFindings({ broker, clock, amqp: opened.amqp, profile: running.current }),
     pauses: () => pauses.longest(),
+    memory,
     certificates: () => certificates.flatMap(({ current }) => current.expiries),
     emit,
   });
@@ -374,6 +384,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     get profile() {
       return running.current;
     },
+    memory,
     profileFile,
     settings,
     status: new StatusCollector({

@@ -1,5 +1,5 @@
 /** Lists the parts of a running server that operators' orders use. */
-import type { Clock, Log } from '../base/index.ts';
+import type { Clock, Log, MemoryReport } from '../base/index.ts';
 import type { PairLogFile } from '../io/events/index.ts';
 import type { Certificates } from '../io/net/index.ts';
 import type { LineProbe } from '../ports/index.ts';
@@ -100,6 +100,7 @@ export type ServerContext = Pick<
     openLineProbe: () => LineProbe;
     /** Empty if no listener uses TLS. */
     certificates: readonly Certificates[];
+    memory: () => MemoryReport;
     /**
      * True if a service manager or `scripts/server.sh --daemon` starts this server again when it exits for a restart.
      */

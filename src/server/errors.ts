@@ -8,6 +8,10 @@ export const resourceErrors = {
     `the limit for open files (ulimit -n) allows only ${clients} clients, but mqtt.connectionsMax is ${wanted}. The server will refuse further clients. Raise the limit, or lower mqtt.connectionsMax`,
 } as const;
 
+export const memoryApiErrors = {
+  LS_MEMORY_REFUSED: (why: string) => `nothing was added, because ${why}`,
+} as const;
+
 export const webErrors = {
   LS_WEB_PORT: (address: string, why: string) =>
     `the web console is not available at ${address} (${why}). If only the address is missing, it opens as soon as that is there. Otherwise change web.port, or set it to 0 for no web console`,

@@ -2,6 +2,7 @@
  * Runs one server from its profile: store, replication, pair, listeners for clients, admin API. Everything that
  * was opened is closed in reverse order, even if the start fails halfway.
  */
+import { MemoryPlan } from './memory-plan.ts';
 import { createHmac } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { getHeapStatistics } from 'node:v8';
@@ -17,6 +18,7 @@ import {
   SystemRandom,
   isWarmUpEnabled,
   withSources,
+  memoryLimit,
 } from '../io/system/index.ts';
 import { withTimeout } from '../ports/index.ts';
 import { RunningProfile, version, type Profile, type ProfileRequest } from '../profile/index.ts';
@@ -143,7 +145,10 @@ class ServerProcess {
   async start(): Promise<void> {
     const { profile, log } = this.#request;
     const [clock, random] = [this.#clock, this.#random];
-    this.#closeLater(tuneGc(clock));
+    const memory = new MemoryPlan(memoryLimit(profile.memory.sizeMax));
+    this.#closeLater(tuneGc(clock, memory.collectedBytesMax));
+    const notice = memory.noticeFor(profile);
+    if (notice !== null) log.write({ level: 'info', text: notice });
     const clients = await createClientListeners({ profile, clock, log });
     const { listeners, limits } = clients;
     const takeoverWarmUp = isWarmUpEnabled()
@@ -157,7 +162,7 @@ class ServerProcess {
       () => this.#context?.replication.replica.store.identity.pairId ?? '',
     );
     const opened = await ServerCore.open(
-      settingsOf(profile, {
+      settingsOf(profile, memory, {
         incarnation: this.#incarnation,
         answers: () => this.#rpc.subjects,
         plugins: [forwards],
@@ -194,10 +199,11 @@ class ServerProcess {
     this.#running.onChange((next, previous) => {
       if (isDeepStrictEqual(next.mqtt, previous.mqtt)) return;
       setListenerLimits(clients, next);
-      opened.setMqtt(next.mqtt, inFlightBytesOf(next));
+      opened.setMqtt(memory.mqtt(next), inFlightBytesOf(next));
     });
     const context = assemble(opened, {
       ...{ profile, clients, pauses, clock, random, log },
+      memoryLimit: memory.limit,
       running: this.#running,
       source: this.#request.source,
       onPending: this.#request.onPending,

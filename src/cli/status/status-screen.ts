@@ -78,6 +78,13 @@ const OPTIONAL_ROWS: readonly Row[] = [
     'gateway',
     (s) => (s.lock.kind === 'witness' && s.gateway.lastAnswered === false ? gatewayCheckText(s) : ''),
   ],
+  [
+    'memory',
+    ({ memory }) =>
+      memory === undefined
+        ? ''
+        : `state ${bytesText(memory.state.bytes)} of ${bytesText(memory.state.bytesMax)}`,
+  ],
   ['producers', (s) => throttlingText(s.replication) ?? ''],
   ['disk', (s) => optionalCheckText(s, 'disk')],
   ['disk speed', (s) => optionalCheckText(s, 'speed')],

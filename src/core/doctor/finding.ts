@@ -12,6 +12,7 @@ export type DoctorCheck =
   | 'clients'
   | 'locks'
   | 'room'
+  | 'memory'
   | 'services'
   | 'disk'
   | 'files'

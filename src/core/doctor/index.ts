@@ -23,6 +23,7 @@ export {
   certificateFinding,
   daysLeft,
   diskFindings,
+  memoryFinding,
   openFilesFinding,
   gatewayFinding,
   healthCheckFindings,

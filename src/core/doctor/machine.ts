@@ -1,5 +1,12 @@
 /** Evaluates the disk, its free space, open files, certificates and the gateway of one machine. */
-import { bytesText, mountContaining, mountOption, parseMounts, roundedTimeText } from '../../base/index.ts';
+import {
+  bytesText,
+  mountContaining,
+  mountOption,
+  parseMounts,
+  roundedTimeText,
+  type MemoryReport,
+} from '../../base/index.ts';
 import type { HealthCheck } from '../pair/index.ts';
 import { okFinding, errorFinding, warningFinding, type DoctorCheck, type Finding } from './finding.ts';
 import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
@@ -150,6 +157,23 @@ export function diskSpaceFinding(path: string, space: Omit<DiskSpaceFacts, 'path
         'Free some space, or use a larger disk.',
       )
     : okFinding('room', `${text}.`);
+}
+
+const LIMIT_SOURCES = {
+  machine: 'all of its machine',
+  controlGroup: 'the limit of its control group',
+  profile: 'memory.sizeMax',
+} as const;
+
+export function memoryFinding({ limit, state }: MemoryReport): Finding {
+  const text = `This server may use ${bytesText(limit.bytes)} of memory (${LIMIT_SOURCES[limit.source]}). The lasting state takes ${bytesText(state.bytes)} of the ${bytesText(state.bytesMax)} that ${state.isStandbyLimit ? 'the standby has' : 'it has'} for it.`;
+  return state.level === 'ample'
+    ? okFinding('memory', text)
+    : warningFinding(
+        'memory',
+        text,
+        'Run lockstep problems, which shows what holds the memory and how to free it.',
+      );
 }
 
 /** Files that the server, its journal and its store need. */

@@ -2,7 +2,7 @@
  * The messages between the two servers on the backchannel, as plain values. `io/backchannel` transports them, and
  * the runtime sends them. Source: PROTOCOL.md §2 (Turn, Grow, Fence, Tail), §3 (broadcasts), §4, §5.
  */
-import type { ServerName } from '../../base/index.ts';
+import type { ServerName, StateCapacity } from '../../base/index.ts';
 import type { Release, StoreFormats } from './formats.ts';
 import type { UnmetNeed } from './health.ts';
 import type {
@@ -111,6 +111,8 @@ export type Frame = Readonly<
       writeMs?: number;
       /** The active server's view of the synchronisation, for display only. */
       sync?: SyncReport;
+      /** The most state that the sender can hold in memory. No rule depends on it. */
+      capacity?: StateCapacity;
     }
   | { type: 'state'; report: StateReport }
   /** It is my turn to claim, but I can't or haven't in time, so it is yours. */

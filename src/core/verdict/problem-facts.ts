@@ -1,5 +1,11 @@
 /** Finds the facts that are problems in the statuses of both servers. It reads no text. */
-import { otherServer, SERVERS, type ServerName, type MemoryUse } from '../../base/index.ts';
+import {
+  otherServer,
+  SERVERS,
+  type ServerName,
+  type MemoryUse,
+  type MemoryReport,
+} from '../../base/index.ts';
 import { NEEDED_BY_CLIENTS, serves } from '../pair/index.ts';
 import { forwardCauses, type ForwardReport } from './forward-report.ts';
 import { PARTIAL_OUTAGES } from './outage.ts';
@@ -34,6 +40,7 @@ export type ProblemStatus = ReportedStatus &
     amqpWaits?: string | undefined;
     blockedClients?: Listed<{ clientId: string; why: string }>;
     clientMemory?: MemoryUse | undefined;
+    memory?: MemoryReport | undefined;
     waitingProducers?: Listed<WaitingProducer>;
     unsentAlerts?: Listed<{ trigger: string; why: string }>;
     listeners?: Listed<{ name: string }>;
@@ -116,7 +123,15 @@ export function* problemFacts(pair: Statuses, now: number): Generator<ProblemFac
   // The caller's clock may differ from that of the pair.
   if (active !== undefined) yield* messageFacts(active, active.pairTime ?? now);
   if (active !== undefined) yield* missingListener(active, pair[otherServer(active.server)]);
+  if (active !== undefined) yield* memoryFacts(active);
   yield* profileFacts(both);
+}
+
+function* memoryFacts({ server, memory }: ProblemStatus): Generator<ProblemFact> {
+  if (memory === undefined || memory.state.level === 'ample') return;
+  const { state } = memory;
+  const limitedBy = state.isStandbyLimit ? otherServer(server) : server;
+  yield { cause: state.level === 'full' ? 'memoryFull' : 'memoryScarce', state, limitedBy };
 }
 
 function* messageFacts(active: ProblemStatus, now: number): Generator<ProblemFact> {

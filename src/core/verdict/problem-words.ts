@@ -1,4 +1,5 @@
 /** Puts each fact that is a problem into words. */
+import { memoryWording } from './memory-problem.ts';
 import { countText, dateText, otherServer, PROBLEM_CAUSES } from '../../base/index.ts';
 import { messageWording } from './message-problems.ts';
 import { rivalObstacle } from './obstacle.ts';
@@ -47,6 +48,9 @@ export function wordingOf(fact: ProblemFact): Wording {
     case 'profilesDiffer':
     case 'restartNeeded':
       return profileWording(fact);
+    case 'memoryFull':
+    case 'memoryScarce':
+      return memoryWording(fact);
     case 'listenerMissing':
       return {
         subject: 'Listeners',

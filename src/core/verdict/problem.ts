@@ -8,6 +8,7 @@ import type {
   ProblemCause,
   ServerName,
   MemoryUse,
+  StateMemoryReport,
 } from '../../base/index.ts';
 import type { ReplicationReport, UnmetNeed } from '../pair/index.ts';
 import type { ForwardCause, ForwardReport } from './forward-report.ts';
@@ -49,6 +50,12 @@ export type MessageFact =
   | Fact<'clientsNotRead', { clientId: string; why: string; count: number }>
   | Fact<ForwardCause, { forward: ForwardReport; now: number }>;
 
+/** `limitedBy`: the server with less memory. */
+export type MemoryFact = Fact<
+  'memoryFull' | 'memoryScarce',
+  { state: StateMemoryReport; limitedBy: ServerName }
+>;
+
 /** Only `server` knows of these. */
 export type ServerFact = Readonly<{ server: ServerName }> &
   (
@@ -77,6 +84,7 @@ export type ProblemFact =
   | ServerFact
   | LossFact
   | ProfileFact
+  | MemoryFact
   | Fact<'serviceNowhere', { name: string; why: string; since: number }>
   | Fact<'listenerMissing', { standby: ServerName; listener: string }>;
 

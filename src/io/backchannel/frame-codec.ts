@@ -5,7 +5,7 @@
  * Source: core/pair/frames.ts.
  */
 import { Packr } from 'msgpackr';
-import { SERVERS, type ServerName } from '../../base/index.ts';
+import { SERVERS, type ServerName, type StateCapacity } from '../../base/index.ts';
 import type {
   ArbitrationRecord,
   EpochStart,
@@ -188,6 +188,7 @@ const FRAMES: { readonly [T in Frame['type']]: Fields<Omit<Extract<Frame, { type
     reads: orAbsent(isUnsignedInteger),
     writeMs: orAbsent(isUnsignedInteger),
     sync: orAbsent(isSync),
+    capacity: orAbsent(shape<StateCapacity>({ bytes: isUnsignedInteger, heapBytes: isUnsignedInteger })),
   },
   state: { report: isReport },
   cannotClaim: { why: isString },

@@ -36,5 +36,6 @@ export const macos: Platform = {
   closeAllOnExec: () => closeOnExec('/dev/fd'),
   hasOpen: () => null,
   mappedBytes: () => 0,
+  groupMemory: () => Infinity,
   runnableMs: () => null,
 };

@@ -107,6 +107,8 @@ export type Platform = Readonly<{
   hasOpen: (pid: number, file: string) => boolean | null;
   /** Memory of this process that is mapped from files; 0 if the system does not report it. */
   mappedBytes: () => number;
+  /** The memory that the system allows this process and its children; Infinity if it sets no limit. */
+  groupMemory: () => number;
   /** The time in which this thread has run or waited for a CPU; null if the system does not report it. */
   runnableMs: () => number | null;
 }>;

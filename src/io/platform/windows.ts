@@ -77,5 +77,6 @@ export const windows: Platform = {
   },
   hasOpen: () => null,
   mappedBytes: () => 0,
+  groupMemory: () => Infinity,
   runnableMs: () => null,
 };

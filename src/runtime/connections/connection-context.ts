@@ -32,6 +32,8 @@ export interface ConnectionContext {
   readonly readQueue: WorkQueue<() => void>;
   readonly pacer: ProducerPacer;
   readonly spaceWaits: SpaceWaits;
+  /** See `MemoryGate.whyNot`. */
+  readonly whyNoMemory: (op: Op) => string | null;
   /** The reads that wait for the end of backpressure, the oldest first. */
   readonly throttled: Set<() => void>;
   /**

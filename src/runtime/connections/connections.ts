@@ -3,6 +3,7 @@
  * belongs to which client. It is only open while this server is active. After that, it sends nothing more, and
  * discards the answers that were waiting for a commit. Source: PROTOCOL.md §2 Ack, §3.
  */
+import { MemoryGate, type Capacities } from './memory-gate.ts';
 import {
   pluralText,
   required,
@@ -55,6 +56,8 @@ export type ConnectionsDeps = Readonly<{
   random: Random;
   log: Log;
   options: ConnectionOptions;
+  /** Absent: the state has no limit. */
+  capacities?: Capacities;
   /** `mqtt`, and `jms` for the listeners of all other protocols. */
   protocols: Readonly<Record<string, (context: ConnectionContext) => Protocol>>;
   /** Other components that run while this server is active. */
@@ -73,6 +76,7 @@ const NO_EVENTS: StreamEvents = {
 };
 
 export class Connections {
+  readonly memoryGate: MemoryGate;
   readonly #deps: ConnectionsDeps;
   readonly #listeners: ClientListeners;
   readonly #warnings: ThrottledWarnings;
@@ -121,6 +125,7 @@ export class Connections {
       isSettled: () => this.#isSettled(),
     });
     this.#pending = new PendingProposals({ broker, clock, proposals, onCommit: () => this.#drain.check() });
+    this.memoryGate = new MemoryGate({ ...deps, proposedBytes: () => this.#pending.growth });
     this.#backpressure = new Backpressure({
       broker,
       proposals,
@@ -436,6 +441,7 @@ export class Connections {
       readQueue: this.#readQueue,
       pacer: this.#pacer,
       spaceWaits: this.spaceWaits,
+      whyNoMemory: this.memoryGate.whyNot,
       throttled: this.#throttled,
       propose: this.#pending.propose,
       mayPropose: this.#deps.mayPropose,

@@ -29,6 +29,7 @@ export class PendingProposals {
   /** Changes at each `close`. Outcomes from an earlier term are ignored. */
   #term = 0;
   #count = 0;
+  #growth = 0;
 
   constructor(deps: PendingProposalsDeps) {
     const { proposals } = deps;
@@ -41,6 +42,11 @@ export class PendingProposals {
 
   get isEmpty(): boolean {
     return this.#count === 0;
+  }
+
+  /** The memory that they will add to the state. */
+  get growth(): number {
+    return this.#growth;
   }
 
   readonly proposeExclusive: Proposals['proposeExclusive'] = (decide, done, first) => {
@@ -63,13 +69,14 @@ export class PendingProposals {
     this.#isOpen = false;
     this.#term += 1;
     this.#count = 0;
+    this.#growth = 0;
   }
 
   #wrap(submit: (op: Op, done: Done, client?: Proposer) => void): Propose {
     const turns = turnsOf(this.#deps.clock);
     const propose: Propose = (piece, done, client) => {
       turns.count(1);
-      submit(piece, this.#track(done), client);
+      submit(piece, this.#track(done, this.#deps.broker.memory.growthOf(piece)), client);
     };
     const target = { broker: this.#deps.broker, turns, propose };
     return (op, done, client) => {
@@ -77,12 +84,14 @@ export class PendingProposals {
     };
   }
 
-  #track(done: Done | null): Done {
+  #track(done: Done | null, growth = 0): Done {
     const term = this.#term;
     this.#count += 1;
+    this.#growth += growth;
     return (outcome) => {
       if (term !== this.#term) return;
       this.#count -= 1;
+      this.#growth -= growth;
       done?.(outcome);
       this.#deps.onCommit();
     };

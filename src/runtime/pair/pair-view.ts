@@ -2,7 +2,7 @@
  * The read-only view of the pair for the rest of the server: this server's state, and what it knows of the peer.
  * `PairDriver` extends it and keeps it up to date. Source: PROTOCOL.md §3.
  */
-import type { Clock } from '../../base/index.ts';
+import type { Clock, StateCapacity } from '../../base/index.ts';
 import {
   isClaiming,
   contextOf,
@@ -118,6 +118,11 @@ export abstract class PairView {
    */
   get peerLacks(): readonly UnmetNeed[] | null {
     return this.components.link.theirUnmetNeeds;
+  }
+
+  /** The most state that the standby can hold; null unless it is in sync with this active server, and reports this. */
+  get standbyCapacity(): StateCapacity | null {
+    return this.state === 'ACTIVE' ? this.components.link.theirCapacity : null;
   }
 
   /** The release of the connected peer, with the formats of its store; null if there is none. */

@@ -4,7 +4,14 @@
  * is silent or does not hear this server. Any bytes count, because a beat can wait behind other frames.
  * Source: PROTOCOL.md §2 Fence, Shrink; REASONS.md B9.
  */
-import { otherServer, type Cancel, type Clock, type Log, type ServerName } from '../../base/index.ts';
+import {
+  otherServer,
+  type Cancel,
+  type Clock,
+  type Log,
+  type ServerName,
+  type StateCapacity,
+} from '../../base/index.ts';
 import {
   covers,
   knowsFrame,
@@ -55,6 +62,7 @@ export type PeerLinkDeps = Readonly<{
   writeMs: () => number;
   time: () => ClockReport;
   formats: FormatTable;
+  capacity?: StateCapacity | undefined;
   /** True if this server accepts clients. */
   takesClients: () => boolean;
   /** Number of connected clients, for display only. */
@@ -91,6 +99,7 @@ export class PeerLink {
   #theirClients: number | null = null;
   #theirSync: SyncReport | null = null;
   #theirWriteMs: number | null = null;
+  #theirCapacity: StateCapacity | null = null;
 
   constructor(deps: PeerLinkDeps, events: PeerLinkEvents) {
     this.#deps = deps;
@@ -150,6 +159,11 @@ export class PeerLink {
   /** The usual time of the peer's writes, even if it is lost by now; null if its release does not report this. */
   get theirWriteMs(): number | null {
     return this.#theirWriteMs;
+  }
+
+  /** The most state that the peer can hold; null as with `theirUnmetNeeds`. */
+  get theirCapacity(): StateCapacity | null {
+    return this.#theirCapacity;
   }
 
   open(): Promise<void> {
@@ -235,6 +249,7 @@ export class PeerLink {
     this.#theirNeeds = null;
     this.#theyTakeClients = null;
     this.#theirSync = null;
+    this.#theirCapacity = null;
     this.#timer?.();
     this.#timer = null;
     if (hadHellos) this.#events.lost(why);
@@ -294,6 +309,7 @@ export class PeerLink {
     this.#theirUnmetNeeds = lacks ?? null;
     this.#theirNeeds = needs;
     this.#theirSync = beat.sync ?? null;
+    this.#theirCapacity = beat.capacity ?? null;
     this.#theirWriteMs = beat.writeMs ?? null;
     this.#theyTakeClients = takesClients;
     if (takesClients === true) this.#theirClients = beat.clients ?? null;
@@ -310,7 +326,7 @@ export class PeerLink {
   /** Sends a beat immediately, because its content has changed. */
   sendBeat(): void {
     if (!this.#isUp) return;
-    const { channel, needs, takesClients, clients, uses, time } = this.#deps;
+    const { channel, needs, takesClients, clients, uses, time, capacity } = this.#deps;
     const sync = this.#deps.sync();
     this.#beats.sent += 1;
     channel.send({
@@ -325,6 +341,7 @@ export class PeerLink {
       reads: this.#reads.own,
       writeMs: this.#deps.writeMs(),
       ...(sync === null ? {} : { sync }),
+      ...(capacity === undefined ? {} : { capacity }),
     });
   }
 

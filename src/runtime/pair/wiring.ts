@@ -1,17 +1,17 @@
 /** Wires the pair's runtime: creates the components of the driver and connects them with each other. */
-import type { Clock, Log, Random, ServerName } from '../../base/index.ts';
-import {
-  type Standing,
-  type FormatTable,
-  type Frame,
-  type Incarnation,
-  type KnownAddress,
-  type LockLocation,
-  type PairFact,
-  type PairOptions,
-  type PairSnapshot,
-  type stepPair,
-  type TimerFact,
+import type { Clock, Log, Random, ServerName, StateCapacity } from '../../base/index.ts';
+import type {
+  Standing,
+  FormatTable,
+  Frame,
+  Incarnation,
+  KnownAddress,
+  LockLocation,
+  PairFact,
+  PairOptions,
+  PairSnapshot,
+  stepPair,
+  TimerFact,
 } from '../../core/pair/index.ts';
 import type { ReportedStatus } from '../../core/verdict/index.ts';
 import type { Arbiter, Channel, ClientNetwork, Gateway } from '../../ports/index.ts';
@@ -48,6 +48,8 @@ export type DriverDeps = Readonly<{
   mayFoundAlone: boolean;
   /** True if the pair may continue without a slow disk (rule Crawl). */
   leavesSlowDisk: boolean;
+  /** The most state that this server can hold. Absent: there is no limit. */
+  capacity?: StateCapacity | undefined;
   /** Selects the wording of messages. The default is the wording for a share. */
   site?: LockLocation | undefined;
   /**
@@ -200,6 +202,7 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
       writeMs: () => deps.replication.writes.usualMs,
       time: () => deps.clients.time(),
       formats: deps.formats,
+      capacity: deps.capacity,
       takesClients: () => clientActivation.takesClients,
       clients: () => deps.clients.stats().clients,
       sync: () => deps.replication.leader?.syncReport ?? null,

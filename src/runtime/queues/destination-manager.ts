@@ -194,17 +194,19 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     if (this.#changes.willExist(name)) return null;
     const owner = sourceQueueOf(name);
     if (owner.startsWith(TEMPORARY_PREFIX)) return refusals.deleted();
+    const { resolver } = this.#deps;
+    const automatic = automaticQueue(name);
     // A program may wait for the first dead letter of any queue.
     if (isDeadLetterQueue(owner) || owner === name || !this.#changes.willExist(owner)) {
       if (!QUEUE_NAME.test(name)) return refusals.queueName();
       if (!this.#deps.autoQueues.enabled) return refusals.notCreated();
+      const noMemory = this.#whyNoMemory(automatic);
+      if (noMemory !== null) return noMemory;
       let refusal = this.#whyNoMore('automatic');
       for (let n = 0; refusal !== null && n < EVICTIONS_MAX && this.#unused.evict(); n += 1)
         refusal = this.#whyNoMore('automatic');
       if (refusal !== null) return refusal;
     }
-    const { resolver } = this.#deps;
-    const automatic = automaticQueue(name);
     this.#define(
       resolver.resolve(
         from === undefined ? automatic : virtualTopicQueue(name, from, resolver.ownOf(automatic)),
@@ -246,7 +248,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       (this.#changes.temporaryCountOf(owner.user) < quota ? null : refusals.quota(quota));
     if (refusal !== null) return callbacks.done(refusal);
     const name = chosen ?? `${TEMPORARY_PREFIX}${this.#context.random.id()}`;
-    this.#define(this.#deps.resolver.resolve(temporaryQueue(name, owner)));
+    const queue = this.#deps.resolver.resolve(temporaryQueue(name, owner));
+    const noMemory = this.#whyNoMemory(queue);
+    if (noMemory !== null) return callbacks.done(noMemory);
+    this.#define(queue);
     this.#open(name, use, callbacks);
   }
 
@@ -301,7 +306,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const wanted = this.#deps.resolver.resolve(subscriptionQueue(subscription, isRevised));
       const refusal =
         found === null
-          ? this.#whyNoMore('subscription')
+          ? (this.#whyNoMore('subscription') ?? this.#whyNoMemory(wanted))
           : (this.#whyNotOwner(found, subscription) ??
             whyOtherKind(found, isShared) ??
             whyInUse(uses, isShared, isSame));
@@ -489,6 +494,11 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   #isVirtualTopicQueue({ name, origin }: ClientQueue): boolean {
     return origin === 'operator' && this.virtualTopicOf(name) !== undefined;
+  }
+
+  #whyNoMemory(queue: ClientQueue): DestinationRefusal | null {
+    const why = this.#context.whyNoMemory({ type: 'defineQueue', ...queue });
+    return why === null ? null : refusals.memory(why);
   }
 
   #whyNoMore(origin: keyof typeof COUNT_LIMITS): DestinationRefusal | null {

@@ -30,6 +30,7 @@ export const destinationRefusals = {
   noSubscription: () => refusal('unknown', 'there is no durable subscription of this name'),
   limit: (what: string, key: string, count: number) =>
     refusal('limit', `the pair already has ${count} ${what}. Delete some, or raise autoQueues.${key}`),
+  memory: (why: string) => refusal('limit', why),
   quota: (count: number) =>
     refusal(
       'limit',

@@ -12,7 +12,7 @@ import {
   type DeclaredQueue,
   type QueueRefusal,
 } from '../../core/broker/index.ts';
-import type { Admission, MqttOptions, Refused } from '../connections/index.ts';
+import type { Admission, ConnectionContext, MqttOptions, Refused } from '../connections/index.ts';
 
 const PREFIX = queueAddress('');
 
@@ -71,6 +71,7 @@ export type MessageAdmissionDeps = Readonly<{
   options: MqttOptions;
   queueRefusal: ReturnType<typeof queueRefusals>;
   isDiskFull: () => boolean;
+  whyNoMemory: ConnectionContext['whyNoMemory'];
 }>;
 
 export class MessageAdmission implements Admission {
@@ -118,8 +119,9 @@ export class MessageAdmission implements Admission {
     return { reason: 'topic', why };
   }
 
-  #whyNotRetained({ address, payload, properties }: MessageContent, publisher: string): string | null {
-    const { broker, options } = this.#deps;
+  #whyNotRetained(content: MessageContent, publisher: string): string | null {
+    const { broker, options, whyNoMemory } = this.#deps;
+    const { address, payload, properties } = content;
     if (!options.retainAvailable) return 'mqtt.retainAvailable is false';
     const {
       retainedMessagesMax: messages,
@@ -129,7 +131,7 @@ export class MessageAdmission implements Admission {
     const candidate = { address, bytes: payload.length + properties.length, publisher };
     const excess = broker.retainedExcess(candidate, { messages, bytes, perClient });
     return excess === null
-      ? null
+      ? whyNoMemory({ type: 'publish', from: publisher, ...content })
       : `${RETAINED_LIMITS[excess]} is reached. Delete retained messages that are no longer needed, or raise the limit`;
   }
 }

@@ -101,6 +101,8 @@ export type ServerPorts = Readonly<{
   /** Gets the time that each append to the journal has taken. */
   appended?: (ms: number) => void;
   stackOf?: ReplicationDeps['stackOf'];
+  /** Gets the size of each state that has become garbage, before the next one is loaded. */
+  stateDropped?: (bytes: number) => void;
 }>;
 
 export type ServerSettings = Readonly<{
@@ -130,6 +132,7 @@ export type ServerSettings = Readonly<{
   Pick<
     DriverDeps,
     | 'me'
+    | 'capacity'
     | 'incarnation'
     | 'timing'
     | 'program'
@@ -225,6 +228,7 @@ export class ServerCore {
       lockMoved: () => late.server?.pair.arbitration.lockMoved(),
     });
     const broker = new Broker(paging, mqtt.localQueuesSizeMax);
+    broker.onDropped = ports.stateDropped;
     const replication = await Replication.open({
       root,
       broker,
@@ -335,7 +339,13 @@ export class ServerCore {
       temporarySizeQuota(autoQueues, broker, clock),
     );
     const isDiskFull = (): boolean => replication.pipeline.isDiskFull();
-    const admission = new MessageAdmission({ broker, options: settings.mqtt, queueRefusal, isDiskFull });
+    const admission = new MessageAdmission({
+      broker,
+      options: settings.mqtt,
+      queueRefusal,
+      isDiskFull,
+      whyNoMemory: (op) => this.connections.memoryGate.whyNot(op),
+    });
     this.admission = admission;
     broker.headers.epochs = () => replication.replica.store.journal.epochs;
     broker.headers.toWall = (at) => this.connections.pairClock.toWall(at);
@@ -394,6 +404,7 @@ export class ServerCore {
       random,
       log,
       options: settings.mqtt,
+      capacities: { own: settings.capacity, ofStandby: () => this.pair.standbyCapacity },
       protocols: {
         mqtt: mqttProtocol({ options: settings.mqtt, memory, pair, queueRefusal, ...settings.clients }),
         jms: (context) => (late.jms = new JmsService({ ...jms, memory }, context)),
@@ -451,6 +462,7 @@ export class ServerCore {
       ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },
       ...{ arbiter, gateway, channel, clientNetwork, clock, random, log, replication },
       site: settings.site,
+      capacity: settings.capacity,
       leavesSlowDisk: settings.leavesSlowDisk,
       clients: this.connections,
       events: {

@@ -2,6 +2,7 @@
  * Lists and changes users and rules. A change is replicated like a client's message, and is done once both servers
  * have it.
  */
+import { requireMemory } from './require-memory.ts';
 import * as z from 'zod';
 import { lostRights } from '../clients/lost-rights.ts';
 import {
@@ -283,6 +284,8 @@ async function applyChange(server: ServerContext, body: Change): Promise<Report>
   const notActive = await refuseUnlessActive(server);
   if (notActive !== null) return notActive;
   const op = { type: isForeign ? 'adopt' : 'access', change: opOf(body) } as const;
+  const noMemory = requireMemory(server, op);
+  if (noMemory !== null) return noMemory;
   const work = async (): Promise<void> => {
     if (body.type === 'addUser') await userRemoval.endOrphanedSessions(body.name);
     await propose(server, op);

@@ -2,6 +2,7 @@
  * Runs the commands for the queues that clients share: creates, changes, pauses, purges and deletes them, and returns or
  * deletes their dead letters.
  */
+import { requireMemory } from './require-memory.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
 import { featureOfSettings, LIMITS, required, topicStyleIn } from '../../base/index.ts';
@@ -146,12 +147,10 @@ async function define(server: ServerContext, body: Definition): Promise<QueueRes
   // The profile may have changed meanwhile.
   const plan = refusal ?? planOf(server, body);
   if ('kind' in plan) return plan;
-  const outcome = await commit(server, {
-    type: 'defineQueue',
-    origin: 'operator',
-    ...plan.queue,
-    isAdopting: plan.isAdopting,
-  });
+  const op = { type: 'defineQueue', origin: 'operator', ...plan.queue, isAdopting: plan.isAdopting } as const;
+  const noMemory = requireMemory(server, op);
+  if (noMemory !== null) return noMemory;
+  const outcome = await commit(server, op);
   if (outcome === 'unconfirmed') return unconfirmedResult();
   if (outcome.type === 'refused') return inProfile(body.name, 'set');
   const messages = server.broker.queues.get(plan.queue.name)?.queue.length ?? 0;

@@ -1,4 +1,5 @@
 /** Returns the status of this server and what it knows about the pair. */
+import { MEMORY_LEVELS } from '../../base/index.ts';
 import { hostname } from 'node:os';
 import * as z from 'zod';
 import {
@@ -232,6 +233,32 @@ export const statusEndpoint = endpoint({
     blockedClients: listOf(z.object({ clientId: z.string(), why: z.string() }))
       .optional()
       .describe('Up to ten clients that are not read, because too many of their messages wait.'),
+    memory: z
+      .object({
+        limit: z
+          .object({
+            bytes: z.number(),
+            source: z.enum(['machine', 'controlGroup', 'profile']),
+            heapBytes: z.number(),
+          })
+          .describe(
+            "The memory that this server may use, what sets that limit, and the limit of Node's heap.",
+          ),
+        state: z
+          .object({
+            level: z
+              .enum(MEMORY_LEVELS)
+              .describe('`full`: the active server refuses what would add to the state.'),
+            bytes: z.number(),
+            bytesMax: z.number(),
+            isStandbyLimit: z.boolean().describe('The standby has less memory, and sets `bytesMax`.'),
+            kinds: listOf(z.object({ kind: z.string(), count: z.number(), bytes: z.number() })),
+            offlineSessions: z.number(),
+          })
+          .describe('The memory that the lasting state takes, with the largest kind first.'),
+      })
+      .optional()
+      .describe('Absent in older releases.'),
     clientMemory: z
       .object({
         bytes: z.number(),
@@ -335,6 +362,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(queues.length === 0 ? {} : { queues }),
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
+    memory: server.memory(),
     ...(clientMemory === null ? {} : { clientMemory }),
     ...(server.amqp.blockedClients.length === 0 ? {} : { blockedClients: server.amqp.blockedClients }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),

@@ -4,7 +4,7 @@
  */
 import { dirname } from 'node:path';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';
-import { otherServer, type Clock, type ServerName } from '../../base/index.ts';
+import { otherServer, type Clock, type ServerName, type MemoryReport } from '../../base/index.ts';
 import {
   caKeyFinding,
   clockFinding,
@@ -68,6 +68,7 @@ export type DoctorDeps = Readonly<{
   access: () => AccessState;
   ruleFindings: () => Promise<Finding[]>;
   pauses: () => Pauses;
+  memory: () => MemoryReport;
   clock: Clock;
 }>;
 
@@ -175,10 +176,14 @@ export class Doctor {
   }
 
   #checkMachine(isQuick: boolean): Promise<MachineReport> {
-    const { healthChecks, certificates, addresses, access, ruleFindings } = this.#deps;
+    const { healthChecks, certificates, addresses, access, ruleFindings, memory } = this.#deps;
     const profile = this.#deps.running.current;
     const running = { healthChecks: healthChecks(), certificates: certificates(), addresses: addresses() };
-    return examineMachine({ profile, running: { ...running, access: access(), ruleFindings }, isQuick });
+    return examineMachine({
+      profile,
+      running: { ...running, access: access(), ruleFindings, memory: memory() },
+      isQuick,
+    });
   }
 
   #inEffect(): Profile {

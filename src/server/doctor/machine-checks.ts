@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net';
 import { dirname } from 'node:path';
-import { errorCode, type Log } from '../../base/index.ts';
+import { errorCode, type Log, type MemoryReport } from '../../base/index.ts';
 import {
   certificateFinding,
   diskFindings,
@@ -26,6 +26,7 @@ import {
   type ShareKind,
   type SyncLatency,
   warningFinding,
+  memoryFinding,
 } from '../../core/doctor/index.ts';
 import type { AccessState } from '../../core/access/index.ts';
 import type { HealthCheck } from '../../core/pair/index.ts';
@@ -51,6 +52,7 @@ export type MachineCheckRequest = Readonly<{
     certificates: readonly CertificateExpiry[];
     addresses: readonly FloatingAddressStatus[];
     access?: AccessState;
+    memory?: MemoryReport;
     ruleFindings?: () => Promise<Finding[]>;
   }> | null;
   /** Checks without writing anything, in less than a second. */
@@ -109,6 +111,7 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     ...(running === null || !platform.hasKernelTables
       ? []
       : [openFilesFinding((await openFiles())?.max ?? null, profile.mqtt.connectionsMax)]),
+    ...(running?.memory === undefined ? [] : [memoryFinding(running.memory)]),
     ...(running?.certificates ?? []).map((end) => certificateFinding(end, Date.now())),
     ...(running === null || Object.keys(profile.addresses).length === 0
       ? []

@@ -243,6 +243,11 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
     'disk',
     status.disk === undefined ? null : `${sizeText(status.disk.free)} free of ${sizeText(status.disk.size)}`,
   ] as const;
+  const held = status.memory?.state;
+  const memory = [
+    'memory',
+    held === undefined ? null : `state ${sizeText(held.bytes)} of ${sizeText(held.bytesMax)}`,
+  ] as const;
   const wholeAt = status.integrity?.wholeAt;
   const unmet = status.looks?.find(({ need, isMet }) => need === 'integrity' && isMet === false);
   const store = [
@@ -261,6 +266,7 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
       ['clients', countText(clients)],
       ['messages', `${countText(queuedMessages)} queued`],
       disk,
+      memory,
       store,
     ];
   const missing = lag === null || lag.bytes === 0 ? null : `${sizeText(lag.bytes)} behind`;
@@ -270,6 +276,7 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
     ['takeover', state === 'PASSIVE' ? (isAtRisk ? 'at risk' : 'ready') : 'not possible yet'],
     ['messages', percent ?? missing ?? (state === 'PASSIVE' ? 'in sync' : null)],
     disk,
+    memory,
     store,
   ];
 }

@@ -57,7 +57,12 @@ export class EndpointHarness {
       clientWaits: { ofEach: async () => () => null },
       settings: { refuseIfBusy: () => undefined, activateSaved: async () => undefined, differs: () => false },
       amqp: { size: 0, clients: () => [], clientsOf: () => [] },
-      connections: { connectionOf: () => null, connected: () => [], spaceWaits: { lasting: [] } },
+      connections: {
+        connectionOf: () => null,
+        connected: () => [],
+        spaceWaits: { lasting: [] },
+        memoryGate: { whyNot: () => null },
+      },
       awayTimes: { isUnknown: () => false },
       clock: new SystemClock(),
       log: { write: () => undefined },

@@ -307,7 +307,7 @@ export const accessTo = (
   });
 
 /** What a test of `ConnectionHarness` can replace. */
-export type ConnectionHarnessDeps = Pick<ConnectionsDeps, 'plugins'> &
+export type ConnectionHarnessDeps = Pick<ConnectionsDeps, 'plugins' | 'capacities'> &
   Readonly<{
     access: Partial<AccessOptions>;
     hashing: PasswordHashing;
@@ -394,6 +394,7 @@ export class ConnectionHarness {
       log,
       options: chosen,
       plugins,
+      capacities: more.capacities,
       protocols: {
         mqtt: mqttProtocol({
           memory: this.memory,
@@ -504,4 +505,5 @@ export const admissionFor = (context: ConnectionContext): MessageAdmission =>
     options: context.options as MqttOptions,
     queueRefusal: queueRefusals(context.broker, () => false),
     isDiskFull: () => context.isDiskFull(),
+    whyNoMemory: context.whyNoMemory,
   });

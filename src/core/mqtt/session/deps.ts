@@ -4,6 +4,7 @@
  */
 import type {
   MessageContent,
+  Op,
   QueueBounds,
   QueueRefusal,
   RetainedBounds,
@@ -99,6 +100,8 @@ export type MqttSessionDeps = Readonly<{
   limits: SessionLimits;
   mechanisms: AuthMechanisms;
   retainedExcess: RetainedExcess;
+  /** Returns why the state has no memory for what the operation would add; null if it has. Absent: there is no limit. */
+  whyNoMemory?: (op: Op) => string | null;
   /**
    * Returns true if there is no disk space for more messages. Publishers of MQTT 5 are told. Those of MQTT
    * 3.1.1 can't be told, so they are paused before their messages get here.

@@ -18,6 +18,8 @@ import { retainLimitError } from './retain-limits.ts';
 
 type PendingPublishAck = Extract<PendingAck, { type: 'puback' | 'pubrec' | 'pubcomp' }>;
 
+type OverLimit = Readonly<{ code: string; text: string }>;
+
 const EXPLANATIONS: Readonly<Partial<Record<Reason, string>>> = {
   [REASON.notAuthorized]: 'no rule allows this client to publish to this topic',
   [REASON.quotaExceeded]:
@@ -51,7 +53,7 @@ const QUEUE_REFUSALS = {
 
 export type PublishHandlerDeps = Pick<
   MqttSessionDeps,
-  'limits' | 'retainedExcess' | 'isDiskFull' | 'queueRefusal' | 'warn'
+  'limits' | 'retainedExcess' | 'whyNoMemory' | 'isDiskFull' | 'queueRefusal' | 'warn'
 > &
   Readonly<{ permissions: () => TopicPermissions }>;
 
@@ -104,13 +106,10 @@ export class PublishHandler {
     if (isRepeat && !this.#session.isDurable) return this.#receive(packetId, content);
     const isAllowed = this.#deps.permissions().mayPublish(address);
     const isInvalidUtf8 = packet.isText && !isUtf8(packet.payload);
-    const retainError =
-      isAllowed && !isInvalidUtf8
-        ? retainLimitError(this.#client.connect.clientId, content, this.#deps)
-        : null;
+    const overLimit = isAllowed && !isInvalidUtf8 ? this.#limitFor(content, packetId) : null;
     const isUnstored = this.#isDiskFullFor(content);
     const refusal = this.#deps.queueRefusal(content);
-    if (isRepeat && (!isAllowed || isInvalidUtf8 || retainError !== null || isUnstored || refusal !== null))
+    if (isRepeat && (!isAllowed || isInvalidUtf8 || overLimit !== null || isUnstored || refusal !== null))
       return this.#reject(qos, packetId, REASON.success);
     if (!isAllowed) return this.#rejectUnauthorized(packet);
     if (isInvalidUtf8) return this.#rejectInvalidUtf8(packet);
@@ -121,13 +120,13 @@ export class PublishHandler {
       this.#deps.warn(code, mqttErrors[code]());
       return { type: 'nothing' };
     }
-    if (retainError !== null && qos !== 0) return this.#rejectRetained(qos, packetId, retainError);
-    if (retainError !== null) this.#deps.warn('LS_MQTT_RETAINED', retainError);
+    if (overLimit !== null && qos !== 0) return this.#rejectOverLimit(qos, packetId, overLimit);
+    if (overLimit !== null) this.#deps.warn(overLimit.code, overLimit.text);
     if (qos !== 0 && isUnstored) return this.#reject(qos, packetId, REASON.quotaExceeded);
     if (qos === 2) return this.#receive(packetId, content);
     const from = this.#fromOf(packet);
     // A retained message with QoS 0 need not be stored. Source: MQTT-3.3.1-7 of 3.1.1, §3.3.1.3 of 5.0.
-    if (qos === 0 && (!packet.isRetained || retainError !== null || isUnstored))
+    if (qos === 0 && (!packet.isRetained || overLimit !== null || isUnstored))
       return { type: 'pass', content, from };
     // MQTT-3.3.4-1
     const pendingAck = qos === 0 ? null : ({ type: 'puback', packetId, verdict: null } as const);
@@ -240,6 +239,23 @@ export class PublishHandler {
     return (qos === 0 || this.#client.writer.level === 5) && this.#deps.isDiskFull();
   }
 
+  /** Returns null if the message exceeds no limit on what stays in memory. */
+  #limitFor(content: MessageContent, packetId: number): OverLimit | null {
+    const isRemembered = content.qos === 2 && this.#session.isDurable;
+    if (!content.isRetained && !isRemembered) return null;
+    const { clientId } = this.#client.connect;
+    const text = retainLimitError(clientId, content, this.#deps);
+    if (text !== null) return { code: 'LS_MQTT_RETAINED', text };
+    const why = this.#deps.whyNoMemory?.(
+      isRemembered
+        ? { type: 'receive', clientId, packetId, ...content }
+        : { type: 'publish', from: clientId, ...content },
+    );
+    if (!why) return null;
+    const what = content.isRetained ? 'a new or larger retained message' : 'a further message with QoS 2';
+    return { code: 'LS_MQTT_STATE_FULL', text: mqttErrors.LS_MQTT_STATE_FULL(what, why) };
+  }
+
   #fromOf({ isRetained }: Pick<MessageContent, 'isRetained'>): string | null {
     return this.#isNoLocal || isRetained ? this.#client.connect.clientId : null;
   }
@@ -297,11 +313,10 @@ export class PublishHandler {
   }
 
   /**
-   * Refuses a message that can't be retained. An acknowledged message must be kept, so this one is not
+   * Refuses a message that can't be retained or remembered. An acknowledged message must be kept, so this one is not
    * acknowledged, just as when a queue refuses it.
    */
-  #rejectRetained(qos: 1 | 2, packetId: number, text: string): SessionEffect {
-    const code = 'LS_MQTT_RETAINED';
+  #rejectOverLimit(qos: 1 | 2, packetId: number, { code, text }: OverLimit): SessionEffect {
     if (this.#client.writer.level !== 5) return { type: 'close', finalBytes: null, code, text };
     this.#deps.warn(code, text);
     return this.#reject(qos, packetId, REASON.quotaExceeded);

@@ -94,9 +94,15 @@ export class MqttSession {
   admitted(permissions: TopicPermissions): SessionEffect {
     const isWaiting = this.#state === 'judging' || this.#state === 'authenticating';
     assert(isWaiting, 'only a CONNECT that waits is admitted');
+    const opening = openSessionOp(this.#requireClient(), permissions, this.#deps);
+    const why = this.#deps.whyNoMemory?.(opening.op) ?? null;
+    if (why !== null) {
+      const text = mqttErrors.LS_MQTT_STATE_FULL('a new durable session or will', why);
+      return refuseConnect(this.#requireClient(), REASON.quotaExceeded, { code: 'LS_MQTT_STATE_FULL', text });
+    }
     this.#permissions = permissions;
     this.#state = 'opening';
-    return { type: 'open', ...openSessionOp(this.#requireClient(), permissions, this.#deps) };
+    return { type: 'open', ...opening };
   }
 
   /** Call this when the client may not connect. `text`: for the log. */

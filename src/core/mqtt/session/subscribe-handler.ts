@@ -26,7 +26,8 @@ const GRANTED: Readonly<Record<Qos, Reason>> = {
 const EXPLANATIONS: Readonly<Partial<Record<Reason, string>>> = {
   [REASON.notAuthorized]: 'no rule allows this client to subscribe to this filter',
   [REASON.topicFilterInvalid]: 'the filter is longer or has more levels than this server allows',
-  [REASON.quotaExceeded]: 'this client has reached its limit of subscriptions',
+  [REASON.quotaExceeded]:
+    'this client has reached its limit of subscriptions, or the server has no memory for more',
 };
 
 /**
@@ -43,7 +44,7 @@ export const withBridgeOptions = (packet: Subscribe): Subscribe => ({
   })),
 });
 
-export type SubscribeHandlerDeps = Pick<MqttSessionDeps, 'limits' | 'memory' | 'warn'> &
+export type SubscribeHandlerDeps = Pick<MqttSessionDeps, 'limits' | 'memory' | 'whyNoMemory' | 'warn'> &
   Readonly<{ permissions: () => TopicPermissions }>;
 
 export class SubscribeHandler {
@@ -66,7 +67,10 @@ export class SubscribeHandler {
   subscribe({ packetId, subscriptions }: Subscribe): SessionEffect {
     const { clientId } = this.#client.connect;
     const added = new Set<string>();
-    const reasons = subscriptions.map((subscription) => this.#reasonFor(subscription, added));
+    const whyFull = this.#session.isDurable
+      ? (this.#deps.whyNoMemory?.({ type: 'subscribe', clientId, subscriptions }) ?? null)
+      : null;
+    const reasons = subscriptions.map((subscription) => this.#reasonFor(subscription, added, whyFull));
     const pendingAck = { type: 'suback', packetId, reasons } as const;
     const granted = subscriptions.filter((_, n) => !isFailure(reasons[n] ?? REASON.unspecifiedError));
     if (granted.length === 0) return this.#suback(pendingAck);
@@ -106,8 +110,8 @@ export class SubscribeHandler {
     return replyTo(this.#client, bytes);
   }
 
-  /** `added`: names of the new subscriptions granted to this SUBSCRIBE so far. */
-  #reasonFor(subscription: Subscription, added: Set<string>): Reason {
+  /** `added`: names of the new subscriptions granted to this SUBSCRIBE so far. `whyFull`: why it may add none. */
+  #reasonFor(subscription: Subscription, added: Set<string>, whyFull: string | null): Reason {
     const { permissions, limits, memory, warn } = this.#deps;
     const { filter, group, qos } = subscription;
     const excess = excessOf(filter, limits.topic) ?? (group === null ? null : excessOf(group, limits.topic));
@@ -126,6 +130,10 @@ export class SubscribeHandler {
     const count = known.reduce((sum, { size }) => sum + size, 0);
     if (count >= limits.subscriptionsMax) {
       warn('LS_MQTT_SUBSCRIPTIONS', mqttErrors.LS_MQTT_SUBSCRIPTIONS(limits.subscriptionsMax));
+      return REASON.quotaExceeded;
+    }
+    if (whyFull !== null) {
+      warn('LS_MQTT_STATE_FULL', mqttErrors.LS_MQTT_STATE_FULL('a new subscription', whyFull));
       return REASON.quotaExceeded;
     }
     const limit = memory?.whyNot(name) ?? null;

@@ -27,6 +27,7 @@ import {
   orRefusal,
   tooLarge,
   unsupported,
+  overLimit,
 } from './errors.ts';
 import type { JmsClient } from './jms-client.ts';
 import type { LinkNode } from './link.ts';
@@ -85,7 +86,7 @@ export class SendRules {
 
   /** `sections`: the message in its stored form. `sentAt`: the pair time from which its ttl and delay count. */
   admit(sections: Buffer, sentAt: number, terms: SendTerms, resolved?: Destination): Submission | Refusal {
-    const { context, addressing, connection, userIdRule } = this.#client;
+    const { context, addressing, connection, userIdRule, sender } = this.#client;
     const { isAwaited, isTransacted, setsJmsHeaders = false, mustBeStored = false } = terms;
     const incoming = readAmqpMessage(sections, sentAt, {
       naming: addressing.storedNaming,
@@ -103,8 +104,13 @@ export class SendRules {
     const sent = contentAt(incoming, address, isStored ? 1 : 0, isQueue(destination) ? sentAt : undefined);
     const content = context.admission.admit(sent, '', sentAt);
     if ('reason' in content) return admissionRefusal(content, address);
+    const duplicateId = duplicateIdOf(incoming, terms, isStored);
+    if (duplicateId?.kind === 'explicit') {
+      const why = context.whyNoMemory({ type: 'submit', sender, at: sentAt, content, duplicateId });
+      if (why !== null) return overLimit(`its _AMQ_DUPL_ID can't be remembered, because ${why}`);
+    }
     if (content.arrivedAt !== undefined) connection.sentAddresses.count(address, sentAt);
-    return { content, duplicateId: duplicateIdOf(incoming, terms, isStored) };
+    return { content, duplicateId };
   }
 
   /**

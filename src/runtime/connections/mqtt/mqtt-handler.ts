@@ -83,6 +83,7 @@ export class MqttHandler implements ProtocolHandler {
       limits,
       mechanisms: mechanismsFor(clientAdmission, connection.login),
       retainedExcess: (candidate, bounds) => context.broker.retainedExcess(candidate, bounds),
+      whyNoMemory: context.whyNoMemory,
       isDiskFull: () => context.isDiskFull(),
       queueRefusal: context.queueRefusal,
       warn: (code, text) => context.warn(connection, { code, text }),

@@ -52,6 +52,7 @@ export type SimServerRequest = Readonly<{
   plugins: ServerSettings['plugins'];
   newPair: boolean;
   leavesSlowDisk: boolean;
+  capacity?: ServerSettings['capacity'];
   /** By default, all clients are anonymous. */
   access?: ServerSettings['access'] | undefined;
   virtualTopicOf?: ServerSettings['virtualTopicOf'];
@@ -75,11 +76,12 @@ export const simSettings = (
     access,
     virtualTopicOf,
     leavesSlowDisk,
+    capacity,
   }: SimServerRequest,
   { formats, step }: SimProgram,
   random: Random,
 ): ServerSettings => ({
-  ...{ me, timing, mqtt, amqp, formats, step, virtualTopicOf, leavesSlowDisk },
+  ...{ me, timing, mqtt, amqp, formats, step, virtualTopicOf, leavesSlowDisk, capacity },
   /** Generated when the store is open. */
   get incarnation() {
     return incarnation(random.id());

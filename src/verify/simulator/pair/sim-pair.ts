@@ -3,7 +3,13 @@
  * runtime use simulated ports. Everything that happens follows from the seed and from calls to this class. Source:
  * PROTOCOL.md §1 to §5.
  */
-import { otherServer, SERVERS, type LogLine, type ServerName } from '../../../base/index.ts';
+import {
+  otherServer,
+  SERVERS,
+  type LogLine,
+  type ServerName,
+  type StateCapacity,
+} from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
 import { pairOptions, type PairOptions, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
@@ -42,6 +48,8 @@ export type SimPairOptions = Readonly<{
   lock: LockKind;
   timing: PairOptions;
   leavesSlowDisk: boolean;
+  /** The memory that each server has for the state. Absent: there is no limit. */
+  capacities?: Partial<Record<ServerName, StateCapacity>>;
   mqtt: MqttOptions;
   /** Null without an AMQP listener. Clients reach it with `port.connect(events, 'amqp')`. */
   amqp: AmqpOptions | null;
@@ -123,6 +131,7 @@ export class SimPair {
           access,
           virtualTopicOf: options.virtualTopicOf,
           leavesSlowDisk,
+          capacity: options.capacities?.[me],
           queues,
           forwards,
         },

@@ -1,0 +1,59 @@
+/** Puts into words what holds the memory of the state, and how to free it. */
+import { bytesText, countText, countWithNoun, STATE_KINDS, type StateKind } from '../../base/index.ts';
+import type { MemoryFact, Wording } from './problem.ts';
+
+/** Smaller kinds are not named. */
+const PART_MIN = 0.1;
+
+const PURGE = 'end abandoned sessions with `lockstep clients purge --unused-for 30d`';
+
+const KINDS: Readonly<Record<StateKind, readonly [one: string, many: string, todo: string]>> = {
+  retained: [
+    'retained message',
+    'retained messages',
+    'find unneeded retained messages with `lockstep retained list` and delete them with `lockstep retained delete`',
+  ],
+  sessions: ['durable session', 'durable sessions', PURGE],
+  subscriptions: ['subscription of a durable session', 'subscriptions of durable sessions', PURGE],
+  wills: ['will', 'wills', 'end the sessions of clients with large wills with `lockstep clients end`'],
+  queues: ['queue', 'queues', 'delete unused queues with `lockstep queue delete`'],
+  durableSubscriptions: [
+    'durable subscription',
+    'durable subscriptions',
+    'delete abandoned durable subscriptions with `lockstep clients unsubscribe`',
+  ],
+  failures: [
+    'message that has failed',
+    'messages that have failed',
+    'consume the messages that have failed, or delete them with `lockstep queue purge`',
+  ],
+  duplicateIds: ['duplicate ID', 'duplicate IDs', 'let programs set _AMQ_DUPL_ID only where they need it'],
+  access: [
+    'user or rule',
+    'users and rules',
+    'remove unused users and rules with `lockstep user remove` and `lockstep rule remove`',
+  ],
+};
+
+export function memoryWording({ cause, state, limitedBy }: MemoryFact): Wording {
+  const largest = state.kinds.flatMap((use) => {
+    const kind = STATE_KINDS.find((known) => known === use.kind);
+    return kind === undefined || use.bytes < PART_MIN * state.bytes ? [] : [{ ...use, words: KINDS[kind] }];
+  });
+  const holders = largest.map(({ kind, count, bytes, words: [one, many] }) => {
+    const offline =
+      kind === 'sessions' ? ` (${countText(state.offlineSessions)} without a connected client)` : '';
+    return `${bytesText(bytes)} for ${countWithNoun(count, one, many)}${offline}`;
+  });
+  const refused = 'new retained messages, sessions, subscriptions, queues and duplicate IDs';
+  const outlook =
+    cause === 'memoryFull'
+      ? `The pair refuses ${refused} until a tenth is free.`
+      : `At the limit, the pair will refuse ${refused}.`;
+  const todos = [...new Set(largest.map(({ words }) => words[2])), 'give both servers more memory'];
+  return {
+    subject: 'Memory',
+    text: `The lasting state takes ${bytesText(state.bytes)} of the ${bytesText(state.bytesMax)} that the ${limitedBy} has for it: ${holders.join(', ')}. ${outlook}`,
+    todo: todos.join(', or '),
+  };
+}
