@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { sleep, type Session } from './session.ts';
 
 /** Returns the start of a command line. Call it before the server is created, so that the limit is removed after the server. */
-export function memoryLimit(session: Session, mib: number): string[] {
+export function memoryLimit(session: Pick<Session, 'closeLater'>, mib: number): string[] {
   // Only version 1 of cgroups has such a line.
   const own = /:memory:(.*)/.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
   if (own === undefined) return ['systemd-run', '--scope', '--quiet', `--property=MemoryMax=${mib}M`];
