@@ -1,4 +1,4 @@
-/** Decides whether the servers' use of memory, files and disk is level. Pure functions. */
+/** Decides whether the servers' use of memory, files and disk is level, and whether small things cost their size. Pure functions. */
 import { digits, median } from '../bench/statistics.ts';
 
 /** The run is divided into this many periods. The first is the warm-up, and failovers start with the fourth. */
@@ -42,10 +42,49 @@ export const growthFaults = (samples: readonly UseSample[]): string[] =>
   );
 
 export const levelsTable = (samples: readonly UseSample[]): string =>
-  [
-    ['median in period', ...NUMBERS],
-    ['---', ...NUMBERS.map(() => '--:')],
-    ...seriesOf(samples).map(({ name, at }) => [name, ...NUMBERS.map(at).map(digits)]),
-  ]
+  tableOf(
+    ['median in period', ...NUMBERS.map(String)],
+    seriesOf(samples).map(({ name, at }) => [name, ...NUMBERS.map(at).map(digits)]),
+  );
+
+/** In bytes, after a garbage collection. */
+export type MemoryInUse = Readonly<{ heap: number; buffers: number }>;
+
+/** The memory of both servers before and after `count` things of one kind were added. */
+export type Growth = Readonly<
+  { kind: string; count: number } & Record<
+    'before' | 'after',
+    Readonly<Record<(typeof ROLES)[number], MemoryInUse>>
+  >
+>;
+
+/** What one small thing may cost. A shared buffer has 8 KiB or more. */
+const BYTES_EACH_MAX: MemoryInUse = { heap: 16 * 1024, buffers: 2 * 1024 };
+/** By this much, a server's use varies by itself. */
+const NOISE: MemoryInUse = { heap: 2 * 1024 * 1024, buffers: 512 * 1024 };
+const COLUMNS = ROLES.flatMap((role) => (['heap', 'buffers'] as const).map((part) => ({ role, part })));
+
+const bytesEach = ({ before, after, count }: Growth, { role, part }: (typeof COLUMNS)[number]): number =>
+  Math.round((after[role][part] - before[role][part]) / count);
+
+export const costFaults = (growths: readonly Growth[]): string[] =>
+  growths.flatMap((growth) =>
+    COLUMNS.filter(
+      (column) =>
+        !(bytesEach(growth, column) <= BYTES_EACH_MAX[column.part] + NOISE[column.part] / growth.count),
+    ).map(
+      (column) =>
+        `${growth.kind}: each takes ${bytesEach(growth, column)} bytes of ${column.part} on the ${column.role} server`,
+    ),
+  );
+
+export const costsTable = (growths: readonly Growth[]): string =>
+  tableOf(
+    ['bytes for each', ...COLUMNS.map(({ role, part }) => `${part}, ${role}`)],
+    growths.map((growth) => [growth.kind, ...COLUMNS.map((column) => String(bytesEach(growth, column)))]),
+  );
+
+const tableOf = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
+  [head, head.map((_, n) => (n === 0 ? '---' : '--:')), ...rows]
     .map((cells) => `| ${cells.join(' | ')} |`)
     .join('\n');

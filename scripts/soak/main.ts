@@ -1,7 +1,8 @@
 /**
- * `npm run soak -- [--minutes 60] [--out run/soak]` runs a pair with MQTT, AMQP, transactions and clients that come and
- * go. In the second half, it kills the active server every ten minutes, or three times in a shorter run. Exit code 1:
- * a message is not accounted for, or the use of memory, files or disk has grown.
+ * `npm run soak -- [--minutes 60] [--out run/soak]` runs a pair with all protocols, transactions and clients that come
+ * and go. In the second half, it kills the active server every ten minutes, or three times in a shorter run. Then it adds
+ * things that stay. Exit code 1: a message is not accounted for, the use of memory, files or disk has grown, or a small
+ * thing costs much more than its size.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -8,7 +8,16 @@ import { BOTH, ChaosPair } from '../chaos/chaos-pair.ts';
 import { abilities } from '../chaos/isolate.ts';
 import { Load } from '../chaos/load.ts';
 import { finalCheck } from '../chaos/round.ts';
-import { growthFaults, levelsTable, PERIODS, type Use, type UseSample } from './levels.ts';
+import { measureLastingState, PROBE_FLAGS } from './lasting-state.ts';
+import {
+  costFaults,
+  costsTable,
+  growthFaults,
+  levelsTable,
+  PERIODS,
+  type Use,
+  type UseSample,
+} from './levels.ts';
 import { Visitors } from './visitors.ts';
 
 const RATE = { perSecond: 300, bytes: 1_024 };
@@ -20,6 +29,8 @@ const RECOVERY_MS = 120_000;
 const OVERTIME_MS = 900_000;
 /** In a shorter run, the warm-up takes more than the first period. */
 const LEVEL_MINUTES_MIN = 30;
+/** So many of each kind of lasting state. */
+const LASTING_COUNT = 100;
 
 export type SoakResult = Readonly<{
   report: string;
@@ -40,6 +51,7 @@ export class Soak {
     this.#stage = stage;
     for (const name of BOTH) {
       stage.pair.serverSettings[name].push(...JOURNAL);
+      stage.pair.hosts[name] = { ...stage.pair.hosts[name], flags: PROBE_FLAGS };
       stage.start(name);
     }
     this.#load = new Load(stage, RATE, 1);
@@ -60,15 +72,16 @@ export class Soak {
     const lines: string[] = [];
     try {
       const ms = minutes * 60_000;
-      const { queue, faults } = await Promise.race([
-        this.#carry(ms).then(() => finalCheck(stage, this.#load)),
+      const { queue, faults, growths } = await Promise.race([
+        this.#runPhases(ms),
         pause(ms + OVERTIME_MS, null, { signal, ref: false }).then(() =>
           Promise.reject(new Error('a client is stuck')),
         ),
       ]);
       const [jms, visitors] = [this.#load.jms.counts, this.#visitors.counts];
-      broken.push(...faults);
+      broken.push(...faults, ...costFaults(growths));
       lines.push(
+        `${costsTable(growths)}\n`,
         `- ${minutes} minutes on Node ${process.versions.node}, with ${this.#failovers} failovers by kill -9`,
         `- MQTT: ${queue.acknowledged} acknowledged, ${queue.lost} lost, ${queue.duplicates} duplicates, ${queue.unknown} never acknowledged`,
         `- JMS programs: ${jms.accepted} accepted, ${jms.commits} commits`,
@@ -86,6 +99,18 @@ export class Soak {
       '\n',
     );
     return { report, broken, samples, consoles: stage.pair.transcript() };
+  }
+
+  async #runPhases(ms: number) {
+    const stage = this.#stage;
+    await this.#carry(ms);
+    const checked = await finalCheck(stage, this.#load);
+    // That check has ended the clients and the servers.
+    for (const name of BOTH) stage.start(name);
+    return {
+      ...checked,
+      growths: await measureLastingState(stage, await stage.pair.waitUntilProtected(), LASTING_COUNT),
+    };
   }
 
   async #carry(ms: number): Promise<void> {

@@ -4,8 +4,11 @@ import { connectAsync } from 'mqtt';
 import type { ServerName } from '../../src/base/index.ts';
 import { withAmqpLoad } from '../bench/amqp-sockets.ts';
 import type { ChaosPair } from '../chaos/chaos-pair.ts';
+import { passWithOpenWire, StompClient } from './clients.ts';
 
 const MQTT_CLIENTS = 20;
+/** So many with OpenWire, and as many with STOMP. */
+const JMS_CLIENTS = 10;
 const AMQP_SHAPE = { producers: 2, window: 50, payload: 1_024, batch: 50 };
 const AMQP_MESSAGES = 2_000;
 
@@ -21,6 +24,7 @@ export class Visitors {
   async visit(active: ServerName): Promise<void> {
     await Promise.all([
       this.#withAmqp(active),
+      ...Array.from({ length: JMS_CLIENTS }, (_, n) => this.#withOpenWireAndStomp(active, `visitors.${n}`)),
       ...Array.from({ length: MQTT_CLIENTS }, (_, n) => this.#withMqtt(active, n % 2 === 0)),
     ]);
   }
@@ -50,6 +54,20 @@ export class Visitors {
     await client.endAsync(breaksOff);
     this.counts.clients += 1;
     this.counts.messages += 1;
+  }
+
+  async #withOpenWireAndStomp(active: ServerName, queue: string): Promise<void> {
+    const { pair, jmsPorts } = this.#stage;
+    const { host } = pair.hosts[active];
+    await passWithOpenWire({ host, port: jmsPorts.openwire[active] }, queue);
+    await StompClient.visit({ host, port: jmsPorts.stomp[active] }, async (client) => {
+      const destination = 'destination:/temp-queue/replies';
+      await client.ask(['SUBSCRIBE', 'id:1', destination]);
+      await client.ask(['SEND', destination], 'here');
+      await client.next('MESSAGE');
+    });
+    this.counts.clients += 2;
+    this.counts.messages += 2;
   }
 
   #withAmqp(active: ServerName): Promise<void> {

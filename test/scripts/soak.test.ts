@@ -1,6 +1,6 @@
 /** The soak's check for growth, and its shortest run. */
 import { expect, test } from 'vitest';
-import { growthFaults } from '../../scripts/soak/levels.ts';
+import { costFaults, growthFaults } from '../../scripts/soak/levels.ts';
 
 const LEVEL = { 'memory MiB': 100, 'open files': 40, 'disk MiB': 60 };
 
@@ -19,6 +19,17 @@ test.each([
   expect(growthFaults(samples.slice(0, -1))).not.toEqual([]);
 });
 
+test('a small thing that keeps a shared buffer on one server is a fault', () => {
+  const [before, after] = [
+    { heap: 1e6, buffers: 1e6 },
+    { heap: 1.1e6, buffers: 1e6 + 100 * 8_192 },
+  ];
+  const growth = { kind: 'will', count: 100, before: { active: before, passive: before } };
+  expect(costFaults([{ ...growth, after: { active: before, passive: after } }])).toEqual([
+    'will: each takes 8192 bytes of buffers on the passive server',
+  ]);
+});
+
 test(
   'a short soak accounts for every message through three failovers',
   { tags: ['long'] },
@@ -26,6 +37,6 @@ test(
     const { Soak } = await import('../../scripts/soak/soak.ts');
     const { broken, report, consoles } = await Soak.run(0.5, signal);
     expect(broken, consoles).toEqual([]);
-    expect(report).toContain('3 failovers');
+    expect(report).toMatch(/retained message[^]*3 failovers/);
   },
 );
