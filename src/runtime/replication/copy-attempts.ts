@@ -45,6 +45,8 @@ export class CopyAttempts {
   #refusedBytes = 0;
   #failures = 0;
   #retryAt = 0;
+  /** The last of the entries that have failed soon after each other, and the pause before its copy. */
+  #halt = { at: -Infinity, pauseMs: 0 };
   #onRemoval: ((whyNot: string | null) => void) | null = null;
 
   constructor(replica: Replica, clock: Clock) {
@@ -86,7 +88,8 @@ export class CopyAttempts {
   /** Resolves when this store may join. It waits for the next attempt, unless it can follow without a copy. */
   async due(isStopped: () => boolean): Promise<void> {
     if (this.#last !== 'failed' && this.#replica.integrity.canFollow) return;
-    while (this.#clock.now() < this.#retryAt && this.#onRemoval === null && !isStopped()) {
+    const retryAt = (): number => Math.max(this.#retryAt, this.#halt.at + this.#halt.pauseMs);
+    while (this.#clock.now() < retryAt() && this.#onRemoval === null && !isStopped()) {
       const needs = this.obstacle?.needs ?? null;
       if (needs !== null && ((await this.#replica.store.diskSpace())?.free ?? 0) >= needs) return;
       await new Promise<void>((resolve) => this.#clock.after(POLL_MS, resolve));
@@ -123,6 +126,16 @@ export class CopyAttempts {
     this.#last = isRepair ? 'repairFailed' : 'failed';
     this.obstacle = obstacle;
     this.#retryAt = this.#clock.now() + Math.min(PAUSE_MS.first * 2 ** this.#failures++, PAUSE_MS.most);
+  }
+
+  /** An entry has failed (rule Halt). If that keeps happening, each copy is whole, and still does not help for long. */
+  halted(): void {
+    const [at, last] = [this.#clock.now(), this.#halt];
+    const isRepeat = at - last.at < 2 * PAUSE_MS.most;
+    this.#halt = {
+      at,
+      pauseMs: isRepeat ? Math.min(Math.max(2 * last.pauseMs, PAUSE_MS.first), PAUSE_MS.most) : 0,
+    };
   }
 
   /** A full synchronisation has replaced the store. */

@@ -213,7 +213,8 @@ export class Follower {
   async #join(): Promise<void> {
     const { replica, send, adoptFormats, log, attempts, needsRepair } = this.#deps;
     if (replica.integrity.isDamaged) await attempts.review();
-    if (attempts.obstacle !== null) await attempts.due(() => this.#isStopped);
+    if (attempts.obstacle !== null || replica.integrity.record.failedEntry !== undefined)
+      await attempts.due(() => this.#isStopped);
     await replica.quiesce();
     await adoptFormats();
     if (this.#isStopped) return;

@@ -110,7 +110,10 @@ export class Replication {
     this.halt = new Halt({
       replica,
       log,
-      withoutRole: (why, work) => this.writes.withoutRole(why, work),
+      withoutRole: (why, work) => {
+        this.attempts.halted();
+        return this.writes.withoutRole(why, work);
+      },
       resumed: () => this.#checkpointer.resume(),
     });
     this.formats = new FormatsInUse({

@@ -41,7 +41,9 @@ export async function copyOf(
   await checkpoint();
   const { store } = replica;
   const { pairId, isComplete } = replica.view();
-  const { isDamaged, isReadOnly } = replica.integrity;
+  const { isDamaged, isReadOnly, isOnlyBug, record } = replica.integrity;
+  const bug = record.failedEntry ?? (isOnlyBug ? record.damage[0] : undefined);
+  if (bug !== undefined) throw new Error(bug.why);
   if (isReadOnly || (!isComplete && isDamaged)) throw new Error('its store is damaged');
   if (!isComplete) throw new Error('its store is not complete until the full synchronisation has finished');
   if (pairId === null) throw new Error('its store has never been in use');

@@ -127,6 +127,22 @@ describe('an operation that throws', () => {
     expectNoDiskIsBlamed(pair);
   });
 
+  test('again and again on the standby leads to ever fewer copies', async () => {
+    const pair = await AmqpPair.start();
+    pair.secondary.throwsAt = isPoison;
+    const client = await pair.connect();
+    const link = await client.sender('orders');
+    const stores = new Set<string>();
+    for (let n = 0; n < 60; n += 1) {
+      client.send(link, textMessage('poison'));
+      await pair.run(500);
+      stores.add(pair.secondary.disk.current);
+    }
+    expect([stores.size, pair.lengthOf('orders')]).toEqual([4, 60]);
+    pair.secondary.throwsAt = null;
+    await isProtectedAgain(pair);
+  });
+
   test('only once is applied by the replay, without a copy', async () => {
     const pair = await AmqpPair.start();
     const stores = SERVERS.map((name) => pair.machines[name].disk.current);
