@@ -154,7 +154,7 @@ class SalvageSender {
       ...(queue === undefined ? {} : { queue }),
       ...(duplicateId === undefined ? {} : { duplicateId }),
     });
-    this.#bytes += payload.length;
+    this.#bytes += payload.length + properties.length + Buffer.byteLength(address);
     if (this.#messages.length >= MESSAGES_MAX || this.#bytes >= BYTES_MAX) await this.#send(null);
   }
 
