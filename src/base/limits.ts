@@ -30,6 +30,8 @@ export const LIMITS = {
   explicitIdsPerAddress: 20_000,
   /** Recipients of all its messages, because both servers apply a transaction without a pause. */
   copiesPerTransaction: 500_000,
+  /** Both servers hold all its dead letters in memory until the next checkpoint. */
+  rejectedBytesPerTransaction: 64 * MIB,
 
   // Sizes of one thing. A length counts characters.
   userNameBytes: 256,

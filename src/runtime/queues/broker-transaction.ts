@@ -75,7 +75,7 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     const work = this.prepare();
     if (work === null) return finish(MESSAGE_GONE);
     if (work.sends.length + work.settles.length + work.rejects.length === 0) return finish(NOTHING_TO_COMMIT);
-    const why = this.#exceededLimit(work.sends);
+    const why = this.#exceededLimit(work);
     if (why !== null) return finish({ type: 'rejected', why, address: '' });
     // Only its outcomes are left.
     if (this.size > 0 || this.#alwaysWaits) this.#waitsUntil = clock.now() + waitMs;
@@ -146,7 +146,8 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     return found === null ? 'ended' : found.origin === 'temporary' ? 'open' : null;
   }
 
-  #exceededLimit(sends: readonly Submission[]): 'copies' | 'selectors' | null {
+  #exceededLimit({ sends, rejects }: TransactedWork): 'copies' | 'selectors' | 'deadLetters' | null {
+    if (rejects.length > 0 && this.rejectedBytes > LIMITS.rejectedBytesPerTransaction) return 'deadLetters';
     const { broker } = this.#context;
     let [copies, steps] = [0, 0];
     for (const { content } of sends) {

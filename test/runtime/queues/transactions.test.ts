@@ -130,6 +130,19 @@ describe('a transaction', () => {
     expect(server.commitTransaction(transaction)).toBe('copies');
   });
 
+  test.each([
+    [0, 'accepted', 0],
+    [1, 'deadLetters', 2],
+  ])('that rejects 64 MiB and %i bytes is %s', async (more, outcome, left) => {
+    const server = await DestinationServer.start();
+    server.send('A', ['m'.repeat(32 * 2 ** 20), 'm'.repeat(32 * 2 ** 20 + more)]);
+    const reader = server.receiver('A');
+    const transaction = server.destinations.beginTransaction();
+    for (const { unacked } of reader.take()) transaction.reject(unacked, 'no');
+    expect(server.commitTransaction(transaction)).toBe(outcome);
+    expect(server.textsIn('A').length).toBe(left);
+  });
+
   test('rejects and fails messages with its commit, and settles those of a topic', async () => {
     const server = await DestinationServer.start();
     server.send('A', numbered(3));

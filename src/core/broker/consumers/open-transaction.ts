@@ -28,6 +28,13 @@ export class OpenTransaction {
     return this.#sends.length + this.#outcomes.size;
   }
 
+  /** The size of the messages that it turns into dead letters. */
+  get rejectedBytes(): number {
+    let sum = 0;
+    for (const [{ bytes }, { type }] of this.#outcomes) if (type === 'reject') sum += bytes;
+    return sum;
+  }
+
   send(submission: Submission): void {
     this.#sends.push(submission);
   }

@@ -190,6 +190,10 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
       return tooLarge(
         `its subscribers would get more than ${LIMITS.copiesPerTransaction} messages in all. Commit more often`,
       );
+    case 'deadLetters':
+      return tooLarge(
+        `the messages that it rejects have more than ${LIMITS.rejectedBytesPerTransaction} bytes in all. Commit more often`,
+      );
     case 'selectors':
       return SELECTORS_TOO_COSTLY;
     case 'gone':
