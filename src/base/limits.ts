@@ -27,6 +27,8 @@ export const LIMITS = {
   familiesPerUser: 1_000,
   groupsPerUser: 100,
   patternsPerOperator: 16,
+  /** They are converted without a pause. A packet of the default size can't have more. */
+  userPropertiesPerMessage: 250_000,
   explicitIdsPerAddress: 20_000,
   /** Recipients of all its messages, because both servers apply a transaction without a pause. */
   copiesPerTransaction: 500_000,

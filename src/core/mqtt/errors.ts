@@ -16,6 +16,8 @@ export const mqttErrors = {
     'uses TLS, but this port does not. Connect the client to the port of listeners.mqtts, or turn off TLS in the client',
   LS_MQTT_PACKET_SIZE: (bytes: number, max: number) =>
     `announced a packet of ${bytes} bytes, but mqtt.packetSizeMax is ${max}. Send smaller messages, or raise the limit`,
+  LS_MQTT_PROPERTIES: (max: number) =>
+    `sent a message with more than ${max} user properties. Put their values into the payload`,
   LS_MQTT_SUBSCRIPTIONS: (max: number) =>
     `could not add another subscription, because it already has ${max} (mqtt.subscriptionsMax). Use wildcards, or raise the limit`,
   LS_MQTT_MEMORY: (what: string, limit: string) =>

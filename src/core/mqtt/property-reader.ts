@@ -2,9 +2,10 @@
  * Reads and checks the properties of MQTT 5. Each must be allowed in its packet, have a valid value, and
  * occur only once unless it may be repeated. Source: MQTT 5.0 §2.2.2.
  */
+import { LIMITS } from '../../base/index.ts';
 import { NO_PROPERTIES } from '../broker/index.ts';
 import type { Clause } from './clauses.ts';
-import { malformed, unexpected } from './errors.ts';
+import { malformed, mqttErrors, MqttViolation, unexpected } from './errors.ts';
 import type { Authentication } from './packet.ts';
 import {
   ALLOWED_PROPERTIES,
@@ -121,6 +122,7 @@ export function readMessageProperties(reader: PacketReader, carrier: 'publish' |
 function readEach(reader: PacketReader, allowed: AllowedProperties, found: MessageProperties): void {
   /** Identifiers read so far, one bit each. */
   let seen = 0;
+  let userProperties = 0;
   /** Start of the current run of properties that are passed on. */
   let from = reader.at;
   const runs: Buffer[] = [];
@@ -138,7 +140,7 @@ function readEach(reader: PacketReader, allowed: AllowedProperties, found: Messa
       const bit = id === PROPERTY.alias ? 1 << 4 : 1 << id;
       if ((seen & bit) !== 0) throw repeated(id, reader, section);
       seen |= bit;
-    }
+    } else if ((userProperties += 1) > LIMITS.userPropertiesPerMessage) throw tooMany(reader);
     if (readOne(id, reader, section, found)) continue;
     if (start > from) runs.push(reader.between(from, start));
     from = reader.at;
@@ -210,6 +212,14 @@ const hex = (id: number): string => `0x${id.toString(16).padStart(2, '0')}`;
 
 const misplaced = (id: number, { level }: PacketReader) =>
   malformed(level, '2.2.2.2', `property ${hex(id)} in a packet that does not allow it`);
+
+const tooMany = ({ level }: PacketReader) =>
+  new MqttViolation(
+    'LS_MQTT_PROPERTIES',
+    REASON.packetTooLarge,
+    mqttErrors.LS_MQTT_PROPERTIES(LIMITS.userPropertiesPerMessage),
+    level,
+  );
 
 const repeated = (id: number, { level }: PacketReader, section: string) =>
   unexpected(level, section, `property ${hex(id)} twice`);

@@ -1,5 +1,5 @@
 /** Converts between a message and its line in an export, which is one JSON object. Source: docs/reference/export.md. */
-import { isMqttText, isUtf8 } from '../../base/index.ts';
+import { isMqttText, isUtf8, LIMITS } from '../../base/index.ts';
 import { AmqpViolation } from '../amqp/index.ts';
 import {
   decodeMessageProperties,
@@ -178,6 +178,8 @@ function contentFrom(json: JsonObject, terms: ImportTerms): MessageContent {
   };
   if ((named.correlationData?.length ?? 0) > FIELD_BYTES_MAX)
     return expected('correlationData', 'at most 65,535 bytes');
+  if (named.user.length > LIMITS.userPropertiesPerMessage)
+    return expected('userProperties', `at most ${LIMITS.userPropertiesPerMessage} pairs`);
   const common = {
     address: optional('address', addressFrom) ?? terms.address,
     qos: ([0, 1, 2] as const)[optional('qos', numberUpTo(2)) ?? 1] ?? 1,

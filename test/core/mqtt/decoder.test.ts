@@ -55,6 +55,16 @@ test('a packet that announces more than packetSizeMax is refused before its body
   expect(violationOf(`30 04 0001 61 62`, { packetSizeMax: 5 })).toMatch(/^LS_MQTT_PACKET_SIZE/);
 });
 
+test('a message with more than 250,000 user properties is refused, whatever packetSizeMax is', () => {
+  const publish = (count: number): string => {
+    const length = (n: number): string => Buffer.of(n | 128, (n >> 7) | 128, n >> 14).toString('hex');
+    return `100d 0004 4d515454 05 02 0000 00 0000 30 ${length(6 + 5 * count)} 0001 61 ${length(5 * count)} ${'2600000000'.repeat(count)}`;
+  };
+  const options = { packetSizeMax: 2 ** 25 };
+  expect(violationOf(publish(250_000), options)).toMatch(/^no violation/);
+  expect(violationOf(publish(250_001), options)).toMatch(/^LS_MQTT_PROPERTIES 0x95/);
+});
+
 test('a CONNECT that is too long is refused as its version has it, as soon as its first bytes say which', () => {
   const refused = (hex: string, packetSizeMax = 1024): ProtocolLevel | null => {
     const decoder = new Decoder(packetSizeMax);
