@@ -1,8 +1,16 @@
 /** `npm run test:long` runs the files that have not passed at this commit yet. Source: docs/internals/testing.md. */
 import { createHash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { chosenNode, nodeNamed, OTHER_VERSIONS, whyOnlyOwnNode, type TestNode } from '../node/versions.ts';
+import {
+  chosenNode,
+  nodeNamed,
+  OLDEST_VERSION,
+  OTHER_VERSIONS,
+  whyOnlyOwnNode,
+  type TestNode,
+} from '../node/versions.ts';
 import { run } from '../package/run.ts';
 import { isDone, partOf, readResults, summary, type Job, type Recording } from './results.ts';
 import { runTests } from './steps.ts';
@@ -16,7 +24,8 @@ const OPTIONS = {
   summary: { type: 'boolean', default: false },
 } as const;
 
-type Group = Readonly<{ name: string; suite: Suite; node: () => TestNode }>;
+/** `files`: by default, all of the suite. */
+type Group = Readonly<{ name: string; suite: Suite; node: () => TestNode; files?: readonly string[] }>;
 
 export async function runLong(args: string[]): Promise<boolean> {
   const given = Object.keys(parseArgs({ args, options: OPTIONS, strict: false }).values);
@@ -25,11 +34,9 @@ export async function runLong(args: string[]): Promise<boolean> {
   const { values, positionals: words } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
   const commit = currentCommit();
   const commits = [commit, ...(values.since === undefined ? [] : commitsSince(values.since))];
-  const groups = [longForms(), ...(words.length === 0 ? otherVersions() : [])];
-  const jobs = groups.flatMap(({ name, suite }) =>
-    filesOf(suite)
-      .sort()
-      .map((file): Job => ({ group: name, file })),
+  const groups = [longForms(), ...sweepOnOldest(), ...(words.length === 0 ? otherVersions() : [])];
+  const jobs = groups.flatMap(({ name, suite, files = filesOf(suite).sort() }) =>
+    files.map((file): Job => ({ group: name, file })),
   );
   const wanted = partOf(
     jobs.filter(({ file }) => words.length === 0 || words.some((word) => file.includes(word))),
@@ -64,6 +71,14 @@ const recorded = (node: TestNode, recording: Recording): TestNode => ({
 function longForms(): Group {
   const node = chosenNode('packages');
   return { name: `long forms on ${node.text}`, suite: 'long', node: () => node };
+}
+
+/** The limits of Node and its libraries differ between its versions. */
+function sweepOnOldest(): Group[] {
+  if (whyOnlyOwnNode() !== null || process.env['TEST_NODE'] !== undefined) return [];
+  const node = (): TestNode => nodeNamed(OTHER_VERSIONS.includes(OLDEST_VERSION) ? OLDEST_VERSION : 'own');
+  const files = [join('test', 'system', 'limit-sweep.test.ts')];
+  return [{ name: `the sweep of limits on Node ${OLDEST_VERSION}`, suite: 'long', node, files }];
 }
 
 function otherVersions(): Group[] {

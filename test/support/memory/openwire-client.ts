@@ -43,6 +43,8 @@ export class OpenWireClient {
         if (next.kind !== 'KeepAliveInfo') this.commands.push(next);
         else if (!this.isSilent) this.write(next);
     };
+    // The decoder is that of the server, for which only a message may be large.
+    decoder.peek = () => 'message';
     decoder.messageSizeMax = Infinity;
     this.id = id;
     this.#pair = pair;

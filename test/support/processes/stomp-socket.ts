@@ -18,6 +18,8 @@ export class StompSocket {
   readonly socket: Socket;
   readonly #events = new EventEmitter();
   #input = '';
+  /** The length of the input from which its first frame can be whole. */
+  #needed = 0;
   #receipts = 0;
 
   private constructor(port: number) {
@@ -59,11 +61,13 @@ export class StompSocket {
 
   #read(bytes: Buffer): void {
     this.#input += bytes.toString('latin1');
+    if (this.#input.length < this.#needed) return;
     const utf8 = (text: string): string => Buffer.from(text, 'latin1').toString();
     for (let head; (head = /^\n*([^\n][^]*?)\n\n/.exec(this.#input));) {
       const [command = '', ...lines] = utf8(head[1] ?? '').split('\n');
       const headers = Object.fromEntries(lines.map((line) => line.split(/:(.*)/s, 2)).reverse());
-      const end = this.#input.indexOf('\0', head[0].length + Number(headers['content-length'] ?? 0));
+      this.#needed = head[0].length + Number(headers['content-length'] ?? 0);
+      const end = this.#input.indexOf('\0', this.#needed);
       if (end < 0 || end + 1 === this.#input.length) break;
       this.frames.push({
         command,
@@ -72,6 +76,7 @@ export class StompSocket {
         after: this.#input[end + 1] ?? '',
       });
       this.#input = this.#input.slice(end + 1);
+      this.#needed = 0;
     }
     this.#events.emit('change');
   }

@@ -1,0 +1,106 @@
+/** The limits that have no row in the sweep, by the reason. They are named as in `Row.limits`. */
+export const REASONS: Readonly<Record<string, readonly string[]>> = {
+  'It is a time, a rate or a level, and limits nothing that is stored.': [
+    ...[
+      'store.checkRate',
+      'mqtt.connectionRateMax',
+      'mqtt.qosMax',
+      'timing.gatewayProbes',
+      'mail.perHourMax',
+    ],
+    ...['services.*.checkFailures', 'services.*.restartsMax', 'forwards.*.catchUpRate', 'forwards.*.rateMax'],
+    ...[
+      'time without',
+      'time until a dead client',
+      'idle time-out',
+      'time for which a watch',
+      'work of the selectors',
+    ],
+  ],
+  'It limits what a connection holds, which is never stored.': [
+    ...[
+      'mqtt.connectionsMax',
+      'mqtt.topicAliasMax',
+      'mqtt.backlogSizeMax',
+      'mqtt.pendingSizeMax',
+      'mqtt.localQueuesSizeMax',
+    ],
+    ...['amqp.frameSizeMax', 'amqp.sessionsMax', 'amqp.linksMax', 'forwards.*.inFlightMax'],
+    ...[
+      'AMQP frame',
+      'producers and consumers of a connection',
+      'messages that the consumers of an AMQP',
+      'failures of a message for an AMQP consumer of a topic',
+    ],
+    ...[
+      "the selector of a queue's consumer",
+      'messages from all clients that are not on disk',
+      'bytes not yet sent',
+    ],
+  ],
+  'It limits what a server derives from its store, and keeps only in memory.': [
+    ...[
+      'message groups whose consumer',
+      'messages that wait for',
+      'memory of the [ID indexes]',
+      'times of arrival and expiry',
+    ],
+  ],
+  'It limits what is shown, converted or named in one command.': [
+    ...[
+      'nesting of JSON',
+      'dead letters that one command names',
+      'messages that one `browse`',
+      '[watches]',
+      'messages that a watch shows',
+      'a payload in a watch',
+    ],
+    ...[
+      'properties of a message that are shown',
+      'subscribers of a topic that are named',
+      'retained messages that are counted',
+    ],
+  ],
+  'It limits a file that operators write, which is checked before use and is not in the store.': [
+    ...['enterprise.backupUrls', 'listeners.more', 'web.proxies', 'addresses', 'swaps'],
+    ...['access.certificateUsers', 'access.certificateUsers.*.subjects', 'access.jmsxUserIdTrusted'],
+    ...['ldap.servers', 'ldap.domains', 'ldap.queues', 'ldap.queues.*.read', 'ldap.queues.*.manage'],
+    ...['ldap.roles.look', 'ldap.roles.member', 'ldap.roles.run', 'ldap.roles.decide'],
+    ...[
+      'services',
+      'services.*.command',
+      'services.*.up',
+      'services.*.down',
+      'services.*.needs',
+      'services.*.check',
+    ],
+    ...['triggers', 'triggers.*.when', 'triggers.*.email.to', 'triggers.*.script'],
+    ...['queueSettings', 'autoQueues.limits', 'virtualTopics', 'virtualTopics.*.prefixes'],
+    ...['forwards.*.to', 'forwards.*.back.from', 'forwards.*.sql.columns'],
+    ...['repositories', 'repositories.*.ignore', 'repositories.*.swap', 'repositories.*.swapIn'],
+    ...['a file of users and rules', 'any other file that you write', 'aliases'],
+  ],
+  'It is stored like the queues of a profile and their settings, whose row goes at least as far.': [
+    ...[
+      'forwards',
+      'forwards.*.from',
+      'queueSettings.*.redeliveryImmediate',
+      'queueSettings.*.redeliveryMultiplier',
+    ],
+  ],
+  'It is a part of `autoQueues.temporaryMax`. See test/runtime/connections/amqp/privacy.test.ts.': [
+    ...[
+      'autoQueues.temporaryPerUserMax',
+      'autoQueues.temporaryPerUserSizeMax',
+      'temporary queues and topics of one user',
+    ],
+  ],
+  'Its files are outside the store. See test/system/limit-sweep.test.ts and test/long/many-files.test.ts.': [
+    ...['a repository', 'a file in a repository'],
+  ],
+  'Its files are outside the store, and the oldest are deleted.': [
+    ...['log.fileSizeMax', 'log.filesMax', 'synchronisation.asideSizeMax', 'the event log'],
+  ],
+  'It has a test of its own: test/long/memory-limit.test.ts.': ['memory.sizeMax'],
+  'It is a limit of the witness. See test/io/witness/witness.test.ts.': ['pairs on one [witness]'],
+};
