@@ -30,8 +30,9 @@ export const sessionBytes = (clientId: string): number => 3_000 + textMemory(cli
 export const subscriptionBytes = ({ filter, group }: SharedFilter): number =>
   textMemory(filter) + (group === null ? 400 : 900 + textMemory(filter) + textMemory(group));
 
+/** The connection of its client has another copy. */
 export const willBytes = (clientId: string, { address, payload, properties }: Will): number =>
-  1_000 + textMemory(clientId) + textMemory(address) + payload.length + properties.length;
+  1_000 + textMemory(clientId) + textMemory(address) + 2 * (payload.length + properties.length);
 
 export const queueBytes = ({ name, settings, terms }: DeclaredQueue): number =>
   settings.filters.reduce(

@@ -110,6 +110,6 @@ export class Wills {
   }
 
   #count(clientId: string, will: Will, change: 1 | -1): void {
-    this.#checkpoints.stateBytes.count('wills', change, willBytes(clientId, will), will.payload.length);
+    this.#checkpoints.stateBytes.count('wills', change, willBytes(clientId, will), 2 * will.payload.length);
   }
 }
