@@ -20,6 +20,7 @@ import { StompSocket } from '../support/processes/stomp-socket.ts';
 EventEmitter.defaultMaxListeners = 0;
 
 const [KIB, MIB, MINUTE_MS] = [1024, 1024 * 1024, 60_000];
+const PATIENT = { timeoutMs: MINUTE_MS };
 const QUOTA_EXCEEDED = 0x97;
 const LARGE = randomBytes(256 * KIB);
 const DURABLE = { clean: false, properties: { sessionExpiryInterval: 0xffff_ffff } };
@@ -282,10 +283,11 @@ test.each(Object.keys(KINDS))(
     let active = await step('start');
     const site = siteOf(active);
     const problem = async () => {
-      const { problems } = await pair.client(active).get('/problems', {});
+      const { problems } = await pair.client(active).get('/problems', {}, PATIENT);
       return problems.find(({ subject }) => subject === 'Memory');
     };
-    const stateOf = async (name: ServerName) => (await pair.client(name).get('/status', {})).memory?.state;
+    const stateOf = async (name: ServerName) =>
+      (await pair.client(name).get('/status', { queues: 'worst' }, PATIENT)).memory?.state;
     await visit(site.mqtt, 'reader', DURABLE, (client) => client.subscribe('backlog'));
 
     let [pieces, wasWarned] = [0, false];
