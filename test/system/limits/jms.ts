@@ -219,6 +219,8 @@ const ALL_ANNOTATIONS: Row = {
       ).length;
     await annotate('annotated-too-long', 1, size + 1);
     await annotate('annotated', count + 1, size);
+    // Outcomes get no answer. This commit comes after theirs.
+    expect(await sendAmqp(site, 'topic://unread', [SMALL])).toBe(OK);
     return {
       use: async () => expect(await annotatedIn('annotated', count + 1, REJECTED)).toBe(count),
       async remove() {
