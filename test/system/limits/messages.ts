@@ -198,6 +198,8 @@ const MOST_PROPERTIES = messageRow(
     expect(await publish(site, packetOf(Buffer.alloc(count * one.length, one)))).toBe(OK);
     return [body];
   },
+  // An MQTT forward adds properties, so the other pair would close the connection at each attempt.
+  'none',
 );
 
 const LARGEST_FROM_OPERATOR = messageRow(
