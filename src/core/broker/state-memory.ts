@@ -36,6 +36,11 @@ export class StateMemory {
     return checkpoints.stateBytes.total + duplicateIds.bytes + access.bytes;
   }
 
+  /** The part of `bytes` that no command can free. Only newer IDs push these out. */
+  get duplicateIdBytes(): number {
+    return this.#state.duplicateIds.bytes;
+  }
+
   /** The part of `bytes` that is outside of Node's heap. */
   get payloadBytes(): number {
     return this.#state.checkpoints.stateBytes.payloads;
@@ -85,7 +90,8 @@ export class StateMemory {
     const previous = wills.get(clientId)?.will;
     const isSmall = will.payload.length + will.properties.length <= SMALL_WILL_BYTES;
     const ofWill = isSmall ? 0 : willBytes(clientId, will) - (previous ? willBytes(clientId, previous) : 0);
-    return ofSession + Math.max(0, ofWill) + this.#ofMessage(will);
+    const promised = previous?.address === will.address ? this.#ofMessage(previous) : 0;
+    return ofSession + Math.max(0, ofWill) + Math.max(0, this.#ofMessage(will) - promised);
   }
 
   #ofSubscriptions({ clientId, subscriptions }: Extract<Op, { type: 'subscribe' }>): number {

@@ -30,7 +30,7 @@ export type Connect = Readonly<{
   /** MQTT 3.1.1: clean session; MQTT 5: clean start. */
   isClean: boolean;
   keepAliveSeconds: number;
-  /** The will, without `failoverDelayMs`, which depends on the keep-alive. Payload and properties are views. */
+  /** The will, without `failoverDelayMs`, which depends on the keep-alive. */
   will: Omit<Will, 'failoverDelayMs'> | null;
   userName: string | null;
   /** A view. In MQTT 5, a client may send a password without a user name. */

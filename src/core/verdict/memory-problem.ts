@@ -27,7 +27,11 @@ const KINDS: Readonly<Record<StateKind, readonly [one: string, many: string, tod
     'messages that have failed',
     'consume the messages that have failed, or delete them with `lockstep queue purge`',
   ],
-  duplicateIds: ['duplicate ID', 'duplicate IDs', 'let programs set _AMQ_DUPL_ID only where they need it'],
+  duplicateIds: [
+    'duplicate ID',
+    'duplicate IDs',
+    'let programs set _AMQ_DUPL_ID on fewer addresses, so that newer IDs replace the old ones',
+  ],
   access: [
     'user or rule',
     'users and rules',

@@ -22,6 +22,9 @@ const FULL = { from: 1, until: 0.9 } as const;
 /** Operators can add a little more, such as a rule against the client that has filled the memory. */
 const OPERATOR_PART = 1.05;
 
+/** Duplicate IDs can't be deleted, so they leave a part for everything else, even if there are more of them. */
+const DUPLICATE_IDS_PART = 0.75;
+
 const UNLIMITED: StateCapacity = { bytes: Number.MAX_SAFE_INTEGER, heapBytes: Number.MAX_SAFE_INTEGER };
 
 export type Capacities = Readonly<{
@@ -55,10 +58,12 @@ export class MemoryGate {
     const growth = broker.memory.growthOf(op);
     if (growth === 0) return null;
     const [bytes, bytesMax] = [broker.memory.bytes + proposedBytes(), this.#bytesMax()];
-    this.#update(bytes / bytesMax);
-    if (bytes + growth > FULL.from * bytesMax) this.#level = 'full';
-    if (from === 'operator' ? bytes + growth <= OPERATOR_PART * bytesMax : this.#level !== 'full')
-      return null;
+    const counted = this.#counted(bytes, bytesMax);
+    this.#update(counted / bytesMax);
+    if (counted + growth > FULL.from * bytesMax) this.#level = 'full';
+    const isId = op.type === 'submit' || op.type === 'transact';
+    const fits = this.#level !== 'full' && (!isId || bytes + growth <= bytesMax);
+    if (from === 'operator' ? counted + growth <= OPERATOR_PART * bytesMax : fits) return null;
     this.#warnings.warn('LS_MEMORY_FULL', connectionErrors.LS_MEMORY_FULL(bytes, bytesMax));
     return `the pair has no memory for more lasting state (${bytesText(bytes)} of ${bytesText(bytesMax)}). \`lockstep problems\` shows how to free some`;
   };
@@ -66,7 +71,7 @@ export class MemoryGate {
   report(): StateMemoryReport {
     const { broker, capacities } = this.#deps;
     const [{ bytes }, kinds, bytesMax] = [broker.memory, broker.memory.kinds(), this.#bytesMax()];
-    this.#update(bytes / bytesMax);
+    this.#update(this.#counted(bytes, bytesMax) / bytesMax);
     return {
       level: this.#level,
       bytes,
@@ -75,6 +80,10 @@ export class MemoryGate {
       kinds: STATE_KINDS.map((kind) => ({ kind, ...kinds[kind] })).sort((a, b) => b.bytes - a.bytes),
       offlineSessions: broker.stats().detachedSessions,
     };
+  }
+
+  #counted(bytes: number, bytesMax: number): number {
+    return bytes - Math.max(0, this.#deps.broker.memory.duplicateIdBytes - DUPLICATE_IDS_PART * bytesMax);
   }
 
   #update(fill: number): void {

@@ -148,3 +148,34 @@ test('AMQP, OpenWire and STOMP keep their queues but get no new ones, while a sm
   await pair.until(() => pair.states.startsWith('STANDALONE'), 60_000);
   expect(await stomp('SEND|destination:/queue/new|receipt:r')).toBe('RECEIPT r');
 });
+
+test('a device returns with the retained will that the pair already has', async () => {
+  const { server, commit, answers } = await mqttServer();
+  const will = { topic: 'state', payload: 'offline', retain: true };
+  const connect = () => answers(server.client(), v5.connect('device', v5.lasting(600, { will }))).join();
+  expect(connect()).not.toContain('0x97');
+  commit(retained('large', 300 * KIB));
+  expect(connect()).not.toContain('0x97');
+});
+
+test('duplicate IDs, which no command deletes, refuse only further IDs', async () => {
+  const { server, commit, report } = await mqttServer();
+  const { type: _, ...content } = publish('orders', 'x');
+  const sender = { container: 'shop', connection: 1, window: 1 };
+  const submit = (n: number): Op => ({
+    type: 'submit',
+    sender,
+    at: 1,
+    content,
+    duplicateId: { kind: 'explicit', text: `${n}` },
+  });
+  commit(...Array.from({ length: 1_500 }, (_, n) => submit(n)));
+  const { whyNot } = server.connections.memoryGate;
+  expect(report().bytes).toBeGreaterThan(CAPACITY.bytes);
+  expect([report().level, whyNot(submit(-1)), whyNot(open('device'))]).toEqual([
+    'scarce',
+    expect.stringContaining(NO_MEMORY),
+    null,
+  ]);
+  expect(whyNot(retained('large', 60 * KIB))).toContain(NO_MEMORY);
+});
