@@ -156,7 +156,7 @@ export class WriteMonitor {
   /** Makes this server give up its role, and do `work` once its writes have returned. It takes no role until that is done. */
   async withoutRole<T>(why: string, work: () => Promise<T>): Promise<T> {
     const { emit, otherWrites } = this.#deps;
-    if ((this.#stalls += 1) === 1 && !this.#isStopped) emit({ type: 'diskStalled', why });
+    if ((this.#stalls += 1) === 1) emit({ type: 'diskStalled', why });
     try {
       // The fact may have to wait for the step in progress, and ends a session that has writes of its own.
       await Promise.resolve().then(otherWrites);
