@@ -13,6 +13,8 @@ export type FailedEntry = Readonly<{
   position: number;
   /** The last entry that was known to be committed. */
   committed: Stamp;
+  /** Its type; null if it could not be read. */
+  operation: string | null;
   /** The sender, which only the active server may have known. */
   client: string | null;
   why: string;

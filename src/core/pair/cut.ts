@@ -25,12 +25,10 @@ export function whyNotCut(
   if (peer.report.present !== 'WAITING' || peer.report.isStalled === true)
     return `the ${other} may still apply entry ${failedSeq}, and the ${me} then copies its store. Wait for that`;
   const theirs = peer.store;
-  if (theirs.failedSeq === undefined)
-    return theirs.isComplete && theirs.stamp.seq >= failedSeq
-      ? `the ${other} has entry ${failedSeq}, and has not failed at it. Make it active, or stop it and repeat the command`
-      : null;
+  if (theirs.isComplete && theirs.stamp.seq >= failedSeq)
+    return `the ${other} has entry ${failedSeq}, and has not failed at it. Make it active, or stop it and repeat the command`;
   const isTheirsBetter =
     record.inSync[other] === theirs.storeId &&
-    (record.inSync[me] !== store.storeId || theirs.failedSeq > failedSeq);
+    (record.inSync[me] !== store.storeId || (theirs.failedSeq ?? 0) > failedSeq);
   return isTheirsBetter ? `the ${other} has the newer store, so the pair must continue with that` : null;
 }

@@ -24,6 +24,7 @@ const schema = z.object({
       seq: whole.transform(seq),
       position: whole,
       committed: z.object({ epoch: whole.transform(epoch), seq: whole.transform(seq) }),
+      operation: z.string().nullable(),
       client: z.string().nullable(),
       why: z.string(),
     })

@@ -3,6 +3,7 @@
  * The record does not name the copy, so only a forced claim can use it. Source: PROTOCOL.md §2 Cut.
  */
 import { errorText, otherServer, required, type Log, type ServerName } from '../../base/index.ts';
+import { quotedName } from '../../core/broker/index.ts';
 import { whyNotCut } from '../../core/pair/index.ts';
 import { tailNoteLine } from '../../core/replication/index.ts';
 import type { FailedEntry, Store } from '../../ports/index.ts';
@@ -10,6 +11,8 @@ import type { ReplicatedMetadata } from '../metadata/index.ts';
 import type { PairDriver } from '../pair/index.ts';
 import { copyBefore, type Replication } from '../replication/index.ts';
 import { undoneBy } from './undone-entries.ts';
+
+const IN_PROGRESS = 'another cut is in progress';
 
 export type JournalCutDeps = Readonly<{
   me: ServerName;
@@ -33,6 +36,8 @@ export type CutRequest = Readonly<{ entry: number; isPeerOff: boolean }>;
 export class JournalCut {
   readonly #deps: JournalCutDeps;
   #isRunning = false;
+  /** The client whose will the next claim drops. */
+  #willOf: string | null = null;
 
   constructor(deps: JournalCutDeps) {
     this.#deps = deps;
@@ -41,10 +46,13 @@ export class JournalCut {
   /** Returns what a cut would do, or why there can be none. */
   async plan(): Promise<CutPlan | string> {
     const { pair, replication, metadata } = this.#deps;
-    const whyNot = this.#isRunning ? 'another cut is in progress' : this.#whyNot();
+    const whyNot = this.#isRunning ? IN_PROGRESS : this.#whyNot();
     if (whyNot !== null) return whyNot;
     const { seq, why } = this.#failed;
     const undone = await undoneBy(replication.replica, metadata, seq);
+    const client = failedWillOf(this.#failed);
+    if (client !== null)
+      undone.push(`The will of client ${quotedName(client)} is dropped, because it would fail again.`);
     return { entry: seq, why, undone, isPeerConnected: pair.peerHello !== null };
   }
 
@@ -52,7 +60,7 @@ export class JournalCut {
   async run(request: CutRequest): Promise<string | null> {
     const plan = await this.plan();
     if (typeof plan === 'string') return plan;
-    const whyNot = this.#isRunning ? 'another cut is in progress' : this.#whyNotFor(request);
+    const whyNot = this.#isRunning ? IN_PROGRESS : this.#whyNotFor(request);
     if (whyNot !== null) return whyNot;
     this.#isRunning = true;
     try {
@@ -61,6 +69,13 @@ export class JournalCut {
     } finally {
       this.#isRunning = false;
     }
+  }
+
+  /** Call this when the server becomes active, before it can publish a will. */
+  onActive(): void {
+    if (this.#willOf !== null)
+      this.#deps.replication.pipeline.propose({ type: 'dropWill', clientId: this.#willOf }, null);
+    this.#willOf = null;
   }
 
   async #replace(request: CutRequest, { undone }: CutPlan): Promise<string | null> {
@@ -90,6 +105,7 @@ export class JournalCut {
       [what, tailNoteLine(note), failed.why, ...undone].join('\n'),
       'a copy without the failed entry',
     );
+    this.#willOf = failedWillOf(failed);
     log.write({
       level: 'error',
       code: 'LS_STORE_CUT',
@@ -131,3 +147,7 @@ export class JournalCut {
     return required(this.#deps.replication.replica.integrity.record.failedEntry, 'the failed entry');
   }
 }
+
+/** No operator can keep a will from being published again: even ending its session does that. */
+const failedWillOf = ({ operation, client }: FailedEntry): string | null =>
+  operation === 'fireWill' ? client : null;

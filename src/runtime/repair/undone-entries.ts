@@ -34,9 +34,11 @@ export async function undoneBy(
     if (op.type !== 'publish' || note === null)
       for (const { kind, subject, count } of summariesOf(op, replica.broker)) list.add(kind, subject, count);
     else if (note !== OPERATORS_NOTE) list.add('note', quotedName(note));
-    else
-      for (const change of operatorChanges(operators, (operators = Buffer.from(op.payload).toString())))
-        list.add('right', change);
+    else {
+      const next = Buffer.from(op.payload).toString();
+      for (const change of operatorChanges(operators, next)) list.add('right', change);
+      operators = next;
+    }
   };
   let last = from - 1;
   for await (const entries of entriesAfter(replica, seq(last)))

@@ -60,7 +60,14 @@ export class Halt {
       epoch: epochAt(store.journal.epochs, committedSeq),
       seq: committedSeq,
     };
-    integrity.setFailedEntry({ seq: entry.seq, position, committed, client, why });
+    integrity.setFailedEntry({
+      seq: entry.seq,
+      position,
+      committed,
+      operation: op?.type ?? null,
+      client,
+      why,
+    });
     if (this.#isReplaying) return;
     this.#isReplaying = true;
     withoutRole(why, () => this.#replay()).catch((failure: unknown) => replica.fail(failure));
@@ -72,9 +79,12 @@ export class Halt {
     // A full synchronisation may have ended meanwhile.
     const first = recorded();
     if (first !== undefined) await replica.replay(first.seq);
-    // Each new failure has left half of an entry again.
-    for (let last = first, next = recorded(); next !== undefined && next !== last; next = recorded())
-      await replica.replay(seq((last = next).seq - 1));
+    // Each failure makes a new record, and leaves half of an entry again.
+    let discarded = first;
+    for (let failed = recorded(); failed !== undefined && failed !== discarded; failed = recorded()) {
+      discarded = failed;
+      await replica.replay(seq(failed.seq - 1));
+    }
     this.#isReplaying = false;
     if (first === undefined || replica.appliedSeq < first.seq) return;
     log.write({ level: 'info', text: `A replay has applied entry ${first.seq}, so this server rejoins` });

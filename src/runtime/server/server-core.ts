@@ -415,6 +415,7 @@ export class ServerCore {
             metadata: this.metadata,
             forcedSeq: () => forcedSeqOf(replication.replica.view()),
           }),
+        () => ({ begin: () => this.repair.cut.onActive() }),
         () => backoff,
         () => this.declarations,
         (context) => (late.sweep = new SettingsSweep(sweep, context)),

@@ -4,8 +4,10 @@
  */
 import { describe, expect, test } from 'vitest';
 import { SERVERS, type ServerName } from '../../../src/base/index.ts';
+import { whyNotCut } from '../../../src/core/pair/index.ts';
 import { pairVerdict } from '../../../src/core/verdict/index.ts';
 import { AmqpPair, textMessage } from '../../support/memory/amqp-pair.ts';
+import { open } from '../../support/memory/broker-harness.ts';
 import { LONG_MS } from '../../support/memory/test-pair.ts';
 
 /** Longer than the time between two checkpoints. */
@@ -198,6 +200,57 @@ describe('an operation that throws', () => {
         { why: expect.stringMatching(/^evidence=acknowledged .*\nfailed=\d+\/\d+$/m) },
       ]);
     expect(await bodiesIn(pair)).toEqual(['a']);
+  });
+
+  test('during a clean stop ends the role before the state is discarded', async () => {
+    const pair = await AmqpPair.start();
+    const client = await pair.connect();
+    const link = await client.sender('orders');
+    const { broker, replication } = pair.primary.server;
+    const [load, leaders] = [broker.load.bind(broker), []];
+    broker.load = (reader) => (leaders.push(replication.leader), load(reader));
+    pair.primary.throwsAt = isPoison;
+    pair.secondary.disk.slow(200);
+    client.send(link, textMessage('poison'));
+    await pair.run(50);
+    pair.primary.stop('a test');
+    await pair.waitForStates('-/STANDALONE');
+    expect([leaders.filter((leader) => leader !== null).length, pair.codes]).toEqual([
+      0,
+      expect.arrayContaining(['primary: LS_STORE_BUG']),
+    ]);
+  });
+
+  test('is not cut on an outdated store while the record names only a damaged one', () => {
+    const stamp = { epoch: 1, seq: 10 };
+    const own = { storeId: 'a', pairId: 'p', isComplete: false, failedSeq: 10, stamp };
+    const peer = { report: { present: 'WAITING' }, store: { storeId: 'b', isComplete: false, stamp } };
+    expect(whyNotCut('primary', own, { pairId: 'p', inSync: { secondary: 'b' } }, peer)).toMatch(
+      'has the newer store',
+    );
+    expect(whyNotCut('primary', own, { pairId: 'p', inSync: { primary: 'a' } }, peer)).toBe(null);
+  });
+
+  test('in a will is cut with that will', async () => {
+    const pair = await AmqpPair.start();
+    const will = {
+      address: 'state',
+      payload: Buffer.from('poison'),
+      properties: Buffer.alloc(0),
+      qos: 1,
+      isRetained: false,
+    };
+    await pair.commit({
+      ...open('device'),
+      will: { ...will, expirySeconds: null, delaySeconds: 0, failoverDelayMs: 0 },
+    });
+    for (const name of SERVERS) pair.machines[name].throwsAt = isPoison;
+    await pair.commit({ type: 'fireWill', clientId: 'device', at: 1 });
+    await pair.run(3 * REST_MS);
+    const { undone } = await finished(pair, cutOf(pair, 'secondary').plan());
+    expect(undone.at(-1)).toMatch('The will of client "device" is dropped');
+    expect(await cut(pair, 'secondary')).toBe(null);
+    await isProtectedAgain(pair);
   });
 
   test('is cut without the other server only if that is off', async () => {
