@@ -147,6 +147,8 @@ const LARGEST_MQTT = messageRow(
   },
 );
 
+const STOMP_HEAD = `SEND\ndestination:/queue/largest-STOMP\npersistent:true\ncontent-length:${MESSAGE_MAX}\nreceipt:1\n\n`;
+
 /** The limit applies to the frame and to the stored form. The refusal says by how much the larger one exceeds it. */
 const largestConverted = (protocol: 'OpenWire' | 'STOMP', headBytes: number): Row =>
   messageRow(
@@ -369,7 +371,7 @@ export const MESSAGE_ROWS = [
   LARGEST_AMQP,
   LARGEST_MQTT,
   largestConverted('OpenWire', 0),
-  largestConverted('STOMP', 90),
+  largestConverted('STOMP', STOMP_HEAD.length),
   LARGEST_FROM_OPERATOR,
   LARGEST_LIST,
   SMALL_THRESHOLDS,
