@@ -1,5 +1,5 @@
 /** Runs the checks that listeners, queues and each feature have for their own sections of a profile. */
-import { LISTENER_KINDS, topicStyleIn, virtualTopicsFrom } from '../base/index.ts';
+import { bytesText, LISTENER_KINDS, topicStyleIn, virtualTopicsFrom } from '../base/index.ts';
 import { checkForwards, forwardWarnings } from '../features/forwards/options.ts';
 import { checkRepositories, checkSwaps } from '../features/repositories/options.ts';
 import { checkAddresses, checkRegistry, checkServices } from '../features/services/options.ts';
@@ -19,6 +19,7 @@ import { cancelledSettings } from './cancelled-settings.ts';
 import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
 import { schemaOf } from './schema-of-options.ts';
 import { profileOptions, type Profile } from './sections.ts';
+import { MEMORY_SIZE_MIN } from './server-options.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
 import { foundText, profileIssue } from './issue.ts';
@@ -26,6 +27,7 @@ import { foundText, profileIssue } from './issue.ts';
 export const sectionIssues = (source: ProfileSource): ProfileIssue[] =>
   [
     listenerIssues,
+    memoryIssues,
     accessIssues,
     ldapIssues,
     triggerIssues,
@@ -75,6 +77,13 @@ function listenerIssues(source: ProfileSource): ProfileIssue[] {
       ),
     );
   return [...issues, ...forgotten];
+}
+
+function memoryIssues(source: ProfileSource): ProfileIssue[] {
+  const found = parsed(source, ['memory'])?.memory.sizeMax ?? 0;
+  if (found === 0 || found >= MEMORY_SIZE_MIN) return [];
+  const wanted = `0, or at least ${bytesText(MEMORY_SIZE_MIN)}. A number without a unit is bytes`;
+  return [valueIssue(source, { path: ['memory', 'sizeMax'], wanted })];
 }
 
 function ldapIssues(source: ProfileSource): ProfileIssue[] {

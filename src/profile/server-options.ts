@@ -52,10 +52,13 @@ export const storeOptions = {
   ),
 } as const;
 
+/** A server needs about this much without any state. */
+export const MEMORY_SIZE_MIN = 128 * MIB;
+
 export const memoryOptions = {
   sizeMax: size(
     0,
-    'Memory that this server may use, for a machine that it shares with other programs. It sizes its caches and limits its state accordingly (docs/reference/limits.md, "Memory"). 0: all that the machine and the control group allow.',
+    'Memory that this server may use, for a machine that it shares with other programs. It sizes its caches and limits its state accordingly (docs/reference/limits.md, "Memory"). At least 128 MiB, or 0 for all that the machine and the control group allow.',
     { min: 0, max: 1024 * 1024 * MIB },
   ),
 } as const;
