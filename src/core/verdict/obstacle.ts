@@ -170,7 +170,9 @@ function storeObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obst
     return { why: own.why, todo: asSentence(lockLabels(own.lock).ifForeign) };
   const { server } = own;
   const other = otherServer(server);
-  if (peer !== null && !serves(peer.state) && whyOutOfDate(peer) !== null && isConnected(own)) {
+  // A store that can't apply an entry can't be forced, so its server names the next step.
+  const isPeerBehind = peer !== null && peer.failedEntry === undefined && whyOutOfDate(peer) !== null;
+  if (isPeerBehind && !serves(peer.state) && isConnected(own)) {
     const newer = isNewer(own.stamp, peer.stamp)
       ? server
       : isNewer(peer.stamp, own.stamp)

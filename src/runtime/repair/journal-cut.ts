@@ -20,6 +20,8 @@ export type JournalCutDeps = Readonly<{
   replication: Replication;
   metadata: ReplicatedMetadata;
   log: Log;
+  /** Called before the server can claim with its new store. */
+  onCut: () => void;
 }>;
 
 /** `undone`: lines for the operator. */
@@ -106,6 +108,7 @@ export class JournalCut {
       'a copy without the failed entry',
     );
     this.#willOf = failedWillOf(failed);
+    this.#deps.onCut();
     log.write({
       level: 'error',
       code: 'LS_STORE_CUT',

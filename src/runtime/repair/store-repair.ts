@@ -79,7 +79,7 @@ export class StoreRepair {
     const { replica } = deps.replication;
     this.#deps = deps;
     this.losses = new DamageLosses(deps.metadata);
-    this.cut = new JournalCut(deps);
+    this.cut = new JournalCut({ ...deps, onCut: () => this.#tick() });
     this.check = new StoreCheck({
       ...deps,
       replica,

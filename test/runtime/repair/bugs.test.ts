@@ -202,6 +202,28 @@ describe('an operation that throws', () => {
     expect(await bodiesIn(pair)).toEqual(['a']);
   });
 
+  test('is no longer reported by the server that is cut', async () => {
+    const pair = await poisoned(SERVERS);
+    const { health } = pair.secondary.server.pair;
+    const cutting = cutOf(pair, 'secondary')
+      .run({ entry: statusOf(pair, 'secondary').failedEntry, isPeerOff: false })
+      .then(() => health.at('integrity')?.isMet);
+    expect(await finished(pair, cutting)).toBe(true);
+  });
+
+  test('is cut again after an interruption, and nobody is told to force the server that fails', async () => {
+    const pair = await poisoned(SERVERS);
+    const request = { entry: statusOf(pair, 'secondary').failedEntry, isPeerOff: false };
+    expect(await finished(pair, cutOf(pair, 'secondary').run(request))).toBe(null);
+    for (const name of SERVERS) restart(pair.machines[name]);
+    await pair.run(3 * REST_MS);
+    expect(verdictOf(pair).todo).toMatch('A bug stops both servers');
+    expect(verdictOf(pair).todo).not.toMatch('force-active');
+    expect(await cut(pair, 'primary')).toBe(null);
+    await isProtectedAgain(pair);
+    expect(await bodiesIn(pair)).toEqual(['a']);
+  });
+
   test('during a clean stop ends the role before the state is discarded', async () => {
     const pair = await AmqpPair.start();
     const client = await pair.connect();
