@@ -75,6 +75,12 @@ export class StateMemory {
     return op.type === 'access' || op.type === 'adopt' ? access.growthOf(op.change) : 0;
   }
 
+  /** Returns the memory of a durable session's subscriptions. */
+  ofSubscriptionsOf(clientId: string): number {
+    const subscriptions = this.#state.sessions.get(clientId)?.subscriptions.values() ?? [];
+    return Array.from(subscriptions, subscriptionBytes).reduce((sum, bytes) => sum + bytes, 0);
+  }
+
   #ofMessage(message: Retainable): number {
     if (!message.isRetained || message.payload.length === 0) return 0;
     const { address, payload, properties } = message;

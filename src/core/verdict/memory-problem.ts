@@ -5,7 +5,7 @@ import type { MemoryFact, Wording } from './problem.ts';
 /** Smaller kinds are not named. */
 const PART_MIN = 0.1;
 
-const PURGE = 'end abandoned sessions with `lockstep clients purge --unused-for 30d`';
+const PURGE = 'end abandoned sessions with `lockstep clients purge --unused-for 30d` or a shorter time';
 
 const KINDS: Readonly<Record<StateKind, readonly [one: string, many: string, todo: string]>> = {
   retained: [

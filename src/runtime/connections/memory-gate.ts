@@ -46,6 +46,8 @@ export class MemoryGate {
   readonly #deps: MemoryGateDeps;
   readonly #warnings: ThrottledWarnings;
   #level: MemoryLevel = 'ample';
+  /** What each client's clean start has freed while the memory is full. It may subscribe to that much again. */
+  readonly #freed = new Map<string, number>();
 
   constructor(deps: MemoryGateDeps) {
     this.#deps = deps;
@@ -56,7 +58,7 @@ export class MemoryGate {
   readonly whyNot = (op: Op, from: 'client' | 'operator' = 'client'): string | null => {
     const { broker, proposedBytes } = this.#deps;
     const growth = broker.memory.growthOf(op);
-    if (growth === 0) return null;
+    if (this.#level === 'full' ? this.#isReplacement(op, growth) : growth === 0) return null;
     const [bytes, bytesMax] = [broker.memory.bytes + proposedBytes(), this.#bytesMax()];
     const counted = this.#counted(bytes, bytesMax);
     this.#update(counted / bytesMax);
@@ -82,6 +84,20 @@ export class MemoryGate {
     };
   }
 
+  #isReplacement(op: Op, growth: number): boolean {
+    if (op.type !== 'openSession' && op.type !== 'subscribe') return growth === 0;
+    const { clientId } = op;
+    const freed = this.#freed.get(clientId) ?? 0;
+    if (op.type === 'subscribe') {
+      if (growth > 0 && growth <= freed) this.#freed.set(clientId, freed - growth);
+      return growth <= freed;
+    }
+    if (growth > 0) return false;
+    const ending = op.isClean ? this.#deps.broker.memory.ofSubscriptionsOf(clientId) : 0;
+    if (ending > freed) this.#freed.set(clientId, ending);
+    return true;
+  }
+
   #counted(bytes: number, bytesMax: number): number {
     return bytes - Math.max(0, this.#deps.broker.memory.duplicateIdBytes - DUPLICATE_IDS_PART * bytesMax);
   }
@@ -90,6 +106,7 @@ export class MemoryGate {
     const isFull = fill >= (this.#level === 'full' ? FULL.until : FULL.from);
     const isScarce = fill >= (this.#level === 'ample' ? SCARCE.from : SCARCE.until);
     this.#level = isFull ? 'full' : isScarce ? 'scarce' : 'ample';
+    if (!isFull) this.#freed.clear();
   }
 
   #bytesMax(): number {

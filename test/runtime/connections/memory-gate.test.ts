@@ -158,6 +158,21 @@ test('a device returns with the retained will that the pair already has', async 
   expect(connect()).not.toContain('0x97');
 });
 
+test('a device that starts clean gets its subscriptions again, but no more', async () => {
+  const { server, commit, answers, report } = await mqttServer();
+  const start = (): string[] => {
+    const device = server.client();
+    answers(device, v5.connect('device', v5.lasting(600, { clean: true })));
+    return ['one', 'two', 'six']
+      .slice(0, report().level === 'full' ? 3 : 2)
+      .flatMap((filter, n) => answers(device, v5.subscribe(n + 1, filter)));
+  };
+  const granted = start();
+  commit(retained('large', 300 * KIB));
+  expect(report().level).toBe('full');
+  for (let round = 0; round < 2; round += 1) expect(start()).toEqual([...granted, 'suback #3 0x97']);
+});
+
 test('duplicate IDs, which no command deletes, refuse only further IDs', async () => {
   const { server, commit, report } = await mqttServer();
   const { type: _, ...content } = publish('orders', 'x');
