@@ -32,6 +32,7 @@ import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
 import { LmdbCheck, type DigestChange } from './lmdb-check.ts';
 import { checkLmdbFiles, LOCK_FILE, type DigestMode } from './lmdb-file.ts';
 import { DATA_FILE, outdated, truncated, type Unsynced } from './lmdb-pages.ts';
+import { reserveReadBuffer } from './lmdb-read-buffer.ts';
 import { LmdbSnapshot } from './lmdb-snapshot.ts';
 import {
   usedBytesIn,
@@ -123,6 +124,7 @@ async function discardUnsynced(path: string, unsynced: Unsynced): Promise<void> 
  */
 function openPrivateDatabase(path: string, hasShortList = false): Database {
   const database = openDatabase(path, hasShortList);
+  reserveReadBuffer(database);
   platform.closeAllOnExec();
   for (const name of [DATA_FILE, LOCK_FILE]) {
     const file = join(path, name);
@@ -352,7 +354,7 @@ class LmdbState implements StateStore {
 
   /**
    * Returns a value that is valid until the next read. Whatever its types say, LMDB returns a buffer that it reuses and
-   * whose `length` it overrides or, above 16 MiB, a `Uint8Array` on the mapped file.
+   * whose `length` it overrides or, if the value does not fit into that, a `Uint8Array` on the mapped file.
    */
   #view(stored: Buffer): Buffer | null {
     const found: Uint8Array | undefined = this.#database.getBinaryFast(stored);

@@ -38,6 +38,17 @@ stateStoreContract('LMDB', async () => {
   };
 });
 
+test("the largest value is read like a small one, and not through LMDB's view of its map", async () => {
+  const state = await lmdbIn(join(await freshDirectory(), 'state'));
+  const changes = [1, 33 * 1024 * 1024].map((bytes) => ({
+    key: Buffer.from(String(bytes)),
+    value: Buffer.alloc(bytes),
+  }));
+  await state.checkpoint(changes, seq(1));
+  const memories = changes.map(({ key }) => state.peek(key, ({ buffer }) => buffer));
+  expect(new Set(memories).size).toBe(1);
+});
+
 stateStoreContract('LMDB, opened again after every checkpoint', async () => {
   const directory = await freshDirectory();
   const of = async (name: string): Promise<StateStore> =>
