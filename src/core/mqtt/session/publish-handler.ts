@@ -23,7 +23,7 @@ type OverLimit = Readonly<{ code: string; text: string }>;
 const EXPLANATIONS: Readonly<Partial<Record<Reason, string>>> = {
   [REASON.notAuthorized]: 'no rule allows this client to publish to this topic',
   [REASON.quotaExceeded]:
-    'the queue of a subscriber is full, the limit of retained messages is reached, or a server has no disk space or memory left',
+    'the queue of a subscriber is full, the limit of retained messages is reached, or a server lacks disk space or memory',
   [REASON.topicNameInvalid]: 'the topic is longer or has more levels than this server allows',
   [REASON.payloadFormatInvalid]: 'the payload is marked as UTF-8 but is not valid UTF-8',
 };
