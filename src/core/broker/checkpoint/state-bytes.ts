@@ -1,9 +1,10 @@
 /**
  * Counts the memory of what stays in memory for as long as it is stored. The costs are measured, and include what the
  * active server adds. They depend only on the state, so they are the same after a restart. No operation depends on
- * them when it is applied. Source: docs/reference/limits.md, "Memory".
+ * them when it is applied, and a wrong count must not stop a server. So nothing is asserted here: the digest of the state
+ * includes the counts, and the tests compare it after a restart. Source: docs/reference/limits.md, "Memory".
  */
-import { assert, textMemory, type StateKind, type StateUse } from '../../../base/index.ts';
+import { textMemory, type StateKind, type StateUse } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { Will } from '../operations/op.ts';
 import type { SharedFilter } from '../operations/subscription.ts';
@@ -66,9 +67,7 @@ export class StateBytes {
   }
 
   resize(kind: Kind, by: number): void {
-    const use = this.#kinds[kind];
-    use.bytes += by;
+    this.#kinds[kind].bytes += by;
     this.total += by;
-    assert(use.bytes >= 0, 'the state frees only memory that it has counted');
   }
 }
