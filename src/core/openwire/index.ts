@@ -17,6 +17,7 @@ export {
   deliveryIdOf,
   fromOpenWire,
   idText,
+  markIn,
   isSameMessage,
   readable,
   toOpenWire,

@@ -2,7 +2,13 @@
 import { unzipSync } from 'node:zlib';
 import { errorCode } from '../../base/index.ts';
 import { amqp, type AmqpValue } from '../amqp/index.ts';
-import type { DeliveredJms, JmsMessage, WrittenAddress } from '../translation/index.ts';
+import {
+  isMark,
+  NO_ID_MARK,
+  type DeliveredJms,
+  type JmsMessage,
+  type WrittenAddress,
+} from '../translation/index.ts';
 import type { MessageDraft, MessageId, OpenWireMessage } from './commands.ts';
 import { DataReader, DataWriter, type Pieces } from './data-stream.ts';
 import { malformed, overLimit, unlessInvalid } from './errors.ts';
@@ -59,6 +65,20 @@ export function fromOpenWire(message: OpenWireMessage, sizeMax: number, hasWaite
     originalDestination: message.originalDestination,
     verbatim: (verbatim.body ?? verbatim.properties) === null ? undefined : verbatim,
   };
+}
+
+/**
+ * Returns the mark of a message that a program has received from the pair; otherwise null. Earlier releases had only
+ * `brokerInTime` for that. Later ones also set `brokerOutTime`, as ActiveMQ does.
+ */
+export function markIn({
+  originalTransactionId: id,
+  brokerInTime,
+  brokerOutTime,
+}: OpenWireMessage): string | null {
+  const text = id?.kind === 'LocalTransactionId' ? id.connectionId?.connection : undefined;
+  if (text !== undefined && isMark(text)) return text;
+  return brokerInTime > 0 && brokerOutTime === 0 ? String(brokerInTime) : null;
 }
 
 /** Returns the bytes that were sent, unless a delivery would have the same ones anyway. */
@@ -157,12 +177,22 @@ export function toOpenWire(message: DeliveredJms, terms: DeliveryTerms): Message
   // Without this property, a client that allows no redeliveries rejects the message before its program sees it.
   if (mayBeUnseen && !properties.has('redeliveryDelay'))
     properties = new Map(properties).set('redeliveryDelay', amqp.long(0n));
+  const brokerTime = message.isFromJms ? message.timestamp : 0;
   return {
     kind: message.type,
     producerId: id.producerId,
     destination,
     originalDestination: readable(terms.original) ?? readableList(message.originalDestination ?? null),
     messageId: id,
+    // Clients keep it when a program sends the message on, even after `clearProperties`, and don't use it.
+    originalTransactionId:
+      message.mark === NO_ID_MARK && reason === undefined
+        ? null
+        : {
+            kind: 'LocalTransactionId',
+            value: 0,
+            connectionId: { kind: 'ConnectionId', connection: message.mark },
+          },
     groupId: message.groupId,
     groupSequence: message.groupSequence,
     correlationId: message.correlationId,
@@ -176,8 +206,8 @@ export function toOpenWire(message: DeliveredJms, terms: DeliveryTerms): Message
     properties: properties.size === 0 ? null : encodeEntries(properties, message.verbatim?.properties),
     redeliveryCounter: redeliveries,
     userId: message.userId,
-    // The client keeps it when a program sends the message on. It must be the same on both servers.
-    brokerInTime: message.isFromJms ? message.timestamp : 0,
+    brokerInTime: brokerTime,
+    brokerOutTime: brokerTime,
     isFirstOfGroup,
   };
 }

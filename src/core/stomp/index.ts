@@ -2,5 +2,5 @@
 export { StompDecoder } from './decoder.ts';
 export { badFrame, otherProtocol } from './errors.ts';
 export { encodeStompFrame, STOMP_VERSIONS, StompFrame, type StompVersion } from './frame.ts';
-export { fromStomp, receivedIdOf, toStomp } from './messages.ts';
+export { fromStomp, markIn, toStomp } from './messages.ts';
 export { HEADER_RULES, unhonouredIn } from './headers.ts';

@@ -1,12 +1,13 @@
 /** Converts between STOMP's frames and the messages of JMS. Source: docs/clients/stomp.md. */
 import { isUtf8 } from '../../base/index.ts';
-import { valueText, type JmsMessage, type WrittenAddress } from '../translation/index.ts';
+import { valueText, type DeliveredJms, type JmsMessage, type WrittenAddress } from '../translation/index.ts';
 import { encodeStompFrame, type StompFrame, type StompVersion } from './frame.ts';
 
+const MARK_HEADER = 'lockstep-received';
 /** These headers are no properties. A property with such a name gets `PROPERTY_PREFIX`, so that its message can be sent on. */
 const RESERVED = new Set(
   `destination message-id subscription ack redelivered receipt transaction browser content-length content-type amq-msg-type
-  correlation-id reply-to type timestamp expires priority persistent original-destination JMSXGroupID JMSXGroupSeq JMSXUserID`.split(
+  correlation-id reply-to type timestamp expires priority persistent original-destination JMSXGroupID JMSXGroupSeq JMSXUserID ${MARK_HEADER}`.split(
     /\s+/,
   ),
 );
@@ -26,13 +27,18 @@ export type TypeRules = Readonly<{ untypedBody: 'bytes' | 'text'; messageTypes: 
 export type SendFields = Pick<JmsMessage, 'messageId' | 'timestamp' | 'replyTo'> &
   Readonly<{ types: TypeRules; trustsUserId?: boolean }>;
 
-/** Returns its `message-id` if the frame has the headers of a MESSAGE, so that it sends that message on; otherwise undefined. */
-export function receivedIdOf(frame: StompFrame): string | undefined {
+/**
+ * Returns the mark of a message that a program has received from the pair; otherwise null. Earlier releases had no header for it.
+ * There, the `message-id` was the mark if the frame also had the other headers of every MESSAGE.
+ */
+export function markIn(frame: StompFrame): string | null {
+  const mark = frame.get(MARK_HEADER);
+  if (mark !== undefined) return mark;
   const id = frame.get('message-id');
   return id !== undefined &&
     ['timestamp', 'expires', 'priority'].every((name) => frame.get(name) !== undefined)
     ? id
-    : undefined;
+    : null;
 }
 
 /** Throws `WireError`. */
@@ -89,7 +95,7 @@ function isText(frame: StompFrame, { untypedBody, messageTypes }: TypeRules): bo
 
 /** `own`: the headers of this delivery. `addressText`: writes an address for this client. */
 export function toStomp(
-  message: JmsMessage,
+  message: DeliveredJms,
   version: StompVersion,
   own: Readonly<Record<string, string | null>>,
   addressText: (address: WrittenAddress) => string,
@@ -115,6 +121,7 @@ export function toStomp(
     JMSXGroupID: message.groupId,
     JMSXGroupSeq: message.groupSequence === 0 ? null : String(message.groupSequence),
     JMSXUserID: message.userId,
+    [MARK_HEADER]: message.mark,
   };
   const fixed: Readonly<Record<string, string | null | undefined>> = { ...own, ...standard };
   const headers = Object.entries(fixed);

@@ -3,7 +3,6 @@
  * Source: AMQP 1.0 §3.2; docs/clients/amqp.md.
  */
 import { LIMITS } from '../../base/index.ts';
-import { RECEIVED_ANNOTATION } from './to-amqp.ts';
 import {
   AmqpMessage,
   amqpNumber,
@@ -22,17 +21,22 @@ import {
 } from '../broker/index.ts';
 import { DESTINATION_KINDS, parseAddress, type DestinationKind, type Naming } from './addresses.ts';
 import { valueText } from './json.ts';
+import { DUPLICATE_ID_PROPERTY, duplicateIdIn, MARK_ANNOTATION } from './received-mark.ts';
+import { DEAD_LETTER_ANNOTATION } from './to-amqp.ts';
 import { stampSections, USER_ID, userIdIn, type UserIdRule } from './user-id.ts';
 
 export type IncomingMessage = Readonly<{
   /** For an anonymous link: the message's own address, and the hint for `parseAddress`. Read only if `needsTo`. */
   to: string | null;
   toKind: DestinationKind | null;
-  /** The value of `_AMQ_DUPL_ID` if `isExplicitId`, else the message-id of Qpid JMS; null: it has neither. */
-  duplicateId: string | null;
-  isExplicitId: boolean;
-  /** The value of `RECEIVED_ANNOTATION`. */
-  receivedAs: string | undefined;
+  /** The value of `_AMQ_DUPL_ID`. */
+  explicitId: string | null;
+  /** The message-id of a JMS library, which is new in each send. */
+  jmsId: string | null;
+  /** The value of `MARK_ANNOTATION`. */
+  mark: string | null;
+  /** It has a dead letter's annotation or property. */
+  wasDeadLetter: boolean;
   /** The rest is for `contentAt`. The payload is a view of the bytes that were read. */
   payload: Uint8Array;
   properties: Uint8Array;
@@ -97,11 +101,9 @@ function incomingOf(
   now: number,
   { naming, clock, hasWaited = false, userIdRule = null }: IncomingTerms,
 ): IncomingMessage {
-  const { isDurable, priority, groupId, messageId } = sent;
-  // A program that sends a dead letter back does not repeat its first send.
-  const explicitId = sent.isDeadLetter ? null : sent.explicitId;
+  const { isDurable, priority, groupId, messageId, explicitId } = sent;
   checkLength('group-id', groupId);
-  checkLength('_AMQ_DUPL_ID', explicitId);
+  checkLength(DUPLICATE_ID_PROPERTY, explicitId);
   const isJmsId = messageId?.startsWith('ID:') === true && messageId.length <= LIMITS.messageIdLength;
   // Some libraries send 0 for "never". In Qpid JMS, a time to live of Long.MAX_VALUE overflows to a negative time.
   const isAbsolute = sent.expiryTime > 0 && (sent.ttl === 0 || hasWaited);
@@ -111,9 +113,10 @@ function incomingOf(
   return {
     to: sent.to,
     toKind: sent.toKind,
-    duplicateId: explicitId ?? (isJmsId ? messageId : null),
-    isExplicitId: explicitId !== null,
-    receivedAs: sent.receivedAs,
+    explicitId,
+    jmsId: isJmsId ? messageId : null,
+    mark: sent.mark,
+    wasDeadLetter: sent.wasDeadLetter,
     payload: userIdRule === null ? payload : stampSections(payload, sent.userId, userIdRule),
     properties: replyPropertiesOf(sent, naming),
     expiresAt,
@@ -170,7 +173,7 @@ class SentFields {
   priority = DEFAULT_PRIORITY;
   ttl = 0;
   isJms = false;
-  isDeadLetter = false;
+  wasDeadLetter = false;
   toKind: DestinationKind | null = null;
   replyKind: DestinationKind | null = null;
   deliveryTime = 0;
@@ -183,7 +186,7 @@ class SentFields {
   creationTime = 0;
   groupId: string | null = null;
   explicitId: string | null = null;
-  receivedAs: string | undefined;
+  mark: string | null = null;
   readonly userId = { field: null as string | null, hasProperty: false };
 
   constructor(message: AmqpMessage, { needsTo, setsJmsHeaders }: IncomingTerms) {
@@ -209,10 +212,10 @@ class SentFields {
       else if (reader.skipIfText('x-opt-jms-msg-type')) {
         this.isJms = true;
         reader.skip();
-      } else if (reader.skipIfText('x-opt-dead-letter-queue')) {
-        this.isDeadLetter = true;
+      } else if (reader.skipIfText(DEAD_LETTER_ANNOTATION)) {
+        this.wasDeadLetter = true;
         reader.skip();
-      } else if (reader.skipIfText(RECEIVED_ANNOTATION)) this.receivedAs = valueText(reader.value());
+      } else if (reader.skipIfText(MARK_ANNOTATION)) this.mark = valueText(reader.value());
       else if (reader.skipIfText('x-opt-jms-reply-to')) this.replyKind = kindFrom(reader);
       else if (reader.skipIfText('x-opt-delivery-time'))
         this.deliveryTime = millisecondsFrom(reader, 'x-opt-delivery-time');
@@ -241,15 +244,12 @@ class SentFields {
 
   #readApplicationProperties(reader: AmqpReader): void {
     for (reader.openMap(); reader.left > 0;) {
-      if (reader.skipIfText('_AMQ_DUPL_ID')) {
-        const value = reader.value();
-        const id = value === null ? '' : valueText(value);
-        this.explicitId = id === '' ? null : id;
-      } else if (reader.skipIfText(USER_ID)) {
+      if (reader.skipIfText(DUPLICATE_ID_PROPERTY)) this.explicitId = duplicateIdIn(reader.value());
+      else if (reader.skipIfText(USER_ID)) {
         this.userId.hasProperty = true;
         reader.skip();
       } else if (reader.skipIfText('dead-letter-queue')) {
-        this.isDeadLetter = true;
+        this.wasDeadLetter = true;
         reader.skip();
       } else skipEntry(reader);
     }

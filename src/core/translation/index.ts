@@ -34,6 +34,7 @@ export { withOriginalTopic, withoutExpiry, withoutUserId, withQueue, withTo } fr
 export { hopOf, hopsAfter, storedHops, withStoredHops } from './hops.ts';
 export { delayOf, fromJms, type JmsMessage } from './from-jms.ts';
 export { toJms, type DeliveredJms } from './to-jms.ts';
+export { isMark, NO_ID_MARK, rememberedId } from './received-mark.ts';
 export { valueText } from './json.ts';
 export { jmsViewOf } from './jms-view.ts';
 export { exportLine, importLine } from './message-line.ts';

@@ -20,13 +20,13 @@ import {
   correlationIdOf,
   decodeMessageProperties,
   DEFAULT_PRIORITY,
-  opIdText,
   type GeneratedHeaders,
   type Message,
   type NamedProperties,
   type MessageContent,
 } from '../broker/index.ts';
 import { addressText, DESTINATION_KINDS, kindOfAddress, type Naming } from './addresses.ts';
+import { DUPLICATE_ID_PROPERTY, MARK_ANNOTATION, markOf, NO_ID_MARK } from './received-mark.ts';
 
 export type OutgoingTerms = Readonly<{
   /** The number of earlier deliveries that count; at least 1 if the consumer may have seen the message. */
@@ -39,7 +39,7 @@ export type OutgoingTerms = Readonly<{
   headers: GeneratedHeaders;
   /** Only for a forward: see `hops.ts`. */
   hops?: string | null;
-  /** True: a message with a duplicate ID gets `RECEIVED_ANNOTATION`. */
+  /** True for a program: a message with a duplicate ID, or a dead letter, gets its mark. See `received-mark.ts`. */
   marksReceived?: boolean;
 }>;
 
@@ -50,11 +50,10 @@ const ALL = { count: Infinity, bytes: Infinity } as const;
 const UINT_MAX = 0xffff_ffff;
 const ADDED_BYTES_MAX = 16 * 1024;
 export const DEAD_LETTER_PROPERTY = /^dead-letter-(?:queue|reason|time)$/;
+export const DEAD_LETTER_ANNOTATION = 'x-opt-dead-letter-queue';
 
 /** Has all properties in their order, if a name occurs twice. */
 export const PAIRS_ANNOTATION = 'x-opt-mqtt-user-properties';
-/** Names the stored message, so that a program that sends it on is not taken to repeat its first send. */
-export const RECEIVED_ANNOTATION = 'x-opt-lockstep-received';
 export const HOPS_PROPERTY = 'lockstep-hops';
 export const HOPS_ANNOTATION = `x-opt-${HOPS_PROPERTY}`;
 
@@ -76,25 +75,31 @@ const hasUsualHeader = ({ header, expiresAt }: Message, { deliveryCount }: Outgo
 export const bufferOf = (bytes: Uint8Array): Buffer =>
   Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-const DUPLICATE_ID = Buffer.from('_AMQ_DUPL_ID');
+const DUPLICATE_ID = Buffer.from(DUPLICATE_ID_PROPERTY);
 /** A message with longer annotations and properties is refused. */
 const PROPERTIES_BYTES_MAX = 256 * 1024;
 
-/** Searching the bytes first saves decoding most messages. */
-function hasDuplicateId(payload: Buffer): boolean {
+/** Returns null if it has no duplicate ID. Searching the bytes first saves decoding most messages. */
+function markWithId(message: Message, payload: Buffer): string | null {
   const start = payload.length > PROPERTIES_BYTES_MAX ? payload.subarray(0, PROPERTIES_BYTES_MAX) : payload;
   const at = start.indexOf(DUPLICATE_ID);
-  return at !== -1 && at < (unlessMalformed(() => new AmqpMessage(payload))?.bodyStart ?? 0);
+  const sections = at === -1 ? undefined : unlessMalformed(() => new AmqpMessage(payload));
+  if (sections === undefined || at >= sections.bodyStart) return null;
+  return markOf(message, sections, sections.applicationProperties().get(DUPLICATE_ID_PROPERTY));
 }
 
 /** Returns the payload of a delivery in two pieces, which must not be modified. The second is a view. Never throws. */
 export function toAmqp(message: Message, terms: OutgoingTerms): readonly [Buffer, Buffer] {
   const payload = bufferOf(message.payload);
   const isMqtt = message.header === undefined;
-  const { hops = null } = terms;
-  const isMarked = terms.marksReceived === true && !isMqtt && hasDuplicateId(payload);
+  const { hops = null, marksReceived = false } = terms;
+  const mark = marksReceived && !isMqtt ? markWithId(message, payload) : null;
   const isUnchanged =
-    !isMqtt && !isMarked && message.properties.length === 0 && terms.annotations === null && hops === null;
+    !isMqtt &&
+    mark === null &&
+    message.properties.length === 0 &&
+    terms.annotations === null &&
+    hops === null;
   if (isUnchanged && hasUsualHeader(message, terms)) return [USUAL_HEADER, payload];
   writeHeader(message, terms);
   if (isUnchanged) return [writer.take(), payload];
@@ -103,7 +108,8 @@ export function toAmqp(message: Message, terms: OutgoingTerms): readonly [Buffer
   for (const { name, value } of properties.user)
     if (DEAD_LETTER_PROPERTY.test(name)) added.set(`x-opt-${name}`, encodeAmqpValue(value));
   if (hops !== null) added.set(HOPS_ANNOTATION, encodeAmqpValue(hops));
-  if (isMarked) added.set(RECEIVED_ANNOTATION, encodeAmqpValue(opIdText(message.opId)));
+  if (mark !== null || (marksReceived && added.has(DEAD_LETTER_ANNOTATION)))
+    added.set(MARK_ANNOTATION, encodeAmqpValue(mark ?? NO_ID_MARK));
   if (isMqtt) writeMqttSections(message, properties, added, terms);
   const start = isMqtt || added.size === 0 ? 0 : rewriteAnnotations(payload, added);
   return [writer.take(), payload.subarray(start)];

@@ -15,6 +15,7 @@ import { decodeMessageProperties, jmsIdOf, type Message } from '../broker/index.
 import { splitAddress, writtenAddress } from './addresses.ts';
 import { originIn, VERBATIM_KEYS, type JmsMessage } from './from-jms.ts';
 import { markedType, typeOfBody, type JmsType } from './jms-view.ts';
+import { DUPLICATE_ID_PROPERTY, markOf } from './received-mark.ts';
 import {
   annotationOf,
   bufferOf,
@@ -27,9 +28,9 @@ import {
 import { bodyOf, bodyValueOf } from './to-mqtt.ts';
 import { USER_ID, userIdIn } from './user-id.ts';
 
-/** `isFromJms`: a JMS library or this server has chosen its ID, so no other message has the same. `sentExpiration`: also for a dead letter, which does not expire. */
+/** `isFromJms`: a JMS library or this server has chosen its ID, so no other message has the same. `sentExpiration`: also for a dead letter, which does not expire. `mark`: see `received-mark.ts`. */
 export type DeliveredJms = JmsMessage &
-  Readonly<{ isFromJms: boolean; sentExpiration: number; sentContentType?: string | null }>;
+  Readonly<{ isFromJms: boolean; mark: string; sentExpiration: number; sentContentType?: string | null }>;
 
 /** `isTextual`: for a protocol that has repeated headers, but no maps and lists. These bodies then become JSON. */
 type Terms = Pick<OutgoingTerms, 'now' | 'naming' | 'headers'> & Readonly<{ isTextual: boolean }>;
@@ -65,6 +66,7 @@ export function toJms(message: Message, terms: Terms): DeliveredJms {
     body,
     contentType,
     isFromJms: marked !== undefined,
+    mark: markOf(message, sections, own.get(DUPLICATE_ID_PROPERTY)),
     messageId: jmsIdOf(sent.messageId, marked === undefined ? 'ID:AMQP_NO_PREFIX:' : ''),
     correlationId: jmsIdOf(sent.correlationId, ''),
     replyTo:

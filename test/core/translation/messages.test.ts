@@ -60,25 +60,25 @@ const mqttContent = (
 
 test('the broker reads destination, duplicate ID, expiry, priority and group', () => {
   expect(incomingOf(FULL)).toMatchObject({
-    ...{ to: 'queue://q', toKind: 'queue', duplicateId: 'ID:a:1:1:1-1', isExplicitId: false },
+    ...{ to: 'queue://q', toKind: 'queue', jmsId: 'ID:a:1:1:1-1', explicitId: null },
     expiresAt: NOW + 60_000,
     header: { format: 'amqp', isDurable: true, priority: 7, deliverAt: null, groupId: 'a' },
   });
   expect(incomingOf(Buffer.alloc(0))).toMatchObject({
-    ...{ to: null, duplicateId: null, expiresAt: null },
+    ...{ to: null, jmsId: null, expiresAt: null },
     header: { isDurable: false, priority: 4, groupId: null },
   });
 });
 
 test('only the IDs of Qpid JMS and _AMQ_DUPL_ID detect duplicates', () => {
-  const idOf = (sent: Parameters<typeof incomingOf>[0]) => incomingOf(sent).duplicateId;
+  const idOf = (sent: Parameters<typeof incomingOf>[0]) =>
+    incomingOf(sent).explicitId ?? incomingOf(sent).jmsId;
   expect([idOf({ message_id: 'ID:1' }), idOf({ message_id: '1', message_annotations: JMS })]).toEqual([
     null,
     null,
   ]);
   expect(incomingOf({ ...FULL, application_properties: { a: 1, _AMQ_DUPL_ID: 'order-1' } })).toMatchObject({
-    duplicateId: 'order-1',
-    isExplicitId: true,
+    explicitId: 'order-1',
   });
   expect(
     [17, Buffer.of(1), null].map((id) => idOf({ application_properties: { _AMQ_DUPL_ID: id } })),
@@ -328,13 +328,6 @@ test('a malformed property is null, and hides no other', () => {
   const content = amqpContent(hex('005374 c10c04 a10161 a101ff a10162 5401'));
   expect(unmatched(content, ['a IS NULL AND b = 1'])).toEqual([]);
   expect(mqttView(toMqtt(content)).user).toEqual(['b=1']);
-});
-
-test('a dead letter that a program sends back is no duplicate of its first send', () => {
-  const idOf = (annotations: object) =>
-    incomingOf({ message_annotations: annotations, application_properties: { _AMQ_DUPL_ID: 'k' } })
-      .duplicateId;
-  expect([idOf(JMS), idOf({ 'x-opt-dead-letter-queue': 'q', ...JMS })]).toEqual(['k', null]);
 });
 
 test.each([

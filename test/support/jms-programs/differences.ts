@@ -244,6 +244,12 @@ export const DIFFERENCES: readonly Difference[] = [
     stompHeaders: ['amq-msg-type'],
   },
   {
+    kind: 'silent',
+    what: 'Each MESSAGE has the header `lockstep-received`',
+    why: 'It tells a message that is [sent back](jms.md#sending-a-received-message-again) from a duplicate',
+    stompHeaders: ['lockstep-received'],
+  },
+  {
     kind: 'refused',
     what: 'an unknown value of the STOMP header `ack`',
     why: 'ActiveMQ takes it for `auto`, so a typing error loses messages. Write `client` or `client-individual`',

@@ -106,7 +106,7 @@ class Transfer {
     copy.setRedeliveryCounter(0);
     copy.setBrokerPath(null);
     copy.setJMSXGroupFirstForConsumer(false);
-    // With its own time of arrival, a message is no duplicate of an earlier one with the same _AMQ_DUPL_ID.
+    // Earlier releases need this to tell apart messages with the same _AMQ_DUPL_ID.
     copy.setBrokerInTime(++arrival);
     return why == null;
   }

@@ -1,10 +1,12 @@
 /** The rules for each message that a client sends: its destination, the client's rights, the limits and its duplicate ID. */
-import { QUEUES, STEP_BYTES, turnsOf } from '../../../base/index.ts';
+import { QUEUES, STEP_BYTES, turnsOf, type Random } from '../../../base/index.ts';
 import type { DuplicateId, Submission } from '../../../core/broker/index.ts';
 import {
   contentAt,
   delayOf,
+  isMark,
   readAmqpMessage,
+  rememberedId,
   fromJms,
   valueText,
   writtenText,
@@ -36,8 +38,6 @@ const NO_ADDRESS = invalidAddress(
   'neither the link nor the message has an address. Set the address of the target, or the field `to`',
 );
 
-const RECEIVED_AS_MAX = 100;
-
 export type SendTerms = Readonly<{
   /** The client waits for the outcome. */
   isAwaited: boolean;
@@ -46,8 +46,10 @@ export type SendTerms = Readonly<{
   setsJmsHeaders?: boolean;
   /** Recognises a send that is repeated after a failover, even if the client did not wait for it. */
   resendId?: string | undefined;
-  /** For a message that the client has received and sends on: something that differs each time it comes round. */
-  receivedAs?: string | undefined;
+  /** The mark that the message was delivered with, if the protocol has its own place for it. See `received-mark.ts`. */
+  mark?: string | null;
+  /** `lockstep move` brings it, which has its own receipts. So its `_AMQ_DUPL_ID` does not count. */
+  isMoved?: boolean;
   /** It is stored even if it is not persistent. */
   mustBeStored?: boolean;
 }>;
@@ -104,7 +106,7 @@ export class SendRules {
     const sent = contentAt(incoming, address, isStored ? 1 : 0, isQueue(destination) ? sentAt : undefined);
     const content = context.admission.admit(sent, '', sentAt);
     if ('reason' in content) return admissionRefusal(content, address);
-    const duplicateId = duplicateIdOf(incoming, terms, isStored);
+    const duplicateId = duplicateIdOf(incoming, terms, isStored, context.random);
     if (duplicateId?.kind === 'explicit') {
       const why = context.whyNoMemory({ type: 'submit', sender, at: sentAt, content, duplicateId });
       if (why !== null) return overLimit(`its _AMQ_DUPL_ID can't be remembered, because ${why}`);
@@ -223,13 +225,19 @@ function whyScheduled({ properties }: JmsMessage): Refusal | null {
 
 /** Qpid JMS sends a message again only if it waits for the outcome. No library does so into another transaction. */
 function duplicateIdOf(
-  { duplicateId, isExplicitId, receivedAs: annotated }: IncomingMessage,
-  { isAwaited, isTransacted, resendId, receivedAs = annotated }: SendTerms,
+  { explicitId, jmsId, mark: annotated, wasDeadLetter }: IncomingMessage,
+  { isAwaited, isTransacted, resendId, mark = annotated, isMoved = false }: SendTerms,
   isStored: boolean,
+  random: Random,
 ): DuplicateId | null {
-  // A program that sends a message back to its queue does not repeat the first send.
-  const round = receivedAs === undefined ? '' : ` ${receivedAs.slice(-RECEIVED_AS_MAX)}`;
-  if (isExplicitId && duplicateId !== null) return { kind: 'explicit', text: duplicateId + round };
-  const text = resendId ?? (isAwaited ? duplicateId : null);
+  if (explicitId !== null && !isMoved) {
+    // A dead letter whose properties were copied into a new message has lost its mark. It repeats only its own send.
+    const isCopy = wasDeadLetter && (mark === null || !isMark(mark));
+    return {
+      kind: 'explicit',
+      text: rememberedId(explicitId, isCopy ? (resendId ?? jmsId ?? random.id()) : mark),
+    };
+  }
+  const text = resendId ?? (isAwaited ? jmsId : null);
   return text !== null && isStored && !isTransacted ? { kind: 'resend', text } : null;
 }

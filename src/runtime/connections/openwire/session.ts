@@ -1,6 +1,12 @@
 /** One session of an OpenWire client: its producers and consumers, and the messages that it sends. */
 import { ownCopy } from '../../../base/index.ts';
-import { fromOpenWire, idText, type CommandOf, type OpenWireMessage } from '../../../core/openwire/index.ts';
+import {
+  fromOpenWire,
+  idText,
+  markIn,
+  type CommandOf,
+  type OpenWireMessage,
+} from '../../../core/openwire/index.ts';
 import { writtenText, type Destination, type WrittenAddress } from '../../../core/translation/index.ts';
 import type { Submission } from '../../../core/broker/index.ts';
 import { CONVERT_PREFIX } from '../../../core/selector/index.ts';
@@ -232,13 +238,13 @@ export class Session {
     const resendId =
       id === null || id.length > RESEND_ID_LENGTH_MAX ? undefined : isBridge ? `${id} ${to}` : id;
     const isTransacted = message.transactionId !== null;
-    // Only `lockstep move` is a bridge with transactions. It may bring a message that has been here before.
-    const isPassedOn = message.brokerInTime > 0 && (isTransacted || !isBridge);
     const terms = {
       isAwaited: message.responseRequired,
       isTransacted,
       resendId,
-      receivedAs: isPassedOn ? String(message.brokerInTime) : undefined,
+      mark: markIn(message),
+      // No other bridge has transactions.
+      isMoved: isBridge && isTransacted,
     };
     return this.sends.rules.admitJms(
       message.destination,

@@ -5,7 +5,7 @@ import {
   badFrame,
   encodeStompFrame,
   fromStomp,
-  receivedIdOf,
+  markIn,
   StompFrame,
   unhonouredIn,
   type StompVersion,
@@ -187,7 +187,7 @@ export class ConnectedClient {
       isAwaited: frame.get('receipt') !== undefined,
       isTransacted: transaction !== null,
       mustBeStored: frame.flag('persistent') !== false,
-      receivedAs: receivedIdOf(frame),
+      mark: markIn(frame),
     };
     const admit = () => this.#sends.rules.admitJms(to, () => message, sentAt, terms);
     traffic.messagesIn += 1;

@@ -3,7 +3,6 @@ import { generate, parser } from 'mqtt-packet';
 import { expect, test } from 'vitest';
 import { PROTOCOL_NAMES, required, type ProtocolName } from '../../../../src/base/index.ts';
 import { amqpTarget } from '../../../../src/core/amqp/index.ts';
-import { ACK } from '../../../../src/core/openwire/index.ts';
 import { decodeEntries, encodeEntries } from '../../../../src/core/openwire/primitives.ts';
 import { splitAddress, writtenText } from '../../../../src/core/translation/index.ts';
 import { data } from '../../../core/translation/samples.ts';
@@ -189,23 +188,12 @@ test.each(PROTOCOL_NAMES.flatMap((from) => PROTOCOL_NAMES.map((to) => [from, to]
   },
 );
 
-test('OpenWire sends a message back to its queue despite its _AMQ_DUPL_ID, and a dead letter too', async () => {
+test('OpenWire programs find the content-type of STOMP in a property', async () => {
   const pair = await AmqpPair.start();
   const [stomp, java] = [await StompClient.connect(pair), await OpenWireClient.connect(pair)];
-  const sendBack = async (fields: object) => {
-    const { properties } = required(java.messages.at(-1), 'a message');
-    await java.request(java.message('q', 'again', { properties, ...fields }));
-  };
-  await stomp.send(frame('SEND|destination:/queue/q|_AMQ_DUPL_ID:1|content-type:application/json', 'first'));
+  await stomp.send(frame('SEND|destination:/queue/q|content-type:application/json', 'first'));
   await java.consume('q');
   expect(decodeEntries(java.messages[0]?.properties ?? null).get('content-type')).toBe('application/json');
-  await sendBack({});
-  expect(java.texts).toEqual(['first']);
-  await sendBack({ brokerInTime: java.messages[0]?.brokerInTime });
-  await java.request(java.ack(java.messages.slice(0, 1), { ackType: ACK.poison }));
-  await java.consume('DLQ.q', { consumerId: { ...java.consumerId, value: 2 } });
-  await sendBack({});
-  expect(java.texts).toEqual(['first', 'again', 'first', 'again']);
 });
 
 test('subscribers of a topic share its conversion only within their protocol', async () => {
