@@ -142,22 +142,23 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   acknowledge(unacked: UnackedDelivery): void {
-    if (unacked.stage === 'lent') unacked.owner.settle(unacked);
+    if (unacked.isHeld) unacked.owner.settle(unacked);
   }
 
   release(unacked: UnackedDelivery): void {
-    if (unacked.stage !== 'lent') return;
+    if (!unacked.isHeld) return;
     // A consumer that has stopped gives back what it has prefetched. One that takes single messages has no credit either.
     const isCounted =
       this.groupDeliveries.noteGivenBack(unacked) &&
       unacked.isQueued &&
+      unacked.unstored === null &&
       (this.#options.credit() > 0 || this.groupDeliveries.unsettled === 1);
     const isFailure = isCounted && unacked.source.countRelease(unacked.number, this) >= RELEASES_MAX;
     unacked.owner.requeue(unacked, isFailure ? 'its consumers released it again and again' : null);
   }
 
   fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array, fault?: Fault): void {
-    if (unacked.stage !== 'lent') return;
+    if (!unacked.isHeld) return;
     // The first may be the only one. If others follow as suspects, its last attempt is alone too.
     const isFirst = this.groupDeliveries.noteGivenBack(unacked);
     unacked.owner.requeue(unacked, why, annotations, isFirst && fault === 'shared' ? 'own' : fault);
@@ -169,11 +170,11 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
-    if (unacked.stage === 'lent') unacked.owner.refuse(unacked, why, annotations);
+    if (unacked.isHeld) unacked.owner.refuse(unacked, why, annotations);
   }
 
   expire(unacked: UnackedDelivery): void {
-    if (unacked.stage === 'lent') unacked.owner.expire(unacked);
+    if (unacked.isHeld) unacked.owner.expire(unacked);
   }
 
   close(end: ConsumerEnd, which?: LostConsumer): void {
@@ -186,8 +187,8 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     // Those of a transaction that is being committed must not return: it may already have removed them.
     const returned = held
       .filter(
-        ({ unacked: { stage } }) =>
-          stage === 'lent' || (stage === 'transacted' && end !== 'clean' && end !== 'cancelled'),
+        ({ unacked: { stage, isHeld } }) =>
+          isHeld || (stage === 'transacted' && end !== 'clean' && end !== 'cancelled'),
       )
       .map(({ unacked, wasSent }) => ({ unacked, wasSent: wasSent && end !== 'clean' }));
     // A program that waits for its commit has only prefetched the others.

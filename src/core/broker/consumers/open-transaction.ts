@@ -4,7 +4,7 @@
  */
 import type { TransactedWork, Submission } from '../operations/submission.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
-import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
+import { NO_NUMBER, type UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
 type Outcome = Readonly<
   | { type: 'acknowledge' }
@@ -13,6 +13,10 @@ type Outcome = Readonly<
 >;
 
 const ACKNOWLEDGE: Outcome = { type: 'acknowledge' };
+
+/** Returns null if only this server has the message. */
+const durableQueueOf = ({ source: { queue }, number }: UnackedDelivery): DurableQueue | null =>
+  queue instanceof DurableQueue && number !== NO_NUMBER ? queue : null;
 
 export class OpenTransaction {
   #sends: Submission[] = [];
@@ -60,12 +64,9 @@ export class OpenTransaction {
     const settled = new Map<DurableQueue, number[]>();
     const rejects: TransactedWork['rejects'][number][] = [];
     for (const [unacked, outcome] of this.#outcomes) {
-      unacked.stage = 'committing';
-      const {
-        number,
-        source: { queue },
-      } = unacked;
-      if (!(queue instanceof DurableQueue)) continue;
+      unacked.advance('committing');
+      const [{ number }, queue] = [unacked, durableQueueOf(unacked)];
+      if (queue === null) continue;
       if (outcome.type === 'reject')
         rejects.push({
           queue: queue.opId,
@@ -92,10 +93,10 @@ export class OpenTransaction {
     for (const [unacked, outcome] of this.#takeOutcomes()) {
       const { owner } = unacked;
       if (!unacked.isQueued && outcome.type === 'acknowledge') unacked.counters?.onAcknowledged();
-      if (!unacked.isQueued) unacked.finish();
+      if (!unacked.isQueued) unacked.advance('done');
       else if (outcome.type === 'acknowledge') owner.settle(unacked);
       else if (outcome.type === 'fail') owner.requeue(unacked, outcome.why, outcome.annotations);
-      else if (unacked.member.isAttached || !(unacked.source.queue instanceof DurableQueue))
+      else if (unacked.member.isAttached || durableQueueOf(unacked) === null)
         owner.refuse(unacked, outcome.why, outcome.annotations);
       // A rejected dead letter stays with its consumer only until that closes.
       else owner.requeue(unacked, null, outcome.annotations);
@@ -120,17 +121,17 @@ export class OpenTransaction {
   }
 
   #add(unacked: UnackedDelivery, outcome: Outcome): void {
-    if (unacked.stage === 'lent') unacked.stage = 'transacted';
+    if (unacked.isHeld) unacked.advance('transacted');
     // If its consumer has closed, the message is back in its queue, and the commit must fail.
-    else if (unacked.stage !== 'done' || unacked.member.isAttached) return;
+    else if (!unacked.hasEnded || unacked.member.isAttached) return;
     this.#outcomes.set(unacked, outcome);
   }
 
   /** Returns the deliveries that still belong to the transaction, and makes them ordinary ones again. */
   #takeOutcomes(): readonly (readonly [UnackedDelivery, Outcome])[] {
-    const outcomes = [...this.#outcomes].filter(([{ stage }]) => stage !== 'done');
+    const outcomes = [...this.#outcomes].filter(([{ hasEnded }]) => !hasEnded);
     this.#outcomes.clear();
-    for (const [unacked] of outcomes) unacked.stage = 'lent';
+    for (const [unacked] of outcomes) unacked.leaveTransaction();
     return outcomes;
   }
 }

@@ -96,7 +96,7 @@ export class DeliveryBounds {
     return number < Math.min(this.#committed[priority] ?? 0, this.#proposed?.[priority] ?? Infinity);
   }
 
-  onDelivered({ number, message: { priority } }: QueuedMessage): void {
+  onDelivered({ number, message: { priority } }: Pick<QueuedMessage, 'number' | 'message'>): void {
     if (this.#tracking.fromSeq === null) return;
     const delivered = (this.#delivered ??= [...this.#inherited]);
     if (number >= (delivered[priority] ?? 0)) delivered[priority] = number + 1;

@@ -3,7 +3,7 @@
  * happened to earlier deliveries, and the cursors. On the standby no member has any, so this is just the queue.
  * `Unacked`: the record kept of each message dispatched (see unacked-deliveries.ts).
  */
-import { IntMap } from '../../../base/index.ts';
+import { assert, IntMap } from '../../../base/index.ts';
 import { readMessage } from '../checkpoint/stored-page.ts';
 import { type DeliveryHistory, NO_IDS, type QueuedMessage, type QueuedQos } from '../operations/delivery.ts';
 import { DEFAULT_PRIORITY, type Message } from '../operations/message.ts';
@@ -17,12 +17,16 @@ import type { IdIndex } from './id-index.ts';
 import type { Owner } from './message-groups.ts';
 import { Priorities } from './priorities.ts';
 import type { MessageQueue } from './queue.ts';
+import type { Stage } from './stages.ts';
 import { type BackoffState, NONE_WAITING, WaitingMessages } from './waiting-messages.ts';
 
 /** With more cursors, requeued messages are joined into one range, and each cursor keeps fewer ranges. */
 const [FEW_CURSORS, RANGES_MAX] = [16, 16_384] as const;
 
-type Dispatched = Readonly<{ number: number; member: Owner; stage: string }>;
+type Dispatched = Readonly<{ number: number; member: Owner; stage: Stage }>;
+
+/** Stands for a message that is leaving without a delivery. */
+const LEAVING = { stage: 'leaving' } as const;
 
 /** A message of `source` that no member has. `history`: null if it was never sent and has no annotations. */
 export type AvailableMessage<Unacked extends Dispatched> = Readonly<{
@@ -81,10 +85,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** After a takeover: the stored failures that have yet to be checked for a wait. */
   #toRestore: ReturnType<FailureCounts['all']> | null = null;
   readonly #stored: StoredFailures | null;
-  /** A message that was settled stays here until its removal is committed. */
-  readonly #unacked = new IntMap<Unacked>();
-  /** Other messages whose removal is not committed yet. */
-  readonly #leaving = new Set<number>();
+  /** The messages that are not available, each with what knows its stage. */
+  readonly #unavailable = new IntMap<Unacked | typeof LEAVING>();
   readonly #returned = new Map<number, Returned>();
   /** For each unacked message of a message group, its ID and the function that gives the message up. */
   readonly #grouped = new Map<number, Readonly<{ id: string; giveUp: () => void }>>();
@@ -110,9 +112,9 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     this.#stored = stored;
   }
 
-  /** Number of messages that no member has. */
+  /** Number of messages in the stage `available`. */
   get undelivered(): number {
-    return this.queue.length - this.#unacked.size;
+    return this.queue.length - this.#unavailable.size;
   }
 
   /** The messages that wait for their redelivery. Only the active server knows them. */
@@ -146,7 +148,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Adds a message without a member's own flags, which are set on delivery. Returns true if `priorities` has changed. */
   add(message: Message, qos: QueuedQos): boolean {
     const { number } = this.queue.add(message, { qos, isRetained: false, ids: NO_IDS });
-    this.index?.onAdded(number, message, this.#unacked.size === 0);
+    this.index?.onAdded(number, message, this.#unavailable.size === 0);
     const { priority, deliverAt } = message;
     if (deliverAt !== null && this.isScheduled) this.delayed.onAdded(number, deliverAt);
     if (priority === DEFAULT_PRIORITY || !this.isScheduled) return false;
@@ -195,39 +197,44 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     return this.#cursors.get(reader)?.onDetached(member) === true;
   }
 
+  /** The message must be in the queue. */
+  stageOf(number: number): Stage {
+    return this.#unavailable.get(number)?.stage ?? 'available';
+  }
+
   /** A browser also sees the messages that members have and have not settled. */
   isAvailable(number: number, isBrowser: boolean): boolean {
-    if (this.#leaving.size > 0 && this.#leaving.has(number)) return false;
-    return !this.#unacked.has(number) || (isBrowser && this.#unacked.get(number)?.stage === 'lent');
+    const stage = this.stageOf(number);
+    return stage === 'available' || (isBrowser && stage === 'lent');
   }
 
-  markUnacked(unacked: Unacked, { cursor, queued }: AvailableMessage<Unacked>): void {
-    this.#unacked.set(unacked.number, unacked);
-    this.#release(unacked.number);
-    const { groupId } = queued.message;
-    if (groupId !== null && this.isScheduled)
-      this.#grouped.set(unacked.number, { id: groupId, giveUp: cursor.assign(groupId, unacked.member) });
-  }
-
-  /** The same for a message without a group that the member had before it was in this queue. */
-  adopt(unacked: Unacked): void {
-    this.#unacked.set(unacked.number, unacked);
+  /** `found`: absent for a message that the member had before it was stored. Such a message has no group. */
+  markUnacked(unacked: Unacked, found?: AvailableMessage<Unacked>): void {
+    const { number, member } = unacked;
+    assert(!this.#unavailable.has(number), 'a message has one delivery at a time', number);
+    this.#unavailable.set(number, unacked);
+    this.#release(number);
+    const id = found?.queued.message.groupId ?? null;
+    if (found !== undefined && id !== null && this.isScheduled)
+      this.#grouped.set(number, { id, giveUp: found.cursor.assign(id, member) });
   }
 
   /** Returns the record of the member that has the message; null if none has it. */
   unackedOf(number: number): Unacked | null {
-    return this.#unacked.get(number) ?? null;
+    const found = this.#unavailable.get(number);
+    return found !== undefined && 'member' in found ? found : null;
   }
 
   /** Returns the records of all messages dispatched, in no particular order. */
   allUnacked(): Unacked[] {
-    return this.#unacked.size === 0 ? [] : Array.from(this.#unacked.entries(), ([, unacked]) => unacked);
+    if (this.#unavailable.size === 0) return [];
+    return [...this.#unavailable.entries()].flatMap(([, found]) => ('member' in found ? [found] : []));
   }
 
   /** Marks a message that will be removed. Returns false if it is gone, was marked before, or a member has it. */
   markLeaving(number: number): boolean {
     if (!this.isAvailable(number, false) || this.queue.get(number) === null) return false;
-    this.#leaving.add(number);
+    this.#unavailable.set(number, LEAVING);
     this.#release(number);
     return true;
   }
@@ -344,8 +351,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Forgets all records. When this server starts again, every message in the queue is available. */
   reset(): void {
     for (const records of [
-      this.#unacked,
-      this.#leaving,
+      this.#unavailable,
       this.#returned,
       this.#grouped,
       this.#cursors,
@@ -375,8 +381,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   }
 
   #takeBack(number: number): void {
-    this.#unacked.delete(number);
-    if (this.#leaving.size > 0) this.#leaving.delete(number);
+    this.#unavailable.delete(number);
     if (this.#grouped.size === 0) return;
     this.#grouped.get(number)?.giveUp();
     this.#grouped.delete(number);

@@ -168,7 +168,7 @@ export class Dispatcher implements DeliveryOwner {
     if (this.#dispatchedAt < this.#context.sharesUntil) (this.#newcomers ??= new Set()).add(member);
     this.#group.durable?.source.begin();
     if (consumer.isBrowser !== true) this.#prepareBounds();
-    else this.#direct?.awaitStored();
+    else this.storeDirect();
     this.#members.add(member, consumer);
     this.#oversized.requeue();
     this.offer(member);
@@ -211,12 +211,13 @@ export class Dispatcher implements DeliveryOwner {
     isLost: boolean,
     which: LostConsumer = 'only',
   ): void {
-    (this.#direct ?? this.#settlements).requeueUnacked(deliveries, isLost, which);
-    this.#context.busy(this);
+    this.#settlements.requeueUnacked(deliveries, isLost, which);
+    this.#onReturning(deliveries.some(({ unacked }) => unacked.unstored !== null));
   }
 
   requeue(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array, fault?: Fault): void {
-    this.#whenStored(unacked, () => this.#settlements.requeue(unacked, why, annotations, fault));
+    this.#settlements.requeue(unacked, why, annotations, fault);
+    this.#onReturning(unacked.unstored !== null);
   }
 
   /** Call this when a connected member may have capacity. */
@@ -233,18 +234,20 @@ export class Dispatcher implements DeliveryOwner {
 
   settle(unacked: UnackedDelivery): void {
     this.#settlements.settle(unacked);
-    if (this.#direct?.onSettled(unacked) === true) this.#context.busy(this);
+    if (unacked.stage === 'leaving' && unacked.unstored !== null) this.#direct?.onAcknowledged(unacked);
     // A local queue has removed the message, which may have freed its message group.
     if (unacked.source === this.#group.local) this.onMessageAdded();
     else this.#context.hasOps(this);
   }
 
   refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
-    this.#whenStored(unacked, () => this.#settlements.refuse(unacked, why, annotations));
+    this.#settlements.refuse(unacked, why, annotations);
+    this.#onReturning(unacked.unstored !== null);
   }
 
   expire(unacked: UnackedDelivery): void {
-    this.#whenStored(unacked, () => this.#settlements.expire(unacked));
+    this.#settlements.expire(unacked);
+    this.#onReturning(unacked.unstored !== null);
   }
 
   /**
@@ -287,17 +290,19 @@ export class Dispatcher implements DeliveryOwner {
       this.#direct?.isReturning !== true &&
       this.#lastAttempts?.isIdle !== false;
     if (!isInOrder || !areAllPlain || this.#isStopped) return false;
-    const next = this.#firstWithCapacity(plain.candidates);
-    if (next === null || !takesDirect(next)) return false;
     this.#dispatchedAt = now;
-    return (this.#direct ??= new DirectDeliveries(this.#settlements)).add(message, plain, (available) => {
-      const assignment = this.#nextAssignment(plain.candidates, available, next);
-      if (assignment === null) return false;
-      this.#assign(available, assignment);
-      this.counters.unstored += 1;
-      this.#context.busy(this);
-      return true;
-    });
+    const next = this.#nextAssignment(plain, { message, qos: 1 }, null, false);
+    if (next === null || !takesDirect(next.member)) return false;
+    const unacked = new UnackedDelivery(
+      { owner: this, member: next.member, delivery: next.delivery, isRedelivery: false, stage: 'direct' },
+      this.#source,
+    );
+    (this.#direct ??= new DirectDeliveries()).add(unacked);
+    this.#takeTurn(plain, next);
+    this.#lend(unacked);
+    this.counters.unstored += 1;
+    this.#context.busy(this);
+    return true;
   }
 
   /** The next `takeOps` stores the messages that were delivered directly. Returns false if there are none. */
@@ -310,10 +315,14 @@ export class Dispatcher implements DeliveryOwner {
   /** Gives the member this message of the durable queue, out of turn. Returns false if it is not available. */
   reclaim(member: GroupMember, number: number, now: number): boolean {
     const consumer = this.#members.all.get(member);
-    const available = consumer && this.#group.durable?.source.pick(this.#selections.of(consumer), number);
+    if (consumer === undefined) return false;
+    const selection = this.#selections.of(consumer);
+    const available = this.#group.durable?.source.pick(selection, number);
     if (!available) return false;
     this.#dispatchedAt = now;
-    this.#assign(available, { member, delivery: this.#deliveryFor(member, available.queued) });
+    const assignment = { member, delivery: this.#deliveryFor(member, available.queued) };
+    this.#takeTurn(selection, assignment);
+    this.#assign(available, assignment);
     return true;
   }
 
@@ -361,7 +370,7 @@ export class Dispatcher implements DeliveryOwner {
     if (this.#group.durable === null) return [];
     const { opId: group } = this.#group.durable;
     const { bounds } = this.#source;
-    const ops = this.#direct?.takeOps(group, this.#source) ?? [];
+    const ops = this.#direct?.takeOps(group) ?? [];
     if (bounds?.hasOp === true) ops.unshift(bounds.takeOp());
     for (const [{ clientId }, numbers] of this.#transfers)
       ops.push({ type: 'hand', group, clientId, numbers });
@@ -412,8 +421,7 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Call this when the durable queue has got the oldest message that is being moved there. */
   onMigrated(): void {
-    if (!this.#migration.isMoving && this.#direct?.isStoring === true) {
-      this.#direct.onStored(this.#source);
+    if (!this.#migration.isMoving && this.#direct?.onStored() === true) {
       this.counters.unstored -= 1;
       this.#context.busy(this);
     } else if (this.#migration.onCommitted()) this.#context.hasOps(this);
@@ -441,8 +449,9 @@ export class Dispatcher implements DeliveryOwner {
     const { candidates } = selection;
     selection.isExhausted = selection.isPaused = false;
     if (candidates.size === 0 && this.#canWaitUnread) return false;
-    if (this.#isStopped && !selection.isBrowser) {
-      selection.isExhausted = true;
+    // A browser also shows the messages that were delivered directly before it came.
+    if (selection.isBrowser ? this.#direct?.isStoring === true : this.#isStopped) {
+      selection.isExhausted = !selection.isBrowser;
       return false;
     }
     for (let available = this.#peek(selection); available !== null; available = this.#peek(selection)) {
@@ -461,9 +470,10 @@ export class Dispatcher implements DeliveryOwner {
       }
       if (!selection.isBrowser && candidates.size > 0 && !this.#isWithinBounds(available)) return false;
       const owner = cursor.ownerOf(queued.message);
-      const assignment = this.#nextAssignment(candidates, available, owner);
+      const assignment = this.#nextAssignment(selection, queued, owner, source.isSuspect(queued.number));
       if (assignment !== null) {
         cursor.shift(queued.number);
+        this.#takeTurn(selection, assignment);
         this.#assign(available, assignment);
         return true;
       }
@@ -479,14 +489,9 @@ export class Dispatcher implements DeliveryOwner {
     return false;
   };
 
-  #whenStored(unacked: UnackedDelivery, outcome: () => void): void {
-    if (this.#direct?.defer(unacked, outcome) !== true) outcome();
+  #onReturning(isUnstored: boolean): void {
+    if (isUnstored) this.storeDirect();
     this.#context.busy(this);
-  }
-
-  #firstWithCapacity(candidates: ReadonlySet<GroupMember>): GroupMember | null {
-    for (const member of candidates) if (member.consumer?.hasCapacity(1) === true) return member;
-    return null;
   }
 
   #isWithinBounds({ source, queued }: AvailableMessage<UnackedDelivery>): boolean {
@@ -579,9 +584,10 @@ export class Dispatcher implements DeliveryOwner {
    * without capacity are skipped until they have capacity again. `owner`: no other member may take it.
    */
   #nextAssignment(
-    candidates: Set<GroupMember>,
-    { source, queued }: AvailableMessage<UnackedDelivery>,
+    { candidates }: Selection,
+    queued: Pick<QueuedMessage, 'message' | 'qos'>,
     owner: object | null,
+    isSuspect: boolean,
   ): Assignment | null {
     for (const member of candidates) {
       if (owner !== null && member !== owner) continue;
@@ -597,14 +603,27 @@ export class Dispatcher implements DeliveryOwner {
       }
       const delivery = this.#deliveryFor(member, queued);
       if (!consumer.fits(delivery)) continue;
-      candidates.delete(member);
-      const isSuspect = source.isSuspect(queued.number);
       if (isSuspect) this.#lastAttempts ??= new LastAttempts();
-      if (this.#lastAttempts?.admit(member, isSuspect, this.#dispatchedAt) === false) continue;
-      candidates.add(member);
-      return { member, delivery };
+      if (this.#lastAttempts?.admit(member, isSuspect, this.#dispatchedAt) !== false)
+        return { member, delivery };
+      candidates.delete(member);
     }
     return null;
+  }
+
+  /** The member gets the message, so it comes last for the next one. */
+  #takeTurn({ candidates }: Selection, { member, delivery }: Assignment): void {
+    if (candidates.size > 1 && candidates.delete(member)) candidates.add(member);
+    member.groupDeliveries?.rotate(this);
+    member.consumer?.onAssigned?.(delivery.message);
+  }
+
+  #lend(unacked: UnackedDelivery): void {
+    const { member, isRedelivery } = unacked;
+    unacked.counters = this.counters.consumers.get(member);
+    unacked.counters?.onAssigned(true, isRedelivery, this.#dispatchedAt);
+    member.groupDeliveries?.assign(unacked);
+    this.#context.ready(member);
   }
 
   #assign(available: AvailableMessage<UnackedDelivery>, { member, delivery: plain }: Assignment): void {
@@ -613,15 +632,11 @@ export class Dispatcher implements DeliveryOwner {
     const delivery = history === null ? plain : { history, ...plain };
     const isRedelivery = history !== null && history.count > 0;
     const { qos } = delivery;
-    member.groupDeliveries?.rotate(this);
-    member.consumer?.onAssigned?.(delivery.message);
     if (member.consumer?.isBrowser === true) {
       member.pendingQos0.push(delivery);
       return this.#context.ready(member);
     }
     source.bounds?.onDelivered(queued);
-    const counters = this.counters.consumers.get(member);
-    counters?.onAssigned(qos === 1, isRedelivery, this.#dispatchedAt);
     if (qos === 1) {
       const unacked = new UnackedDelivery(
         { owner: this, member, delivery, isRedelivery, stage: 'lent' },
@@ -629,10 +644,9 @@ export class Dispatcher implements DeliveryOwner {
         number,
       );
       source.markUnacked(unacked, available);
-      unacked.counters = counters;
-      member.groupDeliveries?.assign(unacked);
-      return this.#context.ready(member);
+      return this.#lend(unacked);
     }
+    this.counters.consumers.get(member)?.onAssigned(false, isRedelivery, this.#dispatchedAt);
     if (source === this.#group.local) {
       source.remove(number);
       return this.#deliverSettled(member, delivery);
@@ -686,7 +700,7 @@ export class Dispatcher implements DeliveryOwner {
    * A dead letter is delivered without its expiry, and with QoS 1 at most, so that it stays in its queue until the
    * reader has acknowledged it.
    */
-  #deliveryFor(member: GroupMember, queued: QueuedMessage): Delivery {
+  #deliveryFor(member: GroupMember, queued: Pick<QueuedMessage, 'message' | 'qos'>): Delivery {
     const subscription = this.#group.subscriptionOf(member);
     if (!this.#settlements.isDeadLetterQueue) return deliveryOf(queued, subscription);
     const { opId, content } = queued.message;

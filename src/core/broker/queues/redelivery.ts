@@ -19,11 +19,6 @@ export function backoffMs(
   return Math.round(Math.min(delayMs * multiplier ** (waits - 1), delayMaxMs));
 }
 
-/** Makes the message available again. If it was sent, it is marked as a redelivery. */
-export function requeueForRedelivery({ unacked, wasSent }: RequeuedDelivery): void {
-  if (unacked.isQueued) unacked.source.requeue([{ number: unacked.number, isRedelivery: wasSent }]);
-}
-
 /**
  * Returns the unacked message that a lost consumer was sent first from this queue, if there is one. Only that message
  * counts as a possible poison message.

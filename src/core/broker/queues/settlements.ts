@@ -9,7 +9,7 @@ import type { MayPropose, Op } from '../operations/op.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 import type { DropCounter } from './drops.ts';
 import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
-import { backoffMs, requeueForRedelivery, suspectedPoisonMessage } from './redelivery.ts';
+import { backoffMs, suspectedPoisonMessage } from './redelivery.ts';
 import type { Fault, LostConsumer, RequeuedDelivery, UnackedDelivery } from './unacked-deliveries.ts';
 
 type Source = DispatchQueue<UnackedDelivery>;
@@ -89,23 +89,31 @@ export class Settlements {
 
   /** See `DeliveryOwner.settle`. */
   settle(unacked: UnackedDelivery): void {
-    if (!unacked.finish()) return;
+    if (!unacked.isHeld) return;
+    unacked.advance('leaving');
     unacked.counters?.onAcknowledged();
-    this.remove(unacked.source, unacked.number, this.#isSpaceScarce(unacked.source));
+    if (unacked.unstored === null) this.#removeSettled(unacked);
+    else unacked.whenStored(() => this.#removeSettled(unacked));
   }
 
   /** See `DeliveryOwner.refuse`. */
   refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
     if (!this.#isDeclared(unacked)) return this.settle(unacked);
-    this.#annotate(unacked, annotations);
-    if (!this.isDeadLetterQueue && unacked.finish())
+    if (this.isDeadLetterQueue) return this.#annotate(unacked, annotations);
+    this.#takeBack(unacked, () => {
+      this.#annotate(unacked, annotations);
       this.#failures.add(unacked.number, { why, isCounted: true, isFinal: true });
+      unacked.advance('leaving');
+    });
   }
 
   /** See `DeliveryOwner.expire`. */
   expire(unacked: UnackedDelivery): void {
-    if (!this.isDeadLetterQueue && unacked.finish() && unacked.isQueued)
+    if (this.isDeadLetterQueue) return;
+    this.#takeBack(unacked, () => {
+      unacked.advance('leaving');
       this.removeExpired(unacked.source, unacked.number);
+    });
   }
 
   /** See `DeliveryOwner.requeue`. */
@@ -115,15 +123,25 @@ export class Settlements {
     annotations?: Uint8Array,
     fault: Fault = 'own',
   ): void {
-    if (!unacked.finish() || !unacked.isQueued) return;
-    const { source, number } = unacked;
-    this.#annotate(unacked, annotations);
-    if (why !== null && this.#onFailure(unacked, why, fault)) return;
-    source.requeue([{ number, isRedelivery: why !== null }]);
+    this.#takeBack(unacked, () => {
+      this.#annotate(unacked, annotations);
+      if (why !== null && this.#onFailure(unacked, why, fault)) unacked.advance('leaving');
+      else unacked.requeue(why !== null);
+    });
   }
 
   /** See `DeliveryOwner.requeueUnacked` and redelivery.ts. There may be very many, so `requeueNext` does the rest. */
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean, which: LostConsumer): void {
+    let lastUnstored: UnackedDelivery | null = null;
+    for (const { unacked } of deliveries) {
+      unacked.advance('returning');
+      if (unacked.unstored !== null && unacked.order > (lastUnstored?.order ?? 0)) lastUnstored = unacked;
+    }
+    if (lastUnstored === null) this.#requeueStored(deliveries, isLost, which);
+    else lastUnstored.whenStored(() => this.#requeueStored(deliveries, isLost, which));
+  }
+
+  #requeueStored(deliveries: readonly RequeuedDelivery[], isLost: boolean, which: LostConsumer): void {
     const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.durable?.source) : [];
     const last = failed.filter(
       (unacked) =>
@@ -133,16 +151,15 @@ export class Settlements {
     // The program may have died of a later message, before its acknowledgements were sent.
     for (const unacked of failed)
       if (deliveries.length > 1 && unacked.source.failuresOf(unacked.number) > 1) this.#suspect(unacked);
-    for (const delivery of deliveries.toReversed()) {
-      delivery.unacked.stage = 'done';
-      if (!last.includes(delivery.unacked)) this.#returning.push(delivery);
-    }
+    for (const delivery of deliveries.toReversed())
+      if (last.includes(delivery.unacked)) delivery.unacked.advance('leaving');
+      else this.#returning.push(delivery);
   }
 
   /** Returns false if no message waits to be requeued. Until then none may be dispatched, so that they keep their order. */
   requeueNext(): boolean {
     const next = this.#returning.pop();
-    if (next !== undefined) requeueForRedelivery(next);
+    next?.unacked.requeue(next.wasSent);
     return next !== undefined;
   }
 
@@ -159,6 +176,17 @@ export class Settlements {
     this.#settled = [];
     this.#failures.clear();
     this.#returning = this.#returning.filter(({ unacked }) => unacked.isQueued);
+  }
+
+  #removeSettled({ source, number, isQueued }: UnackedDelivery): void {
+    if (isQueued) this.remove(source, number, this.#isSpaceScarce(source));
+  }
+
+  /** Takes the message from its member. `decide` gives it its next stage once it is stored, unless it is gone. */
+  #takeBack(unacked: UnackedDelivery, decide: () => void): void {
+    if (!unacked.isHeld) return;
+    unacked.advance('returning');
+    unacked.whenStored(() => (unacked.isQueued ? decide() : unacked.advance('done')));
   }
 
   /** Returns true if a producer may be waiting for space. */

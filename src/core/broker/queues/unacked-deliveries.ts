@@ -8,12 +8,14 @@
  *
  * Source: MQTT 5.0 §4.8.2.
  */
+import { assert, required } from '../../../base/index.ts';
 import { type Delivery, type DeliveryFlags, NO_IDS, type TransientDelivery } from '../operations/delivery.ts';
 import { Message, NO_OP_ID, NO_PROPERTIES, type Qos } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 import type { ConsumerCounters } from './queue-counters.ts';
+import { changeStage, type DeliveryStage } from './stages.ts';
 
 export interface GroupMember {
   readonly clientId: string;
@@ -88,15 +90,6 @@ export interface DeliveryOwner {
 /** An unacked message of a member whose connection has ended. */
 export type RequeuedDelivery = Readonly<{ unacked: UnackedDelivery; wasSent: boolean }>;
 
-/**
- * `'lent'`: with QoS 1, the message is sent without further steps. For other messages, an operation must be committed
- * first. `handing`: it moves the message to the session's own queue, for QoS 2 and a durable session. `taking`: it
- * settles the message before it is sent, for QoS 0, or for QoS 2 and a session that ends with its connection. `done`:
- * the member has settled the message, or the message is gone. `transacted`: an open transaction has its outcome.
- * `committing`: that transaction is proposed.
- */
-type Stage = 'lent' | 'handing' | 'taking' | 'transacted' | 'committing' | 'done';
-
 /** Replaces a delivery that was taken, so that a consumer with much credit does not keep its messages in memory. */
 const TAKEN: Delivery = {
   message: new Message(NO_OP_ID, {
@@ -112,7 +105,10 @@ const TAKEN: Delivery = {
   ids: NO_IDS,
 };
 
-/** A message that a member has, or will have when an operation is committed. */
+/** The number of a message that is not stored. */
+export const NO_NUMBER = -1;
+
+/** One delivery of a message to a member. While the message is queued, the delivery's stage is that of the message. */
 export class UnackedDelivery {
   readonly owner: DeliveryOwner;
   readonly member: GroupMember;
@@ -121,15 +117,17 @@ export class UnackedDelivery {
   readonly bytes: number;
   /** True if it was or may have been sent before, to this member or another. */
   readonly isRedelivery: boolean;
-  stage: Stage;
-  /** The queue that contains the message. */
-  source: DispatchQueue<UnackedDelivery>;
+  /** The queue that contains the message, or that will store it. */
+  readonly source: DispatchQueue<UnackedDelivery>;
   number: number;
   /** Its index among the member's unsettled messages; null if it has none. */
   slot: number | null = null;
   /** Rises with each message that any member is given. */
   order = 0;
   counters: ConsumerCounters | undefined = undefined;
+  #stage: DeliveryStage;
+  /** A message that was delivered directly and is not stored, with what must happen once it is. */
+  #unstored: { readonly message: Message; outcome: (() => void) | null } | null;
 
   constructor(
     fields: Readonly<{
@@ -137,30 +135,79 @@ export class UnackedDelivery {
       member: GroupMember;
       delivery: Delivery;
       isRedelivery: boolean;
-      stage: Stage;
+      stage: 'direct' | 'lent' | 'handing' | 'taking';
     }>,
     source: DispatchQueue<UnackedDelivery>,
-    number: number,
+    number = NO_NUMBER,
   ) {
+    const { message } = fields.delivery;
     this.owner = fields.owner;
     this.member = fields.member;
     this.delivery = fields.delivery;
-    this.bytes = fields.delivery.message.bytes;
+    this.bytes = message.bytes;
     this.isRedelivery = fields.isRedelivery;
-    this.stage = fields.stage;
+    this.#stage = fields.stage;
+    this.#unstored = fields.stage === 'direct' ? { message, outcome: null } : null;
     this.source = source;
     this.number = number;
   }
 
-  /** True if the message is still in its queue, and has not been requeued. */
+  get stage(): DeliveryStage {
+    return this.#stage;
+  }
+
+  /** True if the member has the message, and may give it an outcome. */
+  get isHeld(): boolean {
+    return this.#stage === 'lent' || this.#stage === 'direct';
+  }
+
+  /** True if the member has given the message an outcome, or has lost it. */
+  get hasEnded(): boolean {
+    return this.#stage === 'returning' || this.#stage === 'leaving' || this.#stage === 'done';
+  }
+
+  /** The message, from its direct delivery until it is stored; otherwise null. */
+  get unstored(): Message | null {
+    return this.#unstored?.message ?? null;
+  }
+
+  /** False if the message is gone, or has been requeued. */
   get isQueued(): boolean {
-    return this.source.unackedOf(this.number) === this;
+    return this.#unstored !== null || this.source.unackedOf(this.number) === this;
   }
 
-  /** Call this when a message that was delivered directly has been stored. */
-  moveTo(source: DispatchQueue<UnackedDelivery>, number: number): void {
-    this.source = source;
+  advance(to: DeliveryStage): void {
+    this.#stage = changeStage(this.#stage, to);
+    if (this.hasEnded) this.member.groupDeliveries?.acknowledge(this);
+  }
+
+  /** Takes the delivery out of its transaction, so that it can have an outcome of its own. */
+  leaveTransaction(): void {
+    this.advance(this.#unstored === null ? 'lent' : 'direct');
+  }
+
+  /** Ends the delivery, and makes the message available again unless it is gone. */
+  requeue(isRedelivery: boolean): void {
+    assert(this.#unstored === null, 'only a stored message can be available');
+    this.advance('done');
+    if (this.isQueued) this.source.requeue([{ number: this.number, isRedelivery }]);
+  }
+
+  /** Calls `outcome` when the message has its number in the queue, or is gone. */
+  whenStored(outcome: () => void): void {
+    if (this.#unstored === null) return outcome();
+    assert(this.hasEnded && this.#unstored.outcome === null, 'a delivery has one outcome');
+    this.#unstored.outcome = outcome;
+  }
+
+  /** Call this when a message that was delivered directly has been stored. Without `number`, it never will be. */
+  onStored(number = NO_NUMBER): void {
+    const { outcome } = required(this.#unstored, 'a message that is not stored');
+    this.#unstored = null;
     this.number = number;
+    if (this.#stage === 'direct') this.advance('lent');
+    if (number !== NO_NUMBER) this.source.markUnacked(this);
+    outcome?.();
   }
 
   /** Returns the delivery for sending, once. */
@@ -170,18 +217,10 @@ export class UnackedDelivery {
     return delivery;
   }
 
-  /** Takes the message from the member. Returns false if it was not lent, so that nothing else must be done. */
-  finish(): boolean {
-    this.member.groupDeliveries?.acknowledge(this);
-    if (this.stage !== 'lent') return false;
-    this.stage = 'done';
-    return true;
-  }
-
   /** Call this when the pending operation for the message is committed or has become impossible. */
   endPending(): void {
-    if (this.stage !== 'handing' && this.stage !== 'taking') return;
-    this.stage = 'done';
+    if (this.#stage !== 'handing' && this.#stage !== 'taking') return;
+    this.advance('done');
     if (this.member.groupDeliveries !== null) this.member.groupDeliveries.pending -= 1;
     this.owner.onPendingEnded(this.member);
   }

@@ -121,8 +121,7 @@ export class QueueSource {
     if (this.#consumer === null) return;
     // The consumer would requeue them later, and they could not be reclaimed until then.
     for (const held of [...this.#held.values(), ...this.#taken.values()])
-      if (held?.finish() === true && held.isQueued)
-        held.source.requeue([{ number: held.number, isRedelivery: true }]);
+      if (held?.isHeld === true) held.requeue(true);
     this.#consumer.close('clean');
     this.#consumer = null;
     this.#held.clear();
