@@ -1,6 +1,6 @@
 /**
  * The settings of a queue. The profile's keys, the API's schemas, the flags of `queue create` and `set`, and the web
- * console's form all derive from this table. runtime/queues/stored-settings.ts says how each is stored.
+ * console's form all derive from this table. Each reaches the broker in the queue's policy: see core/broker/queues/queue-policy.ts.
  */
 import { newestFeature, type Feature } from './features.ts';
 import { countText, profileSizeText, profileTimeText } from './format.ts';

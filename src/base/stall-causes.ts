@@ -13,5 +13,6 @@ export const STALL_CAUSES = [
   'paused',
   'forward',
   'exclusive',
+  'withheld',
 ] as const;
 export type StallCause = (typeof STALL_CAUSES)[number];

@@ -134,3 +134,4 @@ export { isMessageKey, type DamagedNumbers, type DamagedQueuesFound } from './da
 export type { MessageCopy } from './queues/damaged-messages.ts';
 export { OperationError } from './operations/operation-error.ts';
 export { clientOf, quotedName, summariesOf, type OpSummary } from './op-summary.ts';
+export { settingsOf, withSettings, type QueuePolicy } from './queues/queue-policy.ts';

@@ -26,9 +26,17 @@ export type Expression = Readonly<{
   name?: string;
   text?: string | undefined;
   list?: TextList;
-  /** The expression is true only if one of these is. Their names are in `ID_FIELDS`. */
-  ids?: readonly TextList[] | undefined;
+  /** The expression is true only if all of these are. */
+  keys?: readonly SelectorKey[] | undefined;
 }>;
+
+/** A condition that an index can look up. It is true if one of its lists is. */
+export type SelectorKey = readonly TextList[];
+
+export const isIdKey = (key: SelectorKey): boolean =>
+  key.every(({ name }) => ID_FIELDS.some((id) => id === name));
+
+const bestKeyOf = ({ keys }: Expression): SelectorKey | undefined => keys?.find(isIdKey) ?? keys?.[0];
 
 /** The result of comparing values of different types: false as in JMS, or unknown as in journal format 4. */
 export type Unlike = false | null;
@@ -77,6 +85,7 @@ export const not = (operand: Expression): Expression => ({
 
 export const junction = (operator: 'AND' | 'OR', left: Expression, right: Expression): Expression => {
   const decisive = operator === 'OR';
+  const [first, second] = [bestKeyOf(left), bestKeyOf(right)];
   return {
     type: 'condition',
     evaluate: (fields) => {
@@ -85,7 +94,9 @@ export const junction = (operator: 'AND' | 'OR', left: Expression, right: Expres
       const b = right.evaluate(fields);
       return b === decisive || (a === b && b === !decisive) ? b : null;
     },
-    ids: decisive ? left.ids && right.ids && [...left.ids, ...right.ids] : (left.ids ?? right.ids),
+    keys: decisive
+      ? first && second && [[...first, ...second]]
+      : [...(left.keys ?? []), ...(right.keys ?? [])],
   };
 };
 
@@ -112,7 +123,7 @@ export function listTest(operand: Expression, texts: Set<string>, unlike: Unlike
   const { type, evaluate } = textTest(operand, (text) => texts.has(text), unlike);
   if (operand.name === undefined) return { type, evaluate };
   const list = { name: operand.name, texts };
-  return { type, evaluate, list, ids: ID_FIELDS.some((name) => name === list.name) ? [list] : undefined };
+  return { type, evaluate, list, keys: [[list]] };
 }
 
 const COMPARISONS = {

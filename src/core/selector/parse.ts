@@ -1,6 +1,6 @@
 /** Turns the text of a selector into its test and its cost, or into the reason why it is refused. */
 import { LIMITS, textSize } from '../../base/index.ts';
-import type { Expression, SelectorFields } from './expressions.ts';
+import { isIdKey, type SelectorFields, type SelectorKey } from './expressions.ts';
 import { Parser, SelectorLimitError, TERM_STEPS, type Scan, type SelectorUse } from './parser.ts';
 import { SelectorSyntaxError } from './tokens.ts';
 
@@ -22,8 +22,10 @@ export type Selector = Readonly<{
   size: number;
   /** True if `CONVERT_PREFIX` would change its meaning. */
   mayConvert: boolean;
-  /** See `Expression.ids`. */
-  ids: Expression['ids'];
+  /** See `Expression.keys`. */
+  keys: readonly SelectorKey[];
+  /** One of them that names only `ID_FIELDS`. */
+  ids: SelectorKey | undefined;
   /** What its author probably did not intend. `isFatal`: it can never match because of that. */
   mistake: Readonly<{ why: string; isFatal: boolean }> | null;
 }>;
@@ -55,12 +57,13 @@ function parse(text: string, use: SelectorUse): Selector | SelectorRefusal {
     const bytesMax = use === 'queue' ? QUEUE_BYTES_MAX : LIMITS.selectorBytes;
     if (textSize(condition) > bytesMax) throw new SelectorLimitError(`${bytesMax} bytes`);
     const parser = new Parser(condition, use, convertsText);
-    const { evaluate, ids } = parser.selector();
+    const { evaluate, keys = [] } = parser.selector();
     const { terms, patternSteps, scans, fatalMistake } = parser;
     const mistake = fatalMistake ?? parser.firstMistake;
     return {
       text,
-      ids,
+      keys,
+      ids: keys.find(isIdKey),
       mayConvert: parser.hasTypedField && !convertsText,
       mistake: mistake && {
         why: `at character ${mistake.at + 1}, ${mistake.why}`,

@@ -22,6 +22,7 @@ export const STALL_LABELS: Readonly<Record<StallCause, string>> = {
   paused: 'paused',
   forward: 'not forwarded',
   exclusive: 'exclusive consumer',
+  withheld: 'held by the server',
 };
 
 /** `why` and `todo` are the two halves of a sentence: see `stallText`. */
@@ -40,6 +41,8 @@ export type ConsumerFacts = Readonly<{
   tookMs: number;
   /** It could take a message, but the queue has none for it. */
   isIdle: boolean;
+  /** It could take a message. */
+  hasCapacity?: boolean;
   /** Messages of its message groups wait until it can take them. */
   holdsGroup: boolean;
   /** Another consumer is exclusive. */
@@ -113,6 +116,7 @@ export function stallOf(facts: StallFacts): QueueStall | null {
       failingStall(facts) ??
       heldStall(facts) ??
       unwantedStall(facts) ??
+      withheldStall(facts) ??
       slowStall(facts)
     );
   if (ready + retrying === 0) return null;
@@ -261,6 +265,23 @@ function unwantedStall({ ready, oversizedBytes, consumers }: StallFacts): QueueS
     why: `${countWithNoun(ready, 'message matches', 'messages match')} no consumer's selector (${shown})`,
     todo: 'correct the selector, or start a consumer for these messages',
   };
+}
+
+/** Messages are ready and a consumer asks for one, but the server has neither given it one nor found that it has none. */
+function withheldStall({ ready, ageMs, rates, consumers }: StallFacts): QueueStall | null {
+  const asking = consumers.find(({ hasCapacity, isIdle }) => hasCapacity === true && !isIdle);
+  if (asking === undefined || ready === 0 || ageMs < WAIT_MS || rates.acknowledged > 0) return null;
+  return asking.selector === null
+    ? {
+        cause: 'withheld',
+        why: `the server has not yet delivered messages that consumer ${consumerText(asking)} asks for`,
+        todo: 'run lockstep to see whether the pair waits for a disk; if it does not and this lasts, run lockstep switchover',
+      }
+    : {
+        cause: 'withheld',
+        why: `the server is still searching ${countWithNoun(ready, 'message')} for the selector ${quoted(asking.selector)}`,
+        todo: 'wait, or give these messages a queue of their own',
+      };
 }
 
 function slowStall(facts: StallFacts): QueueStall | null {

@@ -11,8 +11,10 @@ import {
   selectorFrom,
   sourceQueueOf,
   type ConsumerOptions,
+  type DeclaredQueue,
   type DeclaredQueueView,
   type QueueConsumer,
+  type QueuePolicy,
   type Sender,
   type Submission,
   type SubmitOutcome,
@@ -130,14 +132,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   begin(): void {
     const { queues, drops, groupDispatch } = this.#context.broker;
-    // Dead letters keep the order of their queue.
-    groupDispatch.prioritization.appliesTo = (name) =>
-      this.#deps.resolver.flagOf(
-        name === null
-          ? UNNAMED_SUBSCRIPTION
-          : (queues.get(sourceQueueOf(name)) ?? automaticQueue(sourceQueueOf(name))),
-        'prioritizedMessages',
-      );
+    groupDispatch.usePolicies((queue) => this.#policyOf(queue));
     queues.onEnded = (queue) => {
       const account = dropAccountOf(queue.name, queues);
       if (account !== null)
@@ -424,10 +419,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const { broker, pairClock } = this.#context;
     const { content } = submission;
     const name = content.address.slice(QUEUES.length);
-    const queue = this.#phase === 'serving' && !this.#changes.isPending(name) ? this.#queueOf(name) : null;
     return (
-      queue !== null &&
-      this.#deps.resolver.flagOf(queue, 'directDelivery') &&
+      this.#phase === 'serving' &&
+      !this.#changes.isPending(name) &&
       !broker.duplicateIds.has(sender, submission) &&
       broker.deliverDirect(content, pairClock.now())
     );
@@ -473,6 +467,19 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   #queueOf(name: string): DeclaredQueueView | null {
     return this.#context.broker.queues.get(name);
+  }
+
+  #policyOf(queue: DeclaredQueue | null): QueuePolicy {
+    const { resolver } = this.#deps;
+    if (queue === null) return resolver.policyOf(UNNAMED_SUBSCRIPTION);
+    const ofName = (name: string): QueuePolicy =>
+      resolver.policyOf(this.#queueOf(name) ?? automaticQueue(name));
+    if (!isDeadLetterQueue(queue.name)) return ofName(queue.name);
+    // Dead letters keep the order of their queue.
+    return {
+      ...ofName(queue.name),
+      prioritizedMessages: ofName(sourceQueueOf(queue.name)).prioritizedMessages,
+    };
   }
 
   /** Returns null if the subscription has no user, or if its user was removed. */

@@ -17,8 +17,11 @@ import {
 import {
   DEAD_LETTER_SETTINGS,
   isDeadLetterQueue,
+  settingsOf,
   sourceQueueOf,
+  withSettings,
   type DeclaredQueue,
+  type QueuePolicy,
 } from '../../core/broker/index.ts';
 import type { MqttOptions } from '../connections/index.ts';
 import { isClientOrigin, type ClientQueue } from './client-queues.ts';
@@ -28,7 +31,7 @@ import {
   type DurableSubscriptionOptions,
   type QueuePatterns,
 } from './options.ts';
-import { ownSettingsText, settingsOf, withSettings, type SomeSettings } from './stored-settings.ts';
+import { ownSettingsText, type SomeSettings } from './stored-settings.ts';
 
 /** The objects with the options get new values while the server runs. */
 export type SettingsResolverDeps = Readonly<{
@@ -61,6 +64,11 @@ export const needsInheritedSettings = (queues: readonly DeclaredQueue[], pattern
 
 export class SettingsResolver {
   readonly #deps: SettingsResolverDeps;
+  /** The values that a queue does not store depend only on the queue and on these patterns. */
+  #policies: Readonly<{ patterns: QueuePatterns | null; byQueue: WeakMap<ClientQueue, QueuePolicy> }> = {
+    patterns: null,
+    byQueue: new WeakMap(),
+  };
 
   constructor(deps: SettingsResolverDeps) {
     this.#deps = deps;
@@ -95,11 +103,14 @@ export class SettingsResolver {
     return { values, sources };
   }
 
-  /** The same as `explain` for a setting that is not stored, but fast enough for each message. */
-  flagOf(queue: ClientQueue, key: 'parked' | 'prioritizedMessages' | 'directDelivery'): boolean {
-    if (queue.terms?.ownSettings?.includes(`"${key}"`) === true) return this.#wanted(queue).values[key];
-    const layers = this.#deps.isFormatInUse() ? this.#patternLayers(queue) : [];
-    return layers.find(({ values }) => values[key] !== undefined)?.values[key] ?? QUEUE_DEFAULTS[key];
+  /** The values of `explain`, fast enough for each message. */
+  policyOf(queue: ClientQueue): QueuePolicy {
+    const patterns = this.#deps.isFormatInUse() ? this.#deps.patterns() : null;
+    if (patterns !== this.#policies.patterns) this.#policies = { patterns, byQueue: new WeakMap() };
+    let policy = this.#policies.byQueue.get(queue);
+    if (policy === undefined)
+      this.#policies.byQueue.set(queue, (policy = settingsOf(queue, this.#wanted(queue).values)));
+    return policy;
   }
 
   /** Returns the settings that come before all patterns of `queueSettings`. */

@@ -1,58 +1,14 @@
-/** Converts between the settings of a queue, as operators know them, and the form in which the pair stores them. */
+/** Builds the declarations of queues from their settings, and compares them. */
 import {
   mapQueueSettings,
   QUEUE_DEFAULTS,
   QUEUE_SETTING_KEYS,
   type QueueSettingValues,
 } from '../../base/index.ts';
-import { isDeadLetterQueue, type DeclaredQueue } from '../../core/broker/index.ts';
+import { isDeadLetterQueue, settingsOf, withSettings, type DeclaredQueue } from '../../core/broker/index.ts';
 import { withReleasedDefaults, withVirtualTopics, type QueueOptions, type QueueSections } from './options.ts';
 
 export type SomeSettings = Partial<QueueSettingValues>;
-
-/** Keeps everything else of the queue. */
-export function withSettings(
-  { name, settings, terms }: DeclaredQueue,
-  values: QueueSettingValues,
-): DeclaredQueue {
-  const bounds = { messages: values.messagesMax, bytes: values.sizeMax, whenFull: values.whenFull };
-  const backoff = {
-    immediate: values.redeliveryImmediate,
-    delayMs: values.redeliveryDelay,
-    multiplier: values.redeliveryMultiplier,
-    delayMaxMs: values.redeliveryDelayMax,
-  };
-  return {
-    name,
-    settings: { ...settings, bounds, failuresMax: values.failuresMax },
-    terms: {
-      ...terms,
-      keepsExpired: values.whenExpired === 'deadLetter',
-      redelivery: backoff.delayMs === 0 ? undefined : backoff,
-      keepsOrder: values.keepOrder,
-    },
-  };
-}
-
-/** The reverse of `withSettings`. `unused`: supplies the values that are not stored, such as `parked`. */
-export const settingsOf = (
-  { settings: { bounds, failuresMax }, terms = {} }: Omit<DeclaredQueue, 'name'>,
-  unused = QUEUE_DEFAULTS,
-): QueueSettingValues => ({
-  messagesMax: bounds.messages,
-  sizeMax: bounds.bytes,
-  whenFull: bounds.whenFull === 'dropOldest' ? 'dropOldest' : 'refuse',
-  whenExpired: terms.keepsExpired === true ? 'deadLetter' : 'drop',
-  failuresMax,
-  redeliveryDelay: terms.redelivery?.delayMs ?? 0,
-  redeliveryImmediate: terms.redelivery?.immediate ?? unused.redeliveryImmediate,
-  redeliveryMultiplier: terms.redelivery?.multiplier ?? unused.redeliveryMultiplier,
-  redeliveryDelayMax: terms.redelivery?.delayMaxMs ?? unused.redeliveryDelayMax,
-  keepOrder: terms.keepsOrder === true,
-  prioritizedMessages: unused.prioritizedMessages,
-  directDelivery: unused.directDelivery,
-  parked: unused.parked,
-});
 
 /** Compares only what `withSettings` stores. `SettingsResolver.explain` has the other values too. */
 export function hasSameSettings(a: DeclaredQueue, b: DeclaredQueue): boolean {

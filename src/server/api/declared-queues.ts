@@ -247,7 +247,7 @@ function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Om
     origin: isInProfile || origin === 'temporary' ? 'profile' : origin,
     ...(terms?.isSuspended === true ? { isSuspended: true } : {}),
     ...(terms?.isPaused === true ? { isPaused: true } : {}),
-    ...(found !== null && resolver?.flagOf(found, 'parked') === true ? { isParked: true } : {}),
+    ...(found !== null && resolver?.policyOf(found).parked === true ? { isParked: true } : {}),
     messages: queue?.length ?? 0,
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.oldestAt ?? null,

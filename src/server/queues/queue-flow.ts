@@ -63,6 +63,7 @@ export function consumerViewOf(
     heldMs: now - counters.holdsSince,
     tookMs: counters.tookMs,
     isIdle: dispatcher.hasNothingFor(member),
+    hasCapacity: dispatcher.hasCapacity(member),
     isPassedOver: dispatcher.isPassedOver(member),
     whyNotRead: consumer.client?.whyNotRead?.() ?? null,
     holdsGroup: dispatcher.isHoldingFor(member, consumer),

@@ -1,8 +1,8 @@
 /** The rule of "Order of delivery" in docs/reference/queues.md, slow and obvious. */
 
 export type ModelConsumer = {
-  /** It selects the messages with this priority or a higher one. 0: it has no selector. */
-  readonly priorityMin: number;
+  readonly selector: string | null;
+  readonly selects: (message: ModelMessage) => boolean;
   readonly sizeMax: number;
   credit: number;
 };
@@ -43,7 +43,7 @@ export class DeliveryModel {
       const isOfGroup = ({ group }: ModelMessage): boolean => group === message.group;
       if (waiting.some(isOfGroup) || ready.find(isOfGroup) !== message) return false;
       const isWithOther = ({ heldBy }: ModelMessage): boolean =>
-        heldBy !== consumer && heldBy?.priorityMin === consumer.priorityMin;
+        heldBy !== consumer && heldBy?.selector === consumer.selector;
       if (this.messages.filter(isOfGroup).some(isWithOther)) return false;
       const key = keyOf(consumer, message);
       return this.movable.has(key) ? ifMovable : (this.owners.get(key) ?? consumer) === consumer;
@@ -79,14 +79,15 @@ export class DeliveryModel {
     for (const [key, owner] of this.owners) if (owner === consumer) this.owners.delete(key);
   }
 
-  #ready({ priorityMin }: ModelConsumer): ModelMessage[] {
+  #ready({ selects }: ModelConsumer): ModelMessage[] {
     return this.messages
       .filter(
-        ({ heldBy, deliverAt, expiresAt, priority }) =>
-          heldBy === null && deliverAt <= this.now && this.now < expiresAt && priority >= priorityMin,
+        ({ heldBy, deliverAt, expiresAt }) =>
+          heldBy === null && deliverAt <= this.now && this.now < expiresAt,
       )
+      .filter(selects)
       .sort((a, b) => b.priority - a.priority);
   }
 }
 
-const keyOf = ({ priorityMin }: ModelConsumer, { group }: ModelMessage): string => `${priorityMin} ${group}`;
+const keyOf = ({ selector }: ModelConsumer, { group }: ModelMessage): string => `${selector} ${group}`;

@@ -16,6 +16,8 @@ import {
 import { DirectDeliveries } from '../../../src/core/broker/queues/direct-deliveries.ts';
 import { HeldMessages } from '../../../src/core/broker/queues/held-messages.ts';
 import { MessageGroups, SHARING_MS } from '../../../src/core/broker/queues/message-groups.ts';
+import { IdleSelections } from '../../../src/core/broker/queues/idle-selections.ts';
+import { storedPolicy } from '../../../src/core/broker/queues/queue-policy.ts';
 import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import { forms } from '../../support/forms.ts';
@@ -25,7 +27,33 @@ import { DeliveryModel, type ModelConsumer, type ModelMessage } from './delivery
 const BACKOFF = { immediate: 1, delayMs: 300, multiplier: 1, delayMaxMs: 300 };
 const SMALL_LIMITS = { held: 2, waiting: 5, oversized: 2 };
 
+const NO_SELECTOR = { selector: null, selects: () => true };
+const SELECTORS: readonly Pick<ModelConsumer, 'selector' | 'selects'>[] = [
+  ...[NO_SELECTOR, NO_SELECTOR, NO_SELECTOR],
+  { selector: 'JMSPriority >= 6', selects: ({ priority }) => priority >= 6 },
+  { selector: "JMSXGroupID = 'b'", selects: ({ group }) => group === 'b' },
+  { selector: "JMSXGroupID IN ('b', 'c')", selects: ({ group }) => group === 'b' || group === 'c' },
+  {
+    selector: "JMSDeliveryMode = 'PERSISTENT' AND JMSPriority >= 4",
+    selects: ({ priority }) => priority >= 4,
+  },
+];
+
+/** Several of these can come before the next dispatch, as when the server reads them together. */
+const IN_ONE_READ = [
+  'attach',
+  'leave',
+  'credit',
+  'acknowledge',
+  'fail',
+  'rollBack',
+  'browse',
+  'settleGone',
+  'propose',
+];
+
 type Consumer = ModelConsumer & { real: QueueConsumer };
+type Unacked = NonNullable<ConsumedMessage['unacked']>;
 
 function contentOf(
   { id, priority, group, size, deliverAt, expiresAt }: ModelMessage,
@@ -43,6 +71,12 @@ function contentOf(
 
 const idOf = ({ payload }: Message): number => Buffer.from(payload).readUInt32BE(5);
 
+function newBroker(): Broker {
+  const broker = new Broker();
+  broker.groupDispatch.usePolicies((queue) => ({ ...storedPolicy(queue), directDelivery: true }));
+  return broker;
+}
+
 class Run {
   readonly model = new DeliveryModel();
   readonly story: string[] = [];
@@ -52,10 +86,16 @@ class Run {
   /** With few stored messages, the queue is often empty, so that others are delivered directly. */
   readonly #sendWeight: number;
   readonly #journal: Buffer[] = [];
-  readonly #unacked = new Map<ModelMessage, NonNullable<ConsumedMessage['unacked']>>();
+  readonly #unacked = new Map<ModelMessage, Unacked>();
+  /** What consumers still have of the messages that were purged. */
+  readonly #gone: (readonly [Consumer, Unacked])[] = [];
+  /** The operations that are not committed yet. */
+  readonly #proposed: Op[] = [];
+  #browser: Readonly<{ real: QueueConsumer; unseen: Set<ModelMessage> }> | null = null;
+  #isInRead = false;
   /** Who was given a message, in order. */
   readonly #assigned: Consumer[] = [];
-  #broker = new Broker();
+  #broker = newBroker();
   #sharesUntil = 0;
   #lastId = 0;
   directCount = 0;
@@ -120,11 +160,63 @@ class Run {
       ],
       wait: [10, () => (model.now += random.chance(0.1) ? SHARING_MS : 100)],
       takeOver: [1, () => this.#takeOver()],
+      browse: [this.#browser === null ? 5 : 20, () => this.#browse()],
+      purge: [1, () => this.#purge()],
+      settleGone: [this.#gone.length > 0 ? 10 : 0, () => this.#settleGone()],
+      propose: [this.#isInRead ? 10 : 0, () => this.#proposed.push(...this.#takeOps())],
     };
-    const name = random.weighted(Object.keys(actions), (one) => actions[one][0]);
+    const names = this.#isInRead ? [...IN_ONE_READ, 'sendDirect'] : Object.keys(actions);
+    const name = random.weighted(names, (one) => actions[one][0]);
     this.story.push(name);
     actions[name][1]();
-    this.#dispatch();
+    this.#isInRead = IN_ONE_READ.includes(name) && random.chance(0.4);
+    if (!this.#isInRead) this.#dispatch();
+  }
+
+  #takeOps(): readonly Op[] {
+    return this.#broker.groupDispatch.takeOps(
+      () => true,
+      () => this.model.now,
+    );
+  }
+
+  /** Opens a browser, or closes the open one. */
+  #browse(): void {
+    const { messages, now } = this.model;
+    this.#browser?.real.close('clean');
+    const options = { clientId: 'browser', credit: () => 1_000, fits: () => true, onReady: () => undefined };
+    this.#browser =
+      this.#browser === null
+        ? {
+            real: this.#broker.consumers.ofQueue('q', null, { ...options, mode: 'browse' }),
+            unseen: new Set(messages.filter(({ deliverAt }) => deliverAt <= now)),
+          }
+        : null;
+  }
+
+  #checkBrowser(): void {
+    if (this.#browser === null) return;
+    const { real, unseen } = this.#browser;
+    const seen = new Set<number>();
+    for (let taken = real.take(); taken !== null; taken = real.take()) seen.add(idOf(taken.message));
+    const { messages, now } = this.model;
+    const missing = messages.find((one) => unseen.has(one) && !seen.has(one.id) && now < one.expiresAt);
+    if (missing !== undefined) throw new Error(`message ${missing.id} is not shown to the browser`);
+    unseen.clear();
+  }
+
+  #purge(): void {
+    const { model } = this;
+    for (const message of model.messages.splice(0))
+      if (message.heldBy !== null) this.#gone.push([message.heldBy as Consumer, this.#unacked.get(message)]);
+    model.owners.clear();
+    this.#commit({ type: 'purgeQueue', queue: this.#group.durable.opId });
+  }
+
+  #settleGone(): void {
+    const [{ real }, unacked] = this.#gone.pop();
+    if (this.#random.chance(0.5)) real.acknowledge(unacked);
+    else real.fail(unacked, 'a test');
   }
 
   get #group() {
@@ -172,22 +264,22 @@ class Run {
   }
 
   #attach(): void {
-    const priorityMin =
-      this.#sendWeight === 1 && this.#random.chance(0.8) ? 0 : this.#random.oneOf([0, 0, 0, 4, 6]);
-    const consumer = { priorityMin, sizeMax: this.#random.oneOf([100, 1_000, 1_000]), credit: 0 } as Consumer;
-    consumer.real = this.#broker.consumers.ofQueue(
-      'q',
-      priorityMin === 0 ? null : `JMSPriority >= ${priorityMin}`,
-      {
-        clientId: 'consumer',
-        takesDirect: () => true,
-        mode: 'acknowledge',
-        credit: () => consumer.credit,
-        fits: ({ bytes }) => bytes <= consumer.sizeMax,
-        untaken: { add: (bytes) => bytes > 0 && this.#assigned.push(consumer), isFull: () => false },
-        onReady: () => undefined,
-      },
-    );
+    const selection =
+      this.#sendWeight === 1 && this.#random.chance(0.8) ? NO_SELECTOR : this.#random.oneOf(SELECTORS);
+    const consumer = {
+      ...selection,
+      sizeMax: this.#random.oneOf([100, 1_000, 1_000]),
+      credit: 0,
+    } as Consumer;
+    consumer.real = this.#broker.consumers.ofQueue('q', selection.selector, {
+      clientId: 'consumer',
+      takesDirect: () => true,
+      mode: 'acknowledge',
+      credit: () => consumer.credit,
+      fits: ({ bytes }) => bytes <= consumer.sizeMax,
+      untaken: { add: (bytes) => bytes > 0 && this.#assigned.push(consumer), isFull: () => false },
+      onReady: () => undefined,
+    });
     this.model.consumers.push(consumer);
   }
 
@@ -211,7 +303,9 @@ class Run {
     const stored = this.#numbers;
     for (const lost of model.messages.filter(({ id }) => !stored.has(id))) model.remove(lost);
     for (const consumer of model.consumers) model.leave(consumer);
-    this.#broker = new Broker();
+    this.#browser = null;
+    this.#gone.length = 0;
+    this.#broker = newBroker();
     this.#journal.forEach((body, n) => this.#broker.apply(body, n + 1));
     this.#commit({ type: 'claimed', at: model.now });
     this.#sharesUntil = model.now + SHARING_MS;
@@ -223,6 +317,7 @@ class Run {
     const { groupDispatch } = this.#broker;
     const { source, queue } = this.#group.durable;
     if (this.#hasSmallLimits) source.limits = SMALL_LIMITS;
+    if (this.#proposed.length > 0) this.#commit(...this.#proposed.splice(0));
     // As the expiry sweep does.
     const expired = model.messages.filter(
       ({ expiresAt, heldBy }) => expiresAt <= model.now && heldBy === null,
@@ -233,10 +328,7 @@ class Run {
         expired.map(({ id }) => this.#numbers.get(id)),
       );
     for (let ops: readonly Op[] | null = null; ops?.length !== 0 || groupDispatch.wakeAt <= model.now;) {
-      ops = groupDispatch.takeOps(
-        () => true,
-        () => model.now,
-      );
+      ops = this.#takeOps();
       if (ops.length > 0) this.#commit(...ops);
       for (const message of expired) if (!this.#numbers.has(message.id)) model.remove(message);
       groupDispatch.wake(model.now);
@@ -251,6 +343,7 @@ class Run {
     for (const { id, heldBy } of unstored)
       if (heldBy === null || unstored.filter((other) => other.heldBy === heldBy).length > 2)
         throw new Error(`message ${id} is not stored`);
+    this.#checkBrowser();
     const limit = this.#group.dispatcher.limitReached;
     if (limit !== null) return void this.limitsReached.add(limit.name);
     for (const consumer of model.consumers) {
@@ -318,8 +411,23 @@ test.each([
     'a message that was delivered directly is never stored',
     () => vi.spyOn(DirectDeliveries.prototype, 'takeOps').mockReturnValue([]),
   ],
+  [
+    'a direct message that was acknowledged still holds up the queue',
+    () => {
+      let hasStored = false;
+      const { store } = DirectDeliveries.prototype;
+      vi.spyOn(DirectDeliveries.prototype, 'store').mockImplementation(function (this: DirectDeliveries) {
+        return (hasStored = store.call(this));
+      });
+      return vi.spyOn(DirectDeliveries.prototype, 'isReturning', 'get').mockImplementation(() => hasStored);
+    },
+  ],
+  [
+    'an idle selection is never woken',
+    () => vi.spyOn(IdleSelections.prototype, 'selecting').mockReturnValue([]),
+  ],
 ])('the model notices if %s', (_, plant) => {
-  const planted = plant();
-  onTestFinished(() => planted.mockRestore());
+  plant();
+  onTestFinished(() => void vi.restoreAllMocks());
   expect(() => runSeeds(20)).toThrow(/is not delivered|has passed|may not have|is not stored/);
 });

@@ -255,7 +255,7 @@ test('a selector means the same for a queue, and matches only messages with one 
   const property = fc.property(joined(fc.oneof(simple, joined(simple))), message, (text, fields: Fields) => {
     const selector = parseSelector(text, 'queue');
     if ('why' in selector) throw new Error(selector.why);
-    const hasId = selector.ids?.some((list) => list.texts.has(String(fields[list.name]))) ?? true;
+    const hasId = selector.keys.every((key) => key.some((list) => list.texts.has(String(fields[list.name]))));
     const isSelected = selector.matches((field) => fields[field] ?? null);
     expect([isSelected, isSelected && hasId]).toEqual(Array(2).fill(matches(text, fields, 'revised')));
   });

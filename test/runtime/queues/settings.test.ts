@@ -15,7 +15,8 @@ import {
   temporaryQueue,
 } from '../../../src/runtime/queues/client-queues.ts';
 import { queuesFrom, SettingsResolver, type QueuePatterns } from '../../../src/runtime/queues/index.ts';
-import { plainQueue, settingsOf, withSettings } from '../../../src/runtime/queues/stored-settings.ts';
+import { settingsOf, withSettings } from '../../../src/core/broker/queues/queue-policy.ts';
+import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { LONG_MS } from '../../support/memory/test-pair.ts';
 

@@ -4,7 +4,6 @@
  * removed. The members follow from the sessions' subscriptions, and so does whether the group is retired. Source:
  * PROTOCOL.md §1 (state).
  */
-import type { Prioritization } from '../queues/priorities.ts';
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { type KeyChange, stateKey, queueValue, type StoredQueue } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
@@ -45,7 +44,6 @@ export class DurableGroup implements StoredFailures {
       checkpoints: CheckpointTracker;
       idIndexes: IdIndexes;
       tracking: DeliveryTracking;
-      prioritization: Prioritization;
       wasStored: boolean;
     }>,
   ) {
@@ -61,8 +59,6 @@ export class DurableGroup implements StoredFailures {
     const index = isQueue ? new IdIndex(queue, deps.idIndexes) : null;
     this.source = new DispatchQueue(queue, 'declared' in stored, this, index);
     this.source.hasDeadLetters = 'declared' in stored && isDeadLetterQueue(stored.declared.name);
-    const [{ prioritization }, name] = [deps, this.declared?.name];
-    if (name !== undefined) this.source.isPrioritized = () => prioritization.appliesTo(name);
     this.#checkpoints = deps.checkpoints;
     this.#wasStored = deps.wasStored;
     if (!this.#wasStored) this.#checkpoints.markDirty(this);

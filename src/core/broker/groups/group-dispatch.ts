@@ -7,16 +7,17 @@ import type { MayPropose, Op } from '../operations/op.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { DeliveryTracking } from '../queues/delivery-bounds.ts';
 import type { IdIndexes } from '../queues/id-index.ts';
-import type { Prioritization } from '../queues/priorities.ts';
 import type { AcknowledgementTimes } from '../queues/queue-counters.ts';
+import type { PolicySource } from '../queues/queue-policy.ts';
 import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 import type { Session } from '../sessions/session.ts';
 
 export interface GroupDispatch {
   readonly tracking: DeliveryTracking;
-  readonly prioritization: Prioritization;
   readonly idIndexes: IdIndexes;
   readonly acknowledgementTimes: AcknowledgementTimes;
+  /** Until this is called, the settings that queues don't store have their defaults. */
+  usePolicies(source: PolicySource): void;
   /** Lets the session's client take part in its groups, including those it joins later, until `detach`. */
   consume(session: Session, consumer: Consumer): void;
   /** Call this when the client may have capacity for messages of its groups. */

@@ -33,6 +33,7 @@ import type { IdIndexes } from '../queues/id-index.ts';
 import { hasFailedTooOften } from '../queues/failure-reports.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import { dropReason, isFullFor, makeSpace } from '../queues/overflow.ts';
+import type { PolicySource, QueuePolicy } from '../queues/queue-policy.ts';
 import { DispatchQueue } from '../queues/dispatch-queue.ts';
 import { MemberDeliveries, type UnackedDelivery, type GroupMember } from '../queues/unacked-deliveries.ts';
 import type { Session } from '../sessions/session.ts';
@@ -47,6 +48,7 @@ export interface GroupContext extends DispatcherContext {
   readonly checkpoints: CheckpointTracker;
   readonly idIndexes: IdIndexes;
   readonly locals: LocalQueues;
+  policyOf: PolicySource;
   /** Called when the group's durable queue begins. */
   onQueueStarted(group: Group, opId: OpId): void;
   onQueueEnded(group: Group, opId: OpId): void;
@@ -90,6 +92,10 @@ export class Group implements DispatchableGroup {
   /** Null if this is a shared subscription. */
   get declared(): DeclaredQueue | null {
     return this.#durable?.declared ?? null;
+  }
+
+  get policy(): QueuePolicy {
+    return this.#context.policyOf(this.declared);
   }
 
   /** The members that are subscribed, with their subscriptions. */
@@ -227,7 +233,6 @@ export class Group implements DispatchableGroup {
       checkpoints: this.#context.checkpoints,
       idIndexes: this.#context.idIndexes,
       tracking: this.#context.tracking,
-      prioritization: this.#context.prioritization,
       wasStored: true,
     });
     this.#context.onQueueStarted(this, queue.opId);
@@ -281,6 +286,7 @@ export class Group implements DispatchableGroup {
     const { declared } = this;
     return (
       declared !== null &&
+      this.policy.directDelivery &&
       !isDeadLetterQueue(declared.name) &&
       message.bytes <= DIRECT_BYTES_MAX &&
       message.groupId === null &&
@@ -416,7 +422,6 @@ export class Group implements DispatchableGroup {
       this.#context.locals.create((number) => discard(source, number)),
       this.#isForConsumers,
     );
-    if (this.#isForConsumers) source.isPrioritized = () => this.#context.prioritization.appliesTo(null);
     return source;
   }
 
@@ -449,7 +454,6 @@ export class Group implements DispatchableGroup {
       checkpoints: this.#context.checkpoints,
       idIndexes: this.#context.idIndexes,
       tracking: this.#context.tracking,
-      prioritization: this.#context.prioritization,
       wasStored: false,
     });
     if ('declared' in stored || this.dispatcher.hasConnectedMembers) this.#durable.source.begin();

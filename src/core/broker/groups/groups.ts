@@ -3,7 +3,6 @@
  * may have messages to dispatch. Groups are in the same tree of filters as sessions. Source: MQTT 5.0 §4.8.2.
  */
 import { QUEUE_BYTES } from '../checkpoint/state-bytes.ts';
-import type { Prioritization } from '../queues/priorities.ts';
 import { required } from '../../../base/index.ts';
 import { opIdText, type StoredQueue } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
@@ -20,8 +19,10 @@ import { IdIndexes } from '../queues/id-index.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import { AcknowledgementTimes } from '../queues/queue-counters.ts';
 import { SHARING_MS } from '../queues/message-groups.ts';
+import { storedPolicy, type PolicySource } from '../queues/queue-policy.ts';
 import type { ReadyMembers } from '../queues/ready-members.ts';
 import { SKIPS_MAX } from '../queues/selections.ts';
+import { SuspendedSearches } from '../queues/suspended-searches.ts';
 import type {
   DeliveryOwner,
   GroupMember,
@@ -52,7 +53,6 @@ export class Groups implements GroupDispatch {
   /** False until a group has a selector or no-local. */
   mayHaveFilters = false;
   readonly tracking: DeliveryTracking = { fromSeq: null };
-  readonly prioritization: Prioritization = { appliesTo: () => true };
   readonly idIndexes = new IdIndexes();
   readonly acknowledgementTimes = new AcknowledgementTimes();
   /** The work of dispatchers so far: see `Broker.work`. */
@@ -107,8 +107,9 @@ export class Groups implements GroupDispatch {
       sharesUntil: 0,
       isCommitAwaited: false,
       tracking: this.tracking,
-      prioritization: this.prioritization,
+      policyOf: storedPolicy,
       search: { skipsLeft: SKIPS_MAX.shared },
+      suspendedSearches: new SuspendedSearches(),
       paused: (dispatcher) => void this.#paused.add(dispatcher),
       delayed: (dispatcher, dueAt) => {
         this.#delayed.set(dispatcher, dueAt);
@@ -256,6 +257,10 @@ export class Groups implements GroupDispatch {
 
   compact(): void {
     for (const group of this.#byName.values()) group.compact();
+  }
+
+  usePolicies(source: PolicySource): void {
+    this.#context.policyOf = source;
   }
 
   consume(session: Session, consumer: Consumer): void {

@@ -35,13 +35,11 @@ export class ConnectedMembers {
   remove(member: GroupMember): void {
     const consumer = this.all.get(member);
     if (consumer === undefined) return;
-    const { selections, sources } = this.#deps;
-    const selection = selections.of(consumer);
     this.#withdraw(member, consumer);
     this.all.delete(member);
     if (consumer.isSingleActive === true)
       this.#setSingleActive(this.#singleActive.filter((other) => other !== member));
-    if (selections.remove(consumer)) sources()[0]?.forget(selection);
+    this.#deps.selections.remove(consumer);
   }
 
   /** Returns true if another member is the single active consumer. */

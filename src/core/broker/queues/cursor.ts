@@ -33,11 +33,13 @@ export type SearchBudget = { skipsLeft: number };
 export interface CursorReader {
   readonly selector: Selector | null;
   readonly isBrowser: boolean;
+  /** False if all messages count as if they had the default priority. */
+  readonly isPrioritized: boolean;
   /** Those that may have capacity. */
   readonly candidates: ReadonlySet<object>;
   readonly budget: SearchBudget;
-  /** The cursor sets this when it stops because of the budget. */
-  isPaused: boolean;
+  /** The cursor sets this to `paused` when it stops because of the budget. */
+  search: 'open' | 'paused' | 'exhausted';
 }
 
 /** The queue that a cursor reads. */
@@ -51,8 +53,6 @@ export interface CursorSource {
   /** The cursors that hold messages. Each must learn when a message stops being available. */
   readonly holding: Set<Cursor>;
   readonly priorities: Priorities;
-  /** Returns false if a new cursor must treat all messages as if they had the default priority. */
-  isPrioritized(): boolean;
   readonly delays: Delays;
   readonly index: IdIndex | null;
   /** Returns true if a consumer or a browser could get this message, provided that it is in the queue. */
@@ -67,7 +67,6 @@ export class Cursor {
   readonly #source: CursorSource;
   readonly #reader: CursorReader;
   readonly #ids: IdSearch | null;
-  readonly #isPrioritized: boolean;
   /** By priority. */
   readonly #unread: (UnreadNumbers | undefined)[] = [];
   #groups: MessageGroups | null = null;
@@ -78,7 +77,21 @@ export class Cursor {
     this.#source = source;
     this.#reader = reader;
     this.#ids = IdSearch.of(reader.selector);
-    this.#isPrioritized = source.isPrioritized();
+  }
+
+  /** True if only a message that is new or read again could be found. */
+  get hasReadAll(): boolean {
+    const { queue, priorities } = this.#source;
+    return (
+      (this.#groups?.held.size ?? 0) === 0 &&
+      this.#levels.every(
+        (priority) => this.#unreadOf(priority).first >= Math.min(queue.next, priorities.throughOf(priority)),
+      )
+    );
+  }
+
+  skipToEnd(): void {
+    for (const priority of this.#levels) this.#unreadOf(priority).advance(this.#source.queue.next);
   }
 
   /** Returns the first message that a candidate may have; null if there is none now. `now`: pair time (ms). */
@@ -91,7 +104,7 @@ export class Cursor {
       const queued = this.#firstUnread(now);
       const groups = this.#groups;
       if (groups === null) return queued;
-      if (candidates.size === 0 || this.#reader.isPaused) return null;
+      if (candidates.size === 0 || this.#reader.search === 'paused') return null;
       this.isAtLimit = false;
       const [rank, held] = [
         queued === null ? Infinity : this.#rankOf(queued),
@@ -166,12 +179,16 @@ export class Cursor {
 
   /** Call this before the queue records a new message with a priority, so that the search for it skips all others. */
   onPriority(priority: number, number: number): void {
-    if (this.#isPrioritized)
+    if (this.#reader.isPrioritized)
       this.#unreadOf(priority).skip(this.#source.priorities.throughOf(priority), number);
   }
 
+  get #levels(): readonly number[] {
+    return this.#reader.isPrioritized ? this.#source.priorities.levels : DEFAULT_ONLY;
+  }
+
   #firstUnread(now: number): QueuedMessage | null {
-    for (const priority of this.#isPrioritized ? this.#source.priorities.levels : DEFAULT_ONLY) {
+    for (const priority of this.#levels) {
       const queued = this.#firstOf(priority, now);
       if (queued !== null) return queued;
     }
@@ -186,7 +203,7 @@ export class Cursor {
     const reader = this.#reader;
     for (let number = unread.first; number < end; number = unread.first) {
       if (reader.budget.skipsLeft <= 0) {
-        reader.isPaused = true;
+        reader.search = 'paused';
         break;
       }
       if (this.#ids !== null && this.#skipOthers(unread, this.#ids)) continue;
@@ -225,7 +242,7 @@ export class Cursor {
   #isWanted({ number, message }: QueuedMessage, priority: number, now: number): boolean {
     const { selector, isBrowser, budget } = this.#reader;
     if (this.#source.isScheduled) {
-      if (this.#isPrioritized && message.priority !== priority) return false;
+      if (this.#reader.isPrioritized && message.priority !== priority) return false;
       const { deliverAt } = message;
       if (deliverAt !== null && deliverAt > now && !(this.#source.hasDeadLetters && isDeadLetter(message))) {
         if (!isBrowser) this.#source.delays.add(number, deliverAt);
@@ -269,7 +286,7 @@ export class Cursor {
   }
 
   #rankOf({ number, message }: QueuedMessage): number {
-    return rankOf(number, this.#isPrioritized ? message.priority : DEFAULT_PRIORITY);
+    return rankOf(number, this.#reader.isPrioritized ? message.priority : DEFAULT_PRIORITY);
   }
 
   #unreadOf(priority: number): UnreadNumbers {

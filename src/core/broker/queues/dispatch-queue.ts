@@ -16,6 +16,7 @@ import { annotationsCost, type FailureCounts } from './failure-counts.ts';
 import type { IdIndex } from './id-index.ts';
 import type { Owner } from './message-groups.ts';
 import { Priorities } from './priorities.ts';
+import type { QueuePolicy } from './queue-policy.ts';
 import type { MessageQueue } from './queue.ts';
 import type { Stage } from './stages.ts';
 import { type BackoffState, NONE_WAITING, WaitingMessages } from './waiting-messages.ts';
@@ -69,7 +70,6 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   limits: DispatchLimits = DISPATCH_LIMITS;
   readonly holding = new Set<Cursor>();
   readonly priorities = new Priorities();
-  isPrioritized = (): boolean => true;
   readonly delays = new Delays();
   /** Null if its consumers can't have selectors. */
   readonly index: IdIndex | null;
@@ -152,7 +152,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     const { priority, deliverAt } = message;
     if (deliverAt !== null && this.isScheduled) this.delayed.onAdded(number, deliverAt);
     if (priority === DEFAULT_PRIORITY || !this.isScheduled) return false;
-    for (const cursor of this.#cursors.values()) cursor.onPriority(priority, number);
+    if (this.priorities.throughOf(priority) < number)
+      for (const cursor of this.#cursors.values()) cursor.onPriority(priority, number);
     this.priorities.add(priority, number);
     return true;
   }
@@ -178,6 +179,16 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Returns true if messages of this member's message groups wait until it has capacity. */
   isHoldingFor(reader: CursorReader, member: object): boolean {
     return this.#cursors.get(reader)?.isHoldingFor(member) === true;
+  }
+
+  /** See `Cursor.hasReadAll`. */
+  hasReadAll(reader: CursorReader): boolean {
+    return this.#cursors.get(reader)?.hasReadAll ?? this.queue.length === 0;
+  }
+
+  /** From now on, the reader finds only messages that are new or read again. */
+  skipToEnd(reader: CursorReader): void {
+    this.#cursorOf(reader).skipToEnd();
   }
 
   /** Call this when the reader has no consumer left. */
@@ -264,11 +275,12 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
    * Restores one wait after a takeover, and returns how many bytes it has read; null if none is left. Until then no
    * message may be dispatched.
    */
-  restoreWait(now: number, delayMaxMs: number): number | null {
+  restoreWait(now: number, group: Readonly<{ policy: QueuePolicy }>): number | null {
     const next = this.#toRestore?.next();
     if (next === undefined || next.done === true) return (this.#toRestore = null);
     const [number, { dueAt = 0 }] = next.value;
-    const delayMs = Math.min(dueAt - now, delayMaxMs);
+    const { redeliveryDelay, redeliveryDelayMax } = group.policy;
+    const delayMs = redeliveryDelay === 0 ? 0 : Math.min(dueAt - now, redeliveryDelayMax);
     const message = delayMs > 0 ? readMessage(this.queue.get(number)) : null;
     if (message !== null) this.postpone(number, delayMs, message.groupId);
     return message?.bytes ?? 0;

@@ -14,10 +14,11 @@ import { assert, required } from '../../../base/index.ts';
 import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
 import { Message, DEFAULT_PRIORITY } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
+import { cachedFieldsOf } from '../operations/selector-fields.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import { ConnectedMembers } from './connected-members.ts';
 import type { Consumer } from './consumer-capacity.ts';
-import type { SearchBudget } from './cursor.ts';
+import type { CursorReader } from './cursor.ts';
 import type { DeliveryTracking } from './delivery-bounds.ts';
 import { DirectDeliveries, takesDirect } from './direct-deliveries.ts';
 import type { DispatchLimits } from './dispatch-limits.ts';
@@ -25,9 +26,8 @@ import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
 import { LastAttempts } from './last-attempts.ts';
 import { LocalMigration } from './local-migration.ts';
 import { OversizedMessages } from './oversized-messages.ts';
-import type { Prioritization } from './priorities.ts';
 import { type AcknowledgementTimes, ConsumerCounters, QueueCounters } from './queue-counters.ts';
-import { type Selection, Selections, SKIPS_MAX } from './selections.ts';
+import { type Selection, type SelectionContext, Selections, SKIPS_MAX } from './selections.ts';
 import { type DropContext, type SettledGroup, Settlements } from './settlements.ts';
 import {
   type DeliveryOwner,
@@ -66,7 +66,7 @@ export interface DispatchableGroup extends SettledGroup {
 }
 
 /** Receives a dispatcher's notifications of new work. */
-export interface DispatcherContext extends DropContext {
+export interface DispatcherContext extends DropContext, SelectionContext {
   /** The member has something new to deliver. */
   ready(member: GroupMember): void;
   /** The dispatcher may have messages to dispatch, and operations to propose as a result. */
@@ -78,9 +78,6 @@ export interface DispatcherContext extends DropContext {
   /** Pair time (ms) until which a new member gets a share of the message groups. */
   sharesUntil: number;
   readonly tracking: DeliveryTracking;
-  readonly prioritization: Prioritization;
-  /** For the cursors of all selectors and browsers. */
-  readonly search: SearchBudget;
   readonly acknowledgementTimes: AcknowledgementTimes;
   /** A cursor of the dispatcher must go on in a later turn, after `resume`. */
   paused(dispatcher: Dispatcher): void;
@@ -115,7 +112,7 @@ export class Dispatcher implements DeliveryOwner {
   constructor(group: DispatchableGroup, context: DispatcherContext) {
     this.#group = group;
     this.#context = context;
-    this.#selections = new Selections(context.search);
+    this.#selections = new Selections(group, context);
     this.#members = new ConnectedMembers({
       selections: this.#selections,
       sources: () => [group.durable?.source, group.local],
@@ -225,7 +222,7 @@ export class Dispatcher implements DeliveryOwner {
     const consumer = this.#members.all.get(member);
     if (consumer === undefined) return;
     if (this.isPassedOver(member)) return this.#context.busy(this);
-    this.#selections.of(consumer).candidates.add(member);
+    this.#selections.offer(member, consumer);
     member.groupDeliveries?.removeBlocked(this);
     if (this.#newcomers?.has(member) === true) this.#shareGroupsWith(member, consumer);
     this.#oversized.offer(member, consumer);
@@ -261,7 +258,7 @@ export class Dispatcher implements DeliveryOwner {
     if (this.#direct?.isReturning === true) return false;
     if ((this.#direct?.dueAt ?? Infinity) <= now) this.storeDirect();
     this.#lastAttempts?.resume(now, (member) => this.offer(member));
-    if (this.#selections.takeTurn(this.#dispatchTo)) return true;
+    if (this.#wakeIdle() || this.#selections.takeTurn(this.#dispatchTo)) return true;
     if ((this.#lowersAt ??= now + BOUNDS_KEPT_MS) <= now) {
       this.#lowersAt = Infinity;
       source.bounds?.lower();
@@ -331,8 +328,18 @@ export class Dispatcher implements DeliveryOwner {
     const consumer = this.#members.all.get(member);
     if (consumer === undefined || this.isPassedOver(member) || this.#lastAttempts?.holdsUp(member) === true)
       return true;
-    const { candidates, isExhausted } = this.#selections.of(consumer);
-    return isExhausted && this.#direct?.isReturning !== true && candidates.has(member);
+    const { candidates, search } = this.#selections.of(consumer);
+    return (
+      search === 'exhausted' &&
+      this.#selections.idleReader?.search !== 'paused' &&
+      this.#direct?.isReturning !== true &&
+      candidates.has(member)
+    );
+  }
+
+  /** Returns true if the member could take a message now. */
+  hasCapacity(member: GroupMember): boolean {
+    return member.consumer?.hasCapacity(this.#group.subscriptionOf(member).qos) === true;
   }
 
   /** See `ConnectedMembers`. */
@@ -447,11 +454,11 @@ export class Dispatcher implements DeliveryOwner {
 
   readonly #dispatchTo = (selection: Selection): boolean => {
     const { candidates } = selection;
-    selection.isExhausted = selection.isPaused = false;
+    selection.search = 'open';
     if (candidates.size === 0 && this.#canWaitUnread) return false;
     // A browser also shows the messages that were delivered directly before it came.
     if (selection.isBrowser ? this.#direct?.isStoring === true : this.#isStopped) {
-      selection.isExhausted = !selection.isBrowser;
+      if (!selection.isBrowser) selection.search = 'exhausted';
       return false;
     }
     for (let available = this.#peek(selection); available !== null; available = this.#peek(selection)) {
@@ -488,6 +495,23 @@ export class Dispatcher implements DeliveryOwner {
     this.#onNothingAvailable(selection);
     return false;
   };
+
+  /** Reads one message for the idle selections. Returns false if there is none. */
+  #wakeIdle(): boolean {
+    const reader = this.#selections.idleReader;
+    if (reader === null) return false;
+    reader.search = 'open';
+    const available = this.#peek(reader);
+    if (available === null) {
+      this.#onNothingAvailable(reader);
+      return false;
+    }
+    const { source, cursor, queued } = available;
+    cursor.shift(queued.number);
+    this.#context.count(queued.message.bytes / READ_STEP_BYTES);
+    this.#selections.wakeFor(cachedFieldsOf(queued.message, source.index?.headers));
+    return true;
+  }
 
   #onReturning(isUnstored: boolean): void {
     if (isUnstored) this.storeDirect();
@@ -526,17 +550,14 @@ export class Dispatcher implements DeliveryOwner {
     const { waiting } = this.#source;
     if (terms?.isPaused === true || waiting === null) return terms?.isPaused === true;
     return (
-      terms?.keepsOrder === true ||
+      this.#group.policy.keepOrder ||
       (waiting.retries.size > 0 && this.#members.all.size <= 1) ||
       this.#source.hasTooManyWaiting
     );
   }
 
   #restoreWait(source: DispatchQueue<UnackedDelivery>): boolean {
-    const bytes = source.restoreWait(
-      this.#dispatchedAt,
-      this.#group.declared?.terms?.redelivery?.delayMaxMs ?? 0,
-    );
+    const bytes = source.restoreWait(this.#dispatchedAt, this.#group);
     if (bytes !== null) this.#context.count(bytes / READ_STEP_BYTES);
     return bytes !== null;
   }
@@ -555,10 +576,10 @@ export class Dispatcher implements DeliveryOwner {
     this.#source.addNewcomer(this.#selections.of(consumer), member, this.#context.sharesUntil);
   }
 
-  #onNothingAvailable(selection: Selection): void {
-    selection.isExhausted = !selection.isPaused;
+  #onNothingAvailable(selection: CursorReader): void {
+    if (selection.search === 'open') selection.search = 'exhausted';
     const needsBudget = selection === this.#selections.plain && selection.budget.skipsLeft <= 0;
-    if (selection.isPaused || needsBudget) this.#context.paused(this);
+    if (selection.search === 'paused' || needsBudget) this.#context.paused(this);
   }
 
   #dropExpired(source: DispatchQueue<UnackedDelivery>, number: number): void {
@@ -571,6 +592,7 @@ export class Dispatcher implements DeliveryOwner {
   #resetSource(source: DispatchQueue<UnackedDelivery>): void {
     for (const unacked of source.allUnacked()) unacked.endPending();
     source.reset();
+    this.#selections.onReset();
     this.#direct?.end();
     this.#direct = null;
     this.#oversized.clear();
@@ -685,7 +707,7 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   /** Returns the selection's next message. Those of a retired queue come first. */
-  #peek(selection: Selection): AvailableMessage<UnackedDelivery> | null {
+  #peek(selection: CursorReader): AvailableMessage<UnackedDelivery> | null {
     const { durable, isRetired, local } = this.#group;
     const { skipsLeft } = selection.budget;
     const available =

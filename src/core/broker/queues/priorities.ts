@@ -8,12 +8,6 @@ import { DEFAULT_PRIORITY } from '../operations/message.ts';
 
 export const DEFAULT_ONLY: readonly number[] = [DEFAULT_PRIORITY];
 
-/** Shared by all queues. Only the active server sets it. */
-export type Prioritization = {
-  /** Returns false if the queue ignores priorities. `queue`: null for a subscription that is not durable. */
-  appliesTo: (queue: string | null) => boolean;
-};
-
 export class Priorities {
   /** By priority: no message from this number on has it. */
   readonly #through = new Map<number, number>();

@@ -3,20 +3,16 @@
  * requeued at once, without waiting for its session to end. The messages of a session's own queue are sent again when
  * its client returns: see core/mqtt/inflight-window.ts. Source: MQTT 5.0 §4.8.2.
  */
-import type { Backoff } from '../operations/queue-terms.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
+import type { QueuePolicy } from './queue-policy.ts';
 import type { RequeuedDelivery, UnackedDelivery } from './unacked-deliveries.ts';
 
 /** Returns how long a message waits after it has failed this often; undefined if it does not. `ownAttempts`: see `ConsumerOptions`. */
-export function backoffMs(
-  backoff: Backoff | undefined,
-  failures: number,
-  ownAttempts = 0,
-): number | undefined {
-  const waits = failures - Math.max(backoff?.immediate ?? 0, ownAttempts);
-  if (backoff === undefined || waits <= 0 || backoff.delayMs === 0) return undefined;
-  const { delayMs, multiplier, delayMaxMs } = backoff;
-  return Math.round(Math.min(delayMs * multiplier ** (waits - 1), delayMaxMs));
+export function backoffMs(policy: QueuePolicy, failures: number, ownAttempts = 0): number | undefined {
+  const { redeliveryImmediate, redeliveryDelay, redeliveryMultiplier, redeliveryDelayMax } = policy;
+  const waits = failures - Math.max(redeliveryImmediate, ownAttempts);
+  if (waits <= 0 || redeliveryDelay === 0) return undefined;
+  return Math.round(Math.min(redeliveryDelay * redeliveryMultiplier ** (waits - 1), redeliveryDelayMax));
 }
 
 /**

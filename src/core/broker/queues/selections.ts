@@ -2,10 +2,14 @@
  * Sorts the connected members of a group into selections: all members without a selector, those with the same selector,
  * and each browser. A selection has one cursor in the queue, and its members take turns.
  */
-import type { Selector } from '../../selector/index.ts';
+import type { Selector, SelectorFields } from '../../selector/index.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { CursorReader, SearchBudget } from './cursor.ts';
-import type { GroupMember } from './unacked-deliveries.ts';
+import type { DispatchQueue } from './dispatch-queue.ts';
+import { IdleSelections } from './idle-selections.ts';
+import type { QueuePolicy } from './queue-policy.ts';
+import type { SuspendedSearches } from './suspended-searches.ts';
+import type { GroupMember, UnackedDelivery } from './unacked-deliveries.ts';
 
 /**
  * Number of messages that may be skipped before other work has its turn: by all selectors and browsers of the server
@@ -13,15 +17,18 @@ import type { GroupMember } from './unacked-deliveries.ts';
  */
 export const SKIPS_MAX = { shared: 4_000, plain: 1_000 } as const;
 
+/** A shorter queue is quickly searched again. */
+const SUSPENDED_FROM = 32;
+
 export class Selection implements CursorReader {
   readonly selector: Selector | null;
   readonly isBrowser: boolean;
   /** Members that may have capacity. The next in turn comes first. */
   readonly candidates = new Set<GroupMember>();
   readonly budget: SearchBudget;
-  isPaused = false;
-  /** True if the last search ended because the queue had nothing more for the candidates. */
-  isExhausted = false;
+  isPrioritized = true;
+  /** How the last search has ended. `exhausted`: the queue had nothing more for the candidates. See `CursorReader`. */
+  search: 'open' | 'paused' | 'exhausted' = 'open';
   members = 0;
 
   constructor(
@@ -39,6 +46,21 @@ export class Selection implements CursorReader {
   }
 }
 
+type Source = DispatchQueue<UnackedDelivery>;
+
+/** Only the durable queue of a declared queue has selectors and browsers. */
+export type SelectingGroup = Readonly<{
+  durable: Readonly<{ source: Source }> | null;
+  local: Source;
+  policy: QueuePolicy;
+}>;
+
+export type SelectionContext = Readonly<{
+  /** For the cursors of all selectors and browsers. */
+  search: SearchBudget;
+  suspendedSearches: SuspendedSearches;
+}>;
+
 /** A selector's text, or a browser. */
 type Key = string | Consumer;
 
@@ -48,74 +70,140 @@ const keyOf = (consumer: Consumer): Key =>
 export class Selections {
   /** The members without a selector. It stays when it has none. */
   readonly plain = new Selection({}, { skipsLeft: SKIPS_MAX.plain });
-  readonly #shared: SearchBudget;
-  /** All selections, with the next in turn first; null while there is only `plain`. */
-  #byKey: Map<Key, Selection> | null = null;
-  /** Those that may have more to dispatch in this round, so that the others are not asked for each message. */
-  readonly #round = new Map<Key, Selection>();
+  readonly #group: SelectingGroup;
+  readonly #context: SelectionContext;
+  /** The other selections with members; null while there are none. */
+  #others: OtherSelections | null = null;
 
-  constructor(shared: SearchBudget) {
-    this.#shared = shared;
+  constructor(group: SelectingGroup, context: SelectionContext) {
+    this.#group = group;
+    this.#context = context;
   }
 
   /** True if a member may have capacity. */
   get mayHaveCandidates(): boolean {
-    return this.#byKey !== null || this.plain.candidates.size > 0;
+    return this.#others !== null || this.plain.candidates.size > 0;
   }
 
   /** True if no member has a selector or is a browser. */
   get areAllPlain(): boolean {
-    return this.#byKey === null;
+    return this.#others === null;
+  }
+
+  /** See `IdleSelections.reader`. */
+  get idleReader(): CursorReader | null {
+    return this.#others?.idle.reader ?? null;
   }
 
   /** The selection of a consumer that was added. */
   of(consumer: Consumer): Selection {
-    return this.#byKey?.get(keyOf(consumer)) ?? this.plain;
+    return this.#others?.byKey.get(keyOf(consumer)) ?? this.plain;
   }
 
   add(consumer: Consumer): void {
     const key = keyOf(consumer);
-    if (key === '') return;
-    this.#byKey ??= new Map([['', this.plain]]);
-    const selection = this.#byKey.get(key) ?? new Selection(consumer, this.#shared);
-    selection.members += 1;
-    this.#byKey.set(key, selection);
+    const selection = key === '' ? this.plain : (this.#others?.byKey.get(key) ?? this.#begin(key, consumer));
+    if ((selection.members += 1) > 1) return;
+    const { prioritizedMessages } = this.#group.policy;
+    if (selection.isPrioritized !== prioritizedMessages) this.#forget(selection);
+    selection.isPrioritized = prioritizedMessages;
   }
 
-  /** Returns true if the consumer's selection has ended. */
-  remove(consumer: Consumer): boolean {
+  remove(consumer: Consumer): void {
+    const [selection, others] = [this.of(consumer), this.#others];
+    if ((selection.members -= 1) > 0 || selection === this.plain || others === null) return;
+    others.byKey.delete(keyOf(consumer));
+    others.active.delete(selection);
+    others.round.delete(selection);
+    others.idle.remove(selection);
+    if (others.byKey.size === 0) this.#others = null;
+    const { suspendedSearches } = this.#context;
+    const isShort = (this.#group.durable?.source.queue.length ?? 0) < SUSPENDED_FROM;
+    if (isShort) suspendedSearches.endAll(this);
+    // The index of the queue finds IDs without a search.
+    if (isShort || selection.isBrowser || selection.selector?.ids !== undefined) this.#forget(selection);
+    else suspendedSearches.add(this, selection, () => this.#forget(selection));
+  }
+
+  /** Call this when the member may have capacity. */
+  offer(member: GroupMember, consumer: Consumer): void {
     const selection = this.of(consumer);
-    if (selection === this.plain || (selection.members -= 1) > 0) return false;
-    this.#byKey?.delete(keyOf(consumer));
-    this.#round.delete(keyOf(consumer));
-    if (this.#byKey?.size === 1) this.#byKey = null;
-    return true;
+    selection.candidates.add(member);
+    this.#wake(selection);
+  }
+
+  /** Call this with each message that `idleReader` finds. */
+  wakeFor(fields: SelectorFields): void {
+    for (const selection of this.#others?.idle.selecting(fields) ?? []) this.#wake(selection);
+  }
+
+  /** Call this when the durable queue has forgotten its cursors. */
+  onReset(): void {
+    this.#context.suspendedSearches.endAll(this);
+    for (const selection of this.#others?.byKey.values() ?? []) this.#wake(selection);
   }
 
   /** Calls `dispatch` for the selections in turn, until it returns true. Returns false if it never does. */
   takeTurn(dispatch: (selection: Selection) => boolean): boolean {
-    const byKey = this.#byKey;
-    if (byKey === null) return dispatch(this.plain);
-    if (this.#visit(byKey, dispatch)) return true;
-    for (const [key, selection] of byKey)
-      if (selection.candidates.size > 0 || selection === this.plain) this.#round.set(key, selection);
-    return this.#visit(byKey, dispatch);
+    const others = this.#others;
+    if (others === null) return dispatch(this.plain);
+    if (this.#visit(others, dispatch)) return true;
+    for (const selection of others.active) others.round.add(selection);
+    return this.#visit(others, dispatch);
   }
 
   /** A selection that has dispatched or searched comes last, so that the others get the next budget. */
-  #visit(byKey: Map<Key, Selection>, dispatch: (selection: Selection) => boolean): boolean {
-    const round = this.#round;
-    for (const [key, selection] of round) {
+  #visit({ active, round, idle }: OtherSelections, dispatch: (selection: Selection) => boolean): boolean {
+    for (const selection of round) {
       const { skipsLeft } = selection.budget;
-      const hasDispatched =
-        (selection.candidates.size > 0 || selection === this.plain) && dispatch(selection);
-      round.delete(key);
-      if ((hasDispatched || selection.budget.skipsLeft < skipsLeft) && byKey.delete(key))
-        byKey.set(key, selection);
+      const hasWork = selection.candidates.size > 0 || selection === this.plain;
+      const hasDispatched = hasWork && dispatch(selection);
+      round.delete(selection);
+      if (!hasWork || (!hasDispatched && idle.admit(selection, this.#group.durable?.source)))
+        active.delete(selection);
+      else if ((hasDispatched || selection.budget.skipsLeft < skipsLeft) && active.delete(selection))
+        active.add(selection);
       if (!hasDispatched) continue;
-      round.set(key, selection);
+      round.add(selection);
       return true;
     }
     return false;
   }
+
+  #begin(key: Key, consumer: Consumer): Selection {
+    const { search, suspendedSearches } = this.#context;
+    const others = (this.#others ??= {
+      byKey: new Map(),
+      active: new Set([this.plain]),
+      round: new Set(),
+      idle: new IdleSelections(search),
+    });
+    const selection =
+      (typeof key === 'string' ? suspendedSearches.take(this, key) : null) ?? new Selection(consumer, search);
+    selection.search = 'open';
+    others.byKey.set(key, selection);
+    others.idle.add(selection);
+    return selection;
+  }
+
+  #wake(selection: Selection): void {
+    const others = this.#others;
+    if (others === null || others.active.has(selection)) return;
+    others.idle.wake(selection);
+    others.active.add(selection);
+    others.round.add(selection);
+  }
+
+  #forget(selection: Selection): void {
+    (this.#group.durable?.source ?? this.#group.local).forget(selection);
+  }
 }
+
+type OtherSelections = Readonly<{
+  byKey: Map<Key, Selection>;
+  /** Those that have candidates and are not idle, and `plain`. The next in turn comes first. */
+  active: Set<Selection>;
+  /** Those of them that may have more to dispatch in this round, so that the others are not asked for each message. */
+  round: Set<Selection>;
+  idle: IdleSelections;
+}>;

@@ -9,6 +9,7 @@ import type { MayPropose, Op } from '../operations/op.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 import type { DropCounter } from './drops.ts';
 import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
+import type { QueuePolicy } from './queue-policy.ts';
 import { backoffMs, suspectedPoisonMessage } from './redelivery.ts';
 import type { Fault, LostConsumer, RequeuedDelivery, UnackedDelivery } from './unacked-deliveries.ts';
 
@@ -32,6 +33,7 @@ export interface SettledGroup {
   readonly durable: Readonly<{ opId: OpId; source: Source }> | null;
   /** Null if this is a shared subscription. */
   readonly declared: DeclaredQueue | null;
+  readonly policy: QueuePolicy;
 }
 
 export interface DropContext {
@@ -81,7 +83,7 @@ export class Settlements {
   /** The same for a message that has expired. A declared queue counts it, or keeps it as a dead letter. */
   removeExpired(source: Source, number: number): void {
     const { declared } = this.#group;
-    if (declared?.terms?.keepsExpired === true)
+    if (this.#group.policy.whenExpired === 'deadLetter')
       return this.#failures.add(number, { why: 'it has expired', isCounted: false, isFinal: true });
     if (declared !== null) this.#context.drops.count(declared.name, 'expired', 1);
     this.remove(source, number);
@@ -217,9 +219,7 @@ export class Settlements {
   #suspect(unacked: UnackedDelivery, ownAttempts = 0): boolean {
     const { source, number } = unacked;
     if (!unacked.isQueued || source.isSuspect(number)) return false;
-    const wouldWait =
-      backoffMs(this.#group.declared?.terms?.redelivery, source.failuresOf(number) + 1, ownAttempts) !==
-      undefined;
+    const wouldWait = backoffMs(this.#group.policy, source.failuresOf(number) + 1, ownAttempts) !== undefined;
     if (!wouldWait && !this.#hasOneAttemptLeft(unacked)) return false;
     source.markSuspect(number);
     return true;
@@ -260,10 +260,10 @@ export class Settlements {
     source.countFailure(number);
     const { declared } = this.#group;
     if (declared !== null) {
-      // Only a pair that uses format 5 has this term.
+      // Only a pair that uses format 5 has backoff.
       const delayMs = isFinal
         ? undefined
-        : backoffMs(declared.terms?.redelivery, source.failuresOf(number), ownAttempts);
+        : backoffMs(this.#group.policy, source.failuresOf(number), ownAttempts);
       if (delayMs !== undefined) source.postpone(number, delayMs);
       if (delayMs !== undefined && ownAttempts > 0) source.waiting?.retries.add(number);
       this.#failures.add(number, { why, isCounted: true, isFinal, delayMs });

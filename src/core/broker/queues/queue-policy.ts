@@ -1,0 +1,56 @@
+/**
+ * A queue's policy: its settings, by the keys that operators know. Dispatch reads only this. The settings that matter when
+ * an entry is applied are also stored in the queue's declaration, so that both servers decide alike.
+ */
+import { QUEUE_DEFAULTS, type QueueSettingValues } from '../../../base/index.ts';
+import type { DeclaredQueue } from '../operations/declared-queue.ts';
+
+export type QueuePolicy = QueueSettingValues;
+
+/** Returns the present policy. It is called for each message. `queue`: null for a subscription that is not durable. */
+export type PolicySource = (queue: DeclaredQueue | null) => QueuePolicy;
+
+/** For a broker that knows no profile. */
+export const storedPolicy: PolicySource = (queue) => (queue === null ? QUEUE_DEFAULTS : settingsOf(queue));
+
+/** Keeps everything else of the queue. */
+export function withSettings(
+  { name, settings, terms }: DeclaredQueue,
+  values: QueueSettingValues,
+): DeclaredQueue {
+  const bounds = { messages: values.messagesMax, bytes: values.sizeMax, whenFull: values.whenFull };
+  const backoff = {
+    immediate: values.redeliveryImmediate,
+    delayMs: values.redeliveryDelay,
+    multiplier: values.redeliveryMultiplier,
+    delayMaxMs: values.redeliveryDelayMax,
+  };
+  return {
+    name,
+    settings: { ...settings, bounds, failuresMax: values.failuresMax },
+    terms: {
+      ...terms,
+      keepsExpired: values.whenExpired === 'deadLetter',
+      redelivery: backoff.delayMs === 0 ? undefined : backoff,
+      keepsOrder: values.keepOrder,
+    },
+  };
+}
+
+/** The reverse of `withSettings`. `unused`: supplies the values that are not stored, such as `parked`. */
+export const settingsOf = (
+  { settings: { bounds, failuresMax }, terms = {} }: Omit<DeclaredQueue, 'name'>,
+  unused = QUEUE_DEFAULTS,
+): QueuePolicy => ({
+  ...unused,
+  messagesMax: bounds.messages,
+  sizeMax: bounds.bytes,
+  whenFull: bounds.whenFull === 'dropOldest' ? 'dropOldest' : 'refuse',
+  whenExpired: terms.keepsExpired === true ? 'deadLetter' : 'drop',
+  failuresMax,
+  redeliveryDelay: terms.redelivery?.delayMs ?? 0,
+  redeliveryImmediate: terms.redelivery?.immediate ?? unused.redeliveryImmediate,
+  redeliveryMultiplier: terms.redelivery?.multiplier ?? unused.redeliveryMultiplier,
+  redeliveryDelayMax: terms.redelivery?.delayMaxMs ?? unused.redeliveryDelayMax,
+  keepOrder: terms.keepsOrder === true,
+});
