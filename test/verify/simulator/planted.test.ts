@@ -30,6 +30,7 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   prefetchedCounted: 'no message becomes a dead letter without its own failures',
   takeoverCounted: 'no message becomes a dead letter without its own failures',
   sentOnTakenForResend: 'every good message is processed in the end, and every bad one is a dead letter',
+  browserFreezesQueue: 'an available message goes to a consumer that has credit',
   retryNeverDue: 'every good message is processed in the end, and every bad one is a dead letter',
   backoffIgnored: 'a failed message waits for its redelivery',
   moveInTwoSteps: 'a message is in exactly one queue until it is acknowledged or deleted',
@@ -52,6 +53,7 @@ const SHORT: readonly PlantName[] = [
   ...[
     'prefetchedCounted',
     'retryNeverDue',
+    'browserFreezesQueue',
     'moveInTwoSteps',
     'lateDiskFails',
     'startsOnlyOnce',

@@ -4,6 +4,7 @@ import { activeProgress } from './active-progress.ts';
 import { atMostOnce } from './at-most-once.ts';
 import { backoffHolds } from './backoff-holds.ts';
 import { committedEntries } from './committed-entries.ts';
+import { consumersServed } from './consumers-served.ts';
 import { equalStores } from './equal-stores.ts';
 import { exactlyOnce } from './exactly-once.ts';
 import { fetchedAfterCommit } from './fetched-after-commit.ts';
@@ -66,6 +67,7 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   queueKeepsAll(view),
   queueOneReader(view),
   queueDrains(view),
+  consumersServed(view),
   queueCommands(view),
   forwardOrder(view),
   forwardOnce(view),

@@ -6,18 +6,29 @@ import type { SimClientDeps } from '../clients/sim-client.ts';
 import { defaultAmqp, type SimPair } from '../pair/sim-pair.ts';
 import { CURRENT_RELEASE } from '../pair/sim-release.ts';
 import type { SimRandom } from '../time/sim-random.ts';
+import { consumerMix } from './consumer-mix.ts';
 import { IDLE_TIMEOUT_MS, type FailoverConnection } from './failover-connection.ts';
 import { groupPrograms } from './group-programs.ts';
 import { JmsLog, type JmsLogEvents } from './jms-log.ts';
 import { openWirePrograms } from './openwire-programs.ts';
 import { jmsPrograms, type JmsProgram, type ProgramDeps } from './programs.ts';
 
-/** `hasPrograms`: false if the run has only the failing programs of orders/. */
-export type JmsPlan = Readonly<{ random: SimRandom; amqp: AmqpOptions; hasPrograms: boolean }>;
+/** `hasPrograms`: false if the run has only the failing programs of orders/. `mixRandom`: null without consumer-mix.ts. */
+export type JmsPlan = Readonly<{
+  random: SimRandom;
+  amqp: AmqpOptions;
+  hasPrograms: boolean;
+  mixRandom: SimRandom | null;
+}>;
 
 /** With little credit, the servers keep few IDs for duplicate detection. */
-export const drawJmsPlan = (random: SimRandom, hasPrograms: boolean): JmsPlan => ({
+export const drawJmsPlan = (
+  random: SimRandom,
+  hasPrograms: boolean,
+  mixRandom: SimRandom | null,
+): JmsPlan => ({
   random,
+  mixRandom,
   hasPrograms,
   amqp: {
     ...defaultAmqp,
@@ -32,9 +43,10 @@ export type JmsClientsDeps = Readonly<{
   pair: SimPair;
   random: SimRandom;
   hasPrograms: boolean;
+  mixRandom: SimRandom | null;
   /** The server with release 0.3.0; null if there is none. */
   older: ServerName | null;
-  client: (clientId: string) => SimClientDeps;
+  client: (clientId: string, random?: SimRandom) => SimClientDeps;
   events: JmsLogEvents;
   report: (text: string) => void;
 }>;
@@ -52,15 +64,18 @@ export class JmsClients {
     this.#deps = deps;
     this.#isUpgraded = deps.older === null;
     this.log = new JmsLog(deps.events);
-    const depsOf = (clientId: string): ProgramDeps => ({
-      ...deps.client(clientId),
+    const depsOf = (clientId: string, random?: SimRandom): ProgramDeps => ({
+      ...deps.client(clientId, random),
       log: this.log,
       mayBeServed: () => this.#isUpgraded,
       isFinishing: () => this.#phase !== 'sending',
     });
-    this.#programs = deps.hasPrograms
-      ? [...jmsPrograms(depsOf), ...groupPrograms(depsOf), ...openWirePrograms(depsOf)]
-      : [];
+    this.#programs = [
+      ...(deps.hasPrograms
+        ? [...jmsPrograms(depsOf), ...groupPrograms(depsOf), ...openWirePrograms(depsOf)]
+        : []),
+      ...(deps.mixRandom === null ? [] : [consumerMix(depsOf('openwire-mix', deps.mixRandom), deps.pair)]),
+    ];
   }
 
   get isUpgraded(): boolean {

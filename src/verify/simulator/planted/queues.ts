@@ -70,3 +70,14 @@ export const purgeForgetsFilters = (): Plant =>
         );
     return outcome;
   });
+
+export const browserFreezesQueue = (): Plant => ({
+  opened: ({ broker }) => {
+    const ofQueue = broker.consumers.ofQueue.bind(broker.consumers);
+    broker.consumers.ofQueue = (name, selector, options) => {
+      const dispatcher = broker.groups.queue(name)?.dispatcher;
+      if (options.mode === 'browse' && dispatcher?.storeDirect() === true) dispatcher.dispatch = () => false;
+      return ofQueue(name, selector, options);
+    };
+  },
+});

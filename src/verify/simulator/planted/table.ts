@@ -44,6 +44,8 @@ export type PlantedBug = Readonly<{
   hasOperator?: boolean;
   /** True if the bug needs JMS programs. The other bugs are planted without them. */
   hasJms?: boolean;
+  /** True if these must include browsers, selectors and direct delivery. */
+  hasConsumerMix?: boolean;
   /** The failing programs that the bug needs; none if absent. */
   orders?: Partial<OrderChoices>;
   /** The forwards that the bug needs; none if absent. */
@@ -347,6 +349,13 @@ export const PLANTED = {
       'a message that a program sends on twice is dropped as a duplicate (docs/reference/queues.md)',
     plant: orders.sentOnTakenForResend,
     orders: {},
+  },
+  browserFreezesQueue: {
+    description:
+      'a queue stops when a browser meets a message that is not stored (src/core/broker/queues/README.md)',
+    plant: queues.browserFreezesQueue,
+    hasJms: true,
+    hasConsumerMix: true,
   },
   retryNeverDue: {
     description: 'a message that waits for its redelivery is never delivered (docs/reference/queues.md)',

@@ -4,6 +4,7 @@ import { deadLetterQueueOf } from '../../../core/broker/index.ts';
 import type { Sensor } from '../clients/sensor.ts';
 import type { JmsClients } from '../jms/jms-clients.ts';
 import type { OrderClients } from '../orders/order-clients.ts';
+import { MIXED_QUEUE } from '../jms/consumer-mix.ts';
 import { DEAD_ORDERS } from '../orders/order-log.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import { Recovery } from './recovery.ts';
@@ -84,7 +85,15 @@ export class FinalPhase {
     await this.#recovery.wait('after it had recovered');
     const broker = this.#pair.active?.broker;
     const forwarded = this.#clients.forwards.flatMap(({ name }) => [name, deadLetterQueueOf(name)]);
-    const queued = broker === undefined ? null : jms.log.findQueued(broker, [DEAD_ORDERS, ...forwarded]);
+    const queued =
+      broker === undefined
+        ? null
+        : jms.log.findQueued(broker, [
+            DEAD_ORDERS,
+            MIXED_QUEUE,
+            deadLetterQueueOf(MIXED_QUEUE),
+            ...forwarded,
+          ]);
     if (queued !== null) this.#monitor.check((checker) => checker.onJmsEnd?.(queued));
     jms.stop();
   }

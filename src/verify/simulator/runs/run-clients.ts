@@ -254,16 +254,17 @@ export class RunClients {
     return sensor;
   }
 
-  #createJms({ random, hasPrograms }: JmsPlan): JmsClients {
+  #createJms({ random, hasPrograms, mixRandom }: JmsPlan): JmsClients {
     const { pair, plan, trace, options, onJmsDelivery, onViolation } = this.#deps;
     return new JmsClients({
       ...{
         pair,
         random,
         hasPrograms,
+        mixRandom,
         older: knowsAmqpAndOperators(plan.older) ? null : (plan.older?.server ?? null),
       },
-      client: (clientId) => this.#client(clientId, false, random),
+      client: (clientId, own = random) => this.#client(clientId, false, own),
       report: (text) => trace.addToStory(text),
       events: {
         note: (text) => {

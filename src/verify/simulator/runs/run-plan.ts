@@ -29,6 +29,9 @@ const OPERATOR_PART = 0.15;
 /** Fraction of runs with JMS programs. It is higher beside an earlier release with AMQP, because few runs have that. */
 const JMS_PART = { usual: 0.2, mixed: 0.6 };
 
+/** Fraction of the runs with JMS programs that also have consumer-mix.ts. */
+const CONSUMER_MIX_PART = 0.5;
+
 /** Fraction of runs in which one server has an earlier release. */
 const MIXED_PART = 0.1;
 
@@ -56,6 +59,8 @@ export type RunChoices = Readonly<{
   hasOperator: boolean | null;
   /** True to add JMS programs; null to let the seed decide. Beside a release before 0.3.0, there are none. */
   hasJms: boolean | null;
+  /** True to add browsers, selectors and direct delivery to the JMS programs; null to let the seed decide. Not beside an earlier release. */
+  hasConsumerMix: boolean | null;
   /** The failing programs; null to add them if the run has JMS programs, or if one of `faults` needs them. */
   orders: Partial<OrderChoices> | 'none' | null;
   /** Null to let the seed decide. Beside a release before 0.3.0, there are none. */
@@ -74,6 +79,7 @@ export const BY_SEED: RunChoices = {
   hasQueues: null,
   hasOperator: null,
   hasJms: null,
+  hasConsumerMix: null,
   orders: null,
   forwards: null,
   older: null,
@@ -153,7 +159,11 @@ function drawPrograms(
   const orders = choices.orders ?? (hasJms || choices.faults?.some(needsOrders) === true ? {} : 'none');
   if (!knowsQueuesAndWitness(older) || (!hasJms && orders === 'none')) return { jms: null, orders: null };
   return {
-    jms: drawJmsPlan(random, hasJms),
+    jms: drawJmsPlan(
+      random,
+      hasJms,
+      older === null && hasJms ? drawPart(seed + 0x313c, CONSUMER_MIX_PART, choices.hasConsumerMix) : null,
+    ),
     orders:
       orders === 'none'
         ? null

@@ -5,6 +5,7 @@
  */
 import { SERVERS, LATEST_FEATURE } from '../../../base/index.ts';
 import { allCheckers } from '../checkers/index.ts';
+import { mixedQueues } from '../jms/consumer-mix.ts';
 import { SIM_QUEUES } from '../clients/queue-clients.ts';
 import type { FaultWorld } from '../faults/fault.ts';
 import { FaultInjector, type FaultName } from '../faults/index.ts';
@@ -75,6 +76,7 @@ export const NO_EXTRAS = {
   hasQueues: false,
   hasOperator: false,
   hasJms: false,
+  hasConsumerMix: false,
   forwards: 'none',
   lasting: 'none',
   hasRot: false,
@@ -125,6 +127,7 @@ class Simulation {
         ...(queueRandom === null ? [] : SIM_QUEUES),
         ...(forwards === null ? [] : [...forwards.queues, ...forwards.sourceQueues]),
         ...(orders?.queues ?? []),
+        ...(jms?.mixRandom ? mixedQueues() : []),
       ],
       forwards: forwards?.settings ?? {},
       forwarding: (process) => forwardingTo(this.#clients.forwards, process),

@@ -1,0 +1,54 @@
+/**
+ * Checks that an available message and a consumer with credit meet. It does not ask the dispatcher what it would deliver:
+ * it compares the stage of each message with the credit and the selector of each consumer.
+ */
+import { isSelected, readMessage, type Group, type GroupMember } from '../../../core/broker/index.ts';
+import type { ServerCore } from '../../../runtime/server/index.ts';
+import { MIXED_QUEUE } from '../jms/consumer-mix.ts';
+import type { Checker, CheckerView } from './checker.ts';
+
+/** A delivery can wait for a few commits, and for a turn. Both limits must be passed. */
+const WAIT_MAX = { commits: 10, ms: 1_000 } as const;
+
+type Waiting = Readonly<{ member: GroupMember; number: number; since: number }> & { commits: number };
+
+export function consumersServed({ pair }: CheckerView): Checker {
+  const waitingAt = new WeakMap<ServerCore, Waiting | null>();
+  return {
+    guarantee: 'an available message goes to a consumer that has credit',
+    onCommit: (server) => {
+      const group = server.connections.isDraining ? null : server.broker.groups.queue(MIXED_QUEUE);
+      const [previous, now] = [waitingAt.get(server), pair.clock.now()];
+      const waiting =
+        previous && group !== null && isDue(group, previous.member, previous.number)
+          ? previous
+          : group && firstDue(group, now);
+      waitingAt.set(server, waiting);
+      if (waiting === null || (waiting.commits += 1) < WAIT_MAX.commits || now - waiting.since < WAIT_MAX.ms)
+        return null;
+      return `message ${waiting.number} of ${MIXED_QUEUE} is available, but ${waiting.member.clientId} does not get it`;
+    },
+  };
+}
+
+function firstDue(group: Group, since: number): Waiting | null {
+  for (const { number } of group.durable?.queue.since(0) ?? [])
+    for (const [member] of group.members)
+      if (isDue(group, member, number)) return { member, number, since, commits: 0 };
+  return null;
+}
+
+function isDue(group: Group, member: GroupMember, number: number): boolean {
+  const [{ durable, declared }, { consumer, groupDeliveries }] = [group, member];
+  if (durable === null || declared?.terms?.isPaused === true || durable.queue.damagedFrom < Infinity)
+    return false;
+  const { queue, source } = durable;
+  if (!group.has(member) || consumer === null || consumer.isBrowser === true || !consumer.hasCapacity(1))
+    return false;
+  // After failures, a consumer may have to settle what it has, or wait for a redelivery.
+  if (source.waiting !== null || (source.failures > 0 && groupDeliveries?.unsettled !== 0)) return false;
+  const message = source.stageOf(number) === 'available' ? readMessage(queue.get(number)) : null;
+  // One that can expire does so long before the limit.
+  if (message === null || message.expiresAt !== null) return false;
+  return !consumer.selector || isSelected(consumer.selector, message);
+}
