@@ -22,9 +22,10 @@ export type Expression = Readonly<{
   /** `field`: the type depends on the message. */
   type: 'condition' | 'number' | 'text' | 'field';
   evaluate: (fields: SelectorFields) => SelectorValue;
-  /** Set if the expression is just a name, a text, or the test of a list. */
+  /** Set if the expression is just a name, a text, a number, or the test of a list. */
   name?: string;
   text?: string | undefined;
+  number?: bigint | number | undefined;
   list?: TextList;
   /** The expression is true only if all of these are. */
   keys?: readonly SelectorKey[] | undefined;
@@ -46,10 +47,15 @@ type Numeric = bigint | number;
 const isNumeric = (value: SelectorValue): value is Numeric =>
   typeof value === 'bigint' || typeof value === 'number';
 
+/** Returns the text under which a key has the value; null if no key has it. Equal numbers have the same one. */
+export const keyTextOf = (value: SelectorValue): string | null =>
+  typeof value === 'string' ? value : isNumeric(value) ? String(Number(value)) : null;
+
 export const literal = (value: boolean | string | Numeric): Expression => ({
   type: typeof value === 'boolean' ? 'condition' : typeof value === 'string' ? 'text' : 'number',
   evaluate: () => value,
   text: typeof value === 'string' ? value : undefined,
+  number: isNumeric(value) ? value : undefined,
 });
 
 export const field = (name: string): Expression => ({
@@ -145,8 +151,13 @@ export const comparison = (
 ): Expression => {
   const compare = COMPARISONS[operator];
   const isEquality = operator === '=' || operator === '<>';
+  const [name, text] = [left.name ?? right.name, keyTextOf(left.number ?? right.number ?? null)];
+  // The index of IDs has only texts.
+  const key =
+    operator === '=' && name !== undefined && text !== null ? [{ name, texts: new Set([text]) }] : null;
   return {
     type: 'condition',
+    keys: key === null || isIdKey(key) ? undefined : [key],
     evaluate: (fields) => {
       const a = left.evaluate(fields);
       const b = right.evaluate(fields);

@@ -5,6 +5,7 @@
  */
 export {
   ID_FIELDS,
+  keyTextOf,
   OPAQUE,
   type SelectorFields,
   type SelectorKey,

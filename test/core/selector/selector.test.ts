@@ -1,7 +1,7 @@
 /** The syntax and meaning of selectors, which are part of journal format 4. Source: Jakarta Messaging 3.1 §3.8.1. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { OPAQUE, parseSelector, type SelectorValue } from '../../../src/core/selector/index.ts';
+import { OPAQUE, keyTextOf, parseSelector, type SelectorValue } from '../../../src/core/selector/index.ts';
 
 const SEEDED = { seed: 48, numRuns: 1_000 };
 type Fields = Readonly<Record<string, SelectorValue>>;
@@ -228,6 +228,7 @@ test('a selector means the same for a queue, and matches only messages with one 
     "$ = 'a'",
     "'b' = $",
     "$ = 'c'",
+    '$ = 1.0',
     "$ IN ('a', 'c')",
     "$ <> 'a'",
     "$ NOT IN ('b')",
@@ -255,7 +256,9 @@ test('a selector means the same for a queue, and matches only messages with one 
   const property = fc.property(joined(fc.oneof(simple, joined(simple))), message, (text, fields: Fields) => {
     const selector = parseSelector(text, 'queue');
     if ('why' in selector) throw new Error(selector.why);
-    const hasId = selector.keys.every((key) => key.some((list) => list.texts.has(String(fields[list.name]))));
+    const hasId = selector.keys.every((key) =>
+      key.some((list) => list.texts.has(keyTextOf(fields[list.name]))),
+    );
     const isSelected = selector.matches((field) => fields[field] ?? null);
     expect([isSelected, isSelected && hasId]).toEqual(Array(2).fill(matches(text, fields, 'revised')));
   });

@@ -2,7 +2,7 @@
  * The selections of a queue that have read all of it, and wait for a message with one of their keys, such as a correlation
  * ID. One cursor reads for all of them, so a message costs the same however many wait.
  */
-import type { SelectorFields, SelectorKey } from '../../selector/index.ts';
+import { keyTextOf, type SelectorFields, type SelectorKey } from '../../selector/index.ts';
 import type { CursorReader, SearchBudget } from './cursor.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 import type { Selection } from './selections.ts';
@@ -91,8 +91,8 @@ export class IdleSelections {
   /** Returns the selections whose key a message has. */
   *selecting(fields: SelectorFields): Iterable<Selection> {
     for (const [name, byText] of this.#byName) {
-      const value = fields(name);
-      if (typeof value === 'string') yield* byText.get(value) ?? [];
+      const text = keyTextOf(fields(name));
+      if (text !== null) yield* byText.get(text) ?? [];
     }
   }
 }
