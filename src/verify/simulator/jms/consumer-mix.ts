@@ -20,7 +20,8 @@ const COLOURS = ['red', 'green', 'blue'] as const;
 const SELECTORS = ['', '', '', "colour = 'red'", "colour IN ('red', 'green')", "colour <> 'red'"] as const;
 const destination = splitAddress(`queue://${MIXED_QUEUE}`);
 
-type ConsumerInfo = Extract<Request, { kind: 'ConsumerInfo' }>;
+type ConsumerInfo = Extract<Request, { kind: 'ConsumerInfo' }> &
+  Pick<CommandOf<'ConsumerInfo'>, 'consumerId'>;
 
 export function consumerMix(deps: ProgramDeps, pair: SimPair): JmsProgram<OpenWireConnection> {
   const { clock, random, isFinishing } = deps;
@@ -70,7 +71,7 @@ export function consumerMix(deps: ProgramDeps, pair: SimPair): JmsProgram<OpenWi
 
   connection.onInterrupted = () => void (socket += 1);
   connection.onDispatch = ({ consumerId, message }: CommandOf<'MessageDispatch'>): void => {
-    const info = consumers.find((one) => one.consumerId?.value === consumerId?.value);
+    const info = consumers.find((one) => one.consumerId.value === consumerId.value);
     if (!message?.messageId) return close(info);
     const [{ messageId: id }, receivedOn] = [message, socket];
     const acknowledge = (): void => {
