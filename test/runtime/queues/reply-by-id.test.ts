@@ -58,7 +58,8 @@ test('a reply is found without reading the backlog, even the first after a failo
       expect(reader.texts()).toEqual([expect.stringContaining('ID:mine')]);
       reader.close(end);
     }
-    expect(reads()).toBeLessThan(50);
+    // When a delay ends, the 64 messages around it are read again.
+    expect(reads()).toBeLessThan(100);
   };
   await request("JMSCorrelationID = 'mine'");
   await request("'ID:mine' = JMSMessageID OR JMSCorrelationID = 'other'");

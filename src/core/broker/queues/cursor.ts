@@ -90,8 +90,14 @@ export class Cursor {
     );
   }
 
-  skipToEnd(): void {
-    for (const priority of this.#levels) this.#unreadOf(priority).advance(this.#source.queue.next);
+  /** It has read all messages below this number. */
+  get position(): number {
+    return Math.min(...this.#levels.map((priority) => this.#unreadOf(priority).first));
+  }
+
+  /** Marks all messages below this number as read. */
+  skipTo(number: number): void {
+    for (const priority of this.#levels) this.#unreadOf(priority).advance(number);
   }
 
   /** Returns the first message that a candidate may have; null if there is none now. `now`: pair time (ms). */

@@ -164,7 +164,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     if (this.#toReread !== null) this.#tellCursors(this.#toReread);
     // Most groups never use one of their two queues.
     if (this.queue.length === 0 && !this.#cursors.has(reader)) return null;
-    const cursor = this.#cursorOf(reader);
+    const cursor = this.cursorOf(reader);
     const queued = cursor.peek(now);
     return queued && { source: this, cursor, queued, history: this.#historyOf(queued) };
   }
@@ -173,7 +173,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   pick(reader: CursorReader, number: number): AvailableMessage<Unacked> | null {
     const queued = this.isAvailable(number, false) ? this.queue.get(number) : null;
     if (readMessage(queued) === null) return null;
-    return queued && { source: this, cursor: this.#cursorOf(reader), queued, history: null };
+    return queued && { source: this, cursor: this.cursorOf(reader), queued, history: null };
   }
 
   /** Returns true if messages of this member's message groups wait until it has capacity. */
@@ -181,14 +181,15 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     return this.#cursors.get(reader)?.isHoldingFor(member) === true;
   }
 
+  cursorOf(reader: CursorReader): Cursor {
+    let cursor = this.#cursors.get(reader);
+    if (cursor === undefined) this.#cursors.set(reader, (cursor = new Cursor(this, reader)));
+    return cursor;
+  }
+
   /** See `Cursor.hasReadAll`. */
   hasReadAll(reader: CursorReader): boolean {
     return this.#cursors.get(reader)?.hasReadAll ?? this.queue.length === 0;
-  }
-
-  /** From now on, the reader finds only messages that are new or read again. */
-  skipToEnd(reader: CursorReader): void {
-    this.#cursorOf(reader).skipToEnd();
   }
 
   /** Call this when the reader has no consumer left. */
@@ -374,12 +375,6 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     this.index?.clear();
     this.#maybeSentThrough = this.#toReread = this.#toRestore = this.waiting = this.refusal = null;
     this.annotationBytes = 0;
-  }
-
-  #cursorOf(reader: CursorReader): Cursor {
-    let cursor = this.#cursors.get(reader);
-    if (cursor === undefined) this.#cursors.set(reader, (cursor = new Cursor(this, reader)));
-    return cursor;
   }
 
   #tellCursors({ from, to }: Readonly<{ from: number; to: number }>): void {

@@ -507,9 +507,9 @@ export class Dispatcher implements DeliveryOwner {
       return false;
     }
     const { source, cursor, queued } = available;
-    cursor.shift(queued.number);
     this.#context.count(queued.message.bytes / READ_STEP_BYTES);
     this.#selections.wakeFor(cachedFieldsOf(queued.message, source.index?.headers));
+    cursor.shift(queued.number);
     return true;
   }
 

@@ -76,15 +76,19 @@ export class IdleSelections {
     if (this.#source === null) {
       this.#source = source;
       this.#reader.search = 'open';
-      source.skipToEnd(this.#reader);
+      source.cursorOf(this.#reader).skipTo(source.queue.next);
     }
     this.#idle.add(selection);
     return true;
   }
 
+  /** An idle selection continues where `reader` is, because no earlier message had its key. */
   wake(selection: Selection): void {
-    if (!this.#idle.delete(selection) || this.#idle.size > 0) return;
-    this.#source?.forget(this.#reader);
+    const source = this.#source;
+    if (source === null || !this.#idle.delete(selection)) return;
+    source.cursorOf(selection).skipTo(source.cursorOf(this.#reader).position);
+    if (this.#idle.size > 0) return;
+    source.forget(this.#reader);
     this.#source = null;
   }
 

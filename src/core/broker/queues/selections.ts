@@ -132,7 +132,7 @@ export class Selections {
     this.#wake(selection);
   }
 
-  /** Call this with each message that `idleReader` finds. */
+  /** Call this with each message that `idleReader` finds, before it moves on. */
   wakeFor(fields: SelectorFields): void {
     for (const selection of this.#others?.idle.selecting(fields) ?? []) this.#wake(selection);
   }
