@@ -27,7 +27,8 @@ import { LastAttempts } from './last-attempts.ts';
 import { LocalMigration } from './local-migration.ts';
 import { OversizedMessages } from './oversized-messages.ts';
 import { type AcknowledgementTimes, ConsumerCounters, QueueCounters } from './queue-counters.ts';
-import { type Selection, type SelectionContext, Selections, SKIPS_MAX } from './selections.ts';
+import type { Selection } from './selection.ts';
+import { type SelectionContext, Selections, SKIPS_MAX } from './selections.ts';
 import { type DropContext, type SettledGroup, Settlements } from './settlements.ts';
 import {
   type DeliveryOwner,

@@ -5,7 +5,7 @@
 import { keyTextOf, type SelectorFields, type SelectorKey } from '../../selector/index.ts';
 import type { CursorReader, SearchBudget } from './cursor.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
-import type { Selection } from './selections.ts';
+import type { Selection } from './selection.ts';
 import type { UnackedDelivery } from './unacked-deliveries.ts';
 
 /** A key with more texts is not indexed, because the limit for selectors does not count the memory of this index. */

@@ -2,7 +2,7 @@
 import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
-import type { Selection } from './selections.ts';
+import type { Selection } from './selection.ts';
 import type { UnackedDelivery } from './unacked-deliveries.ts';
 
 /** Maximum number of messages moved at the same time. They are in memory twice until they arrive. */

@@ -1,13 +1,11 @@
-/**
- * Sorts the connected members of a group into selections: all members without a selector, those with the same selector,
- * and each browser. A selection has one cursor in the queue, and its members take turns.
- */
-import type { Selector, SelectorFields } from '../../selector/index.ts';
+/** Sorts the connected members of a group into selections, and decides which of these has its turn. */
+import type { SelectorFields } from '../../selector/index.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { CursorReader, SearchBudget } from './cursor.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 import { IdleSelections } from './idle-selections.ts';
 import type { QueuePolicy } from './queue-policy.ts';
+import { Selection } from './selection.ts';
 import type { SuspendedSearches } from './suspended-searches.ts';
 import type { GroupMember, UnackedDelivery } from './unacked-deliveries.ts';
 
@@ -19,32 +17,6 @@ export const SKIPS_MAX = { shared: 4_000, plain: 1_000 } as const;
 
 /** A shorter queue is quickly searched again. */
 const SUSPENDED_FROM = 32;
-
-export class Selection implements CursorReader {
-  readonly selector: Selector | null;
-  readonly isBrowser: boolean;
-  /** Members that may have capacity. The next in turn comes first. */
-  readonly candidates = new Set<GroupMember>();
-  readonly budget: SearchBudget;
-  isPrioritized = true;
-  /** How the last search has ended. `exhausted`: the queue had nothing more for the candidates. See `CursorReader`. */
-  search: 'open' | 'paused' | 'exhausted' = 'open';
-  members = 0;
-
-  constructor(
-    { selector, isBrowser = false }: Pick<Consumer, 'selector' | 'isBrowser'>,
-    budget: SearchBudget,
-  ) {
-    this.budget = budget;
-    this.selector = selector ?? null;
-    this.isBrowser = isBrowser;
-  }
-
-  hasCandidate(member: object): boolean {
-    const candidates: ReadonlySet<object> = this.candidates;
-    return candidates.has(member);
-  }
-}
 
 type Source = DispatchQueue<UnackedDelivery>;
 

@@ -2,7 +2,7 @@
  * The selections of all queues whose last consumer has left. Each keeps its cursor, so that the next consumer with that
  * selector continues the search. Many programs open a consumer for each message.
  */
-import type { Selection } from './selections.ts';
+import type { Selection } from './selection.ts';
 
 /** Beyond these, the oldest end. `size`: see `Selector.size`. */
 const LIMITS = { count: 256, size: 256 * 1024 } as const;
