@@ -18,7 +18,7 @@ export type QueueOwner = Readonly<{ container: string; user: string | null }>;
  * The first `immediate` retries of a failed message don't wait. The next one waits `delayMs`, and each further one
  * `multiplier` times as long, up to `delayMaxMs`. The multiplier is stored in thousandths.
  */
-export type Backoff = Readonly<{
+type Backoff = Readonly<{
   immediate: number;
   delayMs: number;
   multiplier: number;
