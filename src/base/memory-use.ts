@@ -5,6 +5,8 @@ export const ALL_LINKS_BYTES_MAX = 32 * 1024 * 1024;
 
 /** How much of `amqp.unfinishedSizeMax` is in use, with the connections that hold most. */
 export type MemoryUse = Readonly<{
+  /** Present if this is the memory for subscriptions, producers and consumers instead. */
+  isForSubscriptions?: boolean | undefined;
   bytes: number;
   bytesMax: number;
   holders: readonly Readonly<{

@@ -84,7 +84,11 @@ export const PROBLEM_CAUSES = {
   oldSettings: cause('queue', 'minor', 'it still has its previous settings'),
   dropped: cause('queue', 'minor', 'messages were dropped within the last hour'),
   droppedUnnamed: cause('queue', 'minor', 'temporary queues or subscriptions have dropped messages'),
-  clientMemory: cause('queue', 'minor', 'clients hold about half of `amqp.unfinishedSizeMax`, or more'),
+  clientMemory: cause(
+    'queue',
+    'minor',
+    'clients hold about half of `amqp.unfinishedSizeMax` or of the memory for subscriptions, or more',
+  ),
   clientsNotRead: cause('queue', 'minor', 'clients are not read, because their messages wait'),
   unlistedQueues: cause('queue', 'minor', 'more than 100 queues have a problem (only in alerts)'),
 

@@ -113,6 +113,8 @@ test.each(Object.keys(WAYS))(
       [
         'mqtt.connectionRateMax=0',
         `amqp.unfinishedSizeMax=${BUDGET_MIB} MiB`,
+        // The limit for subscriptions follows from the memory of the server.
+        ...(way.includes('subscriptions') ? ['memory.sizeMax=512 MiB'] : []),
         'queues={full:{messagesMax: 1, whenFull: refuse}}',
       ],
     );

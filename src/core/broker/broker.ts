@@ -312,7 +312,7 @@ export class Broker {
   }
 
   /** `load` replaces this object. */
-  get submissions(): Pick<OpApplier['submissions'], 'spaceFor' | 'planner'> {
+  get submissions(): Pick<OpApplier['submissions'], 'whyFull' | 'canEverFit' | 'planner'> {
     return this.#applier.submissions;
   }
 

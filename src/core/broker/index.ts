@@ -117,7 +117,7 @@ export {
   type QueueConsumer,
 } from './consumers/queue-consumer.ts';
 export { OpenTransaction } from './consumers/open-transaction.ts';
-export { MESSAGE_GONE } from './submissions.ts';
+export { MESSAGE_GONE, type Rejection, type SpaceRequest } from './submissions.ts';
 export { type QueueOrigin, type QueueOwner } from './operations/queue-terms.ts';
 export {
   type DuplicateId,

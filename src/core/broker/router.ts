@@ -28,6 +28,7 @@ import type { QueueBounds } from './operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
 import { type DropCounter, SUBSCRIPTION_DROPS } from './queues/drops.ts';
 import type { LocalQueues } from './queues/local-queues.ts';
+import type { MessageQueue } from './queues/queue.ts';
 import type { ReadyMembers } from './queues/ready-members.ts';
 import { dropReason, isFullFor, makeSpace, type PlannedSpace } from './queues/overflow.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
@@ -252,8 +253,13 @@ export class Router {
    * Returns the recipients for `fanOut`, and counts the message in `space`; null if a queue would refuse it after what
    * `space` has counted before.
    */
-  plan(message: Message, container: string, space: PlannedSpace): Recipients | null {
-    const recipients = this.selectors.select(this.#recipientsOf(message.address, null), message, container);
+  plan(
+    message: Message,
+    container: string,
+    space: PlannedSpace,
+    from: string | null = null,
+  ): Recipients | null {
+    const recipients = this.selectors.select(this.#recipientsOf(message.address, from), message, container);
     if (isUndecided(recipients, message)) return null;
     for (const { session, qos } of recipients.sessions)
       if (
@@ -265,6 +271,15 @@ export class Router {
       if (refusingQueue !== null && !space.add(refusingQueue.queue, refusingQueue.bounds, message))
         return null;
     return recipients;
+  }
+
+  /** Adds to `found` the queues of this address that would refuse some of `count` messages with `bytes` in all. */
+  findTight(address: string, count: number, bytes: number, found: MessageQueue[]): void {
+    const { sessions, groups } = this.#recipientsOf(address, null);
+    for (const { session, qos } of sessions)
+      if (mayRefuse(session, qos) && isTight(session, count, bytes)) found.push(session.queue);
+    for (const { refusingQueue } of groups)
+      if (refusingQueue !== null && isTight(refusingQueue, count, bytes)) found.push(refusingQueue.queue);
   }
 
   /**
@@ -415,6 +430,12 @@ const refuses = (session: Session, message: Message, qos: Qos): boolean =>
 
 const mayRefuse = ({ isDurable, bounds }: Session, qos: Qos): boolean =>
   isDurable && qos !== 0 && bounds.whenFull === 'refuse';
+
+const isTight = (
+  { queue, bounds }: Readonly<{ queue: MessageQueue; bounds: QueueBounds }>,
+  count: number,
+  bytes: number,
+): boolean => queue.length + count > bounds.messages || queue.bytes + bytes > bounds.bytes;
 
 /** The publisher is told if a durable subscription would miss the message. */
 const isUndecided = ({ undecided }: Recipients, { qos }: Message): boolean =>

@@ -16,10 +16,19 @@ import type {
   TransactedWork,
 } from './operations/submission.ts';
 import { PlannedSpace } from './queues/overflow.ts';
+import type { MessageQueue } from './queues/queue.ts';
 import type { Recipients } from './route-cache.ts';
 import type { State } from './state.ts';
 
-type Rejection = Extract<SubmitOutcome, { type: 'rejected' }>;
+export type Rejection = Extract<SubmitOutcome, { type: 'rejected' }>;
+/** `settles`: what the same operation removes. `from`: as in `Router.route`. */
+export type SpaceRequest = Readonly<{
+  sender: Sender;
+  sends: readonly Submission[];
+  settles?: TransactedWork['settles'];
+  rejects?: TransactedWork['rejects'];
+  from?: string | null;
+}>;
 type Route = Readonly<{ message: Message; recipients: Recipients }>;
 type PlannedSends = Map<Submission, Route>;
 
@@ -28,7 +37,7 @@ const QUEUES_AT_A_TIME = 32;
 
 const ACCEPTED: SubmitOutcome = { type: 'accepted', duplicates: 0 };
 const DUPLICATE: SubmitOutcome = { type: 'accepted', duplicates: 1 };
-export const MESSAGE_GONE: SubmitOutcome = { type: 'rejected', why: 'gone', address: '' };
+export const MESSAGE_GONE: Rejection = { type: 'rejected', why: 'gone', address: '' };
 
 export class Submissions {
   readonly #state: State;
@@ -68,16 +77,30 @@ export class Submissions {
     return { type: 'accepted', duplicates: sends.length - planned.size };
   }
 
-  /** Returns when no full queue would refuse the transaction. `never`: it is too large even for empty queues. */
-  spaceFor(work: TransactedWork & Readonly<{ sender: Sender }>): 'now' | 'later' | 'never' {
-    const { selectors } = this.#state.router;
-    selectors.renew();
-    const now = this.plan(work, NO_OP_ID);
-    if (now instanceof Map || now.type !== 'rejected' || now.why !== 'full') return 'now';
-    selectors.renew();
-    return this.plan({ ...work, settles: [] }, NO_OP_ID, new PlannedSpace(true)) instanceof Map
-      ? 'later'
-      : 'never';
+  /**
+   * Returns the rejection if a full queue would refuse the work; otherwise null. `earlier`: operations that come first,
+   * and may make space. It plans the work only if a queue is near its limit.
+   */
+  whyFull(request: SpaceRequest, earlier: Iterable<Op>): Rejection | null {
+    const tight = this.#tightQueuesOf(request.sends);
+    if (tight.length === 0) return null;
+    const space = new PlannedSpace();
+    const queues = new Set(tight);
+    for (const op of earlier)
+      for (const [queue, numbers] of this.#removalsOf(op))
+        if (queue !== undefined && queues.has(queue))
+          for (const queued of numbers.map((number) => queue.get(number)))
+            if (queued !== null) space.remove(queue, queuedBytes(queued));
+    this.#state.router.selectors.renew();
+    const planned = this.plan(request, NO_OP_ID, space);
+    return planned instanceof Map || planned.why !== 'full' ? null : planned;
+  }
+
+  /** Returns false if the messages are too many or too large even for empty queues. */
+  canEverFit({ sender, sends }: SpaceRequest): boolean {
+    this.#state.router.selectors.renew();
+    const planned = this.plan({ sender, sends }, NO_OP_ID, new PlannedSpace(true));
+    return planned instanceof Map || planned.why !== 'full';
   }
 
   /** Returns a function that says why `submit` would reject a message, after those of its earlier calls; null if not. */
@@ -95,10 +118,10 @@ export class Submissions {
 
   /** Returns the sends that are no duplicates, or else why the transaction is rejected. Changes nothing. */
   plan(
-    { sender, sends, settles, rejects }: TransactedWork & Readonly<{ sender: Sender }>,
+    { sender, sends, settles = [], rejects = [], from = null }: SpaceRequest,
     { seq, index }: OpId,
     space = new PlannedSpace(),
-  ): PlannedSends | SubmitOutcome {
+  ): PlannedSends | Rejection {
     const { router, duplicateIds } = this.#state;
     if (!settles.every((list) => this.#areQueued(list, space))) return MESSAGE_GONE;
     if (!rejects.every((list) => this.#areQueued(list, null))) return MESSAGE_GONE;
@@ -115,11 +138,31 @@ export class Submissions {
       const message = new Message({ seq, index: index + n }, content);
       const rejection = this.#whyNever(message);
       if (rejection !== null) return rejection;
-      const recipients = router.plan(message, sender.container, space);
+      const recipients = router.plan(message, sender.container, space, from);
       if (recipients === null) return rejected('full', message);
       planned.set(send, { message, recipients });
     }
     return planned;
+  }
+
+  /** Returns the queues that would be full if they got all these messages. */
+  #tightQueuesOf(sends: readonly Submission[]): readonly MessageQueue[] {
+    const tight: MessageQueue[] = [];
+    let bytes = 0;
+    for (const { content } of sends) bytes += content.payload.length + content.properties.length;
+    let last: string | null = null;
+    for (const { content } of sends)
+      if (content.address !== last)
+        this.#state.router.findTight((last = content.address), sends.length, bytes, tight);
+    return tight;
+  }
+
+  #removalsOf(op: Op): readonly (readonly [MessageQueue | undefined, readonly number[]])[] {
+    const { sessions, groups } = this.#state;
+    if (op.type === 'settle') return [[sessions.get(op.clientId)?.queue, op.numbers]];
+    if (op.type === 'settleShared') return [[groups.at(op.group)?.durable?.queue, op.numbers]];
+    const lists = op.type === 'transact' ? op.settles : [];
+    return lists.map(({ queue, numbers }) => [groups.at(queue)?.durable?.queue, numbers]);
   }
 
   /**

@@ -42,7 +42,7 @@ export function messageWording(fact: MessageFact): Wording {
         command: 'lockstep status',
       };
     case 'clientMemory': {
-      const { bytes, bytesMax, holders } = fact.use;
+      const { bytes, bytesMax, holders, isForSubscriptions = false } = fact.use;
       const named = holders
         .slice(0, 3)
         .map(
@@ -51,8 +51,10 @@ export function messageWording(fact: MessageFact): Wording {
         );
       return {
         subject: 'Memory for clients',
-        text: `The server holds ${bytesText(bytes)} of ${bytesText(bytesMax)} for clients, among them ${named.join(', ')}.`,
-        todo: 'make space for their messages, disconnect those that have not left, or raise amqp.unfinishedSizeMax',
+        text: `The server holds ${bytesText(bytes)} of ${bytesText(bytesMax)} for ${isForSubscriptions ? 'the subscriptions, producers and consumers of ' : ''}clients, among them ${named.join(', ')}.`,
+        todo: isForSubscriptions
+          ? 'disconnect those that have too many, or give the servers more memory'
+          : 'make space for their messages, disconnect those that have not left, or raise amqp.unfinishedSizeMax',
         command: 'lockstep clients list',
       };
     }

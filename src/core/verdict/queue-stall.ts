@@ -58,6 +58,8 @@ export type StallFacts = Readonly<{
   isPaused: boolean;
   isFull: boolean;
   isDamaged?: boolean;
+  /** True for the delayed messages of topics, which the server consumes itself. */
+  isForTopics?: boolean;
   ready: number;
   unacknowledged: number;
   /** Messages that wait for their delivery time, and the time until the first is due. */
@@ -221,7 +223,13 @@ function failingStall(facts: StallFacts): QueueStall | null {
     : null;
 }
 
-function heldStall({ consumers, ageMs }: StallFacts): QueueStall | null {
+function heldStall({ isForTopics, consumers, ageMs }: StallFacts): QueueStall | null {
+  if (isForTopics === true && consumers.some(isHung))
+    return {
+      cause: 'failing',
+      why: 'messages that are due wait for space in a full queue that collects their topic',
+      todo: "consume that queue's messages, or raise its limits",
+    };
   const unread = consumers.find(({ whyNotRead, unacknowledged }) => whyNotRead && unacknowledged > 0);
   if (unread !== undefined)
     return {

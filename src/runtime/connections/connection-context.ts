@@ -8,10 +8,11 @@ import type { Connection } from './connection.ts';
 import type { DisconnectReason, ConnectionError } from './disconnect-reason.ts';
 import type { ClientAdmission } from './client-admission.ts';
 import type { WorkQueue } from './work-queue.ts';
+import type { MemoryPool } from './memory-budget.ts';
 import type { ConnectionOptions } from './options.ts';
 import type { PairClock } from './pair-clock.ts';
 import type { ProducerPacer } from './producer-pacer.ts';
-import type { SpaceWaits } from './space-waits.ts';
+import type { SpaceGate } from './space-gate.ts';
 
 export interface ConnectionContext {
   readonly broker: Broker;
@@ -31,8 +32,10 @@ export interface ConnectionContext {
   /** The queue of connections that have something to process. */
   readonly readQueue: WorkQueue<() => void>;
   readonly pacer: ProducerPacer;
-  readonly spaceWaits: SpaceWaits;
-  /** See `MemoryGate.whyNot`. */
+  readonly spaceGate: SpaceGate;
+  /** For subscriptions, producers and consumers. */
+  readonly linkMemory: MemoryPool;
+  /** See `MemoryGate.admit`. */
   readonly whyNoMemory: (op: Op) => string | null;
   /** The reads that wait for the end of backpressure, the oldest first. */
   readonly throttled: Set<() => void>;

@@ -39,7 +39,7 @@ import type { ConnectionOptions } from './options.ts';
 import { PairClock } from './pair-clock.ts';
 import { PendingProposals } from './pending-proposals.ts';
 import { ProducerPacer } from './producer-pacer.ts';
-import { SpaceWaits } from './space-waits.ts';
+import { SpaceGate } from './space-gate.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { RetainedSweep } from './retained-sweep.ts';
 import { StreamConnection } from './stream-connection.ts';
@@ -87,7 +87,7 @@ export class Connections {
   readonly #pending: PendingProposals;
   readonly #backpressure: Backpressure;
   readonly #pacer: ProducerPacer;
-  readonly spaceWaits: SpaceWaits;
+  readonly spaceGate: SpaceGate;
   readonly #throttled = new Set<() => void>();
   readonly #traffic = new TrafficCounters();
   readonly #unprocessed = { bytes: 0 };
@@ -113,7 +113,6 @@ export class Connections {
     this.#warnings = new ThrottledWarnings(clock, log);
     this.#pairClock = new PairClock(clock);
     this.#pacer = new ProducerPacer(clock);
-    this.spaceWaits = new SpaceWaits(clock, log);
     this.#drain = new Drain({
       clock,
       drainPlugins: () => this.#plugins.flatMap((plugin) => plugin.drain?.() ?? []),
@@ -124,8 +123,24 @@ export class Connections {
       },
       isSettled: () => this.#isSettled(),
     });
-    this.#pending = new PendingProposals({ broker, clock, proposals, onCommit: () => this.#drain.check() });
+    this.#pending = new PendingProposals({
+      broker,
+      clock,
+      proposals,
+      onPropose: (op) => this.memoryGate.proposed(op),
+      onCommit: () => this.#drain.check(),
+    });
     this.memoryGate = new MemoryGate({ ...deps, proposedBytes: () => this.#pending.growth });
+    this.spaceGate = new SpaceGate({
+      broker,
+      clock,
+      log,
+      pending: this.#pending,
+      isClosed: () => this.#backpressure.isOverloaded(),
+      deliverReady: () => {
+        if (this.#isServing) this.#delivery.deliverReady();
+      },
+    });
     this.#backpressure = new Backpressure({
       broker,
       proposals,
@@ -250,7 +265,7 @@ export class Connections {
     // Plugins can have consumers too.
     this.#deps.broker.groupDispatch.reset();
     this.#delivery.clear();
-    this.spaceWaits.clear();
+    this.spaceGate.clear();
     this.#readQueue.clear();
     this.#sweep.clear();
     this.#review.clear();
@@ -354,6 +369,7 @@ export class Connections {
   applied(): void {
     if (!this.#isServing) return;
     this.#delivery.deliverReady();
+    this.spaceGate.wake();
     this.checkBackpressure();
     if (this.#backpressure.hasDiskRecovered()) this.#resumeReading();
     this.#review.check();
@@ -440,8 +456,9 @@ export class Connections {
       unprocessed: this.#unprocessed,
       readQueue: this.#readQueue,
       pacer: this.#pacer,
-      spaceWaits: this.spaceWaits,
-      whyNoMemory: this.memoryGate.whyNot,
+      spaceGate: this.spaceGate,
+      linkMemory: this.memoryGate.links,
+      whyNoMemory: this.memoryGate.admit,
       throttled: this.#throttled,
       propose: this.#pending.propose,
       mayPropose: this.#deps.mayPropose,
@@ -498,6 +515,7 @@ export class Connections {
     for (const read of [...this.#throttled]) read();
     for (const connection of [...this.#table.all]) connection.read();
     this.#delivery.resumeReaders();
+    this.spaceGate.wake();
   }
 
   #closed(
@@ -521,6 +539,7 @@ export class Connections {
       // Messages that a group had given to this client can now go to others.
       if (this.#isServing) this.#delivery.deliverReady();
     }
+    if (this.#isServing) this.spaceGate.wake();
     if (error !== null) this.#warn(connection, error);
   }
 

@@ -10,6 +10,7 @@ import type {
   DeclaredQueueView,
   QueueConsumer,
   QueueOwner,
+  Rejection,
   Sender,
   Submission,
   SubmitOutcome,
@@ -69,16 +70,10 @@ export interface Transaction {
   /** `why`: as in `QueueConsumer.fail`. Null is also for a release. */
   fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void;
   /**
-   * Proposes one operation. If it is rejected, the transaction is rolled back. `done` is immediate if nothing
-   * must be replicated; call `deliverReady` then. A transaction that has received messages waits for up to `waitMs` if a
-   * queue is full, so that they keep their order.
+   * Proposes one operation, if the queues have space for it. If it is rejected, the transaction is rolled back. `done` is
+   * immediate if nothing is proposed; call `deliverReady` then.
    */
-  commit(
-    sender: Sender,
-    done: (outcome: SubmitOutcome) => void,
-    waitMs?: number,
-    explain?: ExplainRejection,
-  ): void;
+  commit(sender: Sender, done: (outcome: SubmitOutcome) => void, terms?: CommitTerms): void;
   /** Rejects the commit if it waits or would have to. Call `deliverReady` then. */
   stopWaiting(): void;
   /**
@@ -155,6 +150,8 @@ export interface Destinations {
     selection: TopicSelection & Readonly<{ container: string; sharedAs: SubscriptionName | null }>,
     options: ConsumerOptions,
   ): QueueConsumer | DestinationRefusal;
+  /** Asks the gate about one message. A queue that refuses it counts as full until it is smaller. */
+  whyFull(sender: Sender, submission: Submission): Rejection | null;
   /**
    * Proposes one message. Outcomes come in the order of the calls. `origin`: an object that is the same in all attempts
    * for this message, if `submission` is not.
@@ -170,7 +167,10 @@ export interface Destinations {
   beginTransaction(terms?: TransactionTerms): Transaction;
 }
 
-/** Words the rejection of a commit. If it `isPermanent`, it counts as a failure of the messages that were received. */
-export type ExplainRejection = (
-  outcome: Extract<SubmitOutcome, { type: 'rejected' }>,
-) => Readonly<{ text: string; isPermanent: boolean }>;
+export type CommitTerms = Readonly<{
+  /** A transaction that has received messages waits this long for a full queue, so that they keep their order. */
+  waitMs?: number;
+  onWait?: ((full: Rejection) => void) | undefined;
+  /** Words the rejection. If it `isPermanent`, it counts as a failure of the messages that were received. */
+  explain?: (outcome: Rejection) => Readonly<{ text: string; isPermanent: boolean }>;
+}>;

@@ -20,7 +20,7 @@ export {
   type DestinationOwner,
   type DestinationRefusal,
   type Destinations,
-  type ExplainRejection,
+  type CommitTerms,
   type OpenCallbacks,
   type QueueHandle,
   type SubscriptionName,
@@ -36,3 +36,4 @@ export {
   type PositionKey,
 } from './intake.ts';
 export { SharedBudget } from './memory-budget.ts';
+export type { Waiter } from './space-gate.ts';

@@ -1,39 +1,41 @@
-/** The memory that the server holds for clients: one budget for all, `amqp.unfinishedSizeMax`, and each connection's part of it. */
+/**
+ * The memory that the server holds for clients, and each connection's part of it. Messages and links have separate
+ * limits, because links stay. Source: docs/reference/limits.md, "Memory for clients".
+ */
 import { addToTopN, ALL_LINKS_BYTES_MAX, assert, type MemoryUse } from '../../base/index.ts';
 import type { Connection } from './connection.ts';
 import type { AmqpOptions } from './jms/options.ts';
 
 const HOLDERS_LISTED_MAX = 5;
 /** The first few links or subscriptions of a connection don't count, so that a new consumer can always make space. */
-export const FIRST_LINKS_BYTES = 32 * 1024;
+const FIRST_LINKS_BYTES = 32 * 1024;
 /** Neither does this much of its input, so that it can always acknowledge. */
 export const FIRST_INPUT_BYTES = 64 * 1024;
 
 export type Holder = Pick<Connection, 'isOpen' | 'remote'> &
   Readonly<{ login: Pick<Connection['login'], 'identity'> }>;
 
-export class SharedBudget {
-  readonly amqp: AmqpOptions;
+/** Memory that all connections share. */
+export class MemoryPool {
+  readonly #name: string;
+  readonly #bytesMax: () => number;
   readonly #held = new Map<Holder, number>();
   #bytes = 0;
 
-  constructor(amqp: AmqpOptions) {
-    this.amqp = amqp;
+  /** `name`: that of its limit. */
+  constructor(name: string, bytesMax: () => number) {
+    this.#name = name;
+    this.#bytesMax = bytesMax;
   }
 
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Returns null if at most `part` of the budget would be in use with these further bytes, or else the limit. */
+  /** Returns null if at most `part` of the pool would be in use with these further bytes, or else the limit. */
   whyNot(bytes: number, part = 1): string | null {
-    const max = this.amqp.unfinishedSizeMax;
-    return this.#bytes + bytes > part * max ? `amqp.unfinishedSizeMax is ${max}` : null;
-  }
-
-  /** The same for a message that would wait for space. The last quarter stays free for the transactions that make it. */
-  whyNotWait(bytes: number): string | null {
-    return this.whyNot(bytes, 0.75);
+    const max = this.#bytesMax();
+    return this.#bytes + bytes > part * max ? `${this.#name} is ${max}` : null;
   }
 
   /** Counts memory that is in use, even above the limit. Negative: it is free again. */
@@ -53,7 +55,7 @@ export class SharedBudget {
     for (const entry of this.#held) addToTopN(largest, entry, (a, b) => a[1] > b[1], HOLDERS_LISTED_MAX);
     return {
       bytes: this.#bytes,
-      bytesMax: this.amqp.unfinishedSizeMax,
+      bytesMax: this.#bytesMax(),
       holders: largest.map(([{ login, remote, isOpen }, bytes]) => ({
         clientId: login.identity?.clientId ?? '',
         user: login.identity?.user ?? null,
@@ -65,16 +67,35 @@ export class SharedBudget {
   }
 }
 
+/** The pool for messages: those in open transactions, those that are arriving, and those that wait. */
+export class SharedBudget extends MemoryPool {
+  readonly amqp: AmqpOptions;
+
+  constructor(amqp: AmqpOptions) {
+    super('amqp.unfinishedSizeMax', () => amqp.unfinishedSizeMax);
+    this.amqp = amqp;
+  }
+
+  /** As `whyNot`, for a message that would wait for space. The last quarter stays free for the transactions that make it. */
+  whyNotWait(bytes: number): string | null {
+    return this.whyNot(bytes, 0.75);
+  }
+}
+
+export type Pools = Readonly<{ memory: SharedBudget; linkMemory: MemoryPool }>;
+
 export class MemoryBudget {
   readonly #shared: SharedBudget;
+  readonly #links: MemoryPool;
   readonly #holder: Holder;
   readonly #isPool: boolean;
   #bytes = 0;
   #linkBytes = 0;
 
   /** `pool`: many programs share the connection, so it may have half of what all have together, if that is more. */
-  constructor(shared: SharedBudget, holder: Holder, user: 'program' | 'pool' = 'program') {
-    this.#shared = shared;
+  constructor({ memory, linkMemory }: Pools, holder: Holder, user: 'program' | 'pool' = 'program') {
+    this.#shared = memory;
+    this.#links = linkMemory;
     this.#holder = holder;
     this.#isPool = user === 'pool';
   }
@@ -95,17 +116,21 @@ export class MemoryBudget {
     return null;
   }
 
+  /** Counts memory that is in use already, outside of the connection's limit. Negative: it is free again. */
+  addExtra(bytes: number): void {
+    this.#shared.add(this.#holder, bytes);
+  }
+
   giveBack(bytes: number): void {
     this.#bytes -= bytes;
     this.#shared.add(this.#holder, -bytes);
   }
 
   /** Returns null if the connection may have another link of this size, or else the limit. */
-  whyNoLink(bytes: number): string | null {
+  whyNoLink(bytes: number, bytesMax = ALL_LINKS_BYTES_MAX): string | null {
     const total = this.#linkBytes + bytes;
-    if (total > ALL_LINKS_BYTES_MAX)
-      return `the links of a connection have ${ALL_LINKS_BYTES_MAX} bytes of memory`;
-    return total > FIRST_LINKS_BYTES ? this.#shared.whyNot(bytes) : null;
+    if (total > bytesMax) return `the links of a connection have ${bytesMax} bytes of memory`;
+    return total > FIRST_LINKS_BYTES ? this.#links.whyNot(bytes) : null;
   }
 
   /** Negative: a link has ended. */
@@ -113,7 +138,7 @@ export class MemoryBudget {
     const counted = (): number => Math.max(this.#linkBytes - FIRST_LINKS_BYTES, 0);
     const before = counted();
     this.#linkBytes = Math.max(this.#linkBytes + bytes, 0);
-    this.#shared.add(this.#holder, counted() - before);
+    this.#links.add(this.#holder, counted() - before);
   }
 
   /** Call this when the connection has ended. */

@@ -15,6 +15,7 @@ import {
 } from '../../base/index.ts';
 import type { Broker, Op } from '../../core/broker/index.ts';
 import { connectionErrors } from './errors.ts';
+import { MemoryPool } from './memory-budget.ts';
 
 /** In parts of the capacity. Each level lasts until the state is below `until`. */
 const SCARCE = { from: 0.6, until: 0.55 } as const;
@@ -24,6 +25,9 @@ const OPERATOR_PART = 1.05;
 
 /** Duplicate IDs can't be deleted, so they leave a part for everything else, even if there are more of them. */
 const DUPLICATE_IDS_PART = 0.75;
+
+/** Links have a quarter as much as the state. They can also borrow half of what the state does not use. */
+const LINKS = { own: 0.25, borrowed: 0.5 } as const;
 
 const UNLIMITED: StateCapacity = { bytes: Number.MAX_SAFE_INTEGER, heapBytes: Number.MAX_SAFE_INTEGER };
 
@@ -42,7 +46,15 @@ export type MemoryGateDeps = Readonly<{
   log: Log;
 }>;
 
+type Source = 'client' | 'operator';
+type Verdict = Readonly<{ level: MemoryLevel; why: string | null; bytes: number; bytesMax: number }>;
+
 export class MemoryGate {
+  /** The subscriptions, producers and consumers of connected clients. */
+  readonly links = new MemoryPool("this server's limit for subscriptions, producers and consumers", () => {
+    const unused = Math.max(this.#heapCapacity - this.#deps.broker.memory.bytes, 0);
+    return Math.floor(LINKS.own * this.#heapCapacity + LINKS.borrowed * unused);
+  });
   readonly #deps: MemoryGateDeps;
   readonly #warnings: ThrottledWarnings;
   #level: MemoryLevel = 'ample';
@@ -54,64 +66,94 @@ export class MemoryGate {
     this.#warnings = new ThrottledWarnings(deps.clock, deps.log);
   }
 
-  /** Returns null if the operation may be proposed now, or else the reason, to follow "because". */
-  readonly whyNot = (op: Op, from: 'client' | 'operator' = 'client'): string | null => {
-    const { broker, proposedBytes } = this.#deps;
-    const growth = broker.memory.growthOf(op);
-    if (this.#level === 'full' ? this.#isReplacement(op, growth) : growth === 0) return null;
-    const [bytes, bytesMax] = [broker.memory.bytes + proposedBytes(), this.#bytesMax()];
-    const counted = this.#counted(bytes, bytesMax);
-    this.#update(counted / bytesMax);
-    if (counted + growth > FULL.from * bytesMax) this.#level = 'full';
-    const isId = op.type === 'submit' || op.type === 'transact';
-    const fits = this.#level !== 'full' && (!isId || bytes + growth <= bytesMax);
-    if (from === 'operator' ? counted + growth <= OPERATOR_PART * bytesMax : fits) return null;
-    this.#warnings.warn('LS_MEMORY_FULL', connectionErrors.LS_MEMORY_FULL(bytes, bytesMax));
-    return `the pair has no memory for more lasting state (${bytesText(bytes)} of ${bytesText(bytesMax)}). \`lockstep problems\` shows how to free some`;
+  /** Returns null if the operation may be proposed now, or else the reason, to follow "because". Changes nothing. */
+  readonly whyNot = (op: Op, from: Source = 'client'): string | null => this.#judge(op, from)?.why ?? null;
+
+  /** The same for a caller that refuses the operation otherwise. That is logged, and makes the memory count as full. */
+  readonly admit = (op: Op, from: Source = 'client'): string | null => {
+    const verdict = this.#judge(op, from);
+    if (verdict === null) return null;
+    const { level, why, bytes, bytesMax } = verdict;
+    this.#enter(level);
+    if (why !== null) this.#warnings.warn('LS_MEMORY_FULL', connectionErrors.LS_MEMORY_FULL(bytes, bytesMax));
+    return why;
   };
 
+  /** Call this for each operation that is proposed. */
+  proposed(op: Op): void {
+    if (this.#level !== 'full' || (op.type !== 'openSession' && op.type !== 'subscribe')) return;
+    const { memory } = this.#deps.broker;
+    const freed = this.#freed.get(op.clientId) ?? 0;
+    const left =
+      op.type === 'subscribe'
+        ? freed - memory.growthOf(op)
+        : Math.max(freed, op.isClean ? memory.ofSubscriptionsOf(op.clientId) : 0);
+    if (left > 0) this.#freed.set(op.clientId, left);
+    else this.#freed.delete(op.clientId);
+  }
+
   report(): StateMemoryReport {
-    const { broker, capacities } = this.#deps;
+    const { broker } = this.#deps;
     const [{ bytes }, kinds, bytesMax] = [broker.memory, broker.memory.kinds(), this.#bytesMax()];
-    this.#update(this.#counted(bytes, bytesMax) / bytesMax);
+    this.#enter(this.#levelAt(this.#counted(bytes, bytesMax) / bytesMax));
     return {
       level: this.#level,
       bytes,
       bytesMax,
-      isStandbyLimit: bytesMax < this.#bytesWithin(capacities?.own),
+      isStandbyLimit: bytesMax < this.#ownBytesMax(),
       kinds: STATE_KINDS.map((kind) => ({ kind, ...kinds[kind] })).sort((a, b) => b.bytes - a.bytes),
       offlineSessions: broker.stats().detachedSessions,
     };
   }
 
-  #isReplacement(op: Op, growth: number): boolean {
-    if (op.type !== 'openSession' && op.type !== 'subscribe') return growth === 0;
-    const { clientId } = op;
-    const freed = this.#freed.get(clientId) ?? 0;
-    if (op.type === 'subscribe') {
-      if (growth > 0 && growth <= freed) this.#freed.set(clientId, freed - growth);
-      return growth <= freed;
-    }
-    if (growth > 0) return false;
-    const ending = op.isClean ? this.#deps.broker.memory.ofSubscriptionsOf(clientId) : 0;
-    if (ending > freed) this.#freed.set(clientId, ending);
-    return true;
+  /** Returns null if the operation adds nothing. */
+  #judge(op: Op, from: Source): Verdict | null {
+    const { broker, proposedBytes } = this.#deps;
+    const growth = broker.memory.growthOf(op);
+    if (growth <= (op.type === 'subscribe' ? (this.#freed.get(op.clientId) ?? 0) : 0)) return null;
+    const [bytes, bytesMax] = [broker.memory.bytes + proposedBytes(), this.#bytesMax()];
+    const counted = this.#counted(bytes, bytesMax);
+    const level = counted + growth > FULL.from * bytesMax ? 'full' : this.#levelAt(counted / bytesMax);
+    const isId = op.type === 'submit' || op.type === 'transact';
+    const fits =
+      from === 'operator'
+        ? counted + growth <= OPERATOR_PART * bytesMax
+        : level !== 'full' && (!isId || bytes + growth <= bytesMax);
+    const why = fits
+      ? null
+      : `the pair has no memory for more lasting state (${bytesText(bytes)} of ${bytesText(bytesMax)}). \`lockstep problems\` shows how to free some`;
+    return { level, why, bytes, bytesMax };
   }
 
   #counted(bytes: number, bytesMax: number): number {
     return bytes - Math.max(0, this.#deps.broker.memory.duplicateIdBytes - DUPLICATE_IDS_PART * bytesMax);
   }
 
-  #update(fill: number): void {
-    const isFull = fill >= (this.#level === 'full' ? FULL.until : FULL.from);
-    const isScarce = fill >= (this.#level === 'ample' ? SCARCE.from : SCARCE.until);
-    this.#level = isFull ? 'full' : isScarce ? 'scarce' : 'ample';
-    if (!isFull) this.#freed.clear();
+  #levelAt(fill: number): MemoryLevel {
+    if (fill >= (this.#level === 'full' ? FULL.until : FULL.from)) return 'full';
+    return fill >= (this.#level === 'ample' ? SCARCE.from : SCARCE.until) ? 'scarce' : 'ample';
+  }
+
+  #enter(level: MemoryLevel): void {
+    this.#level = level;
+    if (level !== 'full') this.#freed.clear();
   }
 
   #bytesMax(): number {
-    const { capacities } = this.#deps;
-    return Math.min(this.#bytesWithin(capacities?.own), this.#bytesWithin(capacities?.ofStandby()));
+    return Math.min(this.#ownBytesMax(), this.#bytesWithin(this.#deps.capacities?.ofStandby()));
+  }
+
+  #ownBytesMax(): number {
+    const capacity = this.#heapCapacity;
+    // Durable sessions bring their subscriptions along, even above the limit.
+    const borrowed = Math.min(this.links.bytes - LINKS.own * capacity, LINKS.borrowed * capacity);
+    return this.#bytesWithin(this.#deps.capacities?.own) - Math.max(Math.floor(borrowed), 0);
+  }
+
+  /** This server's capacity for what is all on the heap. */
+  get #heapCapacity(): number {
+    const { bytes, heapBytes } = this.#deps.capacities?.own ?? UNLIMITED;
+    return Math.min(bytes, heapBytes);
   }
 
   /** Returns the size at which a state of the present mixture reaches either limit. */

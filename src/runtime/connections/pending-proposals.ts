@@ -14,9 +14,13 @@ export type PendingProposalsDeps = Readonly<{
   broker: Broker;
   clock: Clock;
   proposals: Proposals;
+  onPropose: (op: Op) => void;
   /** Called after each proposer has its outcome. */
   onCommit: () => void;
 }>;
+
+const isRemoval = (op: Op): boolean =>
+  op.type === 'settle' || op.type === 'settleShared' || (op.type === 'transact' && op.settles.length > 0);
 
 export class PendingProposals {
   /** As in `Proposals`, but they split long operations, and do nothing while this server is not active. */
@@ -24,6 +28,8 @@ export class PendingProposals {
   readonly proposeBatched: Propose;
   readonly proposeConnect: Propose;
   readonly proposeLater: Propose;
+  /** Those that acknowledge messages, and so will make space. */
+  readonly removals = new Set<Op>();
   readonly #deps: PendingProposalsDeps;
   #isOpen = false;
   /** Changes at each `close`. Outcomes from an earlier term are ignored. */
@@ -42,6 +48,10 @@ export class PendingProposals {
 
   get isEmpty(): boolean {
     return this.#count === 0;
+  }
+
+  get count(): number {
+    return this.#count;
   }
 
   /** The memory that they will add to the state. */
@@ -70,28 +80,37 @@ export class PendingProposals {
     this.#term += 1;
     this.#count = 0;
     this.#growth = 0;
+    this.removals.clear();
   }
 
   #wrap(submit: (op: Op, done: Done, client?: Proposer) => void): Propose {
     const turns = turnsOf(this.#deps.clock);
     const propose: Propose = (piece, done, client) => {
       turns.count(1);
-      submit(piece, this.#track(done, this.#deps.broker.memory.growthOf(piece)), client);
+      submit(
+        piece,
+        this.#track(done, this.#deps.broker.memory.growthOf(piece), isRemoval(piece) ? piece : null),
+        client,
+      );
     };
     const target = { broker: this.#deps.broker, turns, propose };
     return (op, done, client) => {
-      if (this.#isOpen) proposeSplit(op, done, target, client);
+      if (!this.#isOpen) return;
+      this.#deps.onPropose(op);
+      proposeSplit(op, done, target, client);
     };
   }
 
-  #track(done: Done | null, growth = 0): Done {
+  #track(done: Done | null, growth = 0, removal: Op | null = null): Done {
     const term = this.#term;
     this.#count += 1;
     this.#growth += growth;
+    if (removal !== null) this.removals.add(removal);
     return (outcome) => {
       if (term !== this.#term) return;
       this.#count -= 1;
       this.#growth -= growth;
+      if (removal !== null) this.removals.delete(removal);
       done?.(outcome);
       this.#deps.onCommit();
     };

@@ -1,7 +1,7 @@
 /**
  * Commits an open transaction as one operation, unless applying it would keep the servers busy for too long. A rejected
- * operation changes nothing, so it is proposed again when a full queue has space, or without the replies to a temporary
- * queue that has ended.
+ * operation changes nothing, so it goes back to the gate if a queue was full, and is proposed again without the replies to
+ * a temporary queue that has ended.
  */
 import { LIMITS, turnsOf } from '../../base/index.ts';
 import {
@@ -9,6 +9,7 @@ import {
   OpenTransaction,
   queueAddress,
   SELECTOR_STEPS_MAX,
+  type Rejection,
   type Sender,
   type Submission,
   type SubmitOutcome,
@@ -17,8 +18,9 @@ import {
 import type {
   ConnectionContext,
   Transaction,
-  ExplainRejection,
+  CommitTerms,
   TransactionTerms,
+  Waiter,
 } from '../connections/index.ts';
 import { withCurrentId, type DuplicateReporter } from './duplicate-detection.ts';
 import { DROP_ACCOUNTS, TEMPORARY_PREFIX } from './client-queues.ts';
@@ -26,11 +28,9 @@ import { proposeSends } from './refused-sends.ts';
 
 const NOTHING_TO_COMMIT: SubmitOutcome = { type: 'accepted', duplicates: 0 };
 
-/** A commit that waits looks for space after these times, which double. */
-const [CHECK_MS_MIN, CHECK_MS_MAX] = [5, 250] as const;
-
 type Work = TransactedWork & Readonly<{ sender: Sender }>;
 type Finish = (outcome: SubmitOutcome) => void;
+type Commit = Readonly<{ work: Work; finish: Finish; onWait: CommitTerms['onWait'] }>;
 
 export class BrokerTransaction extends OpenTransaction implements Transaction {
   readonly #context: ConnectionContext;
@@ -40,7 +40,8 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
   #droppedReplies = 0;
   /** On this process's clock. */
   #waitsUntil = -Infinity;
-  #endWait: (() => void) | null = null;
+  /** Null unless the commit waits at the gate. */
+  #waiter: Required<Waiter> | null = null;
 
   constructor(
     context: ConnectionContext,
@@ -59,10 +60,9 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     this.#droppedReplies += 1;
   }
 
-  commit(sender: Sender, done: Finish, waitMs = 0, explain?: ExplainRejection): void {
-    const { broker, clock } = this.#context;
+  commit(sender: Sender, done: Finish, { waitMs = 0, onWait, explain }: CommitTerms = {}): void {
+    const { broker, clock, spaceGate } = this.#context;
     const finish = (outcome: SubmitOutcome): void => {
-      this.#context.spaceWaits.end(this);
       if (outcome.type === 'accepted') {
         this.committed();
         broker.drops.count(DROP_ACCOUNTS.temporary, 'deleted', this.#droppedReplies);
@@ -79,17 +79,22 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     if (why !== null) return finish({ type: 'rejected', why, address: '' });
     // Only its outcomes are left.
     if (this.size > 0 || this.#alwaysWaits) this.#waitsUntil = clock.now() + waitMs;
-    this.#propose({ sender, ...work }, finish);
+    const commit = { work: { sender, ...work }, finish, onWait };
+    const current = this.#withCurrentIds(commit.work);
+    const full = spaceGate.whyFull(current);
+    if (full === null) this.#propose(commit, current);
+    else this.#waitOrFinish(commit, full);
   }
 
   stopWaiting(): void {
     this.#waitsUntil = -Infinity;
-    this.#endWait?.();
+    this.#waiter?.giveUp();
   }
 
-  #propose(work: Work, finish: Finish): void {
-    const { pairClock, clock, broker } = this.#context;
-    const op = { type: 'transact', at: pairClock.now(), ...this.#withCurrentIds(work) } as const;
+  /** `current`: its work with the current IDs. */
+  #propose(commit: Commit, current = this.#withCurrentIds(commit.work)): void {
+    const { work, finish } = commit;
+    const op = { type: 'transact', at: this.#context.pairClock.now(), ...current } as const;
     this.#beforePropose(work.sends);
     proposeSends(this.#context, op, work.sends, (outcome) => {
       if (outcome.type === 'accepted') {
@@ -98,41 +103,40 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
       }
       const sends = work.sends.filter(({ content }) => this.#temporaryAt(content.address) !== 'ended');
       this.#droppedReplies += work.sends.length - sends.length;
-      if (sends.length < work.sends.length) return this.#propose({ ...work, sends }, finish);
-      // A responder must not wait for the owner of a temporary queue.
-      const mayWait = outcome.why === 'full' && this.#temporaryAt(outcome.address) === null;
-      if (!mayWait || clock.now() >= this.#waitsUntil) return finish(outcome);
-      if (broker.submissions.spaceFor(this.#withCurrentIds(work)) === 'never') return finish(outcome);
-      this.#context.spaceWaits.begin(this, work.sender.container, outcome.address);
-      this.#awaitSpace(work, finish, outcome);
+      if (sends.length < work.sends.length) this.#propose({ ...commit, work: { ...work, sends } });
+      else this.#waitOrFinish(commit, outcome);
     });
   }
 
-  #awaitSpace(work: Work, finish: Finish, refused: SubmitOutcome): void {
-    const { broker, clock, isDraining } = this.#context;
-    const turns = turnsOf(clock);
-    let waitMs: number = CHECK_MS_MIN;
-    const check = (): void => {
-      if (this.#endWait === null) return;
-      turns.count(work.sends.length + this.size);
-      if (
-        isDraining() ||
-        (clock.now() < this.#waitsUntil &&
-          broker.submissions.spaceFor(this.#withCurrentIds(work)) === 'later')
-      ) {
-        cancel = clock.after((waitMs = Math.min(2 * waitMs, CHECK_MS_MAX)), schedule);
-        return;
-      }
-      this.#endWait = null;
-      this.#propose(work, finish);
+  #waitOrFinish(commit: Commit, rejection: Rejection): void {
+    const { broker, clock, spaceGate } = this.#context;
+    const { work, finish, onWait } = commit;
+    // A responder must not wait for the owner of a temporary queue.
+    const mayWait = rejection.why === 'full' && this.#temporaryAt(rejection.address) === null;
+    if (
+      !mayWait ||
+      clock.now() >= this.#waitsUntil ||
+      !broker.submissions.canEverFit(this.#withCurrentIds(work))
+    )
+      return finish(rejection);
+    const leave = (then: () => void): void => {
+      spaceGate.leave(waiter);
+      this.#waiter = null;
+      then();
     };
-    const schedule = (): void => turns.background.later(check);
-    let cancel = clock.after(waitMs, schedule);
-    this.#endWait = () => {
-      this.#endWait = null;
-      cancel();
-      finish(refused);
+    const waiter: Required<Waiter> = {
+      clientId: work.sender.container,
+      retry: () => {
+        turnsOf(clock).count(work.sends.length + this.size);
+        const current = this.#withCurrentIds(work);
+        const full = spaceGate.whyFull(current);
+        if (full === null) leave(() => this.#propose(commit, current));
+        else if (full.address !== rejection.address) leave(() => this.#waitOrFinish(commit, full));
+      },
+      giveUp: () => leave(() => finish(rejection)),
     };
+    spaceGate.wait((this.#waiter = waiter), rejection.address, this.#waitsUntil);
+    onWait?.(rejection);
   }
 
   #withCurrentIds(work: Work): Work {
@@ -149,10 +153,14 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
   #exceededLimit({ sends, rejects }: TransactedWork): 'copies' | 'selectors' | 'deadLetters' | null {
     if (rejects.length > 0 && this.rejectedBytes > LIMITS.rejectedBytesPerTransaction) return 'deadLetters';
     const { broker } = this.#context;
-    let [copies, steps] = [0, 0];
+    let [copies, steps, recipients] = [0, 0, 0];
+    let address: string | null = null;
     for (const { content } of sends) {
-      const { sessions, groups } = broker.recipientsOf(content.address);
-      if ((copies += sessions.length + groups.length) > LIMITS.copiesPerTransaction) return 'copies';
+      if (content.address !== address) {
+        const { sessions, groups } = broker.recipientsOf((address = content.address));
+        recipients = sessions.length + groups.length;
+      }
+      if ((copies += recipients) > LIMITS.copiesPerTransaction) return 'copies';
       if ((steps += broker.selectorStepsFor(content)) > SELECTOR_STEPS_MAX) return 'selectors';
     }
     return null;

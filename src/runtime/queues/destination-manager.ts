@@ -15,6 +15,7 @@ import {
   type DeclaredQueueView,
   type QueueConsumer,
   type QueuePolicy,
+  type Rejection,
   type Sender,
   type Submission,
   type SubmitOutcome,
@@ -425,6 +426,15 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       !broker.duplicateIds.has(sender, submission) &&
       broker.deliverDirect(content, pairClock.now())
     );
+  }
+
+  whyFull(sender: Sender, submission: Submission): Rejection | null {
+    const { broker, spaceGate } = this.#context;
+    const { qos, payload, properties } = submission.content;
+    // A full queue drops a message with QoS 0.
+    const full = qos === 0 ? null : spaceGate.whyFull({ sender, sends: [withCurrentId(broker, submission)] });
+    if (full !== null) this.#noteRefusal(full.address, payload.length + properties.length);
+    return full;
   }
 
   submit(

@@ -344,7 +344,7 @@ export class ServerCore {
       options: settings.mqtt,
       queueRefusal,
       isDiskFull,
-      whyNoMemory: (op) => this.connections.memoryGate.whyNot(op),
+      whyNoMemory: (op) => this.connections.memoryGate.admit(op),
     });
     this.admission = admission;
     broker.headers.epochs = () => replication.replica.store.journal.epochs;

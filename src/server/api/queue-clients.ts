@@ -90,7 +90,7 @@ function* producersOf(
   const producers: z.infer<typeof producerSchema>[] = [];
   const isOwn = (address: string): boolean => filters.some((filter) => topicMatches(filter, address));
   const waiting = new Map(
-    connections.spaceWaits.lasting
+    connections.spaceGate.lasting
       .filter(({ address }) => isOwn(address))
       .map(({ clientId, since }) => [clientId, since]),
   );

@@ -7,6 +7,6 @@ import { refusedResult } from './admin-endpoint.ts';
 
 /** Returns null if the operation may be proposed. */
 export function requireMemory({ connections }: ServerContext, op: Op): ApiRefusal | null {
-  const why = connections.memoryGate.whyNot(op, 'operator');
+  const why = connections.memoryGate.admit(op, 'operator');
   return why === null ? null : refusedResult('LS_MEMORY_REFUSED', memoryApiErrors.LS_MEMORY_REFUSED(why));
 }

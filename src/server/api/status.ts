@@ -261,6 +261,7 @@ export const statusEndpoint = endpoint({
       .describe('Absent in older releases.'),
     clientMemory: z
       .object({
+        isForSubscriptions: z.boolean().optional(),
         bytes: z.number(),
         bytesMax: z.number(),
         holders: listOf(
@@ -275,7 +276,7 @@ export const statusEndpoint = endpoint({
       })
       .optional()
       .describe(
-        'The use of `amqp.unfinishedSizeMax`, with the five connections that hold most. Absent below a tenth.',
+        'The use of `amqp.unfinishedSizeMax` or, if it is fuller, of the memory for subscriptions, with the five connections that hold most. Absent below a tenth.',
       ),
     waitingProducers: listOf(
       z.object({
@@ -337,7 +338,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const report = server.settings.report();
   const certificate = firstToExpire(server.certificates);
   const clientMemory = server.amqp.memoryUse;
-  const waitingProducers = connections.spaceWaits.lasting.slice(0, WAITING_MAX);
+  const waitingProducers = connections.spaceGate.lasting.slice(0, WAITING_MAX);
   const unsentAlerts = server.triggers.unsent();
   const current = status.current();
   const cost = costOfStop(current, null);

@@ -1,5 +1,11 @@
 /** Reads from the active server's broker how the messages of a queue are moving. It reads no bodies. */
-import type { Group, GroupMember, MessageQueue, QueueBounds } from '../../core/broker/index.ts';
+import {
+  DELAYED_QUEUE_NAME,
+  type Group,
+  type GroupMember,
+  type MessageQueue,
+  type QueueBounds,
+} from '../../core/broker/index.ts';
 import {
   FULL_FROM,
   stallOf,
@@ -110,6 +116,7 @@ export function flowOf(
     isFull: fillOf(queue, bounds) >= FULL_FROM,
     delayedMs: source.delayed.dueAt - now,
     retryingMs: dueAt - now,
+    isForTopics: group.declared?.name === DELAYED_QUEUE_NAME,
     isDamaged: queue.damagedFrom < Infinity,
     limit: dispatcher.limitReached,
     refusal: source.refusal?.why,

@@ -273,9 +273,11 @@ test('partly received packets of all clients share the memory for clients, and f
   expect([server.memory.bytes, codesOf(server)]).toEqual([0, ['LS_MQTT_MEMORY']]);
 });
 
-test('subscriptions count towards the memory for clients, except for the first few', async () => {
-  const server = await serving();
-  Object.assign(server.memory.amqp, { unfinishedSizeMax: 100_000 });
+test('subscriptions count towards their own memory, except for the first few', async () => {
+  const capacities = { own: { bytes: 130_000, heapBytes: 130_000 }, ofStandby: () => null };
+  const server = new ConnectionHarness({}, new Broker(), { capacities });
+  await server.connections.open();
+  server.proposals.commit();
   const filter = (n: number): string => `${n}/${'x'.repeat(4_000)}`;
   const [greedy, modest] = [v5.connected(server, 'greedy'), v5.connected(server, 'modest')];
   for (let n = 1; n <= 8; n += 1) greedy.send(v5.subscribe(n, filter(n)));
@@ -288,7 +290,8 @@ test('subscriptions count towards the memory for clients, except for the first f
   greedy.send(v5.unsubscribe(9, filter(1)), v5.subscribe(10, filter(8)));
   await settled(server);
   expect(receivedBy(greedy)).toContain('suback #10 0x01');
+  expect(server.memory.bytes).toBe(0);
   greedy.send(v5.disconnect());
   await settled(server);
-  expect(server.memory.bytes).toBe(0);
+  expect(server.connections.memoryGate.links.bytes).toBe(0);
 });

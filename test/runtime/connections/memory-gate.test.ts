@@ -173,6 +173,28 @@ test('a device that starts clean gets its subscriptions again, but no more', asy
   for (let round = 0; round < 2; round += 1) expect(start()).toEqual([...granted, 'suback #3 0x97']);
 });
 
+test('a question changes nothing, but a refusal makes the memory count as full', async () => {
+  const { server, commit, report } = await mqttServer();
+  const { whyNot, admit } = server.connections.memoryGate;
+  commit(retained('large', 185 * KIB));
+  const levels = [whyNot, admit].map((ask) => [ask(retained('more', 60 * KIB)) !== null, report().level]);
+  expect(levels).toEqual([
+    [true, 'scarce'],
+    [true, 'full'],
+  ]);
+});
+
+test('what subscriptions borrow lowers the limit of the state, by half at most', async () => {
+  const { server, answers, report } = await mqttServer();
+  const client = server.client();
+  answers(client, v5.connect('greedy'));
+  const filters = Array.from({ length: 60 }, (_, n) => v5.subscribe(n + 1, `${n}/${'x'.repeat(850)}`));
+  expect(filters.flatMap((filter) => answers(client, filter)).at(-1)).toContain('0x97');
+  const { links } = server.connections.memoryGate;
+  expect([links.bytes > 140 * KIB, links.bytes + report().bytesMax]).toEqual([true, 250 * KIB]);
+  expect(report()).toMatchObject({ level: 'ample', isStandbyLimit: false });
+});
+
 test('duplicate IDs, which no command deletes, refuse only further IDs', async () => {
   const { server, commit, report } = await mqttServer();
   const { type: _, ...content } = publish('orders', 'x');

@@ -1,5 +1,5 @@
 /** Transactions and duplicate detection. Source: docs/QUEUES.md; docs/reference/versions.md. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { CheckpointTracker } from '../../../src/core/broker/checkpoint/checkpoint-tracker.ts';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
 import { DuplicateIds } from '../../../src/core/broker/duplicate-ids.ts';
@@ -367,7 +367,9 @@ describe('the operations', () => {
     const transaction = server.destinations.beginTransaction({ alwaysWaits: true });
     transaction.send(submission('$queue/B', 'twin'));
     const outcomes: string[] = [];
-    transaction.commit(SENDER, ({ type }) => outcomes.push(type), 1_000);
+    // As if another sender had taken the space after the check.
+    vi.spyOn(server.context.spaceGate, 'whyFull').mockReturnValueOnce(null);
+    transaction.commit(SENDER, ({ type }) => outcomes.push(type), { waitMs: 1_000 });
     await server.run(20);
     const { bodies } = server.serving.proposals;
     const afterRefusals = bodies.length;

@@ -60,8 +60,8 @@ export class EndpointHarness {
       connections: {
         connectionOf: () => null,
         connected: () => [],
-        spaceWaits: { lasting: [] },
-        memoryGate: { whyNot: () => null },
+        spaceGate: { lasting: [] },
+        memoryGate: { admit: () => null },
       },
       awayTimes: { isUnknown: () => false },
       clock: new SystemClock(),

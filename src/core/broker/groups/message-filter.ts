@@ -28,6 +28,10 @@ export class MessageFilter {
     this.#noLocalFor = noLocalFor;
   }
 
+  get isNoLocal(): boolean {
+    return this.#noLocalFor !== null;
+  }
+
   /** `container`: that of the sender; null for an MQTT client. */
   accepts(message: Message, container: string | null): boolean {
     if (container !== null && container === this.#noLocalFor) return false;

@@ -12,13 +12,19 @@ import {
   type LinkAnswer,
   type LinkEnd,
 } from '../../../core/amqp/index.ts';
-import { queueAddress, type Submission, type SubmitOutcome } from '../../../core/broker/index.ts';
+import {
+  queueAddress,
+  type Rejection,
+  type Submission,
+  type SubmitOutcome,
+} from '../../../core/broker/index.ts';
 import {
   addressText,
   DESTINATION_CAPABILITIES,
   kindOfAddress,
   kindOfCapabilities,
 } from '../../../core/translation/index.ts';
+import type { Waiter } from '../space-gate.ts';
 import type { LinkView, LinkNode } from '../jms/link.ts';
 import { ClientSession } from '../jms/client-session.ts';
 import { DISK_FULL, Refusal, submitRefusal } from '../jms/errors.ts';
@@ -51,7 +57,7 @@ export function attachProducer(link: IncomingLink, target: AmqpTarget | null, de
   openProducer(host, destination, openingOf(host, link), accept);
 }
 
-class Producer implements IncomingHandler, HostedLink {
+class Producer implements IncomingHandler, HostedLink, Waiter {
   readonly link: IncomingLink;
   readonly use = 'send';
   readonly node: LinkNode;
@@ -64,6 +70,8 @@ class Producer implements IncomingHandler, HostedLink {
   #address: string | null = null;
   #capacity = -1;
   #uncommitted = 0;
+  /** The ID of the client's last delivery. */
+  #lastId = -1;
   /** The client's last message, if it waits for space in a full queue. */
   #blocked: Readonly<{ delivery: IncomingDelivery; sentAt: number; queue: string; why: Refusal }> | null =
     null;
@@ -79,6 +87,10 @@ class Producer implements IncomingHandler, HostedLink {
     this.#session = ClientSession.of(link, host.context.clock);
     const key = positionKeyOf(link, host, node.destination?.address ?? '');
     this.#forwarded = key && new ForwardedMessages(link, host, key, this.#settle.bind(this));
+  }
+
+  get clientId(): string {
+    return this.#host.sender.container;
   }
 
   /** True if the client can't send, because the queue or a disk is full. */
@@ -135,30 +147,34 @@ class Producer implements IncomingHandler, HostedLink {
     this.link.close(this.#host.report(why));
   }
 
-  /** Grants no credit under backpressure, or while the disk or the queue is full. Retries a blocked message. */
+  /** Grants no credit under backpressure, or while the disk or the queue is full. */
   updateCredit(): void {
     if (!this.link.isAttached) return;
     const { context } = this.#host;
-    const isPaused = context.isThrottling() || context.isDiskFull() || this.node.handle?.isFull === true;
-    const capacity = isPaused
-      ? 0
-      : context.amqp.credit * (this.#forwarded === null ? 1 : FORWARD_CREDIT_FACTOR);
-    const blocked = this.#blocked;
-    if (blocked !== null && !isPaused && !context.destinations().isFull(blocked.queue)) {
-      this.#unblock();
-      this.#receive(blocked.delivery, blocked.sentAt);
-    }
-    if (isPaused || this.#blocked !== null) {
-      context.paused.add(this);
-      this.#session.paused.add(this);
-    } else if (context.paused.size > 0 && context.paused.delete(this)) this.#session.paused.delete(this);
+    const isThrottled = context.isThrottling() || context.isDiskFull();
+    const isFull = this.node.handle?.isFull === true;
+    const factor = this.#forwarded === null ? 1 : FORWARD_CREDIT_FACTOR;
+    const capacity = isThrottled || isFull ? 0 : context.amqp.credit * factor;
+    if (isThrottled) context.paused.add(this);
+    else if (context.paused.size > 0) context.paused.delete(this);
+    if (capacity === 0 || this.#blocked !== null) this.#session.paused.add(this);
+    else if (this.#session.paused.size > 0) this.#session.paused.delete(this);
     if (capacity !== this.#capacity) {
       this.#capacity = capacity;
       this.link.setCapacity(capacity);
     }
-    const address = this.#fullAddress;
-    if (address === null) context.spaceWaits.end(this);
-    else context.spaceWaits.begin(this, this.#host.sender.container, address);
+    if (isFull || this.#blocked !== null) context.spaceGate.wait(this, this.#fullAddress);
+    else context.spaceGate.leave(this);
+  }
+
+  retry(): void {
+    const { context } = this.#host;
+    const blocked = this.#blocked;
+    if (blocked !== null && !context.isDiskFull() && !context.destinations().isFull(blocked.queue)) {
+      this.#unblock();
+      this.#receive(blocked.delivery, blocked.sentAt);
+    }
+    this.updateCredit();
   }
 
   /** The address of the full queue for which the client waits; null if there is none. */
@@ -176,6 +192,7 @@ class Producer implements IncomingHandler, HostedLink {
       return this.#forwarded.receive(delivery, () => this.#submissionOf(delivery, pairClock.now()));
     // The client does not wait for the blocked message, or has given up.
     this.#rejectBlocked();
+    this.#lastId = delivery.id;
     this.#receive(delivery, pairClock.now());
   }
 
@@ -194,18 +211,18 @@ class Producer implements IncomingHandler, HostedLink {
     if (this.#session.paused.delete(this) && this.waitsForSpace) this.#session.onFull();
     this.#unblock();
     this.#host.context.paused.delete(this);
-    this.#host.context.spaceWaits.end(this);
+    this.#host.context.spaceGate.leave(this);
     this.#forwarded?.end();
     this.#host.remove(this);
     leaveNode(this.#host, this.node, end);
   }
 
   /** `sentAt`: the pair time from which its ttl and delay count, even if it has waited for space since. */
-  #receive(delivery: IncomingDelivery, sentAt: number, isRetry = false): void {
+  #receive(delivery: IncomingDelivery, sentAt: number): void {
     const submission = this.#submissionOf(delivery, sentAt);
     if (delivery.transactionId !== null) this.#transact(delivery, delivery.transactionId, submission);
     else if (submission instanceof Refusal) this.#settle(delivery, submission);
-    else this.#submit(delivery, sentAt, submission, isRetry);
+    else this.#submit(delivery, sentAt, submission);
   }
 
   #submissionOf(
@@ -225,23 +242,27 @@ class Producer implements IncomingHandler, HostedLink {
     this.#settle(delivery, transaction === null ? UNKNOWN_TRANSACTION : transaction.send(submission));
   }
 
-  #submit(delivery: IncomingDelivery, sentAt: number, submission: Submission, isRetry: boolean): void {
+  #submit(delivery: IncomingDelivery, sentAt: number, submission: Submission): void {
     const host = this.#host;
     const { context } = host;
     if (this.#rules.passTransient(submission, delivery.isSettled)) return this.#settle(delivery, null);
     if (context.isDiskFull()) return this.#settle(delivery, DISK_FULL);
+    const sender = host.senderIn(this.#session);
+    // A refusal that ends the link must follow the outcomes of earlier messages.
+    const mayRefuseNow = this.#uncommitted === 0 || this.link.survivesRejectionOf(delivery);
+    const full = mayRefuseNow ? context.destinations().whyFull(sender, submission) : null;
+    if (full !== null) return this.#blockOrReject(delivery, sentAt, submission, full);
     this.#uncommitted += 1;
     host.uncommitted += 1;
     const done = (outcome: SubmitOutcome): void => {
       this.#uncommitted -= 1;
       host.uncommitted -= 1;
       if (outcome.type === 'accepted') this.#settle(delivery, null);
-      else if (outcome.why === 'full')
-        this.#blockOrReject(delivery, sentAt, outcome.address, submitRefusal(outcome), isRetry);
+      else if (outcome.why === 'full') this.#blockOrReject(delivery, sentAt, submission, outcome);
       else this.#settle(delivery, submitRefusal(outcome));
       this.#answerDetachIfIdle();
     };
-    context.destinations().submit(host.senderIn(this.#session), submission, done, delivery);
+    context.destinations().submit(sender, submission, done, delivery);
   }
 
   /**
@@ -249,27 +270,22 @@ class Producer implements IncomingHandler, HostedLink {
    * until the queue has space. Earlier ones are rejected, because later ones could overtake them. A responder must not
    * wait for the owner of a temporary queue.
    */
-  #blockOrReject(
-    delivery: IncomingDelivery,
-    sentAt: number,
-    address: string,
-    why: Refusal,
-    isRetry: boolean,
-  ): void {
-    const { context, budget, exceptions } = this.#host;
-    const queue = address.slice(queueAddress('').length);
-    const isAwaited =
+  #blockOrReject(delivery: IncomingDelivery, sentAt: number, submission: Submission, full: Rejection): void {
+    const { context, budget, exceptions, sender } = this.#host;
+    const queue = full.address.slice(queueAddress('').length);
+    const why = submitRefusal(full);
+    const mayWait =
       exceptions.waitsForSpace &&
       !delivery.isSettled &&
-      this.#uncommitted === 0 &&
+      delivery.id === this.#lastId &&
       this.#onIdle === null &&
-      this.link.takesMessages;
-    const mayWait = isAwaited && kindOfAddress(address) === 'queue';
-    const isFull = context.destinations().isFull(queue);
-    // Consumers may have made space since the refusal.
-    if (mayWait && !isFull && !isRetry) return this.#receive(delivery, sentAt, true);
+      this.link.takesMessages &&
+      kindOfAddress(full.address) === 'queue' &&
+      // Consumers may have made space since the refusal.
+      (context.destinations().isFull(queue) || context.destinations().whyFull(sender, submission) === null) &&
+      context.broker.submissions.canEverFit({ sender, sends: [submission] });
     const { length } = delivery.payload;
-    if (!mayWait || !isFull || (context.memory.whyNotWait(length) ?? budget.take(length)) !== null)
+    if (!mayWait || (context.memory.whyNotWait(length) ?? budget.take(length)) !== null)
       return this.#refuseAsFull(delivery, why);
     this.#blocked = { delivery, sentAt, queue, why };
     this.updateCredit();

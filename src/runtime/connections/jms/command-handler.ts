@@ -62,7 +62,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   /** The queue that got the last message. */
   #lastQueue: SendQueue | null = null;
   /** An unfinished frame counts apart, because a transaction that is too large must fail without its connection. */
-  readonly #frameBudget = new MemoryBudget(this.deps.context.memory, this.connection);
+  readonly #frameBudget = new MemoryBudget(this.deps.context, this.connection);
   #unfinishedBytes = 0;
   #wasBlocked = false;
   #end: ConsumerEnd = 'interrupted';
@@ -87,7 +87,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   protected get isWaiting(): boolean {
     if (this.#pauses > 0 || this.#afterSends !== null || this.#hasTooManySends) return true;
     // A client that has closed only its own side still gets its answers.
-    return this.connection.isLeaving && this.bufferedBytes === 0 && ![...this.#queues].every(isSettled);
+    return this.connection.isLeaving && this.bufferedBytes === 0 && ![...this.#queues].every(mayBeLeft);
   }
 
   /** Reads nothing more until the result is called. */
@@ -99,9 +99,9 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     };
   }
 
-  /** Reads nothing more until the messages so far are stored or, unless `waitsForSpace`, blocked. Then runs `action`. */
-  afterSends(action: () => void, waitsForSpace = false): void {
-    this.#afterSends = { isDue: waitsForSpace ? ({ isEmpty }) => isEmpty : isSettled, action };
+  /** Reads nothing more until the messages so far are stored or blocked. Then runs `action`. `isLast`: it ends the connection. */
+  afterSends(action: () => void, isLast = false): void {
+    this.#afterSends = { isDue: isLast ? mayBeLeft : isSettled, action };
     this.#runIfDue();
   }
 
@@ -114,9 +114,9 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     return queue;
   }
 
-  /** The next read flushes the queue. Null: the queue is only held. */
-  enqueue(queue: SendQueue, send: Send | null): void {
-    if (send !== null) queue.add(send);
+  /** The next read flushes the queue. */
+  enqueue(queue: SendQueue, send: Send): void {
+    queue.add(send);
     this.#queues.add(queue);
     this.#lastQueue = queue;
   }
@@ -141,6 +141,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     if (blocked !== null && !this.#wasBlocked)
       this.client?.warn('LS_JMS_BLOCKED', jmsErrors.LS_JMS_BLOCKED(blocked));
     this.#wasBlocked = blocked !== null;
+    if (blocked !== null || this.connection.isLeaving) this.#lastQueue?.limitWait();
   }
 
   protected part(reason: DisconnectReason): CloseAction {
@@ -295,3 +296,4 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
 }
 
 const isSettled = ({ isEmpty, waitsForSpace }: SendQueue): boolean => isEmpty || waitsForSpace;
+const mayBeLeft = (queue: SendQueue): boolean => isSettled(queue) && !queue.hasCommits;

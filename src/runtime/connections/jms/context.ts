@@ -21,6 +21,6 @@ export interface JmsContext extends ConnectionContext {
   readonly memory: SharedBudget;
   /** Messages of clients without credit that are not stored yet. They outlast their connections. */
   readonly sendQueues: Set<Readonly<{ drop(why: string): void }>>;
-  /** Producers that grant no credit. Each is called whenever the reason may have ended. */
+  /** Producers that grant no credit because of backpressure. Each is called when that has ended. */
   readonly paused: Set<Readonly<{ updateCredit(): void }>>;
 }

@@ -142,7 +142,12 @@ export class EndedDestination extends Refusal {
 
 export const overLimit = (why: string): Refusal => refusal('LS_AMQP_FULL', 'limit', why);
 
-/** The same for a limit that the work exceeds by itself. */
+export const tooManyWait = (obstacle: string, count: number, ms: number): Refusal =>
+  overLimit(
+    `${obstacle}. The server could not read from the client for ${ms} ms (amqp.transactionTimeout), so it refuses the ${countWithNoun(count, 'waiting message')} of this session`,
+  );
+
+/** Like `overLimit`, for a limit that the work exceeds by itself. */
 export const tooLarge = (why: string): Refusal => new Refusal('LS_AMQP_FULL', 'limit', why, true);
 
 export const TEMPORARY_DENIED = new Refusal(

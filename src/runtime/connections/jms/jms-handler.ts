@@ -44,7 +44,7 @@ export abstract class JmsHandler<Client extends JmsClient> implements ProtocolHa
   constructor(connection: Connection, deps: JmsHandlerDeps) {
     this.connection = connection;
     this.deps = deps;
-    this.budget = new MemoryBudget(deps.context.memory, connection);
+    this.budget = new MemoryBudget(deps.context, connection);
     if (!deps.gate.isOpen) deps.waiting.add(connection);
   }
 

@@ -45,8 +45,6 @@ export class JmsService implements Protocol {
   #isOpen = false;
   readonly #containers = new Containers();
   readonly #protocols: ReadonlyMap<string, WireProtocol>;
-  /** The entry after which the paused producers were last checked. */
-  #checkedSeq = 0;
 
   constructor(deps: JmsServiceDeps, common: ConnectionContext) {
     const { options, amqp, destinations, formats, containerId, version, peerReference } = deps;
@@ -103,8 +101,11 @@ export class JmsService implements Protocol {
     return blocked;
   }
 
+  /** That of messages or of links, whichever is nearer to its limit. */
   get memoryUse(): MemoryUse | null {
-    return this.#context.memory.report();
+    const [messages, links] = [this.#context.memory.report(), this.#context.linkMemory.report()];
+    const fill = (use: MemoryUse | null): number => (use === null ? 0 : use.bytes / use.bytesMax);
+    return links !== null && fill(links) > fill(messages) ? { isForSubscriptions: true, ...links } : messages;
   }
 
   get size(): number {
@@ -153,8 +154,6 @@ export class JmsService implements Protocol {
   }
 
   delivered(): void {
-    // Only a commit makes space in a queue.
-    if (this.#context.paused.size > 0 && this.#context.broker.appliedSeq !== this.#checkedSeq) this.resumed();
     if (this.size > 0) for (const protocol of this.#protocols.values()) protocol.delivered?.();
   }
 
@@ -171,7 +170,6 @@ export class JmsService implements Protocol {
   }
 
   resumed(): void {
-    this.#checkedSeq = this.#context.broker.appliedSeq;
     for (const producer of this.#context.paused) producer.updateCredit();
   }
 

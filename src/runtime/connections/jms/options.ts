@@ -73,12 +73,12 @@ export const amqpOptions = {
   ),
   transactionTimeout: milliseconds(
     300_000,
-    'Time after its last send or acknowledgement at which an open transaction is rolled back. An empty one stays open.',
+    'Time after its last send or acknowledgement at which an open transaction is rolled back. An empty one stays open. Also the longest wait for space of a commit, and of messages whose client is not read or has left.',
     { min: 1_000, max: 86_400_000, relation: 'same' },
   ),
   unfinishedSizeMax: size(
     256 * MIB,
-    'Memory for the open transactions, partly received and waiting messages, producers, consumers and subscriptions of all connections together, including those of MQTT.',
+    'Memory for the open transactions and the partly received and waiting messages of all connections together, including those of MQTT.',
     { min: MIB, max: 1024 * 1024 * MIB },
   ),
 } as const;

@@ -1,25 +1,33 @@
 /**
- * Stores the messages of one session in their order, for a protocol without credit. They wait here while a queue or a
- * disk is full, even after their client has left. One operation is in flight at a time, and it takes all its messages or
+ * Stores the messages of one session in their order, for a protocol without credit. The first waits at the gate while a
+ * queue or a disk is full, even after its client has left. One operation is in flight at a time, and it takes all its messages or
  * none, so no message can overtake one that was refused. Source: PROTOCOL.md §2 Ack.
  */
-import { turnsOf, type Cancel } from '../../../base/index.ts';
-import type { Submission, SubmitOutcome } from '../../../core/broker/index.ts';
+import { turnsOf } from '../../../base/index.ts';
+import type { Rejection, Submission, SubmitOutcome } from '../../../core/broker/index.ts';
 import { kindOfAddress } from '../../../core/translation/index.ts';
+import { SendBuffer, type Buffered } from '../send-buffer.ts';
+import type { Waiter } from '../space-gate.ts';
 import { ClientSession } from './client-session.ts';
-import { DISK_FULL, jmsErrors, overLimit, Refusal, submitRefusal } from './errors.ts';
+import { DISK_FULL, jmsErrors, overLimit, Refusal, submitRefusal, tooManyWait } from './errors.ts';
 import type { JmsClient } from './jms-client.ts';
 import { SendRules } from './send-rules.ts';
 
 const BATCH = { messages: 500, bytes: 1024 * 1024 } as const;
-/** A blocked message looks for space after these times, which double. */
-const [CHECK_MS_MIN, CHECK_MS_MAX] = [5, 250] as const;
 /** Memory for a send in addition to its bytes. */
 const SEND_BYTES = 1024;
 /** Memory for a client that has left, while its messages wait. */
 const DEPARTED_BYTES = 32 * 1024;
-/** Above this part of the memory budget, no further message is read. */
-const READING_PART = 0.5;
+
+/** A commit among the messages. `empty`: it has ended without an operation, and its answer needs one. */
+export interface QueuedWork {
+  readonly stage: 'queued' | 'running' | 'committed' | 'empty';
+  /** What it waits for while it runs. */
+  readonly obstacle: Refusal | null;
+  /** The destinations to which it has yet to send. */
+  readonly names: Iterable<string>;
+  start(): void;
+}
 
 export type Send = Readonly<{
   bytes: number;
@@ -28,6 +36,10 @@ export type Send = Readonly<{
    * sent before is committed.
    */
   admit: (() => readonly Submission[] | Refusal) | null;
+  /** Its destination, or a list of them. */
+  name?: string;
+  /** It is started in its turn, if not before. */
+  work?: QueuedWork;
   /** True if the client sends it again after a lost connection, or reports a failure. */
   isRepeated?: boolean;
   /** See `SendRules.passTransient`. */
@@ -35,136 +47,171 @@ export type Send = Readonly<{
   done: (refused: Refusal | null) => void;
 }>;
 
-type Rejection = Extract<SubmitOutcome, { type: 'rejected' }>;
-type Entry = {
-  readonly send: Send;
-  /** False if it was read although the connection's budget had no space for it. */
-  readonly isCharged: boolean;
-  /** Its memory outside of that budget, which counts only in the shared one. */
-  extraBytes: number;
-  admitted: readonly Submission[] | Refusal | null;
-};
+type Entry = Buffered<{ readonly send: Send; admitted: readonly Submission[] | Refusal | null }>;
 
-export class SendQueue {
+export class SendQueue implements Waiter {
   readonly session: ClientSession;
   readonly rules: SendRules;
   /** Why the first message waits; null if it does not. */
   obstacle: Refusal | null = null;
   readonly #client: JmsClient;
   readonly #onProgress: () => void;
-  #entries: Entry[] = [];
-  #bytes = 0;
-  #uncharged = 0;
+  readonly #buffer: SendBuffer<Entry['item']>;
   /** Those that take more memory than the budget has granted. They may wait only if the shared budget has space. */
   readonly #excess = new Set<Entry>();
-  /** An operation is in flight, or the work continues in a later turn. */
-  #isBusy = false;
+  /** `busy`: an operation is in flight, or the work continues in a later turn. `waiting`: at the gate. */
+  #state: 'idle' | 'busy' | 'waiting' = 'idle';
   /** After a batch was refused, its first message goes alone. */
   #batchMax: number = BATCH.messages;
-  #checkMs: number = CHECK_MS_MIN;
-  #cancelCheck: Cancel | null = null;
-  /** Null until a message waits for space without its client. */
+  #commits = 0;
+  /** That of the full queue; null for a disk. */
+  #fullAddress: string | null = null;
+  /** The end of the wait, while the client is not read. */
+  #refuseAt = Infinity;
+  /** The same once it has left. */
   #dropAt: number | null = null;
 
   /** `onProgress`: called after each step that was no part of a read. */
   constructor(client: JmsClient, onProgress: () => void) {
     this.#client = client;
     this.#onProgress = onProgress;
+    this.#buffer = new SendBuffer(client.budget);
     this.session = new ClientSession(client.context.clock);
     this.rules = new SendRules(client, null);
     this.session.paused.add(this);
   }
 
+  get clientId(): string {
+    return this.#client.containerId;
+  }
+
   get length(): number {
-    return this.#entries.length;
+    return this.#buffer.entries.length;
   }
 
   get isEmpty(): boolean {
-    return this.#entries.length === 0 && !this.#isBusy;
+    return this.length === 0 && this.#state !== 'busy';
   }
 
   get waitsForSpace(): boolean {
     return this.obstacle !== null;
   }
 
+  /** A commit does not outlast its connection. */
+  get hasCommits(): boolean {
+    return this.#commits > 0;
+  }
+
   /** True if no further message should be read. While it is blocked it takes more, so that acknowledgements get through. */
   get isFull(): boolean {
-    return this.#uncharged > 0 || (this.obstacle === null && this.#bytes >= 2 * BATCH.bytes);
+    return this.#buffer.isFull || (this.obstacle === null && this.#buffer.bytes >= 2 * BATCH.bytes);
+  }
+
+  /** Returns true if it has a message for one of these destinations. */
+  hasMessageFor(names: ReadonlySet<string>): boolean {
+    if (names.size === 0) return false;
+    const split = (lists: Iterable<string>): string[] =>
+      [...lists].flatMap((list) => list.split(',').map((one) => one.trim()));
+    const wanted = new Set(split(names));
+    turnsOf(this.#client.context.clock).count(this.length);
+    return this.#buffer.entries.some(({ item: { send } }) =>
+      split(send.work?.names ?? [send.name ?? '']).some((name) => wanted.has(name)),
+    );
   }
 
   /** Call `flush` after a series of these. */
   add(send: Send): void {
-    const bytes = send.bytes + SEND_BYTES;
-    const isCharged = this.#client.budget.take(bytes, READING_PART) === null;
-    const entry = { send, isCharged, extraBytes: 0, admitted: null };
-    this.#bytes += bytes;
-    if (this.#entries.push(entry) === 1) this.#client.context.sendQueues.add(this);
-    if (isCharged) return;
-    this.#uncharged += 1;
-    this.#addExtra(entry, bytes, send.admit !== null);
-  }
-
-  /** Lets later messages wait until the result is called. */
-  hold(): () => void {
-    this.#isBusy = true;
-    return () => {
-      this.#isBusy = false;
-      this.flush();
-      this.#onProgress();
-    };
+    const entry = this.#buffer.add({ send, admitted: null }, send.bytes + SEND_BYTES);
+    if (this.length === 1) this.#client.context.sendQueues.add(this);
+    if (send.work !== undefined) this.#commits += 1;
+    if (!entry.isGranted && send.admit !== null) this.#excess.add(entry);
   }
 
   /** Proposes the next batch, unless one is in flight. Acknowledgements that must be committed first need `deliverReady`. */
   flush(): void {
-    if (this.#cancelCheck !== null) this.#refuseExcess();
-    if (this.#isBusy || this.#cancelCheck !== null) return;
+    if (this.#state === 'waiting') this.#refuseExcess();
+    if (this.#state !== 'idle') return;
     const { context, connection } = this.#client;
+    const { entries } = this.#buffer;
     const turns = turnsOf(context.clock);
     const until = turns.steps + turns.pieceSteps;
-    this.#isBusy = true;
+    this.#state = 'busy';
     this.obstacle = null;
-    for (let first = this.#entries[0]; first !== undefined; first = this.#entries[0]) {
-      if (turns.steps > until) return context.readQueue.defer(this.hold());
+    for (let first = entries[0]; first !== undefined; first = entries[0]) {
+      if (turns.steps > until) return context.readQueue.defer(this.#resume);
       turns.count(1);
-      if (first.send.isRepeated === true && !connection.isOpen) {
+      const { work, isRepeated, mayGoDirect = false } = first.item.send;
+      if (isRepeated === true && !connection.isOpen) {
         this.#take(1);
         continue;
       }
+      if (work?.stage === 'queued') work.start();
+      if (work?.stage === 'running') {
+        this.obstacle = work.obstacle;
+        break;
+      }
       const admitted = this.#admit(first);
-      if (admitted === DISK_FULL) return this.#wait(DISK_FULL);
+      if (admitted === DISK_FULL) return this.#wait(DISK_FULL, null);
       if (admitted instanceof Refusal) this.#finish(1, admitted);
       else if (
-        admitted?.length === 1 &&
-        admitted.every((only) => this.rules.passTransient(only, first.send.mayGoDirect === true))
+        work?.stage === 'committed' ||
+        (admitted?.length === 1 && admitted.every((only) => this.rules.passTransient(only, mayGoDirect)))
       )
         this.#finish(1, null);
       else return this.#propose(until);
     }
-    this.#isBusy = false;
+    this.#state = 'idle';
+  }
+
+  /** Goes on, unless an operation is in flight. */
+  retry(): void {
+    if (this.#state === 'busy') return;
+    const { length } = this;
+    this.#state = 'idle';
+    this.flush();
+    if (this.length < length || this.obstacle === null || this.hasCommits) this.#onProgress();
+  }
+
+  /** Call this while the server does not read from the client because of these messages. They then wait only for a time. */
+  limitWait(): void {
+    const { clock, amqp, spaceGate } = this.#client.context;
+    if (this.#state !== 'waiting' || this.#refuseAt < Infinity) return;
+    spaceGate.wait(this, this.#fullAddress, (this.#refuseAt = clock.now() + amqp.transactionTimeout));
+  }
+
+  /** Refuses all messages, so that none of them overtakes a refused one. */
+  giveUp(): void {
+    const { connection, context } = this.#client;
+    const why = this.obstacle?.text ?? '';
+    if (!connection.isOpen) return this.drop(why);
+    const refused = tooManyWait(why, this.length, context.amqp.transactionTimeout);
+    this.session.onFull();
+    this.#finish(this.length, refused);
+    this.#resume();
   }
 
   /** Forgets the messages, and logs those that the client takes for sent. */
   drop(why: string): void {
     this.#warn(`may not be stored: ${why}`);
-    this.#cancelCheck?.();
     this.#take(this.length);
   }
 
-  #admit(entry: Entry): Entry['admitted'] {
-    if (entry.admitted !== null && entry.admitted !== DISK_FULL) return entry.admitted;
-    const admitted = (entry.admitted = entry.send.admit?.() ?? null);
+  readonly #resume = (): void => {
+    this.#state = 'idle';
+    this.flush();
+    this.#onProgress();
+  };
+
+  #admit(entry: Entry): Entry['item']['admitted'] {
+    const { item } = entry;
+    if (item.admitted !== null && item.admitted !== DISK_FULL) return item.admitted;
+    const admitted = (item.admitted = item.send.admit?.() ?? null);
     if (admitted === null || admitted instanceof Refusal) return admitted;
     const bytes = admitted.reduce((sum, { content }) => sum + content.payload.length, 0);
+    this.#buffer.grow(entry, bytes);
     // An inflated body, or the copies for a list of destinations.
-    this.#addExtra(entry, bytes, bytes > 2 * (entry.send.bytes + SEND_BYTES));
+    if (bytes > 2 * entry.bytes) this.#excess.add(entry);
     return admitted;
-  }
-
-  #addExtra(entry: Entry, bytes: number, isExcess: boolean): void {
-    const { context, connection } = this.#client;
-    entry.extraBytes += bytes;
-    context.memory.add(connection, bytes);
-    if (isExcess) this.#excess.add(entry);
   }
 
   /** Call this while messages wait. Each is judged once, so that other clients can't push it out later. */
@@ -174,7 +221,13 @@ export class SendQueue {
       const limit = this.#client.context.memory.whyNotWait(0);
       if (limit === null) continue;
       const why = `${this.obstacle?.text}. Too many messages wait in memory already: ${limit}`;
-      this.#finish(1, overLimit(why), this.#entries.lastIndexOf(entry));
+      const index = this.#buffer.entries.lastIndexOf(entry);
+      this.#finish(1, overLimit(why), index);
+      // The next one may have another queue.
+      if (index === 0) {
+        this.#state = 'busy';
+        return this.#client.context.readQueue.defer(this.#resume);
+      }
     }
   }
 
@@ -192,25 +245,26 @@ export class SendQueue {
     };
     const sends: Submission[] = [];
     let [count, bytes] = [0, 0];
-    for (const entry of this.#entries) {
+    for (const entry of this.#buffer.entries) {
+      const { work, bytes: read } = entry.item.send;
       if (
         count > 0 &&
-        (count === this.#batchMax || bytes + entry.send.bytes > BATCH.bytes || turnsOf(clock).steps > until)
+        (count === this.#batchMax ||
+          work !== undefined ||
+          bytes + read > BATCH.bytes ||
+          turnsOf(clock).steps > until)
       )
         break;
       const copies = this.#admit(entry) ?? [];
       if (copies instanceof Refusal) break;
       if (copies.length > 0 && context.isDiskFull()) {
         if (count > 0) break;
-        return this.#wait(DISK_FULL);
+        return this.#wait(DISK_FULL, null);
       }
       const rejection = firstRejection(copies);
       const size = copies.reduce((sum, { content }) => sum + content.payload.length, 0);
       if (count > 0 && (rejection !== null || bytes + size > BATCH.bytes)) break;
-      if (rejection !== null && mayWait(rejection)) {
-        context.spaceWaits.begin(this, sender.container, rejection.address);
-        return this.#wait(submitRefusal(rejection));
-      }
+      if (rejection?.why === 'full') return this.#waitOrRefuse(rejection);
       for (const send of copies) {
         const { sessions, groups } = broker.recipientsOf(send.content.address);
         turnsOf(clock).count(sessions.length + groups.length);
@@ -226,15 +280,14 @@ export class SendQueue {
     const client = this.#client;
     const { context } = client;
     const sender = client.senderIn(this.session);
-    const resume = this.hold();
+    context.spaceGate.leave(this);
     const done = (outcome: SubmitOutcome): void => {
       client.uncommitted -= 1;
-      this.#checkMs = CHECK_MS_MIN;
       this.#batchMax = outcome.type === 'accepted' ? BATCH.messages : 1;
       if (outcome.type === 'accepted') this.#finish(count, null);
       else if (count === 1 && !mayWait(outcome)) this.#finish(1, submitRefusal(outcome));
-      if (this.#entries.length === 0) resume();
-      else context.readQueue.submit(resume);
+      if (this.length === 0) this.#resume();
+      else context.readQueue.submit(this.#resume);
     };
     client.uncommitted += 1;
     const [first] = sends;
@@ -246,53 +299,57 @@ export class SendQueue {
     batch.commit(sender, done);
   }
 
-  #wait(obstacle: Refusal): void {
+  #waitOrRefuse(full: Rejection): void {
+    if (mayWait(full)) return this.#wait(submitRefusal(full), full.address);
+    this.#finish(1, submitRefusal(full));
+    this.#client.context.readQueue.defer(this.#resume);
+  }
+
+  #wait(obstacle: Refusal, address: string | null): void {
     const { context, connection } = this.#client;
-    const { clock, amqp } = context;
+    const { clock, amqp, spaceGate } = context;
+    const hasJustLeft = !connection.isOpen && this.#dropAt === null;
+    this.#state = 'waiting';
     this.obstacle = obstacle;
-    this.#isBusy = false;
-    if (!connection.isOpen && this.#dropAt === null) {
+    this.#fullAddress = address;
+    if (hasJustLeft) {
       this.#dropAt = clock.now() + amqp.transactionTimeout;
-      const last = this.#entries.findLast(({ send }) => send.admit !== null);
-      if (last !== undefined) this.#addExtra(last, DEPARTED_BYTES, true);
-      this.#refuseExcess();
+      const last = this.#buffer.entries.findLast(({ item }) => item.send.admit !== null);
+      if (last !== undefined) this.#buffer.grow(last, DEPARTED_BYTES);
+      if (last !== undefined) this.#excess.add(last);
+    }
+    spaceGate.wait(this, address, this.#dropAt ?? this.#refuseAt);
+    this.#refuseExcess();
+    if (hasJustLeft)
       this.#warn(
         `can wait in memory for ${amqp.transactionTimeout} ms (amqp.transactionTimeout): ${obstacle.text}`,
       );
-    }
-    if (clock.now() >= (this.#dropAt ?? Infinity)) return this.drop(obstacle.text);
-    this.#cancelCheck = clock.after(this.#checkMs, () => {
-      this.#cancelCheck = null;
-      if (context.isThrottling()) this.#wait(obstacle);
-      else context.readQueue.submit(this.hold());
-    });
-    this.#checkMs = Math.min(2 * this.#checkMs, CHECK_MS_MAX);
-    this.#refuseExcess();
   }
 
   #warn(outlook: string): void {
-    const count = this.#entries.filter(({ send }) => send.admit !== null && send.isRepeated !== true).length;
-    if (count > 0) this.#client.warn('LS_JMS_UNSTORED', jmsErrors.LS_JMS_UNSTORED(count, outlook));
+    const { length } = this.#buffer.entries.filter(
+      ({ item: { send } }) => send.admit !== null && send.isRepeated !== true,
+    );
+    if (length > 0) this.#client.warn('LS_JMS_UNSTORED', jmsErrors.LS_JMS_UNSTORED(length, outlook));
   }
 
   #finish(count: number, refused: Refusal | null, from = 0): void {
     if (refused?.code === 'LS_AMQP_DENIED') this.session.onSendRefused(refused);
-    for (const { send } of this.#take(count, from)) send.done(refused);
+    for (const { item } of this.#take(count, from)) item.send.done(refused);
   }
 
   #take(count: number, from = 0): readonly Entry[] {
-    const { context, connection, budget } = this.#client;
-    const taken = this.#entries.splice(from, count);
-    if (from === 0) context.spaceWaits.end(this);
+    const { spaceGate, sendQueues } = this.#client.context;
+    const taken = this.#buffer.take(count, from);
     for (const entry of taken) {
-      const { send, isCharged, extraBytes } = entry;
-      this.#bytes -= send.bytes + SEND_BYTES;
-      if (isCharged) budget.giveBack(send.bytes + SEND_BYTES);
-      else this.#uncharged -= 1;
-      context.memory.add(connection, -extraBytes);
       this.#excess.delete(entry);
+      if (entry.item.send.work !== undefined) this.#commits -= 1;
     }
-    if (this.#entries.length === 0) this.#client.context.sendQueues.delete(this);
+    if (from === 0) {
+      spaceGate.leave(this);
+      this.#refuseAt = Infinity;
+    }
+    if (this.length === 0) sendQueues.delete(this);
     return taken;
   }
 }

@@ -76,6 +76,11 @@ export class ClientTransaction {
     this.#work = client.context.destinations().beginTransaction(this.#terms);
   }
 
+  /** True if it has outcomes that the client has not settled, as all of OpenWire and STOMP are. */
+  get hasReceived(): boolean {
+    return this.#unsettled.length > 0;
+  }
+
   /** Returns null if the message is part of the transaction, otherwise why that has failed. It can have several destinations. */
   send(admitted: Submission | readonly Submission[] | Refusal): Refusal | null {
     if (admitted instanceof EndedDestination) return this.#dropReply();
@@ -146,8 +151,8 @@ export class ClientTransaction {
     return why;
   }
 
-  /** `done` gets null if the transaction was committed, otherwise why it was rolled back. */
-  commit(done: (failure: Refusal | null) => void): void {
+  /** `done` gets null if the transaction was committed, otherwise why it was rolled back. `onWait`: a queue is full. */
+  commit(done: (failure: Refusal | null) => void, onWait?: (obstacle: Refusal) => void): void {
     const client = this.#client;
     if (this.#hasSends && client.context.isDiskFull()) this.fail(DISK_FULL);
     if (this.#failure !== null) {
@@ -168,7 +173,11 @@ export class ClientTransaction {
       done(outcome.type === 'accepted' ? null : submitRefusal(outcome));
     };
     const sender = client.senderIn(this.session);
-    this.#work.commit(sender, finish, client.context.amqp.transactionTimeout, submitRefusal);
+    this.#work.commit(sender, finish, {
+      waitMs: client.context.amqp.transactionTimeout,
+      onWait: onWait && ((full) => onWait(submitRefusal(full))),
+      explain: submitRefusal,
+    });
   }
 
   /** Call this if the client can't get the outcome of its commit any more, and `deliverReady` afterwards. */
@@ -240,7 +249,7 @@ export class Transactions<Id> {
   constructor(client: JmsClient, terms?: ClientTransactionTerms) {
     this.#budget =
       terms?.isOfSession === true
-        ? new MemoryBudget(client.context.memory, client.connection, 'pool')
+        ? new MemoryBudget(client.context, client.connection, 'pool')
         : client.budget;
     this.#terms = terms;
     this.#client = client;
@@ -285,6 +294,12 @@ export class Transactions<Id> {
 
   abandonAll(isServersDoing: boolean): void {
     for (const id of this.#open.keys()) this.abandon(id, isServersDoing);
+  }
+
+  /** Frees the ID of an open transaction for a new one. */
+  rename(id: Id, next: Id): void {
+    const transaction = this.close(id);
+    if (transaction !== null) this.#open.set(next, transaction);
   }
 
   /** From now on, the transaction takes no more work. Returns it; null if it is not open. */

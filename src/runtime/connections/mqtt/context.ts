@@ -33,8 +33,6 @@ export interface MqttContext extends ConnectionContext {
   readonly publishCache: PublishCache;
   /** Size of the batches in which subscribers get retained messages. */
   readonly replayBatch: ReplayBatchLimits;
-  /** Size of the messages that wait for disk space, for all connections together. */
-  readonly blockedPublishes: { bytes: number };
   readonly willsAndExpiry: WillsAndExpiry;
   /**
    * Returns the window of the session for a new connection. It is new unless this server has sent from the

@@ -3,13 +3,14 @@
  * bytes. An answer that depends on the state leaves only after that state is committed. Source: PROTOCOL.md
  * §2 Ack; MQTT 3.1.1 §4; MQTT 5.0 §4.
  */
-import { assert, required, unreachable } from '../../../base/index.ts';
+import { assert, ownCopy, required, unreachable } from '../../../base/index.ts';
 import {
   subscriptionKey,
   wantsRetained,
   type MessageContent,
   type Op,
   type OpOutcome,
+  type Sender,
   type Subscription,
 } from '../../../core/broker/index.ts';
 import {
@@ -28,6 +29,8 @@ import {
 import type { Connection } from '../connection.ts';
 import type { ProtocolHandler } from '../protocol-handler.ts';
 import type { DisconnectReason, ConnectionError, CloseAction } from '../disconnect-reason.ts';
+import { SendBuffer } from '../send-buffer.ts';
+import type { Waiter } from '../space-gate.ts';
 import { ClientMemory } from './client-memory.ts';
 import { Deliverer } from './deliverer.ts';
 import { disconnectionOf, WITHOUT_DISCONNECT, type DisconnectOptions } from './disconnection.ts';
@@ -35,7 +38,6 @@ import { DISCONNECT_CODES } from './disconnect-codes.ts';
 import { mqttConnectionErrors } from './errors.ts';
 import { mechanismsFor, REFUSAL_REASONS } from './scram-mechanism.ts';
 import { OperationSequencer } from './operation-sequencer.ts';
-import { BlockedPublishes } from './blocked-publishes.ts';
 import type { MqttContext } from './context.ts';
 
 type Opening = Extract<SessionEffect, { type: 'open' }>;
@@ -45,7 +47,11 @@ type Opening = Extract<SessionEffect, { type: 'open' }>;
  */
 const INFREQUENT_MS = 50;
 
-export class MqttHandler implements ProtocolHandler {
+/** Memory for a waiting message in addition to its bytes. */
+const MESSAGE_BYTES = 256;
+const NO_SENDER: Sender = { container: '', connection: 0, window: 0 };
+
+export class MqttHandler implements ProtocolHandler, Waiter {
   readonly #connection: Connection;
   readonly #context: MqttContext;
   readonly #peerReference: (connection: Connection) => string | null;
@@ -55,7 +61,12 @@ export class MqttHandler implements ProtocolHandler {
   /** The operation for the client's CONNECT; null if it has no name yet. */
   #opening: Opening['op'] | null = null;
   #deliverer: Deliverer | null = null;
-  readonly #blockedPublishes: BlockedPublishes;
+  /** Messages that wait for disk space; null if there are none. They are not acknowledged, so the client has them too. */
+  #blocked: SendBuffer<Packet> | null = null;
+  /** The end of their wait, while the client is not read. */
+  #giveUpAt = Infinity;
+  /** Messages of the present read that a full queue refuses. They count as pending. */
+  #refused: PendingAck[] | null = null;
   readonly #sequencer = new OperationSequencer();
   #disconnectOptions: DisconnectOptions = WITHOUT_DISCONNECT;
   /** Number of answers that the client is waiting for. */
@@ -74,7 +85,7 @@ export class MqttHandler implements ProtocolHandler {
     this.#context = context;
     this.#peerReference = peerReference;
     this.#decoder = new Decoder(options.packetSizeMax);
-    this.#memory = new ClientMemory(context.memory, connection);
+    this.#memory = new ClientMemory(context, connection);
     this.#protocol = new MqttSession({
       memory: this.#memory,
       spareClientId: `auto-${random.id()}`,
@@ -89,7 +100,6 @@ export class MqttHandler implements ProtocolHandler {
       warn: (code, text) => context.warn(connection, { code, text }),
       publishCache,
     });
-    this.#blockedPublishes = new BlockedPublishes(context.blockedPublishes, options);
   }
 
   get clientId(): string | null {
@@ -97,19 +107,15 @@ export class MqttHandler implements ProtocolHandler {
   }
 
   get mustWait(): boolean {
-    return (
-      this.#protocol.mustWait ||
-      this.#sequencer.mustWait ||
-      (this.#blockedPublishes.isFull && this.#context.isDiskFull())
-    );
+    return this.#protocol.mustWait || this.#sequencer.mustWait || this.#hasTooManyBlocked;
   }
 
   get bufferedBytes(): number {
-    return this.#decoder.bufferedBytes + this.#blockedPublishes.bytes;
+    return this.#decoder.bufferedBytes + (this.#blocked?.bytes ?? 0);
   }
 
   get nextInput(): 'message' | 'control' | 'other' {
-    return this.#blockedPublishes.isEmpty || this.#context.isDiskFull() ? this.#decoder.peek() : 'message';
+    return this.#blocked === null || this.#context.isDiskFull() ? this.#decoder.peek() : 'message';
   }
 
   get delivered(): number {
@@ -141,6 +147,17 @@ export class MqttHandler implements ProtocolHandler {
     }
     this.#chargeInput();
     this.#deliverer?.flush();
+    this.#answerRefused();
+    if (this.#blocked !== null && connection.isOpen) this.#limitWait();
+  }
+
+  retry(): void {
+    if (!this.#context.isDiskFull()) this.#connection.read();
+  }
+
+  giveUp(): void {
+    const text = mqttConnectionErrors.LS_MQTT_DISK_FULL(this.#context.memory.amqp.transactionTimeout);
+    this.#connection.end({ finalBytes: null, error: { code: 'LS_MQTT_DISK_FULL', text } });
   }
 
   deliver(): void {
@@ -182,7 +199,7 @@ export class MqttHandler implements ProtocolHandler {
    * stays for the next one.
    */
   ended(): void {
-    this.#blockedPublishes.clear();
+    this.#takeBlocked(Infinity);
     this.#memory.end();
     this.#deliverer?.end();
     if (this.#opening === null) return;
@@ -243,14 +260,48 @@ export class MqttHandler implements ProtocolHandler {
    */
   #next(): Packet | null {
     const isDiskFull = this.#context.isDiskFull();
-    if (!isDiskFull && !this.#blockedPublishes.isEmpty) return this.#blockedPublishes.take();
-    for (;;) {
+    if (!isDiskFull && this.#blocked !== null) return this.#takeBlocked(1);
+    while (!this.#hasTooManyBlocked) {
       const packet = this.#decoder.next();
       const mustBlock = isDiskFull && packet?.type === 'publish' && packet.qos !== 0;
       if (!mustBlock || this.#protocol.level === 5) return packet;
-      this.#blockedPublishes.add(packet);
-      if (this.#blockedPublishes.isFull) return null;
+      // A view would keep all bytes that arrived with it in memory.
+      const [payload, properties] = [ownCopy(packet.payload), ownCopy(packet.properties)];
+      this.#blocked ??= new SendBuffer(this.#memory.budget);
+      this.#blocked.add(
+        { ...packet, payload, properties },
+        payload.length + packet.topic.length + MESSAGE_BYTES,
+      );
     }
+    return null;
+  }
+
+  /** True if the next packet is a message that can't wait in memory. */
+  get #hasTooManyBlocked(): boolean {
+    const blocked = this.#blocked;
+    return (
+      blocked !== null &&
+      (blocked.isFull || blocked.bytes >= this.#context.options.backlogSizeMax) &&
+      this.#decoder.bufferedBytes > 0 &&
+      this.#decoder.peek() === 'message' &&
+      this.#context.isDiskFull()
+    );
+  }
+
+  #limitWait(): void {
+    const { clock, memory, spaceGate } = this.#context;
+    if (this.#hasTooManyBlocked)
+      this.#giveUpAt = Math.min(this.#giveUpAt, clock.now() + memory.amqp.transactionTimeout);
+    if (this.#giveUpAt < Infinity) spaceGate.wait(this, null, this.#giveUpAt);
+  }
+
+  /** Removes the oldest, and returns the first of them. */
+  #takeBlocked(count: number): Packet | null {
+    const [first] = this.#blocked?.take(count) ?? [];
+    if (this.#blocked?.entries.length === 0) this.#blocked = null;
+    this.#context.spaceGate.leave(this);
+    this.#giveUpAt = Infinity;
+    return first?.item ?? null;
   }
 
   #execute(effect: SessionEffect): void {
@@ -308,6 +359,7 @@ export class MqttHandler implements ProtocolHandler {
   #propose(given: Op, pendingAck: PendingAck | null): void {
     const op = this.#adapted(given);
     if (op.type === 'publish' || op.type === 'receive') this.#countIn(op);
+    if (pendingAck !== null && this.#isFullFor(op)) return this.#refuse(pendingAck);
     const sys = op.type === 'subscribe' ? this.#sysOf(op.subscriptions) : [];
     this.#sequencer.proposed(op);
     if (pendingAck !== null) this.#pendingAcks += 1;
@@ -319,6 +371,39 @@ export class MqttHandler implements ProtocolHandler {
     };
     if (op.type === 'publish' && this.#isInfrequent()) this.#context.proposeBatched(op, done, this);
     else this.#context.propose(op, done, this);
+  }
+
+  /** Only declared queues refuse messages, and with `mqtt.queueWhenFull` those of sessions. */
+  #isFullFor(op: Op): boolean {
+    if (op.type !== 'publish' && op.type !== 'receive') return false;
+    const { spaceGate, options } = this.#context;
+    if (op.arrivedAt === undefined && options.queueWhenFull !== 'refuse') return false;
+    // A repeat is not published again.
+    if (op.type === 'receive' && this.#attached().session.qos2.received.has(op.packetId)) return false;
+    const from = op.type === 'receive' ? op.clientId : op.from;
+    return (
+      spaceGate.whyFull({ sender: NO_SENDER, sends: [{ content: op, duplicateId: null }], from }) !== null
+    );
+  }
+
+  /** The answer follows those to earlier messages. It can end the connection, so the rest of the read comes first. */
+  #refuse(pendingAck: PendingAck): void {
+    const refused = (this.#refused ??= []);
+    if (this.#pendingAcks === refused.length) refused.push(pendingAck);
+    else
+      this.#context.propose(
+        { type: 'barrier' },
+        () => this.#committed(pendingAck, { type: 'refused' }),
+        this,
+      );
+    this.#pendingAcks += 1;
+  }
+
+  #answerRefused(): void {
+    const refused = this.#refused;
+    if (refused === null) return;
+    this.#refused = null;
+    for (const pendingAck of refused) this.#committed(pendingAck, { type: 'refused' });
   }
 
   /**

@@ -98,7 +98,6 @@ class MqttProtocol implements Protocol {
       queue: boundsOf(options),
       publishCache: new PublishCache(),
       replayBatch: replayBatch ?? REPLAY_BATCH,
-      blockedPublishes: { bytes: 0 },
       willsAndExpiry,
       windowOf: (session, settings) => this.#windowOf(session, settings),
       sysMatching: (filter) => this.#sys.matching(filter),

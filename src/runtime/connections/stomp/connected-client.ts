@@ -1,5 +1,5 @@
 /** A connected STOMP client: its frames between CONNECT and DISCONNECT. Source: STOMP 1.2, "Client Frames". */
-import { ownCopy } from '../../../base/index.ts';
+import { ownCopy, required } from '../../../base/index.ts';
 import type { ConsumerEnd } from '../../../core/broker/index.ts';
 import {
   badFrame,
@@ -28,6 +28,7 @@ import { openConsumer, readSelector, unsubscribe, whyNoConsumer } from '../jms/o
 import type { SendQueue } from '../jms/send-queue.ts';
 import { CLIENT_REDELIVERS, Transactions, type ClientTransaction } from '../jms/transactions.ts';
 import { Addresses, isDestination } from './addresses.ts';
+import { Commit } from './commit.ts';
 import type { StompOptions } from './options.ts';
 import { subscriptionIn } from './subscription-names.ts';
 import { Subscription, termsOf, type SubscriptionHost } from './subscription.ts';
@@ -50,7 +51,10 @@ export class ConnectedClient {
   readonly #host: SubscriptionHost;
   /** Receipts and errors wait here too, so that they follow the commit of everything before them. */
   readonly #sends: SendQueue;
-  readonly #transactions: Transactions<string>;
+  /** One whose commit waits for its turn has that frame as its ID. */
+  readonly #transactions: Transactions<string | StompFrame>;
+  /** The names of the destinations to which each has sent. */
+  readonly #sentTo = new WeakMap<ClientTransaction, Set<string>>();
   /** By their ID, or else by their destination. A further one with the same ID has both. */
   readonly #subscriptions = new Map<string, Subscription>();
   /** The private queues that have had a SUBSCRIBE (true), or have only been named as a reply address (false). */
@@ -126,7 +130,7 @@ export class ConnectedClient {
   fail(why: Refusal, frame: StompFrame | null): void {
     const { flow, close } = this.#deps;
     flow.pause();
-    flow.afterSends(() => close(why, frame));
+    flow.afterSends(() => close(why, frame), true);
   }
 
   /** `keepsTemporaries`: nothing may be proposed any more. */
@@ -197,7 +201,9 @@ export class ConnectedClient {
       if (refused instanceof EndedDestination) client.report(refused);
       this.#answer(frame, refused instanceof EndedDestination ? null : refused);
     };
-    if (transaction === null) return flow.enqueue(this.#sends, { bytes: flow.commandBytes, admit, done });
+    if (transaction === null)
+      return flow.enqueue(this.#sends, { bytes: flow.commandBytes, name: to.name, admit, done });
+    this.#sentTo.get(transaction)?.add(to.name);
     const refused = transaction.send(admit());
     if (refused === null) this.confirm(frame);
     else this.fail(refused, frame);
@@ -343,32 +349,42 @@ export class ConnectedClient {
     if (this.#transactions.find(id) !== null)
       throw badFrame(`a second BEGIN for the transaction ${quoted(id)}`, 'End it first, or use another name');
     const begun = this.#transactions.begin(id, this.#sends.session);
-    if (begun instanceof Refusal) this.fail(begun, frame);
-    else this.confirm(frame);
+    if (begun instanceof Refusal) return this.fail(begun, frame);
+    this.#sentTo.set(begun, new Set());
+    this.confirm(frame);
   }
 
   #endTransaction(frame: StompFrame): void {
-    const { client, flow } = this.#deps;
     const id = frame.need('transaction');
-    this.#transactionOf(frame);
+    const transaction = required(this.#transactionOf(frame), 'the transaction that the frame names');
     if (frame.command === 'ABORT') {
       this.#transactions.close(id)?.rollback();
       return this.confirm(frame);
     }
-    flow.afterSends(() => {
-      const release = this.#sends.hold();
-      const transaction = this.#transactions.close(id);
-      flow.enqueue(this.#sends, null);
-      // Earlier acknowledgements must be committed too, even if the transaction needs no operation of its own.
-      client.context.deliverReady();
-      let isImmediate = true;
-      transaction?.commit((failure) => {
-        if (failure === null && isImmediate) this.confirm(frame);
-        else this.#answer(frame, failure && rolledBack(failure));
-        release();
-      });
-      isImmediate = false;
-    }, true);
+    this.#transactions.rename(id, frame);
+    this.#deps.flow.afterSends(() => this.#commit(frame, transaction));
+  }
+
+  /** Earlier messages are stored or blocked. It passes them if it makes space and sends to other destinations. */
+  #commit(frame: StompFrame, transaction: ClientTransaction): void {
+    const { client, flow } = this.#deps;
+    const sends = this.#sends;
+    const names = this.#sentTo.get(transaction) ?? new Set();
+    const mayStart = sends.isEmpty || (transaction.hasReceived && !sends.hasMessageFor(names));
+    const work = new Commit({
+      names,
+      hasReceipt: frame.get('receipt') !== undefined,
+      take: () => {
+        // Earlier acknowledgements must be committed too, even if the transaction needs no operation of its own.
+        client.context.deliverReady();
+        return this.#transactions.close(frame);
+      },
+      onFailure: (why) => this.#answer(frame, rolledBack(why)),
+      onChange: () => sends.retry(),
+    });
+    const done = (refused: Refusal | null): void => this.#answer(frame, refused);
+    flow.enqueue(sends, { bytes: flow.commandBytes, admit: null, work, isRepeated: true, done });
+    if (mayStart) work.start();
   }
 }
 

@@ -303,11 +303,11 @@ test.each(['queue://small', null])(
     expect([await client.answers(), reader.bodies]).toEqual([['disposition #3 accepted'], ['1', '2', '3']]);
     expect(await send('closed')).toEqual([]);
     await pair.run(6_000);
-    const { spaceWaits } = pair.server.connections;
-    expect(spaceWaits.lasting).toMatchObject([{ queue: 'small' }]);
+    const { spaceGate } = pair.server.connections;
+    expect(spaceGate.lasting).toMatchObject([{ queue: 'small' }]);
     client.detach(link);
     await client.answers();
-    expect(spaceWaits.lasting).toEqual([]);
+    expect(spaceGate.lasting).toEqual([]);
     reader.dispose(1);
     await reader.answers();
     expect(pair.lengthOf('small')).toBe(1);
@@ -315,8 +315,8 @@ test.each(['queue://small', null])(
     const { disk } = pair.primary;
     const salvage = new JournalMessageReader();
     const messages = disk.contentOf(disk.current).journal.entries.flatMap((entry) => salvage.read(entry));
-    // Each of the five is offered once, although the journal has two attempts of the one that waited.
-    expect(messages).toHaveLength(5);
+    // The two that were refused are not in the journal.
+    expect(messages).toHaveLength(3);
   },
 );
 
@@ -459,8 +459,10 @@ test('a JMS send is stored if the journal entry that refuses it also empties the
   const client = await pair.connect();
   const link = await client.sender('queue://small');
   await client.sendAll(link, ['1', '2']);
-  const { replication, broker } = pair.server;
+  const { replication, broker, connections } = pair.server;
   const propose = replication.pipeline.propose.bind(replication.pipeline);
+  // As if another sender had taken the space after the check.
+  vi.spyOn(connections.spaceGate, 'whyFull').mockReturnValueOnce(null);
   vi.spyOn(replication.pipeline, 'propose').mockImplementationOnce((...submit) => {
     propose(...submit);
     propose({ type: 'purgeQueue', queue: broker.queues.get('small')?.opId }, null);

@@ -76,14 +76,14 @@ test('a commit waits until a full queue has space', async () => {
   const { pair, client, work } = await start();
   const commit = client.discharge(await work('out'), 'commit');
   expect(await client.answers(6_000)).toEqual([]);
-  const { spaceWaits } = pair.server.connections;
-  expect(spaceWaits.lasting).toMatchObject([{ queue: 'out' }]);
+  const { spaceGate } = pair.server.connections;
+  expect(spaceGate.lasting).toMatchObject([{ queue: 'out' }]);
   const other = await pair.connect();
   await other.consume('out');
   other.dispose(0);
   expect(await client.answers(1_000)).toEqual([`disposition #${commit} accepted`]);
   expect([pair.lengthOf('in'), other.bodies]).toEqual([2, ['there', 'x']]);
-  expect(spaceWaits.lasting).toEqual([]);
+  expect(spaceGate.lasting).toEqual([]);
 });
 
 test.each([

@@ -4,6 +4,7 @@
  * @module-tag slow
  */
 import { deflateSync } from 'node:zlib';
+import { generate, parser } from 'mqtt-packet';
 import { expect, test } from 'vitest';
 import { AmqpPair } from '../../../support/memory/amqp-pair.ts';
 import { OpenWireClient, textContent } from '../../../support/memory/openwire-client.ts';
@@ -64,12 +65,14 @@ test('a compressed message counts as inflated, and is refused clearly if it can 
 });
 
 test('subscriptions count with their headers, and a new client can still consume', async () => {
-  const pair = await AmqpPair.start({ amqp: { unfinishedSizeMax: BUDGET } });
+  const capacity = { bytes: BUDGET / 0.75, heapBytes: BUDGET / 0.75 };
+  const pair = await AmqpPair.start({ capacities: { primary: capacity } });
   const subscribe = (id: number, pad: number): string =>
     frame(`SUBSCRIBE|id:${id}|receipt:r|destination:/topic/t|pad:${'x'.repeat(pad)}`);
   const greedy = await StompClient.connect(pair);
   await greedy.send(...Array.from({ length: 17 }, (_, id) => subscribe(id, 20_200)));
   expect(heldBy(pair)).toBeGreaterThan(0.95 * BUDGET);
+  expect(pair.server.amqp.memoryUse?.isForSubscriptions).toBe(true);
   const [openwire, amqp] = [await OpenWireClient.connect(pair), await pair.connect()];
   const [answers, refused] = [[] as string[], [] as boolean[]];
   for (let value = 0; value < 30; value += 1)
@@ -78,15 +81,43 @@ test('subscriptions count with their headers, and a new client can still consume
     refused.push(amqp.answerTo(await amqp.receiver('topic://t')).source === null);
   expect([answers[0], answers.at(-1), refused[0], refused.at(-1)]).toEqual([
     'ok',
-    expect.stringContaining('amqp.unfinishedSizeMax'),
+    expect.stringContaining('limit for subscriptions'),
     false,
     true,
   ]);
   expect(await greedy.send(subscribe(99, 20_500))).toEqual([
-    expect.stringMatching(/^ERROR.*amqp.unfinishedSizeMax/),
+    expect.stringMatching(/^ERROR.*limit for subscriptions/),
   ]);
   openwire.socket.close();
   amqp.cut();
   await pair.run(400);
   expect(heldBy(pair)).toBe(0);
+});
+
+test('subscriptions beyond the memory for messages are granted, and hold up neither commits nor batches', async () => {
+  const pair = await AmqpPair.start({ amqp: { unfinishedSizeMax: BUDGET } });
+  const granted: number[] = [];
+  const reader = parser().on('packet', (packet) => {
+    if (packet.cmd === 'suback') granted.push(...(packet.granted as number[]));
+  });
+  const socket = pair.serving.port.connect({
+    data: (bytes) => void reader.parse(bytes),
+    closed: () => undefined,
+  });
+  const subscriptions = Array.from({ length: 3_000 }, (_, n) => ({ topic: `device/${n}`, qos: 1 }) as const);
+  socket.send(generate({ cmd: 'connect', clientId: 'gateway' }));
+  socket.send(generate({ cmd: 'subscribe', messageId: 1, subscriptions }));
+  const program = await StompClient.connect(pair);
+  expect([granted.length, new Set(granted)]).toEqual([3_000, new Set([1])]);
+  const send = (more = ''): string => frame(`SEND|destination:/queue/q${more}`, 'x');
+  expect(
+    await program.send(
+      frame('BEGIN|transaction:t'),
+      send('|transaction:t'),
+      frame('COMMIT|transaction:t|receipt:r'),
+    ),
+  ).toEqual(['RECEIPT r']);
+  const before = pair.server.broker.appliedSeq;
+  await program.send(...Array.from({ length: 100 }, () => send()));
+  expect([pair.lengthOf('q'), pair.server.broker.appliedSeq - before < 10]).toEqual([101, true]);
 });

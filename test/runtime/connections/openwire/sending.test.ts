@@ -38,11 +38,11 @@ test('sends wait at a full queue in their order, while the same connection ackno
   const last = client.ask(client.message('small', '59'));
   await pair.run(6_000);
   expect([last(), client.texts]).toEqual(['no answer', numbers(7)]);
-  expect(pair.server.connections.spaceWaits.lasting).toMatchObject([{ queue: 'small' }]);
+  expect(pair.server.connections.spaceGate.lasting).toMatchObject([{ queue: 'small' }]);
   for (let n = 0; n < 60; n += 5)
     expect(await client.request(client.ack(client.messages.slice(n, n + 5)))).toBe('ok');
   expect([last(), client.texts, client.errors]).toEqual(['ok', numbers(60), '']);
-  expect(pair.server.connections.spaceWaits.lasting).toEqual([]);
+  expect(pair.server.connections.spaceGate.lasting).toEqual([]);
 });
 
 test('beyond the memory budget the server stops reading, says why, and loses nothing', async () => {
