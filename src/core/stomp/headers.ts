@@ -89,7 +89,7 @@ export const HEADER_RULES: readonly HeaderRule[] = [
   honoured(
     SUBSCRIBE,
     'x-queue-name',
-    'The name of that subscription, in place of `id`. Subscribers of a topic with the same name share its messages, even if it is not durable',
+    'The name of that subscription, in place of `id`. Subscribers of a topic with the same name share its messages, even if it is not durable. If an earlier release has stored it under its `id`, the first name that asks for it keeps it',
   ),
   honoured(SUBSCRIBE, 'subscription-type', 'As `destination-type`'),
   honoured(

@@ -31,6 +31,8 @@ export interface Connection {
   readonly isLeaving: boolean;
   /** Nothing more from the client may be processed now. `read` is called when this changes. */
   readonly mustWait: boolean;
+  /** Called for each `write`. */
+  onWrite: (() => void) | null;
   /** Processes what the client has sent, as far as possible now. */
   read(): void;
   /** If the connection waits in the queue for reading, it gets its turn now. */

@@ -32,7 +32,13 @@ export type DestinationRefusal = Readonly<{
 export type DestinationOwner = QueueOwner;
 
 /** Names a subscription. `isGlobal`: all containers share the name. */
-export type SubscriptionName = Readonly<{ owner: DestinationOwner; name: string; isGlobal: boolean }>;
+export type SubscriptionName = Readonly<{
+  owner: DestinationOwner;
+  name: string;
+  isGlobal: boolean;
+  /** The client's own name for a global subscription, which is remembered with it. See `subscriber-names.ts`. */
+  askedAs?: string;
+}>;
 
 /** `filter`: an MQTT topic filter. `selector`: a text that `parseSelector` accepts; null: none. */
 export type TopicSelection = Readonly<{ filter: string; selector: string | null; isNoLocal: boolean }>;
@@ -129,7 +135,7 @@ export interface Destinations {
   /** Returns a durable subscription with the name of its queue; null if there is none, or it is another user's. */
   findSubscription(
     name: SubscriptionName,
-  ): (TopicSelection & Readonly<{ name: string; isShared: boolean }>) | null;
+  ): (TopicSelection & Readonly<{ name: string; isShared: boolean; askedAs: string | null }>) | null;
   /** Deletes a durable subscription. Release the link's own handle first: with any handle, it is `inUse`. */
   unsubscribe(name: SubscriptionName, done: (refusal: DestinationRefusal | null) => void): void;
   /** Stops a durable subscription from collecting until it is opened again. It keeps its messages. */

@@ -39,6 +39,7 @@ export class StreamConnection implements Connection {
   readonly login: ClientLogin;
   readonly sentAddresses = new SentAddresses();
   readonly listener: Connection['listener'];
+  onWrite: Connection['onWrite'] = null;
   readonly #stream: ByteStream;
   readonly #context: ConnectionContext;
   readonly #handler: ProtocolHandler;
@@ -269,6 +270,7 @@ export class StreamConnection implements Connection {
     this.#context.traffic.bytesOut += bytes.length;
     this.#writtenBytes += bytes.length;
     this.#stream.write(bytes);
+    this.onWrite?.();
   }
 
   close(reason: DisconnectReason): void {

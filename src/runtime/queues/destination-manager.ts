@@ -59,6 +59,7 @@ import { destinationRefusals as refusals } from './errors.ts';
 import type { AutoQueueOptions } from './options.ts';
 import { QueueChanges } from './queue-changes.ts';
 import type { SettingsResolver } from './settings-resolver.ts';
+import { setSubscriberName, subscriberNameOf } from './subscriber-names.ts';
 import { temporaryCountMax } from './temporary-quota.ts';
 import { TotalLimit } from './total-limit.ts';
 import { UnusedQueues } from './unused-queues.ts';
@@ -70,6 +71,7 @@ export type DestinationManagerDeps = Readonly<{
   resolver: SettingsResolver;
   virtualTopicOf?: VirtualTopics | undefined;
   drops: Pick<DropTotals, 'ended'>;
+  metadata: Parameters<typeof subscriberNameOf>[0];
 }>;
 
 /** `keeps`: the queue does not expire meanwhile. `isExclusive`: no other link may use it. */
@@ -169,6 +171,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     for (const { queue, uses } of this.#deleted.splice(0)) {
       for (const { onDeleted } of uses) onDeleted();
       if (isClientOrigin(queue.origin)) this.#deps.drops.ended(queue);
+      if (queue.terms?.subscription?.isGlobal === true)
+        this.#changes.whenSettled(queue.name, () => {
+          if (this.#queueOf(queue.name) === null) setSubscriberName(this.#deps.metadata, queue.name, null);
+        });
     }
   }
 
@@ -271,7 +277,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     subscription: SubscriptionName & TopicSelection & Readonly<{ isShared: boolean }>,
     callbacks: OpenCallbacks,
   ): void {
-    const { owner, name, filter, isShared } = subscription;
+    const { owner, name, filter, isShared, askedAs } = subscription;
     if (!isSubscribable(filter)) return callbacks.done(refusals.topic());
     if (isInternalAddress(filter)) return callbacks.done(refusals.notStored());
     if (owner.container.length + name.length > LIMITS.subscriptionNameLength)
@@ -309,6 +315,11 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const whyNot = refusal ?? (isSame ? null : this.admitSelector(subscription.selector, 'revised'));
       if (whyNot !== null) return callbacks.done(whyNot);
       if (
+        askedAs !== undefined &&
+        (found === null || askedAs !== subscriberNameOf(this.#deps.metadata, asked.name))
+      )
+        setSubscriberName(this.#deps.metadata, asked.name, askedAs);
+      if (
         !isSame ||
         !isSameQueue(found, wanted) ||
         found.terms?.isSuspended === true ||
@@ -330,6 +341,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       selector: terms?.selector ?? null,
       isNoLocal: terms?.isNoLocal === true,
       isShared: isSharedSubscription(found),
+      askedAs: subscriberNameOf(this.#deps.metadata, found.name),
     };
   }
 

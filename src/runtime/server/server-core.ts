@@ -424,7 +424,14 @@ export class ServerCore {
         (context) => {
           const drops = required(late.drops, 'the totals of dropped messages');
           return (late.destinations = new DestinationManager(
-            { autoQueues, mqtt: settings.mqtt, resolver, drops, virtualTopicOf: settings.virtualTopicOf },
+            {
+              autoQueues,
+              mqtt: settings.mqtt,
+              resolver,
+              drops,
+              metadata: this.metadata,
+              virtualTopicOf: settings.virtualTopicOf,
+            },
             context,
           ));
         },

@@ -285,6 +285,8 @@ export class DestinationServer {
       patterns: () => this.#settings.queueSettings ?? {},
       isFormatInUse: () => true,
     });
+    const metadataOf = (context: ConnectionContext): ReplicatedMetadata =>
+      new ReplicatedMetadata({ broker, clock, proposals: context, now: () => context.pairClock.now() });
     this.serving = new ConnectionHarness(this.#settings.mqtt, broker, {
       clock,
       // With this, every user is known.
@@ -292,21 +294,13 @@ export class DestinationServer {
       plugins: [
         createExpirySweep,
         (context) => new BacklogIndexer(context),
-        (context) => {
-          const metadata = new ReplicatedMetadata({
-            broker,
-            clock,
-            proposals: context,
-            now: () => context.pairClock.now(),
-          });
-          return (this.drops = new DropTotals({ ...context, metadata }));
-        },
+        (context) => (this.drops = new DropTotals({ ...context, metadata: metadataOf(context) })),
         (context) => {
           // The harness gives each server the same random numbers.
           for (let n = 0; n < this.#journal.length; n += 1) context.random.id();
           this.context = context;
           return (this.destinations = new DestinationManager(
-            { autoQueues, mqtt, resolver, drops: this.drops },
+            { autoQueues, mqtt, resolver, drops: this.drops, metadata: metadataOf(context) },
             context,
           ));
         },

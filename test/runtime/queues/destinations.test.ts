@@ -163,6 +163,7 @@ describe('durable subscriptions', () => {
     );
     const handle = server.handle(subscribing(server, selection));
     expect(server.destinations.findSubscription(NAME)).toEqual({
+      askedAs: null,
       name: QUEUE,
       filter: 't/#',
       isShared: false,

@@ -115,13 +115,18 @@ export abstract class JmsHandler<Client extends JmsClient> implements ProtocolHa
     if (!this.isStopping) client.context.deliverReady();
   }
 
-  /** Calls `send` at this interval until the connection ends; 0: never. */
-  protected sendHeartbeats(ms: number, send: () => void): void {
+  /** Calls `send` at this interval until the connection ends; 0: never. `ifSilent`: each write starts the interval again. */
+  protected sendHeartbeats(ms: number, send: () => void, when: 'always' | 'ifSilent' = 'always'): void {
     if (ms === 0) return;
-    this.#cancelHeartbeat = this.deps.context.clock.after(ms, () => {
-      if (!this.connection.isBacklogged) send();
-      this.sendHeartbeats(ms, send);
-    });
+    const { clock } = this.deps.context;
+    let writtenAt = -Infinity;
+    if (when === 'ifSilent') this.connection.onWrite = () => void (writtenAt = clock.now());
+    const check = (): void => {
+      const restMs = Math.ceil(writtenAt + ms - clock.now());
+      this.#cancelHeartbeat = clock.after(restMs > 0 ? restMs : ms, check);
+      if (restMs <= 0 && !this.connection.isBacklogged) send();
+    };
+    this.#cancelHeartbeat = clock.after(ms, check);
   }
 
   /** Call this after the login. `isConfirmed`: this server has committed something since the first call. */

@@ -19,6 +19,11 @@ import { STOMP_DEFAULTS, type StompOptions } from './options.ts';
 
 const HEART_BEAT = Buffer.from('\n');
 const [HEART_BEAT_MS_MIN, HEART_BEAT_MS_MAX] = [500, 86_400_000] as const;
+/**
+ * The part of the agreed interval after which a silent server sends a heart-beat. stomp.py drops a frame that it reads behind two
+ * of them, and its program may work for one and a half intervals without reading.
+ */
+const SILENCE_PART = 0.9;
 /** After its DISCONNECT, the client has this long to close first. Otherwise some libraries report an error. */
 const LINGER_MS = 5_000;
 
@@ -146,7 +151,11 @@ export class StompHandler extends CommandHandler<StompFrame> {
           'response-id': frame.get('request-id'),
         };
         connection.write(encodeStompFrame(version, 'CONNECTED', Object.entries(headers)));
-        this.sendHeartbeats(Math.floor(outgoingMs / 2), () => connection.write(HEART_BEAT));
+        this.sendHeartbeats(
+          Math.ceil(SILENCE_PART * outgoingMs),
+          () => connection.write(HEART_BEAT),
+          'ifSilent',
+        );
       },
     });
   }

@@ -27,11 +27,13 @@ export function subscriptionIn(
   if (named !== undefined) return { ...durable, name: named };
   const isEnding = frame.command === 'UNSUBSCRIBE';
   const queueName = frame.get('x-queue-name')?.trim() || undefined;
-  if (frame.flag('durable', 'persistent') === true && (frame.flag('auto-delete') === false || isEnding))
-    return {
-      ...durable,
-      name: isGlobal ? globalName(client, frame.need('id'), queueName, filter) : frame.need('id'),
-    };
+  if (frame.flag('durable', 'persistent') === true && (frame.flag('auto-delete') === false || isEnding)) {
+    const id = frame.need('id');
+    const askedAs = queueName ?? id;
+    return isGlobal
+      ? { ...durable, askedAs, name: globalName(client, id, askedAs, filter) }
+      : { ...durable, name: id };
+  }
   return queueName === undefined || isEnding
     ? null
     : { owner, name: `${queueName} ${filter}`, isGlobal: true, isShared: true, isDurable: false };
@@ -39,17 +41,13 @@ export function subscriptionIn(
 
 /**
  * Many libraries give the first subscription of every program the same `id`, so the topic tells them apart. The first of
- * them has the plain name. Releases before 0.7.0 used only that, even with `x-queue-name`.
+ * them has the plain name. Earlier releases used the `id` even with `x-queue-name`. Such a subscription belongs to the first name
+ * that asks for it, unless a client without one does.
  */
-function globalName(
-  { owner, context }: JmsClient,
-  id: string,
-  queueName: string | undefined,
-  filter: string | null,
-): string {
-  const filterOf = (name: string) =>
-    context.destinations().findSubscription({ owner, name, isGlobal: true })?.filter;
-  const plain = queueName ?? id;
+function globalName({ owner, context }: JmsClient, id: string, plain: string, filter: string | null): string {
+  const find = (name: string) => context.destinations().findSubscription({ owner, name, isGlobal: true });
+  const filterOf = (name: string) => find(name)?.filter;
+  const earlier = (find(id)?.askedAs ?? plain) === plain ? id : plain;
   if (filter === null) {
     const hasSeveral = context.broker.queues
       .all()
@@ -62,11 +60,11 @@ function globalName(
         `UNSUBSCRIBE for ${quoted(plain)}, which several topics have`,
         'Add the header destination',
       );
-    return filterOf(plain) === undefined ? id : plain;
+    return filterOf(plain) === undefined ? earlier : plain;
   }
   const full = `${plain} ${filter}`;
   return (
-    [full, plain, id].find((name) => filterOf(name) === filter) ??
+    [full, plain, earlier].find((name) => filterOf(name) === filter) ??
     (filterOf(plain) === undefined ? plain : full)
   );
 }

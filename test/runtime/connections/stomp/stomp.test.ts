@@ -143,6 +143,38 @@ test('an UNSUBSCRIBE deletes a durable subscription without repeating its x-queu
   expect(pair.server.broker.queues.all()).toEqual([]);
 });
 
+const DURABLE = 'id:sub-0|durable:true|auto-delete:false';
+const durably = (name?: string): string =>
+  frame(`SUBSCRIBE|destination:/topic/t|${DURABLE}${name === undefined ? '' : `|x-queue-name:${name}`}`);
+const ORDERS = ['a', 'b'].map((body) => frame('SEND|destination:/topic/t', body));
+
+test('a new subscription with x-queue-name neither joins nor deletes one that has its id, also after a failover', async () => {
+  const { pair, client } = await connected();
+  await client.send(durably(), frame('DISCONNECT'));
+  await pair.takeOver('crash');
+  const [billing, archive] = [await StompClient.connect(pair), await StompClient.connect(pair)];
+  expect(await billing.send(durably('billing'), ...ORDERS)).toEqual(['a', 'b']);
+  expect(
+    await (await StompClient.connect(pair)).send(frame(`UNSUBSCRIBE|${DURABLE}|x-queue-name:other`)),
+  ).toEqual([expect.stringContaining('ERROR')]);
+  expect(await archive.send(durably())).toEqual(['a', 'b']);
+  await archive.send(frame(`UNSUBSCRIBE|${DURABLE}`));
+  expect(pair.server.metadata.read('subscriber/subscription##sub-0')).toBeNull();
+});
+
+test('a subscription that an earlier release has stored under its id goes to the first name that asks', async () => {
+  const { pair, client } = await connected();
+  await client.send(durably(), frame('UNSUBSCRIBE|id:sub-0'), ...ORDERS);
+  await pair.commit(pair.server.metadata.operation('subscriber/subscription##sub-0', '', null));
+  const [billing, audit] = [await StompClient.connect(pair), await StompClient.connect(pair)];
+  expect(await billing.send(durably('billing'), frame('UNSUBSCRIBE|id:sub-0'), durably('billing'))).toEqual([
+    'a',
+    'b',
+  ]);
+  expect(await audit.send(durably('audit'), ...ORDERS)).toEqual(['a', 'b']);
+  expect(billing.messages).toHaveLength(4);
+});
+
 test('a misspelt header of SUBSCRIBE gets a warning', async () => {
   const { pair, client } = await connected();
   await client.send(subscribe('|Browser:true'));
@@ -219,10 +251,28 @@ test('only a client that has promised heart-beats is closed for its silence', as
   const { pair, client } = await connected('accept-version:1.2|heart-beat:1000,2000');
   const idle = await StompClient.connect(pair, 'client-id:idle');
   await pair.run(19_000);
-  expect([client.heartBeats, client.isEnded]).toEqual([19, false]);
+  expect([client.heartBeats, client.isEnded]).toEqual([10, false]);
   await pair.run(10_000);
   await expect(StompClient.connect(pair, 'client-id:idle')).rejects.toThrow('in use');
   expect([client.isEnded, idle.isEnded, idle.heartBeats]).toEqual([true, false, 0]);
+});
+
+test('a heart-beat follows only a silence of 0.9 intervals', async () => {
+  const { pair, client } = await connected('accept-version:1.2|heart-beat:0,6000');
+  await client.send(subscribe());
+  for (let n = 0; n < 4; n += 1) {
+    await pair.run(4_000);
+    await client.send(send('job'));
+  }
+  // The last message came up to 400 ms ago.
+  await pair.run(4_900);
+  expect(client.heartBeats).toBe(0);
+  await pair.run(600);
+  expect(client.heartBeats).toBe(1);
+  await pair.run(4_700);
+  expect(client.heartBeats).toBe(1);
+  await pair.run(700);
+  expect(client.heartBeats).toBe(2);
 });
 
 test('what ActiveMQ accepts ends no connection', async () => {
