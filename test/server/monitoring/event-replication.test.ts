@@ -127,9 +127,27 @@ test("many commands push out neither the other server's events nor the last stat
     log.add([lineOf(command(at, 'primary'))]);
     log.trim();
   }
-  expect(log.lines().slice(0, 2)).toEqual([states[1], later]);
+  expect(log.lines().slice(0, 3)).toEqual([...states, later]);
   expect(log.lines().at(-1)).toBe(lineOf(command(999, 'primary')));
   expect(log.lines().join('').length).toBeLessThan(2_600);
+});
+
+test('a flood of drops, of states or of one command pushes out no other command', () => {
+  const log = new PairLog(10_000);
+  const trail = [1, 2, 3].map((at) => lineOf(command(at, 'primary')));
+  log.add(trail);
+  const floods = [
+    { type: 'dropped', fields: { messages: 1, client: '', queue: 'q', why: 'expired' } },
+    { type: 'state', fields: { present: 'ACTIVE', previous: 'WAITING', why: '' } },
+    { type: 'order', fields: { order: 'browse', why: '', by: 'bob', outcome: 'done' } },
+  ] as const;
+  for (let at = 10; at < 500; at += 1) {
+    log.add(floods.map((flood) => lineOf({ at, server: 'primary', ...flood })));
+    log.trim();
+  }
+  expect(log.lines().slice(0, 3)).toEqual(trail);
+  expect(log.lines().filter((line) => line.includes('"at":499,'))).toHaveLength(3);
+  expect(log.lines().join('').length).toBeLessThan(12_500);
 });
 
 test('the file stays within its limit, and keeps the newest events', async () => {
