@@ -11,6 +11,7 @@ import {
 import type { MessageFact, WaitingProducer, Wording } from './problem.ts';
 import {
   dropAccountText,
+  dropAdvice,
   notCollectedText,
   queueNotes,
   queueText,
@@ -19,7 +20,6 @@ import {
 } from './queue-report.ts';
 
 const NEEDS_BOTH = 'make sure that both servers are running with the same release';
-const DROP_ADVICE = "see the server's log for the limit that applies";
 export const DEAD_LETTER_ADVICE = 'see why they failed, then return or delete them';
 
 export function messageWording(fact: MessageFact): Wording {
@@ -38,7 +38,7 @@ export function messageWording(fact: MessageFact): Wording {
       return {
         subject: `Queues ${fact.account.name}`,
         text: `In ${dropAccountText(fact.account)}.`,
-        todo: DROP_ADVICE,
+        todo: dropAdvice([fact.account.drops]),
         command: 'lockstep status',
       };
     case 'clientMemory': {
@@ -108,7 +108,7 @@ function queueWords(cause: QueueCause, queue: QueueReport): QueueWords {
     case 'dropped':
       return {
         text: queueNotes(queue, true).join('; '),
-        todo: cause === 'dropped' ? DROP_ADVICE : NEEDS_BOTH,
+        todo: cause === 'dropped' ? dropAdvice([queue.drops, queue.deadLetterDrops]) : NEEDS_BOTH,
       };
     default: {
       const { why = '', todo = '' } = stall ?? {};

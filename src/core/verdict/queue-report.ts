@@ -297,5 +297,22 @@ export const dropReasonsText = (drops: Drops): string =>
     )
     .join(', ');
 
+const LIMIT_ADVICE = "see the server's log for the limit that applies";
+const DROP_ADVICE: Readonly<Record<DropReason, string>> = {
+  full: LIMIT_ADVICE,
+  tooLarge: LIMIT_ADVICE,
+  age: LIMIT_ADVICE,
+  expired: 'make sure that consumers read in time, or send with a longer expiry',
+  disk: 'free disk space on both servers',
+  abandoned: 'make sure that clients come back in time',
+  deleted: 'if such messages matter, read them before their queue is deleted',
+  selectors: 'shorten the properties that selectors search, or use fewer selectors',
+};
+
+export const dropAdvice = (reports: readonly (DropReport | undefined)[]): string =>
+  [
+    ...new Set(reports.flatMap((one) => (one ? reasonsIn(one) : [])).map((reason) => DROP_ADVICE[reason])),
+  ].join('; ') || LIMIT_ADVICE;
+
 const reasonsIn = (drops: Drops): DropReason[] =>
   (Object.keys(DROP_TEXTS) as DropReason[]).filter((reason) => (drops[reason] ?? 0) > 0); // Its own keys.

@@ -1,5 +1,6 @@
 /** One advice for `lockstep`, the web console and `--nagios`. Source: docs/reference/status.md. */
 import { expect, test } from 'vitest';
+import { dropAdvice } from '../../../src/core/verdict/queue-report.ts';
 import type { ServerStatus } from '../../../src/admin/index.ts';
 import { nagiosLine, nagiosProblems } from '../../../src/cli/status/nagios-line.ts';
 import { exitReasonOf } from '../../../src/cli/status/status.ts';
@@ -149,4 +150,10 @@ test('a blocked client is a problem, and so is a listener that the release of th
     expect.stringContaining('nothing more from "shop": the queue orders is full'),
     expect.stringContaining('secondary has no listener openwire'),
   ]);
+});
+
+test('the advice for drops follows their reason', () => {
+  const adviceOn = (drops: Parameters<typeof dropped>[0]): string => dropAdvice([dropped(drops, now)]);
+  expect(adviceOn({ expired: 1 })).toMatch(/^make sure .* longer expiry$/);
+  expect(adviceOn({ full: 1, tooLarge: 1 })).toBe("see the server's log for the limit that applies");
 });
