@@ -440,7 +440,7 @@ export const METRICS: readonly Metric[] = [
   counter('client_connects', 'Accepted client connections.', ({ counts }) => counts.connects),
   counter(
     'dropped',
-    'Messages dropped because a queue was full, or that expired in a declared queue or were purged from it, or that ended with a durable subscription or a temporary queue of AMQP, or that were too much work for selectors, or that exceeded a limit and came from a forward or with QoS 0. Does not include the queues of forwards.',
+    'Messages dropped for any reason: from a queue, on their way to a client, or on arrival if their sender could not be told. Does not include the queues of forwards.',
     ({ counts }) => counts.droppedMessages,
   ),
   counter(

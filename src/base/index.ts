@@ -59,7 +59,7 @@ export {
 export { addInstanceToHints, PAIR_COMMANDS, systemdUnitOf } from './instance-hints.ts';
 export { type Random } from './random.ts';
 export { ReceiveBuffer } from './receive-buffer.ts';
-export { ThrottledWarnings } from './throttled-warnings.ts';
+export { THROTTLE_MS, ThrottledWarnings } from './throttled-warnings.ts';
 export { encodeTextLike, encodingOf, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './decode-text.ts';
 export { otherServer, SERVERS, type ServerName } from './server-name.ts';
 export {

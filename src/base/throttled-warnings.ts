@@ -5,7 +5,7 @@
 import type { Clock } from './clock.ts';
 import type { Log } from './log.ts';
 
-const THROTTLE_MS = 60_000;
+export const THROTTLE_MS = 60_000;
 
 export class ThrottledWarnings {
   readonly #clock: Clock;

@@ -24,6 +24,7 @@ import { type Op, type OpOutcome, opIdCount, type ReplayBatch } from './operatio
 import { OperationError } from './operations/operation-error.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
+import type { ClientDrops } from './queues/client-drops.ts';
 import type { DropCounter } from './queues/drops.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
 import { restore } from './load-checkpoint.ts';
@@ -271,9 +272,14 @@ export class Broker {
     };
   }
 
-  /** Messages dropped from full queues since `load`. */
+  /** The part of `clientDrops` that raises an alert. Expiry, QoS 0 and the end of a session are the clients' own choice. */
   get droppedMessages(): number {
-    return this.#state.router.dropped;
+    return this.#state.clientDrops.total(['full', 'tooLarge', 'failed']);
+  }
+
+  /** Another object after each `load`. */
+  get clientDrops(): ClientDrops {
+    return this.#state.clientDrops;
   }
 
   /** Messages that declared queues have dropped. `load` replaces this object. */

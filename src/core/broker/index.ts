@@ -95,6 +95,12 @@ export {
   type Drops,
   type QueueRefusal,
 } from './queues/drops.ts';
+export {
+  CLIENT_DROP_REASONS,
+  type ClientDropCount,
+  type ClientDropReason,
+  type ClientDrops,
+} from './queues/client-drops.ts';
 export { annotationsCost } from './queues/failure-counts.ts';
 export { isFullFor } from './queues/overflow.ts';
 export { EMPTY_STATE, type StateReader, type StoredPair } from './checkpoint/state-reader.ts';

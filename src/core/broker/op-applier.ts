@@ -220,6 +220,7 @@ export class OpApplier {
   }
 
   #endSession(session: Session): void {
+    this.#state.clientDrops.count('ended', session.queue.length, session.clientId);
     this.#state.router.leave(session);
     this.#state.sessions.end(session);
   }

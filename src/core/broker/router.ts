@@ -26,6 +26,7 @@ import {
 } from './operations/message.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
+import type { ClientDrops } from './queues/client-drops.ts';
 import { type DropCounter, SUBSCRIPTION_DROPS } from './queues/drops.ts';
 import type { LocalQueues } from './queues/local-queues.ts';
 import type { MessageQueue } from './queues/queue.ts';
@@ -52,6 +53,7 @@ export type RouterDeps = Readonly<{
   ready: ReadyMembers;
   locals: LocalQueues;
   drops: DropCounter;
+  clientDrops: ClientDrops;
   stateBytes: StateBytes;
 }>;
 
@@ -64,24 +66,20 @@ export class Router {
   readonly #ready: ReadyMembers;
   readonly #locals: LocalQueues;
   readonly #drops: DropCounter;
+  readonly #clientDrops: ClientDrops;
   readonly #stateBytes: StateBytes;
   readonly #routeCache = new RouteCache();
-  #dropped = 0;
   #steps = 0;
   #subscriptions = 0;
 
-  constructor({ tree, groups, ready, locals, drops, stateBytes }: RouterDeps) {
+  constructor({ tree, groups, ready, locals, drops, clientDrops, stateBytes }: RouterDeps) {
     this.#stateBytes = stateBytes;
     this.#tree = tree;
     this.#groups = groups;
     this.#ready = ready;
     this.#locals = locals;
     this.#drops = drops;
-  }
-
-  /** Messages dropped from the full queues of clients and shared subscriptions. */
-  get dropped(): number {
-    return this.#dropped + this.#groups.dropped + this.#locals.dropped;
+    this.#clientDrops = clientDrops;
   }
 
   /** Number of subscriptions of all clients. */
@@ -293,7 +291,7 @@ export class Router {
     for (const group of all.groups)
       if (group.refuses(message)) group.countDropped(message, 1);
       else groups.push(group);
-    this.#dropped += all.sessions.length - sessions.length;
+    this.#clientDrops.count('full', all.sessions.length - sessions.length);
     return this.fanOut(message, { sessions, groups, undecided: all.undecided }, null);
   }
 
@@ -304,7 +302,7 @@ export class Router {
    */
   deliverRetained(session: Session, message: Message, { qos, id }: Subscription, mustBuffer = true): void {
     if (refuses(session, message, lowerQos(qos, message.qos))) {
-      this.#dropped += 1;
+      this.#clientDrops.count('full', 1, session.clientId);
       return;
     }
     this.#deliver(
@@ -317,8 +315,8 @@ export class Router {
   }
 
   /** Counts messages that were dropped when this one arrived at the session's full queue. */
-  countDropped({ declared, bounds }: Session, message: Message, count: number): void {
-    if (declared === null) this.#dropped += count;
+  countDropped({ declared, bounds, clientId }: Session, message: Message, count: number): void {
+    if (declared === null) this.#clientDrops.count('full', count, clientId);
     else this.#drops.count(declared.name, dropReason(bounds, message), count);
   }
 

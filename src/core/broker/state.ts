@@ -8,6 +8,7 @@ import { Groups, type Subscriber } from './groups/groups.ts';
 import type { GeneratedHeaders } from './operations/generated-headers.ts';
 import type { Subscription } from './operations/subscription.ts';
 import { PairTime } from './pair-time.ts';
+import { ClientDrops } from './queues/client-drops.ts';
 import { DropCounter } from './queues/drops.ts';
 import { LocalQueues } from './queues/local-queues.ts';
 import { ReadyMembers } from './queues/ready-members.ts';
@@ -28,6 +29,7 @@ export type State = Readonly<{
   ready: ReadyMembers;
   locals: LocalQueues;
   drops: DropCounter;
+  clientDrops: ClientDrops;
   groups: Groups;
   router: Router;
 }>;
@@ -45,9 +47,10 @@ export function emptyState(
   const ready = new ReadyMembers();
   // One tree of filters finds all recipients, sessions as well as groups.
   const tree = new FilterTree<Subscriber, Subscription | null>();
-  const locals = new LocalQueues(localBytesMax);
+  const clientDrops = new ClientDrops();
+  const locals = new LocalQueues(localBytesMax, clientDrops);
   const drops = new DropCounter();
-  const groups = new Groups({ checkpoints, ready, tree, locals, drops });
+  const groups = new Groups({ checkpoints, ready, tree, locals, drops, clientDrops });
   groups.idIndexes.headers = headers;
   groups.idIndexes.bytesMax = paging.idIndexBytes ?? groups.idIndexes.bytesMax;
   return {
@@ -61,7 +64,16 @@ export function emptyState(
     ready,
     locals,
     drops,
+    clientDrops,
     groups,
-    router: new Router({ tree, groups, ready, locals, drops, stateBytes: checkpoints.stateBytes }),
+    router: new Router({
+      tree,
+      groups,
+      ready,
+      locals,
+      drops,
+      clientDrops,
+      stateBytes: checkpoints.stateBytes,
+    }),
   };
 }

@@ -60,6 +60,8 @@ export type WindowSettings = Readonly<{
    * Returns true if the packet is not longer than the client accepts. Source: MQTT5-3.1.2-24, MQTT5-3.1.2-25.
    */
   fits: (delivery: Delivery) => boolean;
+  /** Called for each message that is left out: with one that does not fit, or with null if it has expired. */
+  onDropped?: (unfit: Delivery | null) => void;
 }>;
 
 /** `isDup`: the message was or may have been sent before. Source: MQTT-3.3.1-1. */
@@ -298,6 +300,7 @@ export class InflightWindow {
       } else {
         this.#forget(packetId);
         this.#dropped.push(unacked.number);
+        this.#settings.onDropped?.(queued);
       }
     }
     return null;
@@ -320,6 +323,7 @@ export class InflightWindow {
       if (this.hasDroppedMany) return null;
       this.#droppedBytes += queuedBytes(queued);
       this.#dropped.push(queued.number);
+      this.#settings.onDropped?.(this.#hasExpired(queued, now) ? null : queued);
       this.#sentThrough = queued.number + 1;
       queued = this.#peekQueue();
     }
@@ -348,8 +352,12 @@ export class InflightWindow {
 
   /** Returns true if the message must be dropped. Source: MQTT-3.3.2-5, MQTT5-3.1.2-25, MQTT5-4.3.3-7. */
   #mustDrop(queued: QueuedMessage, now: number): boolean {
+    return this.#hasExpired(queued, now) || !this.#settings.fits(queued);
+  }
+
+  #hasExpired(queued: QueuedMessage, now: number): boolean {
     const mayExpire = queued.qos !== 2 || queued.number >= this.#perhapsSentThrough[2];
-    return (mayExpire && isOverdue(queued, 'expiresAt', now)) || !this.#settings.fits(queued);
+    return mayExpire && isOverdue(queued, 'expiresAt', now);
   }
 
   /**

@@ -25,6 +25,8 @@ export interface Connection {
   readonly session: Session | null;
   /** `since`: pair time (ms) at which the client was accepted. Null before. */
   readonly info: (ConnectionInfo & Readonly<{ since: number }>) | null;
+  /** The bytes that are not yet sent to the client. */
+  readonly backlog: number;
   /** The client's backlog is full, or the client has left. It then only gets answers. */
   readonly isBacklogged: boolean;
   /** The client has left, but the server is still processing what it sent. */

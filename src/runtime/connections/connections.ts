@@ -32,6 +32,7 @@ import { DeliveryLoop } from './delivery-loop.ts';
 import { Drain } from './drain.ts';
 import { endSessions } from './end-sessions.ts';
 import { ClientAdmission } from './client-admission.ts';
+import { DropReporter } from './drop-reporter.ts';
 import { connectionErrors } from './errors.ts';
 import type { LastDisconnect } from './disconnect-history.ts';
 import { WorkQueue } from './work-queue.ts';
@@ -102,7 +103,7 @@ export class Connections {
   #isServing = false;
   /** Changes when the server starts or stops accepting clients. */
   #term = 0;
-  #droppedWarned = 0;
+  #dropReporter: DropReporter | null = null;
   /** Called when this server's claim is committed, with the time since which former clients count as away. */
   onClaimed: (at: number) => void = () => undefined;
 
@@ -225,9 +226,7 @@ export class Connections {
     if (this.#isServing) return;
     this.#isServing = true;
     this.#pending.open();
-    // The broker may have been loaded again, which resets its counter. The messages that this server dropped
-    // as the standby were already reported.
-    this.#droppedWarned = this.#deps.broker.droppedMessages;
+    this.#dropReporter = new DropReporter(this.#deps.broker.clientDrops, this.#deps.clock, this.#deps.log);
     this.#term += 1;
     const term = this.#term;
     this.#pairClock.begin(this.#deps.broker.latestTime);
@@ -254,6 +253,7 @@ export class Connections {
     if (!this.#isServing) return this.#listeners.isBound ? this.#listeners.close() : this.#listeners.closing;
     this.#term += 1;
     this.#isServing = false;
+    this.#dropReporter?.end();
     this.#pending.close();
     this.#pairClock.end();
     const clients = [...this.#table.all].filter(({ isLeaving }) => !isLeaving).length;
@@ -374,7 +374,6 @@ export class Connections {
     if (this.#backpressure.hasDiskRecovered()) this.#resumeReading();
     this.#review.check();
     this.#sweep.check();
-    this.#warnOfDropped();
   }
 
   /** Call this when the object with the options has new values. A higher limit may end a client's wait. */
@@ -409,7 +408,7 @@ export class Connections {
     const { messagesIn, messagesOut, bytesIn, bytesOut, connects, discarded, duplicates } = this.#traffic;
     return {
       ...broker.stats(),
-      droppedMessages: broker.droppedMessages + discarded,
+      droppedMessages: broker.clientDrops.total() + discarded,
       duplicates,
       repeats: this.#traffic.repeats,
       clients: this.#countClients().connected,
@@ -552,12 +551,5 @@ export class Connections {
     // Messages that a group gave to a client that has left are in no replicated queue until they are returned.
     this.#delivery.proposeOps();
     return this.#pending.isEmpty;
-  }
-
-  #warnOfDropped(): void {
-    const dropped = this.#deps.broker.droppedMessages - this.#droppedWarned;
-    if (dropped <= 0 || !this.#warnings.isDue('LS_QUEUE_FULL')) return;
-    this.#droppedWarned += dropped;
-    this.#warnings.warn('LS_QUEUE_FULL', connectionErrors.LS_QUEUE_FULL(dropped));
   }
 }

@@ -1,5 +1,43 @@
 /** Log texts for errors of clients of any protocol. */
 import { pluralText, visibleText, bytesText } from '../../base/index.ts';
+import type { ClientDropCount, ClientDropReason } from '../../core/broker/index.ts';
+
+/** The cause, and what to do. */
+const DROP_TEXTS: Readonly<Record<ClientDropReason, readonly [string, string]>> = {
+  full: [
+    'oldest first, because the queues of their clients were full',
+    'Make sure that these clients connect and read, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax. For clients without durable sessions, raise mqtt.localQueuesSizeMax',
+  ],
+  backlog: [
+    'because subscribers with QoS 0 did not read fast enough',
+    'Subscribe with QoS 1 or to fewer topics, or raise mqtt.backlogSizeMax',
+  ],
+  tooLarge: ['because subscribers accept only smaller ones', 'Raise the maximum size in the client'],
+  expired: [
+    'because of the expiry',
+    'Make sure that subscribers read in time, or publish with a longer expiry',
+  ],
+  failed: [
+    'because subscribers rejected them or failed too often',
+    'Use a queue, which keeps such messages as dead letters',
+  ],
+  ended: [
+    'because durable sessions ended before their clients had read them',
+    'Connect without a clean start, or raise the session expiry',
+  ],
+};
+
+const clientDropsText = (
+  counts: readonly (ClientDropCount & Readonly<{ reason: ClientDropReason }>)[],
+): string =>
+  counts
+    .map(({ reason, messages, lastClient }) => {
+      const [why, todo] = DROP_TEXTS[reason];
+      const last =
+        lastClient === null ? '' : `, the last for ${visibleText(JSON.stringify(lastClient.slice(0, 100)))}`;
+      return `${pluralText(messages, 'message was', 'messages were')} dropped, ${why}${last}. ${todo}`;
+    })
+    .join('. ');
 
 export const connectionErrors = {
   LS_CLIENT_ID_SHARED: (who: string, previous: string, next: string) =>
@@ -10,6 +48,6 @@ export const connectionErrors = {
     `Producer ${visibleText(JSON.stringify(clientId))} is waiting for space in ${queue === null ? 'a queue that collects' : 'queue'} ${visibleText(JSON.stringify(queue ?? address))}. Consume its messages, or raise its limits`,
   LS_MEMORY_FULL: (bytes: number, bytesMax: number) =>
     `The pair refuses what would add to its state in memory, which takes ${bytesText(bytes)} of ${bytesText(bytesMax)}. \`lockstep problems\` shows what holds the memory, and how to free it`,
-  LS_QUEUE_FULL: (dropped: number) =>
-    `${pluralText(dropped, 'message was', 'messages were')} dropped, oldest first, because the queues of their clients were full. Make sure that these clients connect and read, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax. For clients without durable sessions, raise mqtt.localQueuesSizeMax`,
+  LS_QUEUE_FULL: clientDropsText,
+  LS_CLIENT_DROPPED: clientDropsText,
 } as const;

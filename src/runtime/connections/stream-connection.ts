@@ -140,6 +140,10 @@ export class StreamConnection implements Connection {
     return this.#info;
   }
 
+  get backlog(): number {
+    return this.#isClosed ? 0 : this.#stream.backlog();
+  }
+
   get isBacklogged(): boolean {
     return this.#hasLeft || this.#isFull;
   }
@@ -164,7 +168,7 @@ export class StreamConnection implements Connection {
   }
 
   get #isFull(): boolean {
-    const backlog = this.#isClosed ? 0 : this.#stream.backlog();
+    const { backlog } = this;
     this.#fullAt = backlog < this.#context.options.backlogSizeMax ? null : (this.#fullAt ?? backlog);
     return this.#fullAt !== null;
   }

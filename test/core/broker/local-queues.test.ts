@@ -2,6 +2,7 @@
 import { runToCompletion } from '../../../src/base/turns.ts';
 import { expect, test } from 'vitest';
 import { Broker, PAGING, plainSubscription, type Session } from '../../../src/core/broker/index.ts';
+import { ClientDrops } from '../../../src/core/broker/queues/client-drops.ts';
 import { LocalQueue, LocalQueues } from '../../../src/core/broker/queues/local-queues.ts';
 import { Message } from '../../../src/core/broker/operations/message.ts';
 import { contentOf, Committer, publish, queueOf, capacityFor } from '../../support/memory/broker-harness.ts';
@@ -32,7 +33,8 @@ test('what waits for all of them together is bounded: the longest lets its oldes
 });
 
 test('a message that waits for many is in memory once, and counts so', () => {
-  const all = new LocalQueues(1_000 * KIB);
+  const drops = new ClientDrops();
+  const all = new LocalQueues(1_000 * KIB, drops);
   const queues = Array.from({ length: 100 }, () => {
     const queue = all.create((number) => void queue.remove(number));
     return queue;
@@ -41,7 +43,7 @@ test('a message that waits for many is in memory once, and counts so', () => {
   for (const queue of queues) queue.add(one, marks);
   expect(all.bytes).toBeLessThan(64 * KIB + 100 * 200);
   all.trim();
-  expect(all.dropped).toBe(0);
+  expect(drops.total()).toBe(0);
   for (const queue of queues) queue.remove(0);
   expect(all.bytes).toBe(0);
 });
@@ -54,7 +56,7 @@ test('what waits for very many is let go by looking at each of them a few times,
       return super.bytes;
     }
   }
-  const all = new LocalQueues(1_600 * KIB);
+  const all = new LocalQueues(1_600 * KIB, new ClientDrops());
   const queues = Array.from({ length: 500 }, () => {
     const queue: LocalQueue = new Watched(all, (number) => void queue.remove(number));
     return queue;

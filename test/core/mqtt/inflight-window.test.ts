@@ -4,6 +4,7 @@ import { Group, type GroupContext } from '../../../src/core/broker/groups/group.
 import { Qos2State } from '../../../src/core/broker/sessions/qos2-state.ts';
 import { CheckpointTracker } from '../../../src/core/broker/checkpoint/checkpoint-tracker.ts';
 import { DropCounter } from '../../../src/core/broker/queues/drops.ts';
+import { ClientDrops } from '../../../src/core/broker/queues/client-drops.ts';
 import { LocalQueues } from '../../../src/core/broker/queues/local-queues.ts';
 import { MemberDeliveries } from '../../../src/core/broker/queues/unacked-deliveries.ts';
 import { PAGING } from '../../../src/core/broker/checkpoint/paging.ts';
@@ -34,7 +35,7 @@ const fitsOne: WindowSettings['fits'] = ({ message }) => message.payload.length 
 
 const NOTHING_AROUND: GroupContext = {
   checkpoints: new CheckpointTracker(EMPTY_STATE, PAGING),
-  locals: new LocalQueues(Infinity),
+  locals: new LocalQueues(Infinity, new ClientDrops()),
   drops: new DropCounter(),
   onQueueStarted: () => undefined,
   onQueueEnded: () => undefined,

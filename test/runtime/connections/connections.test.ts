@@ -409,12 +409,14 @@ test('a full queue is warned of, once a minute, with how many messages went', as
   const writer = server.connected('w');
   writer.send(...[1, 2, 3].map((n) => publishPacket('t', `m${n}`, n)));
   server.proposals.commit();
-  writer.send(publishPacket('t', 'm4', 4));
-  server.proposals.commit();
+  await server.clock.run(1);
+  for (const n of [4, 5]) {
+    writer.send(publishPacket('t', `m${n}`, n));
+    server.proposals.commit();
+  }
+  await server.clock.run(59_000);
   expect(server.lines.map(({ code, text }) => [code, text.split(' ')[0]])).toEqual([['LS_QUEUE_FULL', '1']]);
-  await server.clock.run(60_000);
-  writer.send(publishPacket('t', 'm5', 5));
-  server.proposals.commit();
+  await server.clock.run(1_000);
   expect(server.lines.map(({ text }) => text.split(' ')[0])).toEqual(['1', '2']);
 });
 

@@ -87,7 +87,7 @@ for (const [whose, more] of [
   });
 
   test(`${whose}: with QoS 1 no more is brought than is sent, and nothing is left out`, async () => {
-    const server = await retaining(3_000);
+    const server = await retaining(3_000, () => 'small');
     const reader = connected(server, 'r', more);
     reader.send(subscribe(1, 't/#'));
     server.proposals.commit();
@@ -203,7 +203,7 @@ test('with QoS 0 nothing comes twice where another server goes on [§4.3.1]', as
 });
 
 test('a piece is small: five hundred messages at most, and each of its messages is there or has gone', async () => {
-  const server = await retaining(1_200);
+  const server = await retaining(1_200, () => 'small');
   const reader = connected(server, 'r', lasting(1_000));
   reader.send(subscribe(1, '#'));
   const writer = connected(server, 'w2');

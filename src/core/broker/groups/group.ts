@@ -301,7 +301,7 @@ export class Group implements DispatchableGroup {
   /** Counts messages that were dropped when this one arrived at the full queue. */
   countDropped(message: Message, count: number): void {
     const { declared } = this;
-    if (declared === null) this.#context.dropped(count);
+    if (declared === null) this.#context.clientDrops.count('full', count);
     else this.#context.drops.count(declared.name, dropReason(declared.settings.bounds, message), count);
   }
 
@@ -470,6 +470,7 @@ export class Group implements DispatchableGroup {
   #end(): void {
     const durable = required(this.#durable, 'the queue that ends');
     this.#durable = null;
+    if (durable.declared === null) this.#context.clientDrops.count('ended', durable.queue.length);
     this.dispatcher.onDurableQueueEnded(durable.source);
     durable.end();
     this.#context.busy(this.dispatcher);

@@ -13,6 +13,7 @@ import { subscriptionKey, type SharedFilter, type Subscription } from '../operat
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { DeliveryTracking } from '../queues/delivery-bounds.ts';
 import type { Dispatcher } from '../queues/dispatcher.ts';
+import type { ClientDrops } from '../queues/client-drops.ts';
 import type { DropCounter } from '../queues/drops.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
 import { IdIndexes } from '../queues/id-index.ts';
@@ -47,6 +48,7 @@ export type GroupsDeps = Readonly<{
   tree: FilterTree<Subscriber, Subscription | null>;
   locals: LocalQueues;
   drops: DropCounter;
+  clientDrops: ClientDrops;
 }>;
 
 export class Groups implements GroupDispatch {
@@ -77,9 +79,8 @@ export class Groups implements GroupDispatch {
   #dueAt = Infinity;
   /** See `awaitDrain`. */
   readonly #draining = new Map<GroupMember, () => boolean>();
-  #dropped = 0;
 
-  constructor({ checkpoints, ready, tree, locals, drops }: GroupsDeps) {
+  constructor({ checkpoints, ready, tree, locals, drops, clientDrops }: GroupsDeps) {
     this.#tree = tree;
     this.#context = {
       checkpoints,
@@ -115,13 +116,8 @@ export class Groups implements GroupDispatch {
         this.#delayed.set(dispatcher, dueAt);
         this.#dueAt = Math.min(this.#dueAt, dueAt);
       },
-      dropped: (count) => void (this.#dropped += count),
+      clientDrops,
     };
-  }
-
-  /** Messages dropped from the full queues of shared subscriptions. */
-  get dropped(): number {
-    return this.#dropped;
   }
 
   get isCommitAwaited(): boolean {

@@ -16,6 +16,7 @@ import { Message, DEFAULT_PRIORITY } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
 import { cachedFieldsOf } from '../operations/selector-fields.ts';
 import type { Subscription } from '../operations/subscription.ts';
+import { temporaryNameIn } from '../operations/temporary-address.ts';
 import { ConnectedMembers } from './connected-members.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { CursorReader } from './cursor.ts';
@@ -416,6 +417,9 @@ export class Dispatcher implements DeliveryOwner {
       member.sendTransient(delivery);
       return this.#context.ready(member);
     }
+    if (this.#members.all.size === 0 || temporaryNameIn(message.address) !== null) return;
+    const isRead = [...this.#members.all.values()].every((consumer) => consumer.hasCapacity(0));
+    this.#context.clientDrops.count(isRead ? 'tooLarge' : 'backlog', 1);
   }
 
   /** Sends a message that had to be settled first. `queued`: null if the message was already gone. */

@@ -3,6 +3,7 @@
  * they share one limit. At the limit, the longest queue drops its oldest messages. So a client that reads
  * nothing does not harm the others.
  */
+import type { ClientDrops } from './client-drops.ts';
 import type { SlicedWork } from '../../../base/index.ts';
 import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
@@ -31,20 +32,16 @@ export class LocalQueues {
   readonly totals = new QueueTotals();
   readonly #nonEmpty = new Set<LocalQueue>();
   #bytes = 0;
-  #dropped = 0;
+  readonly #drops: ClientDrops;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, drops: ClientDrops) {
+    this.#drops = drops;
     this.#bytesMax = this.#wantedMax = bytesMax;
   }
 
   /** Approximate memory used. */
   get bytes(): number {
     return this.#bytes;
-  }
-
-  /** Number of dropped messages. A message dropped from several queues counts once for each. */
-  get dropped(): number {
-    return this.#dropped;
   }
 
   /** `discard`: removes a message that is in the queue. */
@@ -107,7 +104,7 @@ export class LocalQueues {
       const oldest = queue.from(0);
       if (oldest === null) return;
       queue.discard(oldest.number);
-      this.#dropped += 1;
+      this.#drops.count('full', 1);
     }
   }
 

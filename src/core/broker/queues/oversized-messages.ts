@@ -54,8 +54,7 @@ export class OversizedMessages {
     if (mayFit) this.#setAside = [...others, available];
     else if (source.markLeaving(queued.number)) {
       settlements.remove(source, queued.number);
-      // Only MQTT says that such a message counts as delivered.
-      if (source.isScheduled) context.dropped(1);
+      if (!isPrivate) context.clientDrops.count('tooLarge', 1);
     }
     return true;
   }

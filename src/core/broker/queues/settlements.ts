@@ -6,6 +6,7 @@ import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
+import type { ClientDrops } from './client-drops.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 import type { DropCounter } from './drops.ts';
 import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
@@ -40,8 +41,8 @@ export interface DropContext {
   /** See `GroupDispatch`. */
   isCommitAwaited: boolean;
   readonly drops: DropCounter;
-  /** Counts messages dropped from a queue that is not declared. */
-  dropped(count: number): void;
+  /** For a queue that is not declared. */
+  readonly clientDrops: ClientDrops;
 }
 
 export class Settlements {
@@ -85,7 +86,8 @@ export class Settlements {
     const { declared } = this.#group;
     if (this.#group.policy.whenExpired === 'deadLetter')
       return this.#failures.add(number, { why: 'it has expired', isCounted: false, isFinal: true });
-    if (declared !== null) this.#context.drops.count(declared.name, 'expired', 1);
+    if (declared === null) this.#context.clientDrops.count('expired', 1);
+    else this.#context.drops.count(declared.name, 'expired', 1);
     this.remove(source, number);
   }
 
@@ -100,7 +102,10 @@ export class Settlements {
 
   /** See `DeliveryOwner.refuse`. */
   refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
-    if (!this.#isDeclared(unacked)) return this.settle(unacked);
+    if (!this.#isDeclared(unacked)) {
+      if (unacked.isHeld) this.#context.clientDrops.count('failed', 1);
+      return this.settle(unacked);
+    }
     if (this.isDeadLetterQueue) return this.#annotate(unacked, annotations);
     this.#takeBack(unacked, () => {
       this.#annotate(unacked, annotations);
@@ -271,7 +276,7 @@ export class Settlements {
     }
     if (!isFinal) return false;
     source.remove(number);
-    this.#context.dropped(1);
+    this.#context.clientDrops.count('failed', 1);
     return true;
   }
 }

@@ -110,6 +110,8 @@ export type MqttSessionDeps = Readonly<{
   /** Returns why a queue could not keep this message; null if nothing speaks against it. */
   queueRefusal: (content: MessageContent) => QueueRefusal | null;
   warn: Warn;
+  /** Called for a message that is not published, if its client can't be told. */
+  onDiscarded?: () => void;
   /** Cache for packets that go to many clients; null: none. */
   publishCache: PublishCache | null;
 }>;

@@ -53,7 +53,7 @@ const QUEUE_REFUSALS = {
 
 export type PublishHandlerDeps = Pick<
   MqttSessionDeps,
-  'limits' | 'retainedExcess' | 'whyNoMemory' | 'isDiskFull' | 'queueRefusal' | 'warn'
+  'limits' | 'retainedExcess' | 'whyNoMemory' | 'isDiskFull' | 'queueRefusal' | 'warn' | 'onDiscarded'
 > &
   Readonly<{ permissions: () => TopicPermissions }>;
 
@@ -118,6 +118,7 @@ export class PublishHandler {
     if (refusal === 'unknown' || refusal === 'quota') {
       const code = refusal === 'quota' ? 'LS_MQTT_TEMPORARY' : 'LS_MQTT_NO_QUEUE';
       this.#deps.warn(code, mqttErrors[code]());
+      this.#deps.onDiscarded?.();
       return { type: 'nothing' };
     }
     if (overLimit !== null && qos !== 0) return this.#rejectOverLimit(qos, packetId, overLimit);
@@ -283,6 +284,7 @@ export class PublishHandler {
    * send the message again each time and never get past it. Source: MQTT-3.3.5-2; MQTT 5.0 §3.4.2.1.
    */
   #rejectUnauthorized({ qos, packetId }: Publish): SessionEffect {
+    if (qos === 0 || this.#client.writer.level !== 5) this.#deps.onDiscarded?.();
     if (qos === 0) return { type: 'nothing' };
     return this.#reject(
       qos,

@@ -214,6 +214,12 @@ export class JmsClient {
     this.warn(code, `was refused: ${text}`);
   }
 
+  /** The same for a message outside of a transaction, whose sender is not told. */
+  discard(why: Refusal): void {
+    this.context.traffic.discarded += 1;
+    this.report(why);
+  }
+
   /** Call this after an answer that may have waited for a commit, so that the client's next frames are read. */
   answered(): void {
     if (!this.#isReading && this.connection.isOpen) this.connection.read();

@@ -3,7 +3,13 @@
  * acknowledgements that arrive together become one proposal. Source: MQTT 3.1.1 §4.3, §4.4; MQTT 5.0 §4.3,
  * §4.4, §4.9; PROTOCOL.md §2 Ack.
  */
-import type { Delivery, TransientDelivery, Qos, Session } from '../../../core/broker/index.ts';
+import type {
+  ClientDropReason,
+  Delivery,
+  TransientDelivery,
+  Qos,
+  Session,
+} from '../../../core/broker/index.ts';
 import type {
   DeliveryEncoder,
   NegotiatedSettings,
@@ -12,8 +18,11 @@ import type {
 } from '../../../core/mqtt/index.ts';
 import type { Connection } from '../connection.ts';
 import { DeliveryQuota } from '../delivery-quota.ts';
-import { RetainedSender } from './retained-sender.ts';
+import { REPLAY_PART, RetainedSender } from './retained-sender.ts';
 import type { MqttContext } from './context.ts';
+
+/** A socket with a smaller backlog may never report that it has drained. */
+const DRAIN_BYTES = 64 * 1024;
 
 export type DelivererDeps = Readonly<{
   connection: Connection;
@@ -55,6 +64,7 @@ export class Deliverer {
       level: settings.level,
       inFlightMax: this.#inFlightMax,
       fits: (delivery) => this.#mayGet(delivery),
+      onDropped: (unfit) => this.#countDropped(unfit === null ? 'expired' : 'tooLarge', unfit),
     };
     this.#window = context.windowOf(session, this.#windowSettings);
     this.#retainedSender = new RetainedSender({
@@ -62,6 +72,7 @@ export class Deliverer {
       session,
       isRead: (through) =>
         !this.#deps.connection.isBacklogged &&
+        this.#deps.connection.backlog < Math.max(REPLAY_PART * context.options.backlogSizeMax, DRAIN_BYTES) &&
         session.pendingQos0.length === 0 &&
         this.#window.hasSent(through),
       onQueued: () => this.deliver(),
@@ -145,8 +156,10 @@ export class Deliverer {
   /** Handles a PUBACK that refuses the message. A declared queue keeps it as a dead letter. */
   refuse(packetId: number, why: string): void {
     const acked = this.#window.settle(packetId);
-    if (typeof acked === 'number') this.#settled.push(acked);
-    else if (acked !== null)
+    if (typeof acked === 'number') {
+      this.#settled.push(acked);
+      this.#countDropped('failed', null);
+    } else if (acked !== null)
       this.#deps.context.broker.groupDispatch.refuse(acked, `a client answered ${why}`);
   }
 
@@ -162,6 +175,7 @@ export class Deliverer {
   abandon(packetId: number): void {
     const number = this.#window.refuse(packetId);
     if (number === null) return;
+    this.#countDropped('failed', null);
     this.#settled.push(number);
     this.#completed.push(number);
   }
@@ -217,12 +231,21 @@ export class Deliverer {
   #deliverTransient(now: number): void {
     for (const transient of this.session.takeTransient())
       if (!this.#deps.connection.isBacklogged) this.#sendTransient(transient, now);
+      else if (!this.#deps.connection.isLeaving) this.#countDropped('backlog', transient);
   }
 
   #sendTransient({ message, isRetained, ids }: TransientDelivery, now: number): void {
     const delivery = { message, qos: 0, isRetained, ids } as const;
-    if (message.hasExpired(now) || !this.#mayGet(delivery)) return;
-    this.#send(delivery, { packetId: 0, isDup: false }, now);
+    if (message.hasExpired(now)) this.#countDropped('expired', delivery);
+    else if (!this.#mayGet(delivery)) this.#countDropped('tooLarge', delivery);
+    else this.#send(delivery, { packetId: 0, isDup: false }, now);
+  }
+
+  /** A message of a temporary destination was never meant for this client. */
+  #countDropped(reason: ClientDropReason, delivery: Pick<Delivery, 'message'> | null): void {
+    const { broker, clientAdmission } = this.#deps.context;
+    if (delivery === null || !clientAdmission.isPrivate(delivery.message.address))
+      broker.clientDrops.count(reason, 1, this.session.clientId);
   }
 
   #send(delivery: Delivery, sent: Parameters<DeliveryEncoder['publish']>[1], now: number): void {

@@ -97,6 +97,7 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       whyNoMemory: context.whyNoMemory,
       isDiskFull: () => context.isDiskFull(),
       queueRefusal: context.queueRefusal,
+      onDiscarded: () => void (context.traffic.discarded += 1),
       warn: (code, text) => context.warn(connection, { code, text }),
       publishCache,
     });

@@ -88,12 +88,7 @@ class MqttProtocol implements Protocol {
       options,
       pair,
       memory: deps.memory,
-      queueRefusal: (content) => {
-        const refusal = queueRefusal(content);
-        // For the other reasons, the queue counts a message with QoS 0.
-        if (refusal === 'unknown' && content.qos === 0) context.traffic.discarded += 1;
-        return refusal;
-      },
+      queueRefusal,
       limits: sessionLimitsOf(options),
       queue: boundsOf(options),
       publishCache: new PublishCache(),
@@ -163,7 +158,7 @@ class MqttProtocol implements Protocol {
       uptimeMs: clock.now() - this.#began,
       clients: { disconnected: stats.detachedSessions, ...this.#context.countClients() },
       traffic,
-      droppedMessages: broker.droppedMessages + traffic.discarded,
+      droppedMessages: broker.clientDrops.total() + traffic.discarded,
       subscriptions: stats.subscriptions,
       retainedMessages: stats.retainedMessages,
       stored: {

@@ -19,6 +19,12 @@ import type { MqttContext, ReplayBatchLimits } from './context.ts';
 export const REPLAY_BATCH: ReplayBatchLimits = { messages: 500, bytes: 256 * 1024, prefetch: 50_000 };
 
 /**
+ * A batch starts below this part of `mqtt.backlogSizeMax`, and adds as much. The rest is for live messages with QoS 0, which
+ * can't wait.
+ */
+export const REPLAY_PART = 1 / 4;
+
+/**
  * Progress through the topics of one replay. Those before `at` are done. `isComplete`: no more topics follow.
  */
 type ReplayCursor = Readonly<{
@@ -88,7 +94,8 @@ export class RetainedSender {
 
   /** Cuts the next batch. Returns null if the queue has no space, because its messages come first, or during a search. */
   #nextBatch(replay: RetainedReplay): ReplayBatch | null {
-    const { broker, pairClock, replayBatch } = this.#deps.context;
+    const { broker, pairClock, replayBatch, options } = this.#deps.context;
+    const bytesMax = Math.min(replayBatch.bytes, REPLAY_PART * options.backlogSizeMax);
     const { queue, bounds, subscriptions } = this.#deps.session;
     const filled = { length: queue.length, bytes: queue.bytes };
     const now = pairClock.now();
@@ -100,7 +107,7 @@ export class RetainedSender {
     const addresses: string[] = [];
     let { after } = replay;
     let bytes = 0;
-    while (addresses.length < replayBatch.messages && bytes < replayBatch.bytes) {
+    while (addresses.length < replayBatch.messages && bytes < bytesMax) {
       const address = cursor.addresses[cursor.at];
       if (address === undefined) {
         this.#cursor = null;

@@ -195,12 +195,9 @@ export class Session {
     const done = (refused: Refusal | null): void => {
       window?.acknowledge(message.kind === 'Oversized' ? message.size : bytes);
       // An ExceptionListener often closes the connection. That is too much for a late reply, or if the commit will fail.
-      if (
-        refused !== null &&
-        !responseRequired &&
-        (transaction !== null || refused instanceof EndedDestination)
-      )
-        client.report(refused);
+      if (refused === null || responseRequired) answer(message, refused);
+      else if (transaction !== null) client.report(refused);
+      else if (refused instanceof EndedDestination) client.discard(refused);
       else answer(message, refused);
     };
     if (transaction instanceof Refusal) return done(transaction);

@@ -198,7 +198,7 @@ export class ConnectedClient {
     traffic.payloadIn += frame.body.length;
     // A late reply must not end the responder's connection.
     const done = (refused: Refusal | null): void => {
-      if (refused instanceof EndedDestination) client.report(refused);
+      if (refused instanceof EndedDestination) client.discard(refused);
       this.#answer(frame, refused instanceof EndedDestination ? null : refused);
     };
     if (transaction === null)
