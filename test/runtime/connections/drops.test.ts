@@ -4,6 +4,7 @@ import { AmqpPair, textMessage } from '../../support/memory/amqp-pair.ts';
 import { ConnectionHarness } from '../../support/memory/connection-harness.ts';
 import { frame, StompClient } from '../../support/memory/stomp-client.ts';
 import { ack, connected, lasting, packetsOf, publish, subscribe } from '../v5.ts';
+import { addSmallQueue } from './jms/small-queue.ts';
 
 const KIB = 'x'.repeat(1024);
 
@@ -110,6 +111,15 @@ test("a topic's consumer rejects a message, and another expires before it has cr
   await pair.run(60_000);
   expect(pair.server.connections.stats().droppedMessages).toBe(2);
   expect([pair.said('because of the expiry'), pair.said('subscribers rejected')]).toEqual([true, true]);
+});
+
+test('an unconfirmed message is counted if it still waits for space when its server hands over', async () => {
+  const pair = await AmqpPair.start();
+  await addSmallQueue(pair, 1);
+  const [client, { connections }] = [await StompClient.connect(pair), pair.server];
+  await client.send(...['a', 'b'].map((body) => frame('SEND|destination:/queue/small', body)));
+  await pair.takeOver('switchover');
+  expect([pair.lengthOf('small'), connections.stats().droppedMessages]).toEqual([1, 1]);
 });
 
 test('a late reply is counted if its sender is not told', async () => {

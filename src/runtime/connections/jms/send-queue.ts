@@ -192,7 +192,7 @@ export class SendQueue implements Waiter {
 
   /** Forgets the messages, and logs those that the client takes for sent. */
   drop(why: string): void {
-    this.#warn(`may not be stored: ${why}`);
+    this.#client.context.traffic.discarded += this.#warn(`may not be stored: ${why}`);
     this.#take(this.length);
   }
 
@@ -326,11 +326,13 @@ export class SendQueue implements Waiter {
       );
   }
 
-  #warn(outlook: string): void {
+  /** Returns the number of messages that the client takes for sent. */
+  #warn(outlook: string): number {
     const { length } = this.#buffer.entries.filter(
       ({ item: { send } }) => send.admit !== null && send.isRepeated !== true,
     );
     if (length > 0) this.#client.warn('LS_JMS_UNSTORED', jmsErrors.LS_JMS_UNSTORED(length, outlook));
+    return length;
   }
 
   #finish(count: number, refused: Refusal | null, from = 0): void {
