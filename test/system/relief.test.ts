@@ -7,16 +7,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
-import {
-  FIRST,
-  RELEASE_0_2,
-  RELEASE_0_3,
-  RELEASE_0_4,
-  RELEASE_0_5,
-  RELEASE_0_6,
-  RELEASE_0_7,
-  releasedProgram,
-} from '../support/processes/releases.ts';
+import { FIRST, releasedProgram, RELEASES } from '../support/processes/releases.ts';
 import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 type Death = Readonly<{ pair: PairUnderTest; traffic: Traffic; freeLock: () => void }>;
@@ -68,14 +59,7 @@ async function relieves(main: string | null): Promise<void> {
 test('the standby takes over from a dead machine with this release under its relief file', () =>
   relieves(null));
 
-for (const [release, commit] of [
-  ['0.2.0', RELEASE_0_2],
-  ['0.3.0', RELEASE_0_3],
-  ['0.4.0', RELEASE_0_4],
-  ['0.5.0', RELEASE_0_5],
-  ['0.6.0', RELEASE_0_6],
-  ['0.7.0', RELEASE_0_7],
-] as const)
+for (const [release, commit] of RELEASES.slice(1))
   test(
     `the standby takes over from a dead machine with release ${release} under its relief file`,
     { tags: ['long'] },

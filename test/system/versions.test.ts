@@ -11,13 +11,10 @@ import { connect } from '../support/clients/mqtt-js.ts';
 import type { PairUnderTest, HostOptions } from '../support/processes/pair.ts';
 import {
   FIRST,
+  LAST_RELEASE,
   RELEASE_0_2,
-  RELEASE_0_3,
-  RELEASE_0_4,
-  RELEASE_0_5,
-  RELEASE_0_6,
-  RELEASE_0_7,
   releasedProgram,
+  RELEASES,
 } from '../support/processes/releases.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
@@ -38,19 +35,12 @@ describe.skipIf(released === null)('beside an older release', () => {
   const main = released ?? '';
 
   // Each server is active and standby in each test. So the short form has one name, for the first release and the last.
-  for (const [release, commit, shortName] of [
-    ['0.1.0', FIRST, 'primary'],
-    ['0.2.0', RELEASE_0_2],
-    ['0.3.0', RELEASE_0_3],
-    ['0.4.0', RELEASE_0_4],
-    ['0.5.0', RELEASE_0_5],
-    ['0.6.0', RELEASE_0_6],
-    ['0.7.0', RELEASE_0_7, 'secondary'],
-  ] as const)
+  const shortNames: Record<string, ServerName> = { [FIRST]: 'primary', [LAST_RELEASE]: 'secondary' };
+  for (const [release, commit] of RELEASES)
     for (const name of SERVERS)
       test(
         `with release ${release} as the ${name} the pair protects in both roles, and nothing is lost`,
-        { tags: name === shortName ? [] : ['long'] },
+        { tags: name === shortNames[commit] ? [] : ['long'] },
         async ({ skip }) => {
           const program = (await releasedProgram(commit)) ?? skip();
           const pair = await freshPair();

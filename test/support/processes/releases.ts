@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { lockedLibraries } from '../../../scripts/build/lock-file.ts';
 import { idOf, manifestIn } from '../../../scripts/build/sbom.ts';
+import { required } from '../../../src/base/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
 
 const run = promisify(execFile);
@@ -37,6 +38,18 @@ export const SIXTH = 'format-6';
 export const RELEASE_0_6 = '8152dfd';
 /** Release 0.7.0, which uses the same formats. */
 export const RELEASE_0_7 = '25abd09';
+
+/** Each release with its commit, the oldest first. */
+export const RELEASES = [
+  ['0.1.0', FIRST],
+  ['0.2.0', RELEASE_0_2],
+  ['0.3.0', RELEASE_0_3],
+  ['0.4.0', RELEASE_0_4],
+  ['0.5.0', RELEASE_0_5],
+  ['0.6.0', RELEASE_0_6],
+  ['0.7.0', RELEASE_0_7],
+] as const;
+export const [LAST_VERSION, LAST_RELEASE] = required(RELEASES.at(-1), 'a release');
 
 /** Returns the journal format that the commit knows. */
 export const journalOf = (commit: string): number =>
@@ -83,6 +96,16 @@ export async function releasedProgram(commit: string): Promise<string | null> {
   // Another process may have built it meanwhile.
   await rename(making, built).catch(() => rm(making, { recursive: true, force: true }));
   return main;
+}
+
+/** Returns the settings that a release gives a new pair, except for its listeners. `main`: its program; null for this checkout. */
+export async function newPairSettings(main: string | null): Promise<string[]> {
+  const script = `const { AUTO_KEYS } = await import('./src/profile/auto-values.ts');
+    for (const { key, value, listener } of AUTO_KEYS) if (!listener) console.log(key + '=' + value);`;
+  const { stdout } = await run(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', script], {
+    cwd: main === null ? projectDirectory : join(main, '../../..'),
+  });
+  return stdout.trim().split('\n');
 }
 
 /** Returns the arguments for Node that build this source tree. */
