@@ -4,6 +4,7 @@ import { queueBacklog } from './benches/queue-backlog.ts';
 import { storeCheck } from './benches/store-check.ts';
 import { PEERS } from './peers.ts';
 import { backlog } from './benches/backlog.ts';
+import { bystanders } from './benches/bystanders.ts';
 import { connections } from './benches/connections.ts';
 import { crowd } from './benches/crowd.ts';
 import { folder } from './benches/folder.ts';
@@ -28,6 +29,7 @@ import { tls } from './benches/tls.ts';
 export const BENCHES: readonly Bench[] = [
   throughput,
   jms,
+  bystanders,
   latency,
   overload,
   slowDisk,
