@@ -1,19 +1,19 @@
 /**
- * Generated JMS programs with ActiveMQ's own client, and STOMP conversations. Some are compared with ActiveMQ, and the others work through a fault.
+ * Generated JMS programs with ActiveMQ's own client, and STOMP conversations. Some are compared with ActiveMQ and with the last release,
+ * and the others work through a fault. Each pair has the settings that its release gives a new one.
  * `PROGRAMS=17-17` runs only these seeds, and `RELEASE=<commit>` takes the servers of that release.
  *
  * @module-tag integration
  */
 import { expect, test } from 'vitest';
 import { otherServer, SERVERS } from '../../src/base/index.ts';
-import { comparedProgram } from '../support/jms-programs/compared-program.ts';
-import { compare } from '../support/jms-programs/comparison.ts';
+import { compareConversation, compareProgram } from '../support/jms-programs/comparison.ts';
 import { Driver } from '../support/jms-programs/driver.ts';
 import { faultProgram, type Fault } from '../support/jms-programs/fault-program.ts';
 import { programText } from '../support/jms-programs/program.ts';
-import { stompConversation } from '../support/jms-programs/stomp-conversation.ts';
+import { RELEASE_DIFFERENCES } from '../support/jms-programs/release-differences.ts';
 import { listeningPair } from '../support/processes/listening-pair.ts';
-import { releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, newPairSettings, releasedProgram } from '../support/processes/releases.ts';
 
 /** Programs mostly wait. Those with a fault share the takeover of their round. */
 const [COMPARED_AT_A_TIME, ROUND] = [30, 10];
@@ -26,67 +26,64 @@ function seedsUpTo(count: number): number[] {
   return Array.from({ length: last - first + 1 }, (_, n) => first + n);
 }
 
+/** `main`: the program of a release; null for this checkout. */
+async function newPair(main: string | null) {
+  const sets = [...(await newPairSettings(main)), 'autoQueues.countMax=20000'];
+  return listeningPair(['openwire', 'stomp'], sets, main);
+}
+
+type NewPair = Awaited<ReturnType<typeof newPair>>;
+
 async function start() {
-  const main = RELEASE === undefined ? null : await releasedProgram(RELEASE);
-  // A new pair has these settings.
-  const ofQueues = `redeliveryDelay: 1 s${main === null ? ', directDelivery: true' : ''}`;
-  const sets = ['autoQueues.countMax=20000', `queueSettings={'*':{${ofQueues}}}`];
-  const [driver, { pair, portsOf }] = await Promise.all([
+  const [driver, ours] = await Promise.all([
     Driver.start(),
-    listeningPair(
-      ['openwire', 'stomp'],
-      main === null ? [...sets, 'stomp.messageTypes=activemq'] : sets,
-      main,
-    ),
+    newPair(RELEASE === undefined ? null : await releasedProgram(RELEASE)),
   ]);
-  return { driver, pair, ports: portsOf('openwire'), stompPorts: portsOf('stomp') };
+  return { driver, ours };
 }
 
 type Setting = Awaited<ReturnType<typeof start>>;
 
-/** Returns the failures. */
-async function compareAll({ driver, ports }: Setting, seeds: number[]): Promise<string[]> {
+/** Returns null if the history lacks it, or if a release is under test itself. */
+async function lastRelease(): Promise<NewPair | null> {
+  const main = RELEASE === undefined ? await releasedProgram(LAST_RELEASE) : null;
+  return main === null ? null : newPair(main);
+}
+
+const KINDS = {
+  openwire: { compare: compareProgram, atATime: COMPARED_AT_A_TIME },
+  stomp: { compare: compareConversation, atATime: ROUND },
+};
+
+/** `listed`: the seeds that have met each known difference. */
+async function compareAll(
+  { driver, ours }: Setting,
+  release: NewPair | null,
+  kind: keyof typeof KINDS,
+  seeds: number[],
+) {
+  const portOf = ({ portsOf, active }: NewPair): number => portsOf(kind)[SERVERS.indexOf(active)];
+  const ports = { ours: portOf(ours), release: release && portOf(release) };
   const failures: string[] = [];
-  const totals = { programs: seeds.length, messages: 0, repeated: 0, stalled: 0 };
+  const listed: Record<string, number[]> = {};
+  const totals = { seeds: seeds.length, messages: 0, repeated: 0 };
   const work = async (): Promise<void> => {
     for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
-      const program = comparedProgram(seed);
-      const { difference, hasStalled, messages, repeats } = await compare(driver, program, ports);
-      totals.messages += messages;
-      if (hasStalled) totals.stalled += 1;
-      if (repeats > 0) totals.repeated += 1;
-      if (difference !== null) failures.push(`seed ${seed}: ${difference}\n${programText(program)}`);
+      const found = await KINDS[kind].compare(driver, seed, ports);
+      totals.messages += found.messages;
+      if (found.repeats > 0) totals.repeated += 1;
+      for (const name of found.listed) (listed[name] ??= []).push(seed);
+      if (found.failure !== null) failures.push(found.failure);
     }
   };
-  await Promise.all(Array.from({ length: COMPARED_AT_A_TIME }, work));
-  console.log(`compared: ${JSON.stringify(totals)}`);
+  await Promise.all(Array.from({ length: KINDS[kind].atATime }, work));
+  console.log(`compared over ${kind}: ${JSON.stringify({ ...totals, ...listed })}`);
   if (failures.length === 0) expect(totals.messages).toBeGreaterThan(0);
-  return failures;
+  return { failures, listed };
 }
 
-async function compareStomp({ driver, pair, stompPorts }: Setting, seeds: number[]): Promise<string[]> {
-  const port = stompPorts[SERVERS.indexOf((await pair.waitUntilProtected()).active)];
-  const failures: string[] = [];
-  let messages = 0;
-  const work = async (): Promise<void> => {
-    for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
-      const [theirs, ours] = await Promise.all(
-        [driver.activeMqPort + 1, port].map((one) => stompConversation(seed, one)),
-      );
-      const at = [...theirs, 'the end'].findIndex((line, n) => line !== (ours[n] ?? 'the end'));
-      messages += ours.filter((line) => line.startsWith('["MESSAGE')).length;
-      if (at >= 0)
-        failures.push(
-          `STOMP seed ${seed}:\n  ActiveMQ: ${theirs[at]}\n  Lockstep: ${ours[at]}\n${theirs.slice(0, at).join('\n')}`,
-        );
-    }
-  };
-  await Promise.all(Array.from({ length: ROUND }, work));
-  expect(messages).toBeGreaterThan(0);
-  return failures;
-}
-
-async function runRound({ driver, pair, ports }: Setting, fault: Fault, seeds: number[]): Promise<string[]> {
+async function runRound({ driver, ours }: Setting, fault: Fault, seeds: number[]): Promise<string[]> {
+  const [pair, ports] = [ours.pair, ours.portsOf('openwire')];
   const { active } = await pair.waitUntilProtected();
   const runs = seeds.map((seed) => {
     const { terms, steps } = faultProgram(seed, fault);
@@ -124,22 +121,33 @@ function expectNone(failures: readonly string[]): void {
     expect.fail(`${failures.length} programs have failed:\n\n${failures.join('\n\n')}`);
 }
 
-test('programs observe the same as with ActiveMQ, and keep the rules through faults', async () => {
-  const setting = await start();
-  const differences = [
-    ...(await compareAll(setting, seedsUpTo(30))),
-    ...(await compareStomp(setting, seedsUpTo(30))),
-  ];
-  expectNone([...differences, ...(await runWithFaults(setting, seedsUpTo(18)))]);
+test('programs observe the same as with ActiveMQ and the last release, and keep the rules through faults', async () => {
+  const [setting, release] = await Promise.all([start(), lastRelease()]);
+  const programs = await compareAll(setting, release, 'openwire', seedsUpTo(20));
+  const conversations = await compareAll(setting, release, 'stomp', seedsUpTo(20));
+  await release?.pair.end();
+  expectNone([
+    ...programs.failures,
+    ...conversations.failures,
+    ...(await runWithFaults(setting, seedsUpTo(18))),
+  ]);
 });
 
-test('1,000 programs observe the same as with ActiveMQ', { tags: ['long'] }, async () => {
-  expectNone(await compareAll(await start(), seedsUpTo(1_000)));
-});
-
-test('500 STOMP conversations are the same as with ActiveMQ', { tags: ['long'] }, async () => {
-  expectNone(await compareStomp(await start(), seedsUpTo(500)));
-});
+test(
+  '1,000 programs and 500 conversations meet each listed difference, and no other',
+  { tags: ['long'] },
+  async () => {
+    const [setting, release] = await Promise.all([start(), lastRelease()]);
+    const conversations = await compareAll(setting, release, 'stomp', seedsUpTo(500));
+    const programs = await compareAll(setting, release, 'openwire', seedsUpTo(1_000));
+    expectNone([...programs.failures, ...conversations.failures]);
+    // The last release has the faults that were fixed since, so this shows that the generators can find them.
+    if (release !== null && PROGRAMS === undefined)
+      expect(Object.keys({ ...programs.listed, ...conversations.listed })).toEqual(
+        expect.arrayContaining(RELEASE_DIFFERENCES.flatMap(({ name, explains }) => (explains ? name : []))),
+      );
+  },
+);
 
 test('300 programs keep the rules through a cut, a switchover or a kill', { tags: ['long'] }, async () => {
   expectNone(await runWithFaults(await start(), seedsUpTo(300)));

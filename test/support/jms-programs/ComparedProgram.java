@@ -1,33 +1,59 @@
 import java.util.*;
 import java.util.concurrent.*;
+import java.util.concurrent.locks.LockSupport;
 import javax.jms.*;
 import javax.jms.Message;
 import javax.jms.Queue;
 import org.apache.activemq.*;
 import org.apache.activemq.command.*;
+import org.apache.activemq.transport.DefaultTransportListener;
 
 /** Performs the steps of compared-program.ts one after the other, and reports all that it observes. */
 class ComparedProgram extends Program {
   static final Map<String, String> TEXTS = Map.of(
       "plain", "three pumps", "empty", "", "unicode", "M\u00fcller \u0000 \ud83d\ude00", "broken", "half \ud83d pair", "long", "pump ".repeat(9_000));
 
-  final String addresses;
+  final Driver.Step terms;
   /** The wait for a message that is not expected. Pauses are parts of it. */
   final int quietMs;
   final Map<String, MessageConsumer> consumers = new HashMap<>();
   final Map<String, String> sessionOf = new HashMap<>();
   final Map<String, BlockingQueue<String[]>> heard = new HashMap<>();
   final Map<String, List<Message>> received = new HashMap<>();
+  final Map<String, ActiveMQMessage> lastReceived = new HashMap<>();
   final Map<String, Message> sent = new ConcurrentHashMap<>();
+  final DuplicateIds duplicateIds = new DuplicateIds();
+  /** Only for connections with `viaNetwork`. */
+  FaultyNetwork network;
+  Thread monitor;
+  volatile boolean isMonitoring;
 
   ComparedProgram(Driver.Step run) {
     super(run);
-    addresses = addressesOf(run.get("ports"));
+    terms = run;
     quietMs = run.number("quiet", 0);
   }
 
-  String addresses() {
-    return addresses;
+  String addresses(Driver.Step connect) throws Exception {
+    if (connect.has("viaNetwork") && network == null) network = new FaultyNetwork(terms);
+    String plain = addressesOf(connect.has("viaNetwork") ? "" + network.listener.getLocalPort() : terms.get("ports"));
+    String quick = "?wireFormat.maxInactivityDuration=" + silenceMs() + "&wireFormat.maxInactivityDurationInitalDelay=" + silenceMs();
+    return connect.has("heartBeats") ? plain.replace(",", quick + ",") + quick : plain;
+  }
+
+  void connect(Driver.Step step) throws Exception {
+    super.connect(step);
+    ActiveMQConnection connection = connections.get(step.name());
+    connection.addTransportListener(new DefaultTransportListener() {
+      public void transportInterupted() {
+        if (!connection.isClosing() && !connection.isClosed()) endWith("interrupted=" + step.name());
+      }
+    });
+  }
+
+  void run(List<Driver.Step> steps) throws Exception {
+    super.run(steps);
+    if (network != null) network.listener.close();
   }
 
   void perform(Driver.Step step) throws Exception {
@@ -36,7 +62,8 @@ class ComparedProgram extends Program {
     switch (step.verb()) {
       case "temporary" -> temporaries.put(name, step.has("topic") ? session.createTemporaryTopic() : session.createTemporaryQueue());
       case "delete" -> ((ActiveMQTempDestination) temporaries.get(name)).delete();
-      case "send" -> send(session, step);
+      case "send" -> send(session, step, create(session, step), null);
+      case "relay" -> relay(session, step);
       case "consumer" -> {
         consumers.put(name, consumer(session, step));
         sessionOf.put(name, step.get("on"));
@@ -49,18 +76,36 @@ class ComparedProgram extends Program {
         // The newest comes last, because ActiveMQ counts no delivery for earlier ones once that is acknowledged.
         if (!messages.isEmpty()) messages.remove(step.number("pick", 0) % Math.max(messages.size() - 1, 1)).acknowledge();
       }
-      case "commit" -> session.commit();
-      case "rollback" -> session.rollback();
+      case "commit" -> {
+        session.commit();
+        duplicateIds.commit();
+      }
+      case "rollback" -> {
+        session.rollback();
+        duplicateIds.rollback();
+      }
       case "recover" -> {
         session.recover();
         for (var entry : received.entrySet()) if (name.equals(sessionOf.get(entry.getKey()))) entry.getValue().clear();
       }
       case "unsubscribe" -> session.unsubscribe(name);
-      case "browse" -> {
-        QueueBrowser browser = session.createBrowser((Queue) destination(name), step.get("selector"));
-        for (Enumeration<?> all = browser.getEnumeration(); all.hasMoreElements(); ) report(describe("browser", (Message) all.nextElement()));
-        browser.close();
+      case "browse" -> awaitBrowser(spawn(() -> {
+        for (Message message : browse(session, step)) report(describe("browser", message));
+      }));
+      case "monitor" -> {
+        if (network != null) network.gatherMs = step.number("gather", 0);
+        isMonitoring = true;
+        // What it finds is a race, but it must neither hang nor disturb the consumer.
+        monitor = spawn(() -> {
+          for (; isMonitoring && !hasEnded; Thread.sleep(step.number("pause", 0))) browse(session, step);
+        });
       }
+      case "unmonitor" -> {
+        isMonitoring = false;
+        awaitBrowser(monitor);
+        if (network != null) network.gatherMs = 0;
+      }
+      case "work" -> Thread.sleep(9 * silenceMs() / 4);
       case "close" -> {
         if (consumers.containsKey(name)) consumers.get(name).close();
         else if (session != null) session.close();
@@ -78,18 +123,85 @@ class ComparedProgram extends Program {
     return 4 * quietMs;
   }
 
-  void send(Session session, Driver.Step step) throws JMSException {
-    Destination to = destination(step.get("to"));
-    Message message = body(session, step.get("body"), TEXTS.get(step.get("text")));
-    message.setJMSCorrelationID(step.name());
-    message.setIntProperty("n", Integer.parseInt(step.name().substring(1)));
+  /** A connection with `heartBeats` ends after this time without one. */
+  int silenceMs() {
+    return 8 * quietMs;
+  }
+
+  /** The wait for something that is expected. */
+  int patienceMs() {
+    return 12 * quietMs;
+  }
+
+  Thread spawn(Driver.Work work) {
+    return Driver.spawn(() -> {
+      try {
+        work.run();
+      } catch (JMSException failure) {
+        report("exception=" + failure.getClass().getName(), "text=" + failure.getMessage());
+      }
+    });
+  }
+
+  List<Message> browse(Session session, Driver.Step step) throws JMSException {
+    var found = new ArrayList<Message>();
+    QueueBrowser browser = session.createBrowser((Queue) destination(step.name()), step.get("selector"));
+    for (Enumeration<?> all = browser.getEnumeration(); all.hasMoreElements(); ) found.add((Message) all.nextElement());
+    browser.close();
+    return found;
+  }
+
+  void awaitBrowser(Thread browser) throws InterruptedException {
+    browser.join(patienceMs());
+    if (browser.isAlive()) endWith("missing=the end of a browse");
+  }
+
+  Message create(Session session, Driver.Step step) throws JMSException {
+    Message message = body(session, step.get("body"), TEXTS.get(step.get("text")) + padding(step.number("size", 0)));
     if (step.has("property")) message.setStringProperty("note", TEXTS.get(step.get("property")));
     if (step.has("type")) message.setJMSType(step.get("type"));
     if (step.has("replyTo")) message.setJMSReplyTo(destination(step.get("replyTo")));
     if (step.has("group")) message.setStringProperty("JMSXGroupID", step.get("group"));
     if (step.has("delayed")) message.setLongProperty("AMQ_SCHEDULED_DELAY", delayMs());
+    return message;
+  }
+
+  /** Compression leaves most of it. */
+  static String padding(int size) {
+    byte[] bytes = new byte[size * 3 / 4];
+    new Random(size).nextBytes(bytes);
+    return Base64.getEncoder().encodeToString(bytes);
+  }
+
+  /** Sends on the last message of a consumer. It takes a copy, which has all the same fields, so that the message can still be acknowledged. */
+  void relay(Session session, Driver.Step step) throws Exception {
+    ActiveMQMessage received = lastReceived.get(step.get("of"));
+    if (received == null) return;
+    var message = (ActiveMQMessage) received.copy();
+    message.setReadOnlyProperties(false);
+    if (step.has("clears")) message.clearProperties();
+    // The brokers would differ in these, as they do for the first message.
+    for (String name : List.of("AMQ_SCHEDULED_DELAY", "scheduledJobId")) message.removeProperty(name);
+    message.setJMSXGroupFirstForConsumer(false);
+    send(session, step, message, received);
+  }
+
+  /** `received`: the message that it passes on, or null. */
+  void send(Session session, Driver.Step step, Message message, Message received) throws JMSException {
+    Destination to = destination(step.get("to"));
+    message.setJMSCorrelationID(step.name());
+    message.setIntProperty("n", Integer.parseInt(step.name().substring(1)));
+    if (step.has("duplicateId")) message.setStringProperty(DuplicateIds.PROPERTY, step.get("duplicateId"));
+    if (message.propertyExists(DuplicateIds.PROPERTY)) {
+      DuplicateIds.Send send = duplicateIds.add(step.get("to"), message, received);
+      if (!session.getTransacted()) duplicateIds.commit();
+      report(send.fields());
+      if (send.isRepeat() && terms.has("omitsRepeats")) return;
+    }
     int mode = step.has("transient") ? DeliveryMode.NON_PERSISTENT : DeliveryMode.PERSISTENT;
     MessageProducer producer = session.createProducer(step.has("anonymous") ? null : to);
+    producer.setDisableMessageTimestamp(step.has("noTimestamp"));
+    producer.setDisableMessageID(step.has("noId"));
     sent.put(step.name(), message);
     if (step.has("anonymous")) producer.send(to, message, mode, step.number("priority", 4), step.number("ttl", 0));
     else producer.send(message, mode, step.number("priority", 4), step.number("ttl", 0));
@@ -120,7 +232,7 @@ class ComparedProgram extends Program {
     }
   }
 
-  /** The listener fails `fails` times on every third message. */
+  /** The listener needs `works` ms for each message, and fails `fails` times on every third one. */
   void listen(Session session, Driver.Step step) throws JMSException {
     var observations = new LinkedBlockingQueue<String[]>();
     var attempts = new HashMap<String, Integer>();
@@ -128,6 +240,7 @@ class ComparedProgram extends Program {
     consumers.get(step.name()).setMessageListener(message -> {
       try {
         observations.add(describe(step.name(), message));
+        LockSupport.parkNanos(1_000_000L * step.number("works", 0));
         int mode = session.getAcknowledgeMode();
         boolean fails = message.getIntProperty("n") % 3 == 0 && attempts.merge(nameOf(message), 1, Integer::sum) <= step.number("fails", 0);
         if (mode == Session.SESSION_TRANSACTED && fails) session.rollback();
@@ -145,8 +258,10 @@ class ComparedProgram extends Program {
   void receive(Driver.Step step) throws Exception {
     BlockingQueue<String[]> observations = heard.get(step.name());
     for (int n = 0; n < step.number("count", 1_000); n++) {
-      int ms = n < step.number("expect", 0) ? 12 * quietMs : quietMs;
+      boolean isExpected = n < step.number("expect", 0);
+      int ms = isExpected ? patienceMs() : quietMs;
       String[] next = observations == null ? take(step.name(), ms) : observations.poll(ms, TimeUnit.MILLISECONDS);
+      if (next == null && isExpected) endWith("missing=a message");
       if (next == null) return;
       report(next);
     }
@@ -156,6 +271,7 @@ class ComparedProgram extends Program {
     Message message = consumers.get(consumer).receive(ms);
     if (message == null) return null;
     received.get(consumer).add(message);
+    lastReceived.put(consumer, (ActiveMQMessage) message);
     return describe(consumer, message);
   }
 
@@ -167,7 +283,7 @@ class ComparedProgram extends Program {
         "consumer=" + consumer,
         "class=" + message.getClass().getSimpleName(),
         "body=" + Integer.toHexString(Arrays.deepHashCode(contentOf(message).toArray())),
-        "JMSMessageID=" + (message.getJMSMessageID().equals(original.getJMSMessageID()) ? "as sent" : "changed"),
+        "JMSMessageID=" + (Objects.equals(message.getJMSMessageID(), original.getJMSMessageID()) ? "as sent" : "changed"),
         "JMSTimestamp=" + (message.getJMSTimestamp() == original.getJMSTimestamp() ? "as sent" : "changed"),
         "timeToLive=" + (message.getJMSExpiration() == 0 ? 0 : message.getJMSExpiration() - message.getJMSTimestamp()),
         "JMSDestination=" + shown(message.getJMSDestination()),
@@ -183,7 +299,7 @@ class ComparedProgram extends Program {
       String name = (String) names.nextElement();
       Object value = message.getObjectProperty(name);
       if (name.equals("originalExpiration")) value = value.equals(original.getJMSExpiration()) ? "as sent" : "changed";
-      fields.add(name + "=" + (name.equals("note") ? value.hashCode() : value.toString().replaceAll("ID:\\S+", "ID")));
+      fields.add(name + "=" + (name.equals("note") ? value.hashCode() : name.equals("dead-letter-time") ? "a time" : value.toString().replaceAll("ID:\\S+", "ID")));
     }
     return fields.toArray(String[]::new);
   }

@@ -26,7 +26,7 @@ class FaultProgram extends Program {
     network = new FaultyNetwork(run);
   }
 
-  String addresses() {
+  String addresses(Driver.Step connect) {
     return addressesOf("" + network.listener.getLocalPort());
   }
 

@@ -14,6 +14,8 @@ import java.util.regex.*;
  *     halfCut   only the client does
  *     hold      that connection passes nothing more in the frame's direction, until a takeover ends it
  *     none      the takeover comes in the middle of the traffic
+ *
+ * Without `frame`, it has no fault.
  */
 class FaultyNetwork {
   static final Pattern NAME = Pattern.compile("<p\\d+-\\d+>");
@@ -23,6 +25,8 @@ class FaultyNetwork {
   final Set<String> arrived = ConcurrentHashMap.newKeySet();
   /** True when the fault, and the takeover if there is one, have happened. */
   volatile boolean isOver;
+  /** The client's frames of this time reach the broker together, as they do on a busy network. */
+  volatile int gatherMs;
   final AtomicInteger frames = new AtomicInteger();
   final Driver.Step terms;
 
@@ -46,16 +50,16 @@ class FaultyNetwork {
     client.close();
   }
 
-  void pass(Socket from, Socket to, boolean isToBroker) throws IOException {
+  void pass(Socket from, Socket to, boolean isToBroker) throws Exception {
     Socket client = isToBroker ? from : to, broker = isToBroker ? to : from;
     var input = new DataInputStream(new BufferedInputStream(from.getInputStream()));
     var output = new DataOutputStream(new BufferedOutputStream(to.getOutputStream()));
     var passed = new ArrayList<String>();
-    String fault = terms.get("fault");
+    String fault = terms.options().getOrDefault("fault", "none");
     int first = terms.number("frame", 0);
     to.setTcpNoDelay(true);
     try {
-      for (boolean isHeld = false; ; ) {
+      for (boolean isHeld = false, isFlushed = true; ; ) {
         byte[] frame = new byte[input.readInt()];
         input.readFully(frame);
         int number = frames.incrementAndGet();
@@ -71,7 +75,10 @@ class FaultyNetwork {
         if (isHeld) continue;
         output.writeInt(frame.length);
         output.write(frame);
-        output.flush();
+        boolean gathers = isToBroker && gatherMs > 0;
+        if (gathers && isFlushed) Thread.sleep(gatherMs);
+        isFlushed = !gathers || input.available() == 0;
+        if (isFlushed) output.flush();
         Matcher name = NAME.matcher(new String(frame, 0, Math.min(frame.length, 512), StandardCharsets.ISO_8859_1));
         if (isToBroker && name.find()) passed.add(name.group());
       }

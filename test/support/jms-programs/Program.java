@@ -18,13 +18,15 @@ abstract class Program {
   final Map<String, Session> sessions = new HashMap<>();
   final Map<String, Destination> temporaries = new ConcurrentHashMap<>();
   volatile int stepNumber;
+  /** No further step is performed. */
+  volatile boolean hasEnded;
 
   Program(Driver.Step run) {
     job = run.name();
   }
 
   /** Returns the brokers for a failover URL. */
-  abstract String addresses();
+  abstract String addresses(Driver.Step connect) throws Exception;
 
   abstract void perform(Driver.Step step) throws Exception;
 
@@ -40,23 +42,28 @@ abstract class Program {
         }
       });
       call.join(3 * PATIENCE_MS);
-      if (call.isAlive()) {
-        report("hangs=" + Arrays.toString(call.getStackTrace()));
-        break;
-      }
+      if (call.isAlive()) endWith("hangs=" + Arrays.toString(call.getStackTrace()));
+      if (hasEnded) break;
       stepNumber++;
     }
+    hasEnded = true;
     for (Connection connection : connections.values()) Driver.spawn(connection::close).join(PATIENCE_MS);
     System.out.println(job + "\tend");
   }
 
+  void endWith(String field) {
+    report(field);
+    hasEnded = true;
+  }
+
   void report(String... fields) {
+    if (hasEnded) return;
     String line = job + "\t" + stepNumber + "\t" + String.join("\t", fields).replace(job, "@");
     System.out.println(line.replaceAll("[^\t -~]", "?"));
   }
 
-  void connect(Driver.Step step) throws JMSException {
-    ActiveMQConnection connection = open(addresses(), step.get("options"), step.name());
+  void connect(Driver.Step step) throws Exception {
+    ActiveMQConnection connection = open(addresses(step), step.get("options"), step.name());
     connection.setExceptionListener(failure -> report("exceptionListener=" + failure.getMessage()));
     connections.put(step.name(), connection);
   }

@@ -38,6 +38,9 @@ const TEXTS = ['plain', 'plain', 'empty', 'unicode', 'broken', 'long'];
 const BODIES = ['text', 'text', 'bytes', 'map', 'stream', 'object', 'none'];
 const SELECTORS = ['n % 2 = 0', "JMSType = 'order'", 'note IS NULL OR n > 6', "JMSCorrelationID LIKE 'm1%'"];
 const VIRTUAL_TOPIC = 'topic://VirtualTopic.@';
+const DUPLICATE_IDS = ['d1', 'd2'];
+/** Around the limit of direct delivery, and above the buffers of sockets and journal entries. */
+const SIZES = [64_000, 66_000, 300_000, 1_500_000];
 const ACTIONS = 26;
 
 export const comparedProgram = (seed: number): Step[] => new Generator(new SimRandom(seed)).generate();
@@ -56,8 +59,29 @@ class Generator {
   /** By name, with the options that open them again. */
   readonly #durables = new Map<string, Readonly<{ client: string; place: Place; options: Options }>>();
 
+  /** The chance of each of these in this program. */
+  readonly #habits: Readonly<Record<'duplicateId' | 'noTimestamp' | 'noId' | 'large' | 'transient', number>>;
+  /** Its connections have quick heart-beats, and one job takes longer than their timeout. */
+  readonly #hasLongJob: boolean;
+  /** Its connections pass FaultyNetwork.java, and it browses beside listeners. */
+  readonly #hasMonitor: boolean;
+  /** Only a connection without transactions gets messages by direct delivery. */
+  readonly #modes: readonly Mode[];
+
   constructor(random: SimRandom) {
     this.#random = random;
+    this.#hasMonitor = random.chance(0.3);
+    this.#hasLongJob = random.chance(0.15);
+    // What browsers meet differs most for messages that are not stored.
+    const isUnstored = random.chance(this.#hasMonitor ? 0.8 : 0.1);
+    this.#modes = isUnstored ? MODES.filter((mode) => mode !== 'transacted') : [...MODES, 'transacted'];
+    this.#habits = {
+      duplicateId: random.oneOf(isUnstored ? [0, 0, 0.3] : [0, 0.6, 0.6]),
+      noTimestamp: random.oneOf([0, 0, 0.5, 1]),
+      noId: random.oneOf([0, 0, 0.5]),
+      large: random.oneOf([0, 0, 0.1]),
+      transient: isUnstored ? 0.9 : 0.2,
+    };
   }
 
   generate(): Step[] {
@@ -65,7 +89,7 @@ class Generator {
     const place = (name: string): Place => ({
       name,
       isTopic: name.startsWith('topic'),
-      isTransient: !name.includes('Virtual') && random.chance(0.2),
+      isTransient: !name.includes('Virtual') && random.chance(this.#habits.transient),
       hasPriorities: name.endsWith('sorted'),
       selector: sometimes(random, 0.15, SELECTORS),
     });
@@ -80,9 +104,11 @@ class Generator {
       { weight: 8, act: () => this.#receive() },
       { weight: 4, act: () => this.#consume() },
       { weight: 6, act: () => this.#settle() },
+      { weight: this.#hasMonitor ? 3 : 0, act: () => this.#monitor() },
       ...[
+        { weight: 5, act: () => this.#relay() },
         { weight: 2, act: () => this.#closeConsumer() },
-        { weight: 2, act: () => this.#retry() },
+        { weight: this.#modes.includes('transacted') ? 2 : 0, act: () => this.#retry() },
         { weight: 1, act: () => this.#closeSession() },
         { weight: 1, act: () => this.#reconnect() },
         { weight: 1, act: () => this.#browse() },
@@ -91,7 +117,11 @@ class Generator {
         { weight: 1, act: () => this.#delay() },
       ].filter(() => random.chance(0.5)),
     ];
-    for (let n = 0; n < ACTIONS; n += 1) random.weighted(actions, ({ weight }) => weight)?.act();
+    const jobAt = this.#hasLongJob ? random.below(ACTIONS) : -1;
+    for (let n = 0; n < ACTIONS; n += 1) {
+      random.weighted(actions, ({ weight }) => weight)?.act();
+      if (n === jobAt) this.#add('work', 'job');
+    }
     this.#readRest();
     return this.#steps;
   }
@@ -115,11 +145,15 @@ class Generator {
     this.#connections.push({ name, options });
     // With this timer, the speed of the machine would decide which messages the client acknowledges.
     const untimed = options['jms.optimizeAcknowledge'] ? { 'jms.optimizeAcknowledgeTimeOut': 0 } : {};
-    this.#add('connect', name, { options: query({ ...options, ...untimed }) });
+    this.#add('connect', name, {
+      options: query({ ...options, ...untimed }),
+      heartBeats: this.#hasLongJob,
+      viaNetwork: this.#hasMonitor,
+    });
   }
 
   #newSession(connection = this.#random.oneOf(this.#connections), mode?: Mode): Session {
-    mode ??= this.#random.oneOf([...MODES, 'transacted'] as const);
+    mode ??= this.#random.oneOf(this.#modes);
     const session = { name: this.#name('s'), connection, mode, hasListener: false, closing: [] };
     this.#sessions.push(session);
     this.#add('session', session.name, { on: connection.name, mode });
@@ -140,26 +174,37 @@ class Generator {
     );
   }
 
-  #message(session: Session, place: Place, more: Options): void {
-    const random = this.#random;
-    this.#add('send', this.#name('m'), {
+  #producer(session: Session, place: Place): Options {
+    return {
       on: session.name,
       to: place.name.includes('Virtual') ? VIRTUAL_TOPIC : place.name,
-      body: random.oneOf(BODIES),
+      transient: place.isTransient,
+      anonymous: this.#random.chance(0.3),
+      noTimestamp: this.#random.chance(this.#habits.noTimestamp),
+      noId: this.#random.chance(this.#habits.noId),
+    };
+  }
+
+  #message(session: Session, place: Place, more: Options): void {
+    const random = this.#random;
+    const size = sometimes(random, this.#habits.large, SIZES);
+    this.#add('send', this.#name('m'), {
+      ...this.#producer(session, place),
+      body: random.oneOf(size === undefined ? BODIES : ['text', 'map', 'object']),
       text: random.oneOf(TEXTS),
+      size,
       property: sometimes(this.#random, 0.3, TEXTS),
       type: sometimes(this.#random, 0.4, ['order']),
       replyTo: sometimes(this.#random, 0.2, this.#places)?.name,
       group: sometimes(this.#random, place.hasPriorities ? 0 : 0.15, ['g1', 'g2']),
-      transient: place.isTransient,
-      anonymous: random.chance(0.3),
       ...more,
+      // On a busy machine, it arrives so late that the server takes its sender's clock for wrong.
+      ...(size !== undefined && { ttl: undefined }),
     });
   }
 
-  #send(): void {
+  #send(session = this.#session(), place = this.#random.oneOf(this.#places)): void {
     const random = this.#random;
-    const [session, place] = [this.#session(), random.oneOf(this.#places)];
     const readers = this.#readersOf(place);
     const isPlain = ({ name, owner, isTransient, hasPriorities }: Place): boolean =>
       owner === undefined && !hasPriorities && !name.includes('Virtual') && isTransient === place.isTransient;
@@ -167,13 +212,62 @@ class Generator {
     const isTransacted = session.mode === 'transacted';
     // A consumer that is there may get a message before it expires, or before a later one of the same commit.
     const isUnread = readers.length === 0 && !place.isTopic;
+    const hasIds = random.chance(this.#habits.duplicateId);
     for (let left = 1 + random.below(4); left > 0; left -= 1)
       this.#message(session, place, {
+        duplicateId: hasIds && sometimes(random, 0.8, DUPLICATE_IDS),
         priority: place.hasPriorities && (isUnread || !isTransacted) ? random.oneOf([1, 4, 9]) : undefined,
         ttl: sometimes(this.#random, 0.2, isUnread ? [1, 3_600_000] : [3_600_000]),
-        ...(other !== undefined && random.chance(0.15) && { to: `${place.name},${other.name}`, ttl: 0 }),
+        ...(other !== undefined &&
+          !hasIds &&
+          random.chance(0.15) && { to: `${place.name},${other.name}`, ttl: 0 }),
       });
     if (isTransacted && (place.hasPriorities || random.chance(0.6))) this.#endTransaction(session, 'commit');
+    else if (isTransacted && hasIds) this.#endTransaction(session, 'rollback');
+  }
+
+  /** Sends received messages on, or back to their queue. */
+  #relay(): void {
+    const random = this.#random;
+    const consumer = this.#some(
+      this.#consumers.filter(({ session, place }) => !session.hasListener && !place.isTopic),
+    );
+    if (consumer === undefined) return this.#consume();
+    const { session } = consumer;
+    const place = random.chance(0.4) ? consumer.place : random.oneOf(this.#places);
+    if (place.hasPriorities) return;
+    if (random.chance(0.5)) this.#send(undefined, consumer.place);
+    const setsId = random.chance(0.4);
+    for (let left = 1 + random.below(3); left > 0; left -= 1) {
+      this.#receive(consumer);
+      this.#add('relay', this.#name('m'), {
+        ...this.#producer(session, place),
+        of: consumer.name,
+        clears: random.chance(0.2),
+        duplicateId: setsId && random.oneOf(DUPLICATE_IDS),
+      });
+      if (session.mode === 'transacted')
+        this.#endTransaction(session, random.chance(0.8) ? 'commit' : 'rollback');
+    }
+  }
+
+  /** Counts a listener's queue again and again while messages flow. */
+  #monitor(): void {
+    const random = this.#random;
+    const place = this.#some(this.#places.filter((one) => !one.isTopic && !one.hasPriorities && !one.owner));
+    if (place === undefined) return;
+    for (const one of this.#readersOf(place))
+      if (!one.session.hasListener && this.#consumers.includes(one)) this.#closeConsumer(one);
+    this.#consume(undefined, place, true);
+    const listener = this.#readersOf(place).find(({ session }) => session.hasListener);
+    if (listener === undefined) return;
+    const browsing = this.#newSession(random.chance(0.8) ? listener.session.connection : undefined, 'auto');
+    const sending = this.#newSession(undefined, 'auto');
+    const [pause, gather] = [random.oneOf([5, 20]), random.oneOf([0, 10, 20, 30])];
+    this.#add('monitor', place.name, { on: browsing.name, pause, gather });
+    for (let left = 4 + random.below(3); left > 0; left -= 1) this.#send(sending, place);
+    this.#add('unmonitor', place.name);
+    this.#receive(listener);
   }
 
   /** A consumer may come during the delay. */
@@ -184,10 +278,13 @@ class Generator {
     this.#add('outwait', 'delay');
   }
 
-  #consume(given?: Session, place = this.#random.oneOf(this.#places)): void {
+  #consume(
+    given?: Session,
+    place = this.#random.oneOf(this.#places),
+    hasListener = given === undefined && this.#random.chance(0.25),
+  ): void {
     const random = this.#random;
     if (this.#readersOf(place).length >= (place.isTopic ? 3 : 1) || place === this.#shuffled) return;
-    const hasListener = given === undefined && random.chance(0.25);
     const session = given ?? (hasListener || place.owner ? this.#newSession(place.owner) : this.#session());
     const { connection } = session;
     if ((place.owner ?? connection) !== connection) return;
@@ -216,7 +313,12 @@ class Generator {
       : session.mode === 'dupsOk' && place.isTopic
         ? 0
         : random.oneOf([0, 1, 3]);
-    this.#add('consumer', consumer.name, { on: session.name, ...options, fails });
+    this.#add('consumer', consumer.name, {
+      on: session.name,
+      ...options,
+      fails,
+      works: session.hasListener && random.oneOf([0, 10, 20, 30]),
+    });
     if (session.hasListener) this.#receive(consumer);
   }
 

@@ -5,7 +5,7 @@
  */
 import type { Step } from './program.ts';
 
-type Fields = Readonly<Record<string, string>>;
+export type Fields = Readonly<Record<string, string>>;
 
 /** `earlier`: what the program has observed before. `isRest`: it has closed its connections. */
 type Observed = Readonly<{
@@ -23,7 +23,7 @@ export type Difference = Readonly<{
   /** The reason, and what to do. */
   why: string;
   explains?: (observed: Observed) => boolean;
-  /** The headers of a MESSAGE that a STOMP conversation does not compare. */
+  /** The headers of a MESSAGE in which a STOMP conversation may differ. */
   stompHeaders?: readonly string[];
   /** Returns true if ActiveMQ may have no message for the last of these steps. The rest of the program is then not compared. */
   stalls?: (steps: readonly Step[]) => boolean;
@@ -234,8 +234,12 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'silent',
-    what: 'A STOMP SEND with `content-length` and a `content-type` for text gives a `TextMessage`',
+    what: 'A STOMP SEND with `content-length` and a `content-type` for text gives a `TextMessage`. From version 1.1 on, a text with a `content-type` arrives with a `content-length`',
     why: 'Programs for RabbitMQ send text like that. With `stomp.messageTypes: activemq`, it is a `BytesMessage`',
+    explains: ({ field, lockstep }) =>
+      field === 'content-length' &&
+      'content-type' in lockstep &&
+      (field in lockstep || /^text\/|\/json$/.test(lockstep['content-type'])),
   },
   {
     kind: 'silent',
@@ -248,6 +252,12 @@ export const DIFFERENCES: readonly Difference[] = [
     what: 'Each MESSAGE has the header `lockstep-received`',
     why: 'It tells a message that is [sent back](jms.md#sending-a-received-message-again) from a duplicate',
     stompHeaders: ['lockstep-received'],
+  },
+  {
+    kind: 'silent',
+    what: 'A STOMP heart-beat comes after a silence of 0.9 of the agreed interval',
+    why: "ActiveMQ's timer takes no account of when the last frame was sent, so it can be silent for two intervals. Some clients give up before that",
+    explains: ({ field, lockstep }) => field === 'heartBeats' && lockstep[field] === 'after a silence',
   },
   {
     kind: 'refused',

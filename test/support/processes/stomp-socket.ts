@@ -51,8 +51,17 @@ export class StompSocket {
   }
 
   /** Resolves with false after an ERROR, or if the connection ends first. */
-  async until(isMeant: (frame: SocketFrame) => boolean): Promise<boolean> {
-    while (!this.frames.some(isMeant)) {
+  until(isMeant: (frame: SocketFrame) => boolean): Promise<boolean> {
+    return this.#until(() => this.frames.some(isMeant));
+  }
+
+  /** Resolves with true when this many heart-beats have followed the last frame and its line feed. */
+  untilHeartBeats(count: number): Promise<boolean> {
+    return this.#until(() => this.#input.length > count);
+  }
+
+  async #until(isDone: () => boolean): Promise<boolean> {
+    while (!isDone()) {
       if (this.socket.closed || this.frames.some(({ command }) => command === 'ERROR')) return false;
       await once(this.#events, 'change');
     }
