@@ -43,6 +43,7 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
       'message groups whose consumer',
       'messages that wait for',
       'memory of the [ID indexes]',
+      'searches that are kept',
       'times of arrival and expiry',
     ],
   ],
