@@ -272,6 +272,16 @@ describe('OpenWire', () => {
     expect([refused > 1, client.texts]).toEqual([true, ['first', String(refused - 1)]]);
   });
 
+  test('the close of a connection is answered when its waiting messages are stored', async () => {
+    const pair = await start();
+    const client = await OpenWireClient.connect(pair);
+    client.write(client.message('small', 'a'));
+    const close = client.ask({ kind: 'RemoveInfo', id: { kind: 'ConnectionId', connection: client.id } });
+    await pair.run(3_000);
+    expect(close()).toBe('no answer');
+    expect([await drain(pair), close()]).toEqual([['first', 'a'], 'ok']);
+  });
+
   test.each([
     ['close', ['first', 'unconfirmed']],
     ['switchover', ['first']],

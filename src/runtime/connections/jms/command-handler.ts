@@ -87,7 +87,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   protected get isWaiting(): boolean {
     if (this.#pauses > 0 || this.#afterSends !== null || this.#hasTooManySends) return true;
     // A client that has closed only its own side still gets its answers.
-    return this.connection.isLeaving && this.bufferedBytes === 0 && ![...this.#queues].every(mayBeLeft);
+    return this.connection.isLeaving && this.bufferedBytes === 0 && ![...this.#queues].every(UNTIL.mayBeLeft);
   }
 
   /** Reads nothing more until the result is called. */
@@ -99,9 +99,9 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     };
   }
 
-  /** Reads nothing more until the messages so far are stored or blocked. Then runs `action`. `isLast`: it ends the connection. */
-  afterSends(action: () => void, isLast = false): void {
-    this.#afterSends = { isDue: isLast ? mayBeLeft : isSettled, action };
+  /** Reads nothing more until the messages so far have come this far. Then runs `action`. */
+  afterSends(action: () => void, until: keyof typeof UNTIL = 'settled'): void {
+    this.#afterSends = { isDue: UNTIL[until], action };
     this.#runIfDue();
   }
 
@@ -295,5 +295,9 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   }
 }
 
-const isSettled = ({ isEmpty, waitsForSpace }: SendQueue): boolean => isEmpty || waitsForSpace;
-const mayBeLeft = (queue: SendQueue): boolean => isSettled(queue) && !queue.hasCommits;
+/** `settled`: the messages are stored, or wait for space. `mayBeLeft`: the same, and no commit is among them. */
+const UNTIL = {
+  settled: ({ isEmpty, waitsForSpace }: SendQueue): boolean => isEmpty || waitsForSpace,
+  mayBeLeft: (queue: SendQueue): boolean => UNTIL.settled(queue) && !queue.hasCommits,
+  stored: ({ isEmpty }: SendQueue): boolean => isEmpty,
+} as const;

@@ -296,7 +296,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
       this.#logOut();
       if (hasConsumed) this.deps.context.propose({ type: 'barrier' }, () => this.#answer(command));
       else this.#answer(command);
-    }, true);
+    }, 'stored');
   }
 
   #logOut(): void {

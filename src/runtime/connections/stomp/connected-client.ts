@@ -130,7 +130,7 @@ export class ConnectedClient {
   fail(why: Refusal, frame: StompFrame | null): void {
     const { flow, close } = this.#deps;
     flow.pause();
-    flow.afterSends(() => close(why, frame), true);
+    flow.afterSends(() => close(why, frame), 'mayBeLeft');
   }
 
   /** `keepsTemporaries`: nothing may be proposed any more. */

@@ -167,6 +167,6 @@ export class StompHandler extends CommandHandler<StompFrame> {
       this.leave();
       if (frame.get('receipt') === undefined) return this.close(null, null);
       connected.confirm(frame, () => this.deps.context.clock.after(LINGER_MS, () => this.close(null, null)));
-    }, true);
+    }, 'mayBeLeft');
   }
 }
