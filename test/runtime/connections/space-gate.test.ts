@@ -282,6 +282,18 @@ describe('OpenWire', () => {
     expect([await drain(pair), close()]).toEqual([['first', 'a'], 'ok']);
   });
 
+  test('a send goes on waiting after a request has waited for another session', async () => {
+    const pair = await start();
+    const client = await OpenWireClient.connect(pair);
+    const producerId = { ...client.consumerId, kind: 'ProducerId', session: 2 } as const;
+    client.write(client.message('other', 'y', { producerId }), client.message('small', 'a'), {
+      kind: 'FlushCommand',
+    });
+    await pair.run(2 * WAIT_MS);
+    expect([client.errors, await drain(pair)]).toEqual(['', ['first', 'a']]);
+    expect(pair.codes).not.toContain('primary: LS_JMS_BLOCKED');
+  });
+
   test.each([
     ['close', ['first', 'unconfirmed']],
     ['switchover', ['first']],

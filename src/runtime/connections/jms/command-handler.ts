@@ -278,9 +278,9 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   }
 
   #whyNotRead(): string | null {
-    return this.#hasTooManySends || this.#afterSends !== null
-      ? (this.#lastQueue?.obstacle?.text ?? null)
-      : null;
+    const queue = this.#lastQueue;
+    const isCause = queue !== null && (this.#hasTooManySends || this.#afterSends?.isDue(queue) === false);
+    return isCause ? (queue.obstacle?.text ?? null) : null;
   }
 
   #chargeUnfinished(): Refusal | null {
