@@ -18,6 +18,7 @@ const REPLY_KINDS = [
 ];
 const LIMITS = [
   'autoQueues.temporaryMax=100000',
+  'mqtt.subscriptionsMax=100000',
   'queues.jobs.messagesMax=1000000000',
   'queues.jobs.sizeMax=1024 GiB',
 ];
