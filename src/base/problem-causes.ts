@@ -73,7 +73,6 @@ export const PROBLEM_CAUSES = {
   tooLarge: holding('queue', 'minor', 'a message is too large for the consumers'),
   forward: holding('queue', 'minor', 'its forward is not sending'),
   exclusive: holding('queue', 'minor', 'its exclusive consumer holds it up'),
-  withheld: holding('queue', 'minor', 'the server has not delivered messages that a consumer asks for'),
   full: holding('queue', 'critical', 'it is full'),
   producerWaits: holding('queue', 'critical', 'a producer waits for space'),
   fillingUp: cause('queue', 'minor', 'a durable subscription is half full'),

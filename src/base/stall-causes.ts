@@ -1,4 +1,4 @@
-/** The reasons why a queue may not be moving, as the API, events and metrics name them. */
+/** The reasons why a queue may not be moving, as the API, events and metrics name them. Earlier releases fail at a cause that they don't know. */
 
 export const STALL_CAUSES = [
   'noConsumer',
@@ -13,6 +13,5 @@ export const STALL_CAUSES = [
   'paused',
   'forward',
   'exclusive',
-  'withheld',
 ] as const;
 export type StallCause = (typeof STALL_CAUSES)[number];

@@ -22,7 +22,6 @@ export const STALL_LABELS: Readonly<Record<StallCause, string>> = {
   paused: 'paused',
   forward: 'not forwarded',
   exclusive: 'exclusive consumer',
-  withheld: 'held by the server',
 };
 
 /** `why` and `todo` are the two halves of a sentence: see `stallText`. */
@@ -281,12 +280,12 @@ function withheldStall({ ready, ageMs, rates, consumers }: StallFacts): QueueSta
   if (asking === undefined || ready === 0 || ageMs < WAIT_MS || rates.acknowledged > 0) return null;
   return asking.selector === null
     ? {
-        cause: 'withheld',
+        cause: 'failing',
         why: `the server has not yet delivered messages that consumer ${consumerText(asking)} asks for`,
         todo: 'run lockstep to see whether the pair waits for a disk; if it does not and this lasts, run lockstep switchover',
       }
     : {
-        cause: 'withheld',
+        cause: 'delayed',
         why: `the server is still searching ${countWithNoun(ready, 'message')} for the selector ${quoted(asking.selector)}`,
         todo: 'wait, or give these messages a queue of their own',
       };

@@ -130,7 +130,7 @@ test('while the server searches, the status does not blame the program', async (
     ).stall;
   const consumer = server.receiver('q', { selector: "JMSType = 'sound'" });
   expect(stall()).toMatchObject({
-    cause: 'withheld',
+    cause: 'delayed',
     why: expect.stringMatching(/^the server is still searching 20,002 /),
   });
   await server.run(100);
