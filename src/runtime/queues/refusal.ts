@@ -26,7 +26,7 @@ const isQueue = ({ name, settings }: DeclaredQueue): boolean =>
 export function queueRefusals(
   broker: Pick<Broker, 'queues' | 'hasRecipients' | 'selectorStepsFor'>,
   usesQueues: () => boolean,
-  isOverQuota?: (address: string) => boolean,
+  isOverQuota?: (address: string, bytes: number) => boolean,
 ) {
   /** The queue that was found last, so that a refusal need not list all queues. */
   let known: string | undefined;
@@ -41,7 +41,7 @@ export function queueRefusals(
     if (broker.selectorStepsFor(content) > SELECTOR_STEPS_MAX) return 'selectors';
     // An empty retained message only deletes one.
     if (isRetained && payload.length === 0) return null;
-    if (isOverQuota?.(address) === true) return 'quota';
+    if (isOverQuota?.(address, payload.length + properties.length) === true) return 'quota';
     if (header !== undefined || !address.startsWith(PREFIX)) return null;
     return !broker.hasRecipients(address) && (usesQueues() || hasQueues()) ? 'unknown' : null;
   };

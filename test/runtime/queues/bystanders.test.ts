@@ -8,6 +8,8 @@ import { amqp, AmqpWriter, DESCRIPTOR } from '../../../src/core/amqp/index.ts';
 import { PAGING, queueAddress } from '../../../src/core/broker/index.ts';
 import { Cursor } from '../../../src/core/broker/queues/cursor.ts';
 import { DurableQueue } from '../../../src/core/broker/queues/durable-queue.ts';
+import { temporarySizeQuota } from '../../../src/runtime/queues/index.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { flowOf, sampleOf } from '../../../src/server/queues/queue-flow.ts';
 import { DestinationServer, numbered, submission } from './destination-harness.ts';
 
@@ -155,4 +157,26 @@ test('a change of prioritizedMessages applies to the next consumer, with or with
   expect(firsts()).toEqual(['is9', 'is9']);
   settings.queueSettings = { '*': { prioritizedMessages: false } };
   expect(firsts()).toEqual(['is1', 'is1']);
+});
+
+test('replies do not add up all temporary queues of their user until the quota is near', () => {
+  const names = new Set(numbered(3_000, 'temp/'));
+  const [queue, clock] = [{ bytes: 0 }, new SimClock()];
+  const get = vi.fn((name: string) => ({
+    terms: { owner: { user: null } },
+    queue: name === 'temp/0' ? queue : { bytes: 0 },
+  }));
+  const now = vi.spyOn(clock, 'now');
+  const isReached = temporarySizeQuota(
+    { temporaryPerUserSizeMax: 100_000 },
+    { queues: { get, owners: { temporariesOf: () => names } } },
+    clock,
+  );
+  const lookUps: number[] = [];
+  for (; !isReached(queueAddress('temp/0'), 10_000); queue.bytes += 10_000) {
+    lookUps.push(get.mock.calls.splice(0).length);
+    now.mockReturnValue(100 * lookUps.length);
+  }
+  expect(lookUps.slice(0, 6)).toEqual([6_001, 1, 1, 1, 1, 6_001]);
+  expect(queue.bytes).toBe(100_000);
 });
