@@ -36,7 +36,7 @@ export type SubscriptionName = Readonly<{
   owner: DestinationOwner;
   name: string;
   isGlobal: boolean;
-  /** The client's own name for a global subscription, which is remembered with it. See `subscriber-names.ts`. */
+  /** The client's own name for a subscription, which is remembered with it. See `subscriber-names.ts`. */
   askedAs?: string;
 }>;
 

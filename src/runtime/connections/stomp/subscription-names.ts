@@ -30,13 +30,20 @@ export function subscriptionIn(
   if (frame.flag('durable', 'persistent') === true && (frame.flag('auto-delete') === false || isEnding)) {
     const id = frame.need('id');
     const askedAs = queueName ?? id;
-    return isGlobal
-      ? { ...durable, askedAs, name: globalName(client, id, askedAs, filter) }
-      : { ...durable, name: id };
+    return { ...durable, askedAs, name: (isGlobal ? globalName : ownName)(client, id, askedAs, filter) };
   }
   return queueName === undefined || isEnding
     ? null
     : { owner, name: `${queueName} ${filter}`, isGlobal: true, isShared: true, isDurable: false };
+}
+
+/** With a `client-id`. An earlier release has stored it under the `id`, even with `x-queue-name`. */
+function ownName({ owner, context }: JmsClient, id: string, plain: string, filter: string | null): string {
+  const find = (name: string) => context.destinations().findSubscription({ owner, name, isGlobal: false });
+  const earlier = find(plain) === null ? find(id) : null;
+  const isMeant =
+    earlier !== null && (earlier.askedAs ?? plain) === plain && earlier.filter === (filter ?? earlier.filter);
+  return isMeant ? id : plain;
 }
 
 /**

@@ -175,6 +175,34 @@ test('a subscription that an earlier release has stored under its id goes to the
   expect(billing.messages).toHaveLength(4);
 });
 
+test('with a client-id, x-queue-name finds its subscription under any id, and one of an earlier release under its own', async () => {
+  const { pair, client: sender } = await connected();
+  const visit = async (
+    ...subscriptions: (readonly [id: number, topic: string, name: string])[]
+  ): Promise<string[]> => {
+    const client = await StompClient.connect(pair, 'accept-version:1.2|client-id:shop');
+    const terms = 'durable:true|auto-delete:false';
+    await client.send(
+      ...subscriptions.map(([id, topic, name]) =>
+        frame(`SUBSCRIBE|id:${id}|destination:/topic/${topic}|${terms}${name}`),
+      ),
+    );
+    await client.send(frame('DISCONNECT'));
+    return client.messages.map(({ body }) => body).sort();
+  };
+  await visit(
+    [0, 'a', '|x-queue-name:A'],
+    [1, 'b', '|x-queue-name:B'],
+    [2, 'c', '|activemq.subscriptionName:2'],
+  );
+  await sender.send(
+    ...['a', 'b', 'c'].map((topic) => frame(`SEND|destination:/topic/${topic}|persistent:true`, topic)),
+  );
+  expect(
+    await visit([0, 'b', '|x-queue-name:B'], [1, 'a', '|x-queue-name:A'], [2, 'c', '|x-queue-name:C']),
+  ).toEqual(['a', 'b', 'c']);
+});
+
 test('a misspelt header of SUBSCRIBE gets a warning', async () => {
   const { pair, client } = await connected();
   await client.send(subscribe('|Browser:true'));
