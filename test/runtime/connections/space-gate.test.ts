@@ -7,6 +7,7 @@ import { generate, parser, type Packet } from 'mqtt-packet';
 import { describe, expect, test, vi } from 'vitest';
 import { amqp } from '../../../src/core/amqp/index.ts';
 import { encodeEntries } from '../../../src/core/openwire/index.ts';
+import { splitAddress } from '../../../src/core/translation/index.ts';
 import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
 import { AmqpPair, inTransaction, NOT_JMS, textMessage } from '../../support/memory/amqp-pair.ts';
 import { OpenWireClient } from '../../support/memory/openwire-client.ts';
@@ -325,6 +326,34 @@ describe('STOMP', () => {
     return client;
   }
 
+  /** Has two jobs and a SEND that waits. Each job is acknowledged in a transaction that sends to this queue. */
+  async function commitBehindSend(pair: AmqpPair, queue: string): Promise<void> {
+    await pair.fill('in', 'a', 'b');
+    const client = await StompClient.connect(pair);
+    await client.send(frame('SUBSCRIBE|id:1|destination:/queue/in|ack:client-individual'), send('waits'));
+    await client.send(
+      ...client.messages.flatMap(({ headers, body }) => [
+        frame(`BEGIN|transaction:${body}`),
+        frame(`ACK|id:${headers['ack']}|transaction:${body}`),
+        send(body, `|transaction:${body}`, queue),
+        frame(`COMMIT|transaction:${body}`),
+      ]),
+    );
+    await pair.run(1_000);
+  }
+
+  test('commits that arrive together all pass a waiting SEND', async () => {
+    const pair = await start();
+    await commitBehindSend(pair, 'out');
+    expect([pair.lengthOf('in'), pair.lengthOf('out')]).toEqual([0, 2]);
+  });
+
+  test('the status does not blame a consumer whose commit waits behind its SEND', async () => {
+    const pair = await start();
+    await commitBehindSend(pair, 'small');
+    expect(stallOf(pair, 'in')?.why).toMatch(/its own messages wait: .*small/);
+  });
+
   test('a SEND waits without writing, while its connection commits what makes space', async () => {
     const pair = await start();
     const client = await consumer(pair);
@@ -445,4 +474,20 @@ describe('delayed messages', () => {
     await pair.commit({ type: 'endQueue', name: 'delayed#topics' });
     expect([await drain(pair), pair.server.connections.spaceGate.lasting]).toEqual([numbers(10), []]);
   });
+});
+
+test('a reply to a full temporary queue gets the space that an acknowledgement before it makes', async () => {
+  const pair = await AmqpPair.start();
+  const client = await OpenWireClient.connect(pair);
+  const replies = `temp-queue://${client.id}:1`;
+  await client.request({ kind: 'DestinationInfo', destination: splitAddress(replies) });
+  const [{ name, origin, settings, terms }] = pair.server.broker.queues.all();
+  const bounds = { ...settings.bounds, messages: 1 };
+  await pair.commit({ type: 'defineQueue', name, origin, terms, settings: { ...settings, bounds } });
+  await client.consume(replies);
+  expect(await client.request(client.message(replies, 'a'))).toBe('ok');
+  expect(await client.request(client.message(replies, 'b'))).toMatch(/full/);
+  client.write(client.ack(client.messages));
+  expect(await client.request(client.message(replies, 'c'))).toBe('ok');
+  expect(client.texts).toEqual(['a', 'c']);
 });

@@ -206,7 +206,9 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     };
     const accepted = (client: JmsClient): void => {
       this.decoder.messageSizeMax = amqp.messageSizeMax;
-      client.whyNotRead = () => this.#whyNotRead();
+      client.whyNotRead = () =>
+        this.#whyNotRead() ??
+        (this.#lastQueue?.holdsCommit === true ? (this.#lastQueue.obstacle?.text ?? null) : null);
       accept(client);
       resume();
     };

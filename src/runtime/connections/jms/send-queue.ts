@@ -26,6 +26,8 @@ export interface QueuedWork {
   readonly obstacle: Refusal | null;
   /** The destinations to which it has yet to send. */
   readonly names: Iterable<string>;
+  /** True if it has acknowledgements. */
+  readonly makesSpace: boolean;
   start(): void;
 }
 
@@ -107,16 +109,29 @@ export class SendQueue implements Waiter {
     return this.#buffer.isFull || (this.obstacle === null && this.#buffer.bytes >= 2 * BATCH.bytes);
   }
 
-  /** Returns true if it has a message for one of these destinations. */
-  hasMessageFor(names: ReadonlySet<string>): boolean {
-    if (names.size === 0) return false;
-    const split = (lists: Iterable<string>): string[] =>
-      [...lists].flatMap((list) => list.split(',').map((one) => one.trim()));
-    const wanted = new Set(split(names));
-    turnsOf(this.#client.context.clock).count(this.length);
-    return this.#buffer.entries.some(({ item: { send } }) =>
-      split(send.work?.names ?? [send.name ?? '']).some((name) => wanted.has(name)),
+  /** True if a commit waits, and so do the acknowledgements in it. */
+  get holdsCommit(): boolean {
+    return (
+      this.waitsForSpace &&
+      this.#buffer.entries.some(
+        ({ item: { send } }) => send.work?.stage === 'queued' || send.work?.stage === 'running',
+      )
     );
+  }
+
+  /** Starts the commits that make space, unless an earlier message has one of their destinations. */
+  startPassing(): void {
+    if (!this.#buffer.entries.some(({ item: { send } }) => send.work?.stage === 'queued')) return;
+    const namesOf = ({ work, name = '' }: Send): string[] =>
+      [...(work?.names ?? [name])].flatMap((list) => list.split(',').map((one) => one.trim()));
+    const earlier = new Set<string>();
+    turnsOf(this.#client.context.clock).count(this.length);
+    for (const { send } of this.#buffer.entries.map(({ item }) => item)) {
+      const { work } = send;
+      if (work?.stage === 'queued' && work.makesSpace && !namesOf(send).some((name) => earlier.has(name)))
+        work.start();
+      for (const name of namesOf(send)) earlier.add(name);
+    }
   }
 
   /** Call `flush` after a series of these. */
@@ -264,7 +279,8 @@ export class SendQueue implements Waiter {
       const rejection = firstRejection(copies);
       const size = copies.reduce((sum, { content }) => sum + content.payload.length, 0);
       if (count > 0 && (rejection !== null || bytes + size > BATCH.bytes)) break;
-      if (rejection?.why === 'full') return this.#waitOrRefuse(rejection);
+      const full = rejection?.why === 'full' ? context.spaceGate.whyFull({ sender, sends: copies }) : null;
+      if (full !== null) return this.#waitOrRefuse(full);
       for (const send of copies) {
         const { sessions, groups } = broker.recipientsOf(send.content.address);
         turnsOf(clock).count(sessions.length + groups.length);

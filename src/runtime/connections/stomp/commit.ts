@@ -8,6 +8,7 @@ export type CommitDeps = Readonly<{
   take: () => ClientTransaction | null;
   /** The names of the destinations that it sends to. */
   names: ReadonlySet<string>;
+  makesSpace: boolean;
   hasReceipt: boolean;
   onFailure: (why: Refusal) => void;
   onChange: () => void;
@@ -24,6 +25,10 @@ export class Commit implements QueuedWork {
 
   get names(): Iterable<string> {
     return this.stage === 'queued' || this.stage === 'running' ? this.#deps.names : [];
+  }
+
+  get makesSpace(): boolean {
+    return this.#deps.makesSpace;
   }
 
   start(): void {

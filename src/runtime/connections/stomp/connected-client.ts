@@ -320,7 +320,7 @@ export class ConnectedClient {
     const keys = named.length > 0 ? named : keysOf(isMeant);
     // The frame need not repeat the `x-queue-name` of its SUBSCRIBE.
     const open =
-      durable?.isGlobal === true ? this.#subscriptions.get(keys[0] ?? '')?.node.subscription : undefined;
+      durable?.askedAs !== undefined ? this.#subscriptions.get(keys[0] ?? '')?.node.subscription : undefined;
     for (const key of keys) this.#cancel(key);
     if (durable === null && keys.length === 0)
       throw badFrame(
@@ -370,9 +370,10 @@ export class ConnectedClient {
     const { client, flow } = this.#deps;
     const sends = this.#sends;
     const names = this.#sentTo.get(transaction) ?? new Set();
-    const mayStart = sends.isEmpty || (transaction.hasReceived && !sends.hasMessageFor(names));
+    const isFirst = sends.isEmpty;
     const work = new Commit({
       names,
+      makesSpace: transaction.hasReceived,
       hasReceipt: frame.get('receipt') !== undefined,
       take: () => {
         // Earlier acknowledgements must be committed too, even if the transaction needs no operation of its own.
@@ -380,11 +381,15 @@ export class ConnectedClient {
         return this.#transactions.close(frame);
       },
       onFailure: (why) => this.#answer(frame, rolledBack(why)),
-      onChange: () => sends.retry(),
+      onChange: () => {
+        sends.startPassing();
+        sends.retry();
+      },
     });
     const done = (refused: Refusal | null): void => this.#answer(frame, refused);
     flow.enqueue(sends, { bytes: flow.commandBytes, admit: null, work, isRepeated: true, done });
-    if (mayStart) work.start();
+    if (isFirst) work.start();
+    else sends.startPassing();
   }
 }
 
