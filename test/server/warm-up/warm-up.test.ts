@@ -9,13 +9,14 @@ import { expect, test } from 'vitest';
 import { SystemClock, SystemRandom } from '../../../src/io/system/index.ts';
 import { ACCESS_DEFAULTS } from '../../../src/runtime/access/index.ts';
 import { warmUpServer } from '../../../src/server/warm-up/index.ts';
-import { defaultTiming } from '../../../src/verify/simulator/pair/sim-pair.ts';
+import { defaultAmqp, defaultTiming } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { defaultOptions } from '../../support/memory/connection-harness.ts';
 import { LogList, freshDirectory } from '../../io/journal/disk-fixture.ts';
 
 const partsAt = (path: string, anonymous: 'allow' | 'deny', log: LogList) => ({
   profile: {
     mqtt: { ...defaultOptions, sysInterval: 10_000 },
+    amqp: defaultAmqp,
     access: { ...ACCESS_DEFAULTS, anonymous },
     store: { path },
     timing: { ...defaultTiming, serviceLease: 0 },
