@@ -51,9 +51,11 @@ export function memoryWording({ cause, state, limitedBy }: MemoryFact): Wording 
   });
   const refused = 'new retained messages, sessions, subscriptions, queues and duplicate IDs';
   const outlook =
-    cause === 'memoryFull'
-      ? `The pair refuses ${refused} until a tenth is free.`
-      : `At the limit, the pair will refuse ${refused}.`;
+    cause !== 'memoryFull'
+      ? `At the limit, the pair will refuse ${refused}.`
+      : state.kinds[0]?.kind === 'duplicateIds'
+        ? 'The pair refuses new duplicate IDs. The other kinds keep at least a quarter of the limit.'
+        : `The pair refuses ${refused} until a tenth is free.`;
   const todos = [...new Set(largest.map(({ words }) => words[2])), 'give both servers more memory'];
   return {
     subject: 'Memory',

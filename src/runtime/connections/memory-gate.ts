@@ -25,6 +25,8 @@ const OPERATOR_PART = 1.05;
 
 /** Duplicate IDs can't be deleted, so they leave a part for everything else, even if there are more of them. */
 const DUPLICATE_IDS_PART = 0.75;
+/** Further IDs are refused when all of the state reaches the limit, which it never does exactly. */
+const IDS_REFUSED_FROM = 0.999;
 
 /** Links have a quarter as much as the state. They can also borrow half of what the state does not use. */
 const LINKS = { own: 0.25, borrowed: 0.5 } as const;
@@ -97,7 +99,7 @@ export class MemoryGate {
     const [{ bytes }, kinds, bytesMax] = [broker.memory, broker.memory.kinds(), this.#bytesMax()];
     this.#enter(this.#levelAt(this.#counted(bytes, bytesMax) / bytesMax));
     return {
-      level: this.#level,
+      level: bytes >= IDS_REFUSED_FROM * bytesMax ? 'full' : this.#level,
       bytes,
       bytesMax,
       isStandbyLimit: bytesMax < this.#ownBytesMax(),

@@ -210,7 +210,7 @@ test('duplicate IDs, which no command deletes, refuse only further IDs', async (
   const { whyNot } = server.connections.memoryGate;
   expect(report().bytes).toBeGreaterThan(CAPACITY.bytes);
   expect([report().level, whyNot(submit(-1)), whyNot(open('device'))]).toEqual([
-    'scarce',
+    'full',
     expect.stringContaining(NO_MEMORY),
     null,
   ]);
