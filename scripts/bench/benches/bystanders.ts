@@ -27,7 +27,7 @@ export const bystanders: Bench = {
   name: 'bystanders',
   question: 'Do idle consumers slow down a request, and does a backlog keep a selector from its jobs?',
   setup:
-    'ActiveMQ’s client, persistent messages of 200 B, and a new pair for each point. It needs a JDK. A request opens a consumer for its reply, and closes it afterwards. The idle consumers were opened in the same way, but never closed. Each has its own temporary queue, or its own `JMSCorrelationID` as the selector on one reply queue. In the points `backlog`, five jobs are behind messages that their selector does not match. Each consumer takes one job or waits for a second, and is then replaced, as with Spring and a transaction manager.',
+    'ActiveMQ’s client, persistent messages of 200 B, and a new pair for each point. It needs a JDK. A request opens a consumer for its reply, and closes it afterwards. The idle consumers were opened in the same way, but never closed, 3,000 on each connection. Each has its own temporary queue, or its own `JMSCorrelationID` as the selector on one reply queue. In the points `backlog`, five jobs are behind messages that their selector does not match. Each consumer takes one job or waits for a second, and is then replaced, as with Spring and a transaction manager.',
   unit: 'ms for a request with its reply; ms until the first and the last job, or none if it did not arrive',
   columns: { 'request p50': 'ms', 'request p99': 'ms', jobs: '', 'first job': 'ms', 'all jobs': 'ms' },
   needsBuild: true,

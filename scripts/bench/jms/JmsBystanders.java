@@ -9,7 +9,7 @@ import org.apache.activemq.ActiveMQConnectionFactory;
  * Arguments: the URL, the kind, the number of bystanders, and seconds. It prints "measuring", and then "measured" with JSON.
  */
 public class JmsBystanders {
-    static final int PER_SESSION = 1_000, PER_COMMIT = 2_000, JOBS = 5;
+    static final int PER_SESSION = 1_000, PER_CONNECTION = 3_000, PER_COMMIT = 2_000, JOBS = 5;
     static final String TEXT = "x".repeat(200);
     static ConnectionFactory factory;
 
@@ -56,8 +56,9 @@ public class JmsBystanders {
         });
         Connection connection = connect();
         var leaks = new ArrayList<Callable<Object>>();
-        for (int left = idle; left > 0; left -= PER_SESSION) {
-            int count = Math.min(left, PER_SESSION);
+        for (int opened = 0; opened < idle; opened += PER_SESSION) {
+            int count = Math.min(idle - opened, PER_SESSION);
+            if (opened > 0 && opened % PER_CONNECTION == 0) connection = connect();
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
             leaks.add(() -> {
                 for (int n = 0; n < count; n++) Reply.open(session, hasSelector);
