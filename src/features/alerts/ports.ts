@@ -15,7 +15,7 @@ export type AlertMessage = Readonly<
 
 export type SendResult = Readonly<
   | { kind: 'sent' }
-  /** Sending failed but may be retried. `left`: the recipients for whom to retry; absent for all. */
+  /** Sending failed but may be retried. `left`: the recipients for whom to retry, spelt as in `to`; absent for all. */
   | { kind: 'failed'; why: string; left?: readonly string[]; isPartial?: true }
   /** Sending failed, and there is no point in retrying. `isPartial`: some recipients have got it. */
   | { kind: 'refused'; why: string; isPartial?: true }

@@ -24,6 +24,9 @@ export async function sendMailAlert(
   const domain = from.slice(from.indexOf('@') + 1);
   const machine = hostname();
   const { createTransport } = await import('nodemailer');
+  const { default: MimeNode } = await import('nodemailer/lib/mime-node');
+  // Nodemailer reports an address as it has sent it, with its own case, quotes and form of the domain.
+  const envelopeOf = (address: string): string[] => new MimeNode().setHeader('To', address).getEnvelope().to;
   const transport = createTransport({
     host,
     // Mail relays refuse a greeting without a fully qualified name. Source: RFC 5321 §4.1.1.1.
@@ -53,9 +56,8 @@ export async function sendMailAlert(
     });
     if (rejected.length === 0) return { kind: 'sent' };
     const why = `the mail server accepted it for everyone except ${rejected.join(', ')}`;
-    const left = rejectedErrors
-      .filter((error) => !isPermanent(error))
-      .flatMap(({ recipient }) => recipient ?? []);
+    const deferred = rejectedErrors.filter((error) => !isPermanent(error)).map(({ recipient }) => recipient);
+    const left = to.filter((address) => envelopeOf(address).some((sent) => deferred.includes(sent)));
     return left.length === 0
       ? { kind: 'refused', why, isPartial: true }
       : { kind: 'failed', why, left, isPartial: true };

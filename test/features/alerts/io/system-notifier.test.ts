@@ -94,14 +94,26 @@ test('an address that the mail server does not take is named, and the others get
   expect(to).toEqual(['ops@example.org']);
 });
 
-test('a recipient who is told to come later is the only one who is still owed the mail', async () => {
+test.for([
+  [['night@example.org']],
+  [['night@Example.ORG']],
+  [['night.@example.org']],
+  [['night@bücher.example']],
+  [['nightö@xn--bcher-kva.example']],
+  [['Night shift <night@example.org>']],
+  [['night@example.org', 'night@EXAMPLE.org']],
+])('only the deferred recipient is still owed the mail, in its own spelling: %j', async ([deferred = []]) => {
   const { port, to } = await mailbox({
-    onRcptTo: ({ address }, _session, answer) =>
-      answer(address.startsWith('night') ? Object.assign(new Error('later'), { responseCode: 450 }) : null),
+    lenientAddressParsing: true,
+    onRcptTo: ({ address }, _session, answer) => {
+      const responseCode = address.includes('night') ? 450 : 550;
+      answer(address.startsWith('ops') ? null : Object.assign(new Error('no'), { responseCode }));
+    },
   });
-  expect(await new SystemNotifier({ ...MAIL, port }).send(mail())).toMatchObject({
+  const sent = mail({ to: ['ops@Example.org', ...deferred, 'gone@Example.org'] });
+  expect(await new SystemNotifier({ ...MAIL, port }).send(sent)).toMatchObject({
     kind: 'failed',
-    left: ['night@example.org'],
+    left: deferred,
   });
   expect(to).toEqual(['ops@example.org']);
 });
