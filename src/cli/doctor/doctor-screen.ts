@@ -55,10 +55,12 @@ function paragraph(label: string, { on, text, remedy }: ServerFinding): string[]
 function waitLines(waits: readonly FailoverEstimate[]): string[] {
   const widest = Math.max(...waits.map(({ what }) => what.length));
   return [
-    'Longest time that clients wait if',
+    'Estimated time that clients wait if',
     ...waits.map(({ what, ms }) => {
       const time = ms === null ? 'unknown' : roundedTimeText(ms);
       return `  ${what.padEnd(widest + 3)}${time.padStart(9)}`;
     }),
+    'These are no upper limits: load adds to them, and so does draining the clients',
+    'in a switchover. To measure the wait, run lockstep drill.',
   ];
 }

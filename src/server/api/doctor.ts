@@ -27,7 +27,9 @@ export const doctorEndpoint = endpoint({
         remedy: z.string(),
       }),
     ),
-    waits: listOf(z.object({ what: z.string(), ms: z.number().nullable() })),
+    waits: listOf(z.object({ what: z.string(), ms: z.number().nullable() })).describe(
+      'How long clients wait after each kind of failure. Estimates, not upper limits.',
+    ),
     pauses: z
       .partialRecord(serverNameSchema, pauses)
       .optional()
