@@ -19,8 +19,10 @@ export { assess, pairVerdict, type Silences, type PairVerdict, type PairConditio
 export { profileFacts, profileWording, type ProfileReport } from './profile-report.ts';
 export {
   dropAccountText,
+  DROP_ADVICE,
   dropReasonsText,
   FULL_FROM,
+  HALF_FULL_FROM,
   isQueueReportFull,
   lacksConsumer,
   notCollectedText,

@@ -13,6 +13,7 @@ import { stallText, type QueueCounts, type QueueStall } from './queue-stall.ts';
 
 /** A queue counts as full at this `fill` or above, because the next message may not fit. */
 export const FULL_FROM = 0.95;
+export const HALF_FULL_FROM = 0.5;
 
 /** `quoted`: the name as it is safe to print. */
 export function unknownQueueText(name: string, quoted: string): string {
@@ -124,7 +125,7 @@ export const isQueueReportFull = ({ fill = 0 }: QueueFacts): boolean => fill >= 
 
 /** Nobody may be watching a subscription, and when it is full it drops messages or stops a whole topic. */
 const isFillingUp = ({ origin, fill }: QueueReport): boolean =>
-  origin === 'subscription' && fill >= 0.5 && fill < FULL_FROM;
+  origin === 'subscription' && fill >= HALF_FULL_FROM && fill < FULL_FROM;
 
 /** The queues that a status leaves out, and how many of them need attention if the server is active. */
 export type MoreQueues = Readonly<{ count: number; problems: number }>;
@@ -298,7 +299,7 @@ export const dropReasonsText = (drops: Drops): string =>
     .join(', ');
 
 const LIMIT_ADVICE = "see the server's log for the limit that applies";
-const DROP_ADVICE: Readonly<Record<DropReason, string>> = {
+export const DROP_ADVICE: Readonly<Record<DropReason, string>> = {
   full: LIMIT_ADVICE,
   tooLarge: LIMIT_ADVICE,
   age: LIMIT_ADVICE,

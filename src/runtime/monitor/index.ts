@@ -1,2 +1,3 @@
 /** What all monitors share. */
-export { Monitor, POLL_MS, savedReports, saveReports } from './monitor.ts';
+export { ConditionMonitor, type ConditionMonitorDeps, type Report } from './condition-monitor.ts';
+export { Monitor, POLL_MS } from './monitor.ts';

@@ -1,15 +1,18 @@
 /**
  * Monitors the queues of clients, and reports clients that don't read their messages, and messages that were dropped.
  * Checks the lengths of the queues every ten seconds, a few in each turn, instead of counting every message. Only a few
- * clients are reported, and both servers remember which, so that a failover does not report them again.
+ * clients are reported.
  */
-import { addToTopN, minuteText, type Clock, type SlicedWork } from '../../base/index.ts';
+import { addToTopN, minuteText, type SlicedWork } from '../../base/index.ts';
 import type { Broker, Session } from '../../core/broker/index.ts';
-import type { EventFields, PairEvent } from '../../core/events/index.ts';
 import { triggerThresholds } from '../../features/alerts/core/index.ts';
 import type { Triggers } from '../../features/alerts/options.ts';
-import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
-import { Monitor, POLL_MS, saveReports, savedReports } from '../../runtime/monitor/index.ts';
+import {
+  ConditionMonitor,
+  POLL_MS,
+  type ConditionMonitorDeps,
+  type Report,
+} from '../../runtime/monitor/index.ts';
 import type { EventRecorder } from './event-recorder.ts';
 
 /**
@@ -31,22 +34,15 @@ const DROPPED_MS = 600_000;
 const CLIENT_MAX = 100;
 /** Number of queues in `longest`. */
 const LONGEST_MAX = 10;
-const METADATA_KEY = 'queues';
 
 type Size = Readonly<{ waiting: number; bytes: number }>;
 type QueueView = Size & Readonly<{ client: string; session: Session | null }>;
 
-/** A client that was reported. */
-type Reported = Readonly<{
-  event: PairEvent;
-  /**
-   * `rank`: number of levels that were passed at the last report; 0 if the client reads again. `peak`: highest rank
-   * since `at`.
-   */
-  rank: number;
-  peak: number;
-  at: number;
-}>;
+/**
+ * `rank`: number of levels that were passed at the last report; 0 if the client reads again. `peak`: highest rank
+ * since `at`.
+ */
+type Reported = Report<'queue'> & Readonly<{ rank: number; peak: number; at: number }>;
 
 type Settings = Readonly<{
   triggers: Triggers;
@@ -57,26 +53,24 @@ type Settings = Readonly<{
 /** The levels are not sorted, because only the number of passed ones counts. */
 type Levels = Readonly<Record<keyof Size, readonly number[]>>;
 
-export type ClientQueueMonitorDeps = Readonly<{
-  settings: () => Settings;
-  broker: Pick<Broker, 'droppedMessages' | 'sessionOf'>;
-  sessions: () => Iterable<Session>;
-  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
-  recorder: Pick<EventRecorder, 'emit' | 'inherit'>;
-  clock: Clock;
-}>;
+export type ClientQueueMonitorDeps = ConditionMonitorDeps &
+  Readonly<{
+    settings: () => Settings;
+    broker: Pick<Broker, 'droppedMessages' | 'sessionOf'>;
+    sessions: () => Iterable<Session>;
+    recorder: Pick<EventRecorder, 'emit'>;
+  }>;
 
-export class ClientQueueMonitor extends Monitor {
+export class ClientQueueMonitor extends ConditionMonitor<Reported> {
   readonly #deps: ClientQueueMonitorDeps;
   #levels: Levels;
-  readonly #reported = new Map<string, Reported>();
   /** Queue lengths of clients that were not reported, at the last check. */
   #previousLengths: ReadonlyMap<string, number> = new Map();
   #dropped = { before: 0, at: -Infinity };
   #longest: readonly Session[] | null = null;
 
   constructor(deps: ClientQueueMonitorDeps) {
-    super(deps.clock);
+    super(deps, { name: 'queues', form: 'list', type: 'queue', key: 'client' });
     this.#deps = deps;
     this.#levels = levelsOf(deps.settings());
   }
@@ -86,24 +80,14 @@ export class ClientQueueMonitor extends Monitor {
     return this.#longest;
   }
 
-  protected reset(): void {
+  protected override reset(): void {
+    super.reset();
     this.#longest = null;
-    const { broker, metadata, recorder } = this.#deps;
-    // Only the active server knows the state of its clients.
-    recorder.inherit('queue', []);
-    if (!this.isRunning) return;
-    this.#reported.clear();
     this.#previousLengths = new Map();
-    for (const reported of savedReports<Reported>(metadata, METADATA_KEY, 'queue'))
-      this.#reported.set(fieldsOf(reported).client, reported);
-    recorder.inherit(
-      'queue',
-      [...this.#reported.values()].filter(({ rank }) => rank > 0).map(({ event }) => event),
-    );
-    this.#dropped = { before: broker.droppedMessages, at: -Infinity };
+    if (this.isRunning) this.#dropped = { before: this.#deps.broker.droppedMessages, at: -Infinity };
   }
 
-  protected *poll(): SlicedWork<number> {
+  protected *check(): SlicedWork<number> {
     this.#updateLevels();
     const least = { waiting: Math.min(...this.#levels.waiting), bytes: Math.min(...this.#levels.bytes) };
     const found = new Map<string, QueueView>();
@@ -119,7 +103,7 @@ export class ClientQueueMonitor extends Monitor {
       if (waiting * 2 <= least.waiting && bytes * 2 <= least.bytes) continue;
       if (waiting > least.waiting || bytes > least.bytes) many += 1;
       // Durable sessions that were reported can be found by name later.
-      const isKnown = !session.isDurable && this.#reported.has(nameOf(session.clientId));
+      const isKnown = !session.isDurable && this.reported.has(nameOf(session.clientId));
       if (found.size >= CANDIDATES_MAX && !isKnown) continue;
       const view = { client: nameOf(session.clientId), waiting, bytes, session };
       found.set(view.client, view);
@@ -134,23 +118,24 @@ export class ClientQueueMonitor extends Monitor {
   /** Ranks the last reports again, so that a level that was added or removed does not look like a change of a queue. */
   #updateLevels(): void {
     this.#levels = levelsOf(this.#deps.settings());
-    for (const [client, reported] of this.#reported) {
+    for (const [client, reported] of this.reported) {
       if (reported.rank === 0) continue;
-      const fields = fieldsOf(reported);
+      const fields = reported.event.fields;
       const rank = Math.max(1, this.#rankOf(fields, fields.present === 'shrinks' ? 2 : 1));
-      this.#reported.set(client, { ...reported, rank, peak: reported.peak + rank - reported.rank });
+      this.reported.set(client, { ...reported, rank, peak: reported.peak + rank - reported.rank });
     }
   }
 
   #evaluate(found: ReadonlyMap<string, QueueView>, many: number): void {
     const now = this.#deps.clock.wall();
-    const news: PairEvent[] = [];
-    const emit = (view: QueueView, present: string, reported: Omit<Reported, 'event'>): void => {
-      const event = this.#emit(view, present, many);
-      this.#reported.set(view.client, { ...reported, event });
-      news.push(event);
+    const emit = (view: QueueView, present: string, ranks: Omit<Reported, 'event'>): void => {
+      const { client, waiting, bytes, session } = view;
+      const awaySince = session?.detachedAt ?? null;
+      const since = awaySince === null ? '' : minuteText(awaySince);
+      const fields = { client, present, waiting, bytes, since, clients: many };
+      this.remember(client, { ...ranks, event: this.#deps.recorder.emit({ type: 'queue', fields }) });
     };
-    for (const [client, reported] of this.#reported) {
+    for (const [client, reported] of this.reported) {
       const { peak, at } = reported;
       const view = found.get(client) ?? this.#viewOf(client);
       const [rank, left] = [this.#rankOf(view, 1), this.#rankOf(view, 2)];
@@ -159,31 +144,20 @@ export class ClientQueueMonitor extends Monitor {
         emit(view, 'grows', { rank, peak: rank, at: isOld ? now : at });
       else if (left < reported.rank)
         emit(view, left === 0 ? 'read again' : 'shrinks', { rank: left, peak, at });
-      else if (reported.rank === 0 && isOld) this.#reported.delete(client);
+      else if (reported.rank === 0 && isOld) this.reported.delete(client);
     }
     const others = [...found.values()].filter(
-      (view) => !this.#reported.has(view.client) && this.#rankOf(view, 1) > 0,
+      (view) => !this.reported.has(view.client) && this.#rankOf(view, 1) > 0,
     );
     const grown = others.filter(
       ({ client, waiting }) => waiting >= (this.#previousLengths.get(client) ?? Infinity),
     );
     grown.sort((a, b) => b.waiting - a.waiting);
-    for (const view of grown.slice(0, Math.max(0, SLOTS - this.#reported.size))) {
+    for (const view of grown.slice(0, Math.max(0, SLOTS - this.reported.size))) {
       const rank = this.#rankOf(view, 1);
       emit(view, 'grows', { rank, peak: rank, at: now });
     }
     this.#previousLengths = new Map(others.map(({ client, waiting }) => [client, waiting]));
-    if (news.length > 0)
-      saveReports(this.#deps.metadata, METADATA_KEY, JSON.stringify([...this.#reported.values()]));
-  }
-
-  #emit({ client, waiting, bytes, session }: QueueView, present: string, clients: number): PairEvent {
-    const awaySince = session?.detachedAt ?? null;
-    const since = awaySince === null ? '' : minuteText(awaySince);
-    return this.#deps.recorder.emit({
-      type: 'queue',
-      fields: { client, present, waiting, bytes, since, clients },
-    });
   }
 
   #reportDropped(fullest: QueueView | null): void {
@@ -229,5 +203,3 @@ const isLonger = (a: Session, b: Session): boolean => a.queue.length > b.queue.l
 function isFull({ queue: { length, bytes }, bounds }: Session): boolean {
   return length >= bounds.messages || bytes + bytes / Math.max(length, 1) > bounds.bytes;
 }
-
-const fieldsOf = ({ event }: Reported): EventFields<'queue'> => event.fields as EventFields<'queue'>;

@@ -1,28 +1,24 @@
 /**
  * Monitors the queues that clients share, and reports those that fill up, have dead letters or meet the conditions of a
  * trigger, and those that have recovered.
- * Both servers remember what was reported, so that a failover does not report it again.
  */
-import type { Clock, SlicedWork } from '../../base/index.ts';
-import {
-  eventLine,
-  parseEvents,
-  endsCondition,
-  type EventFields,
-  type PairEvent,
-} from '../../core/events/index.ts';
-import { FULL_FROM, type QueueReport } from '../../core/verdict/index.ts';
+import type { SlicedWork } from '../../base/index.ts';
+import { endsCondition, type EventFields } from '../../core/events/index.ts';
+import { FULL_FROM, HALF_FULL_FROM, type QueueReport } from '../../core/verdict/index.ts';
 import { meetsConditions, watchesQueues } from '../../features/alerts/core/index.ts';
 import type { Trigger, Triggers } from '../../features/alerts/options.ts';
-import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
-import { Monitor, POLL_MS, saveReports } from '../../runtime/monitor/index.ts';
+import {
+  ConditionMonitor,
+  POLL_MS,
+  type ConditionMonitorDeps,
+  type Report,
+} from '../../runtime/monitor/index.ts';
 import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
 
-const METADATA_KEY = 'named queues';
 /** A level is reached when the queue is filled to `from`, and lasts until it is below `until`. */
 const LEVELS = [
   { present: 'full', from: FULL_FROM, until: 0.75 },
-  { present: 'half full', from: 0.5, until: 0.25 },
+  { present: 'half full', from: HALF_FULL_FROM, until: 0.25 },
 ] as const;
 /** Maximum number of queues that are reported for one trigger at a time. The others follow when these recover. */
 export const WATCHED_MAX = 200;
@@ -34,63 +30,44 @@ export const SETTLING_MS = 25_000;
 /** A trigger with conditions on a queue's numbers, and how many queues are reported for it. */
 type Watch = { readonly name: string; readonly trigger: Trigger; count: number };
 type Fields = EventFields<'named-queue'>;
-type Reported = PairEvent & Readonly<{ type: 'named-queue' }>;
 
-export type DeclaredQueueMonitorDeps = Readonly<{
-  /** Null: one that is not monitored. */
-  queues: () => Iterable<QueueReport | null>;
-  triggers: () => Triggers;
-  pairTime: () => number;
-  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
-  recorder: Pick<EventRecorder, 'emit' | 'announce' | 'inherit'>;
-  clock: Clock;
-}>;
+export type DeclaredQueueMonitorDeps = ConditionMonitorDeps &
+  Readonly<{
+    /** Null: one that is not monitored. */
+    queues: () => Iterable<QueueReport | null>;
+    triggers: () => Triggers;
+    pairTime: () => number;
+    recorder: Pick<EventRecorder, 'emit' | 'announce'>;
+  }>;
 
-export class DeclaredQueueMonitor extends Monitor {
+export class DeclaredQueueMonitor extends ConditionMonitor<Report<'named-queue'>> {
   readonly #deps: DeclaredQueueMonitorDeps;
-  #reported = new Map<string, Reported>();
   #activeSince = 0;
   #logged = { since: -Infinity, count: 0 };
 
   constructor(deps: DeclaredQueueMonitorDeps) {
-    super(deps.clock);
+    super(deps, { name: 'named queues', form: 'lines', type: 'named-queue', key: 'queue' });
     this.#deps = deps;
   }
 
-  protected reset(): void {
-    const { metadata, recorder, clock } = this.#deps;
-    this.#activeSince = clock.now();
-    const reported = this.isRunning
-      ? parseEvents(metadata.read(METADATA_KEY) ?? '').filter(isQueueEvent)
-      : [];
-    this.#reported = new Map(reported.map((event) => [event.fields.queue, event]));
-    recorder.inherit('named-queue', reported);
+  protected override reset(): void {
+    super.reset();
+    this.#activeSince = this.#deps.clock.now();
   }
 
-  protected *poll(): SlicedWork<number> {
-    const { queues, metadata, recorder } = this.#deps;
+  protected *check(): SlicedWork<number> {
     const watches = yield* this.#watches();
-    const removed = new Set(this.#reported.keys());
-    let hasChanged = false;
-    for (const row of queues()) {
+    const removed = new Set(this.reported.keys());
+    for (const row of this.#deps.queues()) {
       if (row !== null) removed.delete(row.name);
-      const isReported = row !== null && this.#report(row.name, row, watches);
-      hasChanged ||= isReported;
-      yield isReported ? EVENT_STEPS : 1 + watches.length;
+      yield row !== null && this.#report(row.name, row, watches) ? EVENT_STEPS : 1 + watches.length;
     }
     for (const queue of removed) {
-      if (this.#report(queue, undefined, [])) hasChanged = true;
+      this.#report(queue, undefined, []);
       yield EVENT_STEPS;
     }
     // An alert that is sent after its `for` takes the current numbers from there.
-    recorder.inherit('named-queue', [...this.#reported.values()]);
-    if (!hasChanged) return POLL_MS;
-    let text = '';
-    for (const event of this.#reported.values()) {
-      text += eventLine(event);
-      yield;
-    }
-    saveReports(metadata, METADATA_KEY, text);
+    this.updateConditions();
     return POLL_MS;
   }
 
@@ -98,8 +75,8 @@ export class DeclaredQueueMonitor extends Monitor {
     const watches = Object.entries(this.#deps.triggers())
       .filter(([, trigger]) => watchesQueues(trigger))
       .map(([name, trigger]) => ({ name, trigger, count: 0 }));
-    for (const { fields } of this.#reported.values()) {
-      for (const watch of watches) if (isReportedFor(fields, watch)) watch.count += 1;
+    for (const { event } of this.reported.values()) {
+      for (const watch of watches) if (isReportedFor(event.fields, watch)) watch.count += 1;
       yield 1 + watches.length;
     }
     return watches;
@@ -108,7 +85,7 @@ export class DeclaredQueueMonitor extends Monitor {
   /** Returns false if the queue is as it was last reported. */
   #report(queue: string, row: QueueReport | undefined, watches: readonly Watch[]): boolean {
     const { recorder, pairTime, clock } = this.#deps;
-    const reported = this.#reported.get(queue);
+    const reported = this.reported.get(queue)?.event;
     const was = reported?.fields ?? { present: 'well', deadLetters: 0, cause: '', triggers: '' };
     const measured = fieldsOf(queue, row, was.present, pairTime());
     const fields = { ...measured, triggers: triggersFor(measured, was, watches) };
@@ -116,15 +93,14 @@ export class DeclaredQueueMonitor extends Monitor {
     const hasLostCause = was.cause !== '' && fields.cause !== was.cause && fields.messages > 0;
     if (isSameLevel && hasLostCause && clock.now() - this.#activeSince < SETTLING_MS) return false;
     if (isSameLevel && fields.triggers === was.triggers) {
-      if (reported !== undefined) this.#reported.set(queue, { ...reported, fields });
+      if (reported !== undefined) this.reported.set(queue, { event: { ...reported, fields } });
       return false;
     }
     const event = recorder[isSameLevel && !this.#mayLog() ? 'announce' : 'emit']({
       type: 'named-queue',
       fields,
     });
-    if (isQueueEvent(event) && !endsCondition(event)) this.#reported.set(queue, event);
-    else this.#reported.delete(queue);
+    this.remember(queue, endsCondition(event) ? null : { event });
     return true;
   }
 
@@ -145,8 +121,6 @@ const triggersFor = (fields: Fields, was: Pick<Fields, 'triggers'>, watches: rea
 
 const isReportedFor = ({ triggers }: Pick<Fields, 'triggers'>, { name }: Watch): boolean =>
   triggers.split(', ').includes(name);
-
-const isQueueEvent = (event: PairEvent): event is Reported => event.type === 'named-queue';
 
 /** `row`: absent if the queue was removed. `was`: the level that was reported last. */
 function fieldsOf(queue: string, row: QueueReport | undefined, was: string, now: number): Fields {

@@ -13,7 +13,7 @@ import {
   type Drops,
   type QueueOrigin,
 } from '../../core/broker/index.ts';
-import { dropReasonsText } from '../../core/verdict/index.ts';
+import { DROP_ADVICE, dropReasonsText } from '../../core/verdict/index.ts';
 import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import { Monitor, POLL_MS } from '../../runtime/monitor/index.ts';
@@ -184,7 +184,7 @@ function eachReason(count: (reason: DropReason) => number): Drops {
   return drops;
 }
 
-/** Returns what to do, with the keys that apply to this queue. */
+/** Returns the advice of the problem `dropped`, with the keys that apply to this queue in place of a general one. */
 function remediesFor(
   queue: string,
   drops: Drops,
@@ -215,16 +215,15 @@ function remediesFor(
   const remedies: Readonly<Partial<Record<DropReason, string>>> = {
     full: isDeadLetterQueue(queue) ? letters : `Raise ${limits.all}`,
     tooLarge: isDeadLetterQueue(queue) ? 'Publish smaller messages' : `Raise ${limits.size}`,
-    expired: 'Publish with a longer expiry',
     age: `Raise ${keys}.ageMax`,
-    disk: 'Free disk space on both servers',
     abandoned:
       origin === 'temporary'
         ? 'Use a named queue for replies that must wait longer'
         : 'Raise mqtt.sessionExpiryMax',
-    deleted: 'If these messages matter, read them before the queue or subscription is deleted or changed',
-    selectors:
-      'Shorten the properties that selectors search with LIKE, or use fewer such selectors on the topic',
   };
-  return DROP_REASONS.flatMap((reason) => (drops[reason] > 0 ? (remedies[reason] ?? []) : [])).join('. ');
+  return DROP_REASONS.flatMap((reason) =>
+    reason === 'purged' || drops[reason] === 0 ? [] : (remedies[reason] ?? DROP_ADVICE[reason]),
+  )
+    .map((advice) => advice.charAt(0).toUpperCase() + advice.slice(1))
+    .join('. ');
 }

@@ -47,7 +47,7 @@ export class EventRecorder {
     this.#deps = deps;
   }
 
-  emit(payload: EventPayload, at = this.#deps.clock.wall()): PairEvent {
+  emit<P extends EventPayload>(payload: P, at = this.#deps.clock.wall()): P & PairEvent {
     const event = this.#apply(payload, at);
     this.#lastAt = this.#deps.clock.wall();
     this.#deps.onRecorded(event);
@@ -55,7 +55,7 @@ export class EventRecorder {
   }
 
   /** The same for an event that only triggers need. It is not added to the log. */
-  announce(payload: EventPayload): PairEvent {
+  announce<P extends EventPayload>(payload: P): P & PairEvent {
     return this.#apply(payload, this.#deps.clock.wall());
   }
 
@@ -76,8 +76,8 @@ export class EventRecorder {
     for (const event of events) this.#conditions.set(subjectOf(event), event);
   }
 
-  #apply(payload: EventPayload, at: number): PairEvent {
-    const event = { at, server: this.#deps.server, ...payload };
+  #apply<P extends EventPayload>(payload: P, at: number): P & PairEvent {
+    const event = { at, server: this.#deps.server, ...payload } as P & PairEvent; // `P` is a payload.
     if (endsCondition(event)) this.#conditions.delete(subjectOf(event));
     else if (eventTypes[event.type].isLasting) this.#conditions.set(subjectOf(event), event);
     this.#deps.onEvent(event);

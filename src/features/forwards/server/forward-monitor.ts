@@ -1,16 +1,20 @@
 /**
  * Monitors forwards, and reports those that can't send, run out of space or drop messages, and those that have
- * recovered. Both servers remember what was reported, so that a failover does not report it again.
+ * recovered.
  */
-import { minuteText, type Clock, type SlicedWork } from '../../../base/index.ts';
+import { minuteText, type SlicedWork } from '../../../base/index.ts';
 import { totalOf, type Drops } from '../../../core/broker/index.ts';
-import { FORWARD_HOURS_MAX, type EventFields, type PairEvent } from '../../../core/events/index.ts';
-import { Monitor, POLL_MS, saveReports, savedReports } from '../../../runtime/monitor/index.ts';
+import { FORWARD_HOURS_MAX, type EventFields } from '../../../core/events/index.ts';
+import {
+  ConditionMonitor,
+  POLL_MS,
+  type ConditionMonitorDeps,
+  type Report,
+} from '../../../runtime/monitor/index.ts';
 import { triggerThresholds } from '../../alerts/core/index.ts';
 import type { Triggers } from '../../alerts/options.ts';
 import { collectsNothing, dropReasonsText, notCollectedText } from '../../../core/verdict/index.ts';
 import { withOtherProfile, type ForwardAdmin, type ForwardStatus } from '../runtime/index.ts';
-import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { DropMonitor } from '../../../server/monitoring/drop-monitor.ts';
 
@@ -23,12 +27,11 @@ const WAITING_USUAL = 10_000;
 const LEFT_OVER_MS = 24 * HOUR_MS;
 /** Each of these is reported once. */
 const HOURS = [24, 8, 2];
-const METADATA_KEY = 'forwards';
 
 type Fields = EventFields<'forward'>;
 
 /** `rank`: number of levels that were passed at the last report. */
-type Reported = Readonly<{ event: PairEvent & { type: 'forward' }; rank: number }>;
+type Reported = Report<'forward'> & Readonly<{ rank: number }>;
 
 /** What this server has seen of a forward since it became active. */
 type Observation = {
@@ -42,91 +45,74 @@ type Observation = {
 
 type Levels = Readonly<Record<'hours' | 'waiting' | 'aside', readonly number[]>>;
 
-export type ForwardMonitorDeps = Readonly<{
-  triggers: () => Triggers;
-  forwards: Pick<ForwardAdmin, 'list'>;
-  /** Returns true if the other server has different `forwards`. */
-  profilesDiffer?: () => boolean;
-  dropMonitor: Pick<DropMonitor, 'takeForwardDrops'>;
-  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
-  recorder: Pick<EventRecorder, 'emit' | 'inherit'>;
-  clock: Clock;
-}>;
+export type ForwardMonitorDeps = ConditionMonitorDeps &
+  Readonly<{
+    triggers: () => Triggers;
+    forwards: Pick<ForwardAdmin, 'list'>;
+    /** Returns true if the other server has different `forwards`. */
+    profilesDiffer?: () => boolean;
+    dropMonitor: Pick<DropMonitor, 'takeForwardDrops'>;
+    recorder: Pick<EventRecorder, 'emit'>;
+  }>;
 
-export class ForwardMonitor extends Monitor {
+export class ForwardMonitor extends ConditionMonitor<Reported> {
   readonly #deps: ForwardMonitorDeps;
   #levels: Levels;
-  readonly #reported = new Map<string, Reported>();
   readonly #observation = new Map<string, Observation>();
 
   constructor(deps: ForwardMonitorDeps) {
-    super(deps.clock);
+    super(deps, { name: 'forwards', form: 'list', type: 'forward', key: 'forward' });
     this.#deps = deps;
     this.#levels = levelsOf(deps.triggers());
   }
 
-  protected reset(): void {
-    this.#reported.clear();
+  protected override reset(): void {
+    super.reset();
     this.#observation.clear();
-    const { metadata, recorder } = this.#deps;
-    if (this.isRunning) {
-      this.#updateLevels();
-      for (const reported of savedReports<Reported>(metadata, METADATA_KEY, 'forward'))
-        this.#reported.set(reported.event.fields.forward, reported);
-    }
-    // Only the active server knows the state of the forwards.
-    recorder.inherit(
-      'forward',
-      Array.from(this.#reported.values(), ({ event }) => event),
-    );
+    this.#levels = levelsOf(this.#deps.triggers());
   }
 
-  protected *poll(): SlicedWork<number> {
-    const { forwards, metadata, profilesDiffer = () => false } = this.#deps;
-    const reranked = this.#updateLevels();
+  protected *check(): SlicedWork<number> {
+    const { forwards, recorder, profilesDiffer = () => false } = this.#deps;
+    this.#updateLevels();
     const statuses = forwards.list().map((status) => withOtherProfile(status, profilesDiffer));
-    const news = statuses.filter((status) => this.#evaluate(status)).length;
-    for (const name of this.#observation.keys())
-      if (!statuses.some((status) => status.name === name)) this.#observation.delete(name);
-    const ended = [...this.#reported].filter(([name]) => !statuses.some((status) => status.name === name));
-    for (const [name, { event }] of ended) {
-      this.#emit({ ...event.fields, present: 'runs', waiting: 0, aside: 0, dropped: 0, why: '', todo: '' });
-      this.#reported.delete(name);
+    for (const status of statuses) this.#evaluate(status);
+    const names = new Set(statuses.map(({ name }) => name));
+    for (const name of this.#observation.keys()) if (!names.has(name)) this.#observation.delete(name);
+    for (const [name, { event }] of this.reported) {
+      if (names.has(name)) continue;
+      const fields = {
+        ...event.fields,
+        present: 'runs',
+        waiting: 0,
+        aside: 0,
+        dropped: 0,
+        why: '',
+        todo: '',
+      };
+      recorder.emit({ type: 'forward', fields });
+      this.remember(name, null);
     }
-    if (reranked + news + ended.length > 0)
-      saveReports(metadata, METADATA_KEY, JSON.stringify([...this.#reported.values()]));
     yield statuses.length;
     return POLL_MS;
   }
 
-  /**
-   * Ranks the last reports again, so that a level that was added or removed does not look like a change of a forward.
-   * Returns how many have another rank.
-   */
-  #updateLevels(): number {
-    const before = [...this.#reported].map(
-      ([name, one]) => [name, one, this.#rankOf(one.event.fields, 1)] as const,
-    );
+  /** Ranks the last reports again, so that a level that was added or removed does not look like a change of a forward. */
+  #updateLevels(): void {
+    const previous = this.#levels;
     this.#levels = levelsOf(this.#deps.triggers());
-    let reranked = 0;
-    for (const [name, { event, rank }, passed] of before) {
-      const more = this.#rankOf(event.fields, 1) - passed;
-      if (more === 0) continue;
+    for (const [name, { event, rank }] of this.reported) {
+      const more = rankOf(this.#levels, event.fields) - rankOf(previous, event.fields);
       // A forward that was only reported for a level keeps a rank, so that its end is reported too.
-      this.#reported.set(name, {
-        event,
-        rank: Math.max(rank + more, Number(event.fields.present === 'runs')),
-      });
-      reranked += 1;
+      const least = Number(event.fields.present === 'runs');
+      if (more !== 0) this.remember(name, { event, rank: Math.max(rank + more, least) });
     }
-    return reranked;
   }
 
-  /** Returns true if it has reported something. */
-  #evaluate(status: ForwardStatus): boolean {
+  #evaluate(status: ForwardStatus): void {
     const { name, waiting, aside, roomMs } = status;
     const now = this.#deps.clock.now();
-    const reported = this.#reported.get(name);
+    const reported = this.reported.get(name);
     const previous = reported?.event.fields ?? null;
     const observation = this.#observe(status, now);
     const isSlow = waiting > WAITING_USUAL && now - observation.shortest.at >= HOUR_MS;
@@ -145,13 +131,12 @@ export class ForwardMonitor extends Monitor {
     ];
     const isFilling = isSlow || present !== 'runs';
     const size = { waiting, aside, hours: isFilling ? hours : FORWARD_HOURS_MAX };
-    const [rank, left] = [1, 2].map(
-      (times) => Number(isSlow) + notices.length + this.#rankOf(size, times),
-    ) as [number, number];
+    const rank = Number(isSlow) + notices.length + rankOf(this.#levels, size);
+    const left = Number(isSlow) + notices.length + rankOf(this.#levels, size, 2);
     const isNew =
       present !== (previous?.present ?? 'runs') || dropped > 0 || isDue(reported, this.#deps.clock.wall());
-    if (!isNew && rank <= (reported?.rank ?? 0) && left >= (reported?.rank ?? 0)) return false;
-    const event = this.#emit({
+    if (!isNew && rank <= (reported?.rank ?? 0) && left >= (reported?.rank ?? 0)) return;
+    const fields = {
       forward: name,
       present,
       ...size,
@@ -165,10 +150,9 @@ export class ForwardMonitor extends Monitor {
         .filter((why) => why !== '')
         .join('; '),
       todo: status.todo,
-    });
-    if (present === 'runs' && rank === 0) this.#reported.delete(name);
-    else this.#reported.set(name, { event, rank });
-    return true;
+    };
+    const event = this.#deps.recorder.emit({ type: 'forward', fields });
+    this.remember(name, present === 'runs' && rank === 0 ? null : { event, rank });
   }
 
   #observe({ name, state, waiting, blocked }: ForwardStatus, now: number): Observation {
@@ -180,23 +164,13 @@ export class ForwardMonitor extends Monitor {
     observation.blockedAt = state === 'runs' && blocked !== undefined ? (observation.blockedAt ?? now) : null;
     return observation;
   }
-
-  #emit(fields: Fields): Reported['event'] {
-    // `emit` returns the event with these fields.
-    return this.#deps.recorder.emit({ type: 'forward', fields }) as Reported['event'];
-  }
-
-  /** Returns how many levels are passed if everything is `times` as bad. */
-  #rankOf({ hours, waiting, aside }: Pick<Fields, 'hours' | 'waiting' | 'aside'>, times: number): number {
-    const above = (levels: readonly number[], value: number): number =>
-      levels.filter((level) => value * times > level).length;
-    return (
-      this.#levels.hours.filter((level) => hours / times < level).length +
-      above(this.#levels.waiting, waiting) +
-      above(this.#levels.aside, aside)
-    );
-  }
 }
+
+/** Returns how many levels are passed if everything is `times` as bad. */
+const rankOf = (levels: Levels, size: Pick<Fields, keyof Levels>, times = 1): number =>
+  levels.hours.filter((level) => size.hours / times < level).length +
+  levels.waiting.filter((level) => size.waiting * times > level).length +
+  levels.aside.filter((level) => size.aside * times > level).length;
 
 /** `downMs`: how long it has not been running. */
 function conditionOf({ state }: ForwardStatus, previous: Fields | null, downMs: number): string {
