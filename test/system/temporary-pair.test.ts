@@ -6,6 +6,7 @@
 import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { otherServer, type ServerName } from '../../src/base/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { ClientProcess } from '../support/processes/client-process.ts';
 import { commandLineOf } from '../support/processes/fresh-clone.ts';
@@ -39,7 +40,14 @@ async function workplace() {
 
 async function printedBy(pair: ClientProcess) {
   await pair.waitForLine('"urls"');
-  return JSON.parse(pair.lines[0] ?? '') as { urls: Record<string, string[]>; profile: string; pid: number };
+  return JSON.parse(pair.lines[0] ?? '') as {
+    urls: Record<string, string[]>;
+    profile: string;
+    pid: number;
+    active: ServerName;
+    pids: Record<ServerName, number>;
+    log: string;
+  };
 }
 
 test("the page's example passes in two pairs side by side, and nothing stays behind", async () => {
@@ -68,6 +76,44 @@ test("the command gets the URLs, also of a listener from --set, and its code is 
   expect(pair.lines.slice(1)).toEqual([`${urls['stompws']?.join()} failover:(${urls['openwire']?.join()})`]);
   expect([urls['stompws'], pair.stderr]).toEqual([Array(2).fill(expect.stringMatching(/^ws:/)), '']);
   await expect.poll(leftovers).toEqual([]);
+});
+
+test('a test leaves servers off and starts them again, and its log outlives the pair', async () => {
+  const { directory, start, leftovers } = await workplace();
+  const script = 'echo pids $LOCKSTEP_PRIMARY_PID $LOCKSTEP_SECONDARY_PID; read line; exit 1';
+  const pair = start([...TEMPORARY, '--keep-logs', join(directory, 'kept/logs'), '--', 'sh', '-c', script]);
+  const { profile, active, pids, log } = await printedBy(pair);
+  const standby = otherServer(active);
+  await pair.waitForLine(`pids ${pids.primary} ${pids.secondary}`);
+  const run = async (words: string): Promise<string> => {
+    const command = start([...LOCKSTEP, ...words.split(' '), '--profile', profile]);
+    expect(await command.ended, command.stderr).toBe(0);
+    return command.lines.join('; ');
+  };
+  const running = async (): Promise<string[]> =>
+    (await leftovers()).flatMap((one) => /serve\0(\w+)/.exec(one)?.[1] ?? []);
+
+  expect(await run('pair --stop standby')).toBe(
+    `${standby} has stopped (process ${pids[standby]}); ${active} is active (STANDALONE)`,
+  );
+  expect(await run('pair --kill-active --leave-off')).toBe(
+    `${active} was killed (process ${pids[active]}); both servers are off`,
+  );
+  expect(await run(`pair --stop ${active}`)).toBe(`${active} is already off`);
+  expect(await run(`pair --start ${active}`)).toMatch(
+    new RegExp(`^${active} is running \\(process \\d+\\)$`),
+  );
+  expect(await running()).toEqual([active]);
+  await run('pair --start');
+  await run('wait protected');
+  await run('pair --stop active');
+
+  pair.closeInput();
+  expect(await pair.ended).toBe(1);
+  await expect.poll(leftovers).toEqual([]);
+  const kept = await readFile(log, 'utf8');
+  for (const server of [active, standby])
+    expect(kept).toMatch(new RegExp(`^${server} +\\| .*switched to STOPPED`, 'm'));
 });
 
 for (const { victim, tags } of [
@@ -126,6 +172,9 @@ test.for([
   ['--temporary --profile haprofile2', /^2 .*cannot be used with/],
   ['--set mqtt.qosMax=1', /^2 .*need --temporary/],
   ['--kill-active', /^2 .*LS_CLI_NOT_TEMPORARY/],
+  ['--start', /^2 .*LS_CLI_NOT_TEMPORARY/],
+  ['--leave-off', /^2 .*needs --kill-active/],
+  ['--temporary --keep-logs /dev/null/logs', /^2 .*--keep-logs.*LS_CLI_FILE/],
   ['--temporary -- no-such-program', /^2 .*"no-such-program".*LS_CLI_COMMAND/],
 ] as const)('pair %s names the mistake', async ([words, expected]) => {
   const { start, leftovers } = await workplace();

@@ -5,12 +5,14 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { required, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { platform } from '../../io/platform/index.ts';
 
 /** Enough for a clean stop, which drains clients and notifies the other server. */
 const STOP_MS_MAX = 20_000;
+const POLL_MS = 50;
 
 type ServerExit = Readonly<{
   code: number;
@@ -34,6 +36,8 @@ type ChildOptions = Readonly<{
   print: (line: string) => void;
   /** Further ends after which the server starts again. */
   restartsAfter?: (exit: ServerExit) => boolean;
+  /** While this returns true, the server does not start again. */
+  staysOff?: () => boolean;
   onStart?: (child: ChildProcess) => void;
 }>;
 
@@ -56,6 +60,7 @@ export function startChildServer(
     for (;;) {
       const exit = await waitForExit(child);
       const restarts = exit.code === exitCode('again') || options.restartsAfter?.(exit) === true;
+      while (restarts && !shutdown.isStopping && options.staysOff?.() === true) await sleep(POLL_MS);
       if (shutdown.isStopping || !restarts) return exit;
       child = start();
       print(`Starting again, as process ${child.pid ?? '?'}`);

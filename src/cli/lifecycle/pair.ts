@@ -7,7 +7,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
-import { SERVERS } from '../../base/index.ts';
+import { SERVERS, type ServerName } from '../../base/index.ts';
 import { isServing } from '../../admin/index.ts';
 import { installPaths, type Profile } from '../../profile/index.ts';
 import { listeningAt } from '../../setup/index.ts';
@@ -17,6 +17,7 @@ import { commandText } from './command-prefix.ts';
 import { refuseForeignStore } from './data-owner.ts';
 import { pairHints } from './pair-hints.ts';
 import { startChildServer, type ChildServer } from './child-server.ts';
+import type { ServerChoice } from './temporary/index.ts';
 import { STOP_SIGNALS, onSignals } from '../terminal/signals.ts';
 import { clientsOf, collect, requestFor, savedProfileOf } from '../target-options.ts';
 import { mkdirRecursive } from '../../io/platform/index.ts';
@@ -31,7 +32,11 @@ type PairOptions = Readonly<{
   temporary?: true;
   set?: readonly string[];
   verbose?: true;
+  keepLogs?: string;
   killActive?: true;
+  leaveOff?: true;
+  stop?: ServerChoice;
+  start?: ServerName | true;
 }>;
 
 export function addPairCommand(program: Command): void {
@@ -49,31 +54,52 @@ export function addPairCommand(program: Command): void {
       new Option(
         '--temporary',
         'use a fresh directory and free ports, print the URLs as JSON, and remove the pair afterwards',
-      ).conflicts(['profile', 'kind', 'killActive']),
+      ).conflicts(['profile', 'kind', 'killActive', 'stop', 'start']),
     )
     .option('--set <key=value>', 'with --temporary: set an option on both servers; repeatable', collect)
     .option('--verbose', "with --temporary: print the servers' consoles to standard error")
     .option(
+      '--keep-logs <directory>',
+      "with --temporary: write the servers' logs to a file there, which stays",
+    )
+    .option(
       '--kill-active',
       'kill the active server of a temporary pair, which then comes back as the standby',
+    )
+    .option('--leave-off', 'with --kill-active: leave the server off until --start')
+    .addOption(
+      new Option('--stop <server>', 'stop a server of a temporary pair, and leave it off')
+        .choices([...SERVERS, 'active', 'standby'])
+        .conflicts(['killActive', 'start']),
+    )
+    .addOption(
+      new Option('--start [server]', 'start a server that was left off; default: each one')
+        .choices(SERVERS)
+        .conflicts('killActive'),
     );
   command.action(async (words: readonly string[], options: PairOptions) => {
+    const { set, verbose, keepLogs, killActive, leaveOff, stop, start } = options;
+    if (leaveOff && !killActive) command.error('error: --leave-off needs --kill-active');
     if (options.temporary === true) {
       // Otherwise, a script with an empty variable would wait for ever.
       if (words[0] === '' || (words.length === 0 && process.argv.at(-1) === '--'))
         command.error('error: give a command after --');
       const { runTemporaryPair } = await import('./temporary/index.ts');
       process.exitCode = await runTemporaryPair({
-        sets: options.set ?? [],
+        sets: set ?? [],
         command: words,
-        isVerbose: options.verbose === true,
+        isVerbose: verbose === true,
+        logDirectory: keepLogs,
       });
-    } else if (words.length > 0 || options.set !== undefined || options.verbose === true) {
-      command.error('error: --set, --verbose and a command to run need --temporary');
-    } else if (options.killActive === true) {
-      const { killActive } = await import('./temporary/index.ts');
+    } else if (words.length > 0 || (set ?? verbose ?? keepLogs) !== undefined) {
+      command.error('error: --set, --verbose, --keep-logs and a command to run need --temporary');
+    } else if ((killActive ?? stop ?? start) !== undefined) {
+      const temporary = await import('./temporary/index.ts');
       const isNamed = command.getOptionValueSource('profile') === 'cli';
-      await killActive(isNamed ? options.profile : (process.env['LOCKSTEP_PROFILE'] ?? options.profile));
+      const directory = isNamed ? options.profile : (process.env['LOCKSTEP_PROFILE'] ?? options.profile);
+      if (stop !== undefined) await temporary.stopAndLeaveOff(directory, stop);
+      else if (start !== undefined) await temporary.startAgain(directory, start === true ? SERVERS : [start]);
+      else await temporary.killActive(directory, { leavesOff: leaveOff === true });
     } else {
       process.exitCode = await runPair(options.profile, options.kind);
     }

@@ -1,7 +1,7 @@
 /** Runs a temporary pair from its start to its removal. */
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { errorText, required } from '../../../base/index.ts';
 import { platform } from '../../../io/platform/index.ts';
 import type { Profile } from '../../../profile/index.ts';
@@ -10,6 +10,7 @@ import { exitCode } from '../../exit-codes.ts';
 import { onSignals, STOP_SIGNALS } from '../../terminal/signals.ts';
 import { watchCaller } from './caller.ts';
 import { startCleaner, type Cleaner } from './cleaner.ts';
+import { keepLog, type KeptLog } from './kept-log.ts';
 import { reservePorts } from './ports.ts';
 import { DIRECTORY_PREFIX, writeProfiles } from './profiles.ts';
 import { startServers, type TemporaryServers } from './servers.ts';
@@ -21,7 +22,12 @@ import { activeOfProtected, WAIT_SECONDS_MAX, waitForPair } from './wait-for-pai
 const GRACE_MS = 5_000;
 
 /** `command`: the words behind `--`. Without any, the pair runs until it is asked to stop. */
-type TemporaryRequest = Readonly<{ sets: readonly string[]; command: readonly string[]; isVerbose: boolean }>;
+type TemporaryRequest = Readonly<{
+  sets: readonly string[];
+  command: readonly string[];
+  isVerbose: boolean;
+  logDirectory: string | undefined;
+}>;
 
 /** `asked`: fulfils with the signal to pass on. `forced`: the user's command gets no more time. */
 type StopRequests = Readonly<{ asked: Promise<NodeJS.Signals>; forced: Promise<void> }>;
@@ -31,10 +37,16 @@ type RunningPair = Readonly<{
   profiles: readonly Profile[];
   servers: TemporaryServers;
   cleaner: Cleaner;
+  log: KeptLog | null;
 }>;
 
 /** Returns the exit code. */
-export async function runTemporaryPair({ sets, command, isVerbose }: TemporaryRequest): Promise<number> {
+export async function runTemporaryPair({
+  sets,
+  command,
+  isVerbose,
+  logDirectory,
+}: TemporaryRequest): Promise<number> {
   platform.requireLocks();
   const stop = stopRequests();
   const ports = await reservePorts();
@@ -43,8 +55,12 @@ export async function runTemporaryPair({ sets, command, isVerbose }: TemporaryRe
   let servers: TemporaryServers | null = null;
   try {
     const profiles = await writeProfiles(directory, ports, sets).catch(throwUnwritable);
-    servers = startServers(directory, cleaner, isVerbose);
-    return await usePair({ directory, profiles, servers, cleaner }, command, stop);
+    const log = logDirectory === undefined ? null : await keepLog(logDirectory, basename(directory));
+    servers = startServers(directory, cleaner, (line) => {
+      log?.write(line);
+      if (isVerbose) console.error(line);
+    });
+    return await usePair({ directory, profiles, servers, cleaner, log }, command, stop);
   } finally {
     await servers?.kill();
     await cleaner.cleanUp();
@@ -52,7 +68,7 @@ export async function runTemporaryPair({ sets, command, isVerbose }: TemporaryRe
 }
 
 async function usePair(
-  { directory, profiles, servers, cleaner }: RunningPair,
+  { directory, profiles, servers, cleaner, log }: RunningPair,
   command: readonly string[],
   stop: StopRequests,
 ): Promise<number> {
@@ -68,10 +84,18 @@ async function usePair(
   if (active === null) throw servers.errorOf(`it is not protected after ${WAIT_SECONDS_MAX} s`);
 
   const urls = urlsOf(active.server === 'primary' ? profiles : profiles.toReversed());
-  process.stdout.write(`${JSON.stringify({ ...urls, profile: directory, pid: process.pid })}\n`);
+  const pids = servers.pids();
+  const about = { profile: directory, pid: process.pid, active: active.server, pids, log: log?.file };
+  process.stdout.write(`${JSON.stringify({ ...urls, ...about })}\n`);
   if (command.length === 0) return unlessFailed(stop.asked.then(() => exitCode('done')));
 
-  const variables = { ...variablesOf(urls), LOCKSTEP_PROFILE: directory, LOCKSTEP_HOME: directory };
+  const variables = {
+    ...variablesOf(urls),
+    LOCKSTEP_PROFILE: directory,
+    LOCKSTEP_HOME: directory,
+    LOCKSTEP_PRIMARY_PID: String(pids.primary),
+    LOCKSTEP_SECONDARY_PID: String(pids.secondary),
+  };
   const running = startUserCommand(command, variables, cleaner);
   void stop.asked.then(running.signal);
   void stop.forced.then(() => running.signal('SIGKILL'));

@@ -1,9 +1,10 @@
-/** Runs the two servers of a temporary pair. A server that is killed or stopped starts again. */
-import { SERVERS } from '../../../base/index.ts';
+/** Runs the two servers of a temporary pair. A server that is killed or stopped starts again, unless it is left off. */
+import { SERVERS, type ServerName } from '../../../base/index.ts';
 import { CliError, cliErrors } from '../../errors.ts';
 import { exitCode } from '../../exit-codes.ts';
 import { startChildServer } from '../child-server.ts';
 import type { Cleaner } from './cleaner.ts';
+import { isLeftOff } from './left-off.ts';
 
 const LINES_KEPT = 20;
 
@@ -12,11 +13,16 @@ export type TemporaryServers = Readonly<{
   failed: Promise<CliError>;
   /** Returns an error that quotes the servers' last lines. */
   errorOf: (what: string) => CliError;
+  pids: () => Partial<Record<ServerName, number>>;
   kill: () => Promise<void>;
 }>;
 
-/** `isVerbose`: their consoles go to standard error. */
-export function startServers(directory: string, cleaner: Cleaner, isVerbose: boolean): TemporaryServers {
+/** `print`: gets each line of their consoles. */
+export function startServers(
+  directory: string,
+  cleaner: Cleaner,
+  print: (line: string) => void,
+): TemporaryServers {
   const lines: string[] = [];
   const errorOf = (what: string, exit = exitCode('fault')): CliError =>
     new CliError('LS_CLI_TEMPORARY', cliErrors.LS_CLI_TEMPORARY(what, lines), exit);
@@ -27,9 +33,10 @@ export function startServers(directory: string, cleaner: Cleaner, isVerbose: boo
       environment: { LOCKSTEP_HOME: directory, LOCKSTEP_WARM_UP: process.env['LOCKSTEP_WARM_UP'] ?? 'no' },
       print: (line) => {
         if (lines.push(line) > LINES_KEPT) lines.shift();
-        if (isVerbose) console.error(line);
+        print(line);
       },
       restartsAfter: ({ code, signal }) => signal !== null || code === exitCode('done'),
+      staysOff: () => isLeftOff(directory, server),
       // A server's children end by themselves, and its warden must live to end the services.
       onStart: (started) => cleaner.add(started, 'process'),
     }),
@@ -41,6 +48,7 @@ export function startServers(directory: string, cleaner: Cleaner, isVerbose: boo
   return {
     failed: Promise.race(failures),
     errorOf,
+    pids: () => Object.fromEntries(children.map(({ server, child }) => [server, child.pid])),
     kill: async () => {
       for (const { child } of children) child.kill();
       await Promise.all(failures);
