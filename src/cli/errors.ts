@@ -37,6 +37,8 @@ export const cliErrors = {
   LS_CLI_STOP: (why: string) => `the server did not stop cleanly: ${why}`,
   LS_CLI_RESTART: (cost: string) =>
     `the server was not restarted: ${cost}. Clients would be disconnected until the restart is complete. Add --anyway to restart regardless`,
+  LS_CLI_UNSAFE: (cost: string) =>
+    `the server was not stopped: ${cost}. Fix that first, or use --anyway in place of --if-safe`,
   LS_CLI_NOT_BACK: (server: string, seconds: number) =>
     `${server} has stopped, but is not responding again after ${seconds} s. Check its log`,
   LS_CLI_FAULT: (release: string, why: string) =>
@@ -95,7 +97,7 @@ export const cliErrors = {
   LS_CLI_COMMAND: (program: string, why: string) =>
     `can't run ${JSON.stringify(program)}: ${why}. Give the program and each argument as a word of its own, or use sh -c`,
   LS_CLI_NOT_TEMPORARY: (profile: string) =>
-    `nothing was killed, because ${profile} is not the directory of a running temporary pair. Use the "profile" that lockstep pair --temporary has printed, with --profile`,
+    `nothing was done, because ${profile} is not the directory of a running temporary pair. Use the "profile" that lockstep pair --temporary has printed, with --profile`,
   LS_CLI_KILL: (what: string, seconds: number) => `${what} after ${seconds} s. \`lockstep status\` shows why`,
   LS_CLI_LEFT_BEHIND: (directory: string, why: string) =>
     `the temporary pair has ended, but ${directory} could not be removed: ${why}. Remove it yourself`,

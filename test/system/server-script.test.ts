@@ -244,6 +244,7 @@ test(
     expect(await clone.lockstep('doctor --quick')).toMatch(/^13 .*would not start/s);
     expect(await clone.script('primary web --set log.levle=debug')).toMatch(/^3 /);
     await rename(join(clone.path, 'profiles'), join(clone.path, 'gone'));
+    expect(await clone.script('primary stop --if-safe')).toMatch(/^5 .*is not known whether.*LS_CLI_UNSAFE/s);
     expect(await clone.script('primary stop')).toMatch(bySignal(pid));
   },
 );

@@ -81,7 +81,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   'container prepare': 'server',
   serve: 'primary',
   server: 'primary start',
-  stop: 'secondary --why "new disk"',
+  stop: 'secondary --if-safe --why "new disk"',
   restart: 'secondary',
   reload: 'primary',
   clear: 'secondary',

@@ -17,6 +17,7 @@ import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import { statusOf } from '../remaining-server.ts';
+import { guardStop } from '../stop-guard.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import {
   serverCommand,
@@ -68,14 +69,12 @@ export async function restartServer(
   const next = seenFrom(server, { ...servers, ...(profile && savedClientsOf(profile)) }).own;
   const [before, other] = await Promise.all([own.status(), peer.status()]);
   const cost = before === null ? null : costOfStop(before, other);
-  if (cost !== null && !options.anyway)
-    throw new CliError('LS_CLI_RESTART', cliErrors.LS_CLI_RESTART(cost), exitCode('refused'));
+  await guardStop('restart', cost, options.anyway ? 'warn' : 'refuse');
   // Two machines can have the same name, and each has only the key of its own server.
   const { LOCKSTEP_SERVER: here = server } = process.env;
   const isHere = before?.host === hostname() && here === server && profile !== null && !isCopy(profile);
   if (isHere) await refuseImpossibleStart(server, options);
   if (isHere && !options.anyway) await refuseInvalidProfile(before, options);
-  if (cost !== null) console.log(cost);
   const startedAt = performance.now();
   const { pid } = await own.post(
     '/restart',

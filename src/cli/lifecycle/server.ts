@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { type ServerName } from '../../base/index.ts';
 import { withProfile, type TargetOptions } from '../target-options.ts';
 import { platform } from '../../io/platform/index.ts';
+import { whenStopIsUnsafe } from '../stop-guard.ts';
 import { startDaemon, stopServer } from './daemon/index.ts';
 import { prepareTrial } from './trial.ts';
 
@@ -53,7 +54,8 @@ export function addServerCommand(program: Command, run: (args: string[]) => Prom
       const sets = options.set.flatMap((set) => ['--set', set]);
       const target = ['--profile', options.profile, '--kind', options.kind, ...sets];
       const send = () => run([action, ...(action === 'web' ? ['--on'] : []), server, ...target, ...rest]);
-      if (action === 'stop') return stopServer(server, options, send);
+      const flags = { ifSafe: rest.includes('--if-safe'), anyway: rest.includes('--anyway') };
+      if (action === 'stop') return stopServer(server, options, whenStopIsUnsafe(flags), send);
       if (action !== 'start') return send();
 
       await prepareTrial(server, options);

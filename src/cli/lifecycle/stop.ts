@@ -1,8 +1,8 @@
 /** Stops a server cleanly and shows which server is active. */
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Command } from 'commander';
-import { QUICK_MS_MAX } from '../../admin/index.ts';
+import { Option, type Command } from 'commander';
+import { AdminError, adminErrors, QUICK_MS_MAX } from '../../admin/index.ts';
 import { type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
 import { serviceStopMsMax } from '../../profile/index.ts';
@@ -13,6 +13,7 @@ import { exitCode } from '../exit-codes.ts';
 import { serverCommand, requestFor, type TargetOptions, type ServerClient } from '../target-options.ts';
 import { describeRemainingServer, statusOf } from '../remaining-server.ts';
 import { serverStart, waitingProcess } from '../late-start/index.ts';
+import { guardStop, whenStopIsUnsafe } from '../stop-guard.ts';
 import { terminate } from './daemon/index.ts';
 import { isCopy } from '../copied-profile.ts';
 
@@ -20,10 +21,18 @@ import { isCopy } from '../copied-profile.ts';
 const STOP_SECONDS_MAX = 60;
 const POLL_MS = 100;
 
+type StopOptions = TargetOptions & Readonly<{ why: string; ifSafe: boolean; anyway: boolean }>;
+
 export function addStopCommand(program: Command): void {
   serverCommand(program, 'stop', 'stop a server cleanly and show which server is active')
     .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
-    .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
+    .option('--if-safe', 'refuse if the stop would end the service for clients', false)
+    .addOption(
+      new Option('--anyway', 'do not ask, even if the stop ends the service')
+        .default(false)
+        .conflicts('ifSafe'),
+    )
+    .action(async (server: ServerName, options: StopOptions) => {
       const waiting = isRemote(options)
         ? null
         : await waitingProcess(serverStart(requestFor(server, options, 'look')));
@@ -31,9 +40,10 @@ export function addStopCommand(program: Command): void {
       const servers = await serversOf(server, options);
       const { own, peer, profile } = servers;
       const status = await own.status();
-      const other = await statusOf(peer);
-      const cost = status === null ? null : costOfStop(status, other);
-      if (cost !== null) console.log(cost);
+      // A server that is only slow would still get the command.
+      if (status === null && options.ifSafe) throw uncheckedError(own);
+      const cost = status === null ? null : costOfStop(status, await statusOf(peer));
+      await guardStop('stop', cost, whenStopIsUnsafe(options));
       const { pid } = await own.post('/stop', { why: options.why }, { timeoutMs: QUICK_MS_MAX });
       // In another container, the same process ID is often in use too.
       const isLocal =
@@ -49,6 +59,14 @@ export function addStopCommand(program: Command): void {
         `${server} has stopped (process ${pid}); ${await describeRemainingServer(servers, status)}`,
       );
     });
+}
+
+function uncheckedError({ address }: ServerClient): AdminError {
+  const todo = 'nothing was done, because the stop could not be checked. Run lockstep status';
+  return new AdminError(
+    'LS_ADMIN_SILENT',
+    adminErrors.LS_ADMIN_SILENT(address, 'stopped, frozen or unreachable', todo),
+  );
 }
 
 type StopWait = Readonly<{

@@ -1,12 +1,12 @@
 /** Predicts whether clients are still served after a clean stop. Source: PROTOCOL.md §2 Claim, Relief, Shrink. */
 import { otherServer } from '../../base/index.ts';
-import { NEEDED_ALONE, NEEDED_BY_CLIENTS, serves } from '../pair/index.ts';
+import { NEEDED_ALONE, serves, worseForClients, type UnmetNeed } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 import { firstAmong, unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 import { verdict } from './verdict.ts';
 
 /**
- * Returns the consequences of stopping `own`; null if the other server continues, or if neither is active now.
+ * Returns the consequences of stopping `own`; null if the other server continues, or if neither would be active anyway.
  * `peer`: null if it is not responding, so that only its heartbeats are known.
  */
 export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): string | null {
@@ -14,11 +14,9 @@ export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): st
   const state = peer?.state ?? (own.peer.missedHeartbeats === undefined ? own.peer.state : 'DEAD');
   const unmet = unmetNeedsOfPeer(own, peer);
   const because = `once ${own.server} has stopped, because ${other}`;
-  const without = (needs: readonly string[], result: string): string | null => {
-    const found = firstAmong(unmet, needs);
-    return found === undefined ? null : `${result}: ${found.why}; ${found.remedy}`;
-  };
   const ends = `no server is active ${because}`;
+  if (own.state === 'PASSIVE' && state === 'DEAD' && firstAmong(unmetNeedsOf(own)) === undefined)
+    return `possibly ${ends} is not responding, and ${own.server} is about to take over`;
   if (!serves(own.state)) {
     const isLockHeld = peer?.lock.isHeld ?? true;
     // A server that is not in the record can leave without a shrink.
@@ -28,7 +26,7 @@ export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): st
         : state === 'ACTIVE_SYNC'
           ? ['lock', ...(isLockHeld ? [] : ['share'])]
           : [];
-    return without(needs, `${ends} could not continue alone`);
+    return explained(`${ends} could not continue alone`, firstAmong(unmet, needs));
   }
   // Rule Stop lets it claim if it has every message by then.
   if (state === 'PASSIVE_SYNC' && own.sync?.outlook === 'paused')
@@ -36,13 +34,14 @@ export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): st
   if (state !== 'PASSIVE' || own.state !== 'ACTIVE' || peer?.isNamed === false)
     return `${ends} is ${state === 'PASSIVE' || (peer === null && state === 'PASSIVE_SYNC') ? 'not in sync' : verdict(peer, own).text}`;
   const needs = NEEDED_ALONE.filter((need) => need !== 'lock' || !freesLockFile(own));
-  // Clients lose nothing by what both servers are missing.
-  const forClients = NEEDED_BY_CLIENTS.filter((need) => firstAmong(unmetNeedsOf(own), [need]) === undefined);
   return (
-    without(needs, `${ends} could not take over`) ??
-    without(forClients, `clients are not served ${because} is at risk`)
+    explained(`${ends} could not take over`, firstAmong(unmet, needs)) ??
+    explained(`clients are not served ${because} is at risk`, worseForClients(unmet, unmetNeedsOf(own)))
   );
 }
+
+const explained = (result: string, unmet: UnmetNeed | undefined): string | null =>
+  unmet === undefined ? null : `${result}: ${unmet.why}; ${unmet.remedy}`;
 
 /** The standby then needs no relief file. */
 const freesLockFile = ({ lock }: ReportedStatus): boolean =>

@@ -8,6 +8,7 @@ import { CliError, cliErrors, exitCodeOf, lockstepCodeOf } from '../../errors.ts
 import { exitCode } from '../../exit-codes.ts';
 import { describeRemainingServer } from '../../remaining-server.ts';
 import { startedProfile } from '../../started-profile.ts';
+import { guardStop, type WhenUnsafe } from '../../stop-guard.ts';
 import { profileOf, requestFor, type TargetOptions } from '../../target-options.ts';
 import { isLocked, removeUnlessInUse, platform } from '../../../io/platform/index.ts';
 import { pidIn, runningPid, takeLock, type DaemonFiles } from './files.ts';
@@ -22,6 +23,7 @@ const UNDELIVERED = /^LS_(ADMIN|PROFILE)_/;
 export async function stopServer(
   server: ServerName,
   options: TargetOptions,
+  whenUnsafe: WhenUnsafe,
   sendStop: () => Promise<unknown>,
 ): Promise<void> {
   const files = filesOf(server, options);
@@ -37,6 +39,12 @@ export async function stopServer(
       throw new CliError('LS_CLI_NOT_RUNNING', cliErrors.LS_CLI_NOT_RUNNING(server), exitCode('silent'));
     }
     const why = isSilent ? 'is not responding' : "can't be reached with its current profile";
+    if (whenUnsafe !== 'warn')
+      await guardStop(
+        'stop',
+        `${server} ${why}, so it is not known whether its stop ends the service`,
+        whenUnsafe,
+      );
     console.log(`${server} ${why}; sending a signal to process ${pid}`);
     await terminate(server, pid);
     // The supervisor restarts a frozen server that its lock keeper has killed first.
