@@ -50,16 +50,17 @@ test('without its witness, the guarded commands leave the standby running', asyn
   expect(await inScript('stop', '--if-safe')).toMatch(/^6 .*could not be checked/);
 });
 
-test.for([
-  { who: 'a person who agrees', rest: '', isAsked: true },
-  { who: 'a person who adds --anyway', rest: '--anyway', isAsked: false },
-  { who: 'a script that reads the output', rest: '| cat', isAsked: false },
-])('the only active server is stopped by $who', async ({ rest, isAsked }) => {
-  const pair = await freshPair();
-  pair.start('primary', ['--new-pair']);
-  await pair.waitForState('primary', 'STANDALONE');
-  const result = await stopOnTerminal(pair, 'primary', rest, isAsked ? 'yes' : null);
-  expect(result).toMatch(/^0 no server is active once primary has stopped.*primary has stopped \(process/s);
-  expect(result.includes('Type yes')).toBe(isAsked);
-  expect(await pair.server('primary').ended).toBe(0);
-});
+for (const { who, rest, isAsked, tags } of [
+  { who: 'a person who agrees', rest: '', isAsked: true, tags: [] },
+  { who: 'a person who adds --anyway', rest: '--anyway', isAsked: false, tags: ['long'] },
+  { who: 'a script that reads the output', rest: '| cat', isAsked: false, tags: [] },
+])
+  test(`the only active server is stopped by ${who}`, { tags }, async () => {
+    const pair = await freshPair();
+    pair.start('primary', ['--new-pair']);
+    await pair.waitForState('primary', 'STANDALONE');
+    const result = await stopOnTerminal(pair, 'primary', rest, isAsked ? 'yes' : null);
+    expect(result).toMatch(/^0 no server is active once primary has stopped.*primary has stopped \(process/s);
+    expect(result.includes('Type yes')).toBe(isAsked);
+    expect(await pair.server('primary').ended).toBe(0);
+  });
