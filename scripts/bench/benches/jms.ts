@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClientProcess } from '../../../test/support/processes/client-process.ts';
+import { newPairSettings } from '../../../test/support/processes/releases.ts';
 import type { Bench } from '../bench.ts';
 import { startedAmqpPair, type Subject } from '../brokers.ts';
 import { ACTIVEMQ_JARS, shapePoints } from '../jms/shapes.ts';
@@ -54,7 +55,10 @@ export const jms: Bench = {
   },
   async run(session) {
     session.environment = slowSyncs(session.number('sync'));
-    const pair = await startedAmqpPair(session, session.program === null ? NEW_PAIR : [], true);
+    const settings =
+      session.program === null ? NEW_PAIR : await newPairSettings(session.program).catch(() => []);
+    const hasDirectDelivery = settings.some((one) => one.includes('directDelivery'));
+    const pair = await startedAmqpPair(session, hasDirectDelivery ? NEW_PAIR : [], true);
     await session.warmedUp(shapePoints(session, pair));
     await session.alternate([
       ...javaPoints(session, pair, openWire(pair)),
