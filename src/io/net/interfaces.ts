@@ -94,13 +94,8 @@ export class Interfaces {
    * the server started, or if the address is on the other machine now.
    */
   async #routed(address: string): Promise<string | null> {
-    const isSix = isIP(address) === 6;
-    const table = await textOf(`${this.#system.proc}/${isSix ? 'ipv6_route' : 'route'}`);
-    const routes = (table ?? '')
-      .split('\n')
-      .flatMap((line) => (isSix ? routeOfSix(line) : routeOfFour(line)));
     return (
-      routes
+      (await this.#routes())
         .filter(
           ({ name, network, prefix }) => name !== 'lo' && prefix > 0 && isWithin(address, network, prefix),
         )
@@ -108,15 +103,34 @@ export class Interfaces {
     );
   }
 
+  async #routes(): Promise<Route[]> {
+    const linesOf = async (table: string): Promise<string[]> =>
+      ((await textOf(`${this.#system.proc}/${table}`)) ?? '').split('\n');
+    const [four, six] = await Promise.all([linesOf('route'), linesOf('ipv6_route')]);
+    return [...four.flatMap(routeOfFour), ...six.flatMap(routeOfSix)];
+  }
+
   /** Null if the system does not report it. */
   async #hasLink(name: string): Promise<boolean | null> {
     const carrier = (await this.#sysDescribes(name)) ? await this.#carrier(name) : null;
     if (carrier === null) {
       if (this.#listed().some((one) => one.name === name)) return true;
-      return [...this.#known.values()].includes(name) ? false : null;
+      return [...this.#known.values()].includes(name) || (await this.#isDown(name)) ? false : null;
     }
     const cardLinks = carrier ? await this.#cardLinks(name) : [];
     return carrier && (cardLinks.length === 0 || cardLinks.includes(true));
+  }
+
+  /**
+   * Judges without /sys why an interface is not listed. With a route, it has an address, so it has no link. If it is
+   * in no multicast group, it is switched off. Otherwise it may only be without an address.
+   */
+  async #isDown(name: string): Promise<boolean> {
+    if ((await this.#routes()).some((route) => route.name === name && !route.network.startsWith('ff')))
+      return true;
+    const groups = await textOf(`${this.#system.proc}/igmp`);
+    const isOn = groups?.split('\n').some((line) => /^\d+\s+([^\s:]+)/.exec(line)?.[1] === name) ?? true;
+    return !isOn && (await this.#sentByProc(name)) >= 0;
   }
 
   /** Null if the system does not report it. */
@@ -151,10 +165,15 @@ export class Interfaces {
     const sent = async (): Promise<number> =>
       Number((await textOf(`${this.#system.sys}/${name}/statistics/tx_bytes`)) ?? NaN);
     const before = await sent();
+    const here = await this.#sentByProc(name);
+    return before <= here && here <= (await sent());
+  }
+
+  /** NaN if there is no such interface. */
+  async #sentByProc(name: string): Promise<number> {
     const table = (await textOf(`${this.#system.proc}/dev`)) ?? '';
     const line = table.split('\n').find((one) => one.trim().startsWith(`${name}:`)) ?? '';
-    const here = Number(line.split(':')[1]?.trim().split(/\s+/)[SENT_COLUMN] ?? NaN);
-    return before <= here && here <= (await sent());
+    return Number(line.split(':')[1]?.trim().split(/\s+/)[SENT_COLUMN] ?? NaN);
   }
 }
 

@@ -34,6 +34,7 @@ async function kernel(
     join(proc, 'route'),
     'Iface Destination Gateway Flags RefCnt Use Metric Mask\nbr0 00000000 014F4D0A 0003 0 0 0 00000000\nbr0 004F4D0A 00000000 0001 0 0 0 00FFFFFF\n',
   );
+  await writeFile(join(proc, 'igmp'), 'Idx\tDevice : Count\n2\tbr0       :  1  V3\n3\teth5      :  1  V3\n');
   const none = '0'.repeat(32);
   await writeFile(
     join(proc, 'ipv6_route'),
@@ -99,8 +100,17 @@ test('an interface for an address that moves along is watched too (Yield)', asyn
 });
 
 test('a /sys that is missing, or of another network namespace, is not believed (Yield)', async () => {
-  expect(await (await kernel({ br0: { link: true } }, 99_999)).link('', ['br0'])).toBe(null);
+  expect(await (await kernel({ eth5: { link: false } }, 99_999)).link('', ['eth5'])).toBe(null);
   expect(await new Interfaces({ sys: '/nowhere', proc: '/nowhere' }).link('', ['br0'])).toBe(null);
+});
+
+test('without /sys, an interface that is not listed has no link if it has a route, or is switched off (Yield)', async () => {
+  const interfaces = await kernel({ br0: { link: true }, off0: { link: true } }, 99_999);
+  for (const name of ['br0', 'off0'])
+    expect(await interfaces.link('', [name])).toMatchObject({
+      isUp: false,
+      description: `${name} has no link`,
+    });
 });
 
 test('an address that its interface has lost is missed, unless it moves to the other server (Yield)', async () => {
