@@ -4,7 +4,14 @@
  * Source: ports/listener.ts; PROTOCOL.md §3 (serves).
  */
 import { createServer, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
-import { ThrottledWarnings, type Cancel, type Clock, type Log, type ProtocolName } from '../../base/index.ts';
+import {
+  errorCode,
+  ThrottledWarnings,
+  type Cancel,
+  type Clock,
+  type Log,
+  type ProtocolName,
+} from '../../base/index.ts';
 import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, ListenerEvents, StreamEvents, Transport } from '../../ports/index.ts';
 import type { AcceptLimits } from './accept-limits.ts';
@@ -14,6 +21,7 @@ import {
   handshakeErrors,
   listenError,
   portInUseText,
+  addressGoneText,
   type AcceptErrorCode,
   type HandshakeErrorCode,
 } from './errors.ts';
@@ -135,6 +143,11 @@ export class ClientListener implements Listener {
     // The port was never bound, so the address of the name is unknown; or any port will do.
     if (this.#address === null || port === 0) return checkPassed('free');
     const own = { address: this.#address, port };
+    const isGone = await probePort(own.address, 0).then(
+      () => false,
+      (failure: unknown) => errorCode(failure) === 'EADDRNOTAVAIL',
+    );
+    if (isGone) return { isMet: false, value: 'no address', ...addressGoneText(this.#hostPort, this.#key) };
     const others = await listeningPorts();
     // If this server has become active meanwhile, the table has its own port.
     if (this.port !== null) return checkPassed('open');

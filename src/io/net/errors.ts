@@ -7,6 +7,11 @@ export const portInUseText = (hostPort: string, key: string) => ({
   remedy: `stop that program, or change ${key}.port`,
 });
 
+export const addressGoneText = (hostPort: string, key: string) => ({
+  why: `the client port ${hostPort} can't be opened, because this machine no longer has that address`,
+  remedy: `restore the address, or change ${key}.host`,
+});
+
 export const netErrors = {
   LS_PORT_BUSY: (hostPort: string, key: string) => {
     const { why, remedy } = portInUseText(hostPort, key);
