@@ -6,7 +6,7 @@ export { ByteReader, ByteWriter, ownCopy } from './bytes.ts';
 export { type Cancel, type Clock } from './clock.ts';
 export { CodedError } from './coded-error.ts';
 export { errorCode, errorText, isBug, nullIfMissing } from './errors.ts';
-export { LIMITS } from './limits.ts';
+export { LIMITS, PAIR_LIMITS, type PairLimit } from './limits.ts';
 export { type Log, type LogLevel, type LogLine } from './log.ts';
 export { Mutex } from './mutex.ts';
 export { mountContaining, mountOption, parseMounts, type MountEntry } from './mount-table.ts';
@@ -171,3 +171,4 @@ export {
   type StateMemoryReport,
   type StateUse,
 } from './state-memory.ts';
+export { RepeatedTask } from './repeated-task.ts';

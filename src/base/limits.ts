@@ -54,3 +54,26 @@ export const LIMITS = {
   /** That of a queue's consumer may be longer, because it is not stored. Part of journal format 4. */
   selectorBytes: 4 * KIB,
 } as const;
+
+/**
+ * The totals that all clients or operators of a pair share, by their keys in the profile or in `LIMITS`. Each is a
+ * problem when it is nearly reached. Memory has problems of its own.
+ */
+export const PAIR_LIMITS = [
+  'mqtt.connectionsMax',
+  'mqtt.retainedMessagesMax',
+  'mqtt.retainedSizeMax',
+  'mqtt.localQueuesSizeMax',
+  'autoQueues.countMax',
+  'autoQueues.subscriptionsMax',
+  'autoQueues.temporaryMax',
+  'selectorsBytes',
+  'allAnnotationsBytes',
+  'users',
+  'rules',
+  'memberships',
+  'operators',
+  'managedQueues',
+] as const;
+
+export type PairLimit = (typeof PAIR_LIMITS)[number];

@@ -1,5 +1,5 @@
 /** Runs the directory logins of one server: follows the settings, checks accounts and servers regularly, and reports. */
-import type { Cancel, Clock, Log } from '../../base/index.ts';
+import { RepeatedTask, type Cancel, type Clock, type Log } from '../../base/index.ts';
 import type { Directory, DirectoryAnswer, DirectoryServerCheck } from '../../ports/index.ts';
 import { AccountRecords, type AccountRecordsDeps } from './account-records.ts';
 import type { CachedPasswordsDeps } from './cached-passwords.ts';
@@ -16,13 +16,15 @@ import { DirectoryLogins } from './directory-logins.ts';
 import { directoryErrors } from './errors.ts';
 import type { DirectorySettings } from './options.ts';
 import { PasswordsInUse } from './passwords-in-use.ts';
-import { RepeatedTask } from './repeated-task.ts';
 
 /** Changes within this time share one review of the clients. */
 const NOTIFY_MS = 100;
 /** Time between two checks of the servers, and the same while one can't be reached. */
 const PROBE_MS = 30_000;
 const RETRY_MS = 3_000;
+/** A standby whose login is refused tries ever more rarely, so that it does not lock the active server's account. */
+const REFUSED_MS = [PROBE_MS, 120_000, 480_000] as const;
+const REFUSED_MS_MAX = 1_800_000;
 
 /** `degraded`: some servers fail, or the checks of accounts are late (`isLate`). `why`: empty if it is up. */
 export type DirectoryStatus = Readonly<{ state: 'up' | 'degraded' | 'down'; why: string; isLate?: boolean }>;
@@ -53,6 +55,8 @@ export class DirectoryService implements ClientDirectory {
   /** The same by the last check of the servers alone. */
   #ofServers = UP;
   #downSince: number | null = null;
+  /** Checks in a row in which all servers have refused the login of this standby. */
+  #refusals = 0;
   /** The current or the last check of all accounts has taken too long. */
   #isLate = false;
   #cancelLate: Cancel = () => undefined;
@@ -152,6 +156,11 @@ export class DirectoryService implements ClientDirectory {
     this.#recheck.runSoon();
   }
 
+  /** Checks the servers now, because something may have changed. */
+  probeSoon(): void {
+    this.#probe.runSoon();
+  }
+
   /** A server that takes over checks the accounts immediately. */
   update(isActive: boolean, isPeerOlder: boolean): void {
     const warns = isPeerOlder && this.isEnabled;
@@ -162,7 +171,10 @@ export class DirectoryService implements ClientDirectory {
         text: directoryErrors.LS_LDAP_RELEASES(),
       });
     this.#hasWarnedOfPeer = warns;
-    if (isActive && !this.#wasActive) this.#recheck.runSoon();
+    if (isActive && !this.#wasActive) {
+      this.#recheck.runSoon();
+      if (this.#ofServers.state !== 'up') this.probeSoon();
+    }
     this.#wasActive = isActive;
   }
 
@@ -205,6 +217,9 @@ export class DirectoryService implements ClientDirectory {
     );
     this.#ofServers = { state, why: [...new Set(failures.map(({ why }) => why))].join('. ') };
     this.#report();
+    const isRefused = state === 'down' && failures.every(({ step }) => step === 'bind');
+    this.#refusals = isRefused && !this.#deps.isActive() ? this.#refusals + 1 : 0;
+    if (this.#refusals > 0) return REFUSED_MS[this.#refusals - 1] ?? REFUSED_MS_MAX;
     const isUnreachable = failures.some(({ step }) => step === 'connect');
     return Math.min(isUnreachable ? RETRY_MS : PROBE_MS, this.#options.recheckWithin / 2);
   }
