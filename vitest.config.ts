@@ -69,6 +69,7 @@ const SLOWEST = [
     'packages',
     'versions',
     'generated-programs',
+    'standby-readiness',
     'services',
     'web',
     'apply',

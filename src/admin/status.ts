@@ -2,13 +2,16 @@
 import type { MemoryUse, MemoryReport } from '../base/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type {
+  ChangedFile,
   DropAccount,
   ForwardReport,
+  LimitReport,
   MoreQueues,
   ProfileReport,
   QueueReport,
   ReportedStatus,
   SalvageReport,
+  Unready,
   WaitingProducer,
   IntegrityReport,
 } from '../core/verdict/index.ts';
@@ -77,6 +80,8 @@ export type ServerStatus = ReportedStatus &
     blockedClients?: readonly Readonly<{ clientId: string; why: string }>[];
     /** Absent in older releases. */
     memory?: MemoryReport;
+    /** The limits of the pair that are nearly reached. Only on the active server. */
+    limits?: readonly LimitReport[];
     /** Absent while clients hold little memory. */
     clientMemory?: MemoryUse;
     /** Some of the producers that have been waiting for space in a queue. */
@@ -87,6 +92,9 @@ export type ServerStatus = ReportedStatus &
     unsentAlerts?: readonly Readonly<{ trigger: string; why: string }>[];
     /** The certificate for clients that expires first. Absent without TLS, and in older releases. */
     certificate?: Readonly<{ file: string; until: number }>;
+    changedCertificate?: ChangedFile;
+    /** What would fail after a takeover. Only on the standby. */
+    unready?: readonly Unready[];
     /** Absent without a directory. */
     ldap?: Readonly<{ state: 'up' | 'degraded' | 'down'; why: string; isLate?: boolean }>;
     /** Absent if the file, this server and the other one agree, and in older releases. */

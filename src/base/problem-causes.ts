@@ -52,6 +52,8 @@ export const PROBLEM_CAUSES = {
   unmetNeed: cause('pair', 'minor', 'a health check fails'),
   rivalPeer: cause('pair', 'critical', 'two machines claim to be the same server'),
   amqpWaits: holding('pair', 'critical', 'AMQP clients are not served'),
+  limitReached: cause('pair', 'critical', 'a limit of the pair has refused clients'),
+  limitNear: cause('pair', 'warning', 'a limit of the pair is nearly reached'),
   slowLine: cause('pair', 'minor', 'the line slows down producers'),
 
   missingMessages: cause('store', 'critical', 'messages were set aside'),
@@ -107,6 +109,7 @@ export const PROBLEM_CAUSES = {
   serviceNowhere: cause('service', 'critical', 'it should run, and runs nowhere'),
   serviceStuck: cause('service', 'minor', "it can't be stopped"),
   serviceFailed: cause('service', 'minor', 'it has failed'),
+  serviceUnready: cause('service', 'minor', 'the standby could not run it'),
   folderBlocked: cause('service', 'warning', 'the files of its folder wait'),
   registryDown: cause('service', 'warning', "the registry can't be used"),
 
@@ -121,6 +124,7 @@ export const PROBLEM_CAUSES = {
 
   certificateExpired: cause('certificate', 'critical', 'it has expired'),
   certificateExpires: cause('certificate', 'warning', 'it expires within 30 days'),
+  certificateChanged: cause('certificate', 'warning', 'its file has changed, and is not loaded'),
 
   profileError: cause('profile', 'minor', 'the server would not start with it'),
   profileEdited: cause('profile', 'minor', 'it was edited and not applied'),
@@ -129,6 +133,7 @@ export const PROBLEM_CAUSES = {
   listenerMissing: cause('profile', 'minor', "the standby's release lacks a listener"),
 
   alertUnsent: cause('alert', 'minor', "a trigger can't send an alert"),
+  triggerUnready: cause('alert', 'minor', 'the standby could not send its alerts'),
 } as const;
 
 export type ProblemCause = keyof typeof PROBLEM_CAUSES;

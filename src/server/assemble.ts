@@ -50,13 +50,19 @@ import { DeadConnections } from './clients/dead-connections.ts';
 import type { ListenerSet } from './clients/listeners.ts';
 import { openDoctor, PauseMonitor, whyNoResets } from './doctor/index.ts';
 import { whyProgramFails } from './program-check.ts';
+import { LimitMonitor } from './monitoring/limit-monitor.ts';
 import { NameMonitor } from './monitoring/name-monitor.ts';
 import { StatusCollector } from './monitoring/status-collector.ts';
 import { PairEvents } from './monitoring/pair-events.ts';
 import { PendingRestore } from './monitoring/pending-restore.ts';
 import { SalvageMonitor } from './monitoring/salvage-monitor.ts';
 import { DropMonitor } from './monitoring/drop-monitor.ts';
-import { allQueueReports, queueReportsOf, sharedQueueNames } from './api/declared-queues.ts';
+import {
+  allQueueReports,
+  managedQueueNames,
+  queueReportsOf,
+  sharedQueueNames,
+} from './api/declared-queues.ts';
 import { DeclaredQueueMonitor } from './monitoring/declared-queue-monitor.ts';
 import { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
 import { createInternalPublish } from './internal-publish.ts';
@@ -64,6 +70,7 @@ import { fileWatcher, openSettings } from './settings/open-settings.ts';
 import { checkQueueChanges } from './settings/queue-check.ts';
 import { ProfileThread } from './settings/profile-thread.ts';
 import { historyFileIn } from './settings/settings-history.ts';
+import { ReadinessMonitor } from './readiness/index.ts';
 import { CaKey } from './replacement/ca-key.ts';
 import { TakeoverTimer } from './monitoring/takeover-timer.ts';
 import { Trends } from './monitoring/trends.ts';
@@ -205,6 +212,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     ...common,
     triggers: () => running.current.triggers,
     profilesDiffer: () => late.server?.settings.differs('forwards') === true,
+    unreachable: () => Object.fromEntries(late.server?.readiness.whyUnready('forward') ?? []),
     forwards,
     dropMonitor,
   });
@@ -314,6 +322,17 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     clock,
   });
   closeLater(() => worstQueues.close());
+  const limits = new LimitMonitor(
+    () => ({
+      ...started(),
+      accepted: deps.clients.limits,
+      managedQueues: () => managedQueueNames(started()),
+      operators,
+    }),
+    clock,
+  );
+  deps.clients.limits.onFull = () => broker.refusingLimits.add('mqtt.connectionsMax');
+  closeLater(() => limits.update(false));
   // A long answer must not hold up the short ones, so it has its own connection.
   const lister = peerAdminClient(profile);
   const statusFeed = new PairStatusFeed({
@@ -367,6 +386,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     onResult: (result) => pair.health.record('addresses', result),
   });
   closeLater(() => addressMonitor.close());
+  const readiness = new ReadinessMonitor({
+    ...common,
+    directory,
+    next: settings.next,
+    certificates: deps.clients.certificatesByListener,
+  });
+  closeLater(() => readiness.close());
   recordInterrupted({ queueMessages: opened.queueMessages, recorder, eventReplication });
   late.server = {
     ...{ broker, replication, connections, declarations, drops, forwards, pair },
@@ -385,6 +411,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       return running.current;
     },
     memory,
+    limits,
+    readiness,
     profileFile,
     settings,
     status: new StatusCollector({
@@ -413,6 +441,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         takeovers.update(pair, clock.wall());
         directory.update(pair.takesClients, isPeerOlder(opened));
         awayTimes.update(pair.takesClients);
+        limits.update(pair.takesClients);
+        readiness.onTransition();
         statusFeed.onTransition(status);
         webSessions.ensureSigningKey(pair.takesClients);
       },

@@ -20,6 +20,8 @@ import type { MetadataUpdates } from './metadata-updates.ts';
 import type { AccessBatches } from './operators/access-batches.ts';
 import type { DirectoryOperators } from './operators/directory-operators.ts';
 import type { OperatorAccounts } from './operators/operator-accounts.ts';
+import type { LimitMonitor } from './monitoring/limit-monitor.ts';
+import type { ReadinessMonitor } from './readiness/index.ts';
 import type { OpenSettings } from './settings/open-settings.ts';
 import type { ProfileCall, ProfileThread } from './settings/profile-thread.ts';
 import type { ServerServices } from '../features/services/server/index.ts';
@@ -100,6 +102,8 @@ export type ServerContext = Pick<
     openLineProbe: () => LineProbe;
     /** Empty if no listener uses TLS. */
     certificates: readonly Certificates[];
+    limits: Pick<LimitMonitor, 'reports'>;
+    readiness: Pick<ReadinessMonitor, 'unready' | 'whyUnready' | 'changedCertificate'>;
     memory: () => MemoryReport;
     /**
      * True if a service manager or `scripts/server.sh --daemon` starts this server again when it exits for a restart.

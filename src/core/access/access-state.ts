@@ -61,7 +61,7 @@ export class AccessState {
     this.#memberships = new Memberships(checkpoints);
   }
 
-  get memberships(): Pick<Memberships, 'count' | 'groupsOf' | 'hasMembers'> {
+  get memberships(): Pick<Memberships, 'count' | 'sizes' | 'groupsOf' | 'hasMembers'> {
     return this.#memberships;
   }
 

@@ -12,7 +12,6 @@ export class Memberships {
   /** By user, then by the group's exact spelling, because the two servers may know different versions of Unicode. */
   readonly #ofUser = new Map<string, Map<string, AccessEntry<Membership>>>();
   readonly #unstored = new Set<AccessEntry<Membership>>();
-  /** The number of members, by `groupKey`. */
   readonly #sizes = new Map<string, number>();
   readonly #checkpoints: AccessChangeSink;
   #count = 0;
@@ -23,6 +22,11 @@ export class Memberships {
 
   get count(): number {
     return this.#count;
+  }
+
+  /** The number of members, by `groupKey`. */
+  get sizes(): ReadonlyMap<string, number> {
+    return this.#sizes;
   }
 
   groupsOf(name: string): string[] {

@@ -5,7 +5,7 @@
  * knows clients without durable sessions. They get committed messages and leave no trace. Source: PROTOCOL.md
  * §1 (state), §2 Ack.
  */
-import { assert, isBug, type SlicedWork } from '../../base/index.ts';
+import { assert, isBug, type PairLimit, type SlicedWork } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
 import { DamagedQueues } from './damaged-queues.ts';
 import { OpApplier } from './op-applier.ts';
@@ -29,7 +29,12 @@ import type { DropCounter } from './queues/drops.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
 import { restore } from './load-checkpoint.ts';
 import { isPartOfReplay, type RetainedReplay } from './retained/retained-replays.ts';
-import type { RetainedBounds, RetainedCandidate, RetainedEntry } from './retained/retained-store.ts';
+import type {
+  RetainedBounds,
+  RetainedCandidate,
+  RetainedEntry,
+  RetainedStore,
+} from './retained/retained-store.ts';
 import type { Recipients } from './route-cache.ts';
 import { Session } from './sessions/session.ts';
 import type { HeldWill } from './sessions/wills.ts';
@@ -62,6 +67,8 @@ export type BrokerStats = Readonly<{
 }>;
 
 export class Broker {
+  /** The limits that have refused a client since the monitor last emptied this. It is not part of the state. */
+  readonly refusingLimits = new Set<PairLimit>();
   readonly headers = new GeneratedHeaders();
   /** Called when `load` has dropped a state of this size, before it reads the next one. */
   onDropped: ((bytes: number) => void) | undefined;
@@ -383,9 +390,21 @@ export class Broker {
     return this.#state.retained.expiringCount;
   }
 
-  /** See `RetainedStore.exceededLimit`. */
+  /** See `RetainedStore.exceededLimit`. The caller must refuse the message, or not retain it. */
   retainedExcess(candidate: RetainedCandidate, bounds: RetainedBounds): keyof RetainedBounds | null {
-    return this.#state.retained.exceededLimit(candidate, bounds);
+    const excess = this.#state.retained.exceededLimit(candidate, bounds);
+    if (excess === 'messages') this.refusingLimits.add('mqtt.retainedMessagesMax');
+    if (excess === 'bytes') this.refusingLimits.add('mqtt.retainedSizeMax');
+    return excess;
+  }
+
+  get retainedUse(): RetainedStore['use'] {
+    return this.#state.retained.use;
+  }
+
+  /** The memory that the queues of clients without durable sessions take, and may take. */
+  get localQueuesUse(): Readonly<{ used: number; max: number }> {
+    return { used: this.#state.locals.bytes, max: this.#sizes.localBytesMax };
   }
 
   /** See `RetainedStore.expired`: addresses for `dropRetained`. */

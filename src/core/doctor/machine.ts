@@ -264,6 +264,8 @@ const CHECKS: Readonly<Record<HealthCheck['need'], DoctorCheck>> = {
   integrity: 'disk',
   copy: 'room',
   certificates: 'certificates',
+  listeners: 'clients',
+  ldap: 'clients',
   services: 'services',
   descriptors: 'files',
 };
@@ -294,6 +296,8 @@ const NAMES: Readonly<Record<HealthCheck['need'], string>> = {
   copy: 'Full synchronisation',
   speed: 'The disk of the store',
   certificates: 'The certificates for clients',
+  listeners: 'The listeners',
+  ldap: 'The directory',
   services: 'Services with `whenFailed: switchover`',
   descriptors: 'Open files',
 };

@@ -296,7 +296,7 @@ export const eventTypes = {
     'This server is missing something that it needs to be active alone, or has it again.',
     {
       need: choice(
-        'gateway, share (also for a witness), lock (no other process holds it or the relief file), acknowledgements (they have not stalled), ports, cable (the link of the network interface for clients), networks (the link of each interface, if there are several), addresses (it can set its floating addresses, and listens wherever the other server does), clients (clientNetwork.host responds), room (disk space), disk (the store can be written), speed (its disk is not far slower than the other one), integrity (the store has no known damage), copy (a full synchronisation can be installed), certificates (those for clients are valid), services (those with `whenFailed: switchover` can run) or descriptors (open files).',
+        'gateway, share (also for a witness), lock (no other process holds it or the relief file), acknowledgements (they have not stalled), ports, cable (the link of the network interface for clients), networks (the link of each interface, if there are several), addresses (it can set its floating addresses, and listens wherever the other server does), clients (clientNetwork.host responds), room (disk space), disk (the store can be written), speed (its disk is not far slower than the other one), integrity (the store has no known damage), copy (a full synchronisation can be installed), certificates (those for clients are valid), listeners (they would accept the clients that those of the other server accept), ldap (the standby can use the directory, if the active server can), services (those with `whenFailed: switchover` can run) or descriptors (open files).',
         'share',
         [
           'gateway',
@@ -314,6 +314,8 @@ export const eventTypes = {
           'integrity',
           'copy',
           'certificates',
+          'listeners',
+          'ldap',
           'services',
           'descriptors',
         ],

@@ -32,6 +32,8 @@ export const verdictDelayMs = (timing: PairOptions): number =>
  * server continue. `lock`: no other process keeps this server from the lock or its relief file.
  * `acknowledgements`: the active server commits its entries. `disk`: the store can be written now. `speed`: its disk
  * is not far slower than the other server's. `certificates`: those of the enabled listeners are valid.
+ * `listeners`: they would accept the clients that those of the other server accept. `ldap`: the standby can use the
+ * directory, if the active server can.
  * `integrity`: the store has no known damage. `copy`: nothing keeps this server from installing a full synchronisation.
  */
 export type Need =
@@ -50,6 +52,8 @@ export type Need =
   | 'integrity'
   | 'copy'
   | 'certificates'
+  | 'listeners'
+  | 'ldap'
   | 'services'
   | 'descriptors';
 
@@ -59,11 +63,14 @@ export const NEEDED_TO_CLAIM: readonly string[] = ['share', 'ports', 'disk'];
 /** Without these a server can be active, but clients can't use it. Most serious first. */
 export const NEEDED_BY_CLIENTS: readonly string[] = [
   'cable',
+  'networks',
   'addresses',
   'clients',
   'certificates',
   'room',
   'integrity',
+  'listeners',
+  'ldap',
 ];
 
 /** Without these a server can't continue when it loses the other one (rules Claim, Relief, Shrink). */

@@ -59,13 +59,13 @@ function linesOf(all: readonly SubjectFacts[]) {
   });
 }
 
-/** A status shows the rest in its table. */
+/** A status shows the rest in its table, except for the use of limits. */
 const BELOW_TABLE: readonly string[] = ['store', 'profile', 'directory', 'service'];
 
 /** Returns the problems that the table of a status does not explain, each with its next step. */
 export const stepsBelowStatus = (pair: Statuses, now: number): string[] =>
   bySubject(problemFacts(pair, now))
-    .filter(({ main }) => BELOW_TABLE.includes(main.area) || main.fact.cause === 'clientMemory')
+    .filter(({ main }) => BELOW_TABLE.includes(main.area) || 'use' in main.fact)
     .map(({ main: { text, detail = text, todo } }) => `${detail} To fix that, ${todo}.`);
 
 /** Returns what to do about a pair that is not protected. */

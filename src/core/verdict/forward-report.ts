@@ -39,7 +39,11 @@ export type ForwardReport = QueueFacts &
   }>;
 
 /** True if the active server has not declared its queue. Older releases show this only by the missing time. */
-export const collectsNothing = ({ state, since, isCollecting }: ForwardReport): boolean =>
+export const collectsNothing = ({
+  state,
+  since,
+  isCollecting,
+}: Pick<ForwardReport, 'state' | 'since' | 'isCollecting'>): boolean =>
   state !== 'stands by' && state !== 'leftOver' && !(isCollecting ?? since > 0);
 
 export const isForwardDown = ({ state }: ForwardReport): boolean => state === 'waits' || state === 'stopped';

@@ -63,5 +63,13 @@ export {
   type IntegrityReport,
 } from './store-report.ts';
 export { DEAD_LETTER_ADVICE } from './message-problems.ts';
-export { PAIR_SUBJECT, type Problem, type WaitingProducer } from './problem.ts';
+export {
+  PAIR_SUBJECT,
+  type ChangedFile,
+  type Problem,
+  type Subject,
+  type Unready,
+  type WaitingProducer,
+} from './problem.ts';
 export { FLOW_WORDS, openProblems, type OpenProblems } from './problems.ts';
+export { type LimitReport } from './limit-problem.ts';

@@ -8,9 +8,18 @@ import {
 } from '../../base/index.ts';
 import { NEEDED_BY_CLIENTS, serves } from '../pair/index.ts';
 import { forwardCauses, type ForwardReport } from './forward-report.ts';
+import { limitFacts, type LimitReport } from './limit-problem.ts';
 import { PARTIAL_OUTAGES } from './outage.ts';
 import type { PairVerdict } from './pair-verdict.ts';
-import type { CertificateReport, PairFact, ProblemFact, ServerFact, WaitingProducer } from './problem.ts';
+import type {
+  CertificateReport,
+  ChangedFile,
+  PairFact,
+  ProblemFact,
+  ServerFact,
+  Unready,
+  WaitingProducer,
+} from './problem.ts';
 import { profileFacts, type ProfileReport } from './profile-report.ts';
 import { sortQueues } from './queue-order.ts';
 import {
@@ -37,6 +46,9 @@ export type ProblemStatus = ReportedStatus &
     pairTime?: number | undefined;
     profile?: ProfileReport | undefined;
     certificate?: CertificateReport | undefined;
+    limits?: Listed<LimitReport>;
+    changedCertificate?: ChangedFile | undefined;
+    unready?: Listed<Unready>;
     amqpWaits?: string | undefined;
     blockedClients?: Listed<{ clientId: string; why: string }>;
     clientMemory?: MemoryUse | undefined;
@@ -102,8 +114,10 @@ export function pairFacts(pair: Statuses, { word, why, todo, since }: DatedVerdi
 function causeOfNeed(need: string, isActive: boolean, isInSync: boolean) {
   if (need === 'room') return isActive || isInSync ? 'diskFull' : 'unmetNeed';
   if (need === 'acknowledgements') return 'notCommitting';
-  // A damaged store still serves most of its queues.
-  return isActive && need !== 'integrity' && NEEDED_BY_CLIENTS.includes(need) ? 'unreachable' : 'unmetNeed';
+  // A damaged store still serves most of its queues, and what only the standby's listeners accept may be unused.
+  const isOutage =
+    isActive && need !== 'integrity' && need !== 'listeners' && NEEDED_BY_CLIENTS.includes(need);
+  return isOutage ? 'unreachable' : 'unmetNeed';
 }
 
 export const activeIn = ({ primary, secondary }: Statuses): ProblemStatus | undefined =>
@@ -124,6 +138,7 @@ export function* problemFacts(pair: Statuses, now: number): Generator<ProblemFac
   if (active !== undefined) yield* messageFacts(active, active.pairTime ?? now);
   if (active !== undefined) yield* missingListener(active, pair[otherServer(active.server)]);
   if (active !== undefined) yield* memoryFacts(active);
+  yield* limitFacts(active?.limits);
   yield* profileFacts(both);
 }
 
@@ -176,6 +191,8 @@ function* machineFacts(status: ProblemStatus, now: number): Generator<ServerFact
     yield { cause: 'certificateExpired', server, ...certificate };
   if (certificate !== undefined && certificate.until - now <= CERTIFICATE_WARNING_MS)
     yield { cause: 'certificateExpires', server, ...certificate };
+  if (status.changedCertificate !== undefined)
+    yield { cause: 'certificateChanged', server, ...status.changedCertificate };
   if (slowWriteMs !== undefined) yield { cause: 'slowDisk', server, writeMs: slowWriteMs };
   if (integrity !== undefined && frequentRepairs(integrity.repairs, now) > 0)
     yield { cause: 'frequentRepairs', server, repairs: integrity.repairs, now };
@@ -198,6 +215,9 @@ function* programFacts(status: ProblemStatus): Generator<ServerFact> {
     unsentAlerts = [],
   } = status;
   for (const { trigger, why } of unsentAlerts) yield { cause: 'alertUnsent', server, name: trigger, why };
+  // Forwards have this in their own status, as in earlier releases.
+  for (const { area, name, why } of status.unready ?? [])
+    if (area === 'service' || area === 'trigger') yield { cause: `${area}Unready`, server, name, why };
   if (status.registryFailure !== undefined)
     yield { cause: 'registryDown', server, why: status.registryFailure };
   for (const { name, state, why, since, isBlocked } of services) {

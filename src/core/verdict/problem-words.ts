@@ -1,4 +1,5 @@
 /** Puts each fact that is a problem into words. */
+import { limitWording } from './limit-problem.ts';
 import { memoryWording } from './memory-problem.ts';
 import { countText, dateText, otherServer, PROBLEM_CAUSES } from '../../base/index.ts';
 import { messageWording } from './message-problems.ts';
@@ -51,6 +52,9 @@ export function wordingOf(fact: ProblemFact): Wording {
     case 'memoryFull':
     case 'memoryScarce':
       return memoryWording(fact);
+    case 'limitReached':
+    case 'limitNear':
+      return limitWording(fact);
     case 'listenerMissing':
       return {
         subject: 'Listeners',
@@ -121,6 +125,12 @@ function serverWording(fact: ServerFact): Wording {
       const text = `The certificate ${fact.file} of the ${server} ${verb} on ${dateText(fact.until)}.`;
       return { subject: 'Certificate', text, addition: '', todo: RENEW_CERTIFICATE };
     }
+    case 'certificateChanged':
+      return {
+        subject: 'Certificate',
+        text: `${fact.file} on the ${server} ${fact.why}. The server still uses what it has loaded.`,
+        todo: `check that file, then run lockstep reload on the ${server}`,
+      };
     case 'ldapDown':
     case 'ldapLate':
     case 'ldapDegraded':
@@ -158,6 +168,15 @@ function programWording(fact: Extract<ServerFact, Readonly<{ name: string }>>): 
       return ofService("can't be stopped", 'end its processes on that machine', fact.since);
     case 'serviceFailed':
       return ofService('failed', 'fix the cause, then start the service', fact.since);
+    case 'serviceUnready':
+      return ofService('would fail after a takeover', `install what it needs on the ${server}`);
+    case 'triggerUnready':
+      return {
+        subject: `Trigger ${name}`,
+        text: `it would fail after a takeover: ${why}`,
+        todo: 'check its files and programs on that machine, and the network from there',
+        detail: `The ${server} could not send the alerts of trigger ${name}: ${why}.`,
+      };
     case 'folderBlocked':
       return ofService("can't process its files", 'fix the cause. The service then continues automatically');
     case 'addressMissing':
@@ -179,7 +198,7 @@ function programWording(fact: Extract<ServerFact, Readonly<{ name: string }>>): 
       return {
         ...{ subject: `Forward ${name}`, name, command: 'lockstep forward list' },
         text: `The ${server} could not take over forward ${name}: ${why}.`,
-        todo: 'check the connection from that machine to the other system',
+        todo: 'check its files on that machine, and the connection from there to the other system',
       };
     case 'alertUnsent':
       return {

@@ -12,6 +12,7 @@ import type {
 } from '../../base/index.ts';
 import type { ReplicationReport, UnmetNeed } from '../pair/index.ts';
 import type { ForwardCause, ForwardReport } from './forward-report.ts';
+import type { LimitFact } from './limit-problem.ts';
 import type { ProfileFact } from './profile-report.ts';
 import type { DropAccount, QueueCause, QueueReport } from './queue-report.ts';
 import type { LossFact } from './salvage-report.ts';
@@ -21,6 +22,14 @@ export const PAIR_SUBJECT = 'The pair';
 type Fact<Cause extends ProblemCause, Fields> = Readonly<{ cause: Cause } & Fields>;
 
 export type CertificateReport = Readonly<{ file: string; until: number }>;
+
+export type Subject = Readonly<{ area: 'forward' | 'trigger' | 'service'; name: string }>;
+
+/** Something that would fail on the standby after a takeover. */
+export type Unready = Subject & Readonly<{ why: string }>;
+
+/** A file that differs from what the server has loaded. `why` follows its name. */
+export type ChangedFile = Readonly<{ file: string; why: string }>;
 
 /** A producer whose message has waited for space for some time. `queue`: null if it sends to a topic. */
 export type WaitingProducer = Readonly<{
@@ -65,6 +74,7 @@ export type ServerFact = Readonly<{ server: ServerName }> &
     | Fact<'slowDisk', { writeMs: number }>
     | Fact<'frequentRepairs', { repairs: readonly number[]; now: number }>
     | Fact<'certificateExpired' | 'certificateExpires', CertificateReport>
+    | Fact<'certificateChanged', ChangedFile>
     | Fact<'serviceStuck' | 'serviceFailed', { name: string; why: string; since?: number | undefined }>
     | Fact<
         | 'folderBlocked'
@@ -73,6 +83,8 @@ export type ServerFact = Readonly<{ server: ServerName }> &
         | 'addressUnannounced'
         | 'repositoryStopped'
         | 'forwardUnreachable'
+        | 'serviceUnready'
+        | 'triggerUnready'
         | 'alertUnsent',
         { name: string; why: string }
       >
@@ -85,6 +97,7 @@ export type ProblemFact =
   | LossFact
   | ProfileFact
   | MemoryFact
+  | LimitFact
   | Fact<'serviceNowhere', { name: string; why: string; since: number }>
   | Fact<'listenerMissing', { standby: ServerName; listener: string }>;
 

@@ -132,4 +132,6 @@ function atRisk(own: ReportedStatus, peer: ReportedStatus | null, kind: VerdictK
 export const riskText = ({ server, need, why, remedy }: Risk): string =>
   need === 'room' || need === 'speed' || need === 'acknowledgements'
     ? `publishers are waiting because of ${server}: ${why}; ${remedy}`
-    : `the service would stop if ${otherServer(server)} failed, because of ${server}: ${why}; ${remedy}`;
+    : need === 'listeners' || need === 'ldap'
+      ? `${server} would turn some clients away: ${why}; ${remedy}`
+      : `the service would stop if ${otherServer(server)} failed, because of ${server}: ${why}; ${remedy}`;

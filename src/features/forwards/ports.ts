@@ -91,9 +91,4 @@ export interface Forwarding {
   credentials(target: ForwardTarget): Promise<ForwardCredentials | ForwardFailure>;
   /** The database or HTTP service at this address. */
   batchDestination(target: ForwardTarget): BatchDestination;
-  /**
-   * Checks whether this server could reach the address, without sending anything. Returns null if it can, otherwise
-   * the reason. Never rejects.
-   */
-  checkReachable(target: ForwardTarget): Promise<Pick<ForwardFailure, 'why' | 'isPortClosed'> | null>;
 }

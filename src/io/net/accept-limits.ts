@@ -30,6 +30,8 @@ export const FILES_RESERVED = 64;
 export class AcceptLimits {
   /** May be replaced at any time. Connections that were accepted stay. */
   bounds: AcceptBounds;
+  /** Called when a connection is refused because too many are open. */
+  onFull: () => void = () => undefined;
   readonly #clock: Clock;
   #rushUntil = 0;
   #connections = 0;
@@ -62,6 +64,7 @@ export class AcceptLimits {
   /** Counts one more connection until `release`. If there can't be one, returns the reason and the limit. */
   acquire(): Readonly<{ code: AcceptErrorCode; max: number }> | null {
     const { connectionsMax } = this.bounds;
+    if (this.#connections >= Math.min(connectionsMax, this.#files.forClients)) this.onFull();
     if (this.#connections >= connectionsMax) return { code: 'LS_CONNECTIONS_MAX', max: connectionsMax };
     if (this.#connections >= this.#files.forClients) return { code: 'LS_OPEN_FILES', max: this.#files.max };
     this.#connections += 1;

@@ -122,6 +122,8 @@ export interface Destinations {
   admitSelector(text: string | null, use?: SelectorUse): DestinationRefusal | null;
   /** The same before an outcome with annotations of this size. */
   admitAnnotations(bytes: number): DestinationRefusal | null;
+  /** Returns true if the queue counts towards `autoQueues.countMax`, and a new one could not replace it. */
+  holdsAutomaticPlace(queue: DeclaredQueueView): boolean;
   /** The owner of a temporary queue; null if there is no such queue. Only the owner may consume. */
   ownerOf(name: string): DestinationOwner | null;
   /**

@@ -1,5 +1,12 @@
 /** Implements `Destinations` on the active server, and knows which links use which queue. */
-import { LIMITS, virtualTopicOf, isTopicFilter, QUEUES, type VirtualTopics } from '../../base/index.ts';
+import {
+  LIMITS,
+  virtualTopicOf,
+  isTopicFilter,
+  QUEUES,
+  type PairLimit,
+  type VirtualTopics,
+} from '../../base/index.ts';
 import {
   annotationsCost,
   deadLetterQueueOf,
@@ -204,9 +211,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       if (!this.#deps.autoQueues.enabled) return refusals.notCreated();
       const noMemory = this.#whyNoMemory(automatic);
       if (noMemory !== null) return noMemory;
-      let refusal = this.#whyNoMore('automatic');
-      for (let n = 0; refusal !== null && n < EVICTIONS_MAX && this.#unused.evict(); n += 1)
-        refusal = this.#whyNoMore('automatic');
+      for (let n = 0; n < EVICTIONS_MAX; n += 1)
+        if (!this.#isAtLimit('automatic') || !this.#unused.evict()) break;
+      const refusal = this.#whyNoMore('automatic');
       if (refusal !== null) return refusal;
     }
     this.#define(
@@ -259,13 +266,14 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   admitSelector(text: string | null, use?: SelectorUse): DestinationRefusal | null {
     const selector = selectorFrom(text, use);
-    return selector === null || this.#selectors.admit(selector.size) ? null : refusals.selectors();
+    if (selector === null || this.#selectors.admit(selector.size)) return null;
+    return this.#refuseAt('selectorsBytes', refusals.selectors());
   }
 
   admitAnnotations(bytes: number): DestinationRefusal | null {
     return this.#annotations.admit(annotationsCost(bytes))
       ? null
-      : refusals.annotations(LIMITS.allAnnotationsBytes / 2 ** 20);
+      : this.#refuseAt('allAnnotationsBytes', refusals.annotations(LIMITS.allAnnotationsBytes / 2 ** 20));
   }
 
   ownerOf(name: string): DestinationOwner | null {
@@ -374,6 +382,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     if (queue.length > 0 && queue.bytes >= (this.#refusedAt.get(found) ?? settings.bounds.bytes)) return true;
     this.#refusedAt.delete(found);
     return false;
+  }
+
+  holdsAutomaticPlace(queue: DeclaredQueueView): boolean {
+    return queue.origin === 'automatic' ? !this.#unused.isEvictable(queue) : this.#isVirtualTopicQueue(queue);
   }
 
   lastUseOf(queue: DeclaredQueueView): number {
@@ -531,8 +543,18 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   #whyNoMore(origin: keyof typeof COUNT_LIMITS): DestinationRefusal | null {
+    if (!this.#isAtLimit(origin)) return null;
     const [what, key] = COUNT_LIMITS[origin];
-    const countMax = this.#deps.autoQueues[key];
+    return this.#refuseAt(`autoQueues.${key}`, refusals.limit(what, key, this.#deps.autoQueues[key]));
+  }
+
+  #refuseAt(limit: PairLimit, refusal: DestinationRefusal): DestinationRefusal {
+    this.#context.broker.refusingLimits.add(limit);
+    return refusal;
+  }
+
+  #isAtLimit(origin: keyof typeof COUNT_LIMITS): boolean {
+    const countMax = this.#deps.autoQueues[COUNT_LIMITS[origin][1]];
     let count =
       this.#changes.countOf(origin) + (origin === 'automatic' ? this.#changes.countOf('operator') : 0);
     // Of the queues with the origin `operator`, only those of virtual topics count.
@@ -540,7 +562,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       count -= this.#context.broker.queues
         .all()
         .filter((one) => one.origin === 'operator' && !this.#isVirtualTopicQueue(one)).length;
-    return count < countMax ? null : refusals.limit(what, key, countMax);
+    return count >= countMax;
   }
 
   /** The use counts from now on, so that other links and the expiry see it while the queue is being changed. */

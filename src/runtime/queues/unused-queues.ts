@@ -97,7 +97,7 @@ export class UnusedQueues {
       const next = this.#evictable.pop();
       if (next === undefined) return false;
       const queue = broker.queues.get(next.name);
-      if (queue === null || !this.#isEvictable(queue) || this.#lastUseOf(queue, now) > next.usedAt) continue;
+      if (queue === null || !this.isEvictable(queue) || this.#lastUseOf(queue, now) > next.usedAt) continue;
       this.#endIdle(queue);
       this.#evicted.add(queue.name);
       for (const oldest of this.#evicted) {
@@ -136,13 +136,13 @@ export class UnusedQueues {
     const queues = this.#deps.context.broker.queues.all();
     turnsOf(this.#deps.context.clock).count(queues.length / CHANGE_STEPS);
     this.#evictable = queues
-      .filter((queue) => this.#isEvictable(queue))
+      .filter((queue) => this.isEvictable(queue))
       .map((queue) => ({ name: queue.name, usedAt: this.#lastUseOf(queue, now) }))
       .sort((a, b) => b.usedAt - a.usedAt);
     this.#nextSearchAt = this.#evictable.length === 0 ? now + SEARCH_PAUSE_MS : now;
   }
 
-  #isEvictable(queue: DeclaredQueueView): boolean {
+  isEvictable(queue: DeclaredQueueView): boolean {
     const { name, origin } = queue;
     return (
       origin === 'automatic' &&

@@ -213,12 +213,12 @@ export function sharedQueueNames({ broker, profile }: QueueReportDeps): readonly
   return others.length === 0 ? declared : [...declared, ...others].sort();
 }
 
-/** Returns the number of queues that the profile and operators have created. */
-export const managedQueueCount = (server: QueueReportDeps): number =>
+/** Returns the queues that the profile and operators have created. */
+export const managedQueueNames = (server: QueueReportDeps): string[] =>
   sharedQueueNames(server).filter((name) => {
     const origin = server.broker.queues.get(name)?.origin;
     return origin !== 'automatic' && origin !== 'subscription';
-  }).length;
+  });
 
 /** Returns null if no queue that clients share is declared with this name. */
 export function sharedQueue({ broker, profile }: QueueReportDeps, name: string): DeclaredQueueView | null {

@@ -31,7 +31,7 @@ import {
   type AuditEntry,
 } from './admin-endpoint.ts';
 import { changeDeadLetters, repeatWarnings } from './dead-letter-commands.ts';
-import { managedQueueCount, sharedQueue } from './declared-queues.ts';
+import { managedQueueNames, sharedQueue } from './declared-queues.ts';
 import { runMessageCommand, TASK_QUERY, type CommandWork } from './message-command.ts';
 import {
   numbersText,
@@ -200,7 +200,7 @@ function planOf(
   )
     warnings.push('expired messages are dropped from now on. To keep them, set whenExpired to deadLetter');
   if (found === null)
-    return managedQueueCount(server) >= LIMITS.managedQueues
+    return managedQueueNames(server).length >= LIMITS.managedQueues
       ? refusedResult('LS_QUEUE_LIMIT', queueApiErrors.LS_QUEUE_LIMIT(LIMITS.managedQueues))
       : { queue, isAdopting: false, warnings };
   const isAdopting = found.origin !== 'operator';

@@ -186,6 +186,15 @@ export const statusEndpoint = endpoint({
       .object({ file: z.string(), until: timestamp })
       .optional()
       .describe('The certificate for clients that expires first.'),
+    changedCertificate: z
+      .object({ file: z.string(), why: z.string() })
+      .optional()
+      .describe('A file for TLS listeners that differs from what this server has loaded.'),
+    unready: listOf(
+      z.object({ area: z.enum(['forward', 'trigger', 'service']), name: z.string(), why: z.string() }),
+    )
+      .optional()
+      .describe('What would fail on this standby after a takeover.'),
     services: listOf(serviceSchema).optional(),
     registryFailure: z
       .string()
@@ -259,6 +268,19 @@ export const statusEndpoint = endpoint({
       })
       .optional()
       .describe('Absent in older releases.'),
+    limits: listOf(
+      z.object({
+        limit: z.string().describe('Its key in the profile, or the name of a fixed limit.'),
+        used: z.number(),
+        max: z.number(),
+        isRefusing: z.boolean().describe('It has refused a client within the last ten minutes.'),
+        holders: listOf(z.object({ name: z.string(), amount: z.number() })),
+      }),
+    )
+      .optional()
+      .describe(
+        'The limits of the whole pair that are nearly reached or refusing, with those who hold most.',
+      ),
     clientMemory: z
       .object({
         isForSubscriptions: z.boolean().optional(),
@@ -340,6 +362,8 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const clientMemory = server.amqp.memoryUse;
   const waitingProducers = connections.spaceGate.lasting.slice(0, WAITING_MAX);
   const unsentAlerts = server.triggers.unsent();
+  const { changedCertificate, unready } = server.readiness;
+  const limits = server.limits.reports;
   const current = status.current();
   const cost = costOfStop(current, null);
   return {
@@ -355,6 +379,8 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     store: { path: profile.store.path, storeId: replication.replica.view().storeId },
     ...(disk === null ? {} : { disk: { free: disk.free, size: disk.total } }),
     ...(certificate === null ? {} : { certificate }),
+    ...(changedCertificate === null ? {} : { changedCertificate }),
+    ...(unready.length === 0 ? {} : { unready }),
     ...(last === null ? {} : { lastTakeover: last }),
     ...(lastAt === null ? {} : { lastEventAt: lastAt }),
     ...(notResponding.length === 0 ? {} : { notResponding }),
@@ -364,6 +390,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     memory: server.memory(),
+    ...(limits.length === 0 ? {} : { limits }),
     ...(clientMemory === null ? {} : { clientMemory }),
     ...(server.amqp.blockedClients.length === 0 ? {} : { blockedClients: server.amqp.blockedClients }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),

@@ -10,6 +10,7 @@ import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import { enabledListeners, plainAddress } from '../../io/net/index.ts';
 import type { PeerRpc } from '../../ports/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';
+import { PeerExchange } from '../peer-exchange.ts';
 
 const SUBJECT = 'addresses';
 const CHECK_MS = 500;
@@ -21,15 +22,16 @@ const endpointsSchema = z.array(
 type Endpoint = z.infer<typeof endpointsSchema>[number];
 type Settings = Pick<Profile, 'server' | 'listeners' | 'addresses'>;
 
+/** Returns true if a listener with this host accepts clients at the address. A name may stand for any address. */
+export const accepts = (host: string, address: string): boolean =>
+  host === '::' ||
+  isIP(host) === 0 ||
+  plainAddress(host) === address ||
+  (host === '0.0.0.0' && isIP(address) === 4);
+
 /** Returns where clients on other machines can connect. */
 function endpointsOf({ listeners, addresses }: Settings): Endpoint[] {
   const floating = Object.values(addresses).map(({ address }) => plainAddress(address));
-  // A name may stand for any address.
-  const accepts = (host: string, address: string): boolean =>
-    host === '::' ||
-    isIP(host) === 0 ||
-    plainAddress(host) === address ||
-    (host === '0.0.0.0' && isIP(address) === 4);
   return [
     ...floating.map((address) => ({ listener: null, floating: address })),
     ...enabledListeners(listeners)
@@ -62,18 +64,18 @@ export type AddressMonitorDeps = Readonly<{
 
 export class AddressMonitor {
   readonly #deps: AddressMonitorDeps;
-  /** Stays while the other server is away, because its clients still use these endpoints. */
-  #theirs: readonly Endpoint[] = [];
-  /** The other server's process, and what it knows of this one. */
-  #told: unknown = null;
+  /** The other server's endpoints count while it is away, because its clients still use them. */
+  readonly #exchange: PeerExchange<Endpoint[]>;
   #cancel: Cancel;
 
   /** Must be called before the pair starts. */
   constructor(deps: AddressMonitorDeps) {
     this.#deps = deps;
-    deps.rpc.handle(SUBJECT, (body) => {
-      this.#theirs = endpointsSchema.parse(body);
-      return Promise.resolve(this.#lasting());
+    this.#exchange = new PeerExchange({
+      ...deps,
+      subject: SUBJECT,
+      schema: endpointsSchema,
+      own: () => this.#lasting(),
     });
     this.#cancel = deps.clock.after(CHECK_MS, () => this.#repeat());
   }
@@ -84,7 +86,7 @@ export class AddressMonitor {
 
   #repeat(): void {
     this.#cancel = this.#deps.clock.after(CHECK_MS, () => this.#repeat());
-    void this.#exchange();
+    void this.#exchange.update();
     this.#deps.onResult(this.#result());
   }
 
@@ -94,23 +96,13 @@ export class AddressMonitor {
     return endpointsOf(this.#deps.profile).filter((endpoint) => isAmong(endpoint, next));
   }
 
-  async #exchange(): Promise<void> {
-    const [id, own] = [this.#deps.peerId(), this.#lasting()];
-    if (id === null || isDeepStrictEqual(this.#told, [id, own])) return;
-    this.#told = [id, own];
-    const response = await this.#deps.rpc.request(SUBJECT, own);
-    if (response.kind === 'answered') this.#theirs = endpointsSchema.safeParse(response.value).data ?? [];
-    else if (response.kind === 'unknown') this.#theirs = [];
-    else this.#told = null;
-  }
-
   #result(): CheckResult {
     const { profile, next, whyUnusable } = this.#deps;
     const unusable = whyUnusable();
     if (unusable !== null) return { isMet: false, value: "can't set a floating address", ...unusable };
     // What the next start adds is reported as a pending restart.
     const own = [...endpointsOf(profile), ...endpointsOf(next())];
-    const missing = this.#theirs.find((endpoint) => !isAmong(endpoint, own));
+    const missing = this.#exchange.theirs?.find((endpoint) => !isAmong(endpoint, own));
     if (missing === undefined) return checkPassed('none is missing');
     const { listener, floating } = missing;
     const [other, apply] = [

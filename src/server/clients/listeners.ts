@@ -23,6 +23,8 @@ export type ListenerSet = Readonly<{
   connections: OpenConnections;
   /** Empty if no listener uses TLS. */
   certificates: readonly Certificates[];
+  /** The same by the names of the listeners. */
+  certificatesByListener: ReadonlyMap<string, Certificates>;
 }>;
 
 export type ListenerSetDeps = Readonly<{ profile: Profile; clock: Clock; log: Log }>;
@@ -60,7 +62,11 @@ export async function createClientListeners({ profile, clock, log }: ListenerSet
   };
   const listeners = enabledListeners(profile.listeners).map(listenerAt);
   for (const listener of listeners) await listener.probe();
-  return { listeners, limits, connections, certificates: [...new Set(certificates.values())] };
+  return {
+    ...{ listeners, limits, connections },
+    certificates: [...new Set(certificates.values())],
+    certificatesByListener: certificates,
+  };
 }
 
 /** Gives the listeners the limits of a changed profile. They apply to later connections. */

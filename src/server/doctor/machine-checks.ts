@@ -40,7 +40,8 @@ import { createClientListeners } from '../clients/listeners.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
 import { checkDirectory } from './directory-checks.ts';
 import { floatingAddressFindings } from './floating-address-checks.ts';
-import { checkForwardFiles, checkForwardReachability } from '../../features/forwards/server/index.ts';
+import { checkForwardReachability } from '../../features/forwards/server/index.ts';
+import { probesOf, runProbe } from '../readiness/index.ts';
 import { platform } from '../../io/platform/index.ts';
 import { checkWitness } from './witness-checks.ts';
 
@@ -70,6 +71,12 @@ export type MachineReport = Readonly<{
   shareMs: number | null;
 }>;
 
+/** The needs that are not worth a line while they are met. */
+const SHOWN_IF_UNMET: readonly HealthCheck['need'][] = [
+  ...(['addresses', 'listeners', 'ldap', 'certificates', 'lock', 'acknowledgements'] as const),
+  ...(['disk', 'speed', 'integrity', 'copy'] as const),
+];
+
 const DNS_TIMEOUT_MS = 800;
 const SHARE_TIMES = 20;
 const DISK_TIMES = 50;
@@ -87,9 +94,7 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
   const hasFailed = running?.addresses.some(({ is }) => is === 'failed') === true;
   const hasExpired = running?.certificates.some(({ until }) => until < Date.now()) === true;
   const healthChecks = (running?.healthChecks ?? []).filter(({ need, isMet }) =>
-    ['addresses', 'lock', 'acknowledgements', 'disk', 'speed', 'integrity', 'copy', 'certificates'].includes(
-      need,
-    )
+    SHOWN_IF_UNMET.includes(need)
       ? isMet === false && !(need === 'certificates' && hasExpired) && !(need === 'addresses' && hasFailed)
       : need !== 'share' || lock.kind === 'share',
   );
@@ -116,12 +121,25 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     ...(running === null || Object.keys(profile.addresses).length === 0
       ? []
       : await floatingAddressFindings(running.addresses)),
-    ...(await checkForwardFiles(profile.forwards)),
+    ...(await forwardFileFindings(profile)),
     ...(isQuick ? [] : await checkForwardReachability(profile.forwards)),
     ...ofDirectory,
     ...ofRules,
   ];
   return { ...arbiter, findings };
+}
+
+async function forwardFileFindings(profile: Profile): Promise<Finding[]> {
+  const probes = probesOf(profile).filter(
+    ({ subjects, isRemote }) => subjects[0]?.area === 'forward' && !isRemote,
+  );
+  const findings = probes.map(async (probe) => {
+    const result = await runProbe(probe);
+    return 'why' in result
+      ? [errorFinding('forwards', `${result.why}.`, "Correct the file, or let this server's user read it.")]
+      : [];
+  });
+  return (await Promise.all(findings)).flat();
 }
 
 async function examineShare({ profile, isQuick, user = null }: MachineCheckRequest): Promise<MachineReport> {

@@ -96,7 +96,7 @@ async function storeIssues({ store: { path } }: Profile): Promise<Finding[]> {
 }
 
 /** A start creates the directories that are missing. */
-async function whyUnwritable(path: string): Promise<string | null> {
+export async function whyUnwritable(path: string): Promise<string | null> {
   try {
     if (!(await stat(path)).isDirectory()) return `${path} is a file`;
     await access(path, constants.W_OK);

@@ -16,7 +16,6 @@ import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 const ANONYMOUS: Forwarding = {
   ...NO_FORWARDING,
   credentials: async () => ({ user: null, password: null, expiresAt: null }),
-  checkReachable: async () => null,
 };
 
 /** Connects to the client port of the primary. */
@@ -107,7 +106,7 @@ test('the standby reports the free space of its disk', async () => {
   const { pair } = await withService();
   pair.secondary.disk.limitSpace(5_000_000);
   await pair.run(5_000);
-  expect(pair.secondary.forwards?.admin.standbyReport().disk?.total).toBe(pair.secondary.disk.space.total);
+  expect(pair.secondary.forwards?.admin.standbyReport({}).disk?.total).toBe(pair.secondary.disk.space.total);
 });
 
 test('beside an earlier release a forward waits, and says why', async () => {

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LIMITS } from '../../../src/base/index.ts';
+import { LIMITS, PAIR_LIMITS } from '../../../src/base/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
 import { LIVES } from './lives.ts';
 import { LIMIT_OPTIONS } from './options.ts';
-import { REASONS } from './reasons.ts';
+import { NOT_OF_THE_PAIR, REASONS } from './reasons.ts';
 
 const KEYS = [...LIMIT_OPTIONS.keys(), ...Object.keys(LIMITS)];
 
@@ -43,4 +43,14 @@ test('each limit among the options, in the code and in the manual has a row or a
 
 test('rows and reasons name only limits that exist', () => {
   expect(NAMED.filter((name) => ![...KEYS, ...PAGE_ROWS].some((limit) => names(name, limit)))).toEqual([]);
+});
+
+test('each limit is a problem when it is nearly reached, or has a reason why not', () => {
+  const reasoned = Object.values(NOT_OF_THE_PAIR).flat();
+  // The limits of a named thing are its own, and a list in the profile is checked with the file.
+  const shared = KEYS.filter((key) => !key.includes('*') && !('countMax' in (LIMIT_OPTIONS.get(key) ?? {})));
+  expect(
+    [...PAIR_LIMITS, ...reasoned].sort(),
+    'add it to PAIR_LIMITS, or to NOT_OF_THE_PAIR in reasons.ts',
+  ).toEqual(shared.sort());
 });

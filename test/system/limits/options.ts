@@ -10,11 +10,9 @@ function withNamed({ path, key, option }: ProfileKey): [string, AnyOption][] {
 const isLimit = (option: AnyOption): boolean =>
   'countMax' in option || (option.kind === 'number' && ['bytes', 'count'].includes(option.unit));
 
-export const LIMIT_OPTIONS = new Map(
-  profileKeys()
-    .flatMap(withNamed)
-    .filter(([, option]) => isLimit(option)),
-);
+export const ALL_OPTIONS = new Map(profileKeys().flatMap(withNamed));
+
+export const LIMIT_OPTIONS = new Map([...ALL_OPTIONS].filter(([, option]) => isLimit(option)));
 
 /** Returns the highest value of a number, or the most items of a list. */
 export function maxOf(key: string): number {

@@ -105,3 +105,31 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
   'It has a test of its own: test/long/memory-limit.test.ts.': ['memory.sizeMax'],
   'It is a limit of the witness. See test/io/witness/witness.test.ts.': ['pairs on one [witness]'],
 };
+
+/** The limits that are not among `PAIR_LIMITS`, by the reason. */
+export const NOT_OF_THE_PAIR: Readonly<Record<string, readonly string[]>> = {
+  'It has problems of its own.': ['memory.sizeMax', 'amqp.unfinishedSizeMax'],
+  'It limits one client, user, queue or message.': [
+    ...['amqp.credit', 'amqp.frameSizeMax', 'amqp.linksMax', 'amqp.messageSizeMax', 'amqp.sessionsMax'],
+    ...['amqp.transactionMessagesMax', 'amqp.transactionSizeMax', 'copiesPerTransaction'],
+    ...[
+      'autoQueues.temporaryPerUserMax',
+      'autoQueues.temporaryPerUserSizeMax',
+      'rejectedBytesPerTransaction',
+    ],
+    ...['mqtt.backlogSizeMax', 'mqtt.connectionRateMax', 'mqtt.inFlightMax', 'mqtt.packetSizeMax'],
+    ...['mqtt.queueMessagesMax', 'mqtt.queueSizeMax', 'mqtt.receiveMax', 'mqtt.retainedPerClientMax'],
+    ...['mqtt.subscriptionsMax', 'mqtt.topicAliasMax', 'mqtt.topicLevelsMax', 'mqtt.topicSizeMax'],
+    ...['annotationsBytes', 'explicitIdsPerAddress', 'familiesPerUser', 'groupNameBytes', 'groupsPerUser'],
+    ...['jmsClientIdLength', 'messageHeadBytes', 'messageIdLength', 'patternsPerOperator', 'queueNameLength'],
+    ...['ruleFilterBytes', 'rulePatternBytes', 'selectorBytes', 'subscriptionNameLength', 'userNameBytes'],
+    'userPropertiesPerMessage',
+  ],
+  'At the limit, the oldest makes way or the work slows down, which is the normal state of a busy pair.': [
+    ...['duplicateIds', 'duplicateIdsLength', 'mqtt.pendingSizeMax', 'journal.retain'],
+    ...['log.fileSizeMax', 'log.filesMax', 'synchronisation.asideSizeMax'],
+  ],
+  'It is a rate, a level or the size of a file.': [
+    ...['store.checkRate', 'journal.segmentSize', 'mqtt.qosMax', 'timing.gatewayProbes', 'mail.perHourMax'],
+  ],
+};

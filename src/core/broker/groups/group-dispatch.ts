@@ -51,6 +51,8 @@ export interface GroupDispatch {
   wake(now: number): void;
   /** Adds up `Selector.size` of all consumers and subscriptions, or the bytes of all annotations. Visits every group. */
   sizeOf(what: 'selectors' | 'annotations'): number;
+  /** The same for each group, with its name. */
+  sizesOf(what: 'selectors' | 'annotations'): Iterable<readonly [string, number]>;
   /** Drops these expired messages of a declared queue, unless a reader has them. Call `takeOps` afterwards. */
   expire(name: string, numbers: readonly number[]): void;
   /** Keeps a message of a declared queue from its consumers, for the caller to remove. Returns false if one has it. */

@@ -375,14 +375,20 @@ export class Groups implements GroupDispatch {
   }
 
   sizeOf(what: 'selectors' | 'annotations'): number {
-    let size = 0;
-    for (const { filter, dispatcher, durable, local } of this.#byName.values())
-      size +=
+    let total = 0;
+    for (const [, size] of this.sizesOf(what)) total += size;
+    return total;
+  }
+
+  *sizesOf(what: 'selectors' | 'annotations'): Generator<readonly [string, number]> {
+    for (const [name, { filter, dispatcher, durable, local }] of this.#byName)
+      yield [
+        name,
         what === 'selectors'
           ? (filter?.selector?.size ?? 0) + dispatcher.selectorSize
           : local.annotationBytes +
-            Math.max(durable?.source.annotationBytes ?? 0, durable?.failures.annotationBytes ?? 0);
-    return size;
+            Math.max(durable?.source.annotationBytes ?? 0, durable?.failures.annotationBytes ?? 0),
+      ];
   }
 
   expire(name: string, numbers: readonly number[]): void {

@@ -30,13 +30,15 @@ export type RetainedCandidate = Readonly<{ address: string; bytes: number; publi
 /** `publisher`: the client that published the message; null if unknown. */
 export type RetainedEntry = Readonly<{ message: Message; publisher: string | null }>;
 
+/** What counts towards the limits. */
+export type RetainedUse = Readonly<{ messages: number; bytes: number }>;
+
 export class RetainedStore {
   readonly #messages = new TopicTree<RetainedEntry>();
   #bytes = 0;
   /** The servers' own notes, which count towards no limit. */
   readonly #notes = { count: 0, bytes: 0 };
-  /** Number of messages by publisher. */
-  readonly #byPublisher = new Map<string, number>();
+  readonly #byPublisher = new Map<string, RetainedUse>();
   /** Messages with an expiry time, and the position of the current round through them. */
   readonly #expiring = new Set<Message>();
   #expiryCursor = this.#expiring.values();
@@ -63,6 +65,11 @@ export class RetainedStore {
     return this.#bytes;
   }
 
+  get use(): RetainedUse & Readonly<{ byPublisher: ReadonlyMap<string, RetainedUse> }> {
+    const { count, bytes } = this.#notes;
+    return { messages: this.count - count, bytes: this.#bytes - bytes, byPublisher: this.#byPublisher };
+  }
+
   /**
    * Returns the limit that this message would exceed; null if it may be retained. A message that replaces
    * another one uses its space. Call this before proposing. Messages proposed but not yet applied are not
@@ -77,7 +84,9 @@ export class RetainedStore {
     const freed = previous === undefined ? 0 : sizeOf(previous.message);
     if (this.#bytes - this.#notes.bytes - freed + address.length + bytes > bounds.bytes) return 'bytes';
     const isOwn = previous?.publisher === publisher;
-    return !isOwn && (this.#byPublisher.get(publisher) ?? 0) >= bounds.perClient ? 'perClient' : null;
+    return !isOwn && (this.#byPublisher.get(publisher)?.messages ?? 0) >= bounds.perClient
+      ? 'perClient'
+      : null;
   }
 
   /** Replaces the retained message of the address. An empty payload deletes it. */
@@ -159,9 +168,10 @@ export class RetainedStore {
       this.#notes.bytes += change * sizeOf(message);
     }
     if (publisher === null) return;
-    const count = (this.#byPublisher.get(publisher) ?? 0) + change;
-    if (count === 0) this.#byPublisher.delete(publisher);
-    else this.#byPublisher.set(publisher, count);
+    const before = this.#byPublisher.get(publisher) ?? { messages: 0, bytes: 0 };
+    const use = { messages: before.messages + change, bytes: before.bytes + change * sizeOf(message) };
+    if (use.messages === 0) this.#byPublisher.delete(publisher);
+    else this.#byPublisher.set(publisher, use);
   }
 
   /** The retained message of this address; null if there is none. */

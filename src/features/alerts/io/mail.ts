@@ -6,6 +6,7 @@ import { errorText } from '../../../base/index.ts';
 import type { MailOptions } from '../options.ts';
 import type { SendResult, AlertMessage } from '../ports.ts';
 import { hostname } from 'node:os';
+import type SMTPTransport from 'nodemailer/lib/smtp-transport';
 import { readPasswordFile as passwordIn, trustedAuthorities } from '../../../io/credentials/index.ts';
 
 /** On this port, TLS starts before anything else is sent. Source: RFC 8314 §3.3. */
@@ -15,33 +16,55 @@ const MINUTE_MS = 60_000;
 const GREETING_MS = 5 * MINUTE_MS;
 const RESPONSE_MS = 10 * MINUTE_MS;
 const CONNECT_MS = MINUTE_MS;
+/** Some mail servers hold back their greeting for a few seconds. */
+const CHECK_MS = 25_000;
 
-export async function sendMailAlert(
-  { host, port, tls, user, passwordFile, from, caFile }: MailOptions,
-  { id, to, subject, text }: Extract<AlertMessage, { way: 'email' }>,
-): Promise<SendResult> {
-  const password = passwordFile === '' ? '' : (await passwordIn(passwordFile).catch(nameTheKey)).trim();
-  const domain = from.slice(from.indexOf('@') + 1);
+const domainOf = ({ from }: MailOptions): string => from.slice(from.indexOf('@') + 1);
+
+async function transportTo(mail: MailOptions, settings: SMTPTransport.Options) {
+  const { host, port, tls, caFile } = mail;
   const machine = hostname();
   const { createTransport } = await import('nodemailer');
-  const { default: MimeNode } = await import('nodemailer/lib/mime-node');
-  // Nodemailer reports an address as it has sent it, with its own case, quotes and form of the domain.
-  const envelopeOf = (address: string): string[] => new MimeNode().setHeader('To', address).getEnvelope().to;
-  const transport = createTransport({
+  return createTransport({
     host,
     // Mail relays refuse a greeting without a fully qualified name. Source: RFC 5321 §4.1.1.1.
-    name: machine.includes('.') ? machine : domain,
+    name: machine.includes('.') ? machine : domainOf(mail),
     ...(tls === 'none' ? {} : { tls: { ca: await trustedAuthorities(caFile) } }),
     port,
     secure: port === TLS_PORT && tls !== 'none',
     requireTLS: tls === 'required',
     ignoreTLS: tls === 'none',
+    disableFileAccess: true,
+    disableUrlAccess: true,
+    ...settings,
+  });
+}
+
+/** Connects, starts TLS and leaves, without a login. Rejects if that fails. */
+export async function greetMailServer(mail: MailOptions): Promise<void> {
+  const transport = await transportTo(mail, {
+    connectionTimeout: CHECK_MS,
+    greetingTimeout: CHECK_MS,
+    socketTimeout: CHECK_MS,
+  });
+  await transport.verify().finally(() => transport.close());
+}
+
+export async function sendMailAlert(
+  mail: MailOptions,
+  { id, to, subject, text }: Extract<AlertMessage, { way: 'email' }>,
+): Promise<SendResult> {
+  const { user, passwordFile, from } = mail;
+  const password = passwordFile === '' ? '' : (await passwordIn(passwordFile).catch(nameTheKey)).trim();
+  const domain = domainOf(mail);
+  const { default: MimeNode } = await import('nodemailer/lib/mime-node');
+  // Nodemailer reports an address as it has sent it, with its own case, quotes and form of the domain.
+  const envelopeOf = (address: string): string[] => new MimeNode().setHeader('To', address).getEnvelope().to;
+  const transport = await transportTo(mail, {
     ...(user === '' ? {} : { auth: { user, pass: password } }),
     connectionTimeout: CONNECT_MS,
     greetingTimeout: GREETING_MS,
     socketTimeout: RESPONSE_MS,
-    disableFileAccess: true,
-    disableUrlAccess: true,
   });
   try {
     const { rejected, rejectedErrors = [] } = await transport.sendMail({

@@ -7,6 +7,7 @@ import { destinationKindOf, type ForwardFailure } from '../core/index.ts';
 import type { ByteStream, StreamEvents } from '../../../ports/index.ts';
 import type { BatchDestination, Forwarding, ForwardTarget } from '../ports.ts';
 import { SocketStream } from '../../../io/net/index.ts';
+import type { TlsFiles } from '../../../io/postgres/index.ts';
 import { connectToDestination, hostPortOf, readForwardTlsFiles } from './connect.ts';
 import { credentialsFor } from './credentials.ts';
 import { HttpDestination } from './http-destination.ts';
@@ -45,7 +46,6 @@ export function openForwarding({ pairId }: ForwardingDeps): Forwarding {
     dial: (target, events) => guarded(target, () => dial(target, events)),
     credentials: (target) => guarded(target, () => credentialsFor(target, Date.now())),
     batchDestination: (target) => guardedDestination(target, () => createDestination(target)),
-    checkReachable: (target) => guarded(target, () => reach(target)),
   };
 }
 
@@ -68,15 +68,29 @@ async function dial(
   }
 }
 
-async function reach({ address }: ForwardTarget): Promise<ForwardFailure | null> {
+/** Connects, with TLS if the address says so, and sends nothing. Returns null if that works. */
+export async function connectOnce(
+  address: string,
+  files: TlsFiles,
+  alpn = '',
+): Promise<ForwardFailure | null> {
   const hostPort = hostPortOf(address);
   try {
-    (await connectToDestination(hostPort, { tls: null, timeoutMs: CONNECT_MS })).destroy();
+    const tls = hostPort.isSecured ? files : null;
+    (await connectToDestination(hostPort, { tls, alpn, timeoutMs: CONNECT_MS })).destroy();
     return null;
   } catch (error) {
     return connectionFailure(hostPort.name, error);
   }
 }
+
+/** The same with the files of a forward. Never rejects. */
+export const checkReachable = (target: ForwardTarget): Promise<ForwardFailure | null> =>
+  guarded(target, async () => {
+    const { forward, address } = target;
+    const files = await readForwardTlsFiles(forward).catch(fileFailure);
+    return 'kind' in files ? files : connectOnce(address, files, forward.mqtt.alpn);
+  });
 
 /** Turns any error into a failure. The error's text is left out, because it may quote the address or a file. */
 async function guarded<T>({ address }: ForwardTarget, call: () => Promise<T>): Promise<T | ForwardFailure> {

@@ -51,7 +51,7 @@ export async function httpLoginFor({ forward, address }: ForwardTarget): Promise
   return { headers, redact: secretRedactor([...new Set(secrets)]), warnings };
 }
 
-async function headersIn(file: string): Promise<Record<string, string>> {
+export async function headersIn(file: string): Promise<Record<string, string>> {
   if (file === '') return {};
   let text: string;
   try {

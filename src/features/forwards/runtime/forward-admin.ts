@@ -49,9 +49,8 @@ export class ForwardAdmin {
     return [...names].sort().map((name) => this.#statusOf(name));
   }
 
-  standbyReport(): StandbyForwardsReport {
-    const { deps, reachability } = this.#forwards;
-    return { disk: deps.disk(), unreachable: Object.fromEntries(reachability.reasons) };
+  standbyReport(unreachable: StandbyForwardsReport['unreachable']): StandbyForwardsReport {
+    return { disk: this.#forwards.deps.disk(), unreachable };
   }
 
   /** Gives the standby's report to the active server. Null: there is no standby. */
@@ -170,7 +169,7 @@ export class ForwardAdmin {
   }
 
   #statusOf(name: string): ForwardStatus {
-    const { deps, running, reachability, flow, standby } = this.#forwards;
+    const { deps, running, flow, standby } = this.#forwards;
     const { broker } = deps;
     const forwards = deps.forwards();
     const read = queueReadBy(forwards, name);
@@ -211,7 +210,6 @@ export class ForwardAdmin {
       dropped: this.#drops.sinceActive(forwardQueueName(name)),
       aside,
       roomMs: flow.timeUntilFullMs(name),
-      unreachable: reachability.reasons.get(name) ?? null,
       ...(read === null ? {} : { queue: read }),
       ...(forwarder && fetchQueueOf(forwarder.forward) !== null && { fetched: forwarder.fetched }),
       ...(blocked === undefined ? {} : { blocked }),

@@ -9,7 +9,7 @@ import {
 } from '../../../core/broker/index.ts';
 import { forwardedQueue, kindOfForward, type ForwardPosition } from '../core/index.ts';
 import type { Forward, Forwards } from '../options.ts';
-import type { Forwarding, ForwardTarget } from '../ports.ts';
+import type { Forwarding } from '../ports.ts';
 import type { DiskSpace } from '../../../ports/index.ts';
 import { queueRetained } from './queue-retained.ts';
 import type { Admission, BrokerPlugin, ConnectionContext } from '../../../runtime/connections/index.ts';
@@ -27,7 +27,6 @@ import { ForwardMetadata } from './forward-metadata.ts';
 import { mqttLinkOpener } from './mqtt/mqtt-link.ts';
 import { leadingReferences } from './message-reference.ts';
 import { QueueSources, type QueueSourcesDeps } from './queue-sources.ts';
-import { ReachabilityCheck } from './reachability-check.ts';
 
 /** The limits of a declared queue without limits. */
 const ANY = 0xffff_ffff;
@@ -96,7 +95,6 @@ export class ForwardManager implements BrokerPlugin {
   readonly skipping = new Map<string, Set<object>>();
   /** The forwards that are getting the retained messages. */
   readonly #filling = new Set<string>();
-  readonly reachability: ReachabilityCheck;
   readonly sources: QueueSources;
   readonly flow: FlowMeter;
   readonly #quota: DiskQuota;
@@ -116,14 +114,8 @@ export class ForwardManager implements BrokerPlugin {
     this.deps = deps;
     this.context = context;
     this.since = context.clock.wall();
-    const { forwards, forwarding, broker, disk } = deps;
+    const { forwards, broker, disk } = deps;
     const { clock } = context;
-    const targets = (): ForwardTarget[] =>
-      Object.entries(forwards()).flatMap(([name, forward]) =>
-        forward.to.map((address) => ({ name, forward, address })),
-      );
-    this.reachability = new ReachabilityCheck({ targets, forwarding, clock });
-    this.reachability.start();
     this.#quota = new DiskQuota({
       ...{ broker, clock },
       disks: () => [disk(), this.standby?.disk].flatMap((one) => one ?? []),
@@ -150,7 +142,6 @@ export class ForwardManager implements BrokerPlugin {
   begin(): void {
     this.isServing = true;
     this.since = this.context.pairClock.now();
-    this.reachability.stop();
     this.flow.start();
     this.#restartSweep();
     this.#quota.check();
@@ -174,10 +165,7 @@ export class ForwardManager implements BrokerPlugin {
    * Resolves when they have started, or when they have to wait for their queues or for the end of a drain.
    */
   async changed(): Promise<void> {
-    if (!this.isServing) {
-      this.reachability.stop();
-      return this.reachability.start();
-    }
+    if (!this.isServing) return;
     this.#isDeclared = false;
     this.#restartSweep();
     const forwards = new Map(Object.entries(this.deps.forwards()));
@@ -209,7 +197,6 @@ export class ForwardManager implements BrokerPlugin {
     for (const forwarder of this.running.values()) forwarder.stop();
     this.sources.stop();
     for (const byName of [this.running, this.skipping, this.#filling, this.#metadataByName]) byName.clear();
-    this.reachability.start();
   }
 
   metadataOf(name: string): ForwardMetadata {

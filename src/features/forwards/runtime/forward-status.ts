@@ -35,9 +35,7 @@ export type ForwardStatus = Readonly<{
   aside: number;
   /** Time until the queue is full if the other system stays unreachable; null if it does not fill. */
   roomMs: number | null;
-  /** Why this server could not reach the other system, if it is the standby; null if it can, or if it is not known. */
-  unreachable: string | null;
-  /** The same as reported by the standby, if this server is active. */
+  /** Why the standby could not take it over, if this server is active. */
   blocked?: string;
   /** Which messages the other system has lost, if found in the last hour, and which subscriptions it refuses. */
   missing?: string;

@@ -80,11 +80,13 @@ export const forwardSchema = z.object({
 });
 
 export function forwardReportsOf(
-  server: QueueReportDeps & Pick<ServerContext, 'forwards' | 'settings'>,
+  server: QueueReportDeps & Pick<ServerContext, 'forwards' | 'settings' | 'readiness'>,
 ): ForwardReport[] {
+  const unreachable = server.readiness.whyUnready('forward');
   const factsOf = queueFactsIn(server);
   return server.forwards.list().map((status) => ({
     ...withOtherProfile(status, () => server.settings.differs('forwards')),
+    unreachable: unreachable.get(status.name) ?? null,
     to: status.to === null ? null : addressOrigin(status.to),
     roomMs: status.roomMs !== null && status.roomMs < TIME_TO_FULL_MS_MAX ? status.roomMs : null,
     ...factsOf(forwardQueueName(status.name)),

@@ -13,13 +13,17 @@ export type StandbyPollDeps = Readonly<{
   pair: Pick<PairDriver, 'state'>;
   rpc: Pick<PeerRpc, 'handle' | 'request'>;
   forwards: Pick<ForwardAdmin, 'list' | 'standbyReport' | 'setStandbyReport'>;
+  /** Returns why this server could not take over forwards, by their names. */
+  unreachable: () => StandbyForwardsReport['unreachable'];
   clock: Clock;
 }>;
 
 /** Must be called before the pair starts. Returns the function that ends it. */
-export function pollStandbyForwards({ pair, rpc, forwards, clock }: StandbyPollDeps): Cancel {
+export function pollStandbyForwards({ pair, rpc, forwards, unreachable, clock }: StandbyPollDeps): Cancel {
   // A server that is catching up does not delay publishers, so its disk is no reason to drop messages.
-  rpc.handle(SUBJECT, () => Promise.resolve(pair.state === 'PASSIVE' ? forwards.standbyReport() : null));
+  rpc.handle(SUBJECT, () =>
+    Promise.resolve(pair.state === 'PASSIVE' ? forwards.standbyReport(unreachable()) : null),
+  );
   let polledAt = -Infinity;
   let isStopped = false;
   const poll = async (): Promise<void> => {

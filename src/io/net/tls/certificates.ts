@@ -3,7 +3,7 @@
  * files, checked before they are used, and read again on demand. If one is bad, nothing changes. A passphrase
  * or a key never appears in a message.
  */
-import { createPrivateKey, type X509Certificate } from 'node:crypto';
+import { createHash, createPrivateKey, type X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
@@ -24,6 +24,12 @@ export type CertificateSet = Readonly<{
   /** Expiry date of each certificate, and of each authority for clients. */
   expiries: readonly CertificateExpiry[];
   validities: readonly Validity[];
+  /** The certificate in `usual`, followed by those that have signed it. */
+  chain: CertificateList;
+  /** The authorities whose certificates clients may present. */
+  clientAuthorities: readonly X509Certificate[];
+  /** The digest of each file as it was read. */
+  digests: ReadonlyMap<string, string>;
 }>;
 
 /** When clients can connect with a file. `hasOtherKey`: never, because the key does not belong to it. */
@@ -77,6 +83,27 @@ export class Certificates {
     return this.#deps.options.clientCertificates;
   }
 
+  /** The keys in the profile, without `.certificateFile` and the like. */
+  get section(): string {
+    return sectionOf(this.#deps);
+  }
+
+  /** Lists the files that are loaded, and the certificates that have been added to `sniDirectory` since. */
+  async files(): Promise<string[]> {
+    const { sniDirectory } = this.#deps.options;
+    const names = sniDirectory === '' ? [] : await readdir(sniDirectory).catch(() => []);
+    const present = names.filter((name) => name.endsWith('.crt')).map((name) => join(sniDirectory, name));
+    return [...new Set([...this.#current.digests.keys(), ...present])];
+  }
+
+  /** Returns how one of `files` differs from what is loaded; null if it does not. */
+  changeOf(file: string): Promise<string | null> {
+    return pemFile(file, this.#deps.options.keyPassphrase).then(
+      (content) => (digestOf(content) === this.#current.digests.get(file) ? null : 'has changed'),
+      (error: unknown) => (this.#current.digests.has(file) ? `can't be read: ${reasonOf(error)}` : null),
+    );
+  }
+
   /** Reads the files again for new connections. Rejects like `read`, and then nothing changes. Safe to repeat. */
   reload(): Promise<void> {
     const reading = this.#reading.then(async () => {
@@ -110,10 +137,16 @@ const sectionOf = ({ section = 'tls' }: CertificatesDeps): string => section;
 
 async function setIn(deps: CertificatesDeps): Promise<CertificateSet> {
   const { options } = deps;
+  const digests = new Map<string, string>();
+  const read: Read = async (name, file) => {
+    const content = await contentOf(name, file, options);
+    digests.set(file, digestOf(content));
+    return content;
+  };
   const [certificate, key, clientCa] = await Promise.all([
-    contentOf('certificateFile', options.certificateFile, options),
-    contentOf('keyFile', options.keyFile, options),
-    options.clientCertificates === 'none' ? null : contentOf('clientCaFile', options.clientCaFile, options),
+    read('certificateFile', options.certificateFile),
+    read('keyFile', options.keyFile),
+    options.clientCertificates === 'none' ? null : read('clientCaFile', options.clientCaFile),
   ]);
   const loaded: LoadedFile[] = [];
   const load = (name: Key, file: string, content: Buffer): LoadedFile => {
@@ -123,7 +156,8 @@ async function setIn(deps: CertificatesDeps): Promise<CertificateSet> {
     loaded.push(one);
     return one;
   };
-  if (clientCa !== null) load('clientCaFile', options.clientCaFile, clientCa);
+  const clientAuthorities =
+    clientCa === null ? [] : load('clientCaFile', options.clientCaFile, clientCa).certificates;
   const common: SecureContextOptions = {
     minVersion: options.minVersion,
     ...(options.keyPassphrase === '' ? {} : { passphrase: options.keyPassphrase }),
@@ -134,7 +168,7 @@ async function setIn(deps: CertificatesDeps): Promise<CertificateSet> {
   contextOf(deps, { key: 'keyFile', file: options.keyFile, certificate: own }, usual);
   const byHost = new Map<string, SecureContext>();
   // One file after the other: there may be thousands, and each takes a millisecond from the connected clients.
-  for await (const { host, file, keyFile, cert, key: hostKey } of hostsIn(deps)) {
+  for await (const { host, file, keyFile, cert, key: hostKey } of hostsIn(deps, read)) {
     const of = load('sniDirectory', file, cert);
     const context = { ...common, cert: inOrder(of.certificates, cert), key: hostKey };
     byHost.set(host, contextOf(deps, { key: 'sniDirectory', file: keyFile, certificate: of }, context));
@@ -143,12 +177,21 @@ async function setIn(deps: CertificatesDeps): Promise<CertificateSet> {
     if (n % LOG_LINES_PER_TURN === LOG_LINES_PER_TURN - 1) await nextTurn();
     logFile(deps, each);
   }
-  return { usual, byHost, expiries: loaded.flatMap(expiriesOf), validities: loaded.map(validityOf) };
+  return {
+    ...{ usual, byHost, clientAuthorities, digests },
+    chain: chainOf(own.certificates),
+    expiries: loaded.flatMap(expiriesOf),
+    validities: loaded.map(validityOf),
+  };
 }
+
+type Read = (key: Key, file: string) => Promise<Buffer>;
+
+const digestOf = (content: Buffer): string => createHash('sha256').update(content).digest('base64');
 
 type HostFiles = Readonly<{ host: string; file: string; keyFile: string; cert: Buffer; key: Buffer }>;
 
-async function* hostsIn(deps: CertificatesDeps): AsyncGenerator<HostFiles> {
+async function* hostsIn(deps: CertificatesDeps, read: Read): AsyncGenerator<HostFiles> {
   const { options } = deps;
   const { sniDirectory: directory } = options;
   if (directory === '') return;
@@ -165,8 +208,8 @@ async function* hostsIn(deps: CertificatesDeps): AsyncGenerator<HostFiles> {
   for (const name of names.filter((each) => each.endsWith('.crt')).sort()) {
     const file = join(directory, name);
     const keyFile = file.replace(/\.crt$/, '.key');
-    const cert = await contentOf('sniDirectory', file, options);
-    const key = await contentOf('sniDirectory', keyFile, options);
+    const cert = await read('sniDirectory', file);
+    const key = await read('sniDirectory', keyFile);
     yield { host: name.slice(0, -'.crt'.length).toLowerCase(), file, keyFile, cert, key };
   }
 }

@@ -50,6 +50,25 @@ export const withoutIssuer = (certificates: CertificateList): { name: string; is
     .filter((one) => !isRoot(one) && !certificates.some((other) => isSigner(other, one)))
     .map(({ subject, issuer }) => ({ name: nameOf(subject), issuer: nameOf(issuer) }));
 
+/** An authority that has signed a certificate. `keyId`: empty if the certificate does not name its key. */
+export type Issuer = Readonly<{ name: string; keyId: string }>;
+
+/** The extension "authority key identifier" with a key ID of 20 bytes. Node does not parse it. Source: RFC 5280 §4.2.1.1. */
+const AUTHORITY_KEY_ID = /0603551d23(?:0101..)?04(?:81)?..30(?:81)?..8014(.{40})/;
+
+/**
+ * Returns the authorities of which a client must trust one. All public ones count as the same, because clients get
+ * them as a set. So do all certificates that have signed themselves, because clients must be given each.
+ */
+export function issuersOf(chain: CertificateList): Issuer[] {
+  if (isRoot(chain[0])) return [{ name: 'itself', keyId: '' }];
+  return chain.map(({ issuer, raw }) =>
+    isPublicRoot(issuer)
+      ? { name: 'a public authority', keyId: '' }
+      : { name: nameOf(issuer), keyId: AUTHORITY_KEY_ID.exec(raw.toString('hex'))?.[1] ?? '' },
+  );
+}
+
 const roots = { subjects: null as ReadonlySet<string> | null };
 
 function isPublicRoot(subject: string): boolean {

@@ -85,7 +85,6 @@ export function forwardingTo(forwards: readonly SimForward[], process: LocalCloc
     dial: (target, events) => portOf(target).dial(target, events),
     batchDestination: (target) => portOf(target).batchDestination(target),
     credentials: () => Promise.resolve({ user: null, password: null, expiresAt: null }),
-    checkReachable: () => Promise.resolve(null),
   };
 }
 

@@ -9,5 +9,4 @@ export const NO_FORWARDING: Forwarding = {
   dial: nothing,
   credentials: nothing,
   batchDestination: nothing,
-  checkReachable: nothing,
 };

@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 import { Broker } from '../../../../src/core/broker/index.ts';
 import { mappedTopic, addressOrigin } from '../../../../src/features/forwards/core/index.ts';
 import { hostPortOf } from '../../../../src/features/forwards/io/connect.ts';
-import { openForwarding } from '../../../../src/features/forwards/io/index.ts';
+import { checkReachable, openForwarding } from '../../../../src/features/forwards/io/index.ts';
 import type { OutboundMessage, ForwardTarget } from '../../../../src/features/forwards/ports.ts';
 import { isFatalIssue, profileIn } from '../../../../src/profile/index.ts';
 import { queuesFrom } from '../../../../src/runtime/queues/index.ts';
@@ -32,7 +32,7 @@ const SEED = 44;
 /** Returns everything that the port has answered. It promises never to reject. */
 async function used(target: ForwardTarget, batch: readonly OutboundMessage[]): Promise<unknown[]> {
   const forwarding = openForwarding({ pairId: () => 'pair' });
-  const answers: unknown[] = [await forwarding.checkReachable(target)];
+  const answers: unknown[] = [await checkReachable(target)];
   if (target.address.startsWith('mqtt')) {
     const ignored = (): undefined => undefined;
     const stream = await forwarding.dial(target, {

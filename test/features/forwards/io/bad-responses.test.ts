@@ -6,7 +6,7 @@
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { openForwarding } from '../../../../src/features/forwards/io/index.ts';
+import { checkReachable, openForwarding } from '../../../../src/features/forwards/io/index.ts';
 import type { StreamEvents } from '../../../../src/ports/index.ts';
 import { targetAt } from '../../../support/samples/forward-options.ts';
 import { messageWith, oddPayloads } from './outbound.ts';
@@ -162,7 +162,7 @@ test('an address that is no URL is a trouble of every call, and is not shown', a
       ...[ports.dial(target, {} as StreamEvents), ports.credentials(target)],
     ])
       expect(await call).toEqual(trouble);
-    expect(await ports.checkReachable(target)).toMatchObject({ why: trouble.why });
+    expect(await checkReachable(target)).toMatchObject({ why: trouble.why });
     await far.close();
   }
 });

@@ -7,7 +7,7 @@ import { copyFileSync } from 'node:fs';
 import { createServer, type AddressInfo, type Server, Socket } from 'node:net';
 import { createServer as createTlsServer, type TlsOptions, type TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openForwarding } from '../../../../src/features/forwards/io/index.ts';
+import { checkReachable, openForwarding } from '../../../../src/features/forwards/io/index.ts';
 import { firstConnected } from '../../../../src/features/forwards/io/tcp.ts';
 import type { ByteStream, StreamEvents } from '../../../../src/ports/index.ts';
 import { targetAt } from '../../../support/samples/forward-options.ts';
@@ -105,7 +105,7 @@ test(
       ...['-cert', server.certificateFile, '-key', server.keyFile, '-CAfile', authority.certificateFile],
     ]);
     onTestFinished(() => void broker.kill());
-    await expect.poll(() => forwarding.checkReachable(targetAt(`mqtts://127.0.0.1:${port}`))).toBe(null);
+    await expect.poll(() => checkReachable(targetAt(`mqtt://127.0.0.1:${port}`))).toBe(null);
     const { certificateFile, keyFile } = TestAuthority.create('unknown').issue('pair');
     const dial = async (): Promise<unknown> =>
       (
@@ -154,7 +154,7 @@ test('a file is missing, nothing listens, or nobody answers', async () => {
     why: `127.0.0.1:${port} refuses connections`,
     todo: 'Check that the service is running there',
   });
-  expect(await forwarding.checkReachable(targetAt(address))).toMatchObject({
+  expect(await checkReachable(targetAt(address))).toMatchObject({
     why: `127.0.0.1:${port} refuses connections`,
     isPortClosed: true,
   });

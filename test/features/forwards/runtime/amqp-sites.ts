@@ -116,7 +116,6 @@ export class Sites {
         password: user === '' ? null : Buffer.from('a secret password'),
         expiresAt: null,
       }),
-      checkReachable: async () => null,
       dial: async ({ address }, events) => {
         const accept = this.brokers.get(new URL(address).host);
         if (accept === undefined) return { kind: 'later', why: 'it is unreachable', todo: '' };

@@ -157,15 +157,6 @@ test('a try finds out whether the broker accepts this pair, and disturbs nothing
   expect(remote.published).toEqual(numbered(3));
 });
 
-test('the standby tells that it could not reach the other broker', async () => {
-  const { clock, pair } = await forwardHarness({}, undefined, {
-    forwarding: { checkReachable: async () => ({ why: 'far refuses this server' }) },
-  });
-  const desk = pair.standbyAdmin();
-  await clock.run(1_000);
-  expect(desk.list()).toMatchObject([{ state: 'stands by', unreachable: 'far refuses this server' }]);
-});
-
 test('messages that are too old are dropped, however many there are', async () => {
   const { clock, remote, pair } = await forwardHarness({ limits: { ageMax: MINUTE_MS } }, (destination) => {
     destination.isReachable = false;

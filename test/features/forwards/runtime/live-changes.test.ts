@@ -35,7 +35,6 @@ async function site(forwards: Forwards) {
     dial: (target, events) => (target.address === 'mqtt://b' ? b : a).dial(target, events),
     forwarding: {
       batchDestination: () => service,
-      checkReachable: async ({ address }) => (address === 'mqtt://b' ? { why: 'b does not answer' } : null),
     },
   });
   await clock.run(1_000);
@@ -276,14 +275,3 @@ test.each(['a failover', 'a switchover', 'the opposite change'])(
     }
   },
 );
-
-test('a server that is not active checks whether it can reach the current destinations', async () => {
-  const { clock, pair, apply } = await site({});
-  void pair.serving.connections.close('it is the standby now');
-  await apply({ far: to('mqtt://b') });
-  await clock.run(100);
-  expect(pair.admin.standbyReport().unreachable).toEqual({ far: 'b does not answer' });
-  await apply({ far: to('mqtt://a') });
-  await clock.run(100);
-  expect(pair.admin.list()).toMatchObject([{ state: 'stands by', unreachable: null }]);
-});

@@ -306,7 +306,6 @@ export class MemoryPair {
   get #forwarding(): Forwarding {
     return {
       credentials: async () => ({ user: null, password: null, expiresAt: null }),
-      checkReachable: async () => null,
       batchDestination: () => {
         throw new Error('only MQTT');
       },

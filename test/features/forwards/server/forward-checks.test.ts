@@ -1,13 +1,7 @@
 /** What `lockstep doctor` finds out about forwards. Source: docs/operate/doctor.md. */
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Profile } from '../../../../src/profile/index.ts';
-import {
-  checkForwardFiles,
-  checkForwardReachability,
-} from '../../../../src/features/forwards/server/forward-checks.ts';
-import { scratchDirectory } from '../../../support/scratch-directory.ts';
+import { checkForwardReachability } from '../../../../src/features/forwards/server/forward-checks.ts';
 
 const forward = (change: object): Profile['forwards'] => ({
   cloud: {
@@ -17,32 +11,16 @@ const forward = (change: object): Profile['forwards'] => ({
   } as unknown as Profile['forwards'][string], // The checks use no other fields.
 });
 
-test('files that this server can not read are something to repair', async () => {
-  const home = await scratchDirectory('doctor-forwards');
-  const password = join(home, 'password');
-  await writeFile(password, 'secret');
-  expect(await checkForwardFiles(forward({ passwordFile: password }))).toEqual([]);
-  expect(
-    await checkForwardFiles(forward({ passwordFile: password, caFile: join(home, 'ca') })),
-  ).toMatchObject([
-    {
-      check: 'forwards',
-      gravity: 'repair',
-      text: expect.stringMatching(/^Forward cloud can't read .*ca: .*ENOENT/),
-    },
-  ]);
-});
-
 test('an address out of reach is something to think about, although another one works', async () => {
   const checkReachable = async ({ address }: { address: string }) =>
     address === 'mqtts://b' ? { why: 'b:8883 refuses connections' } : null;
-  expect(await checkForwardReachability(forward({}), { checkReachable })).toMatchObject([
+  expect(await checkForwardReachability(forward({}), checkReachable)).toMatchObject([
     { gravity: 'think', text: expect.stringMatching(/^Forward cloud: b:8883 refuses connections\. /) },
   ]);
-  expect(await checkForwardReachability(forward({ to: ['mqtts://a'] }), { checkReachable })).toMatchObject([
+  expect(await checkForwardReachability(forward({ to: ['mqtts://a'] }), checkReachable)).toMatchObject([
     { gravity: 'fine' },
   ]);
-  expect(await checkForwardReachability({}, { checkReachable })).toEqual([]);
+  expect(await checkForwardReachability({}, checkReachable)).toEqual([]);
 });
 
 const CLOSED = { why: 'it refuses connections', isPortClosed: true } as const;
@@ -56,8 +34,9 @@ test.each([
   ],
 ])('only the standby of another pair may refuse connections: %j', async (answers, gravities) => {
   const to = ['amqps://a', 'amqps://b'];
-  const found = await checkForwardReachability(forward({ to }), {
-    checkReachable: async ({ address }) => answers[to.indexOf(address)] ?? null,
-  });
+  const found = await checkForwardReachability(
+    forward({ to }),
+    async ({ address }) => answers[to.indexOf(address)] ?? null,
+  );
   expect(found.map(({ gravity }) => gravity)).toEqual(gravities);
 });

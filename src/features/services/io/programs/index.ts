@@ -3,3 +3,4 @@
  * of its own, manages them.
  */
 export { WardenPrograms, wardenProgram } from './warden-programs.ts';
+export { whyNoUser, whyNotRunnable } from './runnable.ts';

@@ -1,0 +1,137 @@
+/** Defines what the active server reports about a limit of the whole pair, and the words for it. */
+import { bytesText, countText, PAIR_LIMITS, type PairLimit } from '../../base/index.ts';
+
+/** `limit`: one of `PAIR_LIMITS`, or one of a later release. `holders`: those who hold most, the largest first. */
+export type LimitReport = Readonly<{
+  limit: string;
+  used: number;
+  max: number;
+  isRefusing: boolean;
+  holders: readonly Readonly<{ name: string; amount: number }>[];
+}>;
+
+export type LimitFact = Readonly<{ cause: 'limitReached' | 'limitNear'; limit: PairLimit; use: LimitReport }>;
+
+export function* limitFacts(reports: readonly LimitReport[] = []): Generator<LimitFact> {
+  for (const use of reports) {
+    const limit = PAIR_LIMITS.find((known) => known === use.limit);
+    if (limit !== undefined) yield { cause: use.isRefusing ? 'limitReached' : 'limitNear', limit, use };
+  }
+}
+
+/** `holder`: stands before the name of each. `atLimit`: by default, further ones are refused. */
+type Words = Readonly<{
+  what: string;
+  isBytes?: true;
+  holder: string;
+  atLimit?: string;
+  todo: string;
+  command: string;
+}>;
+
+const RETAINED = {
+  holder: 'of the client',
+  todo: 'delete those that are no longer needed with `lockstep retained delete`',
+  command: 'lockstep retained list',
+} as const;
+
+const WORDS: Readonly<Record<PairLimit, Words>> = {
+  'mqtt.connectionsMax': {
+    what: 'connections',
+    holder: 'from',
+    todo: 'look for programs that open more than they need, and check the limit for open files (ulimit -n)',
+    command: 'lockstep clients list',
+  },
+  'mqtt.retainedMessagesMax': { what: 'retained messages', ...RETAINED },
+  'mqtt.retainedSizeMax': { what: 'size of retained messages', isBytes: true, ...RETAINED },
+  'mqtt.localQueuesSizeMax': {
+    what: 'queues of clients without durable sessions',
+    isBytes: true,
+    holder: 'for the client',
+    atLimit: 'the longest queues drop their oldest messages',
+    todo: 'make these clients read faster',
+    command: 'lockstep clients list',
+  },
+  'autoQueues.countMax': {
+    what: 'queues that clients create',
+    holder: 'named',
+    todo: 'delete unused queues with `lockstep queue delete`',
+    command: 'lockstep queue list',
+  },
+  'autoQueues.subscriptionsMax': {
+    what: 'durable subscriptions',
+    holder: 'of the client',
+    todo: 'delete abandoned ones with `lockstep clients unsubscribe`',
+    command: 'lockstep clients list',
+  },
+  'autoQueues.temporaryMax': {
+    what: 'temporary queues and topics',
+    holder: 'of the client',
+    todo: 'let these programs delete the ones that they no longer need',
+    command: 'lockstep clients list',
+  },
+  selectorsBytes: {
+    what: 'selectors',
+    isBytes: true,
+    holder: 'at',
+    todo: 'close unused consumers and subscriptions, or shorten their selectors',
+    command: 'lockstep clients list',
+  },
+  allAnnotationsBytes: {
+    what: 'annotations of failed messages',
+    isBytes: true,
+    holder: 'in',
+    atLimit: 'messages fail without them',
+    todo: 'consume or delete the failed messages and dead letters',
+    command: 'lockstep queue list',
+  },
+  users: {
+    what: 'users',
+    holder: 'named',
+    todo: 'remove unused ones with `lockstep user remove`',
+    command: 'lockstep user list',
+  },
+  rules: {
+    what: 'rules',
+    holder: 'for',
+    todo: 'replace rules for single users by rules for groups',
+    command: 'lockstep rule list',
+  },
+  memberships: {
+    what: 'members of groups',
+    holder: 'in the group',
+    todo: 'remove users from groups that no rule needs',
+    command: 'lockstep user list',
+  },
+  operators: {
+    what: 'operators and tokens',
+    holder: 'with the role',
+    todo: 'remove unused ones with `lockstep operator remove`',
+    command: 'lockstep operator list',
+  },
+  managedQueues: {
+    what: "operators' queues",
+    holder: 'named',
+    todo: 'delete unused queues with `lockstep queue delete`, or let clients create them',
+    command: 'lockstep queue list',
+  },
+};
+
+export function limitWording({ limit, use: { used, max, isRefusing, holders } }: LimitFact) {
+  const { what, isBytes, holder, atLimit = 'further ones are refused', todo, command } = WORDS[limit];
+  const amountText = isBytes ? bytesText : countText;
+  const isOption = limit.includes('.');
+  const most = holders.map(({ name, amount }) => `${amountText(amount)} ${holder} ${JSON.stringify(name)}`);
+  const text = [
+    `The pair has ${amountText(used)} of ${amountText(max)}${isOption ? ` (${limit})` : ''}${most.length === 0 ? '' : `, among them ${most.join(', ')}`}.`,
+    isRefusing ? 'Clients have just been refused.' : `At the limit, ${atLimit}.`,
+  ].join(' ');
+  const subject = `Limit on ${what}`;
+  return {
+    subject,
+    text,
+    command,
+    detail: `${subject}: ${text}`,
+    todo: isOption ? `${todo}, or raise ${limit}` : todo,
+  };
+}

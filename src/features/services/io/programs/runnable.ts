@@ -1,0 +1,63 @@
+/** Finds out whether this machine could start a program, without starting it. */
+import { execFile } from 'node:child_process';
+import { constants } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { errorCode } from '../../../../base/index.ts';
+import { access, open, readFile, stat } from '../../../../io/side-process/index.ts';
+
+/** The kernel reads no more of a script's first line. */
+const FIRST_LINE_BYTES = 256;
+/** CAP_SETGID and CAP_SETUID, in the last two digits of a set. Source: capabilities(7). */
+const MAY_CHANGE_USER = 0xc0;
+
+async function whyNotExecutable(program: string): Promise<string | null> {
+  try {
+    if ((await stat(program)).isDirectory()) return `${program} is a directory`;
+    await access(program, constants.X_OK);
+    return null;
+  } catch (error) {
+    return `${program} ${errorCode(error) === 'EACCES' ? 'is not executable' : 'is missing'}`;
+  }
+}
+
+async function firstLineOf(program: string): Promise<string> {
+  const file = await open(program, 'r');
+  const start = await file.read(FIRST_LINE_BYTES).finally(() => file.close());
+  return start.toString().split('\n')[0] ?? '';
+}
+
+/** Returns null if the program and its interpreter are there. */
+export async function whyNotRunnable(program: string): Promise<string | null> {
+  const why = await whyNotExecutable(program);
+  if (why !== null) return why;
+  // A program need not be readable.
+  const line = await firstLineOf(program).catch(() => '');
+  const [, interpreter, argument = ''] = /^#! *([^ \t]+)[ \t]*(.*)$/s.exec(line) ?? [];
+  if (interpreter === undefined) return null;
+  if (interpreter.endsWith('\r')) return `${program} has the line ends of Windows`;
+  const isSearched = interpreter.endsWith('/env') && /^\w[\w.+-]*$/.test(argument);
+  const places = isSearched
+    ? (process.env['PATH'] ?? '/usr/bin:/bin').split(delimiter).map((directory) => join(directory, argument))
+    : [interpreter];
+  const isThere = (await Promise.all(places.map(whyNotExecutable))).includes(null);
+  return isThere ? null : `${program} needs ${isSearched ? argument : interpreter}, which is missing`;
+}
+
+/** Returns null if this process can start a program as that user. */
+export async function whyNoUser(user: string): Promise<string | null> {
+  const textOf = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
+  const accounts = (await textOf('/etc/passwd')).split('\n').map((line) => line.split(':'));
+  const id = accounts.find(([name, , number]) => name === user || number === user)?.[2] ?? (await idOf(user));
+  if (id === null) return `there is no user ${user}`;
+  const capabilities = /^CapEff:\s*\w*(\w\w)$/m.exec(await textOf('/proc/self/status'))?.[1] ?? 'ff';
+  const mayChange = (Number.parseInt(capabilities, 16) & MAY_CHANGE_USER) === MAY_CHANGE_USER;
+  return mayChange || Number(id) === process.getuid?.()
+    ? null
+    : `this server has no permission to run programs as ${user}`;
+}
+
+/** Asks the name service, which also knows the users of a directory. */
+const idOf = (user: string): Promise<string | null> =>
+  new Promise((settle) => {
+    execFile('id', ['-u', '--', user], (failure, output) => settle(failure === null ? output.trim() : null));
+  });

@@ -1,0 +1,229 @@
+/** Evaluates the need `listeners`: whether this server's listeners would accept the clients of the other server. */
+import { createHash } from 'node:crypto';
+import { isIP } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
+import * as z from 'zod';
+import { otherServer } from '../../base/index.ts';
+import type { UnmetNeed } from '../../core/pair/index.ts';
+import { enabledListeners, issuersOf, ownTls, plainAddress, type Certificates } from '../../io/net/index.ts';
+import { isLoopbackHost, type Profile } from '../../profile/index.ts';
+import { accepts } from '../clients/address-monitor.ts';
+
+const tlsSchema = z.object({
+  listeners: z.array(z.string()),
+  /** The host names and addresses of the usual certificate. */
+  names: z.array(z.string()),
+  sniHosts: z.array(z.string()),
+  issuers: z.array(z.object({ name: z.string(), keyId: z.string() })),
+  /** Only those that are valid now. */
+  clientAuthorities: z.array(z.object({ name: z.string(), key: z.string() })),
+  clientCertificates: z.string(),
+  /** Clients can verify this server under the name by which they know it. */
+  coversClientHost: z.boolean(),
+});
+
+export const listenersSchema = z.object({
+  /** `peer.clientHost`, and `peer.host`: the names of the server that gets this. */
+  yourClientHost: z.string(),
+  yourHost: z.string(),
+  sockets: z.array(z.object({ name: z.string(), host: z.string(), port: z.number() })),
+  tls: z.array(tlsSchema),
+});
+
+export type ListenersReport = z.infer<typeof listenersSchema>;
+type TlsReport = z.infer<typeof tlsSchema>;
+type Lack = Omit<UnmetNeed, 'need'>;
+
+export type OwnListeners = Readonly<{
+  /** The profile at the start, and that of the next start. */
+  profile: Profile;
+  next: Profile;
+  certificates: ReadonlyMap<string, Certificates>;
+  now: number;
+}>;
+
+/** Only so many names are looked up for one comparison. */
+const LOOKUPS_MAX = 20;
+
+/** Leaves out what the next start changes, so that the servers can be restarted for that one after the other. */
+function lastingListeners({ profile, next }: OwnListeners) {
+  const settingsIn = ({ listeners, tls }: Profile) =>
+    enabledListeners(listeners).map((config) => ({ config, tls: ownTls(config, tls)?.options ?? tls }));
+  const later = settingsIn(next);
+  return settingsIn(profile)
+    .filter((one) => later.some((other) => isDeepStrictEqual(one, other)))
+    .map(({ config }) => config);
+}
+
+/** `clientHost`: the name under which clients know this server; empty if the profiles don't have it. */
+export function listenersReportOf(own: OwnListeners, clientHost: string): ListenersReport {
+  const sockets = lastingListeners(own).map(({ name, host, port }) => ({ name, host, port }));
+  const tls = [...new Set(own.certificates.values())].map((certificates) => {
+    const { clientAuthorities, ...loaded } = contentOf(certificates.current);
+    return {
+      ...loaded,
+      listeners: sockets
+        .map(({ name }) => name)
+        .filter((name) => own.certificates.get(name) === certificates),
+      clientAuthorities: clientAuthorities.flatMap(({ until, ...authority }) =>
+        until > own.now ? [authority] : [],
+      ),
+      clientCertificates: certificates.clientCertificates,
+      coversClientHost: clientHost !== '' && covers(certificates, clientHost),
+    };
+  });
+  const { peer } = own.profile;
+  return { yourClientHost: peer.clientHost, yourHost: peer.host, sockets, tls };
+}
+
+const parsedContent = ({ chain, byHost, clientAuthorities }: Certificates['current']) => ({
+  names: Array.from(
+    chain[0].subjectAltName?.matchAll(/(?:DNS|IP Address):([^,"]+)/g) ?? [],
+    ([, name = '']) => name,
+  ),
+  sniHosts: [...byHost.keys()],
+  issuers: issuersOf(chain),
+  clientAuthorities: clientAuthorities.map(({ subject, publicKey, validTo }) => ({
+    name: subject.split('\n').join(', '),
+    key: createHash('sha256')
+      .update(publicKey.export({ type: 'spki', format: 'der' }))
+      .digest('base64'),
+    until: Date.parse(validTo),
+  })),
+});
+
+/** Parsing hundreds of authorities takes too long to repeat it each second. */
+const contents = new WeakMap<Certificates['current'], ReturnType<typeof parsedContent>>();
+
+function contentOf(loaded: Certificates['current']): ReturnType<typeof parsedContent> {
+  const content = contents.get(loaded) ?? parsedContent(loaded);
+  contents.set(loaded, content);
+  return content;
+}
+
+function covers({ current: { chain, byHost } }: Certificates, name: string): boolean {
+  const host = name.toLowerCase();
+  if (isIP(host) !== 0) return chain[0].checkIP(host) !== undefined;
+  const isInDirectory = byHost.has(host) || byHost.has(host.replace(/^[^.]+/, '*'));
+  return isInDirectory || chain[0].checkHost(host.replace(/^\*/, 'any')) !== undefined;
+}
+
+export type Comparison = OwnListeners &
+  Readonly<{
+    own: ListenersReport;
+    theirs: ListenersReport;
+    /** Of two servers that only differ, the standby is the one that is wrong. */
+    isStandby: boolean;
+    /** The addresses of this machine, without loopback. */
+    ownAddresses: readonly string[];
+    /** Returns the last known addresses of a host, or the address itself. */
+    addressesOf: (host: string) => readonly string[];
+  }>;
+
+/** Returns null if this server would accept them. */
+export function whyListenersDiffer(comparison: Comparison): Lack | null {
+  const { own, theirs, certificates } = comparison;
+  for (const socket of own.sockets) {
+    const tlsOf = ({ tls }: ListenersReport) => tls.find(({ listeners }) => listeners.includes(socket.name));
+    const [ownTlsReport, theirTls, loaded] = [tlsOf(own), tlsOf(theirs), certificates.get(socket.name)];
+    const lack =
+      socketLack(comparison, socket) ??
+      (ownTlsReport && theirTls && loaded && tlsLack(comparison, loaded, ownTlsReport, theirTls));
+    if (lack) return lack;
+  }
+  return null;
+}
+
+const floatingOf = ({ addresses }: Profile): string[] =>
+  Object.values(addresses).map(({ address }) => plainAddress(address));
+
+function socketLack(
+  { profile, theirs, isStandby, ownAddresses, addressesOf }: Comparison,
+  { name, host, port }: ListenersReport['sockets'][number],
+): Lack | null {
+  const other = otherServer(profile.server);
+  const their = theirs.sockets.find((one) => one.name === name);
+  if (their === undefined) return null;
+  const apply = `in the profile of the ${profile.server}, then run lockstep apply --restart there`;
+  const isAccepted = (listener: string, clientHost: string): boolean =>
+    addressesOf(clientHost).some((address) => accepts(listener, address));
+  // Behind NAT, the address for clients is not one of this machine.
+  const isDirect = addressesOf(theirs.yourClientHost).some((address) => ownAddresses.includes(address));
+  if (isDirect && isAccepted(their.host, profile.peer.clientHost) && !isAccepted(host, theirs.yourClientHost))
+    return {
+      why: `clients know this server as ${theirs.yourClientHost}, but listeners.${name} accepts them only at ${host}`,
+      remedy: `set its host to 0.0.0.0 ${apply}`,
+    };
+  const floating = floatingOf(profile).find((address) => accepts(their.host, address));
+  // On one machine, the ports must differ.
+  if (isStandby && floating !== undefined && port !== their.port && !isLoopbackHost(profile.peer.host))
+    return {
+      why: `the ${other} accepts clients on ${floating} at port ${their.port}, but listeners.${name} has port ${port} here`,
+      remedy: `set the same port ${apply}`,
+    };
+  return null;
+}
+
+function tlsLack(
+  comparison: Comparison,
+  loaded: Certificates,
+  own: TlsReport,
+  their: TlsReport,
+): Lack | null {
+  const { profile, isStandby } = comparison;
+  const [other, { section }] = [otherServer(profile.server), loaded];
+  const reload = `on the ${profile.server}, then run lockstep reload there`;
+  if (isStandby && own.clientCertificates !== their.clientCertificates)
+    return {
+      why: `${section}.clientCertificates is ${own.clientCertificates} here, and ${their.clientCertificates} on the ${other}`,
+      remedy: 'run lockstep apply --restart on either server',
+    };
+  const authority = their.clientAuthorities.find(
+    (one) => !own.clientAuthorities.some(({ key }) => key === one.key),
+  );
+  if (authority !== undefined && own.clientCertificates !== 'none')
+    return {
+      why: `the ${other} accepts client certificates from ${authority.name}, and this server does not`,
+      remedy: `add that authority to ${section}.clientCaFile ${reload}. Or remove it on the ${other}`,
+    };
+  const name = uncoveredName(comparison, loaded, their);
+  if (name !== undefined)
+    return {
+      why: `TLS clients can verify the ${other}, but this server has no certificate for ${name}`,
+      remedy: `install a certificate with that name ${reload}`,
+    };
+  const isShared = own.issuers.some(({ name: issuer, keyId }) =>
+    their.issuers.some(
+      (one) => one.name === issuer && (one.keyId === keyId || one.keyId === '' || keyId === ''),
+    ),
+  );
+  if (isShared || !isStandby) return null;
+  const [ownIssuer, theirIssuer] = [own, their].map(({ issuers }) => issuers.at(-1)?.name);
+  return {
+    why: `${section}.certificateFile is signed by ${ownIssuer}, and that of the ${other} by ${ownIssuer === theirIssuer ? 'another authority of that name' : theirIssuer}`,
+    remedy: `install a certificate from the same authority, with its chain, ${reload}`,
+  };
+}
+
+/** Returns a name with which clients would come to this server, and which only the other one has a certificate for. */
+function uncoveredName(
+  { profile, theirs, ownAddresses, addressesOf }: Comparison,
+  loaded: Certificates,
+  { names, sniHosts, coversClientHost }: TlsReport,
+): string | undefined {
+  const { yourClientHost, yourHost } = theirs;
+  if (coversClientHost && yourClientHost !== '' && !covers(loaded, yourClientHost)) return yourClientHost;
+  const leadsTo = (name: string, hosts: readonly string[]): boolean =>
+    hosts.includes(name) || hosts.flatMap(addressesOf).some((address) => addressesOf(name).includes(address));
+  const theirHosts = [profile.peer.clientHost, profile.peer.host];
+  const isTheirName = (name: string): boolean => name === profile.peer.clientHost && name !== yourClientHost;
+  const leadsHere = (name: string): boolean =>
+    !isTheirName(name) && leadsTo(name, [...floatingOf(profile), ...ownAddresses, yourClientHost, yourHost]);
+  const uncovered = (all: readonly string[]): string[] =>
+    all.filter((name) => !covers(loaded, name)).slice(0, LOOKUPS_MAX);
+  // The usual certificate has the other server's own names too. Those in the directory are rarely its own.
+  return (
+    uncovered(names).find(leadsHere) ??
+    uncovered(sniHosts).find((name) => leadsHere(name) || !leadsTo(name, theirHosts))
+  );
+}

@@ -1,0 +1,115 @@
+/** Repeats the probes of a profile, and keeps their last results. */
+import { createHmac } from 'node:crypto';
+import { otherServer, type Clock } from '../../base/index.ts';
+import type { Unready } from '../../core/verdict/index.ts';
+import type { Profile } from '../../profile/index.ts';
+import { probesOf, runProbe, type Probe } from './machine-keys.ts';
+
+const LOCAL_MS = 5_000;
+/** For other systems. The second applies after a failure, so that a fix is noticed soon. */
+const [REMOTE_MS, REMOTE_RETRY_MS] = [300_000, 30_000] as const;
+/** A probe that takes longer has failed. Those of other systems have shorter timeouts of their own. */
+const PROBE_MS_MAX = 30_000;
+
+/** `secret`: the ID and digest of what both servers must have alike. */
+type Result = Readonly<{ why: string | null; digest: string; secret: readonly [string, string] | null }>;
+
+type Entry = {
+  readonly probe: Probe;
+  result: Result | null;
+  schedule: Readonly<{ is: 'due'; at: number } | { is: 'running'; since: number }>;
+};
+
+export class ProbeResults {
+  readonly #clock: Clock;
+  #profile: Profile | null = null;
+  #entries: readonly Entry[] = [];
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Starts the probes that are due. Only a standby connects to other systems. */
+  update(profile: Profile, isStandby: boolean): void {
+    if (profile !== this.#profile) {
+      const before = new Map(this.#entries.map(({ probe, result }) => [probe.key, result]));
+      this.#entries = probesOf(profile).map((probe) => ({
+        probe,
+        result: before.get(probe.key) ?? null,
+        schedule: { is: 'due', at: 0 },
+      }));
+    }
+    this.#profile = profile;
+    for (const entry of this.#entries) {
+      if (entry.schedule.is === 'running') continue;
+      if (entry.probe.isRemote && !isStandby) {
+        entry.result = null;
+        entry.schedule = { is: 'due', at: 0 };
+      } else if (entry.schedule.at <= this.#clock.now()) void this.#run(entry, profile.pair.secret);
+    }
+  }
+
+  /** Changes with the content of the key's file. */
+  digestOf(key: string): string | null {
+    return this.#entries.find(({ probe }) => probe.key === key)?.result?.digest ?? null;
+  }
+
+  /** The digests of what both servers must have alike, by IDs that are the same on both. */
+  get secrets(): Record<string, string> {
+    return Object.fromEntries(this.#entries.flatMap(({ result }) => (result?.secret ? [result.secret] : [])));
+  }
+
+  /** Returns one reason for each subject. A file comes before another system, which may fail because of it. */
+  failures(theirSecrets: Readonly<Record<string, string>>): Unready[] {
+    const found = new Map<string, Unready>();
+    for (const entry of this.#entries.toSorted(
+      (a, b) => Number(b.probe.isRemote) - Number(a.probe.isRemote),
+    )) {
+      const why = this.#whyFailed(entry, theirSecrets);
+      if (why !== null)
+        for (const subject of entry.probe.subjects)
+          found.set(`${subject.area} ${subject.name}`, { ...subject, why });
+    }
+    return [...found.values()];
+  }
+
+  #whyFailed({ probe, result, schedule }: Entry, theirs: Readonly<Record<string, string>>): string | null {
+    if (schedule.is === 'running' && this.#clock.now() - schedule.since > PROBE_MS_MAX)
+      return `${probe.key} is not responding`;
+    if (result === null || result.secret === null || this.#profile === null) return result?.why ?? null;
+    const [id, digest] = result.secret;
+    return (theirs[id] ?? digest) === digest
+      ? null
+      : `${probe.key} has another content than on the ${otherServer(this.#profile.server)}`;
+  }
+
+  async #run(entry: Entry, key: string): Promise<void> {
+    const { probe, result: previous } = entry;
+    entry.schedule = { is: 'running', since: this.#clock.now() };
+    const found = await runProbe(probe);
+    const digestOf = (text: string): string =>
+      createHmac('sha256', key).update(`probe ${text}`).digest('base64');
+    if ('why' in found) entry.result = { why: found.why, digest: '', secret: null };
+    else {
+      const digest = digestOf(found.content);
+      const secret =
+        found.account === undefined ? null : ([`${probe.key} ${found.account}`, digest] as const);
+      entry.result = { why: null, digest, secret };
+    }
+    const remoteMs = 'why' in found ? REMOTE_RETRY_MS : REMOTE_MS;
+    entry.schedule = { is: 'due', at: this.#clock.now() + (probe.isRemote ? remoteMs : LOCAL_MS) };
+    if (!probe.isRemote && previous !== null && previous.digest !== entry.result.digest)
+      this.#reconnect(probe);
+  }
+
+  /** Lets the probes of other systems try a file that has changed. */
+  #reconnect({ subjects: [changed] }: Probe): void {
+    for (const entry of this.#entries) {
+      const usesIt = entry.probe.subjects.some(
+        ({ area, name }) => area === changed?.area && name === changed.name,
+      );
+      if (usesIt && entry.probe.isRemote && entry.schedule.is === 'due')
+        entry.schedule = { is: 'due', at: 0 };
+    }
+  }
+}

@@ -1,0 +1,161 @@
+/** Which differences between the listeners of two servers would turn clients away. Source: docs/reference/status.md. */
+import { mkdirSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
+import { newAuthority, serverCertificate } from '../../../src/io/certificates/index.ts';
+import { certificatesOf, issuersOf } from '../../../src/io/net/index.ts';
+import { certificatesIn } from '../../../src/io/net/tls/pem-file.ts';
+import { SystemClock } from '../../../src/io/system/index.ts';
+import { loadProfile, projectDirectory } from '../../../src/profile/index.ts';
+import { listenersReportOf, whyListenersDiffer } from '../../../src/server/readiness/listener-comparison.ts';
+import { TestAuthority, type IssuedCertificate } from '../../support/test-authority.ts';
+
+const ADDRESSES = { primary: '10.0.0.1', secondary: '10.0.0.2' } as const;
+const NAMES = { primary: 'a.test', secondary: 'b.test' } as const;
+const DNS: Readonly<Record<string, string[]>> = {
+  'a.test': ['10.0.0.1'],
+  'alias-of-a.test': ['10.0.0.1'],
+  'b.test': ['10.0.0.2'],
+  'both.test': ['10.0.0.1', '10.0.0.2'],
+  'floating.test': ['10.0.0.10'],
+};
+const FLOATING = 'addresses={ site: { address: 10.0.0.10/24, interface: eth0 } }';
+
+type Sets = Partial<Record<ServerName | 'next', readonly string[]>>;
+
+const filesOf = ({ certificateFile, keyFile }: IssuedCertificate): string[] => [
+  `tls.certificateFile=${certificateFile}`,
+  `tls.keyFile=${keyFile}`,
+];
+
+/** Returns what the secondary lacks. Each server has a certificate for its own name, unless `setsOf` gives another. */
+async function lackOf(setsOf: (authority: TestAuthority) => Sets, isStandby = true): Promise<string | null> {
+  const authority = TestAuthority.create();
+  const sets = setsOf(authority);
+  const profileOf = (server: ServerName, more: readonly string[] = []) =>
+    loadProfile({
+      ...{ server, home: authority.directory, purpose: 'look' },
+      file: join(projectDirectory, 'profiles/haprofile1', server, 'peer.yaml'),
+      sets: [
+        ...['pair.secret=a-secret-of-the-tests-0123456789', 'listeners.mqtts.enabled=true'],
+        ...['listeners.mqtts.host=0.0.0.0', 'listeners.mqtts.port=8883', 'listeners.mqtt.enabled=false'],
+        ...[`peer.host=${ADDRESSES[otherServer(server)]}`, `peer.clientHost=${NAMES[otherServer(server)]}`],
+        ...[`backchannel.host=${ADDRESSES[server]}`, 'gateway.host=10.0.0.9'],
+        ...filesOf(authority.issue(server, { names: [NAMES[server]] })),
+        ...(sets[server] ?? []),
+        ...more,
+      ],
+    });
+  const serverOf = async (server: ServerName) => {
+    const [profile, next] = [await profileOf(server), await profileOf(server, sets.next)];
+    const certificates = await certificatesOf(profile, { clock: new SystemClock(), log: { write() {} } });
+    const listeners = { profile, next, certificates, now: Date.now() };
+    return { ...listeners, own: listenersReportOf(listeners, NAMES[server]) };
+  };
+  const lack = whyListenersDiffer({
+    ...(await serverOf('secondary')),
+    theirs: (await serverOf('primary')).own,
+    isStandby,
+    ownAddresses: [ADDRESSES.secondary],
+    addressesOf: (host) => (isIP(host) === 0 ? (DNS[host] ?? []) : [host]),
+  });
+  return lack?.why ?? null;
+}
+
+const primaryWith = (authority: TestAuthority, name: string): Sets => ({
+  primary: [FLOATING, ...filesOf(authority.issue('wider', { names: ['a.test', name] }))],
+  secondary: [FLOATING],
+});
+
+function sniFor(host: string): string[] {
+  const authority = TestAuthority.create();
+  mkdirSync(join(authority.directory, 'sni'));
+  authority.issue(host, { names: [host] }, `sni/${host}`);
+  return [`tls.sniDirectory=${join(authority.directory, 'sni')}`];
+}
+
+const trusting = ({ certificateFile }: TestAuthority): string[] => [
+  'tls.clientCertificates=required',
+  `tls.clientCaFile=${certificateFile}`,
+];
+
+const otherIssuer = (): string[] => filesOf(TestAuthority.create('Other').issue('b', { names: ['b.test'] }));
+
+test.each<[string, (authority: TestAuthority) => Sets]>([
+  ['each server has its own certificate', () => ({})],
+  ['the other certificate has a further name of its server', (ca) => primaryWith(ca, 'alias-of-a.test')],
+  ['the other certificate has a name that leads nowhere', (ca) => primaryWith(ca, 'unknown.test')],
+  [
+    'each has signed its own',
+    (ca) => ({
+      primary: filesOf(ca.selfSigned('a')),
+      secondary: filesOf(TestAuthority.create().selfSigned('b')),
+    }),
+  ],
+  ['the other server has its own name in its directory', () => ({ primary: sniFor('alias-of-a.test') })],
+  [
+    'a wildcard covers a host of the other directory',
+    (ca) => ({
+      primary: sniFor('devices.site.test'),
+      secondary: filesOf(ca.issue('wild', { names: ['b.test', '*.site.test'] })),
+    }),
+  ],
+  ['the ports differ without a floating address', () => ({ secondary: ['listeners.mqtts.port=8884'] })],
+  [
+    'both listen only at their address for clients',
+    () => ({
+      primary: ['listeners.mqtts.host=10.0.0.1'],
+      secondary: ['listeners.mqtts.host=10.0.0.2'],
+    }),
+  ],
+  [
+    'a restart for other TLS settings is under way',
+    () => ({
+      secondary: otherIssuer(),
+      next: otherIssuer(),
+    }),
+  ],
+])('nothing is missing if %s', async (_, sets) => {
+  expect(await lackOf(sets)).toBe(null);
+});
+
+test.each<[string, (authority: TestAuthority) => Sets]>([
+  ['no certificate for 10.0.0.10', (ca) => primaryWith(ca, '10.0.0.10')],
+  ['no certificate for floating.test', (ca) => primaryWith(ca, 'floating.test')],
+  ['no certificate for both.test', (ca) => primaryWith(ca, 'both.test')],
+  ['no certificate for b.test', (ca) => ({ secondary: filesOf(ca.issue('copy', { names: ['a.test'] })) })],
+  ['no certificate for devices.test', () => ({ primary: sniFor('devices.test') })],
+  ['signed by CN=Other, and that of the primary by CN=Lockstep tests', () => ({ secondary: otherIssuer() })],
+  [
+    'client certificates from CN=Devices',
+    () => ({
+      primary: trusting(TestAuthority.create('Devices')),
+      secondary: trusting(TestAuthority.create('Devices')),
+    }),
+  ],
+  ['clientCertificates is required here, and none on the primary', (ca) => ({ secondary: trusting(ca) })],
+  ['accepts them only at 10.1.0.2', () => ({ secondary: ['listeners.mqtts.host=10.1.0.2'] })],
+  [
+    'at port 8883, but listeners.mqtts has port 8884',
+    () => ({
+      primary: [FLOATING],
+      secondary: [FLOATING, 'listeners.mqtts.port=8884'],
+    }),
+  ],
+])('it finds "%s"', async (why, sets) => {
+  expect(await lackOf(sets)).toContain(why);
+});
+
+test('of two servers with different issuers, the active one lacks nothing', async () => {
+  expect(await lackOf(() => ({ secondary: otherIssuer() }), false)).toBe(null);
+});
+
+test('two authorities with one name are told apart by their keys', () => {
+  const issuersBy = (authority: ReturnType<typeof newAuthority>, name: string) =>
+    issuersOf(certificatesIn(Buffer.from(serverCertificate(authority, name, [name]).certificate)));
+  const [first, second] = [newAuthority('Plant'), newAuthority('Plant')];
+  expect(issuersBy(first, 'a.test')).toEqual(issuersBy(first, 'b.test'));
+  expect(issuersBy(first, 'a.test')).not.toEqual(issuersBy(second, 'a.test'));
+});
