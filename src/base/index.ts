@@ -171,4 +171,3 @@ export {
   type StateMemoryReport,
   type StateUse,
 } from './state-memory.ts';
-export { RepeatedTask } from './repeated-task.ts';

@@ -36,3 +36,4 @@ export { type StoreIdentity, type JournalOrigin, type Store, type StoreRoot } fr
 export { withTimeout } from './with-timeout.ts';
 export { waitForResources } from './late-resources.ts';
 export { UNCHECKED, type CheckStep, type FailedEntry, type IntegrityRecord } from './integrity.ts';
+export { RepeatedTask } from './repeated-task.ts';

@@ -1,6 +1,11 @@
 /** Runs the directory logins of one server: follows the settings, checks accounts and servers regularly, and reports. */
-import { RepeatedTask, type Cancel, type Clock, type Log } from '../../base/index.ts';
-import type { Directory, DirectoryAnswer, DirectoryServerCheck } from '../../ports/index.ts';
+import type { Cancel, Clock, Log } from '../../base/index.ts';
+import {
+  RepeatedTask,
+  type Directory,
+  type DirectoryAnswer,
+  type DirectoryServerCheck,
+} from '../../ports/index.ts';
 import { AccountRecords, type AccountRecordsDeps } from './account-records.ts';
 import type { CachedPasswordsDeps } from './cached-passwords.ts';
 import type {

@@ -5,12 +5,12 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as z from 'zod';
-import { otherServer, RepeatedTask, type Clock } from '../../base/index.ts';
+import { otherServer, type Clock } from '../../base/index.ts';
 import { checkPassed, serves, type UnmetNeed } from '../../core/pair/index.ts';
 import type { ChangedFile, Subject, Unready } from '../../core/verdict/index.ts';
 import { plainAddress, type Certificates } from '../../io/net/index.ts';
 import { lookup } from '../../io/side-process/index.ts';
-import type { PeerRpc } from '../../ports/index.ts';
+import { RepeatedTask, type PeerRpc } from '../../ports/index.ts';
 import type { Profile, RunningProfile } from '../../profile/index.ts';
 import type { DirectoryService } from '../../runtime/access/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';

@@ -1,5 +1,5 @@
 /** Runs a task from now on, again and again, but never twice at the same time. */
-import type { Cancel, Clock } from './clock.ts';
+import type { Cancel, Clock } from '../base/index.ts';
 
 export class RepeatedTask {
   readonly #clock: Clock;
