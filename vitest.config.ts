@@ -76,6 +76,7 @@ const SLOWEST = [
     'exploration',
     'ports',
     'takeover',
+    'set-ups',
   ].map((name) => `/test/system/${name}.test`),
   '/io/registry/',
   '/test/system/forward-scenarios',

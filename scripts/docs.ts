@@ -7,6 +7,7 @@
  * - the tables of docs/operate/monitoring.md, from the metrics
  * - the lists of sections in docs/operate/apply.md, from the options
  * - the table of docs/reference/problems.md, from the causes of problems
+ * - the table of docs/reference/compatibility-level.md, and the tasks of docs/operate/upgrade.md, from the tables that `doctor` uses
  * - the diagram of docs/internals/states.md, from the state machine
  * - the differences from ActiveMQ in docs/reference/activemq-differences.md and docs/clients/openwire.md, from the tests' table
  * - the routes of docs/reference/api.md, from the schemas of the admin API
@@ -16,10 +17,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PROBLEM_CAUSES } from '../src/base/index.ts';
+import { UPGRADE_TASKS } from '../src/cli/doctor/upgrade-tasks.ts';
 import { eventTypes, type EventField } from '../src/core/events/index.ts';
 import { transitionTable } from '../src/core/pair/index.ts';
 import { HEADER_RULES } from '../src/core/stomp/index.ts';
-import { optionsManual, profileKeys, projectDirectory } from '../src/profile/index.ts';
+import {
+  LEVEL_DEFAULTS,
+  keyValueText,
+  optionsManual,
+  profileKeys,
+  projectDirectory,
+} from '../src/profile/index.ts';
 import { DIFFERENCES, type Difference } from '../test/support/jms-programs/differences.ts';
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
@@ -47,6 +55,8 @@ export function generatedFiles(root: string): Map<string, string> {
   fill('docs/reference/alerts.md', { events: eventsPage });
   fill('docs/reference/problems.md', { causes: causesTable });
   fill('docs/operate/apply.md', { live: liveList, editable: editableList });
+  fill('docs/reference/compatibility-level.md', { levels: levelsTable });
+  fill('docs/operate/upgrade.md', { tasks: upgradeTasks });
   fill('docs/internals/states.md', { states: statesDiagram });
   fill('docs/reference/activemq-differences.md', {
     refused: () => differencesTable('refused', 'in ActiveMQ'),
@@ -73,6 +83,30 @@ const causesTable = (): string =>
         `| \`${area}\` | \`${cause}\` | ${label} | ${level} | ${holdsMessages ? 'yes' : ''} |`,
     ),
   ].join('\n');
+
+const levelsTable = (): string =>
+  [
+    '| from level | key | value | effect | at level 0 |',
+    '|--:|---|---|---|---|',
+    ...LEVEL_DEFAULTS.map(
+      ({ level, key, value, effect }) =>
+        `| ${level} | \`${key}\` | \`${keyValueText(key, value)}\` | ${effect} | \`${keyValueText(key)}\` |`,
+    ),
+  ].join('\n');
+
+const upgradeTasks = (): string =>
+  [...new Set(UPGRADE_TASKS.map(({ release }) => release))]
+    .map((release) =>
+      [
+        `### ${release}\n`,
+        '| when | if | do this |',
+        '|---|---|---|',
+        ...UPGRADE_TASKS.filter((task) => task.release === release).map(
+          ({ when, condition, todo }) => `| ${when} | ${condition} | ${todo} |`,
+        ),
+      ].join('\n'),
+    )
+    .join('\n\n');
 
 const TREATMENTS = {
   honoured: '',

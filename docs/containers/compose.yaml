@@ -23,10 +23,8 @@ x-pair: &pair
   LOCKSTEP_SECRET: ${LOCKSTEP_SECRET:?missing in .env}
   # Any keys of a profile, for both servers.
   LOCKSTEP_SETTINGS: |
+    compatibilityLevel: 1
     peer: { clientHost: localhost }
-    store: { whenSlow: leave }
-    durableSubscriptions: { whenFull: refuse }
-    admin: { previews: hide }
   # Clients and browsers reach the two servers at different ports of this machine.
   LOCKSTEP_PRIMARY_SETTINGS: |
     web: { address: 'localhost:8380' }

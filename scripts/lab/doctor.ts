@@ -121,9 +121,8 @@ export class DoctorPart {
     this.#sets = [
       'store.path=/data/store',
       'lock.file=/share/doctor/lock.lck',
-      // As `lockstep init` sets them. Otherwise doctor asks for a decision.
-      'store.whenSlow=leave',
-      'admin.previews=hide',
+      // As `lockstep init` sets it. Otherwise doctor asks for a decision.
+      'compatibilityLevel=1',
       ...(deps.share === 'smb' ? ['lock.freeAfter=12000'] : []),
     ];
   }

@@ -42,12 +42,11 @@ export async function decideAutoValues(
 
   const lines: string[] = [];
   const decided: AutoKey[] = [];
-  const turnedOn = new Set<string | undefined>();
+  const turnedOn = new Set<string>();
   for (const one of AUTO_KEYS) {
     const { key, value, listener } = one;
     const isWanted =
-      (one.isImplied === true || isAuto(key).some(Boolean)) &&
-      !turnedOn.has(one.unless) &&
+      (listener === undefined || isAuto(key).some(Boolean)) &&
       (one.needs === undefined || turnedOn.has(one.needs));
     const addresses =
       isWanted && listener !== undefined ? profiles.map(({ listeners }) => listeners[listener]) : [];

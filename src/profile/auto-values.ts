@@ -1,45 +1,38 @@
 /**
- * The value `auto`. An upgrade must open no port and raise no format, so a shipped profile can't simply turn on something
+ * The value `auto`. An upgrade must open no port and change no behaviour, so a shipped profile can't simply turn on something
  * new. It says `auto`, and the first start of a trial decides and lists what it got in one file beside the stores.
- * For a key that is not listed, `auto` is the option's default.
+ * A key that is not listed there counts as left out.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { JMS_PROTOCOLS, type JmsProtocol } from '../base/index.ts';
+import { defaultsAt, LEVEL_KEY, NEWEST_LEVEL } from './compatibility-level.ts';
 
 export type AutoKey = Readonly<{
   key: string;
   /** The value in a new trial. */
   value: boolean | number | string;
-  /** The trial gets the value only if this listener's ports are free. */
+  /** The trial gets the value only if this listener's ports are free. Any other key counts as `auto` if it is left out. */
   listener?: JmsProtocol;
-  /** The key counts as `auto` if it is left out. A line for it would collide with a section that users add. */
-  isImplied?: boolean;
-  /** A pair that is founded with this earlier key has the value anyway. */
-  unless?: string;
   /** The trial gets the value only with this earlier key. A script that turns AMQP off expects no further ports. */
   needs?: string;
 }>;
 
+/** What the first start of a trial decides. */
 export const AUTO_KEYS: readonly AutoKey[] = [
+  { key: LEVEL_KEY, value: NEWEST_LEVEL },
   ...JMS_PROTOCOLS.map((listener) => ({
     key: `listeners.${listener}.enabled`,
     value: true,
     listener,
     ...(listener !== 'amqp' && { needs: 'listeners.amqp.enabled' }),
   })),
-  {
-    key: 'queueSettings.*.redeliveryDelay',
-    value: 1_000,
-    isImplied: true,
-    unless: 'listeners.amqp.enabled',
-  },
-  { key: 'queueSettings.*.directDelivery', value: true, isImplied: true, needs: 'listeners.amqp.enabled' },
-  { key: 'store.whenSlow', value: 'leave' },
-  { key: 'durableSubscriptions.whenFull', value: 'refuse' },
-  { key: 'admin.previews', value: 'hide' },
-  { key: 'access.jmsxUserId', value: 'login', isImplied: true },
 ];
+
+/** Trials of releases before 0.8.0 have recorded the keys of the first level one by one, and their profiles have `auto` for some. */
+const RECORDED_KEYS: readonly AutoKey[] = [...AUTO_KEYS, ...defaultsAt(1)];
+
+export const mayBeAuto = (key: string): boolean => RECORDED_KEYS.some((one) => one.key === key);
 
 /** Trials of releases before 0.7.0 have one file for each key. These stay, so that such a trial can go back. */
 const OLD_MARKERS: Readonly<Partial<Record<string, string>>> = {
@@ -76,9 +69,9 @@ export async function readDecisions(trial: string | undefined): Promise<AutoDeci
   if (trial === undefined) return [];
   const file = firstStartFile(trial);
   const text = await readFile(file, 'utf8').catch(() => null);
-  if (text === null) return (await Promise.all(AUTO_KEYS.map((one) => readMarker(trial, one)))).flat();
+  if (text === null) return (await Promise.all(RECORDED_KEYS.map((one) => readMarker(trial, one)))).flat();
   const lines = text.split('\n').map((line) => line.trim());
-  return AUTO_KEYS.filter((one) => lines.includes(lineOf(one))).map((one) => ({
+  return RECORDED_KEYS.filter((one) => lines.includes(lineOf(one))).map((one) => ({
     ...one,
     file,
     overrides: false,
@@ -92,7 +85,7 @@ async function readMarker(trial: string, one: AutoKey): Promise<AutoDecision[]> 
   const text = await readFile(file, 'utf8').catch(() => null);
   return text === null
     ? []
-    : [{ ...one, file, overrides: one.isImplied !== true && !text.startsWith('auto ') }];
+    : [{ ...one, file, overrides: one.listener !== undefined && !text.startsWith('auto ') }];
 }
 
 /** `isAuto`: the profile has that word. */

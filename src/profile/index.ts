@@ -56,7 +56,7 @@ export {
   type EffectiveValues,
 } from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
-export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
+export { counterpartOf, keyValueText, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
 export { applyChanges, type ProfileChange } from './write.ts';
 export { isRecord, parseYaml, valueAt } from './parse-yaml.ts';
 export { parseQueue } from './parse-queue.ts';
@@ -82,4 +82,5 @@ export {
   readDecisions,
   type AutoKey,
 } from './auto-values.ts';
+export { hasImpliedPatterns, LEVEL_DEFAULTS, LEVEL_KEY, NEWEST_LEVEL } from './compatibility-level.ts';
 export { isTriggerKey } from './queue-alert.ts';

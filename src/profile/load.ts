@@ -22,7 +22,7 @@ import { isMember, memberSource } from './member.ts';
 import { installPaths, type InstallPaths } from './install-paths.ts';
 import { profileKeysOf, type Profile } from './sections.ts';
 import { readTextFile } from './text-file.ts';
-import { readSource, type ProfileSource } from './source.ts';
+import { readSource, withLevelDefaults, type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
 import { platformIssues } from './platform-issues.ts';
 
@@ -108,7 +108,7 @@ export async function validateProfile(
     sets,
     await readDecisions(request.trial),
   );
-  const { source, issues: lockIssues } = withLock(await withAllLayers(own, request));
+  const { source, issues: lockIssues } = withLock(withLevelDefaults(await withAllLayers(own, request)));
   const { values, issues } = checkSource(source);
   const refused = purpose === 'run' ? await platformIssues(source, home) : [];
   const all = [

@@ -1,6 +1,6 @@
 /** Lists all settings of one server, with the value in its file and the one in use. */
 import { isDeepStrictEqual } from 'node:util';
-import type { AnyOption } from '../base/index.ts';
+import { required, type AnyOption } from '../base/index.ts';
 import { isLivePath, optionAtPath } from './key-tree.ts';
 import { valueAt } from './parse-yaml.ts';
 import { isFatalIssue, profileIn, type ValidatedSource } from './load.ts';
@@ -74,6 +74,12 @@ const topKeys = (): ReadonlySet<string> => new Set(profileKeys().map(({ key }) =
 
 /** Returns the option of a key; null if there is none. */
 export const optionAt = (key: string): AnyOption | null => optionAtPath(key.split('.'));
+
+/** Returns a value of this key as it is typed. `value`: by default, the option's own default. */
+export function keyValueText(key: string, value?: unknown): string {
+  const option = required(optionAt(key), 'the option of a key');
+  return optionValueText(option, value ?? option.default);
+}
 
 /** Returns the key of the other profile that must have this key's value; null if there is none. */
 export const counterpartOf = (key: string): string | null =>

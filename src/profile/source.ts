@@ -3,7 +3,15 @@
  * is converted to what its author means. It is validated elsewhere.
  */
 import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
-import { AUTO_KEYS, decidedValue, undecidedValue, type AutoDecision, type AutoValue } from './auto-values.ts';
+import {
+  AUTO_KEYS,
+  decidedValue,
+  mayBeAuto,
+  undecidedValue,
+  type AutoDecision,
+  type AutoValue,
+} from './auto-values.ts';
+import { defaultsAt, LEVEL_KEY } from './compatibility-level.ts';
 import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
 import {
   coerceBound,
@@ -66,11 +74,13 @@ export function readSource(
     raw: RawValue,
     positionOf: (at: number) => string,
   ): void => {
-    const autoKey = AUTO_KEYS.find((one) => one.key === key && one.isImplied !== true);
-    if (raw.value === 'auto' && autoKey !== undefined) {
+    if (raw.value === 'auto' && mayBeAuto(key)) {
       const decision = decisions.find((one) => one.key === key);
-      auto.set(key, decision ? decidedValue(decision, true) : undecidedValue(autoKey, option.default));
-      return put(values, path, decision?.value ?? option.default);
+      const autoKey = AUTO_KEYS.find((one) => one.key === key);
+      if (decision !== undefined) auto.set(key, decidedValue(decision, true));
+      else if (autoKey !== undefined) auto.set(key, undecidedValue(autoKey, option.default));
+      // A listener with settings and without `enabled` would get a warning.
+      return put(values, path, decision?.value ?? (autoKey?.listener === undefined ? undefined : false));
     }
     const coerced = coerceValue(option, raw);
     if ('value' in coerced) {
@@ -153,11 +163,12 @@ export function readSource(
   }
   for (const decision of decisions) {
     const path = decision.key.split('.');
-    const isOpen = path.every((_, n) => isRecord(valueAt(values, path.slice(0, n)) ?? {}));
     const written = valueAt(values, path);
     const applies =
-      decision.isImplied === true ? written === undefined : decision.overrides && written !== decision.value;
-    if (!isOpen || !applies) continue;
+      decision.listener === undefined
+        ? written === undefined
+        : decision.overrides && written !== decision.value;
+    if (!applies || !hasSectionsFor(values, path)) continue;
     put(values, path, decision.value);
     auto.set(decision.key, decidedValue(decision, false));
   }
@@ -196,6 +207,24 @@ export function readSource(
     where: (path, what) => (given.has(path.join('.')) ? '--set' : position(offsetOf(document, path, what))),
   };
 }
+
+/** Gives the keys that no layer has set the values of the profile's level. Their place is that of the level. */
+export function withLevelDefaults(source: ProfileSource): ProfileSource {
+  const { values, where } = source;
+  const level = values[LEVEL_KEY];
+  const filled = new Set<string>();
+  for (const { key, value } of defaultsAt(typeof level === 'number' ? level : 0)) {
+    const path = key.split('.');
+    if (valueAt(values, path) !== undefined || !hasSectionsFor(values, path)) continue;
+    put(values, path, value);
+    filled.add(key);
+  }
+  return { ...source, where: (path, what) => where(filled.has(path.join('.')) ? [LEVEL_KEY] : path, what) };
+}
+
+/** Returns false if a value stands in place of a section above the key. That error must stay, to be reported. */
+const hasSectionsFor = (values: unknown, path: readonly string[]): boolean =>
+  path.every((_, n) => isRecord(valueAt(values, path.slice(0, n)) ?? {}));
 
 const profileIssue = (
   where: string,

@@ -16,8 +16,16 @@ export type WrittenLeaves = Readonly<{
   wanted: LeavesByKey;
 }>;
 
-/** `before`: the profile in `text`. Writes only what differs, and keeps this server's own values. */
-export function writeLeaves(text: string, before: ProfileSnapshot, given: LeavesByKey): WrittenLeaves {
+/**
+ * Writes only what differs, and keeps this server's own values. `before`: the profile whose other keys must keep their values.
+ * `present`: the profile in `text`, if that has another level already.
+ */
+export function writeLeaves(
+  text: string,
+  before: ProfileSnapshot,
+  given: LeavesByKey,
+  present = before,
+): WrittenLeaves {
   const patch: Patch = { keys: new Map() };
   const wanted: Record<string, readonly Leaf[]> = {};
   const hasPatterns = (given['queueSettings'] ?? Object.keys(before.profile.queueSettings)).length > 0;
@@ -25,12 +33,15 @@ export function writeLeaves(text: string, before: ProfileSnapshot, given: Leaves
     const [own, theirs] = [leavesOf(before, key, hasPatterns), given[key.key]];
     const leaves = theirs === undefined ? own : withOwnValues(key, own, theirs);
     wanted[key.key] = leaves;
-    if (theirs === undefined) continue;
-    for (const { path, after } of leafChanges(own, leaves)) {
+    for (const { path, after } of leafChanges(
+      present === before ? own : leavesOf(present, key, hasPatterns),
+      leaves,
+    )) {
       const value = after === undefined ? null : after.value === null ? { keys: new Map() } : yamlOf(after);
       patchAt(patch, path.slice(0, -1))?.keys.set(path.at(-1) ?? '', value);
     }
-    const ordered = key.key === ORDERED_KEY && leaves.length > 0 ? patchAt(patch, key.path) : null;
+    const ordered =
+      key.key === ORDERED_KEY && theirs !== undefined && leaves.length > 0 ? patchAt(patch, key.path) : null;
     if (ordered !== null) ordered.order = namesIn(leaves);
   }
   return { text: patch.keys.size === 0 ? text : patchText(text, patch), wanted };

@@ -16,6 +16,7 @@ import { openEventFile, PairLogFile } from '../io/events/index.ts';
 import { enabledListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import {
+  hasImpliedPatterns,
   isLoopbackHost,
   lockLocation,
   version,
@@ -169,7 +170,11 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       if (!isDeepStrictEqual([queues, queueSettings], [previous.queues, previous.queueSettings]))
         await withCommitTimeout(
           clock,
-          opened.setQueues(profileQueues({ queues, virtualTopics }), queueSettings),
+          opened.setQueues(
+            profileQueues({ queues, virtualTopics }),
+            queueSettings,
+            hasImpliedPatterns(running.current),
+          ),
         );
     },
   );

@@ -9,7 +9,13 @@ import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
 import { otherServer, SERVERS, byJmsProtocol, type ServerName } from '../base/index.ts';
-import { isLoopbackHost, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
+import {
+  isLoopbackHost,
+  NEWEST_LEVEL,
+  SHORT_TIMEOUTS,
+  shortProfileText,
+  type Profile,
+} from '../profile/index.ts';
 import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import { floatingIn } from './floating-address.ts';
@@ -164,6 +170,7 @@ function profileOf(
   );
   return {
     server,
+    compatibilityLevel: NEWEST_LEVEL,
     pair: { name: answers.name, secret },
     peer: { host: other, ...(others === other ? {} : { clientHost: others }) },
     // Both servers are new, so neither will meet one that can't encrypt.
@@ -175,8 +182,7 @@ function profileOf(
     ...(answers.gateway === '' ? {} : { gateway: { host: gatewayHost, port: Number(gatewayPort) } }),
     ...(answers.timeouts === 'short' ? { timing: SHORT_TIMEOUTS } : {}),
     ...(addresses.length === 0 ? {} : { addresses: Object.fromEntries(addresses) }),
-    store: { path: `${server}/store`, whenSlow: 'leave' },
-    durableSubscriptions: { whenFull: 'refuse' },
+    store: { path: `${server}/store` },
     listeners: {
       ...(tls === null ? { mqtt: { host } } : { mqtt: { enabled: false }, mqtts: { enabled: true, host } }),
       ...Object.fromEntries(
@@ -184,11 +190,10 @@ function profileOf(
       ),
     },
     ...(tls === null ? {} : { tls: certificatePaths(server, directory) }),
-    queueSettings: { '*': { redeliveryDelay: 1_000, directDelivery: true } },
     // TLS protects the password, and clients with Cyrus SASL would choose SCRAM and fail.
     ...(tls !== null && answers.amqp === 'yes' ? { amqp: { saslMechanisms: 'PLAIN' } } : {}),
-    access: { anonymous: 'deny', jmsxUserId: 'login', virtualTopicRights: 'both' },
-    admin: { host: answers[server], tls: 'required', previews: 'hide' },
+    access: { anonymous: 'deny' },
+    admin: { host: answers[server], tls: 'required' },
     // Two servers on one machine can't share a web port that the profile names.
     ...(isLoopbackHost(host) && portOffset === undefined ? {} : { web: { host } }),
   };

@@ -34,7 +34,7 @@ async function demo(profile = 'haprofile1') {
       const { values, auto } = await validateProfile({ ...(await requests(enabled))[0], sets });
       return [
         values.listeners.amqp.enabled,
-        ...auto.filter(({ key }) => /^listeners.amqp|redeliveryDelay/.test(key)).map(({ text }) => text),
+        ...auto.filter(({ key }) => /^listeners.amqp/.test(key)).map(({ text }) => text),
       ].join(' ');
     },
     profiles,
@@ -90,13 +90,35 @@ test('a trial with one file for each key keeps its values and its files', async 
   ];
   for (const name of markers) await writeFile(join(pair.home, 'haprofile1', name), 'auto means so');
   await pair.start();
-  expect(await pair.unusual()).toEqual(['durableSubscriptions.whenFull']);
+  expect(await pair.unusual()).toEqual(['compatibilityLevel']);
   expect((await pair.profiles())[0]).toMatchObject({
     listeners: { amqp: { enabled: true }, openwire: { enabled: true }, stomp: { enabled: true } },
     store: { whenSlow: 'leave' },
     admin: { previews: 'hide' },
+    durableSubscriptions: { whenFull: 'mqtt' },
   });
   expect((await readdir(join(pair.home, 'haprofile1'))).sort()).toEqual([...markers, 'primary'].sort());
+});
+
+test.each([
+  [
+    'compatibilityLevel: 1',
+    { compatibilityLevel: 1, store: { whenSlow: 'leave' }, admin: { previews: 'hide' } },
+  ],
+  [
+    'store.whenSlow: leave\nqueueSettings.*.directDelivery: true',
+    {
+      store: { whenSlow: 'leave' },
+      admin: { previews: 'show' },
+      queueSettings: { '*': { directDelivery: true } },
+    },
+  ],
+])('a trial that has recorded %j keeps that', async (recorded, values) => {
+  const pair = await demo();
+  await pair.found();
+  await writeFile(join(pair.home, 'haprofile1/first-start.yaml'), recorded);
+  await pair.start();
+  expect(await pair.profiles()).toMatchObject([values, values]);
 });
 
 test('a new pair gets the listener, keeps it, and prints the URL', async () => {
@@ -122,8 +144,8 @@ test('a new pair gets none if a port is taken', async () => {
     expect.stringContaining('uses port 6673'),
     [],
   ]);
-  expect((await pair.profiles())[0]?.queueSettings).toEqual({ '*': { redeliveryDelay: 1_000 } });
-  expect(await pair.read()).toMatch(/auto is false.*redeliveryDelay: the default is 1000.*first-start/);
+  expect((await pair.profiles())[0]?.queueSettings).toMatchObject({ '*': { redeliveryDelay: 1_000 } });
+  expect(await pair.read()).toMatch(/auto is false/);
 });
 
 test("an existing pair and a user's own profile get none", async () => {
@@ -143,7 +165,7 @@ test('a value in the profile or from --set counts, whatever the first start has 
   expect(await pair.read('false')).toBe('false');
   expect(await pair.read('auto', ['listeners.amqp.enabled=false'])).toBe('false');
   expect(await pair.start(5672, 'false')).toBe(null);
-  expect(await pair.read()).toMatch(/^false .*first-start/);
+  expect(await pair.read()).toMatch(/^false .*auto is false here/);
 });
 
 test('a trial of an earlier release keeps its listener, and says so while its profile does not', async () => {

@@ -87,5 +87,6 @@ test('doctor recommends store.whenSlow until an operator has decided it', async 
   const pair = await freshPair();
   const doctor = async (...more: string[]) => (await pair.run('doctor --quick --on', 'primary', more)).output;
   expect(await doctor()).toContain('store.whenSlow');
+  expect(await doctor('--set', 'compatibilityLevel=0')).not.toMatch(/store.whenSlow|affects you/);
   expect(await doctor('--set', 'store.whenSlow=wait')).not.toContain('store.whenSlow');
 });

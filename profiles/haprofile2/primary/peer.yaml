@@ -2,6 +2,8 @@
 # Other keys have defaults: `lockstep profiles show` prints and explains all. Relative paths start
 # at LOCKSTEP_HOME (default: run/). Names such as LockFile in the comments are those of Fiorano.
 server: primary
+# The level of defaults (docs/reference/compatibility-level.md). In a copy for a new pair, write 1.
+compatibilityLevel: auto
 pair: # the same on both servers
   name: haprofile2
   secret: shipped-with-lockstep-change-me # public: replace it for two machines
@@ -37,7 +39,6 @@ gateway:
   port: 2049
 store:
   path: haprofile2/primary/store # on a local disk, never on the share
-  whenSlow: auto # leave: continue without a slow disk, as a new trial does; or wait
 log:
   level: info
   file: haprofile2/primary/log/lockstep.log
@@ -59,15 +60,12 @@ listeners:
   stomps: { enabled: false, host: 127.0.0.1, port: 62612 }
   stompws: { enabled: false, host: 127.0.0.1, port: 62614 }
   stompwss: { enabled: false, host: 127.0.0.1, port: 62615 }
-durableSubscriptions: # of JMS programs
-  whenFull: auto # refuse new messages, as a new trial does; or dropOldest
 access:
   anonymous: allow # change it to deny after `lockstep user add`
 admin: # for commands, also those from the other machine
   host: 127.0.0.1
   # RMIServerPort
   port: 8311
-  previews: auto # hide: monitors see no part of a message, as in a new trial; or show
 web: # the web console
   host: 127.0.0.1
   port: 8391
@@ -84,7 +82,6 @@ timing: # the same on both servers
 #repositories:
 #  applications: { path: haprofile2/primary/applications, sync: full }
 #  components: { path: haprofile2/primary/components, sync: partial }
-# In a new trial, failed messages are redelivered with backoff (docs/operate/queues.md).
 # A queue (docs/QUEUES.md). Remove the # from the next two lines, and run `lockstep apply`.
 #queues:
 #  orders: { sizeMax: 5 GiB, failuresMax: 5 }

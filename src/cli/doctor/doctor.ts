@@ -90,14 +90,14 @@ async function securityFindings(on: ServerName, options: TargetOptions): Promise
   const warnings = [
     ...(await securityWarnings(profile, profileFile(on, options))),
     ...(await storePermissionWarnings(profile)),
-    ...(await upgradeAdvice(profile, options)).map((text) => ({ text })),
   ];
-  return warnings.map(({ text }) => {
+  const findings = warnings.map(({ text }) => {
     const [what = '', ...todo] = text.split(/(?<=\.) /);
     // Option keys keep their case.
     const sentence = what.replace(/^[a-z]+ /, (word) => word.charAt(0).toUpperCase() + word.slice(1));
-    return { on, ...warningFinding('profiles', sentence, todo.join(' ')) };
+    return warningFinding('profiles', sentence, todo.join(' '));
   });
+  return [...findings, ...(await upgradeAdvice(profile, options))].map((finding) => ({ on, ...finding }));
 }
 
 /** Runs the checks in the server on this machine or, if none is running, as far as possible in this process. */

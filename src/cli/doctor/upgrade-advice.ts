@@ -1,72 +1,86 @@
-/** Recommends what new pairs have, and an upgrade does not turn on. */
-import { visibleText, protocolsOf, topicStyleIn } from '../../base/index.ts';
-import { usesFormat } from '../../core/verdict/index.ts';
-import { isSetIn, validateProfile, type Profile } from '../../profile/index.ts';
-import { clientsOf, requestFor, type TargetOptions } from '../target-options.ts';
+/** Finds what an upgrade leaves to the operator: its tasks, and what new pairs have and this one does not. */
+import { otherServer, protocolsOf, topicStyleIn, visibleText } from '../../base/index.ts';
+import { warningFinding, type Finding } from '../../core/doctor/index.ts';
+import { usesFormat, type FormatReport } from '../../core/verdict/index.ts';
+import {
+  hasImpliedPatterns,
+  isSetIn,
+  keyValueText,
+  LEVEL_DEFAULTS,
+  LEVEL_KEY,
+  NEWEST_LEVEL,
+  type Profile,
+} from '../../profile/index.ts';
+import { clientsOf, savedProfileOf, type TargetOptions } from '../target-options.ts';
+import { hasJms, UPGRADE_TASKS, type PairFacts } from './upgrade-tasks.ts';
 
-const hasJms = (profile: Profile): boolean => protocolsOf(profile).some((protocol) => protocol !== 'mqtt');
+const advice = (text: string, remedy: string): Finding => warningFinding('profiles', text, remedy);
 
-const SETTINGS = [
-  {
-    key: 'store.whenSlow',
-    wouldHelp: ({ store }: Profile) => store.whenSlow !== 'leave',
-    text: 'If one disk becomes slow, all clients wait for it. To continue on the other disk then, set store.whenSlow to leave once both servers have this release. To keep waiting, set it to wait.',
-  },
-  {
-    key: 'durableSubscriptions.whenFull',
-    wouldHelp: (profile: Profile) =>
-      hasJms(profile) &&
-      profile.durableSubscriptions.whenFull === 'mqtt' &&
-      profile.mqtt.queueWhenFull !== 'refuse',
-    text: 'A full durable subscription drops its oldest messages. To refuse new ones instead, set durableSubscriptions.whenFull to refuse once both servers have this release. To keep dropping, set it to dropOldest.',
-  },
-  {
-    key: 'amqp.topicNames',
-    wouldHelp: (profile: Profile) =>
-      protocolsOf(profile).includes('amqp') && topicStyleIn(profile) !== profile.amqp.topicNames,
-    text: 'The topic prices.tin of OpenWire and STOMP clients is prices/tin for AMQP clients. To use the same names, set amqp.topicNames to activemq. To keep them, set it to mqtt.',
-  },
-  {
-    key: 'access.jmsxUserId',
-    wouldHelp: (profile: Profile) =>
-      hasJms(profile) && profile.access.anonymous === 'deny' && profile.access.jmsxUserId === 'sender',
-    text: 'A sender can set JMSXUserID to any name. To replace it with the login, set access.jmsxUserId to login once both servers have this release. To keep it, set it to sender.',
-  },
-  {
-    key: 'admin.previews',
-    wouldHelp: ({ admin }: Profile) => admin.previews === 'show',
-    text: 'Monitors and the role look can read the start of dead letters. To prevent that, set admin.previews to hide once both servers have this release. To keep it, set it to show.',
-  },
-];
-
-const RIGHTS_ADVICE =
-  'Change the rules if that is not intended. Then set access.virtualTopicRights to both, or to queue if the right to a queue should be enough, once both servers have this release.';
-
-const FORMAT_ADVICE =
-  'After a failover, all queued messages are marked as redelivered. To mark only those that a consumer may have seen, run lockstep store upgrade. Earlier releases then no longer open the stores.';
-
-export async function upgradeAdvice(profile: Profile, options: TargetOptions): Promise<string[]> {
-  const checked = await validateProfile(requestFor(profile.server, options, 'look')).catch(() => null);
-  const isUndecided = (key: string): boolean =>
-    !isSetIn(profile, key.split('.')) || checked?.auto.some((one) => one.key === key) === true;
-  const report = hasJms(profile)
-    ? await clientsOf(profile)
-        .own.get('/declared-queues', { only: 'yes' })
-        .catch(() => null)
-    : null;
-  // A new pair has this key, and has lost nothing.
-  const access =
-    hasJms(profile) && isUndecided('access.virtualTopicRights')
-      ? await clientsOf(profile)
-          .own.get('/access', { first: '0', lost: 'yes' })
-          .catch(() => null)
-      : null;
-  const lost = access?.lostRights ?? [];
+export async function upgradeAdvice(profile: Profile, options: TargetOptions): Promise<Finding[]> {
+  const { own } = clientsOf(profile);
+  const unknown = (): null => null;
+  // An operator who has chosen a level has dealt with the upgrade, and a new pair has none behind it.
+  const isOpen = !isSetIn(profile, [LEVEL_KEY]);
+  const [format, status, access, other] = await Promise.all([
+    own.get('/declared-queues', { only: 'yes' }).catch(unknown),
+    isOpen ? own.status().catch(unknown) : null,
+    isOpen ? own.get('/access', { first: '0', lost: 'yes' }).catch(unknown) : null,
+    savedProfileOf(otherServer(profile.server), { ...options, set: [] }).catch(unknown),
+  ]);
+  const facts = { profile, other, memory: status?.memory ?? null, lostRights: access?.lostRights ?? [] };
   return [
-    ...(lost.length > 0 ? [`Since 0.7.0, ${visibleText(lost.join('; '))}. ${RIGHTS_ADVICE}`] : []),
-    ...SETTINGS.filter(({ key, wouldHelp }) => wouldHelp(profile) && isUndecided(key)).map(
-      ({ text }) => text,
-    ),
-    ...(report !== null && usesFormat(report, 'deliveryBounds') === false ? [FORMAT_ADVICE] : []),
+    ...(isOpen ? [...taskAdvice(facts), levelAdvice(profile)] : []),
+    ...topicNameAdvice(profile),
+    ...(format === null ? [] : formatAdvice(facts, format)),
   ];
+}
+
+const plainText = (markdown: string): string =>
+  markdown.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll(/\*\*|`/g, '');
+
+export const taskAdvice = (facts: PairFacts): Finding[] =>
+  UPGRADE_TASKS.flatMap(({ release, condition, todo, concerns }) => {
+    const found = concerns?.(facts) ?? false;
+    if (found === false || (found !== true && found.length === 0)) return [];
+    const details = found === true ? '' : ` Found: ${visibleText(found.join('; '))}.`;
+    return [advice(`Release ${release} affects you if ${plainText(condition)}.${details}`, plainText(todo))];
+  });
+
+export function levelAdvice(profile: Profile): Finding {
+  const changes = LEVEL_DEFAULTS.filter(({ key }) => !isSetIn(profile, key.split('.'))).map(
+    ({ key, value, effect }) => `With ${key}: ${keyValueText(key, value)}, ${effect}.`,
+  );
+  return advice(
+    `New pairs have ${LEVEL_KEY}: ${NEWEST_LEVEL}, which would change ${changes.length === 0 ? 'nothing here.' : `these defaults. ${changes.join(' ')}`}`,
+    `Set that key once both servers have this release, or set it to 0 to keep your defaults. Either ends the advice on upgrades (docs/reference/compatibility-level.md).`,
+  );
+}
+
+const topicNameAdvice = (profile: Profile): Finding[] =>
+  protocolsOf(profile).includes('amqp') &&
+  topicStyleIn(profile) !== profile.amqp.topicNames &&
+  !isSetIn(profile, ['amqp', 'topicNames'])
+    ? [
+        advice(
+          'The topic prices.tin of OpenWire and STOMP clients is prices/tin for AMQP clients.',
+          'To use the same names, set amqp.topicNames to activemq. To keep them, set it to mqtt.',
+        ),
+      ]
+    : [];
+
+function formatAdvice(facts: PairFacts, format: FormatReport): Finding[] {
+  const remedy = (aim: string): string =>
+    `To ${aim}, run lockstep store upgrade. Earlier releases then no longer open the stores.`;
+  if (hasImpliedPatterns(facts.profile) && usesFormat(format, 'inheritedSettings') === false)
+    return [
+      advice(`The queue settings of ${LEVEL_KEY} wait for a newer format of the stores.`, remedy('get them')),
+    ];
+  return hasJms(facts) && usesFormat(format, 'deliveryBounds') === false
+    ? [
+        advice(
+          'After a failover, all queued messages are marked as redelivered.',
+          remedy('mark only those that a consumer may have seen'),
+        ),
+      ]
+    : [];
 }

@@ -53,9 +53,13 @@ type Explained = Readonly<{ values: QueueSettingValues; sources: Record<QueueSet
 
 const NEW_PAIR: Layer = { source: 'the default of new pairs', values: { redeliveryDelay: 1_000 } };
 
-/** Returns true if these sections of a profile need that feature. */
-export const needsInheritedSettings = (queues: readonly DeclaredQueue[], patterns: QueuePatterns): boolean =>
-  Object.keys(patterns).length > 0 ||
+/** Returns true if these sections of a profile need that feature. `areImplied`: the patterns are only defaults. */
+export const needsInheritedSettings = (
+  queues: readonly DeclaredQueue[],
+  patterns: QueuePatterns,
+  areImplied = false,
+): boolean =>
+  (!areImplied && Object.keys(patterns).length > 0) ||
   queues.some(
     (queue) =>
       queue.terms?.keepsExpired === true ||

@@ -19,6 +19,8 @@ export type SettingsSweepDeps = Readonly<{
   formats: FeatureFormats;
   /** Returns true if the profile needs that feature. */
   needsInheritedSettings: () => boolean;
+  /** Returns true if the profile has patterns that wait until something else puts that feature into use. */
+  hasImpliedPatterns: () => boolean;
   /** As in `QueueDeclarer`. */
   redeclare: () => Promise<void>;
 }>;
@@ -79,6 +81,8 @@ export class SettingsSweep implements BrokerPlugin {
     const isInUse = formats.has('inheritedSettings');
     if (!isInUse && needsInheritedSettings()) return this.#gate.open(() => void this.#start(true));
     this.#gate.clear('The settings of the queues now apply');
+    if (!isInUse && this.#deps.hasImpliedPatterns())
+      this.#cancelTimer = this.#context.clock.after(SWEEP_MS, () => void this.#start(true));
     if (!isInUse) return this.#answerCallers();
     if (hasChanged) await redeclare();
     turnsOf(this.#context.clock).start(this.#sweep(checked));

@@ -122,8 +122,10 @@ export type ServerSettings = Readonly<{
   autoQueues?: AutoQueueOptions;
   durableSubscriptions?: DurableSubscriptionOptions;
   queueSettings?: QueuePatterns;
+  /** True: `queueSettings` are only defaults. A new pair starts with their format, but an existing one does not raise it for them. */
+  hasImpliedPatterns?: boolean;
   virtualTopicOf?: VirtualTopics | undefined;
-  /** True: a pair that is founded with queues or AMQP has backoff by default, if both servers know it. */
+  /** True: a pair that is founded with queues, AMQP or implied patterns has backoff by default, if both servers know it. */
   foundsWithBackoff?: boolean;
   plugins: readonly ServerPlugin[];
   /** The name of the pair. */
@@ -167,14 +169,17 @@ const queuesToDeclare = (queues: readonly DeclaredQueue[], { plugins }: ServerSe
 const hasJms = ({ listeners }: ServerPorts): boolean => listeners.some(({ protocol }) => protocol !== 'mqtt');
 
 const foundsWithBackoff = (settings: ServerSettings, ports: ServerPorts): boolean =>
-  settings.foundsWithBackoff === true && (settings.queues.length > 0 || hasJms(ports));
+  settings.foundsWithBackoff === true &&
+  (settings.queues.length > 0 || hasJms(ports) || settings.hasImpliedPatterns === true);
 
 /** Returns the formats that the profile needs, highest first. */
 function initialFormats(settings: ServerSettings, ports: ServerPorts): InitialFormats[] {
-  const { queues, queueSettings = {}, plugins, formats } = settings;
+  const { queues, queueSettings = {}, hasImpliedPatterns, plugins, formats } = settings;
   const needed = [
     ...(foundsWithBackoff(settings, ports) ? [{ ...formatsOf('backoff'), isForFounder: true }] : []),
-    ...(needsInheritedSettings(queues, queueSettings) ? [formatsOf('inheritedSettings')] : []),
+    ...(needsInheritedSettings(queues, queueSettings, hasImpliedPatterns)
+      ? [formatsOf('inheritedSettings')]
+      : []),
     ...plugins.flatMap(({ features = [] }) => features.map(formatsOf)),
     ...(hasJms(ports) ? [formatsOf('amqp')] : []),
     ...(queuesToDeclare(queues, settings).length > 0 ? [formatsOf('declaredQueues')] : []),
@@ -209,6 +214,7 @@ export class ServerCore {
   readonly settingsSweep: SettingsSweep;
   #queues: readonly DeclaredQueue[];
   #patterns: QueuePatterns;
+  #hasImpliedPatterns: boolean;
   readonly #limits: Pick<ServerSettings, 'mqtt' | 'diskReserve'>;
   readonly #autoQueues: AutoQueueOptions;
   readonly #durableSubscriptions: DurableSubscriptionOptions = { whenFull: 'mqtt' };
@@ -290,6 +296,7 @@ export class ServerCore {
     const now = (): number => this.connections.now();
     this.metadata = new ReplicatedMetadata({ broker, proposals: replication.pipeline, clock, now });
     this.#patterns = settings.queueSettings ?? {};
+    this.#hasImpliedPatterns = settings.hasImpliedPatterns ?? false;
     const backoff = new DefaultBackoff(this.metadata, () => {
       const { journal, uses } = replication.replica.store;
       // If the founder has failed at once, the journal has nothing but claims.
@@ -300,7 +307,7 @@ export class ServerCore {
       formats: replication.formats,
       needsInheritedSettings: () =>
         hasFeature(formats.knows, 'inheritedSettings') &&
-        (backoff.isOn || needsInheritedSettings(this.#queues, this.#patterns)),
+        (backoff.isOn || needsInheritedSettings(this.#queues, this.#patterns, this.#hasImpliedPatterns)),
     };
     const resolver = (this.resolver = new SettingsResolver({
       autoQueues,
@@ -314,6 +321,7 @@ export class ServerCore {
     const sweep = {
       resolver,
       ...formatDeps,
+      hasImpliedPatterns: () => this.#hasImpliedPatterns,
       isInProfile: (name: string) => this.#queues.some((queue) => queue.name === name),
       redeclare: () => this.declarations.redeclare(),
     };
@@ -492,9 +500,14 @@ export class ServerCore {
   }
 
   /** Replaces `queues` and `queueSettings` of the settings. Resolves when they apply, or can't apply yet. */
-  async setQueues(queues: readonly DeclaredQueue[], patterns = this.#patterns): Promise<void> {
+  async setQueues(
+    queues: readonly DeclaredQueue[],
+    patterns = this.#patterns,
+    areImplied = false,
+  ): Promise<void> {
     this.#queues = queues;
     this.#patterns = patterns;
+    this.#hasImpliedPatterns = areImplied;
     await Promise.all([this.settingsSweep.changed(), this.declarations.redeclare()]);
   }
 

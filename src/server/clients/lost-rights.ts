@@ -8,7 +8,7 @@ const LISTED_MAX = 20;
 
 type Deps = Pick<ServerContext, 'broker' | 'profile' | 'access'>;
 
-/** Each text continues "Since 0.7.0, …". */
+/** `doctor` tells the two kinds of text apart by their words "can't read" and "also covers". */
 export function* lostRights(server: Deps): SlicedWork<string[]> {
   const found: string[] = [];
   for (const search of [lostQueues(server), lostSpellings(server)])

@@ -11,6 +11,8 @@ const applyErrors = {
     `nothing was changed, because the ${other} must get ${keys} too, and its release is older than 0.4.0. Upgrade it. Or make the same change in its profile and restart it while it is the standby; then run lockstep apply --alone here`,
   LS_APPLY_LDAP: (other: ServerName) =>
     `nothing was changed, because the release of the ${other} has no directory logins. Upgrade it first`,
+  LS_APPLY_LEVEL: (other: ServerName) =>
+    `nothing was changed, because the release of the ${other} does not know compatibilityLevel. Upgrade it first, or remove that key`,
   LS_APPLY_BUSY: (by: string) =>
     `nothing was changed, because ${by || 'another operator'} is applying a change at this moment. Try again when that is done`,
   LS_APPLY_CHANGED: (returned?: ServerName) =>

@@ -1,6 +1,14 @@
 /** Plans an apply: decides for each key which server's file has the value to use, and which server must take it. */
 import { otherServer, type ServerName } from '../../base/index.ts';
-import { counterpartOf, isShared, profileKeys, type Leaf, type LeavesByKey } from '../../profile/index.ts';
+import {
+  counterpartOf,
+  isShared,
+  LEVEL_DEFAULTS,
+  LEVEL_KEY,
+  profileKeys,
+  type Leaf,
+  type LeavesByKey,
+} from '../../profile/index.ts';
 import type { Origin } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
 import type { KeyHistory } from './settings-history.ts';
@@ -78,6 +86,8 @@ export function planApply(
   planMail(other, own);
   if (own.keys.has('ldap.servers') && !('ldap.servers' in theirs.keys) && hasValue(own, 'ldap.servers'))
     throw applyError('LS_APPLY_LDAP', otherServer(me));
+  if (!(LEVEL_KEY in theirs.keys) && spreadsLevel(own, other))
+    throw applyError('LS_APPLY_LEVEL', otherServer(me));
   planLdapFiles(own, other);
   planLdapFiles(other, own);
   const missing = NEEDED_ON_BOTH.filter((key) => own.keys.has(key)).flatMap((key) =>
@@ -94,6 +104,14 @@ export function planApply(
     );
   return { own: partOf(own, other), other: partOf(other, own), warnings };
 }
+
+/** Returns true if a level is being set, or if the other server would get its defaults as written values. */
+const spreadsLevel = (own: Side, other: Side): boolean =>
+  Number(own.found.keys[LEVEL_KEY]?.leaves?.[0]?.value) > 0 &&
+  (own.keys.has(LEVEL_KEY) ||
+    Object.keys(other.values).some((given) =>
+      LEVEL_DEFAULTS.some(({ key }) => `${key}.`.startsWith(`${given}.`)),
+    ));
 
 /** Returns the named entries of a section in a server's file, for example `addresses.site`. */
 const entriesOf = ({ keys }: Inspection, key: string): string[] => [

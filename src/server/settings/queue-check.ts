@@ -9,7 +9,7 @@ import {
 import { formatWarning } from '../../core/verdict/index.ts';
 import { readsQueues } from '../../features/forwards/core/index.ts';
 import { forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
-import type { Profile } from '../../profile/index.ts';
+import { hasImpliedPatterns, type Profile } from '../../profile/index.ts';
 import {
   needsInheritedSettings,
   profileQueues,
@@ -21,6 +21,8 @@ import { queueApiErrors } from '../errors.ts';
 import { SaveError } from './save-error.ts';
 
 const NAMED_MAX = 50;
+const LEVEL_WAITS =
+  'the queue settings of compatibilityLevel wait for a newer format of the stores. To get them, run lockstep store upgrade';
 
 /** Returns warnings. Throws `SaveError` if the new profile needs a format that the pair can't use now. */
 export function checkQueueChanges(
@@ -67,10 +69,13 @@ export function checkQueueChanges(
   });
   const more = drops.splice(NAMED_MAX).length;
   if (more > 0) drops.push(`${countWithNoun(more, 'more queue')} will also drop messages`);
-  return [...losses, ...drops, ...(raises ? [formatWarning(feature)] : [])];
+  const waits = hasImpliedPatterns(next) && !hasImpliedPatterns(before) && !formats.has('inheritedSettings');
+  return [...losses, ...drops, ...(raises ? [formatWarning(feature)] : waits ? [LEVEL_WAITS] : [])];
 }
 
-function featureOf({ queues, queueSettings, forwards }: Profile): Feature | null {
-  if (needsInheritedSettings(queuesFrom(queues), queueSettings)) return 'inheritedSettings';
+function featureOf(profile: Profile): Feature | null {
+  const { queues, queueSettings, forwards } = profile;
+  if (needsInheritedSettings(queuesFrom(queues), queueSettings, hasImpliedPatterns(profile)))
+    return 'inheritedSettings';
   return readsQueues(forwards) ? 'queueForwards' : null;
 }

@@ -38,12 +38,11 @@ export function importPolicies(context: ImportContext): void {
   const [ofQueues, ofTopics] = [byPattern.queue.get('>') ?? standard, byPattern.topic.get('>') ?? standard];
   const limits = storeLimits(context);
   context.set('queueSettings', {
-    '*': { ...limits, whenFull: 'refuse', directDelivery: true, ...ofQueues.settings },
+    '*': { ...limits, whenFull: 'refuse', ...ofQueues.settings },
     'DLQ.*': limits,
     ...(isSame(ofQueues, ofTopics) ? {} : { [SUBSCRIPTIONS]: ofTopics.settings }),
     ...patternSettings(byPattern.queue, ofQueues),
   });
-  context.set('durableSubscriptions', { whenFull: 'refuse' });
   ofQueues.element.note(
     'translated',
     'prioritizedMessages',

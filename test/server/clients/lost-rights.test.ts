@@ -1,11 +1,14 @@
 /** The rights that `doctor` lists as lost in an upgrade. Source: docs/operate/upgrade.md. */
 import { expect, test } from 'vitest';
 import { LISTENER_KINDS } from '../../../src/base/index.ts';
+import { taskAdvice } from '../../../src/cli/doctor/upgrade-advice.ts';
 import type { Rule } from '../../../src/core/access/index.ts';
+import { loadProfile } from '../../../src/profile/index.ts';
 import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
 import { ACCESS_DEFAULTS, type AccessOptions } from '../../../src/runtime/access/index.ts';
 import { lostRights } from '../../../src/server/clients/lost-rights.ts';
 import { access, user } from '../../runtime/connections/amqp/guarded-pair.ts';
+import { shippedProfile } from '../../support/shipped-profiles.ts';
 import { accessTo, ConnectionHarness } from '../../support/memory/connection-harness.ts';
 
 const QUEUE = 'Consumer.A.VirtualTopic.pay';
@@ -49,5 +52,23 @@ test('a user who may read the queue of a virtual topic, but not the topic, is li
 test('a rule that denies more spellings of a topic is listed', async () => {
   expect(await lostWith(['deny bob secret/#', 'deny bob other'])).toEqual([
     'the rule that denies secret/# to bob also covers topics such as secret.x',
+  ]);
+});
+
+test('doctor shows each lost right with the task for its kind', async () => {
+  const lost = await lostWith([`allow ann $queue/${QUEUE}`, 'deny bob secret/#']);
+  const text = await shippedProfile('primary');
+  const profile = await loadProfile({
+    file: '',
+    server: 'primary',
+    home: '/',
+    sets: [],
+    purpose: 'look',
+    text,
+  });
+  const found = taskAdvice({ profile, other: profile, memory: null, lostRights: lost });
+  expect(found.map((one) => one.text).filter((one) => one.includes('Found:'))).toEqual([
+    expect.stringMatching(/virtual topic.* Found: ann can't read [^;]+$/),
+    expect.stringMatching(/a rule denies.* Found: the rule that denies secret[^;]+$/),
   ]);
 });

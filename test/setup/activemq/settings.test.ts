@@ -23,14 +23,12 @@ test("a broker without settings gets ActiveMQ's defaults", async () => {
     queueSettings: {
       '*': {
         ...limits,
-        directDelivery: true,
         whenFull: 'refuse',
         whenExpired: 'deadLetter',
         prioritizedMessages: false,
       },
       'DLQ.*': limits,
     },
-    durableSubscriptions: { whenFull: 'refuse' },
     autoQueues: { countMax: 100_000, deleteAfter: 0 },
   });
   expect(access).toEqual({ users: [], members: [], rules: [] });

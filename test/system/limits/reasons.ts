@@ -2,6 +2,7 @@
 export const REASONS: Readonly<Record<string, readonly string[]>> = {
   'It is a time, a rate or a level, and limits nothing that is stored.': [
     ...[
+      'compatibilityLevel',
       'store.checkRate',
       'mqtt.connectionRateMax',
       'mqtt.qosMax',

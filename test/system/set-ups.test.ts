@@ -1,0 +1,251 @@
+/**
+ * A healthy pair has no problem, whichever way of the manual has set it up, and an upgrade changes neither that nor its defaults.
+ * Each machine has a network of its own, so all ports are those of the manual.
+ *
+ * @module-tag integration
+ */
+import { execFile, spawn } from 'node:child_process';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { SERVERS, type ServerName } from '../../src/base/index.ts';
+import { keyValueText, LEVEL_DEFAULTS, projectDirectory, valueAt } from '../../src/profile/index.ts';
+import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
+import { ServerUnderTest } from '../support/processes/pair.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
+
+const TODAY = join(projectDirectory, 'dist/cli/main.js');
+const HOSTS = { primary: '10.77.0.11', secondary: '10.77.0.12', third: '10.77.0.1' };
+
+/** A user's shell on one machine, with the program that is installed there. */
+class Shell {
+  readonly variables: Record<string, string>;
+  readonly #machine: Machine;
+  main: string;
+
+  constructor(machine: Machine, main: string, directory: string) {
+    this.#machine = machine;
+    this.main = main;
+    this.variables = { XDG_CONFIG_HOME: directory, LOCKSTEP_HOME: join(directory, 'data') };
+  }
+
+  async run(...args: readonly string[]): Promise<string> {
+    const { stdout } = await promisify(execFile)(...this.#command(args)).catch(
+      (error: Error & { stdout: string }) => {
+        throw new Error(`${error.message}\n${error.stdout}`);
+      },
+    );
+    return stdout;
+  }
+
+  start(name: ServerName, ...args: readonly string[]): ServerUnderTest {
+    const started = new ServerUnderTest(name, spawn(...this.#command(args)));
+    onTestFailed(() => console.log(started.lines.join('\n')));
+    onTestFinished(async () => {
+      started.kill('SIGKILL');
+      await started.ended;
+    });
+    return started;
+  }
+
+  #command(args: readonly string[]) {
+    const [program = '', ...words] = [...this.#machine.inside, process.execPath, this.main, ...args];
+    return [program, words, { env: { ...process.env, ...this.variables } }] as const;
+  }
+}
+
+type Site = Readonly<{ root: string; shells: Record<keyof typeof HOSTS, Shell> }>;
+/** `prepare`: the command that comes before each start. */
+type SetUp = Readonly<{ shells: Record<ServerName, Shell>; prepare?: readonly string[] }>;
+
+async function siteWith(main: string, isOneMachine: boolean): Promise<Site> {
+  const root = await scratchDirectory('set-up');
+  const { first, second, client } = await isolatedNetwork();
+  first.run('ip', 'addr', 'add', `${HOSTS.primary}/24`, 'dev', 'eth0');
+  second.run('ip', 'addr', 'add', `${HOSTS.secondary}/24`, 'dev', 'eth0');
+  client.run('ip', 'link', 'set', 'lo', 'up');
+  const shells = {
+    primary: new Shell(first, main, join(root, 'a')),
+    secondary: isOneMachine
+      ? new Shell(first, main, join(root, 'a'))
+      : new Shell(second, main, join(root, 'b')),
+    third: new Shell(client, main, join(root, 'c')),
+  };
+  return { root, shells };
+}
+
+async function byInit({ root, shells }: Site, ...lock: readonly string[]): Promise<SetUp> {
+  const hosts = ['--primary', HOSTS.primary, '--secondary', HOSTS.secondary];
+  const more = ['--tls', 'yes', '--amqp', 'yes', '--stomp', 'yes'];
+  await shells.primary.run('init', '--directory', join(root, 'a/lockstep'), ...hosts, ...lock, ...more);
+  const seed = join(root, 'a/lockstep/for-secondary.yaml');
+  await shells.secondary.run('init', '--directory', join(root, 'b/lockstep'), '--from', seed);
+  return { shells };
+}
+
+async function byImport({ root, shells }: Site, broker: string, file: string, text: string): Promise<SetUp> {
+  const made = join(root, 'made');
+  await writeFile(join(root, file), text);
+  await mkdir(join(root, 'a/data/share'), { recursive: true });
+  await shells.primary.run('import', broker, join(root, file), '--directory', made);
+  for (const name of SERVERS) shells[name].variables['LOCKSTEP_PROFILE'] = made;
+  return { shells };
+}
+
+/** The variables are those of the program's own Compose file. */
+async function byVariables({ root, shells }: Site): Promise<SetUp> {
+  const { services } = parse(await shells.primary.run('container', 'compose'), { merge: true });
+  const lines = (await shells.primary.run('container', 'secrets')).trim().split('\n');
+  const secrets = Object.fromEntries(lines.map((line) => line.split('=')));
+  const hosts = {
+    LOCKSTEP_PRIMARY: HOSTS.primary,
+    LOCKSTEP_SECONDARY: HOSTS.secondary,
+    LOCKSTEP_WITNESS: HOSTS.third,
+  };
+  for (const [name, { variables }] of Object.entries(shells)) {
+    const volumes = { LOCKSTEP_PROFILE: join(root, name, 'etc'), LOCKSTEP_HOME: join(root, name, 'data') };
+    for (const path of Object.values(volumes)) await mkdir(path, { recursive: true });
+    Object.assign(
+      variables,
+      name === 'third' ? {} : { ...services[name].environment, ...hosts },
+      secrets,
+      volumes,
+    );
+  }
+  shells.third.variables['LOCKSTEP_WITNESS_DIRECTORY'] = join(root, 'third/data/witness');
+  await shells.third.run('container', 'prepare', 'witness');
+  shells.third.start('primary', 'witness', 'serve');
+  return { shells, prepare: ['container', 'prepare', 'server'] };
+}
+
+const ACTIVEMQ_XML = `<beans><broker xmlns="http://activemq.apache.org/schema/core" populateJMSXUserID="true"><transportConnectors>
+  <transportConnector name="openwire" uri="tcp://0.0.0.0:61616"/>
+</transportConnectors></broker></beans>`;
+
+/** `short`: the form that is not `long`. */
+type Way = Readonly<{
+  name: string;
+  isOneMachine?: true;
+  short?: 'new' | 'upgraded';
+  setUp: (site: Site) => Promise<SetUp>;
+}>;
+
+const WAYS: readonly Way[] = [
+  {
+    name: 'init with a share',
+    setUp: async (site) => {
+      await mkdir(join(site.root, 'share'));
+      return byInit(site, '--share', join(site.root, 'share'), '--gateway', `${HOSTS.third}:2049`);
+    },
+  },
+  {
+    name: 'init with a witness',
+    short: 'upgraded',
+    setUp: async (site) => {
+      const setUp = await byInit(site, '--witness', HOSTS.third);
+      const directory = ['--directory', join(site.root, 'witness')];
+      await site.shells.third.run(
+        'witness',
+        'add',
+        join(site.root, 'a/lockstep/for-witness.yaml'),
+        ...directory,
+      );
+      site.shells.third.start('primary', 'witness', 'serve', ...directory);
+      return setUp;
+    },
+  },
+  {
+    name: 'import activemq',
+    isOneMachine: true,
+    setUp: (site) => byImport(site, 'activemq', 'activemq.xml', ACTIVEMQ_XML),
+  },
+  {
+    name: 'import mosquitto',
+    isOneMachine: true,
+    setUp: (site) => byImport(site, 'mosquitto', 'mosquitto.conf', 'listener 1883\nallow_anonymous true\n'),
+  },
+  {
+    name: 'the shipped profiles',
+    isOneMachine: true,
+    short: 'upgraded',
+    setUp: ({ shells }) => Promise.resolve({ shells }),
+  },
+  { name: "a container's variables", short: 'new', setUp: byVariables },
+];
+
+async function serve({ shells, prepare }: SetUp, name: ServerName): Promise<ServerUnderTest> {
+  if (prepare !== undefined) await shells[name].run(...prepare);
+  const server = shells[name].start(name, 'serve', name);
+  await server.line(/switched to WAITING/);
+  return server;
+}
+
+async function expectHealthy({ shells: { primary } }: SetUp): Promise<void> {
+  await primary.run('wait', 'protected', '--on', 'primary', '--for', '1m');
+  expect(JSON.parse(await primary.run('problems', '--on', 'primary', '--json')).problems).toEqual([]);
+}
+
+const levelValuesIn = (shown: string): string[] =>
+  LEVEL_DEFAULTS.map(({ key }) => String(valueAt(JSON.parse(shown), key.split('.'))));
+const valuesOf = async ({ shells }: SetUp): Promise<string[]> =>
+  levelValuesIn(await shells.primary.run('profiles', 'show', 'primary', '--json'));
+const NEWEST = LEVEL_DEFAULTS.map(({ key, value }) => keyValueText(key, value));
+
+const adviceOf = ({ shells }: SetUp): Promise<string> =>
+  shells.primary.run('doctor', '--on', 'primary', '--quick', '--json').catch(String);
+
+for (const { name, isOneMachine = false, short, setUp } of WAYS) {
+  const tagsOf = (form: Way['short']) => ({ tags: form === short ? [] : ['long'] });
+
+  test(`a new pair from ${name} has no problem, and the newest defaults`, tagsOf('new'), async () => {
+    const pair = await setUp(await siteWith(TODAY, isOneMachine));
+    for (const server of SERVERS) await serve(pair, server);
+    await expectHealthy(pair);
+    expect(await valuesOf(pair)).toEqual(NEWEST);
+    expect(await adviceOf(pair)).toMatch(
+      /^(?![^]*(affects you|compatibilityLevel|store upgrade))[^]*"findings"/,
+    );
+  });
+
+  test(
+    `a pair from ${name} has no problem before, during and after an upgrade`,
+    tagsOf('upgraded'),
+    async ({ skip }) => {
+      const pair = await setUp(await siteWith((await releasedProgram(LAST_RELEASE)) ?? skip(), isOneMachine));
+      const servers = { primary: await serve(pair, 'primary'), secondary: await serve(pair, 'secondary') };
+      await expectHealthy(pair);
+      const before = await valuesOf(pair);
+      for (const server of ['secondary', 'primary'] as const) {
+        servers[server].kill('SIGTERM');
+        await servers[server].ended;
+        pair.shells[server].main = TODAY;
+        await serve(pair, server);
+        await expectHealthy(pair);
+      }
+      expect(await valuesOf(pair)).toEqual(before);
+      expect(await adviceOf(pair)).toContain('New pairs have compatibilityLevel');
+    },
+  );
+}
+
+// It is never upgraded, because it ends with its command.
+test('a temporary pair has no problem, and the newest defaults', { tags: ['long'] }, async () => {
+  const { primary } = (await siteWith(TODAY, true)).shells;
+  const script = '"$@" problems --on primary && "$@" profiles show --json';
+  const output = await primary.run(
+    'pair',
+    '--temporary',
+    '--',
+    'sh',
+    '-c',
+    script,
+    'sh',
+    process.execPath,
+    TODAY,
+  );
+  const [, shown = ''] = output.split('No open problems.');
+  expect(levelValuesIn(shown)).toEqual(NEWEST);
+});
