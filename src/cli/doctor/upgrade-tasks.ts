@@ -3,7 +3,7 @@
  * this table, so its texts are Markdown, with links from that page. `lockstep doctor` shows the rows that concern its pair.
  */
 import { protocolsOf, virtualTopicsFrom, type MemoryReport, type ProtocolName } from '../../base/index.ts';
-import { enabledListeners, isLoopbackHost, isSetIn, type Profile } from '../../profile/index.ts';
+import { enabledListeners, isLoopbackHost, isSecured, isSetIn, type Profile } from '../../profile/index.ts';
 
 export type PairFacts = Readonly<{
   profile: Profile;
@@ -199,6 +199,40 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
       when: 'after',
       condition: "you notice a failed store only by the server's exit, or by its exit code 7",
       todo: 'Watch `lockstep status` too. After a bug in the store, the server now [keeps running and waits](../EMERGENCY.md#a-bug-stops-both-servers), and logs `LS_STORE_BUG`.',
+      concerns: null,
+    },
+    {
+      when: 'before',
+      condition:
+        'the servers have certificates from different authorities, or differ in `clientCaFile` or `sniDirectory`',
+      todo: 'Make them accept [the same clients](../reference/status.md#the-same-clients). **Otherwise, the pair is AT RISK, and a switchover needs `--anyway`.**',
+      concerns: ({ profile }) => enabledListeners(profile.listeners).some(isSecured),
+    },
+    {
+      when: 'before',
+      condition: "the standby has no link for a floating address, or alone can't use LDAP",
+      todo: 'Fix that. The pair is now AT RISK, and a switchover needs `--anyway`.',
+      concerns: ({ profile }) => Object.keys(profile.addresses).length + profile.ldap.servers.length > 0,
+    },
+    {
+      when: 'after',
+      condition: 'the pair has forwards, triggers or services',
+      todo: 'See `lockstep problems`, because the standby now [checks what they need](../reference/status.md#forwards-triggers-and-services). Their passwords must be the same on both servers. Mail servers and webhooks see a connection without a message every five minutes.',
+      concerns: ({ profile: { forwards, triggers, services } }) =>
+        Object.keys({ ...forwards, ...triggers, ...services }).length > 0,
+    },
+    {
+      when: 'after',
+      condition:
+        'the pair uses more than 80 % of a shared limit, or you renew certificates without `lockstep reload`',
+      todo: 'Raise [that limit](../reference/limits.md#limits-of-the-whole-pair), or reload. Both are now problems, of which `status --nagios` warns.',
+      concerns: null,
+    },
+    {
+      when: 'after',
+      condition:
+        'a script runs `lockstep stop` with a terminal as its input and output, for example through `ssh -t`',
+      todo: 'Add `--if-safe` or `--anyway`. Otherwise, the command [asks](../reference/status.md#checks-before-a-stop) before a stop that ends the service.',
       concerns: null,
     },
   ]),
