@@ -149,8 +149,11 @@ const LARGEST_MQTT = messageRow(
 
 const STOMP_HEAD = `SEND\ndestination:/queue/largest-STOMP\npersistent:true\ncontent-length:${MESSAGE_MAX}\nreceipt:1\n\n`;
 
-/** The limit applies to the frame and to the stored form. The refusal says by how much the larger one exceeds it. */
-const largestConverted = (protocol: 'OpenWire' | 'STOMP', headBytes: number): Row =>
+/**
+ * The limit applies to the frame and to the stored form. The refusal says by how much the larger one exceeds it.
+ * `idSpread`: the ID that the server gives the next message may be this much shorter, because it has a random number.
+ */
+const largestConverted = (protocol: 'OpenWire' | 'STOMP', headBytes: number, idSpread = 0): Row =>
   messageRow(
     `largest-${protocol}`,
     ['amqp.messageSizeMax'],
@@ -158,7 +161,7 @@ const largestConverted = (protocol: 'OpenWire' | 'STOMP', headBytes: number): Ro
       for (let body = bodyOf(MESSAGE_MAX - headBytes); ;) {
         const answer = await PROTOCOLS[protocol].send(site, queue, body);
         if (answer === OK) {
-          expect(await PROTOCOLS[protocol].send(site, queue, bodyOf(body.length + 1))).toMatch(
+          expect(await PROTOCOLS[protocol].send(site, queue, bodyOf(body.length + idSpread + 1))).toMatch(
             'amqp.messageSizeMax',
           );
           return [body];
@@ -371,7 +374,7 @@ export const MESSAGE_ROWS = [
   LARGEST_AMQP,
   LARGEST_MQTT,
   largestConverted('OpenWire', 0),
-  largestConverted('STOMP', STOMP_HEAD.length),
+  largestConverted('STOMP', STOMP_HEAD.length, 4),
   LARGEST_FROM_OPERATOR,
   LARGEST_LIST,
   SMALL_THRESHOLDS,
