@@ -76,17 +76,30 @@ export const NEEDED_BY_CLIENTS: readonly string[] = [
 /** Without these a server can't continue when it loses the other one (rules Claim, Relief, Shrink). */
 export const NEEDED_ALONE: readonly string[] = ['gateway', 'lock', ...NEEDED_TO_CLAIM];
 
-/** Returns what would make the standby less useful to clients than the active server is. */
+/** Returns the first need of clients that only the standby lacks. Each server's `listeners` lack something else. */
+export function lackedOnlyByStandby(
+  standby: readonly UnmetNeed[],
+  active: readonly UnmetNeed[],
+): UnmetNeed | undefined {
+  const isShared = (need: string): boolean => need !== 'listeners' && active.some((one) => one.need === need);
+  return NEEDED_BY_CLIENTS.filter((need) => !isShared(need)).flatMap((need) =>
+    standby.filter((one) => one.need === need),
+  )[0];
+}
+
+/** Without one of these, a server still has most of its clients. So that is no reason to accept another lack. */
+const PARTIAL_NEEDS: readonly string[] = ['networks', 'listeners'];
+
+/** The same, unless the active server is worse off in a more serious matter. */
 export function worseForClients(
   standby: readonly UnmetNeed[],
   active: readonly UnmetNeed[],
 ): UnmetNeed | undefined {
-  for (const need of NEEDED_BY_CLIENTS) {
-    if (active.some((one) => one.need === need)) return undefined;
-    const unmet = standby.find((one) => one.need === need);
-    if (unmet !== undefined) return unmet;
-  }
-  return undefined;
+  const unmet = lackedOnlyByStandby(standby, active);
+  const moreSerious = NEEDED_BY_CLIENTS.slice(0, NEEDED_BY_CLIENTS.indexOf(unmet?.need ?? ''));
+  const isWorseOff = ({ need }: UnmetNeed): boolean =>
+    moreSerious.includes(need) && !PARTIAL_NEEDS.includes(need);
+  return active.some(isWorseOff) ? undefined : unmet;
 }
 
 /** The last health check of a need. */

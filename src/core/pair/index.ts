@@ -56,6 +56,7 @@ export {
   NEEDED_BY_CLIENTS,
   NEEDED_TO_CLAIM,
   type UnmetNeed,
+  lackedOnlyByStandby,
   worseForClients,
   type HealthCheck,
   type Need,

@@ -1,6 +1,6 @@
 /** Predicts whether clients are still served after a clean stop. Source: PROTOCOL.md §2 Claim, Relief, Shrink. */
 import { otherServer } from '../../base/index.ts';
-import { NEEDED_ALONE, serves, worseForClients, type UnmetNeed } from '../pair/index.ts';
+import { NEEDED_ALONE, serves, lackedOnlyByStandby, type UnmetNeed } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 import { firstAmong, unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 import { verdict } from './verdict.ts';
@@ -36,7 +36,7 @@ export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): st
   const needs = NEEDED_ALONE.filter((need) => need !== 'lock' || !freesLockFile(own));
   return (
     explained(`${ends} could not take over`, firstAmong(unmet, needs)) ??
-    explained(`clients are not served ${because} is at risk`, worseForClients(unmet, unmetNeedsOf(own)))
+    explained(`clients are not served ${because} is at risk`, lackedOnlyByStandby(unmet, unmetNeedsOf(own)))
   );
 }
 
