@@ -101,7 +101,7 @@ test('what a forward, trigger or service lacks on the standby is a problem of th
   const site = await Site.create();
   const [port, mail] = [await site.otherSystem(), await mailServer()];
   const caFile = site.write('ca.crt', site.authority.certificate);
-  const forward = (more: object) => ({ from: 'none', to: `https://localhost:${port}/`, caFile, ...more });
+  const forward = (more: object) => ({ from: 'none', to: `https://near.test:${port}/`, caFile, ...more });
   const trigger = (more: object) => ({ on: 'takeover', ...more });
   const script = (name: string, text = SCRIPT) => [site.write(name, text)];
   const [sleep, nothing] = [['/bin/sleep', '600'], ['/bin/true']];
@@ -127,10 +127,12 @@ test('what a forward, trigger or service lacks on the standby is a problem of th
     triggers: {
       mail: trigger({ email: { to: 'ops@site.test' } }),
       script: trigger({ script: script('alert.sh', `#!/bin/sh\ntouch ${ran}\n`) }),
+      // A service may listen there.
+      local: trigger({ webhook: { url: 'http://127.0.0.1:9/' } }),
       far: trigger({ webhook: { url: `https://far.test:${port}/`, caFile } }),
       trusted: trigger({
         webhook: {
-          url: `https://localhost:${port}/`,
+          url: `https://near.test:${port}/`,
           caFile: site.write('hook.crt', site.authority.certificate),
         },
       }),
@@ -241,13 +243,6 @@ test('TLS files that would turn clients away make the pair AT RISK, and stop a s
     await site.expectOnly(/^$/);
   }
   await expect.poll(async () => (await site.pair.status('primary'))?.peerLacks).toHaveLength(1);
-  // Each server trusts an authority that the other does not, and a lack of both stops no switchover.
-  writeFileSync(
-    site.file('staff.crt'),
-    Buffer.concat([site.authority.certificate, site.stranger.certificate]),
-  );
-  await site.reload('primary');
-  await expect.poll(() => site.problems().then(String)).not.toContain('primary:listeners');
   expect(await site.switchover()).toMatchObject({
     kind: 'refused',
     why: expect.stringContaining('--anyway'),

@@ -6,7 +6,7 @@ export { Interfaces } from './interfaces.ts';
 export { probePort } from './port-probe.ts';
 export { AcceptLimits } from './accept-limits.ts';
 export { Certificates, type Validity } from './tls/certificates.ts';
-export { issuersOf } from './tls/chain.ts';
+export { issuersOf, nameOf } from './tls/chain.ts';
 export { pemFile } from './tls/pem-file.ts';
 export { SocketStream } from './socket-stream.ts';
 export { onUpgrade } from './web-socket/upgrade.ts';

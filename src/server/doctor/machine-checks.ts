@@ -131,7 +131,7 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
 
 async function forwardFileFindings(profile: Profile): Promise<Finding[]> {
   const probes = probesOf(profile).filter(
-    ({ subjects, isRemote }) => subjects[0]?.area === 'forward' && !isRemote,
+    ({ subjects, kind }) => subjects[0]?.area === 'forward' && kind !== 'remote',
   );
   const findings = probes.map(async (probe) => {
     const result = await runProbe(probe);

@@ -1,11 +1,18 @@
 /** Evaluates the need `listeners`: whether this server's listeners would accept the clients of the other server. */
-import { createHash } from 'node:crypto';
+import { createHash, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { otherServer } from '../../base/index.ts';
 import type { UnmetNeed } from '../../core/pair/index.ts';
-import { enabledListeners, issuersOf, ownTls, plainAddress, type Certificates } from '../../io/net/index.ts';
+import {
+  enabledListeners,
+  issuersOf,
+  nameOf,
+  ownTls,
+  plainAddress,
+  type Certificates,
+} from '../../io/net/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import { accepts } from '../clients/address-monitor.ts';
 
@@ -83,14 +90,24 @@ const parsedContent = ({ chain, byHost, clientAuthorities }: Certificates['curre
   ),
   sniHosts: [...byHost.keys()],
   issuers: issuersOf(chain),
-  clientAuthorities: clientAuthorities.map(({ subject, publicKey, validTo }) => ({
-    name: subject.split('\n').join(', '),
-    key: createHash('sha256')
-      .update(publicKey.export({ type: 'spki', format: 'der' }))
-      .digest('base64'),
-    until: Date.parse(validTo),
+  clientAuthorities: clientAuthorities.map((authority) => ({
+    name: nameOf(authority.subject),
+    key: keyDigestOf(authority),
+    until: Date.parse(authority.validTo),
   })),
 });
+
+/** An authority stays the same when its certificate is renewed. */
+function keyDigestOf(authority: X509Certificate): string {
+  try {
+    return createHash('sha256')
+      .update(authority.publicKey.export({ type: 'spki', format: 'der' }))
+      .digest('base64');
+  } catch {
+    // OpenSSL does not know this kind of key.
+    return authority.fingerprint256;
+  }
+}
 
 /** Parsing hundreds of authorities takes too long to repeat it each second. */
 const contents = new WeakMap<Certificates['current'], ReturnType<typeof parsedContent>>();
@@ -103,7 +120,7 @@ function contentOf(loaded: Certificates['current']): ReturnType<typeof parsedCon
 
 function covers({ current: { chain, byHost } }: Certificates, name: string): boolean {
   const host = name.toLowerCase();
-  if (isIP(host) !== 0) return chain[0].checkIP(host) !== undefined;
+  if (isIP(host) !== 0) return chain[0].checkIP(host.replace(/%.*/, '')) !== undefined;
   const isInDirectory = byHost.has(host) || byHost.has(host.replace(/^[^.]+/, '*'));
   return isInDirectory || chain[0].checkHost(host.replace(/^\*/, 'any')) !== undefined;
 }

@@ -10,6 +10,12 @@ import { valueAt, type Profile } from '../../profile/index.ts';
 import * as probe from './probes.ts';
 
 /**
+ * `local`, the default: it checks this machine. `compared`: the active server runs it too, so that the results can be
+ * compared. `remote`: it connects to another system, so it runs rarely.
+ */
+type ProbeKind = 'local' | 'compared' | 'remote';
+
+/**
  * `needs`: these health checks cover it, so a failure makes the pair AT RISK. `cause`: the standby uses it all the
  * time, and a failure is this problem. `probe`: the standby tries it, and a failure is a problem of its forward,
  * trigger or service.
@@ -18,8 +24,7 @@ type Row = Readonly<{
   needs?: readonly Need[];
   cause?: ProblemCause;
   probe?: probe.ProbeFunction;
-  /** The probe connects to another system, so it runs rarely. */
-  isRemote?: true;
+  kind?: ProbeKind;
 }>;
 
 const SERVER_CERTIFICATE: Row = { needs: ['certificates', 'listeners'], cause: 'certificateChanged' };
@@ -50,20 +55,20 @@ export const MACHINE_KEYS: Readonly<Record<string, Row>> = {
 
   'ldap.servers': { needs: ['ldap'] },
   'ldap.caFile': { needs: ['ldap'] },
-  'ldap.passwordFile': { needs: ['ldap'], probe: probe.password },
+  'ldap.passwordFile': { needs: ['ldap'], probe: probe.password, kind: 'compared' },
 
-  'forwards.*.to': { probe: probe.forwardDestinations, isRemote: true },
-  'forwards.*.passwordFile': { probe: probe.forwardPassword },
+  'forwards.*.to': { probe: probe.forwardDestinations, kind: 'remote' },
+  'forwards.*.passwordFile': { probe: probe.forwardPassword, kind: 'compared' },
   'forwards.*.certificateFile': { probe: probe.forwardCertificate },
   'forwards.*.keyFile': { probe: probe.pem },
-  'forwards.*.caFile': { probe: probe.forwardAuthorities },
-  'forwards.*.http.headersFile': { probe: probe.forwardHeaders },
+  'forwards.*.caFile': { probe: probe.forwardAuthorities, kind: 'compared' },
+  'forwards.*.http.headersFile': { probe: probe.forwardHeaders, kind: 'compared' },
 
-  'mail.host': { probe: probe.mailServer, isRemote: true },
-  'mail.passwordFile': { probe: probe.mailPassword },
+  'mail.host': { probe: probe.mailServer, kind: 'remote' },
+  'mail.passwordFile': { probe: probe.mailPassword, kind: 'compared' },
   'mail.caFile': { probe: probe.authorities },
   'triggers.*.script': { probe: probe.program },
-  'triggers.*.webhook.url': { probe: probe.webhook, isRemote: true },
+  'triggers.*.webhook.url': { probe: probe.webhook, kind: 'remote' },
   'triggers.*.webhook.caFile': { probe: probe.authorities },
 
   'services.*.command': { probe: probe.program },
@@ -82,7 +87,7 @@ export const MACHINE_KEYS: Readonly<Record<string, Row>> = {
 export type Probe = Readonly<{
   key: string;
   subjects: readonly Subject[];
-  isRemote: boolean;
+  kind: ProbeKind;
   run: () => ReturnType<probe.ProbeFunction>;
 }>;
 
@@ -96,7 +101,7 @@ const AREAS: Readonly<Record<string, Subject['area']>> = {
 
 /** Returns the probes of all keys that have a value. */
 export function probesOf(profile: Profile): Probe[] {
-  return Object.entries(MACHINE_KEYS).flatMap(([pattern, { probe: run, isRemote = false }]) => {
+  return Object.entries(MACHINE_KEYS).flatMap(([pattern, { probe: run, kind = 'local' }]) => {
     const [section = ''] = pattern.split('.');
     const names = pattern.includes('*') ? Object.keys(valueAt(profile, [section]) ?? {}) : [''];
     return names.flatMap((name) => {
@@ -105,7 +110,7 @@ export function probesOf(profile: Profile): Probe[] {
       const subjects = subjectsOf(profile, section, name);
       if (run === undefined || value === '' || (section === 'mail' && subjects.length === 0)) return [];
       const request = { profile, section, name, value: String(value) };
-      return [{ key: path.join('.'), subjects, isRemote, run: () => run(request) }];
+      return [{ key: path.join('.'), subjects, kind, run: () => run(request) }];
     });
   });
 }

@@ -20,6 +20,8 @@ type Entry = {
   schedule: Readonly<{ is: 'due'; at: number } | { is: 'running'; since: number }>;
 };
 
+const isRemote = ({ probe }: Entry): boolean => probe.kind === 'remote';
+
 export class ProbeResults {
   readonly #clock: Clock;
   #profile: Profile | null = null;
@@ -29,7 +31,7 @@ export class ProbeResults {
     this.#clock = clock;
   }
 
-  /** Starts the probes that are due. Only a standby connects to other systems. */
+  /** Starts the probes that are due. */
   update(profile: Profile, isStandby: boolean): void {
     if (profile !== this.#profile) {
       const before = new Map(this.#entries.map(({ probe, result }) => [probe.key, result]));
@@ -42,7 +44,7 @@ export class ProbeResults {
     this.#profile = profile;
     for (const entry of this.#entries) {
       if (entry.schedule.is === 'running') continue;
-      if (entry.probe.isRemote && !isStandby) {
+      if (entry.probe.kind !== 'compared' && !isStandby) {
         entry.result = null;
         entry.schedule = { is: 'due', at: 0 };
       } else if (entry.schedule.at <= this.#clock.now()) void this.#run(entry, profile.pair.secret);
@@ -62,9 +64,7 @@ export class ProbeResults {
   /** Returns one reason for each subject. A file comes before another system, which may fail because of it. */
   failures(theirSecrets: Readonly<Record<string, string>>): Unready[] {
     const found = new Map<string, Unready>();
-    for (const entry of this.#entries.toSorted(
-      (a, b) => Number(b.probe.isRemote) - Number(a.probe.isRemote),
-    )) {
+    for (const entry of this.#entries.toSorted((a, b) => Number(isRemote(b)) - Number(isRemote(a)))) {
       const why = this.#whyFailed(entry, theirSecrets);
       if (why !== null)
         for (const subject of entry.probe.subjects)
@@ -97,8 +97,8 @@ export class ProbeResults {
       entry.result = { why: null, digest, secret };
     }
     const remoteMs = 'why' in found ? REMOTE_RETRY_MS : REMOTE_MS;
-    entry.schedule = { is: 'due', at: this.#clock.now() + (probe.isRemote ? remoteMs : LOCAL_MS) };
-    if (!probe.isRemote && previous !== null && previous.digest !== entry.result.digest)
+    entry.schedule = { is: 'due', at: this.#clock.now() + (isRemote(entry) ? remoteMs : LOCAL_MS) };
+    if (!isRemote(entry) && previous !== null && previous.digest !== entry.result.digest)
       this.#reconnect(probe);
   }
 
@@ -108,8 +108,7 @@ export class ProbeResults {
       const usesIt = entry.probe.subjects.some(
         ({ area, name }) => area === changed?.area && name === changed.name,
       );
-      if (usesIt && entry.probe.isRemote && entry.schedule.is === 'due')
-        entry.schedule = { is: 'due', at: 0 };
+      if (usesIt && isRemote(entry) && entry.schedule.is === 'due') entry.schedule = { is: 'due', at: 0 };
     }
   }
 }

@@ -18,7 +18,7 @@ import { whyNoUser, whyNotRunnable } from '../../features/services/io/programs/i
 import { authoritiesIn, readPasswordFile, trustedAuthorities } from '../../io/credentials/index.ts';
 import { pemFile } from '../../io/net/index.ts';
 import { readdir } from '../../io/side-process/index.ts';
-import type { Profile } from '../../profile/index.ts';
+import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import { whyUnwritable } from '../settings/start-check.ts';
 
 /** `name`: of the forward, trigger or service. `value`: of the key, or its first item. */
@@ -82,16 +82,26 @@ export async function forwardAuthorities(request: Request): Promise<Found> {
   return { ...(await authorities(request)), ...(isSql && { account: '' }) };
 }
 
+/** Returns true if the other system may be one of the services, which run only on the active server. */
+const mayBeService = ({ services }: Profile, host: string): boolean =>
+  Object.keys(services).length > 0 && isLoopbackHost(host.replace(/^\[|\]$/g, ''));
+
+/** An error of `URL` would contain the address, which may be a secret. */
+const hostOf = (url: string): string => (URL.canParse(url) ? new URL(url).hostname : '');
+
 /** One address is enough, because the standby of another pair keeps its ports closed. */
 export async function forwardDestinations(request: Request): Promise<void> {
   const forward = forwardOf(request);
+  if (forward.to.some((address) => mayBeService(request.profile, hostOf(address)))) return;
   const failures = await Promise.all(
     forward.to.map((address) => checkReachable({ name: request.name, forward, address })),
   );
   assertNone(failures.includes(null) ? null : failures.map((one) => one?.why).join(', and '));
 }
 
-export const mailServer: ProbeFunction = ({ profile }) => greetMailServer(profile.mail);
+export async function mailServer({ profile, value }: Request): Promise<void> {
+  if (!mayBeService(profile, value)) await greetMailServer(profile.mail);
+}
 
 export async function mailPassword(request: Request): Promise<Found> {
   const { user, host } = request.profile.mail;
@@ -99,6 +109,7 @@ export async function mailPassword(request: Request): Promise<Found> {
 }
 
 export async function webhook({ profile, name, value }: Request): Promise<void> {
+  if (mayBeService(profile, hostOf(value))) return;
   const ca = await trustedAuthorities(profile.triggers[name]?.webhook.caFile ?? '');
   assertNone((await connectOnce(value, { ca }))?.why);
 }

@@ -5,7 +5,7 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as z from 'zod';
-import { otherServer, type Clock } from '../../base/index.ts';
+import { errorText, otherServer, ThrottledWarnings, type Clock, type Log } from '../../base/index.ts';
 import { checkPassed, serves, type UnmetNeed } from '../../core/pair/index.ts';
 import type { ChangedFile, Subject, Unready } from '../../core/verdict/index.ts';
 import { plainAddress, type Certificates } from '../../io/net/index.ts';
@@ -14,6 +14,7 @@ import { RepeatedTask, type PeerRpc } from '../../ports/index.ts';
 import type { Profile, RunningProfile } from '../../profile/index.ts';
 import type { DirectoryService } from '../../runtime/access/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
+import { readinessErrors } from '../errors.ts';
 import { PeerExchange } from '../peer-exchange.ts';
 import { ChangedCertificates } from './changed-certificates.ts';
 import {
@@ -43,6 +44,7 @@ export type ReadinessDeps = Readonly<{
   pair: Pick<PairDriver, 'state' | 'peerHello' | 'health'>;
   rpc: Pick<PeerRpc, 'handle' | 'request'>;
   clock: Clock;
+  log: Log;
 }>;
 
 export class ReadinessMonitor {
@@ -50,6 +52,7 @@ export class ReadinessMonitor {
   readonly #exchange: PeerExchange<Report>;
   readonly #probes: ProbeResults;
   readonly #certificates: ChangedCertificates;
+  readonly #warnings: ThrottledWarnings;
   readonly #comparison: RepeatedTask;
   readonly #fileCheck: RepeatedTask;
   readonly #lookups = new Map<string, { addresses: readonly string[]; until: number }>();
@@ -73,8 +76,11 @@ export class ReadinessMonitor {
         secrets: this.#probes.secrets,
       }),
     });
-    this.#comparison = new RepeatedTask(clock, () => Promise.resolve(this.#update()));
-    this.#fileCheck = new RepeatedTask(clock, () => this.#certificates.check().then(() => FILES_MS));
+    this.#warnings = new ThrottledWarnings(clock, deps.log);
+    const repeat = (ms: number, work: () => void | Promise<void>): RepeatedTask =>
+      new RepeatedTask(clock, () => this.#guard(work).then(() => ms));
+    this.#comparison = repeat(COMPARE_MS, () => this.#update());
+    this.#fileCheck = repeat(FILES_MS, () => this.#certificates.check());
   }
 
   /** Compares at once after a change of roles, because a switchover may follow the standby's start immediately. */
@@ -108,10 +114,19 @@ export class ReadinessMonitor {
     return this.#deps.pair.state === 'PASSIVE' || this.#deps.pair.state === 'PASSIVE_SYNC';
   }
 
-  #update(): number {
+  /** These checks only advise, and both servers may have the same unusual file. So no failure may stop a server. */
+  async #guard(work: () => void | Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (failure) {
+      this.#warnings.warn('LS_READINESS_CHECK', readinessErrors.LS_READINESS_CHECK(errorText(failure)));
+    }
+  }
+
+  #update(): void {
     const { running, pair } = this.#deps;
     this.#probes.update(running.current, this.#isStandby);
-    void this.#exchange.update();
+    void this.#guard(() => this.#exchange.update());
     const lacks = { listeners: this.#listenersLack(), ldap: this.#ldapLack() };
     for (const need of ['listeners', 'ldap'] as const) {
       const lack = lacks[need];
@@ -119,7 +134,6 @@ export class ReadinessMonitor {
         pair.health.record(need, { isMet: false, value: 'worse than the other server', ...lack });
       else if (pair.health.at(need) !== null) pair.health.record(need, checkPassed('as on the other server'));
     }
-    return COMPARE_MS;
   }
 
   #ownListeners(): OwnListeners {

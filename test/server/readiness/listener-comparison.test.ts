@@ -1,10 +1,12 @@
 /** Which differences between the listeners of two servers would turn clients away. Source: docs/reference/status.md. */
-import { mkdirSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { appendFileSync, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { newAuthority, serverCertificate } from '../../../src/io/certificates/index.ts';
+import { der, extension, newKey, signCertificate } from '../../../src/io/certificates/x509.ts';
 import { certificatesOf, issuersOf } from '../../../src/io/net/index.ts';
 import { certificatesIn } from '../../../src/io/net/tls/pem-file.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
@@ -150,6 +152,36 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
 
 test('of two servers with different issuers, the active one lacks nothing', async () => {
   expect(await lackOf(() => ({ secondary: otherIssuer() }), false)).toBe(null);
+});
+
+test('an authority with an unknown kind of key, and an address with a zone, are compared like others', async () => {
+  const stranger = TestAuthority.create('Stranger');
+  // Changes the last number in the ID of the key's algorithm.
+  const bytes = new X509Certificate(stranger.certificate).raw
+    .toString('hex')
+    .replace(/(2a8648ce3d02|2a864886f70d0101)01/, '$17f');
+  const unknown = new X509Certificate(Buffer.from(bytes, 'hex'));
+  expect(() => unknown.publicKey).toThrow();
+  appendFileSync(stranger.certificateFile, String(unknown));
+  const sets = [...trusting(stranger), 'peer.clientHost=fe80::1%lo'];
+  expect(await lackOf(() => ({ primary: sets, secondary: sets }))).toContain('no certificate for fe80::1%lo');
+});
+
+test('a certificate that has signed itself counts as such, even if it may sign no others', () => {
+  const issuersFor = (name: string) => {
+    const { key, publicKey } = newKey();
+    const extensions = [extension('keyUsage', der(0x03, [7, 0x80]), true)];
+    const certificate = signCertificate({
+      subject: [name],
+      issuer: name,
+      days: 1,
+      extensions,
+      publicKey,
+      signer: key,
+    });
+    return issuersOf(certificatesIn(Buffer.from(certificate)));
+  };
+  expect(issuersFor('a.test')).toEqual(issuersFor('b.test'));
 });
 
 test('two authorities with one name are told apart by their keys', () => {

@@ -22,6 +22,7 @@ const HOSTS = [
   'db.test',
   'mail.test',
   'far.test',
+  'near.test',
 ];
 
 export class Site {
@@ -72,7 +73,7 @@ export class Site {
   /** Another system that accepts TLS and then says nothing. Returns its port. */
   async otherSystem(): Promise<number> {
     const server = createTlsServer(
-      this.authority.issue('far', { names: ['localhost', 'far.test'] }),
+      this.authority.issue('far', { names: ['near.test', 'far.test'] }),
       (socket) => socket.on('error', () => undefined).unref(),
     );
     await new Promise<void>((settle) => server.listen(0, '127.0.0.1', settle));

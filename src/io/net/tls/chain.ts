@@ -11,7 +11,8 @@ export type CertificateList = readonly [X509Certificate, ...X509Certificate[]];
 const isSigner = (signer: X509Certificate, of: X509Certificate): boolean =>
   signer !== of && of.checkIssued(signer);
 const isRoot = (certificate: X509Certificate): boolean => certificate.checkIssued(certificate);
-const nameOf = (subject: string): string => subject.split('\n').join(', ');
+/** Node has no text for an empty name. */
+export const nameOf = (subject = ''): string => subject.split('\n').join(', ');
 
 /** Why the first certificate can't be the server's own, judging by the others; null if it can. */
 export function whyNotFirst([first, ...others]: CertificateList): string | null {
@@ -61,7 +62,8 @@ const AUTHORITY_KEY_ID = /0603551d23(?:0101..)?04(?:81)?..30(?:81)?..8014(.{40})
  * them as a set. So do all certificates that have signed themselves, because clients must be given each.
  */
 export function issuersOf(chain: CertificateList): Issuer[] {
-  if (isRoot(chain[0])) return [{ name: 'itself', keyId: '' }];
+  // `isRoot` is false for one that may sign no others.
+  if (chain[0].subject === chain[0].issuer) return [{ name: 'itself', keyId: '' }];
   return chain.map(({ issuer, raw }) =>
     isPublicRoot(issuer)
       ? { name: 'a public authority', keyId: '' }

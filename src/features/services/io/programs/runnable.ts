@@ -56,8 +56,17 @@ export async function whyNoUser(user: string): Promise<string | null> {
     : `this server has no permission to run programs as ${user}`;
 }
 
+/** Starting a process stops a large server for a moment, so an answer is used for this long. */
+const ID_MS = 300_000;
+const ids = new Map<string, Readonly<{ id: Promise<string | null>; until: number }>>();
+
 /** Asks the name service, which also knows the users of a directory. */
-const idOf = (user: string): Promise<string | null> =>
-  new Promise((settle) => {
+function idOf(user: string): Promise<string | null> {
+  const known = ids.get(user);
+  if (known !== undefined && performance.now() < known.until) return known.id;
+  const id = new Promise<string | null>((settle) => {
     execFile('id', ['-u', '--', user], (failure, output) => settle(failure === null ? output.trim() : null));
   });
+  ids.set(user, { id, until: performance.now() + ID_MS });
+  return id;
+}
