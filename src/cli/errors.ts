@@ -98,6 +98,8 @@ export const cliErrors = {
     `can't run ${JSON.stringify(program)}: ${why}. Give the program and each argument as a word of its own, or use sh -c`,
   LS_CLI_NOT_TEMPORARY: (profile: string) =>
     `nothing was done, because ${profile} is not the directory of a running temporary pair. Use the "profile" that lockstep pair --temporary has printed, with --profile`,
+  LS_CLI_BOTH_OFF: () =>
+    'nothing was killed, because both servers are left off. Start them with `lockstep pair --start`',
   LS_CLI_KILL: (what: string, seconds: number) => `${what} after ${seconds} s. \`lockstep status\` shows why`,
   LS_CLI_LEFT_BEHIND: (directory: string, why: string) =>
     `the temporary pair has ended, but ${directory} could not be removed: ${why}. Remove it yourself`,

@@ -100,6 +100,8 @@ test('a test leaves servers off and starts them again, and its log outlives the 
     `${active} was killed (process ${pids[active]}); both servers are off`,
   );
   expect(await run(`pair --stop ${active}`)).toBe(`${active} is already off`);
+  const refused = start([...LOCKSTEP, 'pair', '--kill-active', '--profile', profile]);
+  expect([await refused.ended, refused.stderr]).toEqual([5, expect.stringContaining('LS_CLI_BOTH_OFF')]);
   expect(await run(`pair --start ${active}`)).toMatch(
     new RegExp(`^${active} is running \\(process \\d+\\)$`),
   );

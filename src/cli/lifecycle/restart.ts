@@ -7,12 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminError, adminErrors, isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
-import { costOfStop } from '../../core/verdict/index.ts';
+import { costOfStop, pairVerdict } from '../../core/verdict/index.ts';
 import { homeDirectory, InvalidProfileError, profileIn } from '../../profile/index.ts';
 import { startedProfile } from '../started-profile.ts';
 import { isRemote } from '../access/remote-servers.ts';
 import { serversOf, seenFrom, type ReachedPair } from '../access/servers.ts';
 import { parseDuration } from '../terminal/duration.ts';
+import { stripUnprintable } from '../terminal/quote-client-id.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
@@ -152,15 +153,23 @@ async function waitForRestart(
   return null;
 }
 
+/** A server that has just started is often at risk for a moment. */
+const EXPLAIN_AFTER_MS = 5_000;
+
 async function waitUntilProtected(
   server: ServerName,
   own: ServerClient,
   peer: ServerClient,
   isInTime: () => boolean,
 ): ReturnType<typeof pairStatus> {
-  while (true) {
+  for (let [told, tellAt] = ['', performance.now() + EXPLAIN_AFTER_MS]; ;) {
     const pair = await pairStatus(server, own, peer);
     if (exitReasonOf(pair) === 'done' || !isInTime()) return pair;
+    const { word, why } = pairVerdict(pair);
+    if (word === 'AT RISK' && why !== told && performance.now() >= tellAt) {
+      console.error(stripUnprintable(`Waiting, because the pair is at risk: ${why}`));
+      [told, tellAt] = [why, performance.now() + EXPLAIN_AFTER_MS];
+    }
     await sleep(POLL_MS);
   }
 }

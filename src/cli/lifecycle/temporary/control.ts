@@ -22,6 +22,8 @@ export async function killActive(
   { leavesOff }: Readonly<{ leavesOff: boolean }>,
 ): Promise<void> {
   const profile = await profileIn(directory);
+  if (leftOffIn(directory).length === SERVERS.length)
+    throw new CliError('LS_CLI_BOTH_OFF', cliErrors.LS_CLI_BOTH_OFF(), exitCode('refused'));
   const victim = await waitForChoice(directory, profile, 'active');
   if (leavesOff) await leaveOff(directory, victim.server);
   process.kill(victim.pid, 'SIGKILL');
