@@ -5,17 +5,20 @@ export const POLL_MS = 10_000;
 
 export abstract class Monitor {
   readonly #clock: Clock;
+  readonly #firstMs: number;
   #cancel: Cancel | null = null;
 
-  constructor(clock: Clock) {
+  /** `firstMs`: the pause before the first poll. */
+  constructor(clock: Clock, firstMs = POLL_MS) {
     this.#clock = clock;
+    this.#firstMs = firstMs;
   }
 
   /** Most monitors run while their server is active, so call this after every step of the pair. */
   update(shouldRun: boolean): void {
     if (shouldRun === this.isRunning) return;
     this.#cancel?.();
-    this.#cancel = shouldRun ? turnsOf(this.#clock).repeat(POLL_MS, () => this.poll()) : null;
+    this.#cancel = shouldRun ? turnsOf(this.#clock).repeat(this.#firstMs, () => this.poll()) : null;
     this.reset();
   }
 

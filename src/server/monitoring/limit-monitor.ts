@@ -4,7 +4,7 @@ import type { LimitReport } from '../../core/verdict/index.ts';
 import { Monitor } from '../../runtime/monitor/index.ts';
 import { LIMIT_USES, type LimitSources, type Share } from './limit-uses.ts';
 
-const CHECK_MS = 5_000;
+const [FIRST_MS, CHECK_MS] = [1_000, 5_000] as const;
 /** The parts of a limit at which its report starts, and below which it ends. */
 const [NEAR, NO_LONGER_NEAR] = [0.8, 0.75] as const;
 /** A refusal counts for this long, unless the limit is raised or a tenth of what was in use is freed. */
@@ -22,7 +22,7 @@ export class LimitMonitor extends Monitor {
   readonly #refusals = new Map<PairLimit, Refusal>();
 
   constructor(sources: () => LimitSources, clock: Clock) {
-    super(clock);
+    super(clock, FIRST_MS);
     this.#sources = sources;
     this.#clock = clock;
   }

@@ -107,9 +107,10 @@ const unlisted = (count: number, since: number): Problem => ({
 });
 
 /** Returns false if a problem or one of its causes may be missing from the list although it is not over. */
-function wouldShow(pair: Pair, { area, name, server }: Problem, now: number): boolean {
+function wouldShow(pair: Pair, { area, name, server, causes = [] }: Problem, now: number): boolean {
   if (server !== null) return pair[server] !== null;
-  if (area !== 'queue' && area !== 'forward' && area !== 'service') return true;
+  const isLimit = causes.includes('limitNear') || causes.includes('limitReached');
+  if (area !== 'queue' && area !== 'forward' && area !== 'service' && !isLimit) return true;
   const active = [pair.primary, pair.secondary].find((one) => one !== null && isServing(one));
   if (!active || Math.abs(now - (active.activeSince ?? now)) < SETTLING_MS) return false;
   return (
