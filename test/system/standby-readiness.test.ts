@@ -180,7 +180,7 @@ const TLS_ROWS: readonly Row[] = [
     reissue('server', 'authority', ['other.test']),
     unmet('listeners', 'no certificate for localhost'),
   ],
-  ['tls.keyFile', reissue('server', 'stranger'), unmet('listeners', 'signed by CN=Stranger')],
+  ['tls.keyFile', reissue('server', 'stranger'), unmet('listeners', 'leads to CN=Stranger')],
   [
     'tls.clientCaFile',
     distrust('devices.crt'),

@@ -3,25 +3,33 @@ import { createHash, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { otherServer } from '../../base/index.ts';
+import { otherServer, required } from '../../base/index.ts';
 import type { UnmetNeed } from '../../core/pair/index.ts';
 import {
   enabledListeners,
-  issuersOf,
+  identityFor,
   nameOf,
   ownTls,
   plainAddress,
   type Certificates,
+  type ServerIdentity,
 } from '../../io/net/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import { accepts } from '../clients/address-monitor.ts';
+
+/** `issuer`: the highest authority of its chain, which clients usually trust. */
+const identitySchema = z.object({
+  isForServers: z.boolean(),
+  issuer: z.object({ name: z.string(), keyId: z.string() }),
+});
 
 const tlsSchema = z.object({
   listeners: z.array(z.string()),
   /** The host names and addresses of the usual certificate. */
   names: z.array(z.string()),
-  sniHosts: z.array(z.string()),
-  issuers: z.array(z.object({ name: z.string(), keyId: z.string() })),
+  usual: identitySchema,
+  /** The hosts in `sniDirectory` whose certificates have their names. */
+  sni: z.array(identitySchema.extend({ host: z.string() })),
   /** Only those that are valid now. */
   clientAuthorities: z.array(z.object({ name: z.string(), key: z.string() })),
   clientCertificates: z.string(),
@@ -39,6 +47,7 @@ export const listenersSchema = z.object({
 
 export type ListenersReport = z.infer<typeof listenersSchema>;
 type TlsReport = z.infer<typeof tlsSchema>;
+type IdentityReport = z.infer<typeof identitySchema>;
 type Lack = Omit<UnmetNeed, 'need'>;
 
 export type OwnListeners = Readonly<{
@@ -83,13 +92,20 @@ export function listenersReportOf(own: OwnListeners, clientHost: string): Listen
   return { yourClientHost: peer.clientHost, yourHost: peer.host, sockets, tls };
 }
 
-const parsedContent = ({ chain, byHost, clientAuthorities }: Certificates['current']) => ({
+const reportOf = ({ isForServers, issuers }: ServerIdentity): IdentityReport => ({
+  isForServers,
+  issuer: required(issuers.at(-1), 'an issuer'),
+});
+
+const parsedContent = ({ identity, identitiesByHost, clientAuthorities }: Certificates['current']) => ({
   names: Array.from(
-    chain[0].subjectAltName?.matchAll(/(?:DNS|IP Address):([^,"]+)/g) ?? [],
+    identity.certificate.subjectAltName?.matchAll(/(?:DNS|IP Address):([^,"]+)/g) ?? [],
     ([, name = '']) => name,
   ),
-  sniHosts: [...byHost.keys()],
-  issuers: issuersOf(chain),
+  usual: reportOf(identity),
+  sni: [...identitiesByHost].flatMap(([host, one]) =>
+    hasName(one, host) ? [{ host, ...reportOf(one) }] : [],
+  ),
   clientAuthorities: clientAuthorities.map((authority) => ({
     name: nameOf(authority.subject),
     key: keyDigestOf(authority),
@@ -118,12 +134,13 @@ function contentOf(loaded: Certificates['current']): ReturnType<typeof parsedCon
   return content;
 }
 
-function covers({ current: { chain, byHost } }: Certificates, name: string): boolean {
-  const host = name.toLowerCase();
-  if (isIP(host) !== 0) return chain[0].checkIP(host.replace(/%.*/, '')) !== undefined;
-  const isInDirectory = byHost.has(host) || byHost.has(host.replace(/^[^.]+/, '*'));
-  return isInDirectory || chain[0].checkHost(host.replace(/^\*/, 'any')) !== undefined;
-}
+const hasName = ({ certificate }: ServerIdentity, host: string): boolean =>
+  (isIP(host) === 0
+    ? certificate.checkHost(host.replace(/^\*/, 'any'))
+    : certificate.checkIP(host.replace(/%.*/, ''))) !== undefined;
+
+const covers = ({ current }: Certificates, host: string): boolean =>
+  hasName(identityFor(current, host), host);
 
 export type Comparison = OwnListeners &
   Readonly<{
@@ -209,24 +226,42 @@ function tlsLack(
       why: `TLS clients can verify the ${other}, but this server has no certificate for ${name}`,
       remedy: `install a certificate with that name ${reload}`,
     };
-  const isShared = own.issuers.some(({ name: issuer, keyId }) =>
-    their.issuers.some(
-      (one) => one.name === issuer && (one.keyId === keyId || one.keyId === '' || keyId === ''),
-    ),
-  );
-  if (isShared || !isStandby) return null;
-  const [ownIssuer, theirIssuer] = [own, their].map(({ issuers }) => issuers.at(-1)?.name);
-  return {
-    why: `${section}.certificateFile is signed by ${ownIssuer}, and that of the ${other} by ${ownIssuer === theirIssuer ? 'another authority of that name' : theirIssuer}`,
-    remedy: `install a certificate from the same authority, with its chain, ${reload}`,
-  };
+  const { current } = loaded;
+  const shown = [
+    { what: `${section}.certificateFile`, identity: current.identity, theirs: their.usual },
+    ...their.sni
+      .filter(({ host }) => covers(loaded, host))
+      .map((theirs) => ({
+        what: `the certificate for ${theirs.host}`,
+        identity: identityFor(current, theirs.host),
+        theirs,
+      })),
+  ];
+  for (const { what, identity, theirs } of shown) {
+    if (theirs.isForServers && !identity.isForServers)
+      return {
+        why: `${what} is not meant for servers`,
+        remedy: `install one with the purpose serverAuth ${reload}`,
+      };
+    if (isStandby && !identity.issuers.some((issuer) => isSameIssuer(issuer, theirs.issuer))) {
+      const [ownName, theirName] = [reportOf(identity).issuer.name, theirs.issuer.name];
+      return {
+        why: `the chain of ${what} leads to ${ownName}, and that of the ${other} to ${ownName === theirName ? 'another authority of that name' : theirName}`,
+        remedy: `install a certificate from the same authority, with its whole chain, ${reload}`,
+      };
+    }
+  }
+  return null;
 }
+
+const isSameIssuer = (a: IdentityReport['issuer'], b: IdentityReport['issuer']): boolean =>
+  a.name === b.name && (a.keyId === b.keyId || a.keyId === '' || b.keyId === '');
 
 /** Returns a name with which clients would come to this server, and which only the other one has a certificate for. */
 function uncoveredName(
   { profile, theirs, ownAddresses, addressesOf }: Comparison,
   loaded: Certificates,
-  { names, sniHosts, coversClientHost }: TlsReport,
+  { names, sni, coversClientHost }: TlsReport,
 ): string | undefined {
   const { yourClientHost, yourHost } = theirs;
   if (coversClientHost && yourClientHost !== '' && !covers(loaded, yourClientHost)) return yourClientHost;
@@ -241,6 +276,6 @@ function uncoveredName(
   // The usual certificate has the other server's own names too. Those in the directory are rarely its own.
   return (
     uncovered(names).find(leadsHere) ??
-    uncovered(sniHosts).find((name) => leadsHere(name) || !leadsTo(name, theirHosts))
+    uncovered(sni.map(({ host }) => host)).find((name) => leadsHere(name) || !leadsTo(name, theirHosts))
   );
 }

@@ -1,13 +1,22 @@
 /** Which differences between the listeners of two servers would turn clients away. Source: docs/reference/status.md. */
 import { X509Certificate } from 'node:crypto';
-import { appendFileSync, mkdirSync } from 'node:fs';
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { newAuthority, serverCertificate } from '../../../src/io/certificates/index.ts';
-import { der, extension, newKey, signCertificate } from '../../../src/io/certificates/x509.ts';
-import { certificatesOf, issuersOf } from '../../../src/io/net/index.ts';
+import {
+  der,
+  extension,
+  newKey,
+  sequence,
+  signCertificate,
+  subjectNames,
+  TRUE,
+} from '../../../src/io/certificates/x509.ts';
+import { certificatesOf } from '../../../src/io/net/index.ts';
+import { identityOf } from '../../../src/io/net/tls/chain.ts';
 import { certificatesIn } from '../../../src/io/net/tls/pem-file.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import { loadProfile, projectDirectory } from '../../../src/profile/index.ts';
@@ -27,7 +36,10 @@ const FLOATING = 'addresses={ site: { address: 10.0.0.10/24, interface: eth0 } }
 
 type Sets = Partial<Record<ServerName | 'next', readonly string[]>>;
 
-const filesOf = ({ certificateFile, keyFile }: IssuedCertificate): string[] => [
+const filesOf = ({
+  certificateFile,
+  keyFile,
+}: Pick<IssuedCertificate, 'certificateFile' | 'keyFile'>): string[] => [
   `tls.certificateFile=${certificateFile}`,
   `tls.keyFile=${keyFile}`,
 ];
@@ -71,10 +83,10 @@ const primaryWith = (authority: TestAuthority, name: string): Sets => ({
   secondary: [FLOATING],
 });
 
-function sniFor(host: string): string[] {
-  const authority = TestAuthority.create();
+function sniFor(host: string, name = host, issuer?: string): string[] {
+  const authority = TestAuthority.create(issuer);
   mkdirSync(join(authority.directory, 'sni'));
-  authority.issue(host, { names: [host] }, `sni/${host}`);
+  authority.issue(name, { names: [name] }, `sni/${host}`);
   return [`tls.sniDirectory=${join(authority.directory, 'sni')}`];
 }
 
@@ -83,10 +95,46 @@ const trusting = ({ certificateFile }: TestAuthority): string[] => [
   `tls.clientCaFile=${certificateFile}`,
 ];
 
+/** A certificate of the authority "Office", which "Root" has signed. `purpose`: the last number of its ID. */
+function fromOffice(server: ServerName, { hasChain = true, purpose = 1 } = {}): string[] {
+  const { directory } = TestAuthority.create();
+  const { key, publicKey } = newKey();
+  const extensions = [
+    subjectNames([NAMES[server]]),
+    extension('extendedUsage', sequence(der(0x06, [0x2b, 6, 1, 5, 5, 7, 3, purpose]))),
+  ];
+  const own = signCertificate({
+    subject: [server],
+    issuer: 'Office',
+    signer: OFFICE.key,
+    days: 1,
+    extensions,
+    publicKey,
+  });
+  const files = { certificateFile: join(directory, 'own.crt'), keyFile: join(directory, 'own.key') };
+  writeFileSync(files.certificateFile, `${own}${hasChain ? OFFICE_CERTIFICATE : ''}`);
+  writeFileSync(files.keyFile, key);
+  return filesOf(files);
+}
+
+const OFFICE = newKey();
+const OFFICE_CERTIFICATE = signCertificate({
+  ...{ subject: ['Office'], issuer: 'Root', signer: newKey().key, days: 1, publicKey: OFFICE.publicKey },
+  extensions: [extension('basicConstraints', sequence(TRUE), true)],
+});
+
 const otherIssuer = (): string[] => filesOf(TestAuthority.create('Other').issue('b', { names: ['b.test'] }));
 
 test.each<[string, (authority: TestAuthority) => Sets]>([
   ['each server has its own certificate', () => ({})],
+  [
+    'only this server has its whole chain',
+    () => ({ primary: fromOffice('primary', { hasChain: false }), secondary: fromOffice('secondary') }),
+  ],
+  [
+    'both have a certificate for a further host',
+    () => ({ primary: sniFor('devices.test'), secondary: sniFor('devices.test') }),
+  ],
   ['the other certificate has a further name of its server', (ca) => primaryWith(ca, 'alias-of-a.test')],
   ['the other certificate has a name that leads nowhere', (ca) => primaryWith(ca, 'unknown.test')],
   [
@@ -124,12 +172,28 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
 });
 
 test.each<[string, (authority: TestAuthority) => Sets]>([
+  [
+    'leads to CN=Office, and that of the primary to CN=Root',
+    () => ({ primary: fromOffice('primary'), secondary: fromOffice('secondary', { hasChain: false }) }),
+  ],
+  [
+    'is not meant for servers',
+    () => ({ primary: fromOffice('primary'), secondary: fromOffice('secondary', { purpose: 2 }) }),
+  ],
+  [
+    'no certificate for gate.test',
+    () => ({ primary: sniFor('gate.test'), secondary: sniFor('gate.test', 'other.test') }),
+  ],
+  [
+    'the certificate for gate.test leads to CN=Other',
+    () => ({ primary: sniFor('gate.test'), secondary: sniFor('gate.test', 'gate.test', 'Other') }),
+  ],
   ['no certificate for 10.0.0.10', (ca) => primaryWith(ca, '10.0.0.10')],
   ['no certificate for floating.test', (ca) => primaryWith(ca, 'floating.test')],
   ['no certificate for both.test', (ca) => primaryWith(ca, 'both.test')],
   ['no certificate for b.test', (ca) => ({ secondary: filesOf(ca.issue('copy', { names: ['a.test'] })) })],
   ['no certificate for devices.test', () => ({ primary: sniFor('devices.test') })],
-  ['signed by CN=Other, and that of the primary by CN=Lockstep tests', () => ({ secondary: otherIssuer() })],
+  ['leads to CN=Other, and that of the primary to CN=Lockstep tests', () => ({ secondary: otherIssuer() })],
   [
     'client certificates from CN=Devices',
     () => ({
@@ -179,14 +243,14 @@ test('a certificate that has signed itself counts as such, even if it may sign n
       publicKey,
       signer: key,
     });
-    return issuersOf(certificatesIn(Buffer.from(certificate)));
+    return identityOf(certificatesIn(Buffer.from(certificate))).issuers;
   };
   expect(issuersFor('a.test')).toEqual(issuersFor('b.test'));
 });
 
 test('two authorities with one name are told apart by their keys', () => {
   const issuersBy = (authority: ReturnType<typeof newAuthority>, name: string) =>
-    issuersOf(certificatesIn(Buffer.from(serverCertificate(authority, name, [name]).certificate)));
+    identityOf(certificatesIn(Buffer.from(serverCertificate(authority, name, [name]).certificate))).issuers;
   const [first, second] = [newAuthority('Plant'), newAuthority('Plant')];
   expect(issuersBy(first, 'a.test')).toEqual(issuersBy(first, 'b.test'));
   expect(issuersBy(first, 'a.test')).not.toEqual(issuersBy(second, 'a.test'));

@@ -12,7 +12,15 @@ import type { CertificateExpiry } from '../../../core/doctor/index.ts';
 import { readdir } from '../../side-process/index.ts';
 import { netErrors, TlsFileError } from '../errors.ts';
 import type { TlsOptions } from '../options.ts';
-import { chainOf, missingIssuer, whyNotFirst, withoutIssuer, type CertificateList } from './chain.ts';
+import {
+  chainOf,
+  identityOf,
+  missingIssuer,
+  whyNotFirst,
+  withoutIssuer,
+  type CertificateList,
+  type ServerIdentity,
+} from './chain.ts';
 import { certificatesIn, isWrongPassphrase, pemFile, whyDamaged, WRONG_PASSPHRASE } from './pem-file.ts';
 
 /** The result of reading all files once. */
@@ -24,8 +32,9 @@ export type CertificateSet = Readonly<{
   /** Expiry date of each certificate, and of each authority for clients. */
   expiries: readonly CertificateExpiry[];
   validities: readonly Validity[];
-  /** The certificate in `usual`, followed by those that have signed it. */
-  chain: CertificateList;
+  /** Of `usual`, and of those in `byHost`. */
+  identity: ServerIdentity;
+  identitiesByHost: ReadonlyMap<string, ServerIdentity>;
   /** The authorities whose certificates clients may present. */
   clientAuthorities: readonly X509Certificate[];
   /** The digest of each file as it was read. */
@@ -118,7 +127,14 @@ export class Certificates {
  * The context for the host that a client names; null for the usual one. Source: RFC 6125 §6.4.3 (a wildcard
  * is one label, the first).
  */
-export function contextFor({ byHost }: CertificateSet, host: string): SecureContext | null {
+export const contextFor = ({ byHost }: CertificateSet, host: string): SecureContext | null =>
+  forHost(byHost, host);
+
+/** What a client that names this host gets. */
+export const identityFor = ({ identity, identitiesByHost }: CertificateSet, host: string): ServerIdentity =>
+  forHost(identitiesByHost, host) ?? identity;
+
+function forHost<T>(byHost: ReadonlyMap<string, T>, host: string): T | null {
   const name = host.toLowerCase();
   return byHost.get(name) ?? byHost.get(name.replace(/^[^.]+/, '*')) ?? null;
 }
@@ -167,19 +183,21 @@ async function setIn(deps: CertificatesDeps): Promise<CertificateSet> {
   const usual = { ...common, cert: inOrder(own.certificates, certificate), key };
   contextOf(deps, { key: 'keyFile', file: options.keyFile, certificate: own }, usual);
   const byHost = new Map<string, SecureContext>();
+  const identitiesByHost = new Map<string, ServerIdentity>();
   // One file after the other: there may be thousands, and each takes a millisecond from the connected clients.
   for await (const { host, file, keyFile, cert, key: hostKey } of hostsIn(deps, read)) {
     const of = load('sniDirectory', file, cert);
     const context = { ...common, cert: inOrder(of.certificates, cert), key: hostKey };
     byHost.set(host, contextOf(deps, { key: 'sniDirectory', file: keyFile, certificate: of }, context));
+    identitiesByHost.set(host, identityOf(of.certificates));
   }
   for (const [n, each] of loaded.entries()) {
     if (n % LOG_LINES_PER_TURN === LOG_LINES_PER_TURN - 1) await nextTurn();
     logFile(deps, each);
   }
   return {
-    ...{ usual, byHost, clientAuthorities, digests },
-    chain: chainOf(own.certificates),
+    ...{ usual, byHost, identitiesByHost, clientAuthorities, digests },
+    identity: identityOf(own.certificates),
     expiries: loaded.flatMap(expiriesOf),
     validities: loaded.map(validityOf),
   };

@@ -52,23 +52,44 @@ export const withoutIssuer = (certificates: CertificateList): { name: string; is
     .map(({ subject, issuer }) => ({ name: nameOf(subject), issuer: nameOf(issuer) }));
 
 /** An authority that has signed a certificate. `keyId`: empty if the certificate does not name its key. */
-export type Issuer = Readonly<{ name: string; keyId: string }>;
+type Issuer = Readonly<{ name: string; keyId: string }>;
 
 /** The extension "authority key identifier" with a key ID of 20 bytes. Node does not parse it. Source: RFC 5280 §4.2.1.1. */
 const AUTHORITY_KEY_ID = /0603551d23(?:0101..)?04(?:81)?..30(?:81)?..8014(.{40})/;
 
+/** What clients can verify with a certificate and the chain in its file. */
+export type ServerIdentity = Readonly<{
+  certificate: X509Certificate;
+  /** False if its purposes leave out that of a server. */
+  isForServers: boolean;
+  /** The authorities of which a client must trust one, with the highest last. */
+  issuers: readonly Issuer[];
+}>;
+
+/** serverAuth and anyExtendedKeyUsage. Source: RFC 5280 §4.2.1.12. */
+const SERVER_PURPOSES: readonly string[] = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
+
+export function identityOf(certificates: CertificateList): ServerIdentity {
+  const [certificate] = certificates;
+  // Node's `keyUsage` is the extended one, and is absent if any purpose is allowed.
+  const { keyUsage: purposes = SERVER_PURPOSES } = certificate as Partial<X509Certificate>;
+  const isForServers = purposes.some((purpose) => SERVER_PURPOSES.includes(purpose));
+  return { certificate, isForServers, issuers: issuersOf(chainOf(certificates)) };
+}
+
 /**
- * Returns the authorities of which a client must trust one. All public ones count as the same, because clients get
- * them as a set. So do all certificates that have signed themselves, because clients must be given each.
+ * All public authorities count as the same, because clients get them as a set. So do all certificates that have signed
+ * themselves, because clients must be given each.
  */
-export function issuersOf(chain: CertificateList): Issuer[] {
+function issuersOf(chain: CertificateList): Issuer[] {
   // `isRoot` is false for one that may sign no others.
   if (chain[0].subject === chain[0].issuer) return [{ name: 'itself', keyId: '' }];
-  return chain.map(({ issuer, raw }) =>
-    isPublicRoot(issuer)
-      ? { name: 'a public authority', keyId: '' }
-      : { name: nameOf(issuer), keyId: AUTHORITY_KEY_ID.exec(raw.toString('hex'))?.[1] ?? '' },
-  );
+  const issuers: Issuer[] = [];
+  for (const { issuer, raw } of chain) {
+    if (isPublicRoot(issuer)) return [...issuers, { name: 'a public authority', keyId: '' }];
+    issuers.push({ name: nameOf(issuer), keyId: AUTHORITY_KEY_ID.exec(raw.toString('hex'))?.[1] ?? '' });
+  }
+  return issuers;
 }
 
 const roots = { subjects: null as ReadonlySet<string> | null };
