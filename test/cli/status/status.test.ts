@@ -122,15 +122,15 @@ test('before a stop it is said whether anybody serves after it: only a passive t
   );
 });
 
-test('a stop is as unsafe for clients as a switchover, and a standby that is about to take over is needed', () => {
+test('a stop is unsafe if only the standby lacks something for clients, and a standby that is about to take over is needed', () => {
   const without = (status: ServerStatus, need: 'cable' | 'certificates'): ServerStatus => ({
     ...status,
     looks: [healthResult(need, { why: `no ${need}`, remedy: 'fix it' })],
   });
   const expired = without(passive, 'certificates');
   expect(costOfStop(active, expired)).toMatch(/^clients are not served .*: no certificates; fix it$/);
-  for (const need of ['certificates', 'cable'] as const)
-    expect(costOfStop(without(active, need), expired)).toBeNull();
+  expect(costOfStop(without(active, 'certificates'), expired)).toBeNull();
+  expect(costOfStop(without(active, 'cable'), expired)).toMatch(/no certificates/);
   const unheard = { peer: { ...passive.peer, missedHeartbeats: 2 } };
   expect(costOfStop({ ...passive, ...unheard }, null)).toMatch(/secondary is about to take over$/);
   expect(costOfStop({ ...passive, ...unheard }, active)).toBeNull();

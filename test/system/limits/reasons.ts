@@ -132,5 +132,6 @@ export const NOT_OF_THE_PAIR: Readonly<Record<string, readonly string[]>> = {
   ],
   'It is a rate, a level or the size of a file.': [
     ...['store.checkRate', 'journal.segmentSize', 'mqtt.qosMax', 'timing.gatewayProbes', 'mail.perHourMax'],
+    'compatibilityLevel',
   ],
 };
