@@ -38,15 +38,17 @@ test.each([
       await pair.run(300);
       expect(heldBy(pair)).toBeLessThanOrEqual(BUDGET);
     }
+    expect(heldBy(pair)).toBeGreaterThan(BUDGET / 2);
     expect(pair.server.amqp.memoryUse?.holders[0]?.isConnected).toBe(false);
     const reader = await StompClient.connect(pair);
     await reader.send(frame('SUBSCRIBE|id:1|destination:/queue/small'));
-    await pair.run(10_000);
-    expect([reader.messages.length > 5, reader.messages.length < 50 * bodies.length, heldBy(pair)]).toEqual([
-      true,
-      true,
-      0,
-    ]);
+    for (let ms = 0; ms < 10_000; ms += ms < 1_000 ? 1 : 1_000) {
+      await pair.run(ms < 1_000 ? 1 : 1_000);
+      expect(heldBy(pair)).toBeLessThanOrEqual(BUDGET);
+    }
+    expect(reader.messages.length).toBeGreaterThan(5);
+    expect(reader.messages.length).toBeLessThanOrEqual(1 + 50 * bodies.length);
+    expect(heldBy(pair)).toBe(0);
   },
 );
 
