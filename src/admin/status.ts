@@ -3,6 +3,7 @@ import type { MemoryUse, MemoryReport } from '../base/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type {
   ChangedFile,
+  FailedCheck,
   DropAccount,
   ForwardReport,
   LimitReport,
@@ -93,6 +94,7 @@ export type ServerStatus = ReportedStatus &
     /** The certificate for clients that expires first. Absent without TLS, and in older releases. */
     certificate?: Readonly<{ file: string; until: number }>;
     changedCertificate?: ChangedFile;
+    failedChecks?: readonly FailedCheck[];
     /** What would fail after a takeover. Only on the standby. */
     unready?: readonly Unready[];
     /** Absent without a directory. */

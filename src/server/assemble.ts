@@ -25,6 +25,7 @@ import {
   type RunningProfile,
 } from '../profile/index.ts';
 import { HashSemaphore, PasswordVerifier } from '../runtime/access/index.ts';
+import { CheckGuard } from '../runtime/monitor/index.ts';
 import { profileQueues } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import { recordInterrupted } from './api/message-audit.ts';
@@ -148,19 +149,18 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const emit = (payload: EventPayload): void => void recorder.emit(payload);
   closeLater(() => metadata.close());
   const changes = new MetadataUpdates(metadata, clock);
-  const common = { profile, running, pair, rpc, metadata, changes, recorder, clock, random, log };
+  const guard = new CheckGuard(clock, log);
+  const common = { profile, running, pair, rpc, metadata, changes, recorder, guard, clock, random, log };
   const repositories = openRepositories({ ...common, backlog: deps.backlog });
   closeLater(() => repositories.close());
   const queueMonitor = new ClientQueueMonitor({
+    ...common,
     settings: () => {
       const { triggers, mqtt } = running.current;
       return { triggers, limits: { messages: mqtt.queueMessagesMax, bytes: mqtt.queueSizeMax } };
     },
     broker,
     sessions: () => connections.sessions(),
-    metadata,
-    recorder,
-    clock,
   });
   closeLater(() => queueMonitor.update(false));
   running.onChange(
@@ -334,7 +334,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       managedQueues: () => managedQueueNames(started()),
       operators,
     }),
-    clock,
+    common,
   );
   deps.clients.limits.onFull = () => broker.refusingLimits.add('mqtt.connectionsMax');
   closeLater(() => limits.update(false));
@@ -358,10 +358,9 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   });
   closeLater(() => statusFeed.close());
   const problems = new ProblemMonitor({
+    ...common,
     pair: () => statusFeed.overview(),
     refresh: () => void statusFeed.current(),
-    recorder,
-    clock,
   });
   closeLater(() => problems.update(false));
   const profileFile = new ProfileThread(deps.source);
@@ -416,6 +415,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       return running.current;
     },
     memory,
+    guard,
     limits,
     readiness,
     profileFile,

@@ -20,6 +20,7 @@ import type { MetadataUpdates } from './metadata-updates.ts';
 import type { AccessBatches } from './operators/access-batches.ts';
 import type { DirectoryOperators } from './operators/directory-operators.ts';
 import type { OperatorAccounts } from './operators/operator-accounts.ts';
+import type { CheckGuard } from '../runtime/monitor/index.ts';
 import type { LimitMonitor } from './monitoring/limit-monitor.ts';
 import type { ReadinessMonitor } from './readiness/index.ts';
 import type { OpenSettings } from './settings/open-settings.ts';
@@ -102,6 +103,7 @@ export type ServerContext = Pick<
     openLineProbe: () => LineProbe;
     /** Empty if no listener uses TLS. */
     certificates: readonly Certificates[];
+    guard: Pick<CheckGuard, 'failures'>;
     limits: Pick<LimitMonitor, 'reports'>;
     readiness: Pick<ReadinessMonitor, 'unready' | 'whyUnready' | 'changedCertificate'>;
     memory: () => MemoryReport;

@@ -66,6 +66,7 @@ export { DEAD_LETTER_ADVICE } from './message-problems.ts';
 export {
   PAIR_SUBJECT,
   type ChangedFile,
+  type FailedCheck,
   type Problem,
   type Subject,
   type Unready,

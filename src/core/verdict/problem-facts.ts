@@ -14,6 +14,7 @@ import type { PairVerdict } from './pair-verdict.ts';
 import type {
   CertificateReport,
   ChangedFile,
+  FailedCheck,
   PairFact,
   ProblemFact,
   ServerFact,
@@ -48,6 +49,7 @@ export type ProblemStatus = ReportedStatus &
     certificate?: CertificateReport | undefined;
     limits?: Listed<LimitReport>;
     changedCertificate?: ChangedFile | undefined;
+    failedChecks?: Listed<FailedCheck>;
     unready?: Listed<Unready>;
     amqpWaits?: string | undefined;
     blockedClients?: Listed<{ clientId: string; why: string }>;
@@ -193,6 +195,7 @@ function* machineFacts(status: ProblemStatus, now: number): Generator<ServerFact
     yield { cause: 'certificateExpires', server, ...certificate };
   if (status.changedCertificate !== undefined)
     yield { cause: 'certificateChanged', server, ...status.changedCertificate };
+  for (const check of status.failedChecks ?? []) yield { cause: 'checkFailed', server, ...check };
   if (slowWriteMs !== undefined) yield { cause: 'slowDisk', server, writeMs: slowWriteMs };
   if (integrity !== undefined && frequentRepairs(integrity.repairs, now) > 0)
     yield { cause: 'frequentRepairs', server, repairs: integrity.repairs, now };

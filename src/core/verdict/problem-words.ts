@@ -200,6 +200,12 @@ function programWording(fact: Extract<ServerFact, Readonly<{ name: string }>>): 
         text: `The ${server} could not take over forward ${name}: ${why}.`,
         todo: 'check its files on that machine, and the connection from there to the other system',
       };
+    case 'checkFailed':
+      return {
+        subject: `Check of ${name}`,
+        text: `A bug keeps the ${server} from checking its ${name}: ${why}.`,
+        todo: 'report this bug. Until it is fixed, problems and alerts on that subject may be missing',
+      };
     case 'alertUnsent':
       return {
         subject: `Trigger ${name}`,

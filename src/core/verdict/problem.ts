@@ -31,6 +31,9 @@ export type Unready = Subject & Readonly<{ why: string }>;
 /** A file that differs from what the server has loaded. `why` follows its name. */
 export type ChangedFile = Readonly<{ file: string; why: string }>;
 
+/** A regular check that has thrown. `name`: what it checks. */
+export type FailedCheck = Readonly<{ name: string; why: string }>;
+
 /** A producer whose message has waited for space for some time. `queue`: null if it sends to a topic. */
 export type WaitingProducer = Readonly<{
   clientId: string;
@@ -85,7 +88,8 @@ export type ServerFact = Readonly<{ server: ServerName }> &
         | 'forwardUnreachable'
         | 'serviceUnready'
         | 'triggerUnready'
-        | 'alertUnsent',
+        | 'alertUnsent'
+        | 'checkFailed',
         { name: string; why: string }
       >
   );

@@ -2,10 +2,10 @@
  * A monitor of lasting conditions. Both servers remember what it has reported, in a note, so that a takeover reports
  * nothing again, and the next active server reports the end.
  */
-import type { Clock, SlicedWork } from '../../base/index.ts';
+import type { SlicedWork } from '../../base/index.ts';
 import { endsCondition, parseEvent, parseEvents, parseJson } from '../../core/events/index.ts';
 import type { EventType, PairEvent } from '../../core/events/index.ts';
-import { Monitor } from './monitor.ts';
+import { Monitor, type MonitorDeps } from './monitor.ts';
 
 const RETENTION_MS = 30 * 86_400_000;
 
@@ -20,13 +20,12 @@ type Note<R extends Report> = Readonly<{
   key: keyof R['event']['fields'] & string;
 }>;
 
-export type ConditionMonitorDeps = Readonly<{
+export type ConditionMonitorDeps = MonitorDeps & Readonly<{
   metadata: Readonly<{
     read: (name: string) => string | null;
     write: (name: string, text: string, forMs: number, done: () => void) => void;
   }>;
   recorder: Readonly<{ inherit: (type: EventType, events: readonly PairEvent[]) => void }>;
-  clock: Clock;
 }>;
 
 export abstract class ConditionMonitor<R extends Report> extends Monitor {
@@ -37,7 +36,7 @@ export abstract class ConditionMonitor<R extends Report> extends Monitor {
   #hasNews = false;
 
   constructor(deps: ConditionMonitorDeps, note: Note<R>) {
-    super(deps.clock);
+    super(deps, note.name);
     this.#deps = deps;
     this.#note = note;
   }

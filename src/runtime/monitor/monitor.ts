@@ -1,16 +1,21 @@
 /** The loop that all monitors share. */
 import { turnsOf, type Cancel, type Clock, type SlicedWork } from '../../base/index.ts';
+import type { CheckGuard } from './check-guard.ts';
 
 export const POLL_MS = 10_000;
 
+export type MonitorDeps = Readonly<{ clock: Clock; guard: Pick<CheckGuard, 'fail' | 'clear'> }>;
+
 export abstract class Monitor {
-  readonly #clock: Clock;
+  readonly #deps: MonitorDeps;
+  readonly #name: string;
   readonly #firstMs: number;
   #cancel: Cancel | null = null;
 
-  /** `firstMs`: the pause before the first poll. */
-  constructor(clock: Clock, firstMs = POLL_MS) {
-    this.#clock = clock;
+  /** `name`: what it checks. `firstMs`: the pause before the first poll. */
+  constructor(deps: MonitorDeps, name: string, firstMs = POLL_MS) {
+    this.#deps = deps;
+    this.#name = name;
     this.#firstMs = firstMs;
   }
 
@@ -18,8 +23,25 @@ export abstract class Monitor {
   update(shouldRun: boolean): void {
     if (shouldRun === this.isRunning) return;
     this.#cancel?.();
-    this.#cancel = shouldRun ? turnsOf(this.#clock).repeat(this.#firstMs, () => this.poll()) : null;
-    this.reset();
+    const { clock, guard } = this.#deps;
+    this.#cancel = shouldRun ? turnsOf(clock).repeat(this.#firstMs, () => this.#guardedPoll()) : null;
+    try {
+      this.reset();
+      guard.clear(this.#name);
+    } catch (failure) {
+      guard.fail(this.#name, failure);
+    }
+  }
+
+  *#guardedPoll(): SlicedWork<number> {
+    try {
+      const pauseMs = yield* this.poll();
+      this.#deps.guard.clear(this.#name);
+      return pauseMs;
+    } catch (failure) {
+      this.#deps.guard.fail(this.#name, failure);
+      return POLL_MS;
+    }
   }
 
   protected get isRunning(): boolean {

@@ -190,6 +190,9 @@ export const statusEndpoint = endpoint({
       .object({ file: z.string(), why: z.string() })
       .optional()
       .describe('A file for TLS listeners that differs from what this server has loaded.'),
+    failedChecks: listOf(z.object({ name: z.string(), why: z.string() }))
+      .optional()
+      .describe('The regular checks that a bug keeps this server from.'),
     unready: listOf(
       z.object({ area: z.enum(['forward', 'trigger', 'service']), name: z.string(), why: z.string() }),
     )
@@ -364,6 +367,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const unsentAlerts = server.triggers.unsent();
   const { changedCertificate, unready } = server.readiness;
   const limits = server.limits.reports;
+  const failedChecks = server.guard.failures;
   const current = status.current();
   const cost = costOfStop(current, null);
   return {
@@ -380,6 +384,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(disk === null ? {} : { disk: { free: disk.free, size: disk.total } }),
     ...(certificate === null ? {} : { certificate }),
     ...(changedCertificate === null ? {} : { changedCertificate }),
+    ...(failedChecks.length === 0 ? {} : { failedChecks }),
     ...(unready.length === 0 ? {} : { unready }),
     ...(last === null ? {} : { lastTakeover: last }),
     ...(lastAt === null ? {} : { lastEventAt: lastAt }),

@@ -2,7 +2,7 @@
  * Monitors queues, forwards and their dead letters, and reports the messages that they drop. Both servers remember how
  * many were reported, so the next active server reports the rest.
  */
-import { countWithNoun, turnsOf, type Clock, type Log, type SlicedWork } from '../../base/index.ts';
+import { countWithNoun, turnsOf, type Log, type SlicedWork } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   DROP_REASONS,
@@ -16,11 +16,12 @@ import {
 import { DROP_ADVICE, dropReasonsText } from '../../core/verdict/index.ts';
 import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
-import { Monitor, POLL_MS } from '../../runtime/monitor/index.ts';
+import { Monitor, POLL_MS, type MonitorDeps } from '../../runtime/monitor/index.ts';
 import { DROP_ACCOUNTS, type DropTotals } from '../../runtime/queues/index.ts';
 import { dropErrors } from '../errors.ts';
 import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
 
+const NAME = 'dropped messages';
 /** Minimum interval between the reports for one queue, and for one forward. */
 const [QUEUE_MS, FORWARD_MS] = [600_000, 3_600_000] as const;
 
@@ -32,7 +33,7 @@ const ACCOUNT_ORIGINS = new Map<string, QueueOrigin>([
 type Limit = 'messagesMax' | 'sizeMax';
 type Sources = Readonly<Record<Limit, string>>;
 
-export type DropMonitorDeps = Readonly<{
+export type DropMonitorDeps = MonitorDeps & Readonly<{
   /** Returns the names of all declared queues. */
   queues: () => readonly string[];
   /** Returns who has created this queue, which decides where its limits are set. */
@@ -42,7 +43,6 @@ export type DropMonitorDeps = Readonly<{
   drops: Pick<DropTotals, 'of' | 'sinceActive'>;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   recorder: Pick<EventRecorder, 'emit'>;
-  clock: Clock;
   log: Log;
 }>;
 
@@ -54,7 +54,7 @@ export class DropMonitor extends Monitor {
   #dropped = 0;
 
   constructor(deps: DropMonitorDeps) {
-    super(deps.clock);
+    super(deps, NAME);
     this.#deps = deps;
   }
 
@@ -65,8 +65,9 @@ export class DropMonitor extends Monitor {
   }
 
   protected reset(): void {
+    const { clock, guard } = this.#deps;
     this.#accounts.clear();
-    if (this.isRunning) turnsOf(this.#deps.clock).start(this.#updateAccounts());
+    if (this.isRunning) turnsOf(clock).start(this.#updateAccounts(), undefined, (failure) => guard.fail(NAME, failure));
   }
 
   /** Call this before the totals of a deleted queue are forgotten. Reports what it and its dead letters have dropped since the last report. */

@@ -3,9 +3,9 @@
  * runs on both servers, so the start times survive a takeover.
  */
 import { isServing, type ServerStatus } from '../../admin/index.ts';
-import { countWithNoun, type Clock, type SlicedWork } from '../../base/index.ts';
+import { countWithNoun, type SlicedWork } from '../../base/index.ts';
 import { openProblems, type OpenProblems, type Problem } from '../../core/verdict/index.ts';
-import { Monitor, POLL_MS } from '../../runtime/monitor/index.ts';
+import { Monitor, POLL_MS, type MonitorDeps } from '../../runtime/monitor/index.ts';
 import { SETTLING_MS } from './declared-queue-monitor.ts';
 import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
 
@@ -19,13 +19,12 @@ const [QUICK_POLL_MS, QUICK_FOR_MS] = [1_000, 15_000] as const;
 type Pair = Readonly<Record<'primary' | 'secondary', ServerStatus | null>> &
   Pick<Parameters<typeof openProblems>[0], 'verdict'>;
 
-export type ProblemMonitorDeps = Readonly<{
+export type ProblemMonitorDeps = MonitorDeps & Readonly<{
   /** With the last status that the other server has sent. */
   pair: () => Pair;
   /** Asks the other server for a new one. */
   refresh: () => void;
   recorder: Pick<EventRecorder, 'announce'>;
-  clock: Clock;
 }>;
 
 export class ProblemMonitor extends Monitor {
@@ -35,7 +34,7 @@ export class ProblemMonitor extends Monitor {
   #last: Readonly<{ list: OpenProblems; at: number }> | null = null;
 
   constructor(deps: ProblemMonitorDeps) {
-    super(deps.clock);
+    super(deps, 'open problems');
     this.#deps = deps;
   }
 

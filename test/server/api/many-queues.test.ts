@@ -23,6 +23,7 @@ import { ORDERS } from '../../support/samples/forward-status.ts';
 import { active, passive } from '../../support/samples/server-status.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
+import { guard } from '../../support/strict-guard.ts';
 
 /** The last 150 have dead letters, and the very last is full. */
 const QUEUES: readonly QueueReport[] = Array.from({ length: 3_000 }, (_, n) => ({
@@ -108,6 +109,7 @@ test('the monitor checks the queues in slices, and reports each that needs it', 
   const { clock, work, counted } = countedTurns();
   const emit = vi.fn((event) => ({ ...event, at: 0, server: 'primary' }));
   new DeclaredQueueMonitor({
+    guard,
     ...{ clock, queues: () => counted(QUEUES), recorder: { emit, inherit: () => undefined } },
     ...{ triggers: () => ({}), pairTime: () => 0 },
     metadata: { read: () => null, write: () => undefined },

@@ -11,6 +11,7 @@ import type { Triggers } from '../../../src/features/alerts/options.ts';
 import { EventRecorder } from '../../../src/server/monitoring/event-recorder.ts';
 import { ClientQueueMonitor } from '../../../src/server/monitoring/client-queue-monitor.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
+import { guard } from '../../support/strict-guard.ts';
 
 const HOUR = 3_600_000;
 const limits = { messages: 1_000_000, bytes: 1024 ** 3 };
@@ -33,6 +34,7 @@ function watched(triggers: Triggers = {}) {
       onEvent: () => undefined,
     });
     const watch = new ClientQueueMonitor({
+      guard,
       settings: () => ({ triggers, limits }),
       broker,
       sessions: () => sessions.values(),

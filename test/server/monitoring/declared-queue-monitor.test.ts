@@ -9,6 +9,7 @@ import { EventRecorder } from '../../../src/server/monitoring/event-recorder.ts'
 import { DeclaredQueueMonitor } from '../../../src/server/monitoring/declared-queue-monitor.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { ORDERS } from '../../support/samples/forward-status.ts';
+import { guard } from '../../support/strict-guard.ts';
 
 test('each change is reported once, also through a failover', async () => {
   const clock = new SimClock();
@@ -21,6 +22,7 @@ test('each change is reported once, also through a failover', async () => {
   });
   const active = (): DeclaredQueueMonitor => {
     const watch = new DeclaredQueueMonitor({
+      guard,
       ...{ recorder, clock, queues: () => rows, triggers: () => ({}), pairTime: () => clock.wall() },
       metadata: {
         read: (name) => notes.get(name) ?? null,

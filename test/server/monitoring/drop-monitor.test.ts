@@ -7,6 +7,7 @@ import { describeEvent } from '../../../src/core/events/index.ts';
 import { DropMonitor } from '../../../src/server/monitoring/drop-monitor.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { dropped } from '../../support/samples/forward-status.ts';
+import { guard } from '../../support/strict-guard.ts';
 
 const MINUTE = 60_000;
 
@@ -17,6 +18,7 @@ function watched() {
   const of = (queue: string) => dropped(totals.get(queue) ?? {}, null);
   const active = (): DropMonitor => {
     const watch = new DropMonitor({
+      guard,
       clock,
       queues: () => [...totals.keys()],
       originOf: (queue) => (queue === 'made' ? 'operator' : 'profile'),

@@ -4,12 +4,14 @@ import { ProblemMonitor } from '../../../src/server/monitoring/problem-monitor.t
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { ORDERS } from '../../support/samples/forward-status.ts';
 import { active, passive } from '../../support/samples/server-status.ts';
+import { guard } from '../../support/strict-guard.ts';
 
 test('the end of a short problem is announced within two seconds', async () => {
   const clock = new SimClock();
   const announced: unknown[] = [];
   let deadLetters = 1;
   const monitor = new ProblemMonitor({
+    guard,
     pair: () => ({
       primary: {
         ...active,

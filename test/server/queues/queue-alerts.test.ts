@@ -8,6 +8,7 @@ import { EventRecorder } from '../../../src/server/monitoring/event-recorder.ts'
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { MAIL, MINUTE, SENT, unprotected } from '../../features/alerts/runtime/alert-pair.ts';
 import { ORDERS } from '../../support/samples/forward-status.ts';
+import { guard } from '../../support/strict-guard.ts';
 
 const DEEP = { when: { messages: { above: 100 } } };
 
@@ -41,6 +42,7 @@ function watch(given: Record<string, Partial<Trigger>>) {
         clock.wall() < state.mutedUntil ? { deep: { until: state.mutedUntil, by: 'ann', why: '' } } : {},
     });
     const monitor = new DeclaredQueueMonitor({
+      guard,
       ...{
         recorder,
         clock,

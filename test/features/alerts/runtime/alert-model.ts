@@ -16,6 +16,7 @@ import { SimRandom } from '../../../../src/verify/simulator/time/sim-random.ts';
 import { ORDERS } from '../../../support/samples/forward-status.ts';
 import { active, passive } from '../../../support/samples/server-status.ts';
 import { MAIL, MINUTE, SENT, unprotected } from './alert-pair.ts';
+import { guard } from '../../../support/strict-guard.ts';
 
 const HOUR = 60 * MINUTE;
 const PAIR = 'The pair';
@@ -119,7 +120,7 @@ class World {
       publishViaPeer: async () => SENT,
       activeEvents: () => recorder.conditions,
     });
-    const monitor = new ProblemMonitor({ pair: () => this.#pair(), refresh: () => {}, recorder, clock });
+    const monitor = new ProblemMonitor({ guard, pair: () => this.#pair(), refresh: () => {}, recorder, clock });
     monitor.update(true);
     return { alerts, monitor };
   }

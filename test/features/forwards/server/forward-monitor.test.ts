@@ -12,6 +12,7 @@ import { DropMonitor } from '../../../../src/server/monitoring/drop-monitor.ts';
 import { ForwardMonitor } from '../../../../src/features/forwards/server/forward-monitor.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { CONNECTED, dropped } from '../../../support/samples/forward-status.ts';
+import { guard } from '../../../support/strict-guard.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -42,10 +43,12 @@ function watched(triggers: Triggers = {}) {
       },
     };
     const dropMonitor = new DropMonitor({
+      guard,
       ...{ ...common, queues: () => [], originOf: () => 'profile' as const, log: { write: () => undefined } },
       drops: { of: () => dropped(drops.total, null), sinceActive: () => 0 },
     });
     const watch = new ForwardMonitor({
+      guard,
       ...common,
       triggers: () => triggers,
       dropMonitor,

@@ -7,6 +7,7 @@ import { dropAccountsOf } from '../../../../src/server/api/queue-facts.ts';
 import { DropMonitor } from '../../../../src/server/monitoring/drop-monitor.ts';
 import { defaultMqtt } from '../../../../src/verify/simulator/pair/sim-pair.ts';
 import { AmqpPair, inTransaction, textMessage, type FrameClient } from '../../../support/memory/amqp-pair.ts';
+import { guard } from '../../../support/strict-guard.ts';
 
 const DURABLE = { durable: 2, expiryPolicy: 'never' };
 const REJECTED = { type: 'rejected', error: null } as const;
@@ -16,6 +17,7 @@ async function monitored(mqtt: Partial<typeof defaultMqtt> = {}) {
   const { broker, drops, metadata } = pair.server;
   const events: string[] = [];
   const monitor = new DropMonitor({
+    guard,
     ...{ clock: pair.clock, drops, metadata, log: { write: () => undefined } },
     queues: () => broker.queues.all().map(({ name }) => name),
     originOf: (name) => broker.queues.get(name)?.origin,

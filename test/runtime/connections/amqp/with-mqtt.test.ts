@@ -10,6 +10,7 @@ import { SimListener } from '../../../../src/verify/simulator/network/sim-listen
 import { data } from '../../../core/translation/samples.ts';
 import { AmqpPair, NOT_JMS, textMessage } from '../../../support/memory/amqp-pair.ts';
 import { capacityFor, publish } from '../../../support/memory/broker-harness.ts';
+import { guard } from '../../../support/strict-guard.ts';
 
 const DURABLE = { durable: 2, expiryPolicy: 'never' };
 
@@ -35,6 +36,7 @@ test('triggers get events for a full subscription and for dead letters, but not 
   const { broker, drops, declarations, metadata } = pair.server;
   const events: unknown[] = [];
   new DeclaredQueueMonitor({
+    guard,
     ...{ clock: pair.clock, metadata, triggers: () => ({}), pairTime: () => pair.clock.wall() },
     queues: () => [...queueReportsOf({ broker, drops, declarations, profile: { queues: {}, forwards: {} } })],
     recorder: {
