@@ -8,11 +8,6 @@ export const resourceErrors = {
     `the limit for open files (ulimit -n) allows only ${clients} clients, but mqtt.connectionsMax is ${wanted}. The server will refuse further clients. Raise the limit, or lower mqtt.connectionsMax`,
 } as const;
 
-export const readinessErrors = {
-  LS_READINESS_CHECK: (why: string) =>
-    `a bug keeps this server from comparing its listeners and files with the other server's (${why}). It continues without that check. Report this line`,
-} as const;
-
 export const memoryApiErrors = {
   LS_MEMORY_REFUSED: (why: string) => `nothing was added, because ${why}`,
 } as const;

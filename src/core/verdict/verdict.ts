@@ -133,5 +133,5 @@ export const riskText = ({ server, need, why, remedy }: Risk): string =>
   need === 'room' || need === 'speed' || need === 'acknowledgements'
     ? `publishers are waiting because of ${server}: ${why}; ${remedy}`
     : need === 'listeners' || need === 'ldap'
-      ? `${server} would turn some clients away: ${why}; ${remedy}`
+      ? `${server} could turn some clients away: ${why}; ${remedy}`
       : `the service would stop if ${otherServer(server)} failed, because of ${server}: ${why}; ${remedy}`;

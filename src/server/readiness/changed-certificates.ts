@@ -5,12 +5,16 @@ import type { Certificates } from '../../io/net/index.ts';
 /** There may be thousands, so each round reads only some. */
 const FILES_PER_ROUND = 100;
 
-/** `loaded`: what the file was compared with. */
-type Change = ChangedFile & Readonly<{ of: Certificates; loaded: Certificates['current'] }>;
+/** `loaded`: what the server had loaded when the file was listed. */
+type Listed = Readonly<{ file: string; of: Certificates; loaded: Certificates['current'] }>;
+type Change = Listed & ChangedFile;
+
+const isCurrent = ({ of, loaded }: Listed): boolean => of.current === loaded;
 
 export class ChangedCertificates {
   readonly #all: readonly Certificates[];
-  #next = 0;
+  /** The files are listed again when these have been read. */
+  #unread: Listed[] = [];
   /** A change is reported only when the next round finds it too, because a reload usually follows at once. */
   #suspected: Change | null = null;
   #confirmed: Change | null = null;
@@ -22,30 +26,27 @@ export class ChangedCertificates {
   /** One such file; null if there is none. */
   get current(): ChangedFile | null {
     const change = this.#confirmed;
-    return change === null || change.of.current !== change.loaded
-      ? null
-      : { file: change.file, why: change.why };
+    return change !== null && isCurrent(change) ? { file: change.file, why: change.why } : null;
   }
 
   async check(): Promise<void> {
-    const lists = await Promise.all(
-      this.#all.map(async (of) => (await of.files()).map((file) => ({ of, file }))),
-    );
-    const [files, suspected] = [lists.flat(), this.#suspected];
-    const again = files.filter(({ of, file }) => of === suspected?.of && file === suspected.file);
-    this.#confirmed = await firstChange(again);
-    if (this.#next >= files.length) this.#next = 0;
-    this.#suspected =
-      this.#confirmed ?? (await firstChange(files.slice(this.#next, this.#next + FILES_PER_ROUND)));
-    if (this.#suspected === null) this.#next += FILES_PER_ROUND;
+    this.#confirmed = await firstChange(this.#suspected === null ? [] : [this.#suspected]);
+    if (this.#confirmed !== null) return;
+    const [first] = this.#unread;
+    if (first === undefined || !isCurrent(first)) this.#unread = (await Promise.all(this.#all.map(filesOf))).flat();
+    this.#suspected = await firstChange(this.#unread.splice(0, FILES_PER_ROUND));
   }
 }
 
-async function firstChange(files: readonly Pick<Change, 'of' | 'file'>[]): Promise<Change | null> {
-  for (const { of, file } of files) {
-    const loaded = of.current;
-    const why = await of.changeOf(file);
-    if (why !== null) return { of, file, why, loaded };
+async function filesOf(of: Certificates): Promise<Listed[]> {
+  const loaded = of.current;
+  return (await of.files()).map((file) => ({ of, file, loaded }));
+}
+
+async function firstChange(files: readonly Listed[]): Promise<Change | null> {
+  for (const listed of files.filter(isCurrent)) {
+    const why = await listed.of.changeOf(listed.file);
+    if (why !== null) return { ...listed, why };
   }
   return null;
 }

@@ -1,18 +1,18 @@
 /** Evaluates the need `listeners`: whether this server's listeners would accept the clients of the other server. */
 import { createHash, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { otherServer, required } from '../../base/index.ts';
+import { otherServer, required, type SlicedWork } from '../../base/index.ts';
 import type { UnmetNeed } from '../../core/pair/index.ts';
 import {
   enabledListeners,
-  identityFor,
+  identityOf,
   nameOf,
   ownTls,
   plainAddress,
+  shownFor,
+  type CertificateList,
   type Certificates,
-  type ServerIdentity,
 } from '../../io/net/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import { accepts } from '../clients/address-monitor.ts';
@@ -33,6 +33,7 @@ const tlsSchema = z.object({
   /** Only those that are valid now. */
   clientAuthorities: z.array(z.object({ name: z.string(), key: z.string() })),
   clientCertificates: z.string(),
+  minVersion: z.string(),
   /** Clients can verify this server under the name by which they know it. */
   coversClientHost: z.boolean(),
 });
@@ -41,14 +42,16 @@ export const listenersSchema = z.object({
   /** `peer.clientHost`, and `peer.host`: the names of the server that gets this. */
   yourClientHost: z.string(),
   yourHost: z.string(),
-  sockets: z.array(z.object({ name: z.string(), host: z.string(), port: z.number() })),
+  /** `pending`: those of `COMPARED_KEYS` that the next start changes. */
+  sockets: z.array(z.object({ name: z.string(), host: z.string(), port: z.number(), pending: z.array(z.string()) })),
   tls: z.array(tlsSchema),
 });
 
 export type ListenersReport = z.infer<typeof listenersSchema>;
 type TlsReport = z.infer<typeof tlsSchema>;
 type IdentityReport = z.infer<typeof identitySchema>;
-type Lack = Omit<UnmetNeed, 'need'>;
+type SocketReport = ListenersReport['sockets'][number];
+export type Mismatch = Omit<UnmetNeed, 'need'>;
 
 export type OwnListeners = Readonly<{
   /** The profile at the start, and that of the next start. */
@@ -61,57 +64,75 @@ export type OwnListeners = Readonly<{
 /** Only so many names are looked up for one comparison. */
 const LOOKUPS_MAX = 20;
 
-/** Leaves out what the next start changes, so that the servers can be restarted for that one after the other. */
-function lastingListeners({ profile, next }: OwnListeners) {
+/** Reading the names or the chain of a certificate is about this much work, in the steps of `Turns`. */
+const CERTIFICATE_STEPS = 20;
+
+const COMPARED_KEYS = [
+  ...(['host', 'port', 'minVersion'] as const),
+  ...(['clientCertificates', 'clientCaFile', 'certificateFile', 'sniDirectory'] as const),
+];
+type Key = (typeof COMPARED_KEYS)[number];
+
+function socketsOf({ profile, next }: OwnListeners): SocketReport[] {
   const settingsIn = ({ listeners, tls }: Profile) =>
-    enabledListeners(listeners).map((config) => ({ config, tls: ownTls(config, tls)?.options ?? tls }));
-  const later = settingsIn(next);
-  return settingsIn(profile)
-    .filter((one) => later.some((other) => isDeepStrictEqual(one, other)))
-    .map(({ config }) => config);
+    enabledListeners(listeners).map((config) => ({ ...config, ...(ownTls(config, tls)?.options ?? tls) }));
+  const later = new Map(settingsIn(next).map((one) => [one.name, one]));
+  return settingsIn(profile).map((now) => {
+    const { name, host, port } = now;
+    return { name, host, port, pending: COMPARED_KEYS.filter((key) => now[key] !== later.get(name)?.[key]) };
+  });
 }
 
 /** `clientHost`: the name under which clients know this server; empty if the profiles don't have it. */
-export function listenersReportOf(own: OwnListeners, clientHost: string): ListenersReport {
-  const sockets = lastingListeners(own).map(({ name, host, port }) => ({ name, host, port }));
-  const tls = [...new Set(own.certificates.values())].map((certificates) => {
-    const { clientAuthorities, ...loaded } = contentOf(certificates.current);
-    return {
-      ...loaded,
-      listeners: sockets
-        .map(({ name }) => name)
-        .filter((name) => own.certificates.get(name) === certificates),
-      clientAuthorities: clientAuthorities.flatMap(({ until, ...authority }) =>
+export function* listenersReportOf(own: OwnListeners, clientHost: string): SlicedWork<ListenersReport> {
+  const tls: TlsReport[] = [];
+  for (const certificates of new Set(own.certificates.values())) {
+    const { current, options } = certificates;
+    const content = contents.get(current) ?? (yield* parsedContent(current));
+    contents.set(current, content);
+    tls.push({
+      ...content,
+      listeners: [...own.certificates].flatMap(([name, one]) => (one === certificates ? [name] : [])),
+      clientAuthorities: content.clientAuthorities.flatMap(({ until, ...authority }) =>
         until > own.now ? [authority] : [],
       ),
-      clientCertificates: certificates.clientCertificates,
+      clientCertificates: options.clientCertificates,
+      minVersion: options.minVersion,
       coversClientHost: clientHost !== '' && covers(certificates, clientHost),
-    };
-  });
+    });
+  }
   const { peer } = own.profile;
-  return { yourClientHost: peer.clientHost, yourHost: peer.host, sockets, tls };
+  return { yourClientHost: peer.clientHost, yourHost: peer.host, sockets: socketsOf(own), tls };
 }
 
-const reportOf = ({ isForServers, issuers }: ServerIdentity): IdentityReport => ({
-  isForServers,
-  issuer: required(issuers.at(-1), 'an issuer'),
-});
+function reportOf(shown: CertificateList): IdentityReport {
+  const { isForServers, issuers } = identityOf(shown);
+  return { isForServers, issuer: required(issuers.at(-1), 'an issuer') };
+}
 
-const parsedContent = ({ identity, identitiesByHost, clientAuthorities }: Certificates['current']) => ({
-  names: Array.from(
-    identity.certificate.subjectAltName?.matchAll(/(?:DNS|IP Address):([^,"]+)/g) ?? [],
+type Content = Pick<TlsReport, 'names' | 'usual' | 'sni'> &
+  Readonly<{ clientAuthorities: { name: string; key: string; until: number }[] }>;
+
+/** Parsing hundreds of authorities and thousands of hosts takes too long to repeat it each second. */
+const contents = new WeakMap<Certificates['current'], Content>();
+
+function* parsedContent({ shown, shownByHost, clientAuthorities }: Certificates['current']): SlicedWork<Content> {
+  const names = Array.from(
+    shown[0].subjectAltName?.matchAll(/(?:DNS|IP Address):([^,"]+)/g) ?? [],
     ([, name = '']) => name,
-  ),
-  usual: reportOf(identity),
-  sni: [...identitiesByHost].flatMap(([host, one]) =>
-    hasName(one, host) ? [{ host, ...reportOf(one) }] : [],
-  ),
-  clientAuthorities: clientAuthorities.map((authority) => ({
-    name: nameOf(authority.subject),
-    key: keyDigestOf(authority),
-    until: Date.parse(authority.validTo),
-  })),
-});
+  );
+  const content: Content = { names, usual: reportOf(shown), sni: [], clientAuthorities: [] };
+  for (const [host, one] of shownByHost) {
+    if (hasName(one, host)) content.sni.push({ host, ...reportOf(one) });
+    yield CERTIFICATE_STEPS;
+  }
+  for (const one of clientAuthorities) {
+    const until = Date.parse(one.validTo);
+    content.clientAuthorities.push({ name: nameOf(one.subject), key: keyDigestOf(one), until });
+    yield CERTIFICATE_STEPS;
+  }
+  return content;
+}
 
 /** An authority stays the same when its certificate is renewed. */
 function keyDigestOf(authority: X509Certificate): string {
@@ -125,22 +146,13 @@ function keyDigestOf(authority: X509Certificate): string {
   }
 }
 
-/** Parsing hundreds of authorities takes too long to repeat it each second. */
-const contents = new WeakMap<Certificates['current'], ReturnType<typeof parsedContent>>();
-
-function contentOf(loaded: Certificates['current']): ReturnType<typeof parsedContent> {
-  const content = contents.get(loaded) ?? parsedContent(loaded);
-  contents.set(loaded, content);
-  return content;
-}
-
-const hasName = ({ certificate }: ServerIdentity, host: string): boolean =>
+const hasName = ([certificate]: CertificateList, host: string): boolean =>
   (isIP(host) === 0
     ? certificate.checkHost(host.replace(/^\*/, 'any'))
     : certificate.checkIP(host.replace(/%.*/, ''))) !== undefined;
 
 const covers = ({ current }: Certificates, host: string): boolean =>
-  hasName(identityFor(current, host), host);
+  hasName(shownFor(current, host), host);
 
 export type Comparison = OwnListeners &
   Readonly<{
@@ -155,15 +167,29 @@ export type Comparison = OwnListeners &
   }>;
 
 /** Returns null if this server would accept them. */
-export function whyListenersDiffer(comparison: Comparison): Lack | null {
-  const { own, theirs, certificates } = comparison;
+export function* whyListenersDiffer(comparison: Comparison): SlicedWork<Mismatch | null> {
+  const { own, theirs, certificates, isStandby } = comparison;
+  /** Listeners usually share their certificates. */
+  const compared = new Set<string>();
   for (const socket of own.sockets) {
+    const their = theirs.sockets.find(({ name }) => name === socket.name);
+    if (their === undefined) continue;
+    // A key may differ while the servers are restarted for it in turn. A standby's own restart excuses nothing.
+    const changing = COMPARED_KEYS.filter((key) =>
+      socket.pending.includes(key) ? !isStandby && !their.pending.includes(key) : their.pending.includes(key),
+    );
+    const counts = (...keys: Key[]): boolean => !keys.some((key) => changing.includes(key));
+    const ofSocket = counts('host', 'port') ? socketMismatch(comparison, socket, their) : null;
+    if (ofSocket !== null) return ofSocket;
     const tlsOf = ({ tls }: ListenersReport) => tls.find(({ listeners }) => listeners.includes(socket.name));
     const [ownTlsReport, theirTls, loaded] = [tlsOf(own), tlsOf(theirs), certificates.get(socket.name)];
-    const lack =
-      socketLack(comparison, socket) ??
-      (ownTlsReport && theirTls && loaded && tlsLack(comparison, loaded, ownTlsReport, theirTls));
-    if (lack) return lack;
+    const id = JSON.stringify([ownTlsReport?.listeners, theirTls?.listeners, changing]);
+    if (!ownTlsReport || !theirTls || !loaded || compared.has(id)) continue;
+    compared.add(id);
+    const ofTls =
+      handshakeMismatch(comparison, loaded, [ownTlsReport, theirTls], counts) ??
+      (counts('certificateFile', 'sniDirectory') ? yield* certificateMismatch(comparison, loaded, theirTls) : null);
+    if (ofTls !== null) return ofTls;
   }
   return null;
 }
@@ -171,13 +197,12 @@ export function whyListenersDiffer(comparison: Comparison): Lack | null {
 const floatingOf = ({ addresses }: Profile): string[] =>
   Object.values(addresses).map(({ address }) => plainAddress(address));
 
-function socketLack(
+function socketMismatch(
   { profile, theirs, isStandby, ownAddresses, addressesOf }: Comparison,
-  { name, host, port }: ListenersReport['sockets'][number],
-): Lack | null {
+  { name, host, port }: SocketReport,
+  their: SocketReport,
+): Mismatch | null {
   const other = otherServer(profile.server);
-  const their = theirs.sockets.find((one) => one.name === name);
-  if (their === undefined) return null;
   const apply = `in the profile of the ${profile.server}, then run lockstep apply --restart there`;
   const isAccepted = (listener: string, clientHost: string): boolean =>
     addressesOf(clientHost).some((address) => accepts(listener, address));
@@ -198,60 +223,75 @@ function socketLack(
   return null;
 }
 
-function tlsLack(
-  comparison: Comparison,
-  loaded: Certificates,
-  own: TlsReport,
-  their: TlsReport,
-): Lack | null {
-  const { profile, isStandby } = comparison;
-  const [other, { section }] = [otherServer(profile.server), loaded];
-  const reload = `on the ${profile.server}, then run lockstep reload there`;
-  if (isStandby && own.clientCertificates !== their.clientCertificates)
+const reloadOn = ({ server }: Profile): string => `on the ${server}, then run lockstep reload there`;
+
+/** Compares what the listeners ask of clients. `counts`: false for keys that may differ. */
+function handshakeMismatch(
+  { profile, isStandby }: Comparison,
+  { section }: Certificates,
+  [own, their]: readonly [TlsReport, TlsReport],
+  counts: (...keys: Key[]) => boolean,
+): Mismatch | null {
+  const other = otherServer(profile.server);
+  const remedy = 'run lockstep apply --restart on either server';
+  if (counts('minVersion') && own.minVersion > their.minVersion)
+    return { why: `tls.minVersion is ${own.minVersion} here, and ${their.minVersion} on the ${other}`, remedy };
+  if (counts('clientCertificates') && isStandby && own.clientCertificates !== their.clientCertificates)
     return {
       why: `${section}.clientCertificates is ${own.clientCertificates} here, and ${their.clientCertificates} on the ${other}`,
-      remedy: 'run lockstep apply --restart on either server',
+      remedy,
     };
-  const authority = their.clientAuthorities.find(
-    (one) => !own.clientAuthorities.some(({ key }) => key === one.key),
-  );
-  if (authority !== undefined && own.clientCertificates !== 'none')
+  const keys = new Set(own.clientAuthorities.map(({ key }) => key));
+  const authority = their.clientAuthorities.find(({ key }) => !keys.has(key));
+  if (counts('clientCaFile') && authority !== undefined && own.clientCertificates !== 'none')
     return {
       why: `the ${other} accepts client certificates from ${authority.name}, and this server does not`,
-      remedy: `add that authority to ${section}.clientCaFile ${reload}. Or remove it on the ${other}`,
+      remedy: `add that authority to ${section}.clientCaFile ${reloadOn(profile)}. Or remove it on the ${other}`,
     };
-  const name = uncoveredName(comparison, loaded, their);
-  if (name !== undefined)
-    return {
-      why: `TLS clients can verify the ${other}, but this server has no certificate for ${name}`,
-      remedy: `install a certificate with that name ${reload}`,
-    };
-  const { current } = loaded;
-  const shown = [
-    { what: `${section}.certificateFile`, identity: current.identity, theirs: their.usual },
-    ...their.sni
-      .filter(({ host }) => covers(loaded, host))
-      .map((theirs) => ({
-        what: `the certificate for ${theirs.host}`,
-        identity: identityFor(current, theirs.host),
-        theirs,
-      })),
-  ];
-  for (const { what, identity, theirs } of shown) {
-    if (theirs.isForServers && !identity.isForServers)
-      return {
-        why: `${what} is not meant for servers`,
-        remedy: `install one with the purpose serverAuth ${reload}`,
-      };
-    if (isStandby && !identity.issuers.some((issuer) => isSameIssuer(issuer, theirs.issuer))) {
-      const [ownName, theirName] = [reportOf(identity).issuer.name, theirs.issuer.name];
-      return {
-        why: `the chain of ${what} leads to ${ownName}, and that of the ${other} to ${ownName === theirName ? 'another authority of that name' : theirName}`,
-        remedy: `install a certificate from the same authority, with its whole chain, ${reload}`,
-      };
-    }
-  }
   return null;
+}
+
+/** Compares what the listeners show to clients. */
+function* certificateMismatch(
+  comparison: Comparison,
+  loaded: Certificates,
+  their: TlsReport,
+): SlicedWork<Mismatch | null> {
+  const { current, section } = loaded;
+  const uncovered: string[] = [];
+  let mismatch = identityMismatch(comparison, `${section}.certificateFile`, current.shown, their.usual);
+  for (const one of their.sni) {
+    const [what, shown] = [`the certificate for ${one.host}`, shownFor(current, one.host)];
+    if (hasName(shown, one.host)) mismatch ??= identityMismatch(comparison, what, shown, one);
+    else uncovered.push(one.host);
+    yield CERTIFICATE_STEPS;
+  }
+  const name = uncoveredName(comparison, loaded, their, uncovered);
+  if (name === undefined) return mismatch;
+  return {
+    why: `TLS clients can verify the ${otherServer(comparison.profile.server)}, but this server has no certificate for ${name}`,
+    remedy: `install a certificate with that name ${reloadOn(comparison.profile)}`,
+  };
+}
+
+function identityMismatch(
+  { profile, isStandby }: Comparison,
+  what: string,
+  shown: CertificateList,
+  theirs: IdentityReport,
+): Mismatch | null {
+  const { isForServers, issuers } = identityOf(shown);
+  if (theirs.isForServers && !isForServers)
+    return {
+      why: `${what} is not meant for servers`,
+      remedy: `install one with the purpose serverAuth ${reloadOn(profile)}`,
+    };
+  if (!isStandby || issuers.some((issuer) => isSameIssuer(issuer, theirs.issuer))) return null;
+  const [ownName, theirName] = [reportOf(shown).issuer.name, theirs.issuer.name];
+  return {
+    why: `the chain of ${what} leads to ${ownName}, and that of the ${otherServer(profile.server)} to ${ownName === theirName ? 'another authority of that name' : theirName}`,
+    remedy: `install a certificate from the same authority, with its whole chain, ${reloadOn(profile)}`,
+  };
 }
 
 const isSameIssuer = (a: IdentityReport['issuer'], b: IdentityReport['issuer']): boolean =>
@@ -261,7 +301,8 @@ const isSameIssuer = (a: IdentityReport['issuer'], b: IdentityReport['issuer']):
 function uncoveredName(
   { profile, theirs, ownAddresses, addressesOf }: Comparison,
   loaded: Certificates,
-  { names, sni, coversClientHost }: TlsReport,
+  { names, coversClientHost }: TlsReport,
+  uncoveredHosts: readonly string[],
 ): string | undefined {
   const { yourClientHost, yourHost } = theirs;
   if (coversClientHost && yourClientHost !== '' && !covers(loaded, yourClientHost)) return yourClientHost;
@@ -271,11 +312,10 @@ function uncoveredName(
   const isTheirName = (name: string): boolean => name === profile.peer.clientHost && name !== yourClientHost;
   const leadsHere = (name: string): boolean =>
     !isTheirName(name) && leadsTo(name, [...floatingOf(profile), ...ownAddresses, yourClientHost, yourHost]);
-  const uncovered = (all: readonly string[]): string[] =>
-    all.filter((name) => !covers(loaded, name)).slice(0, LOOKUPS_MAX);
+  const uncoveredNames = names.filter((name) => !covers(loaded, name));
   // The usual certificate has the other server's own names too. Those in the directory are rarely its own.
   return (
-    uncovered(names).find(leadsHere) ??
-    uncovered(sni.map(({ host }) => host)).find((name) => leadsHere(name) || !leadsTo(name, theirHosts))
+    uncoveredNames.slice(0, LOOKUPS_MAX).find(leadsHere) ??
+    uncoveredHosts.slice(0, LOOKUPS_MAX).find((name) => leadsHere(name) || !leadsTo(name, theirHosts))
   );
 }

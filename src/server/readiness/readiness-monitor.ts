@@ -5,16 +5,16 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as z from 'zod';
-import { errorText, otherServer, ThrottledWarnings, type Clock, type Log } from '../../base/index.ts';
-import { checkPassed, serves, type UnmetNeed } from '../../core/pair/index.ts';
+import { otherServer, turnsOf, type Clock } from '../../base/index.ts';
+import { checkPassed, serves } from '../../core/pair/index.ts';
 import type { ChangedFile, Subject, Unready } from '../../core/verdict/index.ts';
 import { plainAddress, type Certificates } from '../../io/net/index.ts';
 import { lookup } from '../../io/side-process/index.ts';
 import { RepeatedTask, type PeerRpc } from '../../ports/index.ts';
 import type { Profile, RunningProfile } from '../../profile/index.ts';
 import type { DirectoryService } from '../../runtime/access/index.ts';
+import type { CheckGuard } from '../../runtime/monitor/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
-import { readinessErrors } from '../errors.ts';
 import { PeerExchange } from '../peer-exchange.ts';
 import { ChangedCertificates } from './changed-certificates.ts';
 import {
@@ -22,6 +22,7 @@ import {
   listenersSchema,
   whyListenersDiffer,
   type ListenersReport,
+  type Mismatch,
   type OwnListeners,
 } from './listener-comparison.ts';
 import { ProbeResults } from './probe-results.ts';
@@ -43,8 +44,8 @@ export type ReadinessDeps = Readonly<{
   directory: Pick<DirectoryService, 'status' | 'probeSoon'>;
   pair: Pick<PairDriver, 'state' | 'peerHello' | 'health'>;
   rpc: Pick<PeerRpc, 'handle' | 'request'>;
+  guard: Pick<CheckGuard, 'run'>;
   clock: Clock;
-  log: Log;
 }>;
 
 export class ReadinessMonitor {
@@ -52,17 +53,19 @@ export class ReadinessMonitor {
   readonly #exchange: PeerExchange<Report>;
   readonly #probes: ProbeResults;
   readonly #certificates: ChangedCertificates;
-  readonly #warnings: ThrottledWarnings;
   readonly #comparison: RepeatedTask;
   readonly #fileCheck: RepeatedTask;
   readonly #lookups = new Map<string, { addresses: readonly string[]; until: number }>();
   /** What makes another check of the directory worthwhile, if it changes. Null: not known. */
   #ldapInputs: readonly unknown[] = [];
   #roles = '';
+  /** The last comparison of the listeners. It is repeated only if one of its inputs is no longer the same. */
+  #compared: Readonly<{ inputs: readonly unknown[]; mismatch: Mismatch | null }> = { inputs: [], mismatch: null };
+  #lookupsEnded = 0;
 
   /** Must be called before the pair starts. */
   constructor(deps: ReadinessDeps) {
-    const { pair, rpc, clock } = deps;
+    const { pair, rpc, guard, clock } = deps;
     this.#deps = deps;
     this.#probes = new ProbeResults(clock);
     this.#certificates = new ChangedCertificates([...new Set(deps.certificates.values())]);
@@ -70,17 +73,16 @@ export class ReadinessMonitor {
       ...{ rpc, subject: 'readiness', schema: reportSchema, isConfidential: true },
       peerId: () => pair.peerHello?.incarnation ?? null,
       onTold: () => this.#comparison.runSoon(),
-      own: (): Report => ({
-        ...this.#listenersReport(),
+      own: async (): Promise<Report> => ({
+        ...(await this.#listenersReport()),
         canUseLdap: deps.directory.status !== null && deps.directory.status.state !== 'down',
         secrets: this.#probes.secrets,
       }),
     });
-    this.#warnings = new ThrottledWarnings(clock, deps.log);
-    const repeat = (ms: number, work: () => void | Promise<void>): RepeatedTask =>
-      new RepeatedTask(clock, () => this.#guard(work).then(() => ms));
-    this.#comparison = repeat(COMPARE_MS, () => this.#update());
-    this.#fileCheck = repeat(FILES_MS, () => this.#certificates.check());
+    this.#comparison = new RepeatedTask(clock, () => this.#update().then(() => COMPARE_MS));
+    this.#fileCheck = new RepeatedTask(clock, () =>
+      guard.run('certificate files', () => this.#certificates.check()).then(() => FILES_MS),
+    );
   }
 
   /** Compares at once after a change of roles, because a switchover may follow the standby's start immediately. */
@@ -114,26 +116,24 @@ export class ReadinessMonitor {
     return this.#deps.pair.state === 'PASSIVE' || this.#deps.pair.state === 'PASSIVE_SYNC';
   }
 
-  /** These checks only advise, and both servers may have the same unusual file. So no failure may stop a server. */
-  async #guard(work: () => void | Promise<void>): Promise<void> {
-    try {
-      await work();
-    } catch (failure) {
-      this.#warnings.warn('LS_READINESS_CHECK', readinessErrors.LS_READINESS_CHECK(errorText(failure)));
-    }
+  async #update(): Promise<void> {
+    const { running, guard } = this.#deps;
+    await guard.run('files and programs', () => this.#probes.update(running.current, this.#isStandby));
+    await this.#check('listeners', () => this.#listenersMismatch());
+    await this.#check('ldap', () => this.#ldapMismatch());
+    void guard.run('report to the other server', () => this.#exchange.update());
   }
 
-  #update(): void {
-    const { running, pair } = this.#deps;
-    this.#probes.update(running.current, this.#isStandby);
-    void this.#guard(() => this.#exchange.update());
-    const lacks = { listeners: this.#listenersLack(), ldap: this.#ldapLack() };
-    for (const need of ['listeners', 'ldap'] as const) {
-      const lack = lacks[need];
-      if (lack !== null)
-        pair.health.record(need, { isMet: false, value: 'worse than the other server', ...lack });
+  /** A need that can't be checked is not met, because PROTECTED is a promise. */
+  async #check(need: 'listeners' | 'ldap', find: () => Mismatch | null | Promise<Mismatch | null>): Promise<void> {
+    const { pair, guard } = this.#deps;
+    const record = (mismatch: Mismatch | null): void => {
+      if (mismatch !== null)
+        pair.health.record(need, { isMet: false, value: 'worse than the other server', ...mismatch });
       else if (pair.health.at(need) !== null) pair.health.record(need, checkPassed('as on the other server'));
-    }
+    };
+    const failure = await guard.run(need, async () => record(await find()));
+    if (failure !== null) record({ why: `a bug keeps it from checking its ${need} (${failure})`, remedy: 'report this bug' });
   }
 
   #ownListeners(): OwnListeners {
@@ -141,21 +141,34 @@ export class ReadinessMonitor {
     return { profile, certificates, next: next(), now: clock.wall() };
   }
 
-  #listenersReport(): ListenersReport {
-    return listenersReportOf(this.#ownListeners(), this.#exchange.theirs?.yourClientHost ?? '');
+  #listenersReport(): Promise<ListenersReport> {
+    const clientHost = this.#exchange.theirs?.yourClientHost ?? '';
+    return turnsOf(this.#deps.clock).run(listenersReportOf(this.#ownListeners(), clientHost));
   }
 
-  #listenersLack(): Omit<UnmetNeed, 'need'> | null {
-    const { theirs } = this.#exchange;
+  async #listenersMismatch(): Promise<Mismatch | null> {
+    const { profile, pair, clock } = this.#deps;
+    const { theirs, whyFailing } = this.#exchange;
+    const [listeners, addresses, isStandby] = [this.#ownListeners(), ownAddresses(), !serves(pair.state)];
+    const loaded = Array.from(listeners.certificates.values(), ({ current }) => current);
+    const own = await this.#listenersReport();
+    if (whyFailing !== null)
+      return {
+        why: `it can't compare its listeners with those of the ${otherServer(profile.server)}: ${whyFailing}`,
+        remedy: 'run lockstep doctor, and see the logs of both servers',
+      };
     if (theirs === null) return null;
-    return whyListenersDiffer({
-      ...this.#ownListeners(),
-      theirs,
-      own: this.#listenersReport(),
-      isStandby: !serves(this.#deps.pair.state),
-      ownAddresses: ownAddresses(),
-      addressesOf: (host) => this.#addressesOf(host),
-    });
+    // Lookups and authorities expire.
+    const minute = Math.floor(clock.now() / LOOKUP_MS);
+    const inputs = [theirs, listeners.next, isStandby, addresses.join(), this.#lookupsEnded, minute, ...loaded];
+    if (inputs.some((input, n) => input !== this.#compared.inputs[n])) {
+      const comparison = whyListenersDiffer({
+        ...{ ...listeners, own, theirs, isStandby, ownAddresses: addresses },
+        addressesOf: (host) => this.#addressesOf(host),
+      });
+      this.#compared = { inputs, mismatch: await turnsOf(clock).run(comparison) };
+    }
+    return this.#compared.mismatch;
   }
 
   /** Nothing waits for a lookup, so the first result for a name is empty. */
@@ -172,6 +185,7 @@ export class ReadinessMonitor {
         .catch(() => undefined)
         .finally(() => {
           known.until = clock.now() + LOOKUP_MS;
+          this.#lookupsEnded += 1;
           this.#comparison.runSoon();
         });
     }
@@ -179,7 +193,7 @@ export class ReadinessMonitor {
   }
 
   /** If neither server can use the directory, a takeover changes nothing for clients. */
-  #ldapLack(): Omit<UnmetNeed, 'need'> | null {
+  #ldapMismatch(): Mismatch | null {
     const { directory, profile } = this.#deps;
     const [{ status }, canOther] = [directory, this.#exchange.theirs?.canUseLdap];
     if (status === null) return null;

@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { otherServer, type ServerName } from '../../../src/base/index.ts';
+import { otherServer, runToCompletion, type ServerName } from '../../../src/base/index.ts';
 import { newAuthority, serverCertificate } from '../../../src/io/certificates/index.ts';
 import {
   der,
@@ -33,8 +33,9 @@ const DNS: Readonly<Record<string, string[]>> = {
   'floating.test': ['10.0.0.10'],
 };
 const FLOATING = 'addresses={ site: { address: 10.0.0.10/24, interface: eth0 } }';
+const TLS_13 = 'tls.minVersion=TLSv1.3';
 
-type Sets = Partial<Record<ServerName | 'next', readonly string[]>>;
+type Sets = Partial<Record<ServerName | `${ServerName}Next`, readonly string[]>>;
 
 const filesOf = ({
   certificateFile,
@@ -45,7 +46,7 @@ const filesOf = ({
 ];
 
 /** Returns what the secondary lacks. Each server has a certificate for its own name, unless `setsOf` gives another. */
-async function lackOf(setsOf: (authority: TestAuthority) => Sets, isStandby = true): Promise<string | null> {
+async function mismatchOf(setsOf: (authority: TestAuthority) => Sets, isStandby = true): Promise<string | null> {
   const authority = TestAuthority.create();
   const sets = setsOf(authority);
   const profileOf = (server: ServerName, more: readonly string[] = []) =>
@@ -63,19 +64,19 @@ async function lackOf(setsOf: (authority: TestAuthority) => Sets, isStandby = tr
       ],
     });
   const serverOf = async (server: ServerName) => {
-    const [profile, next] = [await profileOf(server), await profileOf(server, sets.next)];
+    const [profile, next] = [await profileOf(server), await profileOf(server, sets[`${server}Next`])];
     const certificates = await certificatesOf(profile, { clock: new SystemClock(), log: { write() {} } });
     const listeners = { profile, next, certificates, now: Date.now() };
-    return { ...listeners, own: listenersReportOf(listeners, NAMES[server]) };
+    return { ...listeners, own: runToCompletion(listenersReportOf(listeners, NAMES[server])) };
   };
-  const lack = whyListenersDiffer({
+  const comparison = whyListenersDiffer({
     ...(await serverOf('secondary')),
     theirs: (await serverOf('primary')).own,
     isStandby,
     ownAddresses: [ADDRESSES.secondary],
     addressesOf: (host) => (isIP(host) === 0 ? (DNS[host] ?? []) : [host]),
   });
-  return lack?.why ?? null;
+  return runToCompletion(comparison)?.why ?? null;
 }
 
 const primaryWith = (authority: TestAuthority, name: string): Sets => ({
@@ -164,11 +165,13 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
     'a restart for other TLS settings is under way',
     () => ({
       secondary: otherIssuer(),
-      next: otherIssuer(),
+      primaryNext: otherIssuer(),
     }),
   ],
+  ['the other server has a higher minVersion', () => ({ primary: [TLS_13] })],
+  ['the servers are being restarted for a higher minVersion', () => ({ secondary: [TLS_13], primaryNext: [TLS_13] })],
 ])('nothing is missing if %s', async (_, sets) => {
-  expect(await lackOf(sets)).toBe(null);
+  expect(await mismatchOf(sets)).toBe(null);
 });
 
 test.each<[string, (authority: TestAuthority) => Sets]>([
@@ -202,6 +205,14 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
     }),
   ],
   ['clientCertificates is required here, and none on the primary', (ca) => ({ secondary: trusting(ca) })],
+  ['tls.minVersion is TLSv1.3 here, and TLSv1.2', () => ({ secondary: [TLS_13] })],
+  // While a restart is pending: for another key, for this key on both servers, and only on this one.
+  ['certificateFile leads to CN=Other', () => ({ secondary: otherIssuer(), primaryNext: [TLS_13] })],
+  [
+    'certificateFile leads to CN=Other,',
+    () => ({ secondary: otherIssuer(), primaryNext: otherIssuer(), secondaryNext: otherIssuer() }),
+  ],
+  ['tls.minVersion is TLSv1.3', () => ({ secondary: [TLS_13], secondaryNext: ['tls.minVersion=TLSv1.2'] })],
   ['accepts them only at 10.1.0.2', () => ({ secondary: ['listeners.mqtts.host=10.1.0.2'] })],
   [
     'at port 8883, but listeners.mqtts has port 8884',
@@ -211,11 +222,11 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
     }),
   ],
 ])('it finds "%s"', async (why, sets) => {
-  expect(await lackOf(sets)).toContain(why);
+  expect(await mismatchOf(sets)).toContain(why);
 });
 
 test('of two servers with different issuers, the active one lacks nothing', async () => {
-  expect(await lackOf(() => ({ secondary: otherIssuer() }), false)).toBe(null);
+  expect(await mismatchOf(() => ({ secondary: otherIssuer() }), false)).toBe(null);
 });
 
 test('an authority with an unknown kind of key, and an address with a zone, are compared like others', async () => {
@@ -228,7 +239,7 @@ test('an authority with an unknown kind of key, and an address with a zone, are 
   expect(() => unknown.publicKey).toThrow();
   appendFileSync(stranger.certificateFile, String(unknown));
   const sets = [...trusting(stranger), 'peer.clientHost=fe80::1%lo'];
-  expect(await lackOf(() => ({ primary: sets, secondary: sets }))).toContain('no certificate for fe80::1%lo');
+  expect(await mismatchOf(() => ({ primary: sets, secondary: sets }))).toContain('no certificate for fe80::1%lo');
 });
 
 test('a certificate that has signed itself counts as such, even if it may sign no others', () => {

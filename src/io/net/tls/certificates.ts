@@ -12,15 +12,7 @@ import type { CertificateExpiry } from '../../../core/doctor/index.ts';
 import { readdir } from '../../side-process/index.ts';
 import { netErrors, TlsFileError } from '../errors.ts';
 import type { TlsOptions } from '../options.ts';
-import {
-  chainOf,
-  identityOf,
-  missingIssuer,
-  whyNotFirst,
-  withoutIssuer,
-  type CertificateList,
-  type ServerIdentity,
-} from './chain.ts';
+import { chainOf, missingIssuer, whyNotFirst, withoutIssuer, type CertificateList } from './chain.ts';
 import { certificatesIn, isWrongPassphrase, pemFile, whyDamaged, WRONG_PASSPHRASE } from './pem-file.ts';
 
 /** The result of reading all files once. */
@@ -32,9 +24,9 @@ export type CertificateSet = Readonly<{
   /** Expiry date of each certificate, and of each authority for clients. */
   expiries: readonly CertificateExpiry[];
   validities: readonly Validity[];
-  /** Of `usual`, and of those in `byHost`. */
-  identity: ServerIdentity;
-  identitiesByHost: ReadonlyMap<string, ServerIdentity>;
+  /** The certificates in the file of `usual`, and in those of `byHost`. */
+  shown: CertificateList;
+  shownByHost: ReadonlyMap<string, CertificateList>;
   /** The authorities whose certificates clients may present. */
   clientAuthorities: readonly X509Certificate[];
   /** The digest of each file as it was read. */
@@ -88,8 +80,8 @@ export class Certificates {
     return this.#current;
   }
 
-  get clientCertificates(): TlsOptions['clientCertificates'] {
-    return this.#deps.options.clientCertificates;
+  get options(): Pick<TlsOptions, 'clientCertificates' | 'minVersion'> {
+    return this.#deps.options;
   }
 
   /** The keys in the profile, without `.certificateFile` and the like. */
@@ -131,8 +123,8 @@ export const contextFor = ({ byHost }: CertificateSet, host: string): SecureCont
   forHost(byHost, host);
 
 /** What a client that names this host gets. */
-export const identityFor = ({ identity, identitiesByHost }: CertificateSet, host: string): ServerIdentity =>
-  forHost(identitiesByHost, host) ?? identity;
+export const shownFor = ({ shown, shownByHost }: CertificateSet, host: string): CertificateList =>
+  forHost(shownByHost, host) ?? shown;
 
 function forHost<T>(byHost: ReadonlyMap<string, T>, host: string): T | null {
   const name = host.toLowerCase();
@@ -183,21 +175,21 @@ async function setIn(deps: CertificatesDeps): Promise<CertificateSet> {
   const usual = { ...common, cert: inOrder(own.certificates, certificate), key };
   contextOf(deps, { key: 'keyFile', file: options.keyFile, certificate: own }, usual);
   const byHost = new Map<string, SecureContext>();
-  const identitiesByHost = new Map<string, ServerIdentity>();
+  const shownByHost = new Map<string, CertificateList>();
   // One file after the other: there may be thousands, and each takes a millisecond from the connected clients.
   for await (const { host, file, keyFile, cert, key: hostKey } of hostsIn(deps, read)) {
     const of = load('sniDirectory', file, cert);
     const context = { ...common, cert: inOrder(of.certificates, cert), key: hostKey };
     byHost.set(host, contextOf(deps, { key: 'sniDirectory', file: keyFile, certificate: of }, context));
-    identitiesByHost.set(host, identityOf(of.certificates));
+    shownByHost.set(host, of.certificates);
   }
   for (const [n, each] of loaded.entries()) {
     if (n % LOG_LINES_PER_TURN === LOG_LINES_PER_TURN - 1) await nextTurn();
     logFile(deps, each);
   }
   return {
-    ...{ usual, byHost, identitiesByHost, clientAuthorities, digests },
-    identity: identityOf(own.certificates),
+    ...{ usual, byHost, shownByHost, clientAuthorities, digests },
+    shown: own.certificates,
     expiries: loaded.flatMap(expiriesOf),
     validities: loaded.map(validityOf),
   };

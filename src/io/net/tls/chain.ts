@@ -59,7 +59,6 @@ const AUTHORITY_KEY_ID = /0603551d23(?:0101..)?04(?:81)?..30(?:81)?..8014(.{40})
 
 /** What clients can verify with a certificate and the chain in its file. */
 export type ServerIdentity = Readonly<{
-  certificate: X509Certificate;
   /** False if its purposes leave out that of a server. */
   isForServers: boolean;
   /** The authorities of which a client must trust one, with the highest last. */
@@ -74,7 +73,7 @@ export function identityOf(certificates: CertificateList): ServerIdentity {
   // Node's `keyUsage` is the extended one, and is absent if any purpose is allowed.
   const { keyUsage: purposes = SERVER_PURPOSES } = certificate as Partial<X509Certificate>;
   const isForServers = purposes.some((purpose) => SERVER_PURPOSES.includes(purpose));
-  return { certificate, isForServers, issuers: issuersOf(chainOf(certificates)) };
+  return { isForServers, issuers: issuersOf(chainOf(certificates)) };
 }
 
 /**

@@ -86,7 +86,7 @@ export class TlsAcceptor {
     const server = createServer({
       ...set.usual,
       SNICallback: (host, chosen) => chosen(null, contextFor(set, host) ?? undefined),
-      requestCert: this.#certificates.clientCertificates !== 'none',
+      requestCert: this.#certificates.options.clientCertificates !== 'none',
       // The certificate is checked below, where the client's name is still available for the message.
       rejectUnauthorized: false,
       handshakeTimeout: this.#handshakeMs,
@@ -121,7 +121,7 @@ export class TlsAcceptor {
    * authorized.
    */
   #certificateErrorOf(secured: TLSSocket): string | null {
-    const { clientCertificates } = this.#certificates;
+    const { clientCertificates } = this.#certificates.options;
     if (clientCertificates === 'none') return null;
     const isShown = secured.getPeerX509Certificate() !== undefined;
     if (!isShown) return clientCertificates === 'required' ? 'sent no certificate' : null;
