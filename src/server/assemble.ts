@@ -61,7 +61,6 @@ import { SalvageMonitor } from './monitoring/salvage-monitor.ts';
 import { DropMonitor } from './monitoring/drop-monitor.ts';
 import {
   allQueueReports,
-  managedQueueNames,
   queueReportsOf,
   sharedQueueNames,
 } from './api/declared-queues.ts';
@@ -331,7 +330,6 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     () => ({
       ...started(),
       accepted: deps.clients.limits,
-      managedQueues: () => managedQueueNames(started()),
       operators,
     }),
     common,

@@ -154,6 +154,12 @@ export class AccessState {
     return [...this.#rules.values()].map(({ item }) => item);
   }
 
+  /** The names of the users, or whom each rule is for. This makes no copy, and the state may change meanwhile. */
+  *namesIn(what: 'users' | 'rules'): Generator<string> {
+    for (const { item } of (what === 'users' ? this.#users : this.#rules).values())
+      yield 'who' in item ? item.who : item.name;
+  }
+
   /**
    * `anonymousName`: the rules of this name apply to clients without a user, in addition to those for
    * everybody; null: there is no such name. `directoryGroups`: the DNs of the groups of an account in the directory; null

@@ -217,8 +217,14 @@ export function sharedQueueNames({ broker, profile }: QueueReportDeps): readonly
 export const managedQueueNames = (server: QueueReportDeps): string[] =>
   sharedQueueNames(server).filter((name) => {
     const origin = server.broker.queues.get(name)?.origin;
-    return origin !== 'automatic' && origin !== 'subscription';
+    return origin === undefined || isManagedOrigin(origin);
   });
+
+const isManagedOrigin = (origin: string): boolean => origin !== 'automatic' && origin !== 'subscription';
+
+/** The same for one declared queue. */
+export const isManaged = (queue: DeclaredQueueView, broker: QueueReportDeps['broker']): boolean =>
+  isManagedOrigin(queue.origin) && isShared(queue, broker);
 
 /** Returns null if no queue that clients share is declared with this name. */
 export function sharedQueue({ broker, profile }: QueueReportDeps, name: string): DeclaredQueueView | null {

@@ -54,7 +54,8 @@ export class LimitMonitor extends Monitor {
     // A limit of 0 turns something off.
     const threshold = max === 0 ? Infinity : max * (this.#reports.has(limit) ? NO_LONGER_NEAR : NEAR);
     if (!hasRefused && !this.#refusals.has(limit) && (use.atMost ?? Infinity) < threshold) return null;
-    const used = use.used ?? (yield* sumOf(shares()));
+    const counted = use.used === null ? yield* tallyOf(shares()) : null;
+    const used = use.used ?? counted?.sum ?? 0;
     if (hasRefused && max > 0) this.#refusals.set(limit, { at: this.#clock.now(), used, max });
     const last = this.#refusals.get(limit);
     const isRefusing =
@@ -64,29 +65,22 @@ export class LimitMonitor extends Monitor {
       used >= FREED * last.used;
     if (!isRefusing) this.#refusals.delete(limit);
     if (!isRefusing && used < threshold) return null;
-    return { limit, used, max, isRefusing, holders: yield* largestOf(shares()) };
+    return { limit, used, max, isRefusing, holders: (counted ?? (yield* tallyOf(shares()))).holders };
   }
 }
 
-function* sumOf(shares: Iterable<Share>): SlicedWork<number> {
-  let sum = 0;
-  for (const [, amount] of shares) {
-    sum += amount;
-    yield;
-  }
-  return sum;
-}
-
-function* largestOf(shares: Iterable<Share>): SlicedWork<LimitReport['holders']> {
+function* tallyOf(shares: Iterable<Share>): SlicedWork<Pick<LimitReport, 'holders'> & { sum: number }> {
   const amounts = new Map<string, number>();
   for (const [holder, amount] of shares) {
     if (amount > 0) amounts.set(holder, (amounts.get(holder) ?? 0) + amount);
     yield;
   }
   const largest: Share[] = [];
+  let sum = 0;
   for (const share of amounts) {
+    sum += share[1];
     addToTopN(largest, share, (a, b) => a[1] > b[1], HOLDERS_MAX);
     yield;
   }
-  return largest.map(([name, amount]) => ({ name: name.slice(0, NAME_LENGTH_MAX), amount }));
+  return { sum, holders: largest.map(([name, amount]) => ({ name: name.slice(0, NAME_LENGTH_MAX), amount })) };
 }

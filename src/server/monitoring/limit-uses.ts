@@ -4,6 +4,7 @@ import { type Broker, type DeclaredQueueView } from '../../core/broker/index.ts'
 import type { AcceptLimits } from '../../io/net/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
+import { isManaged } from '../api/declared-queues.ts';
 import type { OperatorAccounts } from '../operators/operator-accounts.ts';
 
 export type LimitSources = Pick<ServerCore, 'connections' | 'destinations'> &
@@ -12,7 +13,6 @@ export type LimitSources = Pick<ServerCore, 'connections' | 'destinations'> &
     profile: Pick<Profile, 'mqtt' | 'autoQueues'>;
     accepted: Pick<AcceptLimits, 'connections' | 'filesForClients'>;
     operators: Pick<OperatorAccounts, 'all'>;
-    managedQueues: () => readonly string[];
   }>;
 
 /** A holder, and a part of what it holds. */
@@ -33,6 +33,14 @@ function* sharesOf<T>(items: Iterable<T>, shareOf: (item: T) => Share): Generato
   for (const item of items) yield shareOf(item);
 }
 
+/** The queues that clients read. `queues.all()` would copy them in one turn. */
+function* queuesOf({ groups, queues }: Broker): Generator<DeclaredQueueView> {
+  for (const { declared } of groups.withDurableQueue()) {
+    const queue = declared === null ? null : queues.get(declared.name);
+    if (queue !== null) yield queue;
+  }
+}
+
 /** Returns the start of a name, such as `orders.*` or `device-*`, because programs make names from a pattern. */
 const familyOf = (name: string): string => name.replace(/^(.+?(?:[./:_-]|(?=\d))).+$/s, '$1*');
 
@@ -46,7 +54,7 @@ function owned({ broker }: LimitSources, origin: DeclaredQueueView['origin'], ma
     queue.terms?.owner?.container ?? '',
     Number(queue.origin === origin),
   ];
-  return { max, used: broker.queues.countOf(origin), shares: () => sharesOf(broker.queues.all(), shareOf) };
+  return { max, used: broker.queues.countOf(origin), shares: () => sharesOf(queuesOf(broker), shareOf) };
 }
 
 export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => LimitUse>> = {
@@ -66,12 +74,12 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
         isDurable ? 0 : queue.bytes,
       ]),
   }),
-  'autoQueues.countMax': ({ profile, broker: { queues }, destinations }) => ({
+  'autoQueues.countMax': ({ profile, broker, destinations }) => ({
     max: profile.autoQueues.countMax,
     used: null,
-    atMost: queues.countOf('automatic') + queues.countOf('operator'),
+    atMost: broker.queues.countOf('automatic') + broker.queues.countOf('operator'),
     shares: () =>
-      sharesOf(queues.all(), (queue) => [
+      sharesOf(queuesOf(broker), (queue) => [
         familyOf(queue.name),
         Number(destinations.holdsAutomaticPlace(queue)),
       ]),
@@ -93,12 +101,12 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
   users: ({ broker: { access } }) => ({
     max: LIMITS.users,
     used: access.userCount,
-    shares: () => sharesOf(access.users(), ({ name }) => [familyOf(name), 1]),
+    shares: () => sharesOf(access.namesIn('users'), (name) => [familyOf(name), 1]),
   }),
   rules: ({ broker: { access } }) => ({
     max: LIMITS.rules,
     used: access.ruleCount,
-    shares: () => sharesOf(access.rules(), ({ who }) => [who, 1]),
+    shares: () => sharesOf(access.namesIn('rules'), (who) => [who, 1]),
   }),
   memberships: ({ broker: { access } }) => ({
     max: LIMITS.memberships,
@@ -110,10 +118,10 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
     used: all.length,
     shares: () => sharesOf(all, ({ role }) => [role, 1]),
   }),
-  managedQueues: ({ broker: { queues }, managedQueues }) => ({
+  managedQueues: ({ broker }) => ({
     max: LIMITS.managedQueues,
     used: null,
-    atMost: queues.countOf('profile') + queues.countOf('operator'),
-    shares: () => sharesOf(managedQueues(), (name) => [familyOf(name), 1]),
+    atMost: broker.queues.countOf('profile') + broker.queues.countOf('operator'),
+    shares: () => sharesOf(queuesOf(broker), (queue) => [familyOf(queue.name), Number(isManaged(queue, broker))]),
   }),
 };
