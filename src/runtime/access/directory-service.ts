@@ -142,8 +142,11 @@ export class DirectoryService implements ClientDirectory {
     this.#accountListeners.push(listener);
   }
 
-  tryLogin(name: string, password: Uint8Array): Promise<DirectoryAnswer> {
-    return this.#directory.login(name, password);
+  /** A login that works ends the wait of a standby whose service account was refused. */
+  async tryLogin(name: string, password: Uint8Array): Promise<DirectoryAnswer> {
+    const answer = await this.#directory.login(name, password);
+    if (answer.type === 'found' && this.#refusals > 0) this.probeSoon();
+    return answer;
   }
 
   checkServers(): Promise<readonly DirectoryServerCheck[]> {

@@ -203,7 +203,7 @@ export class ReadinessMonitor {
     if (!this.#isStandby || status.state !== 'down' || canOther !== true) return null;
     return {
       why: `the ${otherServer(profile.server)} can use the directory, and this server can't: ${status.why}`,
-      remedy: `check the files of section ldap on the ${profile.server}, and its network to the LDAP servers`,
+      remedy: `check the files of section ldap on the ${profile.server}, and its network to the LDAP servers. After a fix in the directory, run lockstep directory test`,
     };
   }
 }
