@@ -7,6 +7,7 @@ import { constants } from 'node:fs';
 import { access, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorText, required, shellQuote, shellSplit, type ServerName } from '../base/index.ts';
+import { whyNotExecutable } from '../io/platform/index.ts';
 import { readDecisions, type AutoValue } from './auto-values.ts';
 import { checkSource } from './check.ts';
 import { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
@@ -231,12 +232,9 @@ async function programIssues(source: ProfileSource, home: string): Promise<Profi
     const given = valueAt(source.values, path);
     const program: unknown = Array.isArray(given) ? given[0] : given;
     if (typeof program !== 'string' || !program.startsWith('/')) continue;
-    const why = await access(program, constants.X_OK).then(
-      () => null,
-      (error: unknown) => Reflect.get(Object(error), 'code') as unknown,
-    );
+    const why = await whyNotExecutable(program);
     // A program in a repository arrives with the first copy.
-    if (why === null || (why === 'ENOENT' && isInRepository(source, program))) continue;
+    if (why === null || (why === 'is missing' && isInRepository(source, program))) continue;
     const words = Array.isArray(given) ? [program] : (shellSplit(program) ?? program.split(' '));
     const wanted =
       words.length === 1

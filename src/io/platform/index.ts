@@ -19,6 +19,7 @@ export {
   writeFileDurably,
 } from './durable-files.ts';
 export { UnsupportedError, type Feature } from './errors.ts';
+export { whyNotExecutable } from './executable.ts';
 export { isLocked } from './is-locked.ts';
 export { deviceNumbers, readMountTable } from './linux-mounts.ts';
 export { connectLocally, listenLocally } from './local-socket.ts';

@@ -3,7 +3,7 @@
  * nothing again, and the next active server reports the end.
  */
 import type { SlicedWork } from '../../base/index.ts';
-import { endsCondition, parseEvent, parseEvents, parseJson } from '../../core/events/index.ts';
+import { endsCondition, eventLine, parseEvent, parseEvents, parseJson } from '../../core/events/index.ts';
 import type { EventType, PairEvent } from '../../core/events/index.ts';
 import { Monitor, type MonitorDeps } from './monitor.ts';
 
@@ -73,7 +73,7 @@ export abstract class ConditionMonitor<R extends Report> extends Monitor {
     const { name, form } = this.#note;
     const parts: string[] = [];
     for (const report of this.reported.values()) {
-      parts.push(form === 'list' ? JSON.stringify(report) : `${JSON.stringify(report.event)}\n`);
+      parts.push(form === 'list' ? JSON.stringify(report) : eventLine(report.event));
       yield;
     }
     const text = form === 'list' ? `[${parts.join()}]` : parts.join('');

@@ -1,8 +1,10 @@
 /** Lists the addresses at which devices reach the listeners of both servers. */
+import { isIP } from 'node:net';
 import type { ListenerAddresses } from '../../admin/index.ts';
 import { LISTENER_KINDS } from '../../base/index.ts';
 import { enabledListeners, isWebSocket, plainAddress } from '../../io/net/index.ts';
 import { hostAndPortText, type Profile } from '../../profile/index.ts';
+import { accepts } from './address-monitor.ts';
 import { peerReference } from './peer-reference.ts';
 
 export function listenerAddressesOf(
@@ -17,15 +19,13 @@ export function listenerAddressesOf(
     const hasPath = isWebSocket(listener) && (protocol === 'mqtt' || listener.further !== null);
     const urlOf = (hostAndPort: string): string => `${scheme}://${hostAndPort}${hasPath ? path : ''}`;
     const urlAt = (at: string): string => urlOf(hostAndPortText({ host: at, port }));
-    const isAccepted = (address: string): boolean =>
-      host === '::' || address === plainAddress(host) || (host === '0.0.0.0' && !address.includes(':'));
     const other = peerReference(profile, { transport, listener });
     const shown = host === '::' || host === '0.0.0.0' ? machine : host;
     return {
       name,
       own: shown === undefined ? null : urlAt(shown),
       other: other === null ? null : urlOf(other),
-      floating: floating.filter(isAccepted).map(urlAt),
+      floating: floating.filter((address) => isIP(host) !== 0 && accepts(host, address)).map(urlAt),
       port,
     };
   });

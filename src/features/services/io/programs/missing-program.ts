@@ -1,7 +1,6 @@
 /** Finds a program that is not there yet, for example because its disk is mounted late. */
-import { access, constants } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorCode } from '../../../../base/index.ts';
+import { whyNotExecutable } from '../../../../io/platform/index.ts';
 
 /** A program on a disk that hangs is started anyway, because its process can be stopped. */
 const ACCESS_MS_MAX = 1_000;
@@ -10,11 +9,11 @@ const ACCESS_MS_MAX = 1_000;
 export async function whyMissing(programs: readonly (string | undefined)[]): Promise<string | null> {
   for (const program of programs) {
     if (program?.startsWith('/') !== true) continue;
-    const code = await Promise.race([
-      access(program, constants.X_OK).then(() => null, errorCode),
+    const why = await Promise.race([
+      whyNotExecutable(program),
       sleep(ACCESS_MS_MAX, null, { ref: false }),
     ]);
-    if (code !== null) return `${program} ${code === 'EACCES' ? 'is not executable' : 'is missing'}`;
+    if (why !== null) return `${program} ${why}`;
   }
   return null;
 }

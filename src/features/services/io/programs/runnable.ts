@@ -1,8 +1,7 @@
 /** Finds out whether this machine could start a program, without starting it. */
 import { execFile } from 'node:child_process';
-import { constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { errorCode } from '../../../../base/index.ts';
+import { whyNotExecutable } from '../../../../io/platform/index.ts';
 import { access, open, readFile, stat } from '../../../../io/side-process/index.ts';
 
 /** The kernel reads no more of a script's first line. */
@@ -10,14 +9,10 @@ const FIRST_LINE_BYTES = 256;
 /** CAP_SETGID and CAP_SETUID, in the last two digits of a set. Source: capabilities(7). */
 const MAY_CHANGE_USER = 0xc0;
 
-async function whyNotExecutable(program: string): Promise<string | null> {
-  try {
-    if ((await stat(program)).isDirectory()) return `${program} is a directory`;
-    await access(program, constants.X_OK);
-    return null;
-  } catch (error) {
-    return `${program} ${errorCode(error) === 'EACCES' ? 'is not executable' : 'is missing'}`;
-  }
+async function whyNoProgram(program: string): Promise<string | null> {
+  const isDirectory = (await stat(program).catch(() => null))?.isDirectory() === true;
+  const why = isDirectory ? 'is a directory' : await whyNotExecutable(program, access);
+  return why === null ? null : `${program} ${why}`;
 }
 
 async function firstLineOf(program: string): Promise<string> {
@@ -28,7 +23,7 @@ async function firstLineOf(program: string): Promise<string> {
 
 /** Returns null if the program and its interpreter are there. */
 export async function whyNotRunnable(program: string): Promise<string | null> {
-  const why = await whyNotExecutable(program);
+  const why = await whyNoProgram(program);
   if (why !== null) return why;
   // A program need not be readable.
   const line = await firstLineOf(program).catch(() => '');
@@ -39,7 +34,7 @@ export async function whyNotRunnable(program: string): Promise<string | null> {
   const places = isSearched
     ? (process.env['PATH'] ?? '/usr/bin:/bin').split(delimiter).map((directory) => join(directory, argument))
     : [interpreter];
-  const isThere = (await Promise.all(places.map(whyNotExecutable))).includes(null);
+  const isThere = (await Promise.all(places.map(whyNoProgram))).includes(null);
   return isThere ? null : `${program} needs ${isSearched ? argument : interpreter}, which is missing`;
 }
 
