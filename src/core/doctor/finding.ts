@@ -23,6 +23,7 @@ export type DoctorCheck =
   | 'clocks'
   | 'timeouts'
   | 'forwards'
+  | 'triggers'
   | 'directory'
   | 'rules'
   | 'server';

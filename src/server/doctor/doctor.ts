@@ -42,7 +42,6 @@ import {
 } from '../../profile/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
-import { checkForwardReachability } from '../../features/forwards/server/index.ts';
 import { checkDirectory } from './directory-checks.ts';
 import { examineMachine, type MachineReport } from './machine-checks.ts';
 import { LineTest } from './line-test.ts';
@@ -119,10 +118,9 @@ export class Doctor {
   async quickCheck(): Promise<readonly Finding[]> {
     const profile = this.#deps.running.current;
     const running = { healthChecks: [], certificates: [], addresses: [] };
-    const { findings } = await examineMachine({ profile, running, isQuick: true });
+    const { findings } = await examineMachine({ profile, running, isQuick: true, probes: 'forwards' });
     return [
       ...findings,
-      ...(await checkForwardReachability(profile.forwards)),
       ...(await checkDirectory(profile)),
     ];
   }

@@ -40,8 +40,7 @@ import { createClientListeners } from '../clients/listeners.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
 import { checkDirectory } from './directory-checks.ts';
 import { floatingAddressFindings } from './floating-address-checks.ts';
-import { checkForwardReachability } from '../../features/forwards/server/index.ts';
-import { probesOf, runProbe } from '../readiness/index.ts';
+import { probeFindings, type ProbeScope } from './probe-checks.ts';
 import { platform } from '../../io/platform/index.ts';
 import { checkWitness } from './witness-checks.ts';
 
@@ -56,6 +55,8 @@ export type MachineCheckRequest = Readonly<{
     memory?: MemoryReport;
     ruleFindings?: () => Promise<Finding[]>;
   }> | null;
+  /** By default, as many as the other fields allow. */
+  probes?: ProbeScope;
   /** Checks without writing anything, in less than a second. */
   isQuick: boolean;
   /** User and group that write the test files, for example `997:997`; null for those of this process. */
@@ -83,6 +84,7 @@ const DISK_TIMES = 50;
 
 export async function examineMachine(request: MachineCheckRequest): Promise<MachineReport> {
   const { profile, running, isQuick, user = null } = request;
+  const { probes = isQuick ? 'files' : running === null ? 'forwards' : 'all' } = request;
   const { lock, store, timing } = profile;
   const [arbiter, onDisk, ofDirectory, ofRules = []] = await Promise.all([
     lock.kind === 'witness' ? examineWitness(request) : examineShare(request),
@@ -121,25 +123,11 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     ...(running === null || Object.keys(profile.addresses).length === 0
       ? []
       : await floatingAddressFindings(running.addresses)),
-    ...(await forwardFileFindings(profile)),
-    ...(isQuick ? [] : await checkForwardReachability(profile.forwards)),
+    ...(await probeFindings(profile, probes)),
     ...ofDirectory,
     ...ofRules,
   ];
   return { ...arbiter, findings };
-}
-
-async function forwardFileFindings(profile: Profile): Promise<Finding[]> {
-  const probes = probesOf(profile).filter(
-    ({ subjects, kind }) => subjects[0]?.area === 'forward' && kind !== 'remote',
-  );
-  const findings = probes.map(async (probe) => {
-    const result = await runProbe(probe);
-    return 'why' in result
-      ? [errorFinding('forwards', `${result.why}.`, "Correct the file, or let this server's user read it.")]
-      : [];
-  });
-  return (await Promise.all(findings)).flat();
 }
 
 async function examineShare({ profile, isQuick, user = null }: MachineCheckRequest): Promise<MachineReport> {

@@ -6,7 +6,7 @@ import { X509Certificate } from 'node:crypto';
 import { dirname } from 'node:path';
 import { dateText, errorText, required } from '../../base/index.ts';
 import { greetMailServer } from '../../features/alerts/io/index.ts';
-import { destinationKindOf } from '../../features/forwards/core/index.ts';
+import { destinationKindOf, kindOfForward } from '../../features/forwards/core/index.ts';
 import {
   checkReachable,
   connectOnce,
@@ -26,9 +26,9 @@ type Request = Readonly<{ profile: Profile; section: string; name: string; value
 
 /**
  * `content`: of the file. `account`: set if the content can't be tried without a login. It must then be the same on
- * both servers, if they use the same account.
+ * both servers, if they use the same account. `doubts`: failures that leave it usable, which only `doctor` shows.
  */
-export type Found = Readonly<{ content: string; account?: string }>;
+export type Found = Readonly<{ content: string; account?: string; doubts?: readonly string[] }>;
 
 export type ProbeFunction = (request: Request) => Promise<Found> | Promise<void>;
 
@@ -90,13 +90,16 @@ const mayBeService = ({ services }: Profile, host: string): boolean =>
 const hostOf = (url: string): string => (URL.canParse(url) ? new URL(url).hostname : '');
 
 /** One address is enough, because the standby of another pair keeps its ports closed. */
-export async function forwardDestinations(request: Request): Promise<void> {
+export async function forwardDestinations(request: Request): Promise<Found> {
   const forward = forwardOf(request);
-  if (forward.to.some((address) => mayBeService(request.profile, hostOf(address)))) return;
+  if (forward.to.some((address) => mayBeService(request.profile, hostOf(address)))) return { content: '' };
   const failures = await Promise.all(
     forward.to.map((address) => checkReachable({ name: request.name, forward, address })),
   );
   assertNone(failures.includes(null) ? null : failures.map((one) => one?.why).join(', and '));
+  const isPair = kindOfForward(forward) === 'amqp';
+  const doubts = failures.flatMap((one) => (one === null || (isPair && one.isPortClosed === true) ? [] : [one.why]));
+  return { content: '', doubts };
 }
 
 export async function mailServer({ profile, value }: Request): Promise<void> {

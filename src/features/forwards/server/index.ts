@@ -1,3 +1,2 @@
-/** Forwards in a running server: their start, their monitoring and doctor's checks. */
-export { checkForwardReachability } from './forward-checks.ts';
+/** Forwards in a running server: their start and their monitoring. */
 export { openForwards, forwardsPluginOf } from './open-forwards.ts';
