@@ -116,9 +116,9 @@ export function pairFacts(pair: Statuses, { word, why, todo, since }: DatedVerdi
 function causeOfNeed(need: string, isActive: boolean, isInSync: boolean) {
   if (need === 'room') return isActive || isInSync ? 'diskFull' : 'unmetNeed';
   if (need === 'acknowledgements') return 'notCommitting';
-  // A damaged store still serves most of its queues, and what only the standby's listeners accept may be unused.
-  const isOutage =
-    isActive && need !== 'integrity' && need !== 'listeners' && NEEDED_BY_CLIENTS.includes(need);
+  // Without one of these, the server still serves most of its queues and clients.
+  const isPartial = ['integrity', 'networks', 'listeners'].includes(need);
+  const isOutage = isActive && !isPartial && NEEDED_BY_CLIENTS.includes(need);
   return isOutage ? 'unreachable' : 'unmetNeed';
 }
 
