@@ -58,7 +58,8 @@ export const LEVEL_DEFAULTS: readonly LevelDefault[] = [
   },
 ];
 
-export const NEWEST_LEVEL = Math.max(...LEVEL_DEFAULTS.map(({ level }) => level));
+/** Each release with new defaults or with upgrade tasks has a level of its own, so that setting it ends their advice. */
+export const NEWEST_LEVEL = 1;
 
 export const compatibilityLevelOption = count(
   0,

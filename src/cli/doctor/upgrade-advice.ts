@@ -16,11 +16,14 @@ import { hasJms, UPGRADE_TASKS, type PairFacts } from './upgrade-tasks.ts';
 
 const advice = (text: string, remedy: string): Finding => warningFinding('profiles', text, remedy);
 
+/** An operator who has set a level has seen its release's tasks. Level 0 came with the release of level 1. */
+const seenLevelOf = (profile: Profile): number =>
+  isSetIn(profile, [LEVEL_KEY]) ? Math.max(1, profile.compatibilityLevel) : 0;
+
 export async function upgradeAdvice(profile: Profile, options: TargetOptions): Promise<Finding[]> {
   const { own } = clientsOf(profile);
   const unknown = (): null => null;
-  // An operator who has chosen a level has dealt with the upgrade, and a new pair has none behind it.
-  const isOpen = !isSetIn(profile, [LEVEL_KEY]);
+  const isOpen = seenLevelOf(profile) < NEWEST_LEVEL;
   const [format, status, access, other] = await Promise.all([
     own.get('/declared-queues', { only: 'yes' }).catch(unknown),
     isOpen ? own.status().catch(unknown) : null,
@@ -38,21 +41,21 @@ export async function upgradeAdvice(profile: Profile, options: TargetOptions): P
 const plainText = (markdown: string): string =>
   markdown.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll(/\*\*|`/g, '');
 
-export const taskAdvice = (facts: PairFacts): Finding[] =>
-  UPGRADE_TASKS.flatMap(({ release, condition, todo, concerns }) => {
-    const found = concerns?.(facts) ?? false;
+export const taskAdvice = (facts: PairFacts, tasks = UPGRADE_TASKS): Finding[] =>
+  tasks.flatMap(({ release, level, condition, todo, concerns }) => {
+    const found = level > seenLevelOf(facts.profile) && (concerns?.(facts) ?? false);
     if (found === false || (found !== true && found.length === 0)) return [];
     const details = found === true ? '' : ` Found: ${visibleText(found.join('; '))}.`;
     return [advice(`Release ${release} affects you if ${plainText(condition)}.${details}`, plainText(todo))];
   });
 
 export function levelAdvice(profile: Profile): Finding {
-  const changes = LEVEL_DEFAULTS.filter(({ key }) => !isSetIn(profile, key.split('.'))).map(
+  const changes = LEVEL_DEFAULTS.filter(({ level, key }) => level > profile.compatibilityLevel && !isSetIn(profile, key.split('.'))).map(
     ({ key, value, effect }) => `With ${key}: ${keyValueText(key, value)}, ${effect}.`,
   );
   return advice(
     `New pairs have ${LEVEL_KEY}: ${NEWEST_LEVEL}, which would change ${changes.length === 0 ? 'nothing here.' : `these defaults. ${changes.join(' ')}`}`,
-    `Set that key once both servers have this release, or set it to 0 to keep your defaults. Either ends the advice on upgrades (docs/reference/compatibility-level.md).`,
+    `Set that key once both servers have this release, or set it to 0 to keep your defaults. Either ends the advice on this upgrade (docs/reference/compatibility-level.md).`,
   );
 }
 

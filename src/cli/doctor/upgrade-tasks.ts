@@ -19,6 +19,8 @@ type Concern = (facts: PairFacts) => boolean | readonly string[];
 
 export type UpgradeTask = Readonly<{
   release: string;
+  /** The first `compatibilityLevel` that shows that the operator has seen this release's tasks. */
+  level: number;
   when: 'before' | 'after';
   condition: string;
   todo: string;
@@ -78,11 +80,11 @@ const omitsCatchingUp: Concern = ({ profile }) =>
       : [];
   });
 
-const tasksOf = (release: string, tasks: readonly Omit<UpgradeTask, 'release'>[]): UpgradeTask[] =>
-  tasks.map((task) => ({ release, ...task }));
+const tasksOf = (release: string, level: number, tasks: readonly Omit<UpgradeTask, 'release' | 'level'>[]): UpgradeTask[] =>
+  tasks.map((task) => ({ release, level, ...task }));
 
 export const UPGRADE_TASKS: readonly UpgradeTask[] = [
-  ...tasksOf('0.8.0', [
+  ...tasksOf('0.8.0', 1, [
     {
       when: 'before',
       condition:
@@ -204,7 +206,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     {
       when: 'before',
       condition:
-        'the servers have certificates from different authorities, or differ in `clientCaFile` or `sniDirectory`',
+        'the servers have certificates from different authorities, or differ in `clientCaFile`, `sniDirectory` or `minVersion`',
       todo: 'Make them accept [the same clients](../reference/status.md#the-same-clients). **Otherwise, the pair is AT RISK, and a switchover needs `--anyway`.**',
       concerns: ({ profile }) => enabledListeners(profile.listeners).some(isSecured),
     },
@@ -235,8 +237,26 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
       todo: 'Add `--if-safe` or `--anyway`. Otherwise, the command [asks](../reference/status.md#checks-before-a-stop) before a stop that ends the service.',
       concerns: null,
     },
+    {
+      when: 'after',
+      condition: 'a script restarts the standby while the active server is not responding',
+      todo: 'Add `--anyway`. `lockstep restart` now refuses with exit code 5, because the standby is about to take over.',
+      concerns: null,
+    },
+    {
+      when: 'after',
+      condition: 'a script checks the exit code of `lockstep doctor`, and the pair has forwards, triggers or services',
+      todo: "Run it once, and fix what it [finds](doctor.md). It now makes TLS handshakes with the systems of forwards, and checks triggers and services (exit code 12). A forward's file must be usable, not only readable (13).",
+      concerns: null,
+    },
+    {
+      when: 'after',
+      condition: 'a script reads or edits the profile that `lockstep init` writes',
+      todo: 'Let it add keys instead of replacing them, and read values with `lockstep profiles show`. The file now has `compatibilityLevel` in place of [its keys](../reference/compatibility-level.md#what-it-changes), and omits the default `access.virtualTopicRights: both`.',
+      concerns: null,
+    },
   ]),
-  ...tasksOf('0.7.0', [
+  ...tasksOf('0.7.0', 1, [
     {
       when: 'before',
       condition: 'only one server has a floating address, or a listener for other machines',

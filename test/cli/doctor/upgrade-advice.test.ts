@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../../src/base/index.ts';
 import { levelAdvice, taskAdvice } from '../../../src/cli/doctor/upgrade-advice.ts';
-import type { PairFacts } from '../../../src/cli/doctor/upgrade-tasks.ts';
-import { loadProfile } from '../../../src/profile/index.ts';
+import { UPGRADE_TASKS, type PairFacts } from '../../../src/cli/doctor/upgrade-tasks.ts';
+import { LEVEL_DEFAULTS, loadProfile, NEWEST_LEVEL } from '../../../src/profile/index.ts';
 
 const profileWith = (lines: string, server: ServerName = 'primary') =>
   loadProfile({
@@ -58,4 +58,24 @@ test('the advice on the level names only the keys that it would change', async (
     'queueSettings.*.redeliveryDelay: 1 s',
     'queueSettings.*.directDelivery: true',
   ]);
+});
+
+test.each([
+  ['', ['0.8.0', '0.9.0']],
+  ['compatibilityLevel: 0', ['0.9.0']],
+  ['compatibilityLevel: 1', ['0.9.0']],
+])('a profile with %j gets the tasks of %j', async (line, releases) => {
+  const tasks = ['0.8.0', '0.9.0'].map(
+    (release, n) => ({ release, level: n + 1, when: 'after', condition: '', todo: '', concerns: () => true }) as const,
+  );
+  const facts = { profile: await profileWith(line), other: null, memory: null, lostRights: [] };
+  expect(taskAdvice(facts, tasks).map(({ text }) => text.split(' ')[1])).toEqual(releases);
+});
+
+test('each release with tasks has a level of its own, and no default has a later one', () => {
+  const levels = new Map(UPGRADE_TASKS.map(({ release, level }) => [release, level]));
+  // This release had no levels yet.
+  levels.delete('0.7.0');
+  expect([...levels.values()]).toEqual(Array.from({ length: NEWEST_LEVEL }, (_, n) => NEWEST_LEVEL - n));
+  expect(LEVEL_DEFAULTS.filter(({ level }) => level > NEWEST_LEVEL)).toEqual([]);
 });
