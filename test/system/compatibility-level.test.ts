@@ -13,7 +13,7 @@ test("an existing pair keeps its format, and its queues get the level's settings
   const run = async (command: string, ...more: string[]) =>
     (await pair.run(`${command} --on`, 'primary', more)).output;
   const formats = () => Promise.all(SERVERS.map(async (name) => (await formatsOf(pair, name)).store));
-  const delay = async () => {
+  const hasBackoff = async () => {
     const { active } = await pair.waitUntilProtected();
     return JSON.stringify(await pair.client(active).get('/declared-queues', { name: 'orders' })).includes(
       '"redeliveryDelay":1000',
@@ -29,7 +29,7 @@ test("an existing pair keeps its format, and its queues get the level's settings
     await pair.waitUntilProtected();
   }
   expect(await run('doctor --quick')).toContain('store upgrade');
-  expect([await formats(), await delay()]).toEqual([[4, 4], false]);
+  expect([await formats(), await hasBackoff()]).toEqual([[4, 4], false]);
   await run('store upgrade', '--yes');
-  await pair.until('backoff', async () => ((await delay()) ? true : null));
+  await pair.until('backoff', async () => ((await hasBackoff()) ? true : null));
 });

@@ -60,7 +60,7 @@ function waitLines(waits: readonly FailoverEstimate[]): string[] {
       const time = ms === null ? 'unknown' : roundedTimeText(ms);
       return `  ${what.padEnd(widest + 3)}${time.padStart(9)}`;
     }),
-    'These are no upper limits: load adds to them, and so does draining the clients',
+    'These are not upper limits: load adds to them, and so does draining the clients',
     'in a switchover. To measure the wait, run lockstep drill.',
   ];
 }

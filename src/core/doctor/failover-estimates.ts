@@ -1,6 +1,6 @@
 /**
  * Estimates how long clients wait in a failover, for each kind of failure, from the timeouts in the profile and
- * the speed of the share. These are no upper limits. Source: PROTOCOL.md §2 Write (a claim syncs four times), §4;
+ * the speed of the share. These are not upper limits. Source: PROTOCOL.md §2 Write (a claim syncs four times), §4;
  * docs/internals/guarantees.md has measurements.
  */
 import { reliefWait, type PairOptions } from '../pair/index.ts';
