@@ -145,6 +145,7 @@ export { STALL_CAUSES, type StallCause } from './stall-causes.ts';
 export { textHash } from './text-hash.ts';
 export { WireError } from './wire-error.ts';
 export {
+  isProblemCause,
   parseCause,
   PROBLEM_AREAS,
   PROBLEM_CAUSES,

@@ -139,7 +139,7 @@ export const PROBLEM_CAUSES = {
 
 export type ProblemCause = keyof typeof PROBLEM_CAUSES;
 
-const isProblemCause = (name: string): name is ProblemCause => Object.hasOwn(PROBLEM_CAUSES, name);
+export const isProblemCause = (name: string): name is ProblemCause => Object.hasOwn(PROBLEM_CAUSES, name);
 
 /**
  * A cause that a subject can have several times is followed by what tells these apart, as in `unmetNeed:primary:share`.

@@ -87,7 +87,7 @@ import { ServerServices } from '../features/services/server/index.ts';
 import { openRepositories, updateRepositoryRole } from '../features/repositories/server/index.ts';
 import { openTriggers, reportingRole } from '../features/alerts/server/index.ts';
 import { withTimeout, type LineProbe, type PeerRpc } from '../ports/index.ts';
-import { openForwards } from '../features/forwards/server/index.ts';
+import { ForwardMonitor, pollStandbyForwards } from '../features/forwards/server/index.ts';
 
 /** A stop waits this long for a disk that does not take the last events. */
 const CLOSE_MS_MAX = 1_000;
@@ -161,7 +161,6 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     broker,
     sessions: () => connections.sessions(),
   });
-  closeLater(() => queueMonitor.update(false));
   running.onChange(
     async ({ queues, virtualTopics, queueSettings, autoQueues, durableSubscriptions }, previous) => {
       opened.setAutoQueues(autoQueues);
@@ -178,7 +177,6 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     },
   );
   const queueMeter = new QueueMeter({ broker, connections, clock });
-  closeLater(() => queueMeter.update(false));
   const historyReplication = new HistoryReplication({
     ...{ rpc, clock },
     history: queueMeter.history,
@@ -202,7 +200,6 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     triggers: () => running.current.triggers,
     pairTime: () => queueMeter.now(),
   });
-  closeLater(() => declaredQueueMonitor.update(false));
   const declared = (): string[] => broker.queues.all().map(({ name }) => name);
   const originOf = (name: string) => broker.queues.get(name)?.origin;
   const sourcesOf = (name: string) => {
@@ -211,16 +208,15 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   };
   const dropMonitor = new DropMonitor({ ...common, drops, queues: declared, originOf, sourcesOf });
   drops.onEnded = ({ name, origin }) => dropMonitor.flush(name, origin);
-  closeLater(() => dropMonitor.update(false));
-  const forwarding = openForwards({
+  const forwardMonitor = new ForwardMonitor({
     ...common,
     triggers: () => running.current.triggers,
     profilesDiffer: () => late.server?.settings.differs('forwards') === true,
-    unreachable: () => Object.fromEntries(late.server?.readiness.whyUnready('forward') ?? []),
     forwards,
     dropMonitor,
   });
-  closeLater(forwarding.close);
+  const unreachable = () => Object.fromEntries(late.server?.readiness.whyUnready('forward') ?? []);
+  closeLater(pollStandbyForwards({ ...common, forwards, unreachable }));
   const publish = createInternalPublish(opened, clock);
   const triggers = openTriggers({ ...common, publish });
   closeLater(() => triggers.close());
@@ -335,7 +331,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     common,
   );
   deps.clients.limits.onFull = () => broker.refusingLimits.add('mqtt.connectionsMax');
-  closeLater(() => limits.update(false));
+  const whileActive = [queueMonitor, queueMeter, declaredQueueMonitor, dropMonitor, forwardMonitor, limits];
+  for (const one of whileActive) closeLater(() => one.update(false));
   // A long answer must not hold up the short ones, so it has its own connection.
   const lister = peerAdminClient(profile);
   const statusFeed = new PairStatusFeed({
@@ -436,15 +433,12 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         recorder.update(status);
         salvage.update();
         problems.update(pair.state !== 'STOPPED');
-        queueMonitor.update(pair.takesClients);
         historyReplication.update(pair.state);
-        for (const one of [queueMeter, declaredQueueMonitor, dropMonitor, forwarding.monitor])
-          one.update(pair.takesClients);
+        for (const one of whileActive) one.update(pair.takesClients);
         deadConnections.update(pair.takesClients ? 'active' : pair.peerServes ? 'standby' : 'neither');
         takeovers.update(pair, clock.wall());
         directory.update(pair.takesClients, isPeerOlder(opened));
         awayTimes.update(pair.takesClients);
-        limits.update(pair.takesClients);
         readiness.onTransition();
         statusFeed.onTransition(status);
         webSessions.ensureSigningKey(pair.takesClients);

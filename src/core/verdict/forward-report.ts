@@ -1,5 +1,5 @@
 /** What a server reports about a forward, and the same in words. */
-import { dateText, minuteText } from '../../base/index.ts';
+import { dateText, minuteText, type ProblemCause } from '../../base/index.ts';
 import {
   hasRecentDrops,
   isQueueReportFull,
@@ -46,10 +46,13 @@ export const collectsNothing = ({
 }: Pick<ForwardReport, 'state' | 'since' | 'isCollecting'>): boolean =>
   state !== 'stands by' && state !== 'leftOver' && !(isCollecting ?? since > 0);
 
-export const isForwardDown = ({ state }: ForwardReport): boolean => state === 'waits' || state === 'stopped';
+/** What the active server knows of a forward. */
+type Forward = Omit<ForwardReport, 'unreachable'>;
 
-/** `now`: pair time (ms). */
-const FORWARD_CAUSES = {
+export const isForwardDown = ({ state }: Forward): boolean => state === 'waits' || state === 'stopped';
+
+/** The list of problems has the findings that are causes, and the event `forward` follows all. `now`: pair time (ms). */
+const FINDINGS = {
   forwardNotDeclared: collectsNothing,
   forwardFull: isQueueReportFull,
   forwardStuck: (forward, now) => isForwardDown(forward) && now - forward.since >= STUCK_MS,
@@ -62,13 +65,16 @@ const FORWARD_CAUSES = {
   forwardMissing: ({ missing }) => missing !== undefined,
   forwardOldSettings: (forward) => forward.whyNot !== undefined && !collectsNothing(forward),
   forwardDropped: hasRecentDrops,
-} satisfies Record<string, (forward: ForwardReport, now: number) => boolean>;
+  notRunning: ({ state }) => state !== 'runs',
+  // The standby lists this itself.
+  standbyBlocked: ({ state, blocked }) => state === 'runs' && blocked !== undefined,
+} satisfies Record<string, (forward: Forward, now: number) => boolean>;
 
-export type ForwardCause = keyof typeof FORWARD_CAUSES;
+export type ForwardFinding = keyof typeof FINDINGS;
+export type ForwardCause = Extract<ForwardFinding, ProblemCause>;
 
-/** Returns the causes of the forward's problems. */
-export const forwardCauses = (forward: ForwardReport, now: number): ForwardCause[] =>
-  (Object.keys(FORWARD_CAUSES) as ForwardCause[]).filter((cause) => FORWARD_CAUSES[cause](forward, now)); // Its own keys.
+export const forwardFindings = (forward: Forward, now: number): ForwardFinding[] =>
+  (Object.keys(FINDINGS) as ForwardFinding[]).filter((one) => FINDINGS[one](forward, now)); // Its own keys.
 
 /** For example `not connected since 02:10: a.example.com is not responding; 812,400 queued, space for 31 h`. */
 export function forwardText(forward: ForwardReport, now: number): string {

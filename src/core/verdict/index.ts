@@ -7,9 +7,11 @@ export { lostContactTexts } from './lost-contact.ts';
 export { forceLoss, type ForceLoss } from './force-loss.ts';
 export {
   collectsNothing,
+  forwardFindings,
   forwardNotes,
   forwardStateText,
   forwardText,
+  type ForwardFinding,
   type ForwardReport,
 } from './forward-report.ts';
 export { hasForeignRecord, obstacleOf, unresolvedName, type Obstacle, restoreAdvice } from './obstacle.ts';
@@ -21,8 +23,7 @@ export {
   dropAccountText,
   DROP_ADVICE,
   dropReasonsText,
-  FULL_FROM,
-  HALF_FULL_FROM,
+  fillLevelOf,
   isQueueReportFull,
   lacksConsumer,
   notCollectedText,

@@ -1,5 +1,6 @@
 /** Finds the facts that are problems in the statuses of both servers. It reads no text. */
 import {
+  isProblemCause,
   otherServer,
   SERVERS,
   type ServerName,
@@ -7,7 +8,7 @@ import {
   type MemoryReport,
 } from '../../base/index.ts';
 import { NEEDED_BY_CLIENTS, serves } from '../pair/index.ts';
-import { forwardCauses, type ForwardReport } from './forward-report.ts';
+import { forwardFindings, type ForwardReport } from './forward-report.ts';
 import { limitFacts, type LimitReport } from './limit-problem.ts';
 import { PARTIAL_OUTAGES } from './outage.ts';
 import type { PairVerdict } from './pair-verdict.ts';
@@ -160,7 +161,7 @@ function* messageFacts(active: ProblemStatus, now: number): Generator<ProblemFac
     blockedClients = [],
   } = active;
   for (const forward of forwards)
-    for (const cause of forwardCauses(forward, now)) yield { cause, forward, now };
+    for (const cause of forwardFindings(forward, now).filter(isProblemCause)) yield { cause, forward, now };
   const affected = queues.filter((queue) => queueSeverity(queue, now) > 0);
   for (const queue of sortQueues(affected, 'worst', now))
     for (const cause of queueCauses(queue, now)) yield { cause, queue };

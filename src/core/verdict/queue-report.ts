@@ -11,9 +11,14 @@ import {
 } from '../../base/index.ts';
 import { stallText, type QueueCounts, type QueueStall } from './queue-stall.ts';
 
-/** A queue counts as full at this `fill` or above, because the next message may not fit. */
-export const FULL_FROM = 0.95;
-export const HALF_FULL_FROM = 0.5;
+/**
+ * Judges a queue's `fill`, for the list of problems and for events. It is full before 1, because the next message may not
+ * fit. `reported`: the level of the last event, which lasts until the queue is well below it.
+ */
+export function fillLevelOf(fill = 0, reported = 'well'): 'full' | 'half full' | 'well' {
+  if (fill >= (reported === 'full' ? 0.75 : 0.95)) return 'full';
+  return fill >= (reported === 'well' ? 0.5 : 0.25) ? 'half full' : 'well';
+}
 
 /** `quoted`: the name as it is safe to print. */
 export function unknownQueueText(name: string, quoted: string): string {
@@ -121,11 +126,11 @@ export function queueOriginText({
   return virtualTopicOf(name) === undefined ? ORIGIN_TEXTS.operator : 'the queue of a virtual topic';
 }
 
-export const isQueueReportFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
+export const isQueueReportFull = ({ fill }: QueueFacts): boolean => fillLevelOf(fill) === 'full';
 
 /** Nobody may be watching a subscription, and when it is full it drops messages or stops a whole topic. */
 const isFillingUp = ({ origin, fill }: QueueReport): boolean =>
-  origin === 'subscription' && fill >= HALF_FULL_FROM && fill < FULL_FROM;
+  origin === 'subscription' && fillLevelOf(fill) === 'half full';
 
 /** The queues that a status leaves out, and how many of them need attention if the server is active. */
 export type MoreQueues = Readonly<{ count: number; problems: number }>;

@@ -4,7 +4,7 @@
  */
 import type { SlicedWork } from '../../base/index.ts';
 import { endsCondition, type EventFields } from '../../core/events/index.ts';
-import { FULL_FROM, HALF_FULL_FROM, type QueueReport } from '../../core/verdict/index.ts';
+import { fillLevelOf, type QueueReport } from '../../core/verdict/index.ts';
 import { meetsConditions, watchesQueues } from '../../features/alerts/core/index.ts';
 import type { Trigger, Triggers } from '../../features/alerts/options.ts';
 import {
@@ -15,11 +15,6 @@ import {
 } from '../../runtime/monitor/index.ts';
 import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
 
-/** A level is reached when the queue is filled to `from`, and lasts until it is below `until`. */
-const LEVELS = [
-  { present: 'full', from: FULL_FROM, until: 0.75 },
-  { present: 'half full', from: HALF_FULL_FROM, until: 0.25 },
-] as const;
 /** Maximum number of queues that are reported for one trigger at a time. The others follow when these recover. */
 export const WATCHED_MAX = 200;
 /** Queues that keep crossing the limit of a trigger must not push other events out of the log. */
@@ -128,11 +123,9 @@ function fieldsOf(queue: string, row: QueueReport | undefined, was: string, now:
   const { ready = messages, unacknowledged = 0, consumers = readers, waitingSince = oldestAt } = row ?? {};
   const { cause = '', why = '', todo = '' } = stall ?? {};
   const age = Math.max(0, Math.floor((now - (waitingSince ?? now)) / 1_000));
-  const highest = LEVELS.findIndex(({ present }) => present === was);
-  const level = LEVELS.find(({ from, until }, n) => fill >= (highest >= 0 && n >= highest ? until : from));
   return {
     queue,
-    present: level?.present ?? 'well',
+    present: fillLevelOf(fill, was),
     messages,
     ready,
     unacknowledged,

@@ -7,7 +7,7 @@ import {
   type QueueBounds,
 } from '../../core/broker/index.ts';
 import {
-  FULL_FROM,
+  fillLevelOf,
   stallOf,
   type ConsumerFacts,
   type QueueCounts,
@@ -113,7 +113,7 @@ export function flowOf(
   const stall = stallOf({
     name: declared?.name ?? '',
     isPaused: declared?.terms?.isPaused === true,
-    isFull: fillOf(queue, bounds) >= FULL_FROM,
+    isFull: fillLevelOf(fillOf(queue, bounds)) === 'full',
     delayedMs: source.delayed.dueAt - now,
     retryingMs: dueAt - now,
     isForTopics: group.declared?.name === DELAYED_QUEUE_NAME,

@@ -1,6 +1,6 @@
 /** Reports how the queue of an MQTT session is moving. It has no rates, because there may be a million sessions. */
 import type { Session } from '../../core/broker/index.ts';
-import { FULL_FROM, stallOf } from '../../core/verdict/index.ts';
+import { fillLevelOf, stallOf } from '../../core/verdict/index.ts';
 import { fillOf, NO_COUNTS } from './queue-flow.ts';
 
 /** `now`: pair time (ms). */
@@ -18,7 +18,7 @@ export function sessionFlowOf({ clientId, queue, bounds, consumer }: Session, no
     ...{ unacknowledged, heldMs: now - holdsSince, tookMs: 0 },
   };
   const stall = stallOf({
-    ...{ name: clientId, isPaused: false, isFull: fillOf(queue, bounds) >= FULL_FROM, ready, unacknowledged },
+    ...{ name: clientId, isPaused: false, isFull: fillLevelOf(fillOf(queue, bounds)) === 'full', ready, unacknowledged },
     ...{ delayed: 0, delayedMs: 0, retrying: 0, retryingMs: 0, oversizedBytes: 0, ageMs: 0 },
     ...{
       rates: NO_COUNTS,

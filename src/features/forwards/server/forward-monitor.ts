@@ -1,6 +1,6 @@
 /**
- * Monitors forwards, and reports those that can't send, run out of space or drop messages, and those that have
- * recovered.
+ * Turns the findings about forwards into events. The list of problems shows a finding at once. An event waits until it
+ * has lasted, and is repeated for each level that the forward's queue passes.
  */
 import { minuteText, type SlicedWork } from '../../../base/index.ts';
 import { totalOf, type Drops } from '../../../core/broker/index.ts';
@@ -13,7 +13,7 @@ import {
 } from '../../../runtime/monitor/index.ts';
 import { triggerThresholds } from '../../alerts/core/index.ts';
 import type { Triggers } from '../../alerts/options.ts';
-import { collectsNothing, dropReasonsText, notCollectedText } from '../../../core/verdict/index.ts';
+import { dropReasonsText, forwardFindings, notCollectedText, type ForwardFinding } from '../../../core/verdict/index.ts';
 import { withOtherProfile, type ForwardAdmin, type ForwardStatus } from '../runtime/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { DropMonitor } from '../../../server/monitoring/drop-monitor.ts';
@@ -27,21 +27,19 @@ const WAITING_USUAL = 10_000;
 const LEFT_OVER_MS = 24 * HOUR_MS;
 /** Each of these is reported once. */
 const HOURS = [24, 8, 2];
+const REMOVED = { present: 'runs', waiting: 0, aside: 0, dropped: 0, why: '', todo: '' };
 
 type Fields = EventFields<'forward'>;
 
 /** `rank`: number of levels that were passed at the last report. */
 type Reported = Report<'forward'> & Readonly<{ rank: number }>;
 
-/** What this server has seen of a forward since it became active. */
-type Observation = {
-  /** Time since which it has not been running; null if it is. */
-  downSince: number | null;
-  /** Time since which it has been connected while the standby could not connect; otherwise null. */
-  blockedAt: number | null;
-  /** When the queue was last this short, and its length then. */
+/** `findings`: since when each has lasted. `shortest`: when the queue was last this short. */
+type Observation = Readonly<{
+  status: ForwardStatus;
+  findings: ReadonlyMap<ForwardFinding, number>;
   shortest: Readonly<{ at: number; waiting: number }>;
-};
+}>;
 
 type Levels = Readonly<Record<'hours' | 'waiting' | 'aside', readonly number[]>>;
 
@@ -58,7 +56,8 @@ export type ForwardMonitorDeps = ConditionMonitorDeps &
 export class ForwardMonitor extends ConditionMonitor<Reported> {
   readonly #deps: ForwardMonitorDeps;
   #levels: Levels;
-  readonly #observation = new Map<string, Observation>();
+  /** Since this server became active. */
+  #observed: ReadonlyMap<string, Observation> = new Map();
 
   constructor(deps: ForwardMonitorDeps) {
     super(deps, { name: 'forwards', form: 'list', type: 'forward', key: 'forward' });
@@ -68,7 +67,7 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
 
   protected override reset(): void {
     super.reset();
-    this.#observation.clear();
+    this.#observed = new Map();
     this.#levels = levelsOf(this.#deps.triggers());
   }
 
@@ -76,21 +75,11 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
     const { forwards, recorder, profilesDiffer = () => false } = this.#deps;
     this.#updateLevels();
     const statuses = forwards.list().map((status) => withOtherProfile(status, profilesDiffer));
-    for (const status of statuses) this.#evaluate(status);
-    const names = new Set(statuses.map(({ name }) => name));
-    for (const name of this.#observation.keys()) if (!names.has(name)) this.#observation.delete(name);
+    this.#observed = new Map(statuses.map((status) => [status.name, this.#observe(status)]));
+    for (const observation of this.#observed.values()) this.#evaluate(observation);
     for (const [name, { event }] of this.reported) {
-      if (names.has(name)) continue;
-      const fields = {
-        ...event.fields,
-        present: 'runs',
-        waiting: 0,
-        aside: 0,
-        dropped: 0,
-        why: '',
-        todo: '',
-      };
-      recorder.emit({ type: 'forward', fields });
+      if (this.#observed.has(name)) continue;
+      recorder.emit({ type: 'forward', fields: { ...event.fields, ...REMOVED } });
       this.remember(name, null);
     }
     yield statuses.length;
@@ -109,25 +98,24 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
     }
   }
 
-  #evaluate(status: ForwardStatus): void {
+  #evaluate({ status, findings, shortest }: Observation): void {
     const { name, waiting, aside, roomMs } = status;
     const now = this.#deps.clock.now();
     const reported = this.reported.get(name);
     const previous = reported?.event.fields ?? null;
-    const observation = this.#observe(status, now);
-    const isSlow = waiting > WAITING_USUAL && now - observation.shortest.at >= HOUR_MS;
+    const lasts = (finding: ForwardFinding): boolean => now - (findings.get(finding) ?? now) >= OUTAGE_MS_MIN;
+    const isSlow = waiting > WAITING_USUAL && now - shortest.at >= HOUR_MS;
     const drops = this.#deps.dropMonitor.takeForwardDrops(name);
     const dropped = totalOf(drops);
-    const present = withDrops(conditionOf(status, previous, now - (observation.downSince ?? now)), drops);
+    const present = withDrops(conditionOf(status, previous, lasts('notRunning')), drops);
     // A server that has just taken over doesn't know yet how fast the queue grows.
     const hours =
       roomMs === null
         ? (previous?.hours ?? FORWARD_HOURS_MAX)
         : Math.min(Math.floor(roomMs / HOUR_MS), FORWARD_HOURS_MAX);
-    const isBlocked = now - (observation.blockedAt ?? now) >= OUTAGE_MS_MIN;
     const notices = [
-      ...(isBlocked ? [`the standby could not take it over: ${status.blocked ?? ''}`] : []),
-      ...(status.missing === undefined ? [] : [status.missing]),
+      ...(lasts('standbyBlocked') ? [`the standby could not take it over: ${status.blocked ?? ''}`] : []),
+      ...(findings.has('forwardMissing') ? [status.missing] : []),
     ];
     const isFilling = isSlow || present !== 'runs';
     const size = { waiting, aside, hours: isFilling ? hours : FORWARD_HOURS_MAX };
@@ -144,7 +132,7 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
       dropped,
       why: [
         dropped > 0 ? dropReasonsText(drops) : '',
-        whyOf(status, { isSlow, isPassed: rank > notices.length }),
+        findings.has('forwardNotDeclared') ? notCollectedText(status.why) : whyOf(status, { isSlow, isPassed: rank > notices.length }),
         ...notices,
       ]
         .filter((why) => why !== '')
@@ -155,14 +143,13 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
     this.remember(name, present === 'runs' && rank === 0 ? null : { event, rank });
   }
 
-  #observe({ name, state, waiting, blocked }: ForwardStatus, now: number): Observation {
-    const shortest = { at: now, waiting };
-    const observation = this.#observation.get(name) ?? { downSince: null, blockedAt: null, shortest };
-    this.#observation.set(name, observation);
-    if (state !== 'runs' || waiting <= observation.shortest.waiting) observation.shortest = shortest;
-    observation.downSince = state === 'runs' ? null : (observation.downSince ?? now);
-    observation.blockedAt = state === 'runs' && blocked !== undefined ? (observation.blockedAt ?? now) : null;
-    return observation;
+  #observe(status: ForwardStatus): Observation {
+    const [{ clock }, { name, waiting }] = [this.#deps, status];
+    const [at, before] = [clock.now(), this.#observed.get(name)];
+    const found = forwardFindings(status, clock.wall());
+    const isGrowing = before !== undefined && !found.includes('notRunning') && waiting > before.shortest.waiting;
+    const findings = new Map(found.map((one) => [one, before?.findings.get(one) ?? at]));
+    return { status, findings, shortest: isGrowing ? before.shortest : { at, waiting } };
   }
 }
 
@@ -172,12 +159,11 @@ const rankOf = (levels: Levels, size: Pick<Fields, keyof Levels>, times = 1): nu
   levels.waiting.filter((level) => size.waiting * times > level).length +
   levels.aside.filter((level) => size.aside * times > level).length;
 
-/** `downMs`: how long it has not been running. */
-function conditionOf({ state }: ForwardStatus, previous: Fields | null, downMs: number): string {
+function conditionOf({ state }: ForwardStatus, previous: Fields | null, hasLasted: boolean): string {
   if (state === 'runs') return 'runs';
   // The reported state stays until the forward is running again.
   if (previous?.present === 'full') return 'full';
-  if (state === 'waits') return downMs >= OUTAGE_MS_MIN ? 'waits' : (previous?.present ?? 'runs');
+  if (state === 'waits') return hasLasted ? 'waits' : (previous?.present ?? 'runs');
   return state === 'leftOver' ? 'left over' : state;
 }
 
@@ -194,11 +180,9 @@ const isDue = (reported: Reported | undefined, now: number): boolean =>
 
 /** Empty if nothing needs attention. */
 function whyOf(
-  status: ForwardStatus,
+  { state, why, aside }: ForwardStatus,
   { isSlow, isPassed }: Readonly<Record<'isSlow' | 'isPassed', boolean>>,
 ): string {
-  const { state, why, aside } = status;
-  if (collectsNothing(status)) return notCollectedText(why);
   if (state !== 'runs') return why;
   if (isSlow) return 'messages arrive faster than it can send them';
   if (!isPassed) return '';

@@ -1,2 +1,4 @@
 /** Forwards in a running server: their start and their monitoring. */
-export { openForwards, forwardsPluginOf } from './open-forwards.ts';
+export { ForwardMonitor } from './forward-monitor.ts';
+export { forwardsPluginOf } from './open-forwards.ts';
+export { pollStandbyForwards } from './standby-poll.ts';

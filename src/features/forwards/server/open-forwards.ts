@@ -1,4 +1,4 @@
-/** Creates the forwards of a profile, passes each change of it on to them, and monitors them while the server runs. */
+/** Creates the forwards of a profile, and passes each change of it on to them. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../base/index.ts';
 import { encodeInTurnsOf, openForwarding } from '../io/index.ts';
@@ -6,8 +6,6 @@ import type { Forwards } from '../options.ts';
 import { isSetIn, type Profile, type RunningProfile } from '../../../profile/index.ts';
 import { ForwardsPlugin } from '../runtime/index.ts';
 import { withCommitTimeout } from '../../../server/commit-timeout.ts';
-import { ForwardMonitor, type ForwardMonitorDeps } from './forward-monitor.ts';
-import { pollStandbyForwards, type StandbyPollDeps } from './standby-poll.ts';
 
 export function forwardsPluginOf(
   running: RunningProfile,
@@ -35,18 +33,3 @@ const forwardsOf = (profile: Profile): Forwards =>
       { ...forward, isInFlightMaxSet: isSetIn(profile, ['forwards', name, 'inFlightMax']) },
     ]),
   );
-
-/** Must be called before the pair starts. */
-export function openForwards(
-  deps: ForwardMonitorDeps & StandbyPollDeps,
-): Readonly<{ monitor: ForwardMonitor; close: () => void }> {
-  const monitor = new ForwardMonitor(deps);
-  const stopRequests = pollStandbyForwards(deps);
-  return {
-    monitor,
-    close: () => {
-      stopRequests();
-      monitor.update(false);
-    },
-  };
-}
