@@ -378,7 +378,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   });
   closeLater(settings.close);
   const addressMonitor = new AddressMonitor({
-    ...{ profile, rpc, clock },
+    ...common,
     next: settings.next,
     whyUnusable: () => services.whyAddressUnusable,
     peerId: () => pair.peerHello?.incarnation ?? null,

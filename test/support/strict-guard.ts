@@ -1,7 +1,8 @@
 /** For monitors under test, whose exceptions must fail the test. */
-import type { MonitorDeps } from '../../src/runtime/monitor/index.ts';
+import type { CheckGuard } from '../../src/runtime/monitor/index.ts';
 
-export const guard: MonitorDeps['guard'] = {
+export const guard: Pick<CheckGuard, 'run' | 'fail' | 'clear'> = {
+  run: async (_, check) => (await check()) ?? null,
   clear: () => undefined,
   fail: (_, failure) => {
     throw failure;

@@ -10,6 +10,7 @@ import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import { enabledListeners, plainAddress } from '../../io/net/index.ts';
 import type { PeerRpc } from '../../ports/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';
+import type { CheckGuard } from '../../runtime/monitor/index.ts';
 import { PeerExchange } from '../peer-exchange.ts';
 
 const SUBJECT = 'addresses';
@@ -58,6 +59,7 @@ export type AddressMonitorDeps = Readonly<{
   /** Identifies the process of the other server; null while it is not connected. */
   peerId: () => string | null;
   rpc: Pick<PeerRpc, 'handle' | 'request'>;
+  guard: Pick<CheckGuard, 'run'>;
   clock: Clock;
   onResult: (result: CheckResult) => void;
 }>;
@@ -86,8 +88,10 @@ export class AddressMonitor {
 
   #repeat(): void {
     this.#cancel = this.#deps.clock.after(CHECK_MS, () => this.#repeat());
-    void this.#exchange.update();
-    this.#deps.onResult(this.#result());
+    void this.#deps.guard.run(SUBJECT, () => {
+      this.#deps.onResult(this.#result());
+      return this.#exchange.update();
+    });
   }
 
   /** Leaves out what the next start removes, so that the servers can be restarted for that one after the other. */

@@ -5,6 +5,7 @@ import type { RpcHandler } from '../../../src/ports/index.ts';
 import { loadProfile } from '../../../src/profile/index.ts';
 import { AddressMonitor } from '../../../src/server/clients/address-monitor.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
+import { guard } from '../../support/strict-guard.ts';
 
 const OPEN = 'listeners: { mqtt: { host: 0.0.0.0 } }\n';
 const SITE = 'addresses: { site: { address: 10.0.0.10/24, interface: eth0 } }\n';
@@ -33,6 +34,7 @@ async function lacks(
     const next = await profileOf(server, required(edited, 'the next profile'));
     new AddressMonitor({
       ...{ clock, profile: await profileOf(server, running), next: () => next },
+      guard,
       ...{ whyUnusable: () => null, peerId: () => 'run' },
       rpc: {
         handle: (_, handler) => void (handlers[server] = handler),
