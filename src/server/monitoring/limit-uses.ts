@@ -111,7 +111,7 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
   memberships: ({ broker: { access } }) => ({
     max: LIMITS.memberships,
     used: access.memberships.count,
-    shares: () => access.memberships.sizes,
+    shares: () => sharesOf(access.memberships.sizes, ([key, size]) => [key.replace(/^=/, ''), size]),
   }),
   operators: ({ operators: { all } }) => ({
     max: LIMITS.operators,
@@ -122,6 +122,7 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
     max: LIMITS.managedQueues,
     used: null,
     atMost: broker.queues.countOf('profile') + broker.queues.countOf('operator'),
-    shares: () => sharesOf(queuesOf(broker), (queue) => [familyOf(queue.name), Number(isManaged(queue, broker))]),
+    shares: () =>
+      sharesOf(queuesOf(broker), (queue) => [familyOf(queue.name), Number(isManaged(queue, broker))]),
   }),
 };
