@@ -69,7 +69,11 @@ export class PeerExchange<T> {
     this.#told = null;
     if (isDeepStrictEqual(this.#answered, [id, own])) return;
     const count = this.#failures?.id === id ? this.#failures.count + 1 : 1;
-    this.#failures = { id, count, why: 'why' in response ? response.why : 'its response has an unknown form' };
+    this.#failures = {
+      id,
+      count,
+      why: 'why' in response ? response.why : 'its response has an unknown form',
+    };
   }
 
   #accept(theirs: T | null): void {

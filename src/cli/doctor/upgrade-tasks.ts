@@ -80,8 +80,11 @@ const omitsCatchingUp: Concern = ({ profile }) =>
       : [];
   });
 
-const tasksOf = (release: string, level: number, tasks: readonly Omit<UpgradeTask, 'release' | 'level'>[]): UpgradeTask[] =>
-  tasks.map((task) => ({ release, level, ...task }));
+const tasksOf = (
+  release: string,
+  level: number,
+  tasks: readonly Omit<UpgradeTask, 'release' | 'level'>[],
+): UpgradeTask[] => tasks.map((task) => ({ release, level, ...task }));
 
 export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   ...tasksOf('0.8.0', 1, [
@@ -245,7 +248,8 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     },
     {
       when: 'after',
-      condition: 'a script checks the exit code of `lockstep doctor`, and the pair has forwards, triggers or services',
+      condition:
+        'a script checks the exit code of `lockstep doctor`, and the pair has forwards, triggers or services',
       todo: "Run it once, and fix what it [finds](doctor.md). It now makes TLS handshakes with the systems of forwards, and checks triggers and services (exit code 12). A forward's file must be usable, not only readable (13).",
       concerns: null,
     },

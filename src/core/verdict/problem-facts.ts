@@ -161,7 +161,8 @@ function* messageFacts(active: ProblemStatus, now: number): Generator<ProblemFac
     blockedClients = [],
   } = active;
   for (const forward of forwards)
-    for (const cause of forwardFindings(forward, now).filter(isProblemCause)) yield { cause, forward, now };
+    for (const cause of forwardFindings(forward, now))
+      if (isProblemCause(cause)) yield { cause, forward, now };
   const affected = queues.filter((queue) => queueSeverity(queue, now) > 0);
   for (const queue of sortQueues(affected, 'worst', now))
     for (const cause of queueCauses(queue, now)) yield { cause, queue };

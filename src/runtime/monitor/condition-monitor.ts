@@ -20,13 +20,14 @@ type Note<R extends Report> = Readonly<{
   key: keyof R['event']['fields'] & string;
 }>;
 
-export type ConditionMonitorDeps = MonitorDeps & Readonly<{
-  metadata: Readonly<{
-    read: (name: string) => string | null;
-    write: (name: string, text: string, forMs: number, done: () => void) => void;
+export type ConditionMonitorDeps = MonitorDeps &
+  Readonly<{
+    metadata: Readonly<{
+      read: (name: string) => string | null;
+      write: (name: string, text: string, forMs: number, done: () => void) => void;
+    }>;
+    recorder: Readonly<{ inherit: (type: EventType, events: readonly PairEvent[]) => void }>;
   }>;
-  recorder: Readonly<{ inherit: (type: EventType, events: readonly PairEvent[]) => void }>;
-}>;
 
 export abstract class ConditionMonitor<R extends Report> extends Monitor {
   /** By subject. Only a change through `remember` is worth saving. */

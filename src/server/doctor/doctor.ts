@@ -119,10 +119,7 @@ export class Doctor {
     const profile = this.#deps.running.current;
     const running = { healthChecks: [], certificates: [], addresses: [] };
     const { findings } = await examineMachine({ profile, running, isQuick: true, probes: 'forwards' });
-    return [
-      ...findings,
-      ...(await checkDirectory(profile)),
-    ];
+    return [...findings, ...(await checkDirectory(profile))];
   }
 
   async examine(isQuick: boolean): Promise<DoctorReport> {

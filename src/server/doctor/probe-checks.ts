@@ -8,7 +8,9 @@ export type ProbeScope = 'files' | 'forwards' | 'all';
 
 export async function probeFindings(profile: Profile, scope: ProbeScope): Promise<Finding[]> {
   const probes = probesOf(profile).filter(({ subjects: [subject], kind }) =>
-    subject?.area === 'forward' ? kind !== 'remote' || scope !== 'files' : subject !== undefined && scope === 'all',
+    subject?.area === 'forward'
+      ? kind !== 'remote' || scope !== 'files'
+      : subject !== undefined && scope === 'all',
   );
   const findings = (await Promise.all(probes.map(findingsOf))).flat();
   const hasReachedAll =

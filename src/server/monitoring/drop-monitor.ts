@@ -33,18 +33,19 @@ const ACCOUNT_ORIGINS = new Map<string, QueueOrigin>([
 type Limit = 'messagesMax' | 'sizeMax';
 type Sources = Readonly<Record<Limit, string>>;
 
-export type DropMonitorDeps = MonitorDeps & Readonly<{
-  /** Returns the names of all declared queues. */
-  queues: () => readonly string[];
-  /** Returns who has created this queue, which decides where its limits are set. */
-  originOf: (queue: string) => QueueOrigin | undefined;
-  /** Returns where its limits come from, as `SettingsResolver.explain` does. */
-  sourcesOf?: (queue: string) => Sources | undefined;
-  drops: Pick<DropTotals, 'of' | 'sinceActive'>;
-  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
-  recorder: Pick<EventRecorder, 'emit'>;
-  log: Log;
-}>;
+export type DropMonitorDeps = MonitorDeps &
+  Readonly<{
+    /** Returns the names of all declared queues. */
+    queues: () => readonly string[];
+    /** Returns who has created this queue, which decides where its limits are set. */
+    originOf: (queue: string) => QueueOrigin | undefined;
+    /** Returns where its limits come from, as `SettingsResolver.explain` does. */
+    sourcesOf?: (queue: string) => Sources | undefined;
+    drops: Pick<DropTotals, 'of' | 'sinceActive'>;
+    metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
+    recorder: Pick<EventRecorder, 'emit'>;
+    log: Log;
+  }>;
 
 type Account = { total: Drops; reported: Drops; reportedAt: number; sinceActive: number };
 
@@ -67,7 +68,8 @@ export class DropMonitor extends Monitor {
   protected reset(): void {
     const { clock, guard } = this.#deps;
     this.#accounts.clear();
-    if (this.isRunning) turnsOf(clock).start(this.#updateAccounts(), undefined, (failure) => guard.fail(NAME, failure));
+    if (this.isRunning)
+      turnsOf(clock).start(this.#updateAccounts(), undefined, (failure) => guard.fail(NAME, failure));
   }
 
   /** Call this before the totals of a deleted queue are forgotten. Reports what it and its dead letters have dropped since the last report. */

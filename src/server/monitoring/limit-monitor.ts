@@ -82,5 +82,8 @@ function* tallyOf(shares: Iterable<Share>): SlicedWork<Pick<LimitReport, 'holder
     addToTopN(largest, share, (a, b) => a[1] > b[1], HOLDERS_MAX);
     yield;
   }
-  return { sum, holders: largest.map(([name, amount]) => ({ name: name.slice(0, NAME_LENGTH_MAX), amount })) };
+  return {
+    sum,
+    holders: largest.map(([name, amount]) => ({ name: name.slice(0, NAME_LENGTH_MAX), amount })),
+  };
 }

@@ -19,13 +19,14 @@ const [QUICK_POLL_MS, QUICK_FOR_MS] = [1_000, 15_000] as const;
 type Pair = Readonly<Record<'primary' | 'secondary', ServerStatus | null>> &
   Pick<Parameters<typeof openProblems>[0], 'verdict'>;
 
-export type ProblemMonitorDeps = MonitorDeps & Readonly<{
-  /** With the last status that the other server has sent. */
-  pair: () => Pair;
-  /** Asks the other server for a new one. */
-  refresh: () => void;
-  recorder: Pick<EventRecorder, 'announce'>;
-}>;
+export type ProblemMonitorDeps = MonitorDeps &
+  Readonly<{
+    /** With the last status that the other server has sent. */
+    pair: () => Pair;
+    /** Asks the other server for a new one. */
+    refresh: () => void;
+    recorder: Pick<EventRecorder, 'announce'>;
+  }>;
 
 export class ProblemMonitor extends Monitor {
   readonly #deps: ProblemMonitorDeps;

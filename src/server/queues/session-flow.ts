@@ -18,7 +18,13 @@ export function sessionFlowOf({ clientId, queue, bounds, consumer }: Session, no
     ...{ unacknowledged, heldMs: now - holdsSince, tookMs: 0 },
   };
   const stall = stallOf({
-    ...{ name: clientId, isPaused: false, isFull: fillLevelOf(fillOf(queue, bounds)) === 'full', ready, unacknowledged },
+    ...{
+      name: clientId,
+      isPaused: false,
+      isFull: fillLevelOf(fillOf(queue, bounds)) === 'full',
+      ready,
+      unacknowledged,
+    },
     ...{ delayed: 0, delayedMs: 0, retrying: 0, retryingMs: 0, oversizedBytes: 0, ageMs: 0 },
     ...{
       rates: NO_COUNTS,

@@ -33,7 +33,8 @@ export class ChangedCertificates {
     this.#confirmed = await firstChange(this.#suspected === null ? [] : [this.#suspected]);
     if (this.#confirmed !== null) return;
     const [first] = this.#unread;
-    if (first === undefined || !isCurrent(first)) this.#unread = (await Promise.all(this.#all.map(filesOf))).flat();
+    if (first === undefined || !isCurrent(first))
+      this.#unread = (await Promise.all(this.#all.map(filesOf))).flat();
     this.#suspected = await firstChange(this.#unread.splice(0, FILES_PER_ROUND));
   }
 }

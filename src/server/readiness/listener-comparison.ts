@@ -43,7 +43,9 @@ export const listenersSchema = z.object({
   yourClientHost: z.string(),
   yourHost: z.string(),
   /** `pending`: those of `COMPARED_KEYS` that the next start changes. */
-  sockets: z.array(z.object({ name: z.string(), host: z.string(), port: z.number(), pending: z.array(z.string()) })),
+  sockets: z.array(
+    z.object({ name: z.string(), host: z.string(), port: z.number(), pending: z.array(z.string()) }),
+  ),
   tls: z.array(tlsSchema),
 });
 
@@ -116,7 +118,11 @@ type Content = Pick<TlsReport, 'names' | 'usual' | 'sni'> &
 /** Parsing hundreds of authorities and thousands of hosts takes too long to repeat it each second. */
 const contents = new WeakMap<Certificates['current'], Content>();
 
-function* parsedContent({ shown, shownByHost, clientAuthorities }: Certificates['current']): SlicedWork<Content> {
+function* parsedContent({
+  shown,
+  shownByHost,
+  clientAuthorities,
+}: Certificates['current']): SlicedWork<Content> {
   const names = Array.from(
     shown[0].subjectAltName?.matchAll(/(?:DNS|IP Address):([^,"]+)/g) ?? [],
     ([, name = '']) => name,
@@ -151,8 +157,7 @@ const hasName = ([certificate]: CertificateList, host: string): boolean =>
     ? certificate.checkHost(host.replace(/^\*/, 'any'))
     : certificate.checkIP(host.replace(/%.*/, ''))) !== undefined;
 
-const covers = ({ current }: Certificates, host: string): boolean =>
-  hasName(shownFor(current, host), host);
+const covers = ({ current }: Certificates, host: string): boolean => hasName(shownFor(current, host), host);
 
 export type Comparison = OwnListeners &
   Readonly<{
@@ -188,7 +193,9 @@ export function* whyListenersDiffer(comparison: Comparison): SlicedWork<Mismatch
     compared.add(id);
     const ofTls =
       handshakeMismatch(comparison, loaded, [ownTlsReport, theirTls], counts) ??
-      (counts('certificateFile', 'sniDirectory') ? yield* certificateMismatch(comparison, loaded, theirTls) : null);
+      (counts('certificateFile', 'sniDirectory')
+        ? yield* certificateMismatch(comparison, loaded, theirTls)
+        : null);
     if (ofTls !== null) return ofTls;
   }
   return null;
@@ -235,7 +242,10 @@ function handshakeMismatch(
   const other = otherServer(profile.server);
   const remedy = 'run lockstep apply --restart on either server';
   if (counts('minVersion') && own.minVersion > their.minVersion)
-    return { why: `tls.minVersion is ${own.minVersion} here, and ${their.minVersion} on the ${other}`, remedy };
+    return {
+      why: `tls.minVersion is ${own.minVersion} here, and ${their.minVersion} on the ${other}`,
+      remedy,
+    };
   if (counts('clientCertificates') && isStandby && own.clientCertificates !== their.clientCertificates)
     return {
       why: `${section}.clientCertificates is ${own.clientCertificates} here, and ${their.clientCertificates} on the ${other}`,

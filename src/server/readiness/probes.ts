@@ -98,7 +98,9 @@ export async function forwardDestinations(request: Request): Promise<Found> {
   );
   assertNone(failures.includes(null) ? null : failures.map((one) => one?.why).join(', and '));
   const isPair = kindOfForward(forward) === 'amqp';
-  const doubts = failures.flatMap((one) => (one === null || (isPair && one.isPortClosed === true) ? [] : [one.why]));
+  const doubts = failures.flatMap((one) =>
+    one === null || (isPair && one.isPortClosed === true) ? [] : [one.why],
+  );
   return { content: '', doubts };
 }
 

@@ -60,7 +60,10 @@ export class ReadinessMonitor {
   #ldapInputs: readonly unknown[] = [];
   #roles = '';
   /** The last comparison of the listeners. It is repeated only if one of its inputs is no longer the same. */
-  #compared: Readonly<{ inputs: readonly unknown[]; mismatch: Mismatch | null }> = { inputs: [], mismatch: null };
+  #compared: Readonly<{ inputs: readonly unknown[]; mismatch: Mismatch | null }> = {
+    inputs: [],
+    mismatch: null,
+  };
   #lookupsEnded = 0;
 
   /** Must be called before the pair starts. */
@@ -125,7 +128,10 @@ export class ReadinessMonitor {
   }
 
   /** A need that can't be checked is not met, because PROTECTED is a promise. */
-  async #check(need: 'listeners' | 'ldap', find: () => Mismatch | null | Promise<Mismatch | null>): Promise<void> {
+  async #check(
+    need: 'listeners' | 'ldap',
+    find: () => Mismatch | null | Promise<Mismatch | null>,
+  ): Promise<void> {
     const { pair, guard } = this.#deps;
     const record = (mismatch: Mismatch | null): void => {
       if (mismatch !== null)
@@ -133,7 +139,8 @@ export class ReadinessMonitor {
       else if (pair.health.at(need) !== null) pair.health.record(need, checkPassed('as on the other server'));
     };
     const failure = await guard.run(need, async () => record(await find()));
-    if (failure !== null) record({ why: `a bug keeps it from checking its ${need} (${failure})`, remedy: 'report this bug' });
+    if (failure !== null)
+      record({ why: `a bug keeps it from checking its ${need} (${failure})`, remedy: 'report this bug' });
   }
 
   #ownListeners(): OwnListeners {
@@ -160,7 +167,15 @@ export class ReadinessMonitor {
     if (theirs === null) return null;
     // Lookups and authorities expire.
     const minute = Math.floor(clock.now() / LOOKUP_MS);
-    const inputs = [theirs, listeners.next, isStandby, addresses.join(), this.#lookupsEnded, minute, ...loaded];
+    const inputs = [
+      theirs,
+      listeners.next,
+      isStandby,
+      addresses.join(),
+      this.#lookupsEnded,
+      minute,
+      ...loaded,
+    ];
     if (inputs.some((input, n) => input !== this.#compared.inputs[n])) {
       const comparison = whyListenersDiffer({
         ...{ ...listeners, own, theirs, isStandby, ownAddresses: addresses },

@@ -66,7 +66,8 @@ test.each([
   ['compatibilityLevel: 1', ['0.9.0']],
 ])('a profile with %j gets the tasks of %j', async (line, releases) => {
   const tasks = ['0.8.0', '0.9.0'].map(
-    (release, n) => ({ release, level: n + 1, when: 'after', condition: '', todo: '', concerns: () => true }) as const,
+    (release, n) =>
+      ({ release, level: n + 1, when: 'after', condition: '', todo: '', concerns: () => true }) as const,
   );
   const facts = { profile: await profileWith(line), other: null, memory: null, lostRights: [] };
   expect(taskAdvice(facts, tasks).map(({ text }) => text.split(' ')[1])).toEqual(releases);

@@ -46,7 +46,10 @@ const filesOf = ({
 ];
 
 /** Returns what the secondary lacks. Each server has a certificate for its own name, unless `setsOf` gives another. */
-async function mismatchOf(setsOf: (authority: TestAuthority) => Sets, isStandby = true): Promise<string | null> {
+async function mismatchOf(
+  setsOf: (authority: TestAuthority) => Sets,
+  isStandby = true,
+): Promise<string | null> {
   const authority = TestAuthority.create();
   const sets = setsOf(authority);
   const profileOf = (server: ServerName, more: readonly string[] = []) =>
@@ -169,7 +172,10 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
     }),
   ],
   ['the other server has a higher minVersion', () => ({ primary: [TLS_13] })],
-  ['the servers are being restarted for a higher minVersion', () => ({ secondary: [TLS_13], primaryNext: [TLS_13] })],
+  [
+    'the servers are being restarted for a higher minVersion',
+    () => ({ secondary: [TLS_13], primaryNext: [TLS_13] }),
+  ],
 ])('nothing is missing if %s', async (_, sets) => {
   expect(await mismatchOf(sets)).toBe(null);
 });
@@ -239,7 +245,9 @@ test('an authority with an unknown kind of key, and an address with a zone, are 
   expect(() => unknown.publicKey).toThrow();
   appendFileSync(stranger.certificateFile, String(unknown));
   const sets = [...trusting(stranger), 'peer.clientHost=fe80::1%lo'];
-  expect(await mismatchOf(() => ({ primary: sets, secondary: sets }))).toContain('no certificate for fe80::1%lo');
+  expect(await mismatchOf(() => ({ primary: sets, secondary: sets }))).toContain(
+    'no certificate for fe80::1%lo',
+  );
 });
 
 test('a certificate that has signed itself counts as such, even if it may sign no others', () => {

@@ -13,7 +13,12 @@ import {
 } from '../../../runtime/monitor/index.ts';
 import { triggerThresholds } from '../../alerts/core/index.ts';
 import type { Triggers } from '../../alerts/options.ts';
-import { dropReasonsText, forwardFindings, notCollectedText, type ForwardFinding } from '../../../core/verdict/index.ts';
+import {
+  dropReasonsText,
+  forwardFindings,
+  notCollectedText,
+  type ForwardFinding,
+} from '../../../core/verdict/index.ts';
 import { withOtherProfile, type ForwardAdmin, type ForwardStatus } from '../runtime/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { DropMonitor } from '../../../server/monitoring/drop-monitor.ts';
@@ -132,7 +137,9 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
       dropped,
       why: [
         dropped > 0 ? dropReasonsText(drops) : '',
-        findings.has('forwardNotDeclared') ? notCollectedText(status.why) : whyOf(status, { isSlow, isPassed: rank > notices.length }),
+        findings.has('forwardNotDeclared')
+          ? notCollectedText(status.why)
+          : whyOf(status, { isSlow, isPassed: rank > notices.length }),
         ...notices,
       ]
         .filter((why) => why !== '')
@@ -147,7 +154,8 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
     const [{ clock }, { name, waiting }] = [this.#deps, status];
     const [at, before] = [clock.now(), this.#observed.get(name)];
     const found = forwardFindings(status, clock.wall());
-    const isGrowing = before !== undefined && !found.includes('notRunning') && waiting > before.shortest.waiting;
+    const isGrowing =
+      before !== undefined && !found.includes('notRunning') && waiting > before.shortest.waiting;
     const findings = new Map(found.map((one) => [one, before?.findings.get(one) ?? at]));
     return { status, findings, shortest: isGrowing ? before.shortest : { at, waiting } };
   }

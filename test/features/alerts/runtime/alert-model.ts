@@ -120,7 +120,13 @@ class World {
       publishViaPeer: async () => SENT,
       activeEvents: () => recorder.conditions,
     });
-    const monitor = new ProblemMonitor({ guard, pair: () => this.#pair(), refresh: () => {}, recorder, clock });
+    const monitor = new ProblemMonitor({
+      guard,
+      pair: () => this.#pair(),
+      refresh: () => {},
+      recorder,
+      clock,
+    });
     monitor.update(true);
     return { alerts, monitor };
   }

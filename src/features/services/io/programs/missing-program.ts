@@ -9,10 +9,7 @@ const ACCESS_MS_MAX = 1_000;
 export async function whyMissing(programs: readonly (string | undefined)[]): Promise<string | null> {
   for (const program of programs) {
     if (program?.startsWith('/') !== true) continue;
-    const why = await Promise.race([
-      whyNotExecutable(program),
-      sleep(ACCESS_MS_MAX, null, { ref: false }),
-    ]);
+    const why = await Promise.race([whyNotExecutable(program), sleep(ACCESS_MS_MAX, null, { ref: false })]);
     if (why !== null) return `${program} ${why}`;
   }
   return null;
