@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/admin/index.ts';
-import { pairVerdict, verdict } from '../../../src/core/verdict/index.ts';
+import { openProblems, pairVerdict, verdict } from '../../../src/core/verdict/index.ts';
 import { exitReasonOf } from '../../../src/cli/status/status.ts';
 import { active, alone, healthResult, passive } from '../../support/samples/server-status.ts';
 
@@ -43,6 +43,9 @@ test('an active that has lost one of several networks is at risk, and not down (
     why: expect.stringContaining('eth1') as string,
   });
   expect(exitReasonOf(pair)).not.toBe('down');
+  expect(openProblems({ ...pair, verdict: pairVerdict(pair) }, 0).problems).toMatchObject([
+    { severity: 'warning' },
+  ]);
 });
 
 test('a passive without its cable puts the pair at risk, and clients are served (Yield)', () => {

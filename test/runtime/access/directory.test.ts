@@ -17,6 +17,7 @@ const RECHECK = 60_000;
 const GRACE = 300_000;
 const DOWN = { type: 'unavailable', step: 'connect', why: 'down' } as const;
 const EMPTY = { type: 'refused', step: 'search', why: 'no account is visible' } as const;
+const NO_BIND = { type: 'unavailable', step: 'bind', why: 'wrong password' } as const;
 const ORDERS = 'cn=orders,dc=corp';
 const SETTINGS: DirectorySettings = {
   servers: ['ldaps://dc'],
@@ -63,7 +64,13 @@ class FakeDirectory implements Directory {
     {
       server: '',
       ms: 0,
-      failure: this.isDown ? DOWN : this.refusal === 'name' ? EMPTY : null,
+      failure: this.isDown
+        ? DOWN
+        : this.refusal === 'name'
+          ? EMPTY
+          : this.refusal === 'bind'
+            ? NO_BIND
+            : null,
       certificateExpiresAt: null,
     },
   ];
@@ -358,6 +365,22 @@ test('an account that is created again owns nothing of the old one', async () =>
   rig.ldap.entry.id = '2';
   expect(await rig.login('ann@corp')).toBe('ldap:ann#2');
   expect(['ldap:ann', 'ldap:ann#2'].map((user) => rig.access.isKnown(user))).toEqual([false, true]);
+});
+
+test.each<[string, (rig: Rig) => unknown]>([
+  ['new settings', ({ service, ldap }) => service.configure(SETTINGS, ldap)],
+  ['a test that succeeds', ({ service }) => service.tryLogin('ann', Buffer.from('secret'))],
+])('a standby whose service account was refused waits long, but not after %s', async (_, act) => {
+  const rig = new Rig();
+  rig.ldap.refusal = 'bind';
+  rig.failOver({}, false);
+  await rig.clock.run(700_000);
+  rig.ldap.refusal = null;
+  await rig.clock.run(600_000);
+  expect(rig.service.status?.state).toBe('down');
+  await act(rig);
+  await rig.clock.run(100);
+  expect(rig.service.status?.state).toBe('up');
 });
 
 test('a standby writes no note, and the other server resumes its login', async () => {

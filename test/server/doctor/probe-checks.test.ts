@@ -15,11 +15,17 @@ async function found(sections: object, scope: ProbeScope): Promise<string[]> {
     text: JSON.stringify({
       server: 'primary',
       pair: { name: 'plant', secret: 'a-secret-of-the-tests-0123456789' },
-      ...{ peer: { host: '127.0.0.1' }, lock: { kind: 'witness', at: '127.0.0.1' }, store: { path: 'store' } },
+      ...{
+        peer: { host: '127.0.0.1' },
+        lock: { kind: 'witness', at: '127.0.0.1' },
+        store: { path: 'store' },
+      },
       ...sections,
     }),
   });
-  return (await probeFindings(profile, scope)).map(({ check, gravity, text }) => `${check} ${gravity}: ${text}`);
+  return (await probeFindings(profile, scope)).map(
+    ({ check, gravity, text }) => `${check} ${gravity}: ${text}`,
+  );
 }
 
 test("a forward's file that this server can't read is something to repair", async () => {
@@ -44,8 +50,8 @@ test.each([
   await once(server, 'listening');
   const numbers = { open: (server.address() as AddressInfo).port, closed: await freePorts(1) };
   const to = ports.map((port) => `${scheme}://127.0.0.1:${numbers[port]}`);
-  const source = scheme === 'amqp' ? { queue: 'orders' } : { from: 'a/#' };
-  expect(await found({ queues: { orders: {} }, forwards: { cloud: { to, ...source } } }, 'forwards')).toEqual([
+  const from = scheme === 'amqp' ? '$queue/orders' : 'a/#';
+  expect(await found({ queues: { orders: {} }, forwards: { cloud: { to, from } } }, 'forwards')).toEqual([
     expect.stringContaining(`forwards ${gravity}: `),
   ]);
 });
@@ -53,7 +59,10 @@ test.each([
 test('the programs of triggers and services are something to think about, but only for a running server', async () => {
   const program = join(await scratchDirectory('doctor-programs'), 'run.sh');
   await writeFile(program, '#!/bin/sh\r\n', { mode: 0o700 });
-  const sections = { triggers: { page: { script: [program] } }, services: { report: { command: [program] } } };
+  const sections = {
+    triggers: { page: { script: [program] } },
+    services: { report: { command: [program] } },
+  };
   expect(await found(sections, 'all')).toEqual([
     `triggers think: triggers.page.script: ${program} has the line ends of Windows.`,
     `services think: services.report.command: ${program} has the line ends of Windows.`,

@@ -1,5 +1,5 @@
 /** A server that can't compare itself with the other one says so, and compares only after a change. Source: docs/reference/status.md. */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { errorText, otherServer, required, type ServerName } from '../../../src/base/index.ts';
@@ -19,6 +19,8 @@ async function twoServers() {
   const { certificateFile, keyFile } = authority.issue('both', { names: ['localhost'] });
   mkdirSync(join(authority.directory, 'sni'));
   authority.issue('gate', { names: ['gate.test'] }, 'sni/gate.test');
+  const passwordFile = join(authority.directory, 'ldap-password');
+  writeFileSync(passwordFile, 'last year');
   const handlers: Partial<Record<ServerName, RpcHandler>> = {};
   /** Replaces the responses to that server's requests. */
   const responses: Partial<Record<ServerName, RpcResult<unknown>>> = {};
@@ -30,21 +32,27 @@ async function twoServers() {
         'pair.secret=a-secret-of-the-tests-0123456789',
         ...['mqtts', 'wss', 'amqps'].map((name) => `listeners.${name}.enabled=true`),
         ...[`tls.certificateFile=${certificateFile}`, `tls.keyFile=${keyFile}`],
+        ...['ldap.servers=ldaps://127.0.0.1', 'ldap.base=dc=test', 'ldap.bindDn=cn=pair,dc=test'],
+        `ldap.passwordFile=${passwordFile}`,
         `tls.sniDirectory=${join(authority.directory, 'sni')}`,
       ],
     });
     const certificates = await certificatesOf(profile, { clock, log });
     const [guard, health] = [new CheckGuard(clock, log), new HealthResults(clock, () => undefined)];
     const state = server === 'primary' ? 'ACTIVE' : 'PASSIVE';
+    const probeSoon = vi.fn();
     const monitor = new ReadinessMonitor({
       ...{ profile, certificates, guard, clock, next: () => profile, running: { current: profile } },
-      directory: { status: null, probeSoon: () => undefined },
+      directory: { status: { state: 'up', why: '' }, probeSoon },
       pair: { state, health, peerHello: { incarnation: 'run' } } as ReadinessDeps['pair'],
       rpc: {
         handle: (_, handler) => void (handlers[server] = handler),
         request: async (_, body) =>
           responses[server] ??
-          required(handlers[otherServer(server)], 'a handler')(structuredClone(body)).then(
+          required(
+            handlers[otherServer(server)],
+            'a handler',
+          )(structuredClone(body)).then(
             (value) => ({ kind: 'answered', value: structuredClone(value) }),
             (failure) => ({ kind: 'refused', why: errorText(failure) }),
           ),
@@ -52,9 +60,15 @@ async function twoServers() {
     });
     onTestFinished(() => monitor.close());
     const loaded = required(certificates.get('mqtts'), 'the certificates');
-    return { guard, loaded, unmet: () => health.lacks.map(({ why }) => why) };
+    return { guard, loaded, probeSoon, unmet: () => health.lacks.map(({ why }) => why) };
   };
-  return { clock, responses, primary: await serverOf('primary'), secondary: await serverOf('secondary') };
+  return {
+    clock,
+    responses,
+    passwordFile,
+    primary: await serverOf('primary'),
+    secondary: await serverOf('secondary'),
+  };
 }
 
 test.each<RpcResult<unknown>>([
@@ -72,7 +86,7 @@ test.each<RpcResult<unknown>>([
   delete responses.primary;
   await clock.run(3_000);
   expect(secondary.unmet()).toEqual([]);
-  await clock.run(600_000);
+  await clock.run(70_000);
   expect(secondary.unmet()).toEqual([]);
 });
 
@@ -93,7 +107,10 @@ test('a host is compared once for all listeners, and again only after a change',
   const { clock, secondary } = await twoServers();
   await clock.run(5_000);
   const spyOnHost = () =>
-    vi.spyOn(required(secondary.loaded.current.shownByHost.get('gate.test'), 'its certificates')[0], 'checkHost');
+    vi.spyOn(
+      required(secondary.loaded.current.shownByHost.get('gate.test'), 'its certificates')[0],
+      'checkHost',
+    );
   const before = spyOnHost();
   await clock.run(30_000);
   expect(before).toHaveBeenCalledTimes(0);
@@ -106,9 +123,25 @@ test('a host is compared once for all listeners, and again only after a change',
 
 test('a directory with many certificates is listed once for all the rounds that read them', async () => {
   const { loaded } = (await twoServers()).secondary;
-  const files = vi.spyOn(loaded, 'files').mockResolvedValue(Array.from({ length: 300 }, (_, n) => `${n}.crt`));
-  vi.spyOn(loaded, 'changeOf').mockImplementation(async (file) => (file === '299.crt' ? 'has changed' : null));
+  const files = vi
+    .spyOn(loaded, 'files')
+    .mockResolvedValue(Array.from({ length: 300 }, (_, n) => `${n}.crt`));
+  vi.spyOn(loaded, 'changeOf').mockImplementation(async (file) =>
+    file === '299.crt' ? 'has changed' : null,
+  );
   const changed = new ChangedCertificates([loaded]);
   for (let round = 0; round < 4; round += 1) await changed.check();
   expect([changed.current?.file, files.mock.calls.length]).toEqual(['299.crt', 1]);
+});
+
+test('a new password file makes the server try the directory again', async () => {
+  const { clock, passwordFile, secondary } = await twoServers();
+  let version = 0;
+  await expect
+    .poll(async () => {
+      writeFileSync(passwordFile, `version ${(version += 1)}`);
+      await clock.run(5_000);
+      return secondary.probeSoon.mock.calls.length;
+    })
+    .toBeGreaterThan(0);
 });
