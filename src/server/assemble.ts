@@ -59,7 +59,7 @@ import { PairEvents } from './monitoring/pair-events.ts';
 import { PendingRestore } from './monitoring/pending-restore.ts';
 import { SalvageMonitor } from './monitoring/salvage-monitor.ts';
 import { DropMonitor } from './monitoring/drop-monitor.ts';
-import { allQueueReports, queueReportsOf, sharedQueueNames } from './api/declared-queues.ts';
+import { allQueueReports, isManaged, queueReportsOf, sharedQueueNames } from './api/declared-queues.ts';
 import { DeclaredQueueMonitor } from './monitoring/declared-queue-monitor.ts';
 import { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
 import { createInternalPublish } from './internal-publish.ts';
@@ -322,6 +322,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     () => ({
       ...started(),
       accepted: deps.clients.limits,
+      isManaged,
       operators,
     }),
     common,

@@ -4,7 +4,6 @@ import { type Broker, type DeclaredQueueView } from '../../core/broker/index.ts'
 import type { AcceptLimits } from '../../io/net/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
-import { isManaged } from '../api/declared-queues.ts';
 import type { OperatorAccounts } from '../operators/operator-accounts.ts';
 
 export type LimitSources = Pick<ServerCore, 'connections' | 'destinations'> &
@@ -13,6 +12,7 @@ export type LimitSources = Pick<ServerCore, 'connections' | 'destinations'> &
     profile: Pick<Profile, 'mqtt' | 'autoQueues'>;
     accepted: Pick<AcceptLimits, 'connections' | 'filesForClients'>;
     operators: Pick<OperatorAccounts, 'all'>;
+    isManaged: (queue: DeclaredQueueView, broker: Broker) => boolean;
   }>;
 
 /** A holder, and a part of what it holds. */
@@ -118,7 +118,7 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
     used: all.length,
     shares: () => sharesOf(all, ({ role }) => [role, 1]),
   }),
-  managedQueues: ({ broker }) => ({
+  managedQueues: ({ broker, isManaged }) => ({
     max: LIMITS.managedQueues,
     used: null,
     atMost: broker.queues.countOf('profile') + broker.queues.countOf('operator'),

@@ -8,6 +8,7 @@ import type { AccessOp } from '../../../src/core/access/index.ts';
 import { amqp, amqpSource } from '../../../src/core/amqp/index.ts';
 import { openProblems } from '../../../src/core/verdict/index.ts';
 import { CheckGuard } from '../../../src/runtime/monitor/index.ts';
+import { isManaged } from '../../../src/server/api/declared-queues.ts';
 import { LimitMonitor } from '../../../src/server/monitoring/limit-monitor.ts';
 import { LIMIT_USES, type LimitSources } from '../../../src/server/monitoring/limit-uses.ts';
 import { AmqpPair, modified, selectorFilter } from '../../support/memory/amqp-pair.ts';
@@ -25,7 +26,7 @@ async function monitored() {
   });
   const { broker, connections, destinations } = pair.server;
   const sources = {
-    ...{ broker, connections, destinations, operators: { all: [] } },
+    ...{ broker, connections, destinations, isManaged, operators: { all: [] } },
     accepted: { connections: 0, filesForClients: ROOMY },
     profile: {
       mqtt: { connectionsMax: ROOMY, retainedMessagesMax: ROOMY, retainedSizeMax: ROOMY },
