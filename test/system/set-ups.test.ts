@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
+import type { ServerStatus } from '../../src/admin/index.ts';
 import { SERVERS, type ServerName } from '../../src/base/index.ts';
 import { keyValueText, LEVEL_DEFAULTS, projectDirectory, valueAt } from '../../src/profile/index.ts';
 import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
@@ -170,7 +171,6 @@ const WAYS: readonly Way[] = [
   {
     name: 'the shipped profiles',
     isOneMachine: true,
-    short: 'upgraded',
     setUp: ({ shells }) => Promise.resolve({ shells }),
   },
   { name: "a container's variables", short: 'new', setUp: byVariables },
@@ -186,6 +186,21 @@ async function serve({ shells, prepare }: SetUp, name: ServerName): Promise<Serv
 async function expectHealthy({ shells: { primary } }: SetUp): Promise<void> {
   await primary.run('wait', 'protected', '--on', 'primary', '--for', '1m');
   expect(JSON.parse(await primary.run('problems', '--on', 'primary', '--json')).problems).toEqual([]);
+}
+
+/** The slowest check of problems, that of certificate files, needs two rounds of 5 s. */
+const SLOW_CHECKS_MS = 11_000;
+
+/** A check that passes shows nothing. So this watches until each server's own health checks are dated that long after its last change. */
+async function expectLastingHealth({ shells: { primary } }: SetUp): Promise<void> {
+  for (let isChecked = false; !isChecked;) {
+    const report = JSON.parse(await primary.run('status', '--on', 'primary', '--json'));
+    const statuses: ServerStatus[] = SERVERS.map((name) => report[name].status);
+    isChecked = statuses.every(({ since, looks = [] }) =>
+      looks.some(({ at }) => at > since + SLOW_CHECKS_MS),
+    );
+    expect(JSON.parse(await primary.run('problems', '--on', 'primary', '--json')).problems).toEqual([]);
+  }
 }
 
 const levelValuesIn = (shown: string): string[] =>
@@ -208,6 +223,8 @@ for (const { name, isOneMachine = false, short, setUp } of WAYS) {
     expect(await adviceOf(pair)).toMatch(
       /^(?![^]*(affects you|compatibilityLevel|store upgrade))[^]*"findings"/,
     );
+    // The short form of an upgrade has all checks.
+    if (short !== 'new') await expectLastingHealth(pair);
   });
 
   test(
@@ -227,6 +244,7 @@ for (const { name, isOneMachine = false, short, setUp } of WAYS) {
       }
       expect(await valuesOf(pair)).toEqual(before);
       expect(await adviceOf(pair)).toContain('New pairs have compatibilityLevel');
+      await expectLastingHealth(pair);
     },
   );
 }

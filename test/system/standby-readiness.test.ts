@@ -163,6 +163,7 @@ test('what a forward, trigger or service lacks on the standby is a problem of th
   for (const [key, , shows] of HOST_ROWS) await site.expectProblem(shows, key);
   expect([mail.mails, existsSync(ran)]).toEqual([[], false]);
   expect(await site.switchover()).toMatchObject({ kind: 'done' });
+  await site.expectClient('mqtt');
 }, 240_000);
 
 function reissue(name: string, by: 'authority' | 'stranger', names?: string[]) {
@@ -225,37 +226,48 @@ async function tlsSite(): Promise<readonly [Site, Record<string, unknown>]> {
   return [site, settings];
 }
 
-test('TLS files that would turn clients away make the pair AT RISK, and stop a switchover but no takeover', async () => {
-  const [site, settings] = await tlsSite();
-  await site.start(settings);
-  reissue('server', 'authority')(site);
-  await site.expectProblem(of('Certificate', 'server.(crt|key) on the secondary has changed'), 'a renewal');
-  await site.reload('secondary');
-  await site.expectOnly(/^$/);
+/** The short form has only the last row. */
+function testRows(name: string, all: readonly Row[], run: (rows: readonly Row[]) => Promise<void>): void {
+  test(name, { timeout: 240_000 }, () => run(all.slice(-1)));
+  test(`${name}, for each key`, { tags: ['long'] }, () => run(all));
+}
 
-  for (const [key, damage, shows] of TLS_ROWS) {
-    damage(site);
-    expect(await site.reload('secondary'), key).toMatchObject({ kind: 'done' });
-    await site.expectProblem(shows, key);
-    if (key === TLS_ROWS.at(-1)?.[0]) break;
-    await promisify(execFile)('cp', ['-r', `${site.file('')}/.`, site.ofStandby('')]);
+testRows(
+  'TLS files that would turn clients away make the pair AT RISK, and stop a switchover but no takeover',
+  TLS_ROWS,
+  async (rows) => {
+    const [site, settings] = await tlsSite();
+    await site.start(settings);
+    reissue('server', 'authority')(site);
+    await site.expectProblem(of('Certificate', 'server.(crt|key) on the secondary has changed'), 'a renewal');
     await site.reload('secondary');
     await site.expectOnly(/^$/);
-  }
-  await expect.poll(async () => (await site.pair.status('primary'))?.peerLacks).toHaveLength(1);
-  expect(await site.switchover()).toMatchObject({
-    kind: 'refused',
-    why: expect.stringContaining('--anyway'),
-  });
-  site.pair.server('primary').kill('SIGKILL');
-  await site.pair.waitForState('secondary', 'STANDALONE');
-  await site.expectProblem(
-    /secondary:listeners.*accepts client certificates from CN=Lockstep tests/,
-    'a takeover',
-  );
-}, 240_000);
 
-test('the last release counts as able', async ({ skip }) => {
+    for (const [key, damage, shows] of rows) {
+      damage(site);
+      expect(await site.reload('secondary'), key).toMatchObject({ kind: 'done' });
+      await site.expectProblem(shows, key);
+      if (key === TLS_ROWS.at(-1)?.[0]) break;
+      await promisify(execFile)('cp', ['-r', `${site.file('')}/.`, site.ofStandby('')]);
+      await site.reload('secondary');
+      await site.expectOnly(/^$/);
+    }
+    await expect.poll(async () => (await site.pair.status('primary'))?.peerLacks).toHaveLength(1);
+    expect(await site.switchover()).toMatchObject({
+      kind: 'refused',
+      why: expect.stringContaining('--anyway'),
+    });
+    site.pair.server('primary').kill('SIGKILL');
+    await site.pair.waitForState('secondary', 'STANDALONE');
+    await site.expectProblem(
+      /secondary:listeners.*accepts client certificates from CN=Lockstep tests/,
+      'a takeover',
+    );
+    await site.expectClient('mqtts');
+  },
+);
+
+test('the last release counts as able', { tags: ['long'] }, async ({ skip }) => {
   const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
   const [site, settings] = await tlsSite();
   site.pair.hosts.secondary = { ...site.pair.hosts.secondary, main };
@@ -267,19 +279,20 @@ test('the last release counts as able', async ({ skip }) => {
   await site.expectProblem(/Certificate on the primary/, 'a changed file');
   await site.expectOnly(/Certificate on the primary/);
   expect(await site.switchover()).toMatchObject({ kind: 'done' });
-}, 600_000);
+  await site.expectClient('mqtts');
+});
 
 const restartWith = (set: string) => (site: Site) =>
   site.restartStandby(() => site.pair.serverSettings.secondary.push(set));
 
 /** Each is found and undone before the next. */
 const LDAP_ROWS: readonly Row[] = [
-  ['ldap.passwordFile', replace('ldap-password', 'last year'), unmet('ldap', 'ldap.passwordFile')],
   ['ldap.caFile', distrust('ldap.crt'), unmet('ldap', 'certificate')],
   ['ldap.servers', forget('localhost'), unmet('ldap', 'its name was not resolved')],
+  ['ldap.passwordFile', replace('ldap-password', 'last year'), unmet('ldap', 'ldap.passwordFile')],
 ];
 
-test('a standby that alone lacks the directory makes the pair AT RISK', async () => {
+testRows('a standby that alone lacks the directory makes the pair AT RISK', LDAP_ROWS, async (rows) => {
   const [site, slapd] = [await Site.create(), await Slapd.create()];
   const { servers, caFile, passwordFile, bindDn, base } = slapd.settings;
   await site.start({
@@ -292,7 +305,7 @@ test('a standby that alone lacks the directory makes the pair AT RISK', async ()
     for (const name of ['ldap-password', 'ldap.crt', 'hosts'])
       copyFileSync(site.file(name), site.ofStandby(name));
   };
-  for (const [key, damage, shows] of LDAP_ROWS) {
+  for (const [key, damage, shows] of rows) {
     await site.restartStandby(() => [repair(), damage(site)]);
     await site.expectProblem(shows, key);
   }
@@ -303,7 +316,7 @@ test('a standby that alone lacks the directory makes the pair AT RISK', async ()
   });
   repair();
   await site.expectOnly(/^$/);
-}, 240_000);
+});
 
 const REGISTRY_DOWN = /Service registry on the secondary \[registryDown/;
 
@@ -347,10 +360,22 @@ const NAME_ROWS: readonly Row[] = [
   ['clientNetwork.host', forget('router.test'), unmet('clients')],
 ];
 
-const WITNESS_ROW: Row = ['lock.at', forget('witness.test'), /^The pair \[(atRisk|alone|catchingUp)/];
+const WITNESS_ROW: Row = [
+  'lock.at',
+  forget('witness.test'),
+  /^The pair \[.*unmetNeed:secondary:share.*can't resolve the name witness.test/,
+];
 const BACKCHANNEL_ROWS: readonly Row[] = [
-  ['backchannel.host', restartWith('backchannel.host=127.0.0.2'), /^The pair \[alone/],
-  ['peer.host', restartWith('peer.host=127.0.0.2'), /^The pair \[alone/],
+  [
+    'backchannel.host',
+    restartWith('backchannel.host=127.0.0.2'),
+    /^The pair \[alone.*the secondary is running, but could not take over/,
+  ],
+  [
+    'peer.host',
+    restartWith('peer.host=127.0.0.2'),
+    /^The pair \[alone.*the secondary is running, but could not take over/,
+  ],
 ];
 
 test('the standby reports what it would lack for a claim', { tags: ['long'] }, async () => {
@@ -375,16 +400,18 @@ test(
     await witness.createDirectory();
     await witness.start();
     await site.start(Object.fromEntries(witnessSettings(port, 'witness.test').map((set) => set.split('='))));
-    const failsToJoin = async ([key, , shows]: Row): Promise<void> => {
-      await site.pair.server('secondary').line(/witness|DEAD/);
-      await site.expectProblem(shows, key);
-    };
     await site.restartStandby(() => WITNESS_ROW[1](site));
-    await failsToJoin(WITNESS_ROW);
-    copyFileSync(site.file('hosts'), site.ofStandby('hosts'));
+    await site.expectProblem(WITNESS_ROW[2], WITNESS_ROW[0]);
+    await site.restartStandby(() => copyFileSync(site.file('hosts'), site.ofStandby('hosts')));
+    await site.expectOnly(/^$/);
     // Either direction is enough for the backchannel.
-    for (const [, damage] of BACKCHANNEL_ROWS) await damage(site);
-    for (const row of BACKCHANNEL_ROWS) await failsToJoin(row);
+    await BACKCHANNEL_ROWS[0]?.[1](site);
+    await site.expectOnly(/^$/);
+    await BACKCHANNEL_ROWS[1]?.[1](site);
+    await expect
+      .poll(() => site.pair.status('secondary'))
+      .toMatchObject({ state: 'WAITING', peer: { state: 'DEAD' }, lock: { isPeers: true } });
+    for (const [key, , shows] of BACKCHANNEL_ROWS) await site.expectProblem(shows, key);
   },
 );
 

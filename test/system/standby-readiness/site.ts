@@ -7,6 +7,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer as createTlsServer } from 'node:tls';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
+import mqtt from 'mqtt';
 import { expect, onTestFinished } from 'vitest';
 import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import { openProblems, pairVerdict } from '../../../src/core/verdict/index.ts';
@@ -135,6 +136,20 @@ export class Site {
 
   switchover(anyway = false): Promise<unknown> {
     return this.pair.client('primary').post('/switchover', { why: 'a test', anyway });
+  }
+
+  /** A client of the secondary gets its own message, once that server is active. */
+  async expectClient(protocol: 'mqtt' | 'mqtts'): Promise<void> {
+    await expect.poll(() => this.pair.state('secondary')).toMatch(/^(ACTIVE|STANDALONE)/);
+    const client = await mqtt.connectAsync({
+      ...{ protocol, host: '127.0.0.1', port: this.pair.ports.secondary[protocol] },
+      ...{ ca: this.authority.certificate, servername: 'localhost', reconnectPeriod: 100 },
+    });
+    onTestFinished(() => client.endAsync(true));
+    const received = new Promise((settle) => client.once('message', (_, payload) => settle(String(payload))));
+    await client.subscribeAsync('echo', { qos: 1 });
+    await client.publishAsync('echo', 'after the takeover', { qos: 1 });
+    expect(await received).toBe('after the takeover');
   }
 
   /** One line for each problem, with its causes. */
