@@ -58,7 +58,7 @@ type Issuer = Readonly<{ name: string; keyId: string }>;
 const AUTHORITY_KEY_ID = /0603551d23(?:0101..)?04(?:81)?..30(?:81)?..8014(.{40})/;
 
 /** What clients can verify with a certificate and the chain in its file. */
-export type ServerIdentity = Readonly<{
+type ServerIdentity = Readonly<{
   /** False if its purposes leave out that of a server. */
   isForServers: boolean;
   /** The authorities of which a client must trust one, with the highest last. */
