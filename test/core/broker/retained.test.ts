@@ -254,3 +254,17 @@ test('retained messages whose time is over are found in rounds, and taken away b
   );
   expect([broker.stats().retainedMessages, broker.expiredRetained(99, 100)]).toEqual([1, []]);
 });
+
+test('the memory of the state includes the totals of each publisher, for as long as it has a retained message', () => {
+  const committer = new Committer();
+  const bytesAfter = (address: string, text: string, from: string): number => {
+    committer.commit(publish(address, text, { isRetained: true, from }));
+    return committer.broker.memory.bytes;
+  };
+  bytesAfter('a', 'x', 'ann');
+  const ofOnePublisher = bytesAfter('b', 'x', 'ann');
+  expect(bytesAfter('b', 'x', 'bob')).toBe(ofOnePublisher + 100);
+  expect(bytesAfter('a', 'x', 'bob')).toBe(ofOnePublisher);
+  bytesAfter('a', '', 'ann');
+  expect(bytesAfter('b', '', 'ann')).toBe(0);
+});

@@ -21,6 +21,8 @@ export const QUEUE_BYTES = 16 * 1024;
 /** For one packet identifier of QoS 2. */
 export const HANDSHAKE_BYTES = 40;
 export const FAILURE_BYTES = 300;
+/** For the totals of a client that has retained messages. */
+export const PUBLISHER_BYTES = 100;
 
 /** `bytes`: payload and properties. */
 export const retainedBytes = (address: string, bytes: number, publisher: string | null): number =>

@@ -3,7 +3,7 @@
  * deletes it, but is not delivered. All of them are in memory, because any new subscription may need any of them.
  * Source: MQTT-3.3.1-5 to MQTT-3.3.1-11; MQTT 5.0 §3.3.2.3.3.
  */
-import { retainedBytes } from '../checkpoint/state-bytes.ts';
+import { PUBLISHER_BYTES, retainedBytes } from '../checkpoint/state-bytes.ts';
 import { ByteReader, ByteWriter, type SlicedWork } from '../../../base/index.ts';
 import { stateKey } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
@@ -172,6 +172,8 @@ export class RetainedStore {
     const use = { messages: before.messages + change, bytes: before.bytes + change * sizeOf(message) };
     if (use.messages === 0) this.#byPublisher.delete(publisher);
     else this.#byPublisher.set(publisher, use);
+    if (before.messages === 0 || use.messages === 0)
+      this.#checkpoints.stateBytes.resize('retained', change * PUBLISHER_BYTES);
   }
 
   /** The retained message of this address; null if there is none. */
