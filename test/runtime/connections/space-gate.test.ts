@@ -387,6 +387,18 @@ describe('STOMP', () => {
     expect(client.messages.map(({ body }) => body)).toEqual(['first', 'job', 'a', 'b', 'c', 'd']);
   });
 
+  test('a COMMIT that waits too long behind a SEND is refused when that is stored', async () => {
+    const pair = await start();
+    const client = await StompClient.connect(pair);
+    await client.send(send('a', '|receipt:a'), BEGIN, send('b', '|transaction:t'), COMMIT);
+    await pair.run(2 * WAIT_MS);
+    expect([client.isEnded, await drain(pair)]).toEqual([false, ['first', 'a']]);
+    expect(client.frames.slice(1)).toMatchObject([
+      { command: 'RECEIPT', headers: { 'receipt-id': 'a' } },
+      { command: 'ERROR', body: expect.stringContaining('amqp.transactionTimeout') },
+    ]);
+  });
+
   test('a COMMIT that makes space passes one that waits for it', async () => {
     const pair = await start();
     const client = await consumer(pair);
